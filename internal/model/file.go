@@ -14,7 +14,10 @@ type ExternalFile struct {
 func (w *World) putFile(f *ExternalFile) { w.Files.m.Set(f.Path, f) }
 
 // File finds an external file by its path.
-func (w *World) File(path string) (*ExternalFile, bool) { return w.Files.m.Get(path) }
+func (w *World) File(path string) (*ExternalFile, bool) {
+	v, ok := w.Files.m.Get(path)
+	return object[ExternalFile](v), ok
+}
 
 // PutFile stores an external file.
 func (tx *Tx) PutFile(f *ExternalFile) {

@@ -29,14 +29,14 @@ func (w *World) putDefinition(d *Definition) {
 	w.dropDefinitionIndex(d.Name)
 	w.Definitions.m.Set(Key(d.Name), d)
 	w.indexMinors(d)
-	w.byGroup.Set(Key(d.Group, d.Name), d)
+	w.byGroup.m.Set(Key(d.Group, d.Name), d)
 	s.accountAll(d.Name, 1)
 	s.done()
 }
 
 func (w *World) dropDefinitionIndex(name string) {
 	if old, ok := w.Definitions.Get(name); ok {
-		w.byGroup.Delete(Key(old.Group, old.Name))
+		w.byGroup.m.Delete(Key(old.Group, old.Name))
 		w.dropMinors(old)
 	}
 }
@@ -61,13 +61,13 @@ func (w *World) putResource(r *Resource) {
 		w.dropResourceIndex(old)
 	}
 	w.Resources.m.Set(Key(r.Definition, r.Node), r)
-	w.byNode.Set(Key(r.Node, r.Definition), r)
+	w.byNode.m.Set(Key(r.Node, r.Definition), r)
 	if !same {
 		w.indexPorts(r)
 	}
 	for i := range r.Volumes {
 		for pool := range r.Volumes[i].pools {
-			w.byPool.Set(Key(r.Node, pool, r.Definition), r)
+			w.byPool.m.Set(Key(r.Node, pool, r.Definition), r)
 		}
 	}
 	s.account(r, 1)
@@ -96,11 +96,11 @@ func sameIndex(old, r *Resource) bool {
 }
 
 func (w *World) dropResourceIndex(old *Resource) {
-	w.byNode.Delete(Key(old.Node, old.Definition))
+	w.byNode.m.Delete(Key(old.Node, old.Definition))
 	w.dropPorts(old)
 	for _, v := range old.Volumes {
 		for pool := range v.pools {
-			w.byPool.Delete(Key(old.Node, pool, old.Definition))
+			w.byPool.m.Delete(Key(old.Node, pool, old.Definition))
 		}
 	}
 }

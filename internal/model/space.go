@@ -26,7 +26,8 @@ func spaceKey(node, pool string, day int) string {
 
 // LastSpaceDay is the newest day on which a pool's use was written down; nil for none.
 func (w *World) LastSpaceDay(node, pool string) (last *SpaceDay) {
-	w.SpaceDays.m.Descend(spaceKey(node, pool, 999_999), func(_ string, s *SpaceDay) bool {
+	w.SpaceDays.m.Descend(spaceKey(node, pool, 999_999), func(_ string, v any) bool {
+		s := v.(*SpaceDay)
 		if Key(s.Node, s.Pool) == Key(node, pool) {
 			last = s
 		}
@@ -38,7 +39,8 @@ func (w *World) LastSpaceDay(node, pool string) (last *SpaceDay) {
 // SpaceDaysFrom are the days from a given one on that a pool's use was written down, in order.
 func (w *World) SpaceDaysFrom(node, pool string, day int) iter.Seq[*SpaceDay] {
 	return func(yield func(*SpaceDay) bool) {
-		w.SpaceDays.m.Ascend(spaceKey(node, pool, day), func(_ string, s *SpaceDay) bool {
+		w.SpaceDays.m.Ascend(spaceKey(node, pool, day), func(_ string, v any) bool {
+			s := v.(*SpaceDay)
 			return Key(s.Node, s.Pool) == Key(node, pool) && yield(s)
 		})
 	}

@@ -53,10 +53,18 @@ func appendKey(k []byte, parts []string) (key []byte, ok bool) {
 // Table is a sorted, persistent map of one kind of object. Copies share their
 // content until one of them changes, so that a copy costs nothing.
 type Table[T any] struct {
-	m *btree.Map[string, *T]
+	// m holds *T. A map typed by T would have the whole B-tree compiled once for each kind of object,
+	// in every package that sees a World.
+	m *btree.Map[string, any]
 }
 
-func newTable[T any]() Table[T] { return Table[T]{m: newMap[*T]()} }
+// object is a value of a table; nil for none.
+func object[T any](v any) *T {
+	o, _ := v.(*T)
+	return o
+}
+
+func newTable[T any]() Table[T] { return Table[T]{m: newMap[any]()} }
 
 // degree makes a node of a tree hold at most 15 entries: a change copies the nodes on
 // its way, and a spawn changes dozens of places.
@@ -67,7 +75,10 @@ func newMap[V any]() *btree.Map[string, V] { return btree.NewMap[string, V](degr
 func (t Table[T]) copy() Table[T] { return Table[T]{m: t.m.Copy()} }
 
 // Get finds an object by the parts of its name.
-func (t Table[T]) Get(parts ...string) (*T, bool) { return lookup(t.m, parts...) }
+func (t Table[T]) Get(parts ...string) (*T, bool) {
+	v, ok := lookup(t.m, parts...)
+	return object[T](v), ok
+}
 
 // lookup makes the key where it costs no allocation: the map does not keep it.
 func lookup[V any](m *btree.Map[string, V], parts ...string) (V, bool) {
@@ -83,7 +94,7 @@ func (t Table[T]) Len() int { return t.m.Len() }
 
 // All walks over all objects in the order of their keys.
 func (t Table[T]) All(yield func(*T) bool) {
-	t.m.Scan(func(_ string, v *T) bool { return yield(v) })
+	t.m.Scan(func(_ string, v any) bool { return yield(v.(*T)) })
 }
 
 // From walks over the objects from one of them on, counted in the order of their keys. To find
@@ -91,7 +102,7 @@ func (t Table[T]) All(yield func(*T) bool) {
 func (t Table[T]) From(index int) func(yield func(*T) bool) {
 	return func(yield func(*T) bool) {
 		if first, _, ok := t.m.GetAt(index); ok {
-			t.m.Ascend(first, func(_ string, v *T) bool { return yield(v) })
+			t.m.Ascend(first, func(_ string, v any) bool { return yield(v.(*T)) })
 		}
 	}
 }
@@ -101,8 +112,8 @@ func (t Table[T]) From(index int) func(yield func(*T) bool) {
 func (t Table[T]) Under(parts ...string) func(yield func(*T) bool) {
 	prefix := keyAbove(parts)
 	return func(yield func(*T) bool) {
-		t.m.Ascend(prefix, func(k string, v *T) bool {
-			return strings.HasPrefix(k, prefix) && yield(v)
+		t.m.Ascend(prefix, func(k string, v any) bool {
+			return strings.HasPrefix(k, prefix) && yield(v.(*T))
 		})
 	}
 }

@@ -14,8 +14,8 @@ type PoolUse struct {
 // side, which for many pools is cheaper than a look-up for each.
 func (w *World) PoolUses(yield func(PoolUse) bool) {
 	status, tallies := beside(w.PoolStatus.m), beside(w.tallies)
-	w.Pools.m.Scan(func(key string, p *Pool) bool {
-		return yield(PoolUse{Pool: p, Status: status.at(key), Tally: tallies.at(key)})
+	w.Pools.m.Scan(func(key string, p any) bool {
+		return yield(PoolUse{Pool: p.(*Pool), Status: object[PoolStatus](status.at(key)), Tally: tallies.at(key)})
 	})
 }
 
@@ -31,8 +31,8 @@ type NodeUse struct {
 // NodeUses walks over all nodes like Nodes.All, with the tables side by side.
 func (w *World) NodeUses(yield func(NodeUse) bool) {
 	status, counts := beside(w.NodeStatus.m), beside(w.counts)
-	w.Nodes.m.Scan(func(key string, n *Node) bool {
-		return yield(NodeUse{Node: n, Status: status.at(key), Resources: counts.at(key)})
+	w.Nodes.m.Scan(func(key string, n any) bool {
+		return yield(NodeUse{Node: n.(*Node), Status: object[NodeStatus](status.at(key)), Resources: counts.at(key)})
 	})
 }
 

@@ -42,11 +42,11 @@ type World struct {
 	guard  Guard
 
 	// byNode holds NODE/DEFINITION for every replica.
-	byNode *btree.Map[string, *Resource]
+	byNode Table[Resource]
 	// byPool holds NODE/POOL/DEFINITION for the pools of every volume and its parts.
-	byPool *btree.Map[string, *Resource]
+	byPool Table[Resource]
 	// byGroup holds GROUP/DEFINITION.
-	byGroup *btree.Map[string, *Definition]
+	byGroup Table[Definition]
 	// tallies holds NODE/POOL, counts holds NODE.
 	tallies *btree.Map[string, Tally]
 	counts  *btree.Map[string, int]
@@ -68,7 +68,7 @@ func NewWorld() *World {
 		Schedules: newTable[Schedule](), Files: newTable[ExternalFile](), Tokens: newTable[Token](), Targets: newTable[Target](), Transfers: newTable[Transfer](), SpaceDays: newTable[SpaceDay](),
 		NodeStatus: newTable[NodeStatus](), PoolStatus: newTable[PoolStatus](),
 		ResourceStatus: newTable[ResourceStatus](), SnapshotStatus: newTable[SnapshotStatus](),
-		byNode: newMap[*Resource](), byPool: newMap[*Resource](), byGroup: newMap[*Definition](),
+		byNode: newTable[Resource](), byPool: newTable[Resource](), byGroup: newTable[Definition](),
 		tallies: newMap[Tally](), counts: newMap[int](),
 		shared: &sync.Map{},
 		minors: newNumbers(), ports: newNumbers(),
@@ -87,7 +87,7 @@ func (w *World) copy() *World {
 		NodeStatus: w.NodeStatus.copy(), PoolStatus: w.PoolStatus.copy(),
 		ResourceStatus: w.ResourceStatus.copy(), SnapshotStatus: w.SnapshotStatus.copy(),
 		master: w.master, guard: w.guard,
-		byNode: w.byNode.Copy(), byPool: w.byPool.Copy(), byGroup: w.byGroup.Copy(),
+		byNode: w.byNode.copy(), byPool: w.byPool.copy(), byGroup: w.byGroup.copy(),
 		tallies: w.tallies.Copy(), counts: w.counts.Copy(),
 		shared: w.shared,
 		minors: w.minors.copy(), ports: w.ports.copy(),
@@ -128,21 +128,17 @@ func (w *World) Shared(key any, first func() any) any {
 
 // ResourcesOn walks over the replicas of a node.
 func (w *World) ResourcesOn(node string) func(yield func(*Resource) bool) {
-	return under(w.byNode, Key(node))
+	return w.byNode.Under(node)
 }
 
 // ResourcesIn walks over the replicas with a volume, or a part of one, in a pool.
 func (w *World) ResourcesIn(node, pool string) func(yield func(*Resource) bool) {
-	return under(w.byPool, Key(node, pool))
+	return w.byPool.Under(node, pool)
 }
 
 // DefinitionsOf walks over the definitions of a group.
 func (w *World) DefinitionsOf(group string) func(yield func(*Definition) bool) {
-	return under(w.byGroup, Key(group))
-}
-
-func under[T any](m *btree.Map[string, *T], key string) func(yield func(*T) bool) {
-	return Table[T]{m: m}.Under(key)
+	return w.byGroup.Under(group)
 }
 
 // recordKind ties a stored record to its table. Adding an object is one line in kinds.
