@@ -60,6 +60,7 @@ lint: ## golangci-lint with .golangci.yml (built on first use)
 
 bench: build ## what the project promises about speed and size, measured
 	$(GO) run ./test/bench -bin bin
+	$(GO) test ./test/bench -run '^$$' -bench Stores -benchtime 1x
 	@if [ -n "$$HOLDFAST_LAB_MODULES" ]; then $(MAKE) lab RUN='^bench/|twenty-at-once'; \
 	  else echo 'Not measured: a spawn against a bare script on three machines; give HOLDFAST_LAB_MODULES (see make lab).'; fi
 
@@ -103,7 +104,7 @@ packages: build ## deb and rpm packages into dist/
 dist: build ## an archive of the programs, units and examples into dist/
 	@mkdir -p dist
 	tar -C . --owner=0 --group=0 --sort=name --mtime='$(BUILT_AT)' --mode=go-w --transform 'flags=rSH;s,^,holdfast-$(VERSION)/,' -cf - \
-	  LICENSE $(PROGRAMS:%=bin/%) bin/linstor packaging/systemd packaging/examples docs | gzip -n >dist/holdfast-$(VERSION)-linux-$(ARCH).tar.gz
+	  LICENSE $(PROGRAMS:%=bin/%) bin/linstor packaging/systemd/*.service packaging/examples docs | gzip -n >dist/holdfast-$(VERSION)-linux-$(ARCH).tar.gz
 
 site: ## the documents as pages for a browser into dist/docs
 	cd packaging/site && $(GO) run . ../../README.md ../../docs ../../dist/docs

@@ -1,90 +1,120 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
+	"cmp"
 	"context"
+	"errors"
+	"flag"
 	"fmt"
 	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
 	"strings"
-	"time"
+	"syscall"
 
-	"github.com/google/uuid"
-
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/adopt"
-	"github.com/holdfast-storage/holdfast/internal/fault"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
+	"github.com/holdfast-storage/holdfast/internal/adopt/switchover"
+	"github.com/holdfast-storage/holdfast/internal/conf"
+	"github.com/holdfast-storage/holdfast/internal/daemon"
+	"github.com/holdfast-storage/holdfast/internal/version"
 )
 
-// taken is what was taken over of a database of LINSTOR.
-type taken struct {
-	version  string
-	world    *model.World
-	findings []adopt.Finding
+const adoptUsage = `Moves a running cluster from LINSTOR to Holdfast, and back; volumes stay in use.
+As root on the host of LINSTOR's controller, write one of
+  adopt look [FILE]      say what would be taken over, and what not; changes nothing
+  adopt shadow [FILE]    compare each node with what Holdfast would want there, while LINSTOR runs
+  adopt switch           stop LINSTOR's daemons and start Holdfast's, on all nodes
+  adopt back             write LINSTOR's database from Holdfast's, and start LINSTOR's daemons
+  adopt status           say where the cluster stands, and how to go on
+FILE is LINSTOR's H2 file (*.mv.db), an SQL script of it, or the JSON of 'linstor-database export-db'.
+Without FILE the database that linstor.toml names is read, of whichever kind it is.
+Options:
+  --without NODE,...     leave nodes that are away as they are; repeat the command when they are back
+  --accept               go on in spite of the differences and notes that were shown
+  --ssh COMMAND          how nodes are reached (default: ` + defaultSSH + `)`
+
+const defaultSSH = "ssh -l root -o BatchMode=yes -o ConnectTimeout=10"
+
+// adoption is the subcommand "adopt". It takes the daemon's settings from where the units have them.
+func adoption(st daemon.Streams, args []string) int {
+	s := &switchover.Switchover{Run: execute, Local: isLocal, Program: readProgram, Version: version.Get().String(), Agree: agree, Out: st.Out}
+	stage, file, err := adoptArguments(s, args)
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Fprintln(st.Out, adoptUsage)
+		return daemon.ExitOK
+	}
+	if err != nil {
+		return daemon.Fail(st.Err, daemon.ExitUsage, program, fmt.Errorf("%w\n%s", err, adoptUsage))
+	}
+	c, err := load(nil)
+	if code, goOn := daemon.Opening(st, program, s.Version, c, err); !goOn {
+		return code
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	db := databases{settings: c, dir: filepath.Join(filepath.Dir(c.DB.Path), "adopt"), out: st.Out}
+	s.Databases, s.Checkpoint = db, filepath.Join(db.dir, "checkpoint.json")
+	if err := runStage(ctx, s, db, stage, file); err != nil {
+		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
+	}
+	return daemon.ExitOK
 }
 
-// tell prints the numbers of objects, and what is not taken over.
-func (t *taken) tell(out io.Writer) {
-	w := t.world
-	fmt.Fprintf(out, "taken over from LINSTOR %s: %d nodes, %d storage pools, %d resource groups, %d resource definitions, %d resources, %d remotes, %d schedules\n",
-		t.version, w.Nodes.Len(), w.Pools.Len(), w.Groups.Len(), w.Definitions.Len(), w.Resources.Len(), w.Remotes.Len(), w.Schedules.Len())
-	for _, f := range t.findings {
-		fmt.Fprintf(out, "note: %s\n", f)
+// adoptArguments reads options, which may stand anywhere, into s.
+func adoptArguments(s *switchover.Switchover, args []string) (stage, file string, err error) {
+	flags := flag.NewFlagSet("adopt", flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.BoolVar(&s.Accept, "accept", false, "")
+	flags.Func("without", "", func(v string) error { s.Without = append(s.Without, strings.Split(v, ",")...); return nil })
+	ssh := flags.String("ssh", "", "")
+	var words []string
+	for err = flags.Parse(args); err == nil && flags.NArg() > 0; err = flags.Parse(flags.Args()[1:]) {
+		words = append(words, flags.Arg(0))
 	}
+	if err != nil {
+		return "", "", err
+	}
+	if len(words) == 0 {
+		return "", "", errors.New("the stage is missing")
+	}
+	s.SSH = strings.Fields(cmp.Or(strings.TrimSpace(*ssh), defaultSSH))
+	if most := map[string]int{"look": 2, "shadow": 2, "switch": 1, "back": 1, "status": 1}[words[0]]; len(words) > most {
+		return "", "", fmt.Errorf("%q is not expected", words[most])
+	}
+	return words[0], strings.Join(words[1:], ""), nil
 }
 
-// marker is how far into a document its kind is told at the latest.
-const marker = 4096
-
-// ofLinstor turns an export of LINSTOR into one of ours. Other input stays as it is, and
-// nothing is taken then.
-func ofLinstor(in io.Reader) (io.Reader, *taken, error) {
-	r := bufio.NewReaderSize(in, marker)
-	head, _ := r.Peek(marker) // a short document is all there is
-	if !strings.Contains(string(head), `"linstor_version"`) {
-		return r, nil, nil
+func runStage(ctx context.Context, s *switchover.Switchover, db databases, stage, file string) (err error) {
+	switch stage {
+	case "look", "shadow":
+		t, err := readLinstor(ctx, cmp.Or(file, h2File(db.settings)), db.settings.MasterPassphrase)
+		if err != nil {
+			return err
+		}
+		if stage == "look" {
+			t.tell(s.Out)
+			return nil
+		}
+		return s.Shadow(ctx, t.Cluster)
+	case "switch":
+		err = exclusively(db.dir, func() error { return s.Switch(ctx) })
+	case "back":
+		err = exclusively(db.dir, func() error { return s.Back(ctx) })
 	}
-	dump, err := adopt.Read(r)
-	if err != nil {
-		return nil, nil, err
+	now, unknown := s.Stage()
+	if unknown == nil {
+		fmt.Fprintln(s.Out, now.Explain())
 	}
-	exported := time.UnixMilli(dump.Exported)
-	tx := model.NewWorld().Begin(model.Env{Now: exported, NewUUID: uuid.NewString, Actor: "import"})
-	findings, err := adopt.Convert(dump, tx)
-	if err != nil {
-		return nil, nil, err
-	}
-	changes, err := tx.Changes()
-	if err != nil {
-		return nil, nil, err
-	}
-	records := make([]store.Record, 0, len(changes))
-	for _, c := range changes {
-		records = append(records, store.Record{Kind: c.Kind, Key: c.Key, Data: c.Data})
-	}
-	var out bytes.Buffer
-	err = dbtool.Write(&out, store.Snapshot{Rev: 1, Records: records}, exported)
-	return &out, &taken{version: dump.Version, world: tx.Commit(1), findings: findings}, err
+	return cmp.Or(err, unknown)
 }
 
-// look tells what would be taken over, and changes nothing.
-func (d dbCommand) look(ctx context.Context) error {
-	in, closing, err := d.input(ctx)
-	if err != nil {
-		return err
+// h2File is the file of LINSTOR's embedded database, where the settings name that; a copy of it
+// can be read while LINSTOR runs.
+func h2File(c *conf.Controller) string {
+	path, ok := strings.CutPrefix(cmp.Or(c.DB.URL, "jdbc:h2:/var/lib/linstor/linstordb"), "jdbc:h2:")
+	if !ok {
+		return ""
 	}
-	defer closing()
-	_, t, err := ofLinstor(in)
-	if err != nil {
-		return err
-	}
-	if t == nil {
-		return fault.New(v1.FailInvalidDbExportFile, "The file is no export of LINSTOR.").Because("field 'linstor_version' is missing").
-			Fix("Write one on LINSTOR's controller: stop it, then 'linstor-database export-db FILE'.")
-	}
-	t.tell(d.Out)
-	return nil
+	path, _, _ = strings.Cut(strings.TrimPrefix(path, "file:"), ";")
+	return path + h2Suffix
 }

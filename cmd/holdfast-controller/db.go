@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,9 +29,8 @@ const dbUsage = `write one of
                                 FILE may also be what LINSTOR's 'linstor-database export-db' has written
   db rewind [--force] TIME      put the state of a moment in place, such as "2026-12-24 18:00", from the
                                 automatic copies beside the database and the changes since
-  db look FILE                  tell what would be taken over of LINSTOR's export; changes nothing
-                                FILE is linstor to have LINSTOR's own program on this host read its
-                                database, be it H2, PostgreSQL, MariaDB, etcd or in Kubernetes
+  db move [--force]             take the running controller to the database that linstor.toml names by
+                                now; calls wait meanwhile
   db give-back EXPORT FILE      write the records as LINSTOR's 'linstor-database import-db' takes them;
                                 EXPORT is what LINSTOR wrote before the cluster was taken over
 The options of the daemon, such as -c DIR or --set db.path=FILE, come before FILE.`
@@ -68,15 +68,12 @@ func database(st daemon.Streams, args []string) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	d := dbCommand{Streams: st, asJSON: asJSON, force: force, files: c.Rest}
-	if verb != "look" { // on LINSTOR's controller the settings name LINSTOR's database
-		place, done, err := placeOf(ctx, c)
-		if err != nil {
-			return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
-		}
-		defer done()
-		d.place = place
+	place, done, err := placeOf(ctx, c)
+	if err != nil {
+		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
 	}
+	defer done()
+	d := dbCommand{Streams: st, place: place, asJSON: asJSON, force: force, files: c.Rest}
 	switch verb {
 	case "check":
 		err = d.check(ctx)
@@ -88,8 +85,8 @@ func database(st daemon.Streams, args []string) int {
 		err = d.restore(ctx)
 	case "rewind":
 		err = d.rewind(ctx, filepath.Dir(c.DB.Path))
-	case "look":
-		err = d.look(ctx)
+	case "move":
+		err = d.move(ctx, c)
 	case "give-back":
 		err = d.giveBack(ctx, c.MasterPassphrase)
 	default:
@@ -219,38 +216,35 @@ func secretFile(path string, write func(io.Writer) error) error {
 	return err
 }
 
-// input opens the one file of a command; "-" is standard input.
-func (d dbCommand) input(ctx context.Context) (in io.Reader, closing func(), err error) {
+// input reads the one file of a command; "-" is standard input.
+func (d dbCommand) input() ([]byte, error) {
 	if len(d.files) != 1 {
-		return nil, nil, &conf.UsageError{What: dbUsage}
+		return nil, &conf.UsageError{What: dbUsage}
 	}
 	if d.files[0] == "-" {
-		return d.In, func() {}, nil
+		return io.ReadAll(d.In)
 	}
-	if isLinstor(d.files[0]) {
-		return fromLinstor(ctx)
-	}
-	f, err := os.Open(d.files[0])
+	content, err := os.ReadFile(d.files[0])
 	if err != nil {
-		return nil, nil, fmt.Errorf("open the export file: %w", err)
+		return nil, fmt.Errorf("open the export file: %w", err)
 	}
-	return f, func() { _ = f.Close() }, nil
+	return content, nil
 }
 
 func (d dbCommand) restore(ctx context.Context) error {
-	in, closing, err := d.input(ctx)
+	content, err := d.input()
 	if err != nil {
 		return err
 	}
-	defer closing()
-	in, adopted, err := ofLinstor(in)
+	if !ofLinstor(content) {
+		return d.putInPlace(ctx, bytes.NewReader(content))
+	}
+	t, err := convert(content, "")
 	if err != nil {
 		return err
 	}
-	if adopted != nil {
-		adopted.tell(d.Out)
-	}
-	return d.putInPlace(ctx, in)
+	t.tell(d.Out)
+	return d.putInPlace(ctx, &t.document)
 }
 
 // putInPlace replaces the database by a document, and says what comes next.

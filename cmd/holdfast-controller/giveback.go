@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -27,23 +28,14 @@ func (d dbCommand) giveBack(ctx context.Context, passphrase string) error {
 	if len(d.files) != 2 {
 		return &conf.UsageError{What: dbUsage}
 	}
-	was, err := os.Open(d.files[0])
-	if err != nil {
-		return fmt.Errorf("open LINSTOR's export: %w", err)
-	}
-	defer was.Close() // it was only read
 	w, err := worldOf(ctx, d.place, d.Out)
 	if err != nil {
 		return err
 	}
-	env := adopt.Env{Now: time.Now(), NewUUID: uuid.NewString}
-	if env.Crypt, err = forLinstor(w, passphrase); err != nil {
-		return err
-	}
 	var findings []adopt.Finding
 	err = secretFile(d.files[1], func(out io.Writer) (err error) {
-		findings, err = adopt.GiveBack(w, was, env, out)
-		return err
+		findings, err = writeForLinstor(w, d.files[0], passphrase, out)
+		return errors.Join(err, adopt.Blocked(findings))
 	})
 	if err != nil {
 		return err
@@ -53,6 +45,20 @@ func (d dbCommand) giveBack(ctx context.Context, passphrase string) error {
 		fmt.Fprintf(d.Out, "note: %s\n", f)
 	}
 	return nil
+}
+
+// writeForLinstor writes a world in the form of an export that LINSTOR has made.
+func writeForLinstor(w *model.World, export, passphrase string, out io.Writer) ([]adopt.Finding, error) {
+	was, err := os.Open(export)
+	if err != nil {
+		return nil, fmt.Errorf("open LINSTOR's export: %w", err)
+	}
+	defer was.Close() // it was only read
+	env := adopt.Env{Now: time.Now(), NewUUID: uuid.NewString}
+	if env.Crypt, err = forLinstor(w, passphrase); err != nil {
+		return nil, err
+	}
+	return adopt.GiveBack(w, was, env, out)
 }
 
 // worldOf reads a database as a whole. One that cannot be read completely is given to nobody.
@@ -104,10 +110,9 @@ func forLinstor(w *model.World, passphrase string) (*crypt.Record, error) {
 	if passphrase == "" {
 		return nil, nil
 	}
-	key, err := crypt.Unlock(*r, passphrase)
+	key, err := masterKey(*r, passphrase)
 	if err != nil {
-		return nil, fault.New(v1.FailInvalidCryptPassphrase, "The master key cannot be opened; nothing was written.").Because("%v", err).
-			Fix("Correct the master passphrase in MASTER_PASSPHRASE, or leave it out.").Wrap(err)
+		return nil, err
 	}
 	out, err := key.WrapForUpstream(passphrase, func(n int) []byte {
 		b := make([]byte, n)
@@ -115,4 +120,13 @@ func forLinstor(w *model.World, passphrase string) (*crypt.Record, error) {
 		return b
 	})
 	return &out, err
+}
+
+func masterKey(r crypt.Record, passphrase string) (crypt.Key, error) {
+	key, err := crypt.Unlock(r, passphrase)
+	if err != nil {
+		return key, fault.New(v1.FailInvalidCryptPassphrase, "The master key cannot be opened; nothing was written.").Because("%v", err).
+			Fix("Correct the master passphrase in MASTER_PASSPHRASE.").Wrap(err)
+	}
+	return key, nil
 }

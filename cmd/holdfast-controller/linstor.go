@@ -1,69 +1,98 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
-	"errors"
-	"io"
+	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
-	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
 )
 
-// linstorWord stands for a FILE: LINSTOR's own program reads its database then, whichever kind that
-// is of.
-const linstorWord = "linstor"
+// linstorHome is where LINSTOR's packages have its programs and libraries.
+const linstorHome = "/usr/share/linstor-server"
 
-// exporter is LINSTOR's program for exports.
-var exporter = "/usr/share/linstor-server/bin/" + upstreamTool
+// A file of the database H2 is named with h2Suffix and begins with h2Magic.
+const (
+	h2Suffix = ".mv.db"
+	h2Magic  = "H:2,"
+)
 
-// exportPatience is how long it may take: it starts a virtual machine first.
-const exportPatience = 10 * time.Minute
-
-// fromLinstor has LINSTOR export its database. What it writes has all secrets of the cluster, and is
-// removed by closing.
-func fromLinstor(ctx context.Context) (in io.Reader, closing func(), err error) {
-	missing := fault.New(v1.FailInvalidDbExportFile, "LINSTOR's database cannot be read.").
-		Fix("Call this on LINSTOR's controller, or name a file that 'linstor-database export-db FILE' has written there.")
-	own, err := os.Executable()
-	if err != nil {
-		return nil, nil, err
+// readLinstor converts a file with LINSTOR's database; without a file LINSTOR's own program reads
+// its database, of whichever kind that is.
+func readLinstor(ctx context.Context, file, passphrase string) (_ *taken, err error) {
+	var content []byte
+	if file == "" {
+		content, err = exportLinstor(ctx)
+	} else if content, err = os.ReadFile(file); err != nil {
+		return nil, unreadable(err)
 	}
-	tool, err := filepath.EvalSymlinks(exporter)
-	if err != nil {
-		return nil, nil, missing.Because("%v", err)
-	}
-	if us, err := filepath.EvalSymlinks(own); err == nil && us == tool {
-		return nil, nil, missing.Because("%s belongs to Holdfast here", exporter)
-	}
-	dir, err := os.MkdirTemp("", "holdfast-linstor-") // for root alone
-	if err != nil {
-		return nil, nil, err
-	}
-	remove := func() { _ = os.RemoveAll(dir) }
-	file := filepath.Join(dir, "export.json")
-	ctx, cancel := context.WithTimeout(ctx, exportPatience)
-	defer cancel()
-	var f *os.File
-	said, err := exec.CommandContext(ctx, tool, "export-db", file).CombinedOutput()
-	if err == nil {
-		f, err = os.Open(file)
+	if bytes.HasPrefix(content, []byte(h2Magic)) {
+		content, err = h2Script(ctx, content)
 	}
 	if err != nil {
-		remove()
-		lines := strings.Split(strings.TrimSpace(string(said)), "\n")
-		return nil, nil, fault.New(v1.FailInvalidDbExportFile, "LINSTOR could not export its database.").Because("%v: %s", err, lines[len(lines)-1]).Wrap(err).
-			Fix("An H2 database takes one program at a time: 'systemctl stop linstor-controller' first. Volumes go on meanwhile.")
+		return nil, err
 	}
-	return f, func() { _ = f.Close(); remove() }, nil
+	return convert(content, passphrase)
 }
 
-// isLinstor tells whether a FILE is the word; a file of that name goes first.
-func isLinstor(name string) bool {
-	_, err := os.Stat(name)
-	return name == linstorWord && errors.Is(err, os.ErrNotExist)
+func unreadable(cause error) error {
+	return fault.New(v1.FailInvalidDbExportFile, "LINSTOR's database cannot be read.").Because("%v", cause).
+		Fix("Run this as root on the host of LINSTOR's controller, or name a file that 'linstor-database export-db FILE' has written there.")
+}
+
+// linstorDatabase runs LINSTOR's program for exports and imports.
+func linstorDatabase(ctx context.Context, verb, file string) error {
+	tool, err := filepath.EvalSymlinks(filepath.Join(linstorHome, "bin", upstreamTool))
+	if err != nil {
+		return err
+	}
+	if filepath.Base(tool) == program {
+		return fmt.Errorf("%s belongs to Holdfast here", upstreamTool)
+	}
+	return succeed(ctx, tool, verb, file)
+}
+
+func exportLinstor(ctx context.Context) ([]byte, error) {
+	return written(func(file string) error { return linstorDatabase(ctx, "export-db", file) })
+}
+
+// h2Script has the H2 of LINSTOR's installation turn a copy of its file into SQL.
+func h2Script(ctx context.Context, content []byte) ([]byte, error) {
+	return written(func(file string) error {
+		if err := os.WriteFile(file+h2Suffix, content, 0o600); err != nil {
+			return err
+		}
+		var first error
+		// User and password are the same, and public, in LINSTOR's two defaults.
+		for _, login := range []string{"linstor", ""} {
+			err := succeed(ctx, "java", "-cp", linstorHome+"/lib/*", "org.h2.tools.Script", "-url", "jdbc:h2:"+file, "-user", login, "-password", login, "-script", file)
+			if err == nil {
+				return nil
+			}
+			first = cmp.Or(first, err)
+		}
+		return first
+	})
+}
+
+// written gives what a program writes to a file, in a folder for this user alone that is removed
+// afterwards: the file has all secrets of the cluster.
+func written(write func(file string) error) (content []byte, err error) {
+	dir, err := os.MkdirTemp("", "holdfast-linstor-")
+	if err != nil {
+		return nil, unreadable(err)
+	}
+	defer os.RemoveAll(dir)
+	file := filepath.Join(dir, "export")
+	if err = write(file); err == nil {
+		content, err = os.ReadFile(file)
+	}
+	if err != nil {
+		return nil, unreadable(err)
+	}
+	return content, nil
 }

@@ -46,6 +46,8 @@ func run(st daemon.Streams, args []string) int {
 			return daemon.ShowConfig(st, program, version.Get().String(), args[1:], func(a []string) (daemon.Settings, error) { return load(a) })
 		case "db":
 			return database(st, args[1:])
+		case "adopt":
+			return adoption(st, args[1:])
 		case "member":
 			return membership(st, args[1:])
 		}
@@ -75,7 +77,8 @@ func run(st daemon.Streams, args []string) int {
 	}
 	return daemon.Run(log, daemon.Systemd(log, alive), func(ctx context.Context, ready func(string)) error {
 		cfg.Ready = ready
-		return controller.Run(ctx, cfg)
+		controller.CollectSeldom()
+		return (&pausable{settings: c, reload: func() (*conf.Controller, error) { return load(args) }, cfg: cfg}).run(ctx)
 	})
 }
 

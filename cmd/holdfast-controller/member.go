@@ -11,21 +11,24 @@ import (
 	"path/filepath"
 	"syscall"
 	"text/tabwriter"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/conf"
 	"github.com/holdfast-storage/holdfast/internal/daemon"
+	"github.com/holdfast-storage/holdfast/internal/statefile"
 	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
 	"github.com/holdfast-storage/holdfast/internal/store/etcd/member"
 	"github.com/holdfast-storage/holdfast/internal/version"
 )
 
 const memberUsage = `write one of
-  member init [ADDRESS]         let this host's controller be the first of several; it must be stopped
+  member init [ADDRESS]         let this host's controller be the first of several
   member add NAME [ADDRESS]     let a host join, and print the invitation for it
   member join                   join with an invitation, which is read from standard input
   member remove NAME            go on without a host
   member list                   show the members
   member alone                  go on where more than half of the members are lost for good
+  member dissolve               take the last member, which runs, back to the file of SQLite
 ADDRESS is where the other controllers reach the host; without it they use its name.
 The options of the daemon, such as -c DIR, come before NAME.`
 
@@ -63,6 +66,8 @@ func membership(st daemon.Streams, args []string) int {
 		err = m.list(ctx)
 	case verb == "alone" && n == 0:
 		err = m.alone(ctx)
+	case verb == "dissolve" && n == 0:
+		err = m.dissolve(ctx)
 	default:
 		err = &conf.UsageError{What: memberUsage}
 	}
@@ -93,38 +98,77 @@ func (m memberCommand) create(ctx context.Context) error {
 	if len(m.c.Rest) == 1 {
 		address = m.c.Rest[0]
 	}
-	var cluster bytes.Buffer
-	if _, err := os.Stat(m.c.DB.Path); err == nil {
-		r, err := dbtool.Check(ctx, m.c.DB.Path)
-		if err == nil && r.InUseBy != "" {
-			err = fmt.Errorf("the controller runs (%s); stop it first, and start it again afterwards", r.InUseBy)
-		}
-		if err == nil {
-			_, err = dbtool.Export(ctx, m.c.DB.Path, &cluster)
-		}
-		if err != nil {
-			return err
-		}
+	if m.folder.Present() {
+		return fmt.Errorf("this host is a member already (%s); see 'holdfast-controller member list'", m.folder)
 	}
-	if err := m.folder.Create(name, address); err != nil {
-		return err
+	found := func(state pausedState) error { return m.found(ctx, name, address, state.Export) }
+	next := "Now"
+	if err = whilePaused(ctx, m.c, found); errors.Is(err, errNotRunning) {
+		next, err = "Start the controller; then", m.whileStopped(ctx, found)
 	}
-	if err := m.fill(ctx, &cluster); err != nil {
-		return errors.Join(err, os.RemoveAll(string(m.folder)))
-	}
-	fmt.Fprintf(m.Out, "The database is in %s from now on. Start the controller; then 'holdfast-controller member add NAME' lets others join.\n", m.folder)
-	return nil
-}
-
-func (m memberCommand) fill(ctx context.Context, cluster *bytes.Buffer) error {
-	db, err := m.folder.Open(ctx, quietly())
 	if err != nil {
 		return err
 	}
-	if cluster.Len() > 0 {
-		_, err = dbtool.Server{Name: string(m.folder), Store: db, Former: m.c.DB.Path}.Import(ctx, cluster, false)
+	fmt.Fprintf(m.Out, "The database is in %s from now on. %s 'holdfast-controller member add NAME' lets others join.\n", m.folder, next)
+	return nil
+}
+
+// whileStopped is whilePaused for a controller that does not run, or never has.
+func (m memberCommand) whileStopped(ctx context.Context, move func(pausedState) error) error {
+	if _, err := os.Stat(m.c.DB.Path); errors.Is(err, os.ErrNotExist) {
+		return move(pausedState{})
 	}
-	return errors.Join(err, db.Close())
+	state, err := finalState(ctx, m.c)
+	if err != nil {
+		return err
+	}
+	return move(state)
+}
+
+// found fills a new folder, which gets its name last: no controller starts on a part of the cluster.
+func (m memberCommand) found(ctx context.Context, name, address string, export []byte) error {
+	draft := m.folder + ".new"
+	if err := os.RemoveAll(string(draft)); err != nil {
+		return fmt.Errorf("remove what a former attempt has left: %w", err)
+	}
+	defer os.RemoveAll(string(draft))
+	if err := draft.Create(name, address); err != nil {
+		return err
+	}
+	db, err := draft.Open(ctx, quietly())
+	if err != nil {
+		return err
+	}
+	if len(export) > 0 {
+		_, err = dbtool.Server{Name: string(m.folder), Store: db}.Move(ctx, bytes.NewReader(export), false)
+	}
+	if err = errors.Join(err, db.Close()); err != nil {
+		return err
+	}
+	return statefile.Rename(string(draft), string(m.folder))
+}
+
+// dissolve puts the members' folder aside once the file of SQLite has its content.
+func (m memberCommand) dissolve(ctx context.Context) error {
+	all, err := m.folder.List(ctx)
+	if err != nil {
+		return err
+	}
+	if len(all) > 1 {
+		return fmt.Errorf("there are %d members; remove the others first with 'holdfast-controller member remove NAME'", len(all))
+	}
+	aside := string(m.folder) + "-until-" + time.Now().UTC().Format("20060102T150405Z")
+	err = whilePaused(ctx, m.c, func(state pausedState) error {
+		if _, err := dbtool.File(m.c.DB.Path).Move(ctx, bytes.NewReader(state.Export), true); err != nil {
+			return err
+		}
+		return statefile.Rename(string(m.folder), aside)
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(m.Out, "The database is in %s from now on; %s can be removed.\n", m.c.DB.Path, aside)
+	return nil
 }
 
 func (m memberCommand) add(ctx context.Context) error {

@@ -43,6 +43,9 @@ func run(st daemon.Streams, args []string) int {
 	if len(args) > 0 && args[0] == ebs.Name {
 		return cloudVolumes(st, args[1:])
 	}
+	if len(args) > 0 && args[0] == shadowCommand {
+		return shadow(st, args[1:])
+	}
 	build := version.Get().String()
 	s, err := load(args)
 	if err == nil {

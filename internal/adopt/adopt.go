@@ -29,6 +29,28 @@ type Finding struct {
 	Why    string
 	// Do says what an administrator can do about it; empty where nothing is needed.
 	Do string
+	// Blocks tells that data would be out of reach afterwards, so that the cluster must not change hands.
+	Blocks bool
+}
+
+// Blocked is an error for the first finding that blocks; nil if there is none.
+func Blocked(findings []Finding) error {
+	i := slices.IndexFunc(findings, func(f Finding) bool { return f.Blocks })
+	if i < 0 {
+		return nil
+	}
+	return fault.New(v1.FailInvalidRequest, "The cluster cannot change hands.").Because("%s: %s", findings[i].Object, findings[i].Why).Fix("%s", findings[i].Do)
+}
+
+// layerFindings tells of layers whose devices one product cannot take from the other.
+func layerFindings(object string, stack []v1.LayerType) (out []Finding) {
+	for _, l := range stack {
+		if l != v1.LayerTypeDrbd && l != v1.LayerTypeLuks && l != v1.LayerTypeStorage {
+			out = append(out, Finding{Object: object, Why: "its layer " + string(l) + " cannot be handed over",
+				Do: "Move its data to a replica without that layer first.", Blocks: true})
+		}
+	}
+	return out
 }
 
 // String puts a finding into one sentence.
@@ -42,12 +64,15 @@ func (f Finding) String() string {
 
 // Dump is a database of LINSTOR.
 type Dump struct {
-	Version  string `json:"linstor_version"`
-	Exported int64  `json:"export_timestamp_ms"`
-	Tables   []struct {
-		Name string            `json:"name"`
-		Data []json.RawMessage `json:"data"`
-	} `json:"tables"`
+	Version  string      `json:"linstor_version"`
+	Exported int64       `json:"export_timestamp_ms"`
+	Tables   []DumpTable `json:"tables"`
+}
+
+// DumpTable is a table of LINSTOR; each row is a JSON object by the lower-case names of its columns.
+type DumpTable struct {
+	Name string            `json:"name"`
+	Data []json.RawMessage `json:"data"`
 }
 
 // Read reads a database that linstor-database has exported.

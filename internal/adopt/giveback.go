@@ -45,8 +45,11 @@ func GiveBack(w *model.World, was io.Reader, env Env, out io.Writer) ([]Finding,
 	if err != nil {
 		return nil, err
 	}
-	g := &giving{w: w, env: env, was: doc, rows: map[string][]row{}, props: map[string]map[string]string{}}
-	for _, step := range []func(){g.controller, g.nodes, g.pools, g.groups, g.definitions, g.replicas, g.snapshots, g.connections, g.others, g.properties, g.rights} {
+	g := &giving{w: w, env: env, was: doc, rows: map[string][]row{}, props: map[string]map[string]string{}, index: map[string]map[string]row{}}
+	for _, name := range slices.Concat(ownTables(), dependentTables()) {
+		g.rows[name] = []row{} // or the last object of a kind would come back after its deletion
+	}
+	for _, step := range []func(){g.controller, g.nodes, g.pools, g.groups, g.definitions, g.replicas, g.snapshots, g.connections, g.others, g.tokens, g.properties, g.rights} {
 		step()
 	}
 	slices.SortStableFunc(g.findings, func(a, b Finding) int { return strings.Compare(a.Object, b.Object) })
@@ -77,7 +80,7 @@ func parseDocument(r io.Reader) (*document, error) {
 		return nil, refuse("%v", err)
 	}
 	for _, name := range ownTables() {
-		if !slices.ContainsFunc(d.tables, func(t table) bool { return t.Name == name }) {
+		if _, ok := d.table(name); !ok {
 			return nil, refuse("it has no table %s", name)
 		}
 	}
@@ -105,6 +108,20 @@ func ownTables() []string {
 		"KEY_VALUE_STORE", "FILES", "S3_REMOTES", "LINSTOR_REMOTES", "EBS_REMOTES", "SCHEDULES"}
 }
 
+// dependentTables refer to layers and volumes, and Holdfast writes no rows for them.
+func dependentTables() []string {
+	return []string{"LAYER_BCACHE_VOLUMES", "LAYER_CACHE_VOLUMES", "LAYER_WRITECACHE_VOLUMES", "VOLUME_CONNECTIONS"}
+}
+
+// table finds the rows of a table, and tells whether this version of LINSTOR has it.
+func (d *document) table(name string) ([]row, bool) {
+	i := slices.IndexFunc(d.tables, func(t table) bool { return t.Name == name })
+	if i < 0 {
+		return nil, false
+	}
+	return d.tables[i].Data, true
+}
+
 // giving is the state of one GiveBack.
 type giving struct {
 	w    *model.World
@@ -118,6 +135,8 @@ type giving struct {
 	layer int
 	// paths are those of objects that rights are kept for.
 	paths []string
+	// index has the former rows by table and key columns, then by the values of these columns.
+	index map[string]map[string]row
 }
 
 func (g *giving) find(object, why, do string) {
@@ -143,17 +162,23 @@ func (g *giving) put(name string, keys []string, r row) {
 
 // old finds the row that an object had; nil for none.
 func (g *giving) old(name string, keys []string, r row) row {
-	for _, t := range g.was.tables {
-		if t.Name != name {
-			continue
-		}
-		for _, old := range t.Data {
-			if !slices.ContainsFunc(keys, func(k string) bool { return fmt.Sprint(old[k]) != fmt.Sprint(r[k]) }) {
-				return old
-			}
+	by := name + " " + strings.Join(keys, " ")
+	if g.index[by] == nil {
+		rows, _ := g.was.table(name)
+		g.index[by] = make(map[string]row, len(rows))
+		for _, old := range slices.Backward(rows) {
+			g.index[by][old.key(keys)] = old
 		}
 	}
-	return nil
+	return g.index[by][r.key(keys)]
+}
+
+func (r row) key(columns []string) string {
+	var b strings.Builder
+	for _, c := range columns {
+		fmt.Fprint(&b, r[c], "\x00")
+	}
+	return b.String()
 }
 
 // uuid keeps the identity that an object had in a table, or makes one.

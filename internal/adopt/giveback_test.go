@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/adopt"
+	"github.com/holdfast-storage/holdfast/internal/model"
 )
 
 // sample is LINSTOR's export that the tests take over; HOLDFAST_LINSTOR_EXPORT names another one.
@@ -111,5 +113,28 @@ func TestThereAndBack(t *testing.T) {
 				t.Errorf("%s has    %s", name, r)
 			}
 		}
+	}
+}
+
+// TestChangesGoBack: the last remote stays deleted, LINSTOR's token survives both ways, and a reader's
+// token does not become a token with all rights.
+func TestChangesGoBack(t *testing.T) {
+	was := regexp.MustCompile(`"tables"\s*:\s*\[`).ReplaceAll(sample(t), []byte(`$0{"name":"AUTH_TOKENS","data":[
+		{"id":7,"token_hash":"ab12","description":"csi","is_active":true,"created_at":1000,"expires_at":9000,"ip_filter":"10.0.0.1","is_user_token":false}]},`))
+	d, err := adopt.Read(bytes.NewReader(was))
+	tx := converted(t, d, err)
+	if token, ok := tx.TokenOf("ab12"); !ok || !token.Valid(time.Unix(8, 0)) || token.Valid(time.Unix(9, 0)) || token.Address != "10.0.0.1" {
+		t.Errorf("LINSTOR's token is %+v", token)
+	}
+	tx.AddToken(&model.Token{Hash: "cd34", Description: "dashboard", Role: "reader"})
+	tx.DeleteRemote("offsite")
+	var out bytes.Buffer
+	findings, err := adopt.GiveBack(tx.World, bytes.NewReader(was), adopt.Env{Crypt: tx.Crypt()}, &out)
+	if err != nil || len(findings) != 1 || !strings.Contains(findings[0].Object, "dashboard") {
+		t.Errorf("findings: %v, %v", findings, err)
+	}
+	got := rowsOf(t, out.Bytes())
+	if len(got["S3_REMOTES"]) > 0 || !slices.Equal(got["AUTH_TOKENS"], rowsOf(t, was)["AUTH_TOKENS"]) {
+		t.Errorf("remotes: %q\ntokens: %q", got["S3_REMOTES"], got["AUTH_TOKENS"])
 	}
 }

@@ -46,8 +46,9 @@ func (g *giving) controller() {
 	if c := g.env.Crypt; c != nil {
 		g.set("/CTRL", "", map[string]string{cryptHash: c.Hash, cryptKey: c.Key, cryptSalt: c.Salt})
 	} else if g.w.Crypt() != nil {
-		g.find("the controller", "the master passphrase is kept in a way that LINSTOR cannot read, and is left out; encrypted volumes and remotes cannot be used without it",
-			"Repeat this with the master passphrase in the environment variable MASTER_PASSPHRASE.")
+		g.findings = append(g.findings, Finding{Object: "the controller", Blocks: true,
+			Why: "the master key has to be wrapped anew for LINSTOR, or encrypted volumes and remotes could not be used there",
+			Do:  "Repeat this with the master passphrase in the environment variable MASTER_PASSPHRASE."})
 	}
 }
 

@@ -124,6 +124,9 @@ func (g *giving) others() {
 		g.put("SCHEDULES", []string{"name"}, r)
 		g.paths = append(g.paths, "/schedule/"+key(s.Name))
 	}
+	for t := range g.w.Targets.All {
+		g.find(quoted("target", t.ID), "LINSTOR does not move targets to another node when their node fails", "Install drbd-reactor and LINSTOR Gateway on the nodes.")
+	}
 	g.remotes()
 }
 
@@ -217,6 +220,10 @@ func (g *giving) still(at string) bool {
 
 // rights lets everybody use what is new, as LINSTOR does, and forgets those of what is gone.
 func (g *giving) rights() {
+	present := make(map[string]bool, len(g.paths))
+	for _, path := range g.paths {
+		present[path] = true
+	}
 	for i, t := range g.was.tables {
 		if t.Name != "SEC_OBJECT_PROTECTION" && t.Name != "SEC_ACL_MAP" {
 			continue
@@ -224,7 +231,7 @@ func (g *giving) rights() {
 		known, kept := map[string]bool{}, t.Data[:0:0]
 		for _, r := range t.Data {
 			path := fmt.Sprint(r["object_path"])
-			if strings.HasPrefix(path, "/sys/") || slices.Contains(g.paths, path) {
+			if strings.HasPrefix(path, "/sys/") || present[path] {
 				kept, known[path] = append(kept, r), true
 			}
 		}

@@ -146,6 +146,7 @@ func (g *giving) resource(at place, uuid string, flags int, created *time.Time) 
 
 // layers writes the layers of a replica, or of a part of a snapshot, from top to bottom.
 func (g *giving) layers(at place, object string, stack []v1.LayerType, diskless bool, drbd *model.ReplicaDRBD, volumes []model.Volume) {
+	g.findings = append(g.findings, layerFindings(object, stack)...)
 	parent := -1
 	for _, kind := range stack {
 		id := g.addLayer(at, kind, parent, "")
@@ -160,8 +161,6 @@ func (g *giving) layers(at place, object string, stack []v1.LayerType, diskless 
 			for _, v := range volumes {
 				g.storage(id, at, v.Number, v.Pool)
 			}
-		default:
-			g.find(object, "its layer "+string(kind)+" cannot be given back yet", "Move its data to a volume without that layer first.")
 		}
 		parent = id
 	}

@@ -55,6 +55,7 @@ func (c *conversion) others() error {
 			KeepLocal: limit(r.KeepLocal), KeepRemote: limit(r.KeepRemote), RetryOnFail: r.OnFailure == retry, MaxRetries: limit(r.MaxRetries)})
 	}
 	c.remotes()
+	c.tokens()
 	return nil
 }
 

@@ -256,6 +256,7 @@ func (c *conversion) resource(r resourceRow, l *layers, volumes []volumeRow) err
 		res.Volumes = append(res.Volumes, *v)
 	}
 	slices.SortFunc(res.Volumes, func(a, b model.Volume) int { return a.Number - b.Number })
+	c.findings = append(c.findings, layerFindings(object, l.stack)...)
 	c.unfinished(r, object, name, node)
 	c.tx.PutResource(res)
 	return nil

@@ -35,6 +35,7 @@ type tables struct {
 	EBS               []ebsRow          `table:"EBS_REMOTES" since:"1.20"`
 	Schedules         []scheduleRow     `table:"SCHEDULES" since:"1.17"`
 	Files             []externalFileRow `table:"FILES" since:"1.13"`
+	Tokens            []tokenRow        `table:"AUTH_TOKENS" since:"1.34"`
 }
 
 type nodeRow struct {

@@ -113,7 +113,7 @@ func (a *Agent) Plan(ctx context.Context, set link.Set) []link.PlanStep {
 	seen := a.lookOnce(ctx, set.Resources, pools)
 	var out []link.PlanStep
 	for _, spec := range set.Resources {
-		out = append(out, a.planSteps(ctx, spec, seen)...)
+		out = append(out, a.planResource(ctx, spec, true, seen, nil).shown()...)
 	}
 	if set.Full {
 		out = append(out, a.planForgotten(set)...)
@@ -161,10 +161,10 @@ func (a *Agent) lookOnce(ctx context.Context, resources []link.Resource, pools m
 	return out
 }
 
-func (a *Agent) planSteps(ctx context.Context, spec link.Resource, seen view) []link.PlanStep {
-	p := a.planResource(ctx, spec, true, seen, nil)
+// shown lists the steps, and what is in their way, as users see them.
+func (p *resourcePlan) shown() []link.PlanStep {
 	var out []link.PlanStep
-	resource, _ := link.Subject(spec.Name)
+	resource, _ := link.Subject(p.spec.Name)
 	for _, s := range p.steps {
 		out = append(out, link.PlanStep{Resource: resource, Volume: s.volume, Layer: s.layer,
 			Command: s.String(), Why: s.Why, Effect: string(s.Effect), Destructive: s.Destructive})

@@ -33,6 +33,8 @@ type Env struct {
 	// Satellite runs a command of the satellite's program on this machine; its exit code is
 	// an *Exit.
 	Satellite func(ctx context.Context, words []string) error
+	// Controller does the same with the controller's program.
+	Controller func(ctx context.Context, words []string) error
 	// LookupHost resolves a node's name.
 	LookupHost func(name string) ([]string, error)
 	// Transport replaces the network, for tests; nil is the real one.

@@ -158,8 +158,9 @@ func (c *Controller) Settings() v1.ControllerConfig {
 func (c *Controller) Usage(w io.Writer) {
 	fmt.Fprint(w, `usage: holdfast-controller [options]
        holdfast-controller config show [--json] [options]
-       holdfast-controller db check|repair|export|import ... [options]
-       holdfast-controller member init|add|join|remove|list|alone ... [options]
+       holdfast-controller db check|repair|export|import|move|rewind|give-back ... [options]
+       holdfast-controller member init|add|join|remove|list|alone|dissolve ... [options]
+       holdfast-controller adopt look|shadow|switch|back|status ...
 
 `)
 	c.writeOptions(w)

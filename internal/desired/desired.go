@@ -171,3 +171,16 @@ func fingerprint(r link.Resource, of *model.Resource) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:8])
 }
+
+// Node is everything that a node shall have.
+func Node(w *model.World, node string, fence link.Fence) link.Set {
+	set := link.Set{Fence: fence, Full: true}
+	for p := range w.Pools.Under(node) {
+		set.Pools = append(set.Pools, Pool(w, p))
+	}
+	for r := range w.ResourcesOn(node) {
+		set.Resources = append(set.Resources, Resource(w, r))
+	}
+	set.Resources = append(set.Resources, SnapshotsOn(w, node)...)
+	return set
+}

@@ -174,6 +174,12 @@ type Step struct {
 	// Copies is a device whose content the step copies as a whole, which may take hours; empty
 	// for others. The copy is of one moment only if nothing is written to the device meanwhile.
 	Copies string
+	// Bookkeeping steps write or remove a record, such as an identity mark or a configuration file,
+	// and change no device by themselves.
+	Bookkeeping bool
+	// DryRun is a command that changes nothing and prints what Cmd would change, a line for each
+	// change, even before the earlier steps were taken; nil where the tool has no such mode.
+	DryRun *run.Cmd
 }
 
 // Foreseer is a provider whose PlanDelete takes several rounds, each after a new

@@ -295,7 +295,7 @@ func hostAddress(s stmt, to map[string]string) error {
 const drbdDir = "/var/lib/linstor.d/"
 
 // config reads the configuration: all of it, or the one file after -c.
-func (d *DRBD) config(only string) (map[string]*drbdConf, *run.Result) {
+func (d *DRBD) config(only string, stdin []byte) (map[string]*drbdConf, *run.Result) {
 	files := []string{only}
 	if only == "" {
 		files, _ = d.m.glob(drbdDir + "*.res")
@@ -303,6 +303,9 @@ func (d *DRBD) config(only string) (map[string]*drbdConf, *run.Result) {
 	out := map[string]*drbdConf{}
 	for _, f := range files {
 		data, err := d.m.readFile(f)
+		if f == "-" {
+			data, err = stdin, nil
+		}
 		if err != nil {
 			r := fail(20, "Can not open '%s'.", f)
 			return nil, &r

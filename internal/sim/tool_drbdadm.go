@@ -91,7 +91,7 @@ func (d *DRBD) drbdadm(c run.Cmd) run.Result {
 	case len(o.rest) == 0:
 		return usage(c, "no command")
 	}
-	confs, bad := d.config(o.set["config-file"])
+	confs, bad := d.config(o.set["config-file"], c.Stdin)
 	if bad != nil {
 		return *bad
 	}

@@ -39,6 +39,14 @@ func Remove(paths ...string) error {
 	return nil
 }
 
+// Rename gives a file or folder another name in its directory, durably.
+func Rename(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(to))
+}
+
 // syncDir makes new names in a directory survive a power failure.
 func syncDir(name string) error {
 	d, err := os.Open(name)

@@ -6,7 +6,10 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // growth measures what a cluster ten times as large costs: what asks for one object or for a
@@ -64,4 +67,40 @@ func (b *bench) grown(definitions int) {
 	}
 	more := rss(c.pid) - before
 	b.add("  memory more than at the start", "< 50 MB", fmt.Sprintf("%d MB", more/1000), more < 50_000)
+	rate, _ := c.changes(5000, 32)
+	b.add("  changes, 32 in flight", "≥ 1000/s", fmt.Sprintf("%.0f/s", rate), rate >= 1000)
+}
+
+// changes sets a property of the first definitions, and gives the changes in a second and how long each took.
+func (c started) changes(count, inFlight int) (perSecond float64, took []time.Duration) {
+	client := http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: inFlight}}
+	defer client.CloseIdleConnections()
+	took = make([]time.Duration, count)
+	var g errgroup.Group
+	g.SetLimit(inFlight)
+	began := time.Now()
+	body := fmt.Sprintf(`{"override_props":{"Aux/changed":"%d"}}`, began.UnixNano())
+	for i := range count {
+		g.Go(func() error {
+			defer func(t time.Time) { took[i] = time.Since(t) }(time.Now())
+			r, err := http.NewRequest(http.MethodPut, fmt.Sprintf("%s/v1/resource-definitions/rsc%05d?wait=false", c.url, i), strings.NewReader(body))
+			if err != nil {
+				return err
+			}
+			resp, err := client.Do(r)
+			if err != nil {
+				return err
+			}
+			defer resp.Body.Close()
+			answer, err := io.ReadAll(resp.Body)
+			if resp.StatusCode >= http.StatusMultipleChoices {
+				return fmt.Errorf("%s: %s", resp.Status, answer)
+			}
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		fatal{}.Fatalf("change a definition: %v", err)
+	}
+	return float64(count) / time.Since(began).Seconds(), took
 }

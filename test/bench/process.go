@@ -40,13 +40,19 @@ func fill(path string, definitions, replicas int) {
 		fatal{}.Fatalf("open the database: %v", err)
 	}
 	defer db.Close()
+	fillStore(ctx, db, definitions, replicas)
+}
+
+// fillStore spreads the replicas over a node for each hundred definitions.
+func fillStore(ctx context.Context, db store.Store, definitions, replicas int) {
+	nodes := definitions / 100
 	lease, err := db.Lead(ctx, "bench", time.Now(), time.Minute)
 	if err != nil {
 		fatal{}.Fatalf("take the lease: %v", err)
 	}
 	w := model.NewWorld()
 	tx := w.Begin(model.Env{Now: time.Now(), NewUUID: uuid.NewString})
-	for i := range 100 {
+	for i := range nodes {
 		tx.PutNode(&model.Node{Name: fmt.Sprintf("n%03d", i), UUID: uuid.NewString(), Type: model.NodeAuxiliary})
 		tx.PutPool(&model.Pool{Node: fmt.Sprintf("n%03d", i), Name: "pool", UUID: uuid.NewString(), Kind: v1.ProviderKindFileThin})
 	}
@@ -55,7 +61,7 @@ func fill(path string, definitions, replicas int) {
 		tx.PutDefinition(&model.Definition{Name: name, UUID: uuid.NewString(), Group: "grp", Stack: []v1.LayerType{"STORAGE"},
 			Volumes: []model.VolumeDefinition{{UUID: uuid.NewString(), SizeKiB: 1 << 20, Minor: -1}}})
 		for r := range replicas {
-			tx.PutResource(&model.Resource{Definition: name, Node: fmt.Sprintf("n%03d", (d+r*33)%100), UUID: uuid.NewString(),
+			tx.PutResource(&model.Resource{Definition: name, Node: fmt.Sprintf("n%03d", (d+r*33)%nodes), UUID: uuid.NewString(),
 				Stack: []v1.LayerType{"STORAGE"}, Volumes: []model.Volume{{UUID: uuid.NewString(), Pool: "pool"}}})
 		}
 	}
@@ -131,10 +137,11 @@ type started struct {
 }
 
 // controller starts a controller on a database and waits until it knows the last definition.
-func (b *bench) controller(dir, path, last string) started {
+// dbKeys are further lines of the section [db].
+func (b *bench) controller(dir, path, last string, dbKeys ...string) started {
 	port := freePort()
 	conf := filepath.Join(dir, "linstor.toml")
-	toml := fmt.Sprintf("[http]\nport = %d\nlisten_addr = \"127.0.0.1\"\n[db]\npath = %q\n[access]\nmode = \"open\"\ntoken_file = \"\"\n", port, path)
+	toml := fmt.Sprintf("[http]\nport = %d\nlisten_addr = \"127.0.0.1\"\n[db]\npath = %q\n%s\n[access]\nmode = \"open\"\ntoken_file = \"\"\n", port, path, strings.Join(dbKeys, "\n"))
 	if err := os.WriteFile(conf, []byte(toml), 0o600); err != nil {
 		fatal{}.Fatalf("write the configuration: %v", err)
 	}

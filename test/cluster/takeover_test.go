@@ -2,15 +2,19 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/desired"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/resource/volumekey"
 	"github.com/holdfast-storage/holdfast/internal/run"
+	"github.com/holdfast-storage/holdfast/internal/serve/satellite"
 	"github.com/holdfast-storage/holdfast/internal/sim"
 )
 
@@ -187,6 +191,7 @@ func TestTakeOver(t *testing.T) {
 					}
 				}
 
+				shadowed(t, c)
 				adopted(t, c, p.name, true)
 				awaitDisks(t, c, "web", map[string]string{"n1": up, "n2": up, "n3": "Diskless"})
 				for _, name := range []string{"n1", "n2", "n3"} {
@@ -217,6 +222,28 @@ func TestTakeOver(t *testing.T) {
 				again(t, c)
 			})
 		})
+	}
+}
+
+// shadowed: the comparison beside LINSTOR finds nothing about storage that fits, tells of a device that
+// is too small, shows no secret and changes nothing.
+func shadowed(t *testing.T, c *Cluster) {
+	t.Helper()
+	n, set := c.Node("n1"), desired.Node(c.World(), "n1", link.Fence{})
+	set.Resources[0].Volumes[0].TakeOver = true
+	for _, s := range satellite.Differences(t.Context(), n.Machine, nil, set) {
+		if !strings.HasPrefix(s.Command, "drbdsetup ") || !strings.Contains(s.Command, "-options ") || strings.Contains(s.Command, linstorSecret) {
+			t.Errorf("a difference other than DRBD's options: %+v %+v", s, s.Problem)
+		}
+	}
+	set.Resources[0].Volumes[0].SizeKiB *= 2
+	if got := satellite.Differences(t.Context(), n.Machine, nil, set); !slices.ContainsFunc(got, func(s link.PlanStep) bool {
+		return s.Problem != nil && strings.Contains(s.Problem.Message, "too small")
+	}) {
+		t.Errorf("with a device that is too small: %+v", got)
+	}
+	if got := changes(n); len(got) > 0 {
+		t.Errorf("comparing has changed something: %q", got)
 	}
 }
 
@@ -272,6 +299,9 @@ func TestTakeOverEncrypted(t *testing.T) {
 			made := tx.Now
 			tx.PutResource(&model.Resource{Definition: "web", Node: "n1", UUID: "99999999-0000-4000-8000-000000000010", Stack: stack, Created: &made,
 				Volumes: []model.Volume{{Number: 0, UUID: "99999999-0000-4000-8000-000000000020", Pool: "pool", Created: true, TakeOver: true, Key: key}}})
+			for _, s := range satellite.Differences(t.Context(), n.Machine, nil, desired.Node(tx.World, "n1", link.Fence{})) {
+				t.Errorf("the comparison beside LINSTOR finds %+v %+v", s, s.Problem)
+			}
 			return nil
 		})
 		if err != nil {

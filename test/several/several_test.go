@@ -31,11 +31,16 @@ import (
 )
 
 // kills is how many leaders are killed in a row; HOLDFAST_KILLS asks for more.
-func kills() int {
-	if n, err := strconv.Atoi(os.Getenv("HOLDFAST_KILLS")); err == nil {
+func kills() int { return number("HOLDFAST_KILLS", 3) }
+
+// callers is how many spawns are under way meanwhile; HOLDFAST_CALLERS asks for more.
+func callers() int { return number("HOLDFAST_CALLERS", 20) }
+
+func number(variable string, usual int) int {
+	if n, err := strconv.Atoi(os.Getenv(variable)); err == nil {
 		return n
 	}
-	return 3
+	return usual
 }
 
 // takeover is how long a client may wait after a leader's death. The promise is 5 s on a
@@ -127,19 +132,25 @@ func (c *cluster) command(i int, input string, args ...string) string {
 	return string(out)
 }
 
+// configure writes the settings of a host; db has further keys of the section [db].
+func (c *cluster) configure(i int, db string) {
+	c.t.Helper()
+	dir := filepath.Join(c.dir, c.host(i))
+	settings := fmt.Sprintf("[db]\npath = %q\n%s\n[access]\nmode = \"open\"\ntoken_file = %q\n", filepath.Join(dir, "holdfast.db"), db, filepath.Join(dir, "auth.json"))
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		c.t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "linstor.toml"), []byte(settings), 0o600); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
 // members makes the hosts' settings, begins with one controller and lets the others join.
 func (c *cluster) members() {
 	c.t.Helper()
 	peers := port(dbserver.FreeAddr(c.t))
 	for i := range controllers {
-		dir := filepath.Join(c.dir, c.host(i))
-		settings := fmt.Sprintf("[db]\npath = %q\n[access]\nmode = \"open\"\ntoken_file = %q\n", filepath.Join(dir, "holdfast.db"), filepath.Join(dir, "auth.json"))
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			c.t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(dir, "linstor.toml"), []byte(settings), 0o600); err != nil {
-			c.t.Fatal(err)
-		}
+		c.configure(i, "")
 	}
 	c.command(0, "", "member", "init", c.host(0)+":"+peers)
 	for i := range controllers {
@@ -296,7 +307,7 @@ func TestLeadersDie(t *testing.T) {
 	}
 	stop := make(chan struct{})
 	var clients sync.WaitGroup
-	for n := range 20 {
+	for n := range callers() {
 		clients.Go(func() {
 			for i := 0; ; i++ {
 				select {
@@ -371,4 +382,30 @@ func TestLeadersDie(t *testing.T) {
 func port(addr string) string {
 	_, p, _ := strings.Cut(addr, ":")
 	return p
+}
+
+// get reads from one controller.
+func (c *cluster) get(i int, path string) string {
+	c.t.Helper()
+	resp, err := c.calls.Get(c.url(i) + path)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return string(text)
+}
+
+// awaitOnline waits until a satellite has reported on its pool.
+func (c *cluster) awaitOnline(i int) {
+	c.t.Helper()
+	for end := time.Now().Add(time.Minute); !strings.Contains(c.get(i, "/v1/view/storage-pools?storage_pools=pool"), `"total_capacity":1`); {
+		if now := <-time.After(20 * time.Millisecond); now.After(end) {
+			c.logs()
+			c.t.Fatal("no satellite obeys")
+		}
+	}
 }

@@ -3,6 +3,7 @@ package all
 
 import (
 	"github.com/holdfast-storage/holdfast/internal/cli"
+	"github.com/holdfast-storage/holdfast/internal/cli/adopt"
 	"github.com/holdfast-storage/holdfast/internal/cli/advise"
 	"github.com/holdfast-storage/holdfast/internal/cli/apply"
 	"github.com/holdfast-storage/holdfast/internal/cli/backup"
@@ -72,6 +73,7 @@ func Commands() []*cli.Command {
 		doctor.Command(),
 		status.Command(),
 		watch.Command(),
+		adopt.Command(),
 		reactor.Command(),
 		docker.Command(),
 		gateway.Command(),

@@ -51,7 +51,7 @@ func environment() cli.Env {
 		OutTTY: tty, InTTY: term.IsTerminal(int(os.Stdin.Fd())),
 		UTF8: tty && cli.UTF8Locale(os.Getenv), Width: width(tty),
 		Now: time.Now, Sleep: time.Sleep, Files: cli.Files{Root: "/"},
-		ReadPassword: readPassword, Edit: edit, Satellite: satellite, LookupHost: net.LookupHost,
+		ReadPassword: readPassword, Edit: edit, Satellite: daemon("holdfast-satellite").run, Controller: daemon("holdfast-controller").run, LookupHost: net.LookupHost,
 	}
 }
 
@@ -106,20 +106,30 @@ func edit(content []byte) ([]byte, error) {
 	return os.ReadFile(name)
 }
 
-// satellite runs the satellite's program, which is not in every user's path.
-func satellite(ctx context.Context, words []string) error {
-	name, err := exec.LookPath("holdfast-satellite")
-	if err != nil {
-		name = "/usr/sbin/holdfast-satellite"
+// daemon is the program of the satellite or of the controller.
+type daemon string
+
+// path looks beside this program first, as in an unpacked archive.
+func (d daemon) path() string {
+	own, _ := os.Executable() // without it the path is searched
+	for _, name := range []string{filepath.Join(filepath.Dir(own), string(d)), string(d)} {
+		if found, err := exec.LookPath(name); err == nil {
+			return found
+		}
 	}
-	cmd := exec.CommandContext(ctx, name, words...)
+	return "/usr/sbin/" + string(d)
+}
+
+func (d daemon) run(ctx context.Context, words []string) error {
+	cmd := exec.CommandContext(ctx, d.path(), words...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it says itself where it stands
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	err = cmd.Run()
+	err := cmd.Run()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return &cli.Exit{Code: exit.ExitCode()}
 	}
 	if err != nil {
-		return fmt.Errorf("this command works on hosts with a satellite: %w", err)
+		return fmt.Errorf("this command works on hosts with %s: %w", d, err)
 	}
 	return nil
 }

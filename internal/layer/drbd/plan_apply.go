@@ -112,12 +112,14 @@ func (p *planner) apply() error {
 		p.joinInUse(vols)
 		return nil
 	}
-	argv := append(p.adm(), "adjust")
+	argv := []string{"adjust"}
 	why := "make DRBD follow the configuration"
 	if p.skipDisk {
 		argv, why = append(argv, "--skip-disk"), why+", without its disks"
 	}
-	p.cmd(provider.EffectAttach, why, append(argv, p.w.Resource.FullName())...)
+	argv = append(argv, p.w.Resource.FullName())
+	p.cmd(provider.EffectAttach, why, append(p.adm(), argv...)...)
+	p.out.Steps[len(p.out.Steps)-1].DryRun = &run.Cmd{Argv: append([]string{"drbdadm", "--dry-run", "-c", "-"}, argv...), Stdin: p.text}
 	if p.joins() {
 		p.mayStall()
 	}
@@ -126,7 +128,7 @@ func (p *planner) apply() error {
 }
 
 func (p *planner) write(path, why string) {
-	p.out.Steps = append(p.out.Steps, provider.Step{Write: &run.File{Path: path, Data: p.text, Mode: 0o600}, Why: why, Effect: provider.EffectModify})
+	p.out.Steps = append(p.out.Steps, provider.Step{Write: &run.File{Path: path, Data: p.text, Mode: 0o600}, Why: why, Effect: provider.EffectModify, Bookkeeping: true})
 }
 
 // applied tells whether the kernel follows the file.

@@ -179,6 +179,6 @@ func (p *planner) again() {
 func (p *planner) forgetApplied() {
 	if p.o.Good != nil && bytes.Equal(Body(p.o.Good), Body(p.text)) {
 		p.out.Steps = append(p.out.Steps, provider.Step{Remove: p.w.GoodPath(), Effect: provider.EffectModify,
-			Why: "note that DRBD has yet to follow the configuration"})
+			Bookkeeping: true, Why: "note that DRBD has yet to follow the configuration"})
 	}
 }

@@ -62,19 +62,6 @@ func (m *Manager) compare(ctx context.Context, w *model.World, n *model.Node) ([
 		return nil, err
 	}
 	defer peer.Close()
-	a, err := peer.Plan(ctx, wire.PlanRequest{Set: fullSet(w, n.Name, m.fence())})
+	a, err := peer.Plan(ctx, wire.PlanRequest{Set: desired.Node(w, n.Name, m.fence())})
 	return a.Steps, err
-}
-
-// fullSet is everything that a node shall have.
-func fullSet(w *model.World, node string, fence wire.Fence) wire.Set {
-	set := wire.Set{Fence: fence, Full: true}
-	for p := range w.Pools.Under(node) {
-		set.Pools = append(set.Pools, desired.Pool(w, p))
-	}
-	for r := range w.ResourcesOn(node) {
-		set.Resources = append(set.Resources, desired.Resource(w, r))
-	}
-	set.Resources = append(set.Resources, desired.SnapshotsOn(w, node)...)
-	return set
 }

@@ -18,7 +18,7 @@ func (s *session) sendFull(ctx context.Context, peer link.Peer, fence wire.Fence
 	}
 	w := s.m.cfg.Engine.World()
 	s.sent, s.sentPools = map[string]told{}, map[string]wire.Pool{}
-	set := fullSet(w, s.node.Name, fence)
+	set := desired.Node(w, s.node.Name, fence)
 	set.Base, set.Number = s.number, s.number+1
 	for _, d := range set.Pools {
 		s.sentPools[d.Name] = d

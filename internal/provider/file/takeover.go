@@ -15,6 +15,6 @@ func (v volume) takeOver(have *provider.Observed, takes bool) []provider.Step {
 		return nil
 	}
 	mark := v.mark(phaseReady, im.Bytes/1024)
-	mark.Write.Exclusive, mark.Why = true, "take the image over from LINSTOR"
+	mark.Write.Exclusive, mark.Bookkeeping, mark.Why = true, true, "take the image over from LINSTOR"
 	return []provider.Step{mark}
 }

@@ -16,8 +16,10 @@ func takeOver(b backing, want provider.Volume, have *provider.Observed, takes bo
 	if !takes {
 		return nil
 	}
-	return []provider.Step{step(provider.EffectModify, fmt.Sprintf("take volume %s over from LINSTOR", b.lv(want.Name)),
-		command("lvchange", "-qq", "--addtag", tagUUID+want.UUID, "--select", have.Notes[provider.NoteUnmarked], b.lv(want.Name)))}
+	mark := step(provider.EffectModify, fmt.Sprintf("take volume %s over from LINSTOR", b.lv(want.Name)),
+		command("lvchange", "-qq", "--addtag", tagUUID+want.UUID, "--select", have.Notes[provider.NoteUnmarked], b.lv(want.Name)))
+	mark.Bookkeeping = true
+	return []provider.Step{mark}
 }
 
 // makes tells whether a volume is one that a pool of a kind could have made: no snapshot of

@@ -13,5 +13,7 @@ func takeOver(pool provider.Pool, want provider.Volume, takes bool) []provider.S
 		return nil
 	}
 	name := dataset(pool, want)
-	return []provider.Step{step(provider.EffectModify, fmt.Sprintf("take %s over from LINSTOR", name), "zfs", "set", propUUID+"="+want.UUID, name)}
+	mark := step(provider.EffectModify, fmt.Sprintf("take %s over from LINSTOR", name), "zfs", "set", propUUID+"="+want.UUID, name)
+	mark.Bookkeeping = true
+	return []provider.Step{mark}
 }

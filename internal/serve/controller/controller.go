@@ -76,6 +76,10 @@ type Config struct {
 	// OfferHTTPS is where HTTPS is offered with a certificate of this host's own; empty offers
 	// none. It does not matter if that fails.
 	OfferHTTPS string
+	// Ports keeps these addresses open beyond the end of Run; it may be nil.
+	Ports *Ports
+	// Resumed tells that calls have been waiting at the ports; satellites are asked before these are answered.
+	Resumed bool
 	// Open opens the store, once the addresses are known to be free.
 	Open func(context.Context) (store.Store, error)
 	// Several lets other controllers use the store too, where it can be shared.
@@ -151,7 +155,6 @@ func exporter(cfg Config, db store.Store, eng *engine.Engine) rest.Exporter {
 
 // Run runs a controller until the context ends.
 func Run(ctx context.Context, cfg Config) error {
-	CollectSeldom()
 	// Clients come as soon as there is a port, and look for the token then.
 	dropToken := prepareToken(cfg.TokenFile)
 	// A port that is taken is found out before the database is touched.
@@ -346,7 +349,7 @@ func listen(cfg Config) (map[net.Listener]*tls.Config, error) {
 		if addr == "" {
 			return nil
 		}
-		l, err := net.Listen("tcp", addr)
+		l, err := cfg.Ports.listen(addr)
 		if err != nil {
 			return fmt.Errorf("listen on %s: %w", addr, err)
 		}
@@ -370,6 +373,9 @@ func listen(cfg Config) (map[net.Listener]*tls.Config, error) {
 func (c *Controller) Run(ctx context.Context) error {
 	defer c.db.Close()
 	return c.lead(ctx, func(ctx context.Context, g *errgroup.Group) {
+		if c.cfg.Resumed {
+			meet(ctx, c.eng)
+		}
 		for l, t := range c.listeners {
 			serve(ctx, g, c.cfg, l, t, c.offer.beside(c.entrance(t != nil)), c.endStreams)
 		}

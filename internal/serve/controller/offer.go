@@ -38,7 +38,7 @@ func offerHTTPS(cfg Config) *offer {
 		o.tls, err = certs.Server(certs.Files{Certificate: file, Key: file}, tls.VersionTLS12, cfg.Log)
 	}
 	if err == nil {
-		o.listener, err = net.Listen("tcp", cfg.OfferHTTPS)
+		o.listener, err = cfg.Ports.listen(cfg.OfferHTTPS)
 	}
 	if err != nil {
 		cfg.Log.Warn("HTTPS is not offered; the Python client shows its token only there", "err", err)

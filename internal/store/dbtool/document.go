@@ -38,6 +38,8 @@ type document struct {
 
 	// heldBack is why nodes got no orders by the definitions when they were exported.
 	heldBack string
+	// final tells that no controller has run since the export.
+	final bool
 }
 
 type record struct {
@@ -121,6 +123,11 @@ func Import(ctx context.Context, path string, r io.Reader, force bool) (Imported
 	if err != nil {
 		return Imported{}, err
 	}
+	return File(path).put(ctx, doc, force)
+}
+
+func (f File) put(ctx context.Context, doc document, force bool) (Imported, error) {
+	path := string(f)
 	d, err := sqlite.Open(ctx, path, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return Imported{}, err
@@ -167,6 +174,7 @@ func notEmpty(name string, snap store.Snapshot, doc document) error {
 func outdated(before store.Snapshot, doc document) string {
 	of := fmt.Sprintf("the definitions are those of an export of %s UTC, at revision %d", doc.ExportedAt.UTC().Format(time.DateTime), doc.Rev)
 	switch {
+	case doc.final:
 	case before.Rev == 0:
 		return of + "; it is not known what was changed on the nodes since"
 	case doc.Rev == before.Rev:
@@ -260,6 +268,9 @@ func parse(r io.Reader) (document, error) {
 		if r.Kind == store.KindHeldBack {
 			doc.heldBack = reason(r.Data)
 		}
+	}
+	if i := slices.IndexFunc(doc.Bad, Problem.holdsBack); i >= 0 {
+		doc.heldBack = doc.Bad[i].Why
 	}
 	doc.Records = slices.DeleteFunc(doc.Records, func(r record) bool { return r.Kind == store.KindHeldBack })
 	return doc, nil

@@ -23,10 +23,18 @@ type Place interface {
 	Repair(context.Context) (Repaired, error)
 	Export(context.Context, io.Writer) (Report, error)
 	Import(ctx context.Context, r io.Reader, force bool) (Imported, error)
+	// Move is Import for the export of a database on which no controller has run since: nodes go on
+	// getting orders.
+	Move(ctx context.Context, r io.Reader, force bool) (Imported, error)
+	// String is how reports call the database.
+	String() string
 }
 
 // File is a database of SQLite, by its path.
 type File string
+
+// String is the path.
+func (f File) String() string { return string(f) }
 
 // Check reads the whole database and says how it is.
 func (f File) Check(ctx context.Context) (Report, error) { return Check(ctx, string(f)) }
@@ -56,6 +64,9 @@ type Server struct {
 	// Displace lets work begin while a controller leads, which then stands by until the end.
 	Displace bool
 }
+
+// String is the name.
+func (s Server) String() string { return s.Name }
 
 // Check reads the whole database and says how it is.
 func (s Server) Check(ctx context.Context) (Report, error) {
@@ -116,8 +127,12 @@ func (s Server) Import(ctx context.Context, r io.Reader, force bool) (Imported, 
 	if err != nil {
 		return Imported{}, err
 	}
+	return s.put(ctx, doc, force)
+}
+
+func (s Server) put(ctx context.Context, doc document, force bool) (Imported, error) {
 	out := Imported{Path: s.Name, Records: len(doc.Records)}
-	err = s.alone(ctx, func(ctx context.Context, lease store.Lease) error {
+	err := s.alone(ctx, func(ctx context.Context, lease store.Lease) error {
 		snap, err := s.Store.Load(ctx)
 		if err != nil {
 			return err

@@ -2,6 +2,8 @@ package scenario
 
 import (
 	"context"
+	_ "embed"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,7 +14,7 @@ import (
 // mark, and DRBD's configuration is written as LINSTOR writes it, and put into effect as LINSTOR's
 // satellite does when it starts. DRBD goes on meanwhile.
 const asLinstorLeaves = `
-rm -f /var/lib/holdfast-satellite/wanted.json
+rm -rf /var/lib/holdfast-satellite
 for tag in $(lvs --noheadings -o lv_tags vg/vol_00000 | tr , ' '); do lvchange -qq --deltag $tag vg/vol_00000; done
 [ -z "$(lvs --noheadings -o lv_tags vg/vol_00000 | tr -d ' ')" ]
 cd /var/lib/linstor.d
@@ -26,33 +28,38 @@ mv /run/vol.res vol.res
 cp vol.res .backup/vol.res
 drbdadm adjust vol`
 
-// asConverted gives the controller a database like the one that is made of LINSTOR's: its
-// volumes are there, and are to be taken over.
-const asConverted = `
-cd /root
-holdfast-controller db export dump.json
-sed -i 's/"Created": *true/"Created":true,"TakeOver":true/g' dump.json
-grep -q TakeOver dump.json
-holdfast-controller db import --force dump.json`
-
 // links is what DRBD tells of its connections and generations; a connection that was lost and
 // made again shows in the log of the kernel.
 const links = `drbdsetup status vol --verbose | grep -c connection:Connected; dmesg | grep -c 'vol n[0-9].*conn( Connected -> ' || true`
 
-// takenOver: a volume of LINSTOR's goes on under Holdfast while it is written to, back under LINSTOR,
-// and once more under Holdfast. No connection is lost, nothing is resynced, and the device keeps all
-// that is on it.
+// takenOver: 'holdfast adopt' takes a volume of LINSTOR's while it is written to, gives it back, and
+// takes it once more. No connection is lost, nothing is resynced, and the device keeps all that is on it.
 func takenOver(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := threeCopies(ctx, t, l)
-	c.startLoad(ctx, t, l.Node(2), "vol")
+	c.underLinstor(ctx, t)
+	script(ctx, t, l.Node(2), "mkfs.ext4 -q /dev/drbd1000 && mount /dev/drbd1000 /mnt"+load)
 	before := c.onEach(ctx, t, links)
-	for range 2 {
-		c.handOver(ctx, t)
-		for i, got := range c.onEach(ctx, t, links) {
-			if got != before[i] {
-				t.Errorf("%s: connections, and how many were lost: before\n%s\nafter\n%s", l.Node(i+1).Name(), before[i], got)
-			}
-		}
+
+	// What somebody has changed behind LINSTOR's back is shown, and stops the switch.
+	script(ctx, t, l.Node(3), "drbdsetup disk-options 1000 --al-extents=500")
+	out := script(ctx, t, l.Node(1), "! holdfast adopt switch --ssh labsh 2>&1 && systemctl is-active -q linstor-controller")
+	if !strings.Contains(out, "n2: no difference") || !strings.Contains(out, "drbdsetup disk-options 1000") {
+		t.Errorf("a switch with a difference on n3:\n%s", out)
+	}
+	t.Log(out)
+	script(ctx, t, l.Node(3), "drbdadm adjust vol")
+
+	c.switchOver(ctx, t)
+	c.client(ctx, t, "resource-definition", "create", "meanwhile")
+	t.Log(c.client(ctx, t, "adopt", "back", "--ssh", "labsh"))
+	everywhere(ctx, t, l, "systemctl is-active -q linstor-satellite && ! pgrep '^holdfast' -r R,S")
+	c.awaitWrites(ctx, t, l.Node(2))
+	c.switchOver(ctx, t)
+	if out := c.client(ctx, t, "resource-definition", "list"); !strings.Contains(out, "meanwhile") {
+		t.Errorf("a definition was lost on the way back and forth:\n%s", out)
+	}
+	if after := c.onEach(ctx, t, links); !slices.Equal(before, after) {
+		t.Errorf("connections of the nodes, and how many were lost: before %q, after %q", before, after)
 	}
 	c.stopLoad(ctx, t, l.Node(2))
 	for _, n := range l.Nodes() {
@@ -65,33 +72,35 @@ func takenOver(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitVolumes(ctx, t, nil)
 }
 
-// handOver gives the volume to LINSTOR, and takes it over from there.
-func (c cluster) handOver(ctx context.Context, t *testing.T) {
+// standIns has what the machines lack: systemctl, a remote shell, and LINSTOR's programs.
+//
+//go:embed takeover.sh
+var standIns string
+
+// underLinstor leaves of the cluster what LINSTOR would have: its database, files and devices.
+func (c cluster) underLinstor(ctx context.Context, t *testing.T) {
 	t.Helper()
-	l := c.lab
-	for _, n := range l.Nodes() {
+	c.awaitListed(ctx, t, "vol", 3)
+	do(t, c.lab.Node(1).KillDaemon(ctx, vm.BinaryController))
+	for _, n := range c.lab.Nodes() {
 		do(t, n.KillDaemon(ctx, vm.BinarySatellite))
 	}
-	do(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
-	everywhere(ctx, t, l, asLinstorLeaves)
-	script(ctx, t, l.Node(1), asConverted)
-	c.awaitWrites(ctx, t, l.Node(2))
+	everywhere(ctx, t, c.lab, standIns+asLinstorLeaves)
+	script(ctx, t, c.lab.Node(1), `holdfast-controller db give-back /root/empty.json /root/linstor.json
+rm -r /var/lib/holdfast /var/lib/linstor.d/auth.json
+systemctl enable -q --now linstor-controller`)
+}
 
-	c.startDaemons(ctx, t)
-	c.await(ctx, t, "nodes that get no orders until somebody agrees", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "-m", "node", "list")
-		return strings.Count(out, "controller compare") == len(l.Nodes()), out
-	})
-	t.Logf("what the nodes are to do:\n%s", c.client(ctx, t, "--no-color", "controller", "compare"))
-	c.client(ctx, t, "controller", "compare", "--agree")
+func (c cluster) switchOver(ctx context.Context, t *testing.T) {
+	t.Helper()
+	t.Log(c.client(ctx, t, "adopt", "switch", "--ssh", "labsh"))
 	c.awaitOnline(ctx, t)
-	for _, n := range l.Nodes() {
+	for _, n := range c.lab.Nodes() {
 		c.await(ctx, t, "the mark on "+n.Name(), func() (bool, string) {
 			out := script(ctx, t, n, "lvs --noheadings -o lv_tags vg/vol_00000; head -n 2 /var/lib/linstor.d/vol.res")
 			return strings.Contains(out, "holdfast.uuid.") && strings.Contains(out, "Holdfast"), out
 		})
 	}
-	c.awaitWrites(ctx, t, l.Node(2))
+	c.awaitWrites(ctx, t, c.lab.Node(2))
 	c.awaitListed(ctx, t, "vol", 3)
-	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 }

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/holdfast-storage/holdfast/internal/adopt"
+	"github.com/holdfast-storage/holdfast/internal/adopt/switchover"
+	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/store"
+	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
+)
+
+// taken is a database of LINSTOR as Holdfast has it.
+type taken struct {
+	switchover.Cluster
+	version string
+	// document is what dbtool imports.
+	document bytes.Buffer
+}
+
+func (t *taken) summary() string {
+	w := t.World
+	return fmt.Sprintf("LINSTOR %s has %d nodes, %d storage pools, %d resource groups, %d resource definitions, %d resources, %d snapshots, %d remotes, %d schedules",
+		t.version, w.Nodes.Len(), w.Pools.Len(), w.Groups.Len(), w.Definitions.Len(), w.Resources.Len(), w.Snapshots.Len(), w.Remotes.Len(), w.Schedules.Len())
+}
+
+// tell prints the numbers of objects, and what is not taken over.
+func (t *taken) tell(out io.Writer) {
+	fmt.Fprintln(out, t.summary())
+	for _, f := range t.Findings {
+		fmt.Fprintf(out, "note: %s\n", f)
+	}
+}
+
+// ofLinstor tells LINSTOR's JSON and H2's SQL from Holdfast's exports by their beginning.
+func ofLinstor(content []byte) bool {
+	head := content[:min(len(content), 4096)]
+	return bytes.Contains(head, []byte(`"linstor_version"`)) || !isJSON(head) && bytes.Contains(head, []byte("CREATE "))
+}
+
+func isJSON(content []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(content), []byte("{")) }
+
+// convert reads LINSTOR's JSON or H2's SQL. With the master passphrase encrypted volumes are unlocked
+// in the world; the document does not depend on it.
+func convert(content []byte, passphrase string) (_ *taken, err error) {
+	var dump *adopt.Dump
+	if isJSON(content) {
+		dump, err = adopt.Read(bytes.NewReader(content))
+	} else if dump, err = adopt.ReadScript(string(content)); err == nil {
+		dump.Exported = time.Now().UnixMilli()
+	}
+	if err != nil {
+		return nil, err
+	}
+	t, exported := &taken{version: dump.Version}, time.UnixMilli(dump.Exported)
+	tx := model.NewWorld().Begin(model.Env{Now: exported, NewUUID: uuid.NewString, Actor: "import"})
+	if t.Findings, err = adopt.Convert(dump, tx); err != nil {
+		return nil, err
+	}
+	changes, err := tx.Changes()
+	if err != nil {
+		return nil, err
+	}
+	records := make([]store.Record, 0, len(changes))
+	for _, c := range changes {
+		records = append(records, store.Record{Kind: c.Kind, Key: c.Key, Data: c.Data})
+	}
+	if r := tx.Crypt(); r != nil && passphrase != "" {
+		key, err := masterKey(*r, passphrase)
+		if err != nil {
+			return nil, err
+		}
+		tx.Unlock(key, *r)
+	}
+	t.World = tx.Commit(1)
+	return t, dbtool.Write(&t.document, store.Snapshot{Rev: 1, Records: records}, exported)
+}

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/daemon"
+	"github.com/holdfast-storage/holdfast/internal/run/oshost"
+	"github.com/holdfast-storage/holdfast/internal/serve/satellite"
+	"github.com/holdfast-storage/holdfast/internal/version"
+)
+
+// shadowCommand is what 'holdfast adopt' runs on a node: it reads a PlanRequest and prints a
+// PlanAnswer with the differences between the request and this machine.
+const shadowCommand = "shadow"
+
+func shadow(st daemon.Streams, args []string) int {
+	s, err := load(args)
+	if code, goOn := daemon.Opening(st, program, version.Get().String(), s, err); !goOn {
+		return code
+	}
+	var request wire.PlanRequest
+	if err := json.NewDecoder(st.In).Decode(&request); err != nil {
+		return daemon.Fail(st.Err, daemon.ExitUsage, program, fmt.Errorf("read what the node shall have, which 'holdfast adopt shadow' sends: %w", err))
+	}
+	steps := satellite.Differences(context.Background(), oshost.New(), s.Handlers, request.Set)
+	if err := json.NewEncoder(st.Out).Encode(wire.PlanAnswer{Steps: steps}); err != nil {
+		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
+	}
+	return daemon.ExitOK
+}

@@ -1,0 +1,85 @@
+package adopt_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/holdfast-storage/holdfast/internal/adopt"
+	"github.com/holdfast-storage/holdfast/internal/model"
+)
+
+func converted(t *testing.T, d *adopt.Dump, err error) *model.Tx {
+	t.Helper()
+	tx := model.NewWorld().Begin(model.Env{Now: time.Unix(1800000000, 0)})
+	if err == nil {
+		_, err = adopt.Convert(d, tx)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return tx
+}
+
+func records(t *testing.T, tx *model.Tx) (out []string) {
+	t.Helper()
+	changes, err := tx.Changes()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range changes {
+		out = append(out, c.Kind+" "+c.Key+" "+string(c.Data))
+	}
+	slices.Sort(out)
+	return out
+}
+
+// TestScriptIsTheExport: H2's script of a database gives the same cluster as LINSTOR's export of it, and
+// no part of the script passes for the whole.
+func TestScriptIsTheExport(t *testing.T) {
+	text, err := os.ReadFile("testdata/linstor-1.33.3.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	export, err := adopt.Read(bytes.NewReader(sample(t)))
+	want := records(t, converted(t, export, err))
+	script, err := adopt.ReadScript(string(text))
+	if diff := cmp.Diff(want, records(t, converted(t, script, err))); diff != "" {
+		t.Error(diff)
+	}
+	for _, end := range []int{0, len(text) / 2, bytes.LastIndex(text, []byte("INSERT INTO")), len(text) - 3} {
+		if _, err := adopt.ReadScript(string(text[:end])); err == nil {
+			t.Errorf("the first %d bytes of %d are accepted", end, len(text))
+		}
+	}
+}
+
+const largeValues = `INSERT INTO SYSTEM_LOB_STREAM VALUES(0, 0, NULL, '6869'); INSERT INTO SYSTEM_LOB_STREAM VALUES(0, 1, NULL, '21');
+INSERT INTO SYSTEM_LOB_STREAM VALUES(1, 0, STRINGDECODE('a;\n-- ''b'''), NULL);
+INSERT INTO LINSTOR.T(A, B) VALUES (SYSTEM_COMBINE_BLOB(0), SYSTEM_COMBINE_CLOB(1)); ALTER TABLE T ADD FOREIGN KEY(A);`
+
+func TestScriptWithLargeValues(t *testing.T) {
+	d, err := adopt.ReadScript(largeValues)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []adopt.DumpTable{{Name: "T", Data: []json.RawMessage{[]byte(`{"a":"aGkh","b":"a;\n-- 'b'"}`)}}}
+	if diff := cmp.Diff(want, d.Tables); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func FuzzScript(f *testing.F) {
+	f.Add(largeValues)
+	f.Fuzz(func(t *testing.T, text string) {
+		if _, err := adopt.ReadScript(text); err == nil && !strings.Contains(text, "FOREIGN") {
+			t.Error("a script without its end is accepted")
+		}
+	})
+}
