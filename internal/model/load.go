@@ -36,32 +36,27 @@ func Load(rev uint64, each func(yield func(kind, key string, data []byte) bool))
 	for i := range readers {
 		readers[i] = newReader()
 	}
-	var waiting []record
+	var waiting, read []record
 	each(func(kind, key string, data []byte) bool {
 		if waiting = append(waiting, record{kind: kind, key: key, data: data}); len(waiting) == atOnce {
-			out.add(readers, waiting)
-			waiting = waiting[:0]
+			out.step(readers, waiting, read)
+			waiting, read = read[:0], waiting
 		}
 		return true
 	})
-	out.add(readers, waiting)
+	out.step(readers, waiting, read)
+	out.step(nil, nil, waiting)
 	return out
 }
 
-// add reads records, a part of them with each reader.
-func (l *Loaded) add(readers []reader, records []record) {
-	part := (len(records) + len(readers) - 1) / len(readers)
+// step reads the waiting records, a part with each reader, and meanwhile adds to the world what was read before.
+func (l *Loaded) step(readers []reader, waiting, read []record) {
 	var wg sync.WaitGroup
+	defer wg.Wait()
 	for i, r := range readers {
-		mine := records[min(i*part, len(records)):min((i+1)*part, len(records))]
-		if i == len(readers)-1 {
-			r.read(mine)
-			continue
-		}
-		wg.Go(func() { r.read(mine) })
+		wg.Go(func() { r.read(waiting[i*len(waiting)/len(readers) : (i+1)*len(waiting)/len(readers)]) })
 	}
-	wg.Wait()
-	for _, r := range records {
+	for _, r := range read {
 		if r.put == nil {
 			l.Bad = append(l.Bad, BadRecord{r.kind, r.key, r.why})
 			continue

@@ -29,6 +29,13 @@ func (b *bench) grown(definitions int) {
 	path := filepath.Join(dir, "holdfast.db")
 	fill(path, definitions, 3)
 	c := b.controller(dir, path, fmt.Sprintf("rsc%05d", definitions-1))
+	starts := []time.Duration{c.took}
+	for range b.runs - 1 {
+		c.stop()
+		c = b.controller(dir, path, fmt.Sprintf("rsc%05d", definitions-1))
+		starts = append(starts, c.took)
+	}
+	c.took = median(starts)
 	defer c.stop()
 	small := definitions < 100_000
 	limit := func(less, more time.Duration) time.Duration {
@@ -67,6 +74,7 @@ func (b *bench) grown(definitions int) {
 	}
 	more := rss(c.pid) - before
 	b.add("  memory more than at the start", "< 50 MB", fmt.Sprintf("%d MB", more/1000), more < 50_000)
+	b.add("  resident memory after the lists", "< 600 MB", fmt.Sprintf("%d MB", (before+more)/1000), before+more < 600_000)
 	rate, _ := c.changes(5000, 32)
 	b.add("  changes, 32 in flight", "≥ 1000/s", fmt.Sprintf("%.0f/s", rate), rate >= 1000)
 }

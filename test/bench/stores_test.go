@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -19,7 +20,7 @@ func BenchmarkStores(b *testing.B) {
 	log := slog.New(slog.DiscardHandler)
 	server := func(b *testing.B, s *dbserver.Server, url, user, password string) {
 		from := store.Source{URL: fmt.Sprintf(url, s.Addr), User: user, Password: password}
-		measureStore(b, all.Server(from, log), b.TempDir(), s.Dir, fmt.Sprintf("connection_url = %q\nuser = %q\npassword = %q", from.URL, user, password))
+		measureStore(b, all.Server(from, log), b.TempDir(), cmp.Or(s.Behind, s).Dir, fmt.Sprintf("connection_url = %q\nuser = %q\npassword = %q", from.URL, user, password))
 	}
 	b.Run("SQLite", func(b *testing.B) {
 		dir := b.TempDir()

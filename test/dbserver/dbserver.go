@@ -27,10 +27,12 @@ type Server struct {
 	// Addr is HOST:PORT.
 	Addr string
 	// Dir is the server's own folder.
-	Dir  string
-	t    testing.TB
-	argv []string
-	run  *exec.Cmd
+	Dir string
+	// Behind is the server that keeps this server's data; nil where they are in Dir.
+	Behind *Server
+	t      testing.TB
+	argv   []string
+	run    *exec.Cmd
 	// answers tells whether the server is ready.
 	answers func(context.Context, *Server) error
 }

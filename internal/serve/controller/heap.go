@@ -16,7 +16,7 @@ const (
 	heapFloorBytes = 192 << 20
 	// mostGarbageBytes is what a very large heap may grow by, unless that is less than
 	// leastPercent: lists of all objects would take gigabytes before they are collected.
-	mostGarbageBytes = 384 << 20
+	mostGarbageBytes = 192 << 20
 	leastPercent     = 50
 )
 
