@@ -21,8 +21,8 @@ const (
 	defaultInterface = "default"
 )
 
-// address is where the replica's node listens, and the address under which peers
-// reach it if that is another one.
+// address is where the replica's node listens, and the address under which peers reach it if the two
+// addresses differ.
 func (m *replica) address() (inside, outside string) {
 	nic, ok := m.nic(keyNic)
 	if !ok {
@@ -38,8 +38,8 @@ func (m *replica) address() (inside, outside string) {
 	return inside, outside
 }
 
-// nic is the interface that a property names. A value that another node is meant by,
-// with an interface this one does not have, is passed over.
+// nic is the interface that a property names. An inherited value that names an interface which this
+// node lacks is passed over.
 func (m *replica) nic(key string) (model.NetInterface, bool) {
 	for _, levels := range [2][]level{m.pools, m.options} {
 		for i := range levels {
@@ -105,8 +105,8 @@ func (s *scope) apart(a, b *replica) bool {
 	return true
 }
 
-// paths are the network paths that properties Paths/NAME/NODE describe; one that
-// lacks an end, or names an interface that is not there, is left out.
+// paths are the network paths that properties Paths/NAME/NODE describe; a path that lacks an end, or
+// names an interface that is not there, is left out.
 func paths(a, b *replica, props map[string]string) []link.DRBDPath {
 	if a.node == nil || b.node == nil {
 		return nil
@@ -138,8 +138,8 @@ func paths(a, b *replica, props map[string]string) []link.DRBDPath {
 	return out
 }
 
-// keptApart is a connection that leads nowhere. The peer stays configured: DRBD notes for
-// it what it misses, and on a new disk it does so only for those that it knows.
+// keptApart is a connection that leads nowhere. The peer stays configured: DRBD notes for it what it
+// misses, and on a new disk it does so only for configured peers.
 func keptApart(c link.DRBDConnection, me, peer *replica) link.DRBDConnection {
 	p := link.DRBDPath{Name: drbd.PathNowhere, AddressA: drbd.NearNowhere, PortA: me.port(), AddressB: drbd.FarNowhere(peer.r.DRBD.NodeID), PortB: drbd.PortNowhere}
 	if c.A != me.name() {

@@ -61,9 +61,9 @@ func deleted(w *model.World, r *model.Resource) bool {
 	return membership.Leaves(r) && len(Initiators(w, r)) == 0
 }
 
-// MayMake tells whether a replica's volumes may be made at all: not before peers know
-// of a new disk, nor while one is being removed. One that waits to be removed may have
-// to be made first: the others could be waiting for its data.
+// MayMake tells whether a replica's volumes may be made at all: not before peers know of a new disk,
+// nor while the disk is being removed. A disk that waits to be removed may have to be made first:
+// peers could be waiting for its data.
 func MayMake(r *model.Resource) bool {
 	return r.Toggle == model.ToggleNone || r.Toggle == model.ToggleAdding || r.Toggle == model.ToggleRemoveRequested
 }
@@ -105,8 +105,8 @@ func volumeProps(w *model.World, d *model.Definition, vd model.VolumeDefinition,
 // volumeNamespaces are the properties that layers and providers on a node go by.
 var volumeNamespaces = []string{"StorDriver/", "Writecache/", "Cache/", "BCache/", "FileSystem/", "Luks/", "NVMe/", "EBS/", "sys/fs/"}
 
-// Pool is the instruction for one storage pool: its properties with those it
-// inherits from its definition, its node and the controller.
+// Pool is the instruction for one storage pool: its properties with the properties that it inherits
+// from its definition, its node and the controller.
 func Pool(w *model.World, p *model.Pool) link.Pool {
 	levels := []map[string]string{p.Props}
 	if d, ok := w.PoolDefinitions.Get(p.Name); ok {
@@ -140,8 +140,8 @@ func namespaces(prefixes []string, levels ...map[string]string) map[string]strin
 	return out
 }
 
-// fingerprint tells one instruction from another; one that was taken back and given
-// again is another one.
+// fingerprint identifies an instruction; an instruction that was taken back and given again has a new
+// fingerprint.
 func fingerprint(r link.Resource, of *model.Resource) string {
 	r.Fingerprint = ""
 	// That a volume has been made changes nothing for the satellite that made it.

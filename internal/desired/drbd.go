@@ -98,10 +98,10 @@ func forget(d *model.Definition, r *model.Resource) map[int]int64 {
 	return out
 }
 
-// tooEarly tells whether a replica without a disk has to do without a volume for now that
-// was added to the resource. Where it is in use, the kernel would not let the first disk
-// of that volume become up to date beside one without a disk that has not seen its data.
-// One whose disk has failed is no better.
+// tooEarly tells whether a replica without a disk has to do without a volume for now that was added to
+// the resource. Where it is in use, the kernel would not let the first disk of that volume become up
+// to date beside a diskless primary that has not seen its data. A replica whose disk has failed is no
+// better.
 func tooEarly(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) bool {
 	if r.DRBD == nil || v.Created || vd.Initialized || vd.Deleting != nil || r.Deleting != nil {
 		return false
@@ -181,8 +181,8 @@ func grow(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *mod
 	return out
 }
 
-// DeviceKiB is the size of DRBD's device on all nodes. Metadata of different size leaves
-// the smallest one, where the definition has the size of the storage.
+// DeviceKiB is the size of DRBD's device on all nodes. Where the definition has the gross size and the
+// nodes' metadata differs in size, the smallest device counts.
 func DeviceKiB(w *model.World, d *model.Definition, vd model.VolumeDefinition) int64 {
 	out := int64(0)
 	for r := range w.Resources.Under(d.Name) {
@@ -248,11 +248,11 @@ func ExactKiB(vd model.VolumeDefinition, r *model.Resource, v model.Volume) int6
 	return NetKiB(vd, layout(r, v, vd))
 }
 
-// start says how new metadata begins. The winner begins like those that are known to
-// hold the same: if it is late, the others may be in use before it appears, and a
-// generation of its own would then be a split brain. Only where it is made anew after
-// a deletion nobody must take it for what it was before. A volume that has had data
-// takes it from its peers then, for the disk is empty.
+// start says how new metadata begins. The first up-to-date replica (the winner) begins like the
+// replicas that are known to hold the same: if it is late, its peers may be in use before it appears,
+// and a generation of its own would then be a split brain. Only where it is made anew after a deletion
+// nobody must take it for what it was before. A volume that has had data takes it from its peers then,
+// for the disk is empty.
 func start(vd model.VolumeDefinition, r *model.Resource, v model.Volume) string {
 	switch {
 	case vd.Initialized && r.Toggle == model.ToggleAdding:
@@ -267,8 +267,8 @@ func start(vd model.VolumeDefinition, r *model.Resource, v model.Volume) string 
 	return v.Start
 }
 
-// random makes the winner's first generation identifier: another one for each volume
-// and each time that it may be made anew, so that two never look like the same data.
+// random makes the winner's first generation identifier: a new identifier for each volume and each
+// time that it may be made anew, so that two volumes never look like the same data.
 func random(uuid string, deletions int) string {
 	for n := 0; ; n++ {
 		sum := sha256.Sum256([]byte(uuid + "/" + strconv.Itoa(deletions) + "/" + strconv.Itoa(n)))

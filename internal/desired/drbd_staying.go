@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/model"
 )
 
-// staying has by volume the node ids of the replicas with a disk that stay when one is
-// deleted. It may have got data since that was decided that they have not. One that the
-// others do without already can give them nothing any more.
+// staying has by volume the node ids of the replicas with a disk that stay when a replica is deleted.
+// The deleted replica may have got data since that was decided that they have not. A replica that its
+// peers do without already can give them nothing any more.
 func staying(w *model.World, d *model.Definition, r *model.Resource) map[int][]int {
 	if !membership.Leaves(r) || d.Deleting != nil || membership.Out(r) {
 		return nil

@@ -31,7 +31,7 @@ func encrypted(w *model.World, r *model.Resource, v model.Volume, out *link.Volu
 			l.Passphrase, l.Corrupt = "", true
 		}
 		if v.FormerKey != "" && !l.Corrupt {
-			// One that cannot be decrypted could open nothing.
+			// A key that cannot be decrypted could open nothing.
 			l.Former, _ = key.Decrypt(v.FormerKey)
 		}
 	}

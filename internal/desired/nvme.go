@@ -47,8 +47,8 @@ func nvme(w *model.World, d *model.Definition, r *model.Resource) *link.NVMe {
 	return out
 }
 
-// nvmeTarget is the replica that has the storage. One that is being deleted still
-// counts while there is no other.
+// nvmeTarget is the replica that has the storage. A target that is being deleted still counts while
+// there is no other target.
 func nvmeTarget(w *model.World, d *model.Definition) *model.Resource {
 	var out *model.Resource
 	for r := range w.Resources.Under(d.Name) {
@@ -69,8 +69,8 @@ func elsewhere(w *model.World, d *model.Definition, r *model.Resource, v model.V
 	return target != nil && target.Deleting == nil
 }
 
-// nvmeAddress is that of the target's preferred net interface, or else the one by
-// which the controller reaches the node.
+// nvmeAddress is the address of the target's preferred net interface, or else the address by which the
+// controller reaches the node.
 func nvmeAddress(w *model.World, target *model.Resource) string {
 	n, ok := w.Nodes.Get(target.Node)
 	if !ok {
@@ -96,7 +96,7 @@ func nvmeAddress(w *model.World, target *model.Resource) string {
 	return ""
 }
 
-// closest is the value of the first level that has one.
+// closest is the value of the first level that has the property.
 func closest(key string, levels ...map[string]string) string {
 	for _, l := range levels {
 		if v := l[key]; v != "" {

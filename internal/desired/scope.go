@@ -47,8 +47,8 @@ func first(key string, levels []level) (string, bool) {
 	return "", false
 }
 
-// options are the effective values of a namespace. With kinds, only those count that
-// an object of these kinds gives: the others are written elsewhere.
+// options are the effective values of a namespace. With kinds, only values count that an object of
+// these kinds gives: the remaining values are written elsewhere.
 func options(namespace string, levels []level, kinds ...string) []link.DRBDOption {
 	var keys map[string]int
 	for i := range levels {
@@ -123,7 +123,7 @@ type replica struct {
 	node *model.Node
 	// options is the order for options of the replica as a whole: R, RD, RG, N, C.
 	options []level
-	// pools are those of its volumes, the first volume's first.
+	// pools are the storage pools of the replica's volumes, the first volume's first.
 	pools []level
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/model"
 )
 
-// Out tells whether the others do without a replica: it has let go, or is about to join.
+// Out tells whether peers do without a replica: it has let go, or is about to join.
 func Out(r *model.Resource) bool {
 	return r.DRBD != nil && r.DRBD.Membership.Stage == model.StageOut
 }
@@ -28,9 +28,9 @@ func Leaves(r *model.Resource) bool {
 // its data, or, without a disk, while other nodes need its vote.
 func Stays(r *model.Resource) bool { return r.Deleting != nil && !Leaves(r) }
 
-// Member tells whether DRBD on the other nodes shall know a replica. One that leaves
-// is known until it has let go: it may have come into use again, and what is written
-// there until it lets go must reach the others.
+// Member tells whether DRBD on the other nodes shall know a replica. A replica that leaves is known
+// until it has let go: it may have come into use again, and what is written there until it lets go
+// must reach its peers.
 func Member(r *model.Resource) bool {
 	if r.DRBD == nil || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return false
@@ -38,14 +38,14 @@ func Member(r *model.Resource) bool {
 	return !Out(r) || Joining(r) && Announced(r)
 }
 
-// Votes tells whether DRBD on the other nodes counts a vote for the disk of a replica. One
-// that is inactive keeps its place in their metadata.
+// Votes tells whether DRBD on the other nodes counts a vote for the disk of a replica. An inactive
+// replica keeps its place in their metadata.
 func Votes(r *model.Resource) bool {
 	return Member(r) && !DisklessForAll(r) || r.DRBD != nil && r.Inactive && r.Deleting == nil && !Diskless(r)
 }
 
-// Diskless tells whether a replica has no disk as its own node sees it. A disk that
-// is to be added counts once peers know of it, one that is being removed no more.
+// Diskless tells whether a replica has no disk as its own node sees it. A disk that is to be added
+// counts once peers know of it; a disk that is being removed counts no more.
 func Diskless(r *model.Resource) bool {
 	switch r.Toggle {
 	case model.ToggleAdding:
@@ -57,9 +57,8 @@ func Diskless(r *model.Resource) bool {
 	return r.Diskless != model.Diskful
 }
 
-// MayKeep tells whether a replica that is to be without a disk may still have one that
-// it must not let go of: its peers have to have the data first. It is told all that it
-// needs to go on with that disk.
+// MayKeep tells whether a replica that is to be diskless may still have a disk that it must not let go
+// of: its peers have to have the data first. It is told all that it needs to go on with that disk.
 func MayKeep(r *model.Resource) bool {
 	return r.Toggle == model.ToggleRemoving || r.Toggle == model.ToggleAddRequested && r.Removals > 0
 }

@@ -45,8 +45,8 @@ type Verdict struct {
 // Connected tells whether the two replicas shall be connected.
 func (v Verdict) Connected() bool { return v.Because == Connected }
 
-// Between decides about two replicas of a resource. They are connected only where neither
-// side has a reason against it; that of the first one is named first.
+// Between decides about two replicas of a resource. They are connected only where neither side has a
+// reason against it; the first replica's reason is named first.
 func Between(a, b *model.Resource) Verdict {
 	if why := Refuses(a, b); why != Connected {
 		return Verdict{Because: why, Node: a.Node}

@@ -25,7 +25,7 @@ func staying(tx *model.Tx) []*model.Definition {
 	return slices.DeleteFunc(touched(tx), func(d *model.Definition) bool { return d.Deleting != nil })
 }
 
-// concerned lists the definitions that a change has touched, and the replicated ones on a node
+// concerned lists the definitions that a change has touched, and the replicated definitions on a node
 // that has come, gone or changed.
 func concerned(tx *model.Tx) []*model.Definition {
 	out := append(touched(tx), affected(tx)...)
@@ -35,14 +35,14 @@ func concerned(tx *model.Tx) []*model.Definition {
 
 func byName(a, b *model.Definition) int { return strings.Compare(model.Key(a.Name), model.Key(b.Name)) }
 
-// replicated lists the replicated definitions that a change may concern, without those that
-// are being deleted: they are left alone.
+// replicated lists the replicated definitions that a change may concern, without definitions that are
+// being deleted: they are left alone.
 func replicated(tx *model.Tx) []*model.Definition {
 	return slices.DeleteFunc(affected(tx), func(d *model.Definition) bool { return d.Deleting != nil })
 }
 
-// affected lists the replicated definitions that a change may concern: those it has touched,
-// and all with a replica on a node that has come, gone or changed.
+// affected lists the replicated definitions that a change may concern: the definitions that it has
+// touched, and all definitions with a replica on a node that has come, gone or changed.
 func affected(tx *model.Tx) []*model.Definition {
 	change := tx.Touched()
 	var out []*model.Definition
@@ -71,8 +71,8 @@ func affected(tx *model.Tx) []*model.Definition {
 	return slices.Compact(out)
 }
 
-// nodeChanged tells whether a node itself has changed: every new replica touches its
-// node, and looking at all others there each time would make spawning slow.
+// nodeChanged tells whether a node itself has changed: every new replica touches its node, and looking
+// at all replicas there each time would make spawning slow.
 func nodeChanged(tx *model.Tx, node string) bool {
 	was, had := tx.Base().Nodes.Get(node)
 	is, has := tx.Nodes.Get(node)

@@ -25,7 +25,7 @@ const (
 	optionDiscarding = "discard-granularity"
 )
 
-// Bounds of the values, in bytes. DRBD's own block size is the smallest one.
+// Bounds of the values, in bytes. DRBD's own block size is the lower bound.
 const (
 	blockMin   = 512
 	blockMax   = 4096

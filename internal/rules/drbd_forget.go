@@ -24,8 +24,8 @@ func forgetPeers(tx *model.Tx, d *model.Definition) {
 	tx.PutDefinition(&next)
 }
 
-// newlyFormer are the replicas that the others do without from this change on. A disk that
-// is away counts until it is gone: its node may have quorum with it.
+// newlyFormer are the replicas that their peers do without from this change on. A disk that is away
+// counts until it is gone: its node may have quorum with it.
 func newlyFormer(tx *model.Tx, definition string) []model.FormerPeer {
 	var out []model.FormerPeer
 	for old := range tx.Base().Resources.Under(definition) {
@@ -40,14 +40,14 @@ func newlyFormer(tx *model.Tx, definition string) []model.FormerPeer {
 	return out
 }
 
-// left tells whether the others do without a replica that is to be deleted and never had a
-// disk, although its satellite has yet to say that it is gone.
+// left tells whether peers do without a replica that is to be deleted and never had a disk, although
+// its satellite has yet to say that it is gone.
 func left(r *model.Resource) bool {
 	return r.Deleting != nil && membership.Out(r) && !replica.HasMetadata(r)
 }
 
-// advanceFormer goes on with those that all have forgotten: they do so once more, and then it
-// is done.
+// advanceFormer goes on with the former peers that all nodes have forgotten: the nodes run forget-peer
+// once more, and then it is done.
 func advanceFormer(tx *model.Tx, definition string, former []model.FormerPeer) []model.FormerPeer {
 	if len(former) == 0 {
 		return nil

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 )
 
-// takeIdentities gives volumes that are taken over from LINSTOR the UUID that their devices
-// bear already, before anything is marked with another one.
+// takeIdentities gives volumes that are taken over from LINSTOR the UUID that their devices bear
+// already, before anything is marked with a different UUID.
 func takeIdentities(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
 		if !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.TakeOver }) {

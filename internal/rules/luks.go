@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/resource/volumekey"
 )
 
-// tendKeys gives encrypted volumes the keys that they lack, however they came to be,
-// and forgets former ones that no node needs any more.
+// tendKeys gives encrypted volumes the keys that they lack, however they came to be, and forgets
+// former keys that no node needs any more.
 func tendKeys(tx *model.Tx) {
 	if _, unlocked := tx.MasterKey(); !unlocked {
 		return

@@ -44,8 +44,8 @@ func begun(r *model.Resource) bool {
 	return membership.Joining(r) || r.Toggle == model.ToggleAddRequested && r.Deleting == nil
 }
 
-// brings tells whether a replica is a copy that is about to take part, or does so without
-// having met all others.
+// brings tells whether a replica is a copy that is about to take part, or does so without having met
+// all its peers.
 func brings(r *model.Resource) bool {
 	if r.DRBD == nil || r.Deleting != nil || r.Inactive {
 		return false

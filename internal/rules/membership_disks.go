@@ -17,11 +17,11 @@ func withholdDisks(tx *model.Tx, d *model.Definition) {
 	}
 }
 
-// withholdDisk announces an empty disk to nobody as long as a node with data has no quorum, or
-// would lose it by the vote of a disk that is not there yet. The replica takes part without a disk
-// first: then its vote is there as soon as it counts. A replica that waited to join with its disk
-// becomes such a diskless replica, also where others have been told: it has never been up. It waits
-// with that while only some nodes have quorum, as it would connect nodes that have to stay apart.
+// withholdDisk announces an empty disk to nobody as long as a node with data has no quorum, or would
+// lose it by the vote of a disk that is not there yet. The replica takes part without a disk first:
+// then its vote is there as soon as it counts. A replica that waited to join with its disk becomes a
+// diskless replica, also where peers have been told: it has never been up. It waits with that while
+// only some nodes have quorum, as it would connect nodes that have to stay apart.
 func withholdDisk(tx *model.Tx, r *model.Resource) {
 	was, known := tx.Base().Resources.Get(r.Definition, r.Node)
 	begins := !known || !begun(was)

@@ -82,9 +82,9 @@ func holdsData(r *model.Resource) bool {
 	return r.DRBD != nil && r.Deleting == nil && r.Diskless == model.Diskful && !skipsDisk(r)
 }
 
-// proven tells whether node o has compared its data with a copy that replica r is connected to,
-// or with all other copies. Two nodes that r has lost cannot vouch for each other; a replica that
-// is to be deleted can as long as it is there. Others tells whether there are any copies to
+// proven tells whether node o has compared its data with a copy that replica r is connected to, or
+// with all other copies. Two nodes that r has lost cannot vouch for each other; a replica that is to
+// be deleted can as long as it is there. The result 'others' tells whether there are any copies to
 // compare with.
 func proven(w *model.World, r, o *model.Resource) (has, others bool) {
 	all := true

@@ -29,8 +29,8 @@ func because(why model.ApartReason, nodes []string) []model.Apart {
 	return out
 }
 
-// keepFromAway keeps all replicas from the nodes that cannot be told of a copy that is about to
-// take part, before it does: the new copy waits for all others to have heard of this.
+// keepFromAway keeps all replicas from the nodes that cannot be told of a copy that is about to take
+// part, before it does: the new copy waits for all reachable replicas to have heard of this.
 func keepFromAway(tx *model.Tx, d *model.Definition) {
 	rs := replicas(tx, d.Name)
 	var away []string
@@ -68,8 +68,8 @@ func reviewPeers(tx *model.Tx, d *model.Definition) {
 	}
 }
 
-// stillMissCopy are the peers of missCopy that have not been told yet. As long as one of them is
-// connected to others, all of them stay.
+// stillMissCopy are the peers of missCopy that have not been told yet. As long as any of these peers
+// is connected to a replica, all of them stay in the list.
 func stillMissCopy(w *model.World, r *model.Resource) []string {
 	if len(missCopy(r)) == 0 || len(replica.Unsettled(w, r.Definition, r.Node)) > 0 {
 		return missCopy(r)
@@ -101,8 +101,8 @@ func losesDisk(tx *model.Tx, r *model.Resource) bool {
 }
 
 // awayWithMetadata are the nodes with a disk that are not connected with a replica. DRBD counts the
-// vote of every connected peer that it takes for one with a disk, so a node that comes back with
-// old data and an old configuration would have a majority.
+// vote of every connected peer that it takes for diskful, so a node that comes back with old data and
+// an old configuration would have a majority.
 func awayWithMetadata(tx *model.Tx, r *model.Resource) []string {
 	var away []string
 	for _, o := range replica.Replicas(tx.World, r.Definition) {

@@ -8,10 +8,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
-// advanceStages lets the others do without a replica that is deleted or deactivated, but
-// not before it has let go. A deleted replica is then gone altogether; if its satellite is
-// away, the kernels of the others tell whether they still reach it. A replica that joins the
-// others becomes a member once all of them know of it.
+// advanceStages lets peers do without a replica that is deleted or deactivated, but not before it has
+// let go. A deleted replica is then gone altogether; if its satellite is away, the kernels of its
+// peers tell whether they still reach it. A joining replica becomes a member once all peers know of
+// it.
 func advanceStages(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
 		if r.DRBD == nil {

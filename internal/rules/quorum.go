@@ -23,8 +23,8 @@ func keepQuorum(tx *model.Tx, d *model.Definition) {
 	}
 }
 
-// replaces tells whether two or more copies get a further one, so that the quorum is not to end
-// for the time until that is there: it would let one that is cut off go on alone.
+// replaces tells whether two or more copies get a further copy, so that the quorum is not to end for
+// the time until the new copy is there: quorum off would let a node that is cut off go on alone.
 func replaces(tx *model.Tx, d *model.Definition) bool {
 	disks, comes := 0, false
 	for _, r := range replicas(tx, d.Name) {

@@ -83,7 +83,7 @@ func recordCreation(tx *model.Tx, d *model.Definition) {
 		if !unrecorded(r) {
 			continue
 		}
-		// A report about an earlier replica of that name says nothing of this one.
+		// A report about an earlier replica of that name says nothing of the present replica.
 		if st, ok := replica.Reported(tx.World, r); ok && st.Progress == model.ProgressReady {
 			recordReady(tx, r, st)
 		}

@@ -33,9 +33,8 @@ func uses(r *model.Resource) bool {
 	return replica.HasDisk(r) || changing && r.Deleting == nil && !r.Inactive
 }
 
-// newlyFailed tells whether a disk was reported failed by the newest report and not by
-// the one before: a user's word that the disk is mended must not be undone by an old
-// report.
+// newlyFailed tells whether a disk was reported failed by the newest report and not by the report
+// before: a user's word that the disk is mended must not be undone by an old report.
 func newlyFailed(tx *model.Tx, r *model.Resource) bool {
 	st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)
 	if !ok {

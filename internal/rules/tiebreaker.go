@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 )
 
-// lacked tells whether a definition had no tiebreaker before, although it was in need of one.
+// lacked tells whether a definition had no tiebreaker before, although it needed a tiebreaker.
 func lacked(w *model.World, d *model.Definition) bool {
 	was, ok := w.Definitions.Get(d.Name)
 	if !ok {
@@ -36,8 +36,8 @@ func Retry(tx *model.Tx) {
 	}
 }
 
-// decisions bounds how many follow each other for one definition: promoting a tiebreaker,
-// removing a second one and keeping a third one is the longest way.
+// decisions bounds how many decisions follow each other for one definition: promoting a tiebreaker,
+// removing a second tiebreaker and keeping a third is the longest way.
 const decisions = 8
 
 // keepTiebreaker makes, moves and removes tiebreakers as quorum needs them. All decisions are
@@ -144,8 +144,8 @@ func takeOver(tx *model.Tx, d *model.Definition, r *model.Resource, got drbd.Tie
 	return true
 }
 
-// lacksInTheEnd tells whether a tiebreaker is needed also when the replicas are gone that others
-// take the place of.
+// lacksInTheEnd tells whether a tiebreaker is needed also when the replicas that are being replaced
+// are gone.
 func lacksInTheEnd(tx *model.Tx, d *model.Definition) bool {
 	leaving := map[string]bool{}
 	for _, r := range replicas(tx, d.Name) {

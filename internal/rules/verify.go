@@ -16,8 +16,8 @@ const (
 	keyVerifyUser    = "DrbdOptions/auto-verify-algo-allowed-user-list"
 )
 
-// chooseVerify keeps the hash algorithm by which the replicas of a definition can be
-// compared: the first allowed one that the kernels of all its nodes have.
+// chooseVerify keeps the hash algorithm by which the replicas of a definition can be compared: the
+// first allowed algorithm that the kernels of all its nodes have.
 func chooseVerify(tx *model.Tx, d *model.Definition) {
 	alg, known := verifyAlg(tx.World, d)
 	if !known || d.Props[keyVerifyAlg] == alg {

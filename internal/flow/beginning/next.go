@@ -29,14 +29,14 @@ func advance(tx *model.Tx, d *model.Definition) {
 	}
 }
 
-// Forget lets a volume begin anew that no replica has any more: the next replica would wait for
-// ever for another one to give it the data.
+// Forget lets a volume begin anew that no replica has any more: the next replica would wait for ever
+// for a peer to give it the data.
 func Forget(tx *model.Tx, d *model.Definition) {
 	for _, vd := range d.Volumes {
 		if vd.Initialized && vd.Deleting == nil && dataGone(tx, d.Name, vd.Number) {
 			vd.Initialized, vd.Resize = false, nil
 			vd.Props = replica.WithProp(vd.Props, drbdalloc.KeyWinner, "")
-			// What an absent node may still hold is nothing that this one descends from.
+			// What an absent node may still hold is nothing that the new data generation descends from.
 			vd.Props = replica.WithProp(vd.Props, define.KeyCurrentGI, define.CurrentGI(tx))
 			tx.PutVolumeDefinition(d.Name, vd)
 		}
@@ -64,7 +64,7 @@ func hasData(tx *model.Tx, definition string, number int) bool {
 		if vs, ok := st.Volume(number); !ok || vs.DiskState != drbd.DiskUpToDate {
 			continue
 		}
-		// A report about an earlier replica of that name says nothing of this one.
+		// A report about an earlier replica of that name says nothing of the present replica.
 		if _, ok := replica.Reported(tx.World, r); ok {
 			return true
 		}
@@ -72,8 +72,8 @@ func hasData(tx *model.Tx, definition string, number int) bool {
 	return false
 }
 
-// electWinner lets another replica begin with valid data, if none has begun and the one
-// that was to do so is gone. Without data anywhere nothing is lost by that.
+// electWinner lets another replica begin with valid data, if no replica has begun and the replica that
+// was to do so is gone. Without data anywhere nothing is lost by that.
 func electWinner(tx *model.Tx, definition string, vd model.VolumeDefinition) {
 	if w, ok := tx.Resources.Get(definition, vd.Props[drbdalloc.KeyWinner]); ok && replica.HasMetadata(w) {
 		return
@@ -108,8 +108,8 @@ func electWinner(tx *model.Tx, definition string, vd model.VolumeDefinition) {
 	tx.PutVolumeDefinition(definition, vd)
 }
 
-// betterFirst tells which of two replicas is to begin a volume: rather one that is made from a
-// snapshot than an empty one, and the lower node id.
+// betterFirst tells which of two replicas is to begin a volume: rather a replica that is made from a
+// snapshot than an empty replica, and the lower node id.
 func betterFirst(a, b *model.Resource, number int) bool {
 	va, _ := a.Volume(number)
 	vb, _ := b.Volume(number)

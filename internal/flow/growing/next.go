@@ -68,9 +68,9 @@ func again(z model.Resize) model.Resize {
 	return model.Resize{FromKiB: z.FromKiB, NetKiB: z.NetKiB, EndKiB: z.EndKiB}
 }
 
-// nextStep is the step after the present one. No step is left out, also where one disk is left:
-// its node may still be zeroing for an order from when there were more, and only the steps tell
-// when that is over.
+// nextStep is the step after the present step. No step is left out, also where one disk is left: its
+// node may still be zeroing for an order from when there were more disks, and only the steps tell when
+// that is over.
 func nextStep(z model.Resize, disks []string, netKiB int64, leader string) model.Resize {
 	z.Node = ""
 	switch z.Step {
@@ -130,8 +130,8 @@ func (n resized) grewItself(z model.Resize) bool {
 	return z.Step != link.GrowUse && n.netKiB > z.NetKiB+drbd.MoveKiB
 }
 
-// disksOf are the identities of the disks of a volume. One that was removed and made anew is
-// another one.
+// disksOf are the identities of the disks of a volume. A disk that was removed and made anew has a new
+// identity.
 func disksOf(disks []*model.Resource, number int) []string {
 	var out []string
 	for _, r := range disks {
@@ -152,9 +152,9 @@ func expected(tx *model.Tx, d *model.Definition) bool {
 	return false
 }
 
-// keptApart tells whether one of the disks is kept from another one until its node has been
-// told of a copy. DRBD cannot grow before they are connected, and a node that waits for that
-// does not count as told.
+// keptApart tells whether a diskful replica is kept from a diskful peer until its node has been told
+// of a copy. DRBD cannot grow before they are connected, and a node that waits for that does not count
+// as told.
 func keptApart(disks []*model.Resource) bool {
 	return slices.ContainsFunc(disks, func(r *model.Resource) bool {
 		return slices.ContainsFunc(disks, func(o *model.Resource) bool {
@@ -163,7 +163,7 @@ func keptApart(disks []*model.Resource) bool {
 	})
 }
 
-// stillGrows tells whether the node that was chosen is still one that can do it.
+// stillGrows tells whether the node that was chosen can still run DRBD's resize.
 func stillGrows(tx *model.Tx, disks []*model.Resource, node string, number int) bool {
 	for _, r := range disks {
 		if model.Key(r.Node) == model.Key(node) {
@@ -175,8 +175,8 @@ func stillGrows(tx *model.Tx, disks []*model.Resource, node string, number int) 
 	return false
 }
 
-// grower chooses the node that lets DRBD grow: the one that uses the volume, else the
-// up-to-date one with the lowest node id. Empty for none.
+// grower chooses the node that lets DRBD grow: the node that uses the volume, else the up-to-date node
+// with the lowest node id. Empty for none.
 func grower(tx *model.Tx, disks []*model.Resource, number int) string {
 	var best *model.Resource
 	used := false

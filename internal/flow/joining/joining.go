@@ -1,5 +1,5 @@
-// Package joining is the flow by which a replica begins to take part in replication: a further copy
-// of data, or one that is activated again. Every connected node must have it in its DRBD
+// Package joining is the flow by which a replica begins to take part in replication: a further copy of
+// data, or a replica that is activated again. Every connected node must have it in its DRBD
 // configuration first, since a kernel sends writes to the peers in its own configuration alone.
 //
 // The rule about membership takes the step, as it decides about all peers at once.

@@ -1,4 +1,4 @@
-// Package toggling is the flow by which a replica gets a disk, or loses the one it has.
+// Package toggling is the flow by which a replica gets a disk, or loses its disk.
 //
 //	diskless: add requested -> adding   -> diskful
 //	diskful:  remove requested -> removing -> diskless

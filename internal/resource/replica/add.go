@@ -20,8 +20,8 @@ import (
 type New struct {
 	Definition string
 	Node       string
-	// Pool is the storage pool; empty means the one that the properties name. Where they
-	// name none it is Otherwise, and without that the default one.
+	// Pool is the storage pool; empty means the pool that the properties name. Where they name none it is
+	// Otherwise, and without that the default pool.
 	Pool, Otherwise string
 
 	Diskless model.Disklessness
@@ -34,8 +34,8 @@ type New struct {
 	From map[int]model.Volume
 }
 
-// Add places a replica and answers what was done. A replica that is already there
-// is no error; one that is being deleted is taken back.
+// Add places a replica and answers what was done. A replica that is already there is no error; a
+// replica that is being deleted is taken back.
 func Add(tx *model.Tx, in New) ([]v1.ApiCallRc, error) {
 	d, ok := tx.Definitions.Get(in.Definition)
 	if !ok {

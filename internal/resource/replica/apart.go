@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/model"
 )
 
-// Distance says why a replica is kept from some of the others.
+// Distance says why a replica is kept from some of its peers.
 type Distance struct {
 	Nodes   []string
 	Because membership.Reason
@@ -31,8 +31,8 @@ func KeptApart(w *model.World, r *model.Resource) []Distance {
 	return out
 }
 
-// failedDisks names the nodes whose disks are not used and that keep from others for it: the
-// replica's own node if it is such a node, else all.
+// failedDisks names the nodes whose disks are not used and that keep from peers for it: the replica's
+// own node if its disk has failed, else all nodes with a failed disk.
 func failedDisks(w *model.World, r *model.Resource) string {
 	var out []string
 	for _, o := range Replicas(w, r.Definition) {

@@ -54,7 +54,7 @@ func CompleteVolume(tx *model.Tx, d *model.Definition, r *model.Resource, number
 	if err := mixing.Check(tx.World, d, r, number); err != nil {
 		return nil, err
 	}
-	// The needs are those of the replica with its disk, also while its peers have yet to hear of it.
+	// The replica counts as diskful here, also while its peers have yet to hear of the disk.
 	disk := *r
 	if disk.Toggle == model.ToggleAddRequested {
 		disk.Toggle = model.ToggleAdding

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
-// Uninformed lists the nodes that hold up a copy that is about to come: what is written
-// there might reach other copies, but not that one, and DRBD would never find out. They
-// have not been told of it, or cannot act on it.
+// Uninformed lists the nodes that hold up a copy that is about to come: what is written there might
+// reach other copies, but not the new copy, and DRBD would never find out. They have not been told of
+// it, or cannot act on it.
 func Uninformed(w *model.World, definition, except string) []string {
 	rs := Replicas(w, definition)
 	var out []string
@@ -57,15 +57,14 @@ func keptOut(w *model.World, rs []*model.Resource, away *model.Resource) bool {
 	})
 }
 
-// TakesPart tells whether a replica is meant to be connected to others, and its node can
-// be told of them.
+// TakesPart tells whether a replica is meant to be connected to peers, and its node can be told of
+// them.
 func TakesPart(w *model.World, r *model.Resource) bool {
 	return r.DRBD != nil && !membership.Leaves(r) && !r.Inactive && show.Online(w, r.Node)
 }
 
-// Away tells whether a node is known to be out of reach: of the controller, and of all
-// kernels whose satellites are not. Its own kernel may go on with what it knows, and meet
-// the others again.
+// Away tells whether a node is known to be out of reach: of the controller, and of all kernels whose
+// satellites are not. Its own kernel may go on with what it knows, and meet its peers again.
 func Away(w *model.World, r *model.Resource) bool {
 	st, ok := w.NodeStatus.Get(r.Node)
 	if !ok || slices.Contains([]model.ConnState{model.ConnOnline, model.ConnConnected, model.ConnUnknown}, st.State) {
@@ -86,9 +85,9 @@ func stillUp(w *model.World, r *model.Resource) bool {
 	return !ok || st.Progress == model.ProgressWorking || st.DRBD != nil || reached(w, r) || failed(w, r)
 }
 
-// WithoutQuorum lists the nodes whose vote is too little for the copy that they have. A disk
-// that begins empty has to wait for them: it would take their data, which may be old, and
-// its own vote could be the one that makes that usable.
+// WithoutQuorum lists the nodes whose vote is too little for the copy that they have. A disk that
+// begins empty has to wait for them: it would take their data, which may be old, and its own vote
+// could make the old data usable.
 func WithoutQuorum(w *model.World, definition, except string) []string {
 	var out []string
 	for _, r := range withCopy(w, definition, except) {
@@ -99,8 +98,8 @@ func WithoutQuorum(w *model.World, definition, except string) []string {
 	return out
 }
 
-// Divided tells whether some nodes have no quorum for their copies while others may have it:
-// who joins both at once could read what is old.
+// Divided tells whether some nodes have no quorum for their copies while other nodes may have it: a
+// replica that joins both partitions at once could read what is old.
 func Divided(w *model.World, definition, except string) bool {
 	rs := withCopy(w, definition, except)
 	without := slices.DeleteFunc(slices.Clone(rs), func(r *model.Resource) bool { return !lacksQuorum(w, r) })
@@ -152,8 +151,8 @@ func Empty(r *model.Resource) bool {
 		!slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.Created })
 }
 
-// Awaited lists the nodes that a copy that is about to come waits for: those that have to
-// know of it, and those whose vote it must not decide.
+// Awaited lists the nodes that a copy that is about to come waits for: nodes that have to know of it,
+// and nodes whose vote it must not decide.
 func Awaited(w *model.World, r *model.Resource) (untold, powerless []string) {
 	if Empty(r) {
 		powerless = append(WithoutQuorum(w, r.Definition, r.Node), hidden(w, r)...)

@@ -18,7 +18,7 @@ func Members(w *model.World, definition string) []drbd.Member {
 		case Removing(r):
 			m.Diskless, m.Leaving, m.Tiebreaker = true, true, r.ToggleTo == model.Tiebreaker
 		case r.Diskless != model.Diskful:
-			// One that gets a disk is a plain voter until it has it.
+			// A replica that gets a disk is a plain voter until it has the disk.
 			m.Diskless, m.Tiebreaker = true, r.Diskless == model.Tiebreaker && r.Toggle == model.ToggleNone
 			m.Leaving = r.FormerDisk
 		}

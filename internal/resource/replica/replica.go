@@ -75,8 +75,8 @@ func HasDisk(r *model.Resource) bool {
 	return r.Diskless == model.Diskful && r.Deleting == nil && !r.Inactive && !Removing(r)
 }
 
-// VolumeDisks are the replicas that have a disk of a replicated volume and are not being
-// deleted, those that are not active included.
+// VolumeDisks are the replicas that have a disk of a replicated volume and are not being deleted,
+// inactive replicas included.
 func VolumeDisks(w *model.World, definition string, number int) []*model.Resource {
 	return slices.DeleteFunc(Replicas(w, definition), func(r *model.Resource) bool {
 		_, has := r.Volume(number)
@@ -84,7 +84,7 @@ func VolumeDisks(w *model.World, definition string, number int) []*model.Resourc
 	})
 }
 
-// ActiveDisks are those of VolumeDisks that take part in a change of size now.
+// ActiveDisks are the replicas of VolumeDisks that take part in a change of size now.
 func ActiveDisks(w *model.World, definition string, number int) []*model.Resource {
 	return slices.DeleteFunc(VolumeDisks(w, definition, number), func(r *model.Resource) bool { return r.Inactive })
 }
@@ -100,8 +100,8 @@ func DisksAway(w *model.World, definition string) []string {
 	return out
 }
 
-// NetKiB is the size of DRBD's device that all active disks of a volume report; 0 where one
-// does not, or another one.
+// NetKiB is the size of DRBD's device that all active disks of a volume report; 0 where a disk reports
+// no size, or the sizes differ.
 func NetKiB(w *model.World, definition string, number int) int64 {
 	out := int64(0)
 	for _, r := range ActiveDisks(w, definition, number) {
@@ -191,10 +191,10 @@ func UpToDate(w *model.World, r *model.Resource) bool {
 	return true
 }
 
-// OtherUpToDate finds a copy that is up to date and stays, besides that on a node.
-// As long as there is one, the copy on the node may go. One that the node says it has no
-// connection with may lack what was written since, whatever it says of itself; not so where
-// the node's own copy is unfinished, since DRBD writes on such a disk only what another has too.
+// OtherUpToDate finds a copy that is up to date and stays, besides the copy on a node. As long as that
+// copy exists, the copy on the node may go. A peer that the node says it has no connection with may
+// lack what was written since, whatever it says of itself; not so where the node's own copy is
+// unfinished, since DRBD writes on an Inconsistent disk only what a peer has too.
 func OtherUpToDate(w *model.World, definition, node string) *model.Resource {
 	unfinished := unfinished(w, definition, node)
 	for _, r := range Replicas(w, definition) {
@@ -254,7 +254,7 @@ func connected(st *model.ResourceStatus, peer string) bool {
 }
 
 // Reported is the status of a replica if it is about the present instruction. A report about an
-// earlier one, or about an earlier replica of that name, says nothing of this one.
+// earlier instruction, or about an earlier replica of that name, says nothing of the present state.
 func Reported(w *model.World, r *model.Resource) (*model.ResourceStatus, bool) {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	if !ok || st.Fingerprint != desired.Resource(w, r).Fingerprint {
@@ -272,10 +272,9 @@ func Settled(w *model.World, r *model.Resource) (*model.ResourceStatus, bool) {
 	return Reported(w, r)
 }
 
-// Unsettled lists the nodes whose replicas have not reported on their newest
-// instruction yet; those that are being deleted do not count, nor those that are gone.
-// A node whose satellite is away while its kernel goes on is not gone: it would refuse
-// what it was not told of, and cut the connection.
+// Unsettled lists the nodes whose replicas have not reported on their newest instruction yet; replicas
+// that are being deleted or gone do not count. A node whose satellite is away while its kernel goes on
+// is not gone: it would refuse what it was not told of, and cut the connection.
 func Unsettled(w *model.World, definition, except string) []string {
 	var out []string
 	for _, r := range Replicas(w, definition) {
@@ -292,8 +291,8 @@ func Unsettled(w *model.World, definition, except string) []string {
 	return out
 }
 
-// PutOff tells whether a replica that is to be deleted stays until another one has its data, or
-// until its vote is not needed any more.
+// PutOff tells whether a replica that is to be deleted stays until a peer has its data, or until its
+// vote is not needed any more.
 func PutOff(w *model.World, r *model.Resource) bool {
 	if membership.Stays(r) {
 		return true
@@ -302,8 +301,8 @@ func PutOff(w *model.World, r *model.Resource) bool {
 	return ok && r.Deleting != nil && st.DRBD != nil && st.DRBD.Kept
 }
 
-// Follows tells whether a replica has done all it was told, but for what waits for others:
-// whoever waits for it to do so must not be among those that it waits for.
+// Follows tells whether a replica has done all it was told, but for what waits for peers: otherwise
+// the replica and a peer could wait for each other.
 func Follows(w *model.World, r *model.Resource) bool {
 	if _, settled := Settled(w, r); settled || keeps(w, r) {
 		return true
@@ -312,15 +311,15 @@ func Follows(w *model.World, r *model.Resource) bool {
 	return ok && st.DRBD != nil && st.DRBD.Follows && st.Fingerprint == desired.Resource(w, r).Fingerprint
 }
 
-// keeps tells whether a replica has done all there is to do but to let go of its disk,
-// which waits until others have the data.
+// keeps tells whether a replica has done all there is to do but to let go of its disk, which waits
+// until peers have the data.
 func keeps(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	return ok && st.DRBD != nil && st.DRBD.Kept && st.Fingerprint == desired.Resource(w, r).Fingerprint
 }
 
-// Unreached tells whether others say of a replica that their kernels have no connection
-// with it. Where nobody can tell, it is not known.
+// Unreached tells whether peers say of a replica that their kernels have no connection with it. Where
+// nobody can tell, it is not known.
 func Unreached(w *model.World, r *model.Resource) bool {
 	if reached(w, r) {
 		return false
@@ -336,8 +335,7 @@ func Unreached(w *model.World, r *model.Resource) bool {
 	return false
 }
 
-// reached tells whether the kernel of a node has a connection with one whose satellite
-// tells of it.
+// reached tells whether the kernel of a node has a connection with a peer whose satellite tells of it.
 func reached(w *model.World, r *model.Resource) bool {
 	return slices.ContainsFunc(Replicas(w, r.Definition), func(o *model.Resource) bool { return Linked(w, o.Definition, o.Node, r.Node) })
 }

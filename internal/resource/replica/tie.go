@@ -26,7 +26,7 @@ func BreaksTie(w *model.World, r *model.Resource) []string {
 	return out
 }
 
-// votesWithoutDisk tells whether DRBD counts a replica among those that can break a tie.
+// votesWithoutDisk tells whether DRBD counts a replica among the diskless voters that can break a tie.
 func votesWithoutDisk(r *model.Resource) bool {
 	return r.DRBD != nil && !r.DRBD.Client && !membership.Out(r) && !r.Inactive && membership.Diskless(r) && !membership.Votes(r)
 }
@@ -36,7 +36,7 @@ func joined(w *model.World, a, b *model.Resource) bool {
 	return Linked(w, a.Definition, a.Node, b.Node) || Linked(w, a.Definition, b.Node, a.Node)
 }
 
-// votes are what DRBD on one node goes by: those of disks, and of members without one.
+// votes are what DRBD on one node goes by: the votes of diskful and of diskless members.
 type votes struct{ disks, disksHere, others, othersHere int }
 
 // votesOf counts the votes as the kernel of a node does. A former replica counts as missing
@@ -67,8 +67,8 @@ func votesOf(w *model.World, d *model.Definition, rs []*model.Resource, o *model
 	return n
 }
 
-// tied tells whether no majority of the disks is there, and one voter fewer of those without a
-// disk would be none of them either.
+// tied tells whether no majority of the disks is there, and with one diskless voter fewer no majority
+// of the diskless voters would be there either.
 func (n votes) tied() bool {
 	return 2*n.disksHere <= n.disks && 2*(n.othersHere-1) <= n.others
 }

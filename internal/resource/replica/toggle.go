@@ -11,20 +11,19 @@ import (
 
 // Disk is the disk that a replica shall get.
 type Disk struct {
-	// Pool is empty for the one that the properties name, and Otherwise counts where they
-	// name none; see New.
+	// Pool is empty for the pool that the properties name, and Otherwise counts where they name none; see
+	// New.
 	Pool, Otherwise string
-	// Stack is nil for the one that the replica has.
+	// Stack is nil for the layer stack that the replica has.
 	Stack []v1.LayerType
 	// By says who asked for it, as property DiskfulBy names it.
 	By string
-	// MigrateFrom is the node whose replica goes once this one is complete.
+	// MigrateFrom is the node whose replica goes once the new disk is complete.
 	MigrateFrom string
 }
 
-// BeginAdd orders a disk for a replica without one. Peers learn of it first; rules
-// take it from there. Calling it again for a disk that is being added changes nothing
-// but what can still be changed.
+// BeginAdd orders a disk for a diskless replica. Peers learn of it first; rules take it from there.
+// Calling it again for a disk that is being added changes nothing but what can still be changed.
 func BeginAdd(tx *model.Tx, d *model.Definition, r *model.Resource, disk Disk) (*model.Resource, error) {
 	if r.Toggle == model.ToggleRemoveRequested {
 		return abortRemove(tx, r, disk), nil
@@ -79,9 +78,9 @@ func BeginAdd(tx *model.Tx, d *model.Definition, r *model.Resource, disk Disk) (
 	return next, nil
 }
 
-// leftIn refuses another pool where storage may be in the former one: nothing would remove it
-// any more. That is also so before the peers have heard of the disk: it may be that of a copy
-// which was to take part with its disk at first.
+// leftIn refuses another pool where storage may be in the former pool: nothing would remove it any
+// more. That is also so before the peers have heard of the disk: it may be the disk of a copy which
+// was to take part with its disk at first.
 func leftIn(r *model.Resource, pool, asked string) error {
 	switch r.Toggle {
 	case model.ToggleRemoving:
@@ -136,9 +135,9 @@ func checkStack(w *model.World, d *model.Definition, r *model.Resource, stack []
 	return CheckLayers(w, r.Node, stack)
 }
 
-// BeginRemove orders that a replica loses its disk and stays without one. Whether the
-// last good copy would go is watched by the rule that carries it out; here it is only
-// refused where no other disk is there at all.
+// BeginRemove orders that a replica loses its disk and stays diskless. Whether the last good copy
+// would go is watched by the rule that carries it out; here it is only refused where no other disk is
+// there at all.
 func BeginRemove(tx *model.Tx, r *model.Resource, to model.Disklessness) (*model.Resource, error) {
 	next := withVolumes(r)
 	switch r.Toggle {
@@ -174,7 +173,7 @@ func otherDisks(w *model.World, r *model.Resource) []string {
 	return out
 }
 
-// Dropped makes a diskless replica of one whose storage is gone.
+// Dropped makes a diskless replica of a replica whose storage is gone.
 func Dropped(tx *model.Tx, r *model.Resource) {
 	next := withVolumes(r)
 	toDiskless(next, r.ToggleTo)
@@ -221,8 +220,8 @@ func CheckPeerSlots(w *model.World, d *model.Definition, node string) error {
 		Ref("RscDfn", d.Name).Ref("Node", tight[0])
 }
 
-// OtherRemoving tells whether another replica of the resource is letting go of its
-// disk at the moment. One that is inactive goes on with that when it is active again.
+// OtherRemoving tells whether another replica of the resource is letting go of its disk at the moment.
+// An inactive replica goes on with that when it is active again.
 func OtherRemoving(w *model.World, r *model.Resource) bool {
 	for _, o := range Replicas(w, r.Definition) {
 		if o.Toggle == model.ToggleRemoving && o.Deleting == nil && !o.Inactive && model.Key(o.Node) != model.Key(r.Node) {
