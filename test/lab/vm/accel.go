@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 
@@ -27,15 +28,29 @@ const probePatience = 15 * time.Second
 // accel is how machines are run, in QEMU's words.
 type accel struct{ Accel, CPU string }
 
-var emulation = accel{"tcg,thread=multi,tb-size=512", "max"}
+// emulation has a processor without byte-wise string instructions, wide vectors and five levels of page
+// tables: guests prefer these, and an emulator is slow at them.
+var emulation = accel{"tcg,thread=multi,tb-size=512", "max,-erms,-avx,-avx2,-la57,-smap,-pku"}
 
-// clock is the kernel argument for a machine's clock. On a busy host an emulated machine
-// measures its processor's counter wrongly, and then lives up to ten times too fast.
-func (a accel) clock() string {
-	if a == emulation {
-		return " clocksource=hpet"
+// tuning are the kernel arguments of an emulated machine. Programs at fixed addresses are translated
+// once, not at each start.
+func (a accel) tuning() string {
+	if a != emulation {
+		return ""
 	}
-	return ""
+	return " norandmaps init_on_alloc=0 apparmor=0 " + clock()
+}
+
+// clock tells a machine the rate of its time stamp counter, which is the host's: on a busy host it would
+// measure it wrongly, and live up to ten times too fast. The HPET is right too, but slow to read.
+func clock() string {
+	info, _ := os.ReadFile("/proc/cpuinfo")
+	_, rest, _ := strings.Cut(string(info), "\nbogomips")
+	var bogomips float64 // on x86 twice the counter's MHz
+	if _, err := fmt.Sscanf(rest, " : %f", &bogomips); err != nil || runtime.GOARCH != "amd64" {
+		return "clocksource=hpet"
+	}
+	return fmt.Sprintf("tsc_early_khz=%.0f", bogomips*500)
 }
 
 // candidates are tried in order; some nested hosts offer a CPU feature that

@@ -37,7 +37,7 @@ func (n *Node) arguments(d disks) []string {
 	args = append(args,
 		"-name", n.Name(),
 		"-kernel", n.lab.image.kernel(), "-initrd", n.lab.initrd,
-		"-append", fmt.Sprintf("%s%s lab.node=%d", kernelArguments, n.lab.accel.clock(), n.index),
+		"-append", fmt.Sprintf("%s%s lab.node=%d", kernelArguments, n.lab.accel.tuning(), n.index),
 		"-chardev", "file,id=console,append=on,path="+n.ConsoleLog(), "-serial", "chardev:console",
 		"-qmp", "stdio",
 		"-drive", "if=none,id=root,format=qcow2,cache=unsafe,discard=unmap,file="+d.root,
