@@ -36,7 +36,7 @@ const (
 func (s Stage) Explain() string {
 	const either = " Volumes go on. 'holdfast adopt switch' leads to Holdfast, 'holdfast adopt back' to LINSTOR."
 	return map[Stage]string{
-		Linstor:   "The cluster has not been switched from this host. 'holdfast adopt shadow' compares, 'holdfast adopt switch' hands it to Holdfast.",
+		Linstor:   "The cluster is with LINSTOR, unless it was moved by hand. 'holdfast adopt shadow' compares, 'holdfast adopt switch' hands it to Holdfast.",
 		Switching: "The switch is unfinished; LINSTOR's database counts, and Holdfast has changed no volume." + either,
 		Agreeing:  "The switch is unfinished; Holdfast's database counts, and its orders may be held back." + either,
 		Holdfast:  "Holdfast manages the cluster. 'holdfast adopt back' hands it to LINSTOR.",

@@ -58,9 +58,20 @@ type Switchover struct {
 	// Accept goes on in spite of differences, and of findings that ask for something to be done.
 	Accept bool
 	Out    io.Writer
+
+	said map[string]bool
 }
 
-func (s *Switchover) say(format string, args ...any) { fmt.Fprintf(s.Out, format+"\n", args...) }
+// say prints a line once: the way back looks at the cluster twice.
+func (s *Switchover) say(format string, args ...any) {
+	if s.said == nil {
+		s.said = map[string]bool{}
+	}
+	if line := fmt.Sprintf(format, args...); !s.said[line] {
+		s.said[line] = true
+		fmt.Fprintln(s.Out, line)
+	}
+}
 
 // judge prints findings, and refuses where they or the differences on the nodes stand in the way.
 func (s *Switchover) judge(findings []adopt.Finding, differences int) error {
