@@ -173,11 +173,8 @@ func TestTakeOver(t *testing.T) {
 		return []string{"db", verb, "-c", dir, "--set", "db.path=" + filepath.Join(dir, "a.db"), linstor}
 	}
 	const found = "7 nodes, 17 storage pools, 7 resource groups, 19 resource definitions, 38 resources"
-	if code, out, errs := call(t, at("look")...); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "note: resource 'doomed' on node 'Delta'") {
+	if code, out, errs := call(t, "adopt", "look", linstor); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "note: resource 'doomed' on node 'Delta'") {
 		t.Errorf("look: exit code %d\n%s%s", code, out, errs)
-	}
-	if left, err := filepath.Glob(filepath.Join(dir, "*")); err != nil || len(left) > 0 {
-		t.Errorf("looking has left %v, %v", left, err)
 	}
 	if code, out, errs := call(t, at("import")...); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "will give the nodes no orders yet") {
 		t.Errorf("import: exit code %d\n%s%s", code, out, errs)
@@ -187,9 +184,7 @@ func TestTakeOver(t *testing.T) {
 	if code, out, errs := call(t, append(at("give-back"), back)...); code != daemon.ExitOK || !strings.Contains(out, "7 nodes, 17 storage pools, 19 resource definitions, 38 resources") {
 		t.Errorf("give-back: exit code %d\n%s%s", code, out, errs)
 	}
-	again := at("look")
-	again[len(again)-1] = back
-	if code, out, errs := call(t, again...); code != daemon.ExitOK || !strings.Contains(out, found) {
+	if code, out, errs := call(t, "adopt", "look", back); code != daemon.ExitOK || !strings.Contains(out, found) {
 		t.Errorf("look at what was given back: exit code %d\n%s%s", code, out, errs)
 	}
 }
