@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/adopt/switchover"
 	"github.com/holdfast-storage/holdfast/internal/conf"
@@ -50,10 +51,13 @@ func (d databases) ImportHoldfast(ctx context.Context) error {
 	}
 	defer done()
 	r, err := place.Import(ctx, &t.document, true)
+	if err != nil {
+		return err
+	}
 	if r.Copy != "" {
 		fmt.Fprintf(d.out, "Holdfast's former database is in %s\n", r.Copy)
 	}
-	return err
+	return noteDatabase(d.settings)
 }
 
 // ExportHoldfast implements switchover.Databases.
@@ -82,6 +86,13 @@ func (d databases) ImportLinstor(ctx context.Context) error {
 	defer done()
 	if err := unused(ctx, place); err != nil {
 		return err
+	}
+	former := filepath.Join(d.dir, "linstor-until-"+time.Now().UTC().Format("20060102T150405Z")+".json")
+	if err := linstorDatabase(ctx, "export-db", former); err != nil {
+		// An import that was cut off may have left it so.
+		fmt.Fprintf(d.out, "LINSTOR's former database cannot be copied (%v); %s has it as it was at the switch\n", err, d.fromLinstor())
+	} else {
+		fmt.Fprintf(d.out, "LINSTOR's former database is in %s\n", former)
 	}
 	return linstorDatabase(ctx, "import-db", d.toLinstor())
 }

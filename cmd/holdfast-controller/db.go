@@ -82,7 +82,9 @@ func database(st daemon.Streams, args []string) int {
 	case "export":
 		err = d.export(ctx)
 	case "import":
-		err = d.restore(ctx)
+		if err = d.restore(ctx); err == nil {
+			err = noteDatabase(c)
+		}
 	case "rewind":
 		err = d.rewind(ctx, filepath.Dir(c.DB.Path))
 	case "move":

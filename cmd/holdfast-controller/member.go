@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"text/tabwriter"
 	"time"
@@ -25,7 +26,7 @@ const memberUsage = `write one of
   member init [ADDRESS]         let this host's controller be the first of several
   member add NAME [ADDRESS]     let a host join, and print the invitation for it
   member join                   join with an invitation, which is read from standard input
-  member remove NAME            go on without a host
+  member remove NAME            go on without a host; an invitation is withdrawn by its ADDRESS
   member list                   show the members
   member alone                  go on where more than half of the members are lost for good
   member dissolve               take the last member, which runs, back to the file of SQLite
@@ -88,87 +89,72 @@ type memberCommand struct {
 
 func quietly() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// create takes the cluster from the file of SQLite over. Nothing stays where that fails.
+// create works with a controller that runs, that is stopped, or that has never run.
 func (m memberCommand) create(ctx context.Context) error {
-	name, err := os.Hostname()
-	if err != nil {
-		return fmt.Errorf("find this host's name: %w", err)
-	}
-	address := name
-	if len(m.c.Rest) == 1 {
-		address = m.c.Rest[0]
-	}
 	if m.folder.Present() {
 		return fmt.Errorf("this host is a member already (%s); see 'holdfast-controller member list'", m.folder)
 	}
-	found := func(state pausedState) error { return m.found(ctx, name, address, state.Export) }
-	next := "Now"
-	if err = whilePaused(ctx, m.c, found); errors.Is(err, errNotRunning) {
-		next, err = "Start the controller; then", m.whileStopped(ctx, found)
-	}
-	if err != nil {
+	address := strings.Join(m.c.Rest, "")
+	if err := (order{Verb: "init", To: address}).give(ctx, m.c, m.Out); !errors.Is(err, errNotRunning) {
 		return err
 	}
-	fmt.Fprintf(m.Out, "The database is in %s from now on. %s 'holdfast-controller member add NAME' lets others join.\n", m.folder, next)
-	return nil
+	done, err := foundMembers(ctx, m.c, address)
+	if err == nil {
+		fmt.Fprintln(m.Out, done, "Start the controller first.")
+	}
+	return err
 }
 
-// whileStopped is whilePaused for a controller that does not run, or never has.
-func (m memberCommand) whileStopped(ctx context.Context, move func(pausedState) error) error {
-	if _, err := os.Stat(m.c.DB.Path); errors.Is(err, os.ErrNotExist) {
-		return move(pausedState{})
+// foundMembers takes the cluster from the file of SQLite into a new folder, which gets its name last: no
+// controller starts on a part of the cluster. An empty address is the host's name.
+func foundMembers(ctx context.Context, c *conf.Controller, address string) (string, error) {
+	if c.DB.Remote() {
+		return "", fmt.Errorf("it uses %s; 'db move' it to the file first", c.DB.Shown())
 	}
-	state, err := finalState(ctx, m.c)
+	name, err := os.Hostname()
 	if err != nil {
-		return err
+		return "", fmt.Errorf("find this host's name: %w", err)
 	}
-	return move(state)
-}
-
-// found fills a new folder, which gets its name last: no controller starts on a part of the cluster.
-func (m memberCommand) found(ctx context.Context, name, address string, export []byte) error {
-	draft := m.folder + ".new"
+	folder, draft := string(folderOf(c)), folderOf(c)+".new"
 	if err := os.RemoveAll(string(draft)); err != nil {
-		return fmt.Errorf("remove what a former attempt has left: %w", err)
+		return "", fmt.Errorf("remove what a former attempt has left: %w", err)
 	}
 	defer os.RemoveAll(string(draft))
-	if err := draft.Create(name, address); err != nil {
-		return err
+	if err := draft.Create(name, cmp.Or(address, name)); err != nil {
+		return "", err
 	}
 	db, err := draft.Open(ctx, quietly())
 	if err != nil {
-		return err
+		return "", err
 	}
-	if len(export) > 0 {
-		_, err = dbtool.Server{Name: string(m.folder), Store: db}.Move(ctx, bytes.NewReader(export), false)
+	if _, absent := os.Stat(c.DB.Path); !errors.Is(absent, os.ErrNotExist) {
+		_, err = copyFinal(ctx, c, dbtool.Server{Name: folder, Store: db}, false)
 	}
 	if err = errors.Join(err, db.Close()); err != nil {
-		return err
+		return "", err
 	}
-	return statefile.Rename(string(draft), string(m.folder))
+	return fmt.Sprintf("The database is in %s from now on; 'holdfast-controller member add NAME' lets other hosts join.", folder), statefile.Rename(string(draft), folder)
 }
 
-// dissolve puts the members' folder aside once the file of SQLite has its content.
 func (m memberCommand) dissolve(ctx context.Context) error {
 	all, err := m.folder.List(ctx)
 	if err != nil {
 		return err
 	}
 	if len(all) > 1 {
-		return fmt.Errorf("there are %d members; remove the others first with 'holdfast-controller member remove NAME'", len(all))
+		return fmt.Errorf("there are %d members; remove the other members first with 'holdfast-controller member remove NAME'", len(all))
 	}
-	aside := string(m.folder) + "-until-" + time.Now().UTC().Format("20060102T150405Z")
-	err = whilePaused(ctx, m.c, func(state pausedState) error {
-		if _, err := dbtool.File(m.c.DB.Path).Move(ctx, bytes.NewReader(state.Export), true); err != nil {
-			return err
-		}
-		return statefile.Rename(string(m.folder), aside)
-	})
-	if err != nil {
-		return err
+	return order{Verb: "dissolve"}.give(ctx, m.c, m.Out)
+}
+
+// dissolveMembers puts the members' folder aside once the file of SQLite has its content.
+func dissolveMembers(ctx context.Context, c *conf.Controller) (string, error) {
+	if _, err := copyFinal(ctx, c, dbtool.File(c.DB.Path), true); err != nil {
+		return "", err
 	}
-	fmt.Fprintf(m.Out, "The database is in %s from now on; %s can be removed.\n", m.c.DB.Path, aside)
-	return nil
+	folder := string(folderOf(c))
+	aside := folder + "-until-" + time.Now().UTC().Format("20060102T150405Z")
+	return fmt.Sprintf("The database is in %s from now on; %s can be removed.", c.DB.Path, aside), statefile.Rename(folder, aside)
 }
 
 func (m memberCommand) add(ctx context.Context) error {

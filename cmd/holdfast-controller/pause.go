@@ -1,33 +1,43 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/conf"
+	"github.com/holdfast-storage/holdfast/internal/fault"
 	"github.com/holdfast-storage/holdfast/internal/serve/controller"
 )
 
-// A command that moves the database connects to the running controller's socket. The controller closes
-// its database and sends a pausedState. When the connection ends, also by the command's death, the
-// controller goes on: with the section [db] as it is in the file by then if the command has said moved,
-// else as before. Its ports stay open, so that clients wait and are not refused.
-const moved = "moved"
+// order asks the running controller, by its socket, to move its database. The controller does the work
+// itself, so that it knows which database counts whatever becomes of the command. Its ports stay open
+// meanwhile: clients wait and are not refused.
+type order struct {
+	// Verb is move, init or dissolve.
+	Verb string `json:"verb"`
+	// To is the new database as the command's settings name it; for init the member's address.
+	To    string `json:"to"`
+	Force bool   `json:"force"`
 
-// pausedState is the content of a database that nobody changes any more, or why there is none.
-type pausedState struct {
-	From   string `json:"from"`
-	Export []byte `json:"export"`
-	Error  string `json:"error,omitempty"`
+	from net.Conn
 }
+
+// outcome answers an order.
+type outcome struct {
+	Done  string `json:"done"`
+	Error string `json:"error"`
+}
+
+// movePatience bounds the time in which calls wait; the unit's watchdog allows no more.
+const movePatience = 35 * time.Second
 
 // socketOf is in a folder of its own, which only the controller's user can enter.
 func socketOf(c *conf.Controller) string {
@@ -40,148 +50,141 @@ type pausable struct {
 	// reload reads the settings anew.
 	reload func() (*conf.Controller, error)
 	cfg    controller.Config
+	orders chan order
 }
 
 func (p *pausable) run(ctx context.Context) error {
+	if p.settings.DB.InMemory {
+		return controller.Run(ctx, p.cfg)
+	}
+	if err := sameDatabase(ctx, p.settings); err != nil {
+		return err
+	}
 	var ports controller.Ports
 	defer ports.Close()
-	p.cfg.Ports = &ports
+	// Only a controller that has got the database takes the socket.
+	listen, ready := sync.OnceFunc(func() { p.listen(ctx) }), p.cfg.Ready
+	p.cfg.Ports, p.cfg.Ready, p.orders = &ports, func(addr string) { listen(); ready(addr) }, make(chan order)
 	for {
-		command, err := p.untilPaused(ctx)
-		if command == nil {
+		o, err := p.untilOrdered(ctx)
+		if o == nil || err != nil {
 			return err
 		}
-		if err == nil {
-			err = p.handOver(ctx, command)
-		}
-		_ = command.Close() // the command has said all
-		if err != nil {
+		if err := p.carryOut(ctx, *o); err != nil {
 			return err
 		}
 	}
 }
 
-// untilPaused runs the controller; the connection is that of the command which has ended it, if any.
-func (p *pausable) untilPaused(ctx context.Context) (net.Conn, error) {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	cfg, ready, command := p.cfg, make(chan struct{}, 1), make(chan net.Conn)
-	cfg.Ready = func(addr string) {
-		p.cfg.Ready(addr)
-		select {
-		case ready <- struct{}{}:
-		default: // a second port
-		}
-	}
-	go func() {
-		// Only a controller that has got the database takes the socket.
-		conn := awaitCommand(ctx, ready, p.settings, cfg.Log)
-		if conn != nil {
-			stop()
-		}
-		command <- conn
-	}()
-	err := controller.Run(ctx, cfg)
-	stop()
-	conn := <-command
-	if conn != nil && errors.Is(err, context.Canceled) {
-		err = nil
-	}
-	return conn, err
-}
-
-func awaitCommand(ctx context.Context, ready <-chan struct{}, c *conf.Controller, log *slog.Logger) net.Conn {
-	select {
-	case <-ctx.Done():
-		return nil
-	case <-ready:
-	}
-	if c.DB.InMemory {
-		return nil
-	}
-	path := socketOf(c)
-	err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.RemoveAll(path))
+// listen takes orders until the context ends.
+func (p *pausable) listen(ctx context.Context) {
+	path := socketOf(p.settings)
+	err := errors.Join(noteDatabase(p.settings), os.MkdirAll(filepath.Dir(path), 0o700), os.RemoveAll(path))
 	var l net.Listener
 	if err == nil {
 		l, err = net.Listen("unix", path)
 	}
 	if err != nil {
-		log.Info("the database cannot be moved while this controller runs", "why", err)
-		return nil
+		p.cfg.Log.Info("the database cannot be moved while this controller runs", "why", err)
+		return
 	}
-	defer l.Close()
-	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-	conn, _ := l.Accept() // it fails when the controller ends
-	return conn
+	context.AfterFunc(ctx, func() { _ = l.Close() })
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			go p.receive(ctx, conn)
+		}
+	}()
 }
 
-// handOver gives the command the database's content, waits for its end and chooses the database anew.
-func (p *pausable) handOver(ctx context.Context, command net.Conn) error {
-	defer context.AfterFunc(ctx, func() { _ = command.Close() })()
-	p.cfg.Log.Info("calls wait while a command moves the database")
-	state, err := finalState(ctx, p.settings)
-	if err != nil {
-		state.Error = err.Error()
-	}
-	var word string
-	if json.NewEncoder(command).Encode(state) == nil && json.NewDecoder(command).Decode(&word) == nil && word == moved {
-		now, err := p.reload()
-		if err != nil {
-			return fmt.Errorf("read the settings of the new database: %w", err)
+func (p *pausable) receive(ctx context.Context, conn net.Conn) {
+	o := order{from: conn}
+	if json.NewDecoder(conn).Decode(&o) == nil {
+		select {
+		case p.orders <- o:
+			return
+		case <-ctx.Done():
 		}
-		p.settings.DB = now.DB
 	}
+	_ = conn.Close() // nothing was written
+}
+
+// untilOrdered runs the controller, and gives the order that has ended it, if any.
+func (p *pausable) untilOrdered(ctx context.Context) (*order, error) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	ended := make(chan error)
+	go func() { ended <- controller.Run(ctx, p.cfg) }()
+	select {
+	case err := <-ended:
+		return nil, err
+	case o := <-p.orders:
+		stop()
+		if err := <-ended; err != nil && !errors.Is(err, context.Canceled) {
+			p.cfg.Log.Warn("close the database for its move", "err", err)
+		}
+		return &o, nil
+	}
+}
+
+// carryOut answers an order, and prepares the next run with the database that counts then.
+func (p *pausable) carryOut(ctx context.Context, o order) error {
+	defer o.from.Close()
+	p.cfg.Log.Info("calls wait while the database is moved", "op", o.Verb)
+	work, cancel := context.WithTimeout(ctx, movePatience)
+	defer cancel()
+	var out outcome
+	var err error
+	if out.Done, err = p.obey(work, o); err != nil {
+		p.cfg.Log.Error("the database was not moved", "err", err)
+		out.Error = err.Error()
+		if f, ok := fault.As(err); ok {
+			out.Error += "\n  " + f.Correction
+		}
+		if work.Err() != nil {
+			out.Error += "\n  Calls cannot wait any longer. Stop the controller, and use 'db export' and 'db import'."
+		}
+	}
+	_ = json.NewEncoder(o.from).Encode(out) // the command may be gone
 	cfg, err := configure(p.settings, p.cfg.Log, p.cfg.Level)
 	cfg.Recent, cfg.Ready, cfg.Ports, cfg.Resumed = p.cfg.Recent, p.cfg.Ready, p.cfg.Ports, true
 	p.cfg = cfg
 	return errors.Join(ctx.Err(), err)
 }
 
-// finalState exports a database that no controller uses.
-func finalState(ctx context.Context, c *conf.Controller) (pausedState, error) {
-	ctx, cancel := context.WithTimeout(ctx, exportPatience)
-	defer cancel()
-	place, done, err := placeOf(ctx, c)
-	if err != nil {
-		return pausedState{}, err
+func (p *pausable) obey(ctx context.Context, o order) (string, error) {
+	switch o.Verb {
+	case "init":
+		return foundMembers(ctx, p.settings, o.To)
+	case "dissolve":
+		return dissolveMembers(ctx, p.settings)
+	case "move":
+		next, err := p.reload()
+		if err != nil {
+			return "", err
+		}
+		return moveDatabase(ctx, p.settings, next, o)
 	}
-	defer done()
-	if err := unused(ctx, place); err != nil {
-		return pausedState{}, err
-	}
-	var export bytes.Buffer
-	r, err := place.Export(ctx, &export)
-	if err == nil && !r.OK {
-		err = fmt.Errorf("%w: %v; see 'holdfast-controller db check'", errUnsound, r.Unsolved)
-	}
-	return pausedState{From: r.Path, Export: export.Bytes()}, err
+	return "", fmt.Errorf("the running controller cannot %q; restart it", o.Verb)
 }
-
-// exportPatience ends the wait for a database that does not answer, within the unit's watchdog.
-const exportPatience = 30 * time.Second
 
 var errNotRunning = errors.New("no controller runs on this host")
 
-// whilePaused calls move with the last content of the database of this host's controller, which goes
-// on afterwards. It is errNotRunning where there is no controller.
-func whilePaused(ctx context.Context, c *conf.Controller, move func(pausedState) error) error {
+// give has this host's controller carry an order out, and prints what it has done. It is errNotRunning
+// where there is no controller.
+func (o order) give(ctx context.Context, c *conf.Controller, w io.Writer) error {
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", socketOf(c))
 	if err != nil {
 		return fmt.Errorf("%w (%v)", errNotRunning, err)
 	}
 	defer conn.Close()
-	var state pausedState
-	if err := json.NewDecoder(conn).Decode(&state); err != nil {
-		return fmt.Errorf("get the database from the controller, whose log says more: %w", err)
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	var out outcome
+	if err := errors.Join(json.NewEncoder(conn).Encode(o), json.NewDecoder(conn).Decode(&out)); err != nil {
+		return fmt.Errorf("it is not known whether the database was moved; repeat the command once the controller runs: %w", err)
 	}
-	if state.Error != "" {
-		return fmt.Errorf("nothing was moved: %s", state.Error)
+	if out.Error != "" {
+		return fmt.Errorf("the controller goes on with the database that it had: %s", out.Error)
 	}
-	if err := move(state); err != nil {
-		return err
-	}
-	if err := json.NewEncoder(conn).Encode(moved); err != nil {
-		return fmt.Errorf("the database was moved, and the controller has ended meanwhile; start it: %w", err)
-	}
-	return nil
+	_, err = fmt.Fprintln(w, out.Done)
+	return err
 }

@@ -16,6 +16,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
@@ -59,7 +60,12 @@ func (f Finding) String() string {
 	if f.Do != "" {
 		text += " " + f.Do
 	}
-	return text
+	return printable(text)
+}
+
+// printable keeps the control characters of a database from a terminal.
+func printable(text string) string {
+	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
 }
 
 // Dump is a database of LINSTOR.
@@ -85,14 +91,14 @@ func Read(r io.Reader) (*Dump, error) {
 	if dec.More() {
 		return nil, refuse("something follows after the document")
 	}
-	if d.Version == "" {
+	if d.Version = printable(d.Version); d.Version == "" {
 		return nil, refuse("field 'linstor_version' is missing")
 	}
 	return d, nil
 }
 
 func refuse(why string, args ...any) error {
-	return fault.New(v1.FailInvalidDbExportFile, "The file cannot be taken over; nothing was changed.").Because(why, args...).
+	return fault.New(v1.FailInvalidDbExportFile, "The file cannot be taken over; nothing was changed.").Because("%s", printable(fmt.Sprintf(why, args...))).
 		Fix("Use a file that 'linstor-database export-db FILE' of LINSTOR has written, unchanged and complete.")
 }
 

@@ -57,7 +57,7 @@ func (s *script) dump() (*Dump, error) {
 		version, _ := r["version"].(string)
 		schema = max(schema, version)
 	}
-	d := &Dump{Version: "of schema " + schema}
+	d := &Dump{Version: "of schema " + printable(schema)}
 	if schema == knownSchema {
 		d.Version = known + ".x"
 	}

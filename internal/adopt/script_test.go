@@ -83,3 +83,35 @@ func FuzzScript(f *testing.F) {
 		}
 	})
 }
+
+// TestDamagedRows: what would become a wrong order to a node is refused, and the refusal is fit for a terminal.
+func TestDamagedRows(t *testing.T) {
+	replace := func(old, by string) func([]json.RawMessage) []json.RawMessage {
+		return func(rows []json.RawMessage) []json.RawMessage {
+			rows[0] = bytes.Replace(rows[0], []byte(old), []byte(by), 1)
+			return rows
+		}
+	}
+	for _, c := range []struct {
+		table, says string
+		damage      func([]json.RawMessage) []json.RawMessage
+	}{
+		{"LAYER_LUKS_VOLUMES", "a key is missing", func([]json.RawMessage) []json.RawMessage { return nil }},
+		{"VOLUME_DEFINITIONS", "has 2 definitions", func(r []json.RawMessage) []json.RawMessage { return append(r, r[0]) }},
+		{"RESOURCES", "but not the resource", func(r []json.RawMessage) []json.RawMessage { return r[1:] }},
+		{"RESOURCE_DEFINITIONS", "row 0 of table", replace(`"web01"`, `"../../etc/x"`)},
+		{"NODES", "row 0 of table", replace(`"n1"`, `"n\u001b[2J"`)},
+		{"LAYER_DRBD_RESOURCES", "both have port 7005", replace("7000", "7005")},
+	} {
+		d, err := adopt.Read(bytes.NewReader(sample(t)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		table := &d.Tables[slices.IndexFunc(d.Tables, func(t adopt.DumpTable) bool { return t.Name == c.table })]
+		table.Data = c.damage(table.Data)
+		_, err = adopt.Convert(d, model.NewWorld().Begin(model.Env{}))
+		if err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "\x1b") {
+			t.Errorf("%s: want %q, got %q", c.table, c.says, err)
+		}
+	}
+}

@@ -49,4 +49,10 @@ func TestDatabaseMovesOnline(t *testing.T) {
 	if export := c.command(0, "", "db", "export"); !strings.Contains(export, "volume-6") {
 		t.Error("the last change is not in the file of SQLite")
 	}
+	// PostgreSQL still has the cluster as it was before the last move.
+	c.kill(0)
+	c.configure(0, postgres)
+	if out, _ := c.program(0, "--rest-bind", "192.0.2.1:1").CombinedOutput(); !strings.Contains(string(out), "another database") {
+		t.Errorf("a start on the database that was left:\n%s", out)
+	}
 }

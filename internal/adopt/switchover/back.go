@@ -24,7 +24,7 @@ func (s *Switchover) Back(ctx context.Context) error {
 		nodes, err = s.exportForLinstor(ctx)
 		return err
 	}
-	err = steps(ctx, s.here("Looking for LINSTOR's controller", s.script(hasLinstorController)), export, s.enter(Returning),
+	err = steps(ctx, s.here("Looking for LINSTOR's controller", s.script(hasLinstorController+"\n"+linstorRests)), export, s.enter(Returning),
 		s.here("Stopping Holdfast's controller", s.script(stop(controller)+" && "+stop("linstor-controller"))),
 		// Once more: changes were acknowledged until the controller stopped.
 		export, s.Databases.ImportLinstor)

@@ -26,6 +26,9 @@ const (
 	{ echo "drbd-reactor starts linstor-controller: disable that file with drbd-reactorctl on all nodes" >&2; exit 1; }`
 	noLinstorController = noReactor + `
 ! systemctl is-active -q linstor-controller || { echo "a linstor-controller runs there: stop and disable it" >&2; exit 1; }`
+	// Holdfast's packages have a unit of that name too, but not the program.
+	linstorRests = `! { test -e /usr/share/linstor-server/bin/Controller && systemctl is-active -q linstor-controller; } ||
+	{ echo "somebody has started linstor-controller although Holdfast's database counts: stop it, which gives up what was changed there" >&2; exit 1; }`
 	hasLinstorSatellite = `test -e /usr/share/linstor-server/bin/Satellite ||
 	{ echo "the package linstor-satellite is not installed" >&2; exit 1; }`
 	hasLinstorController = `test -e /usr/share/linstor-server/bin/Controller ||

@@ -18,8 +18,12 @@ func (s *Switchover) Shadow(ctx context.Context, c Cluster) error {
 	if err != nil {
 		return err
 	}
+	return s.shadow(ctx, c, nodes)
+}
+
+func (s *Switchover) shadow(ctx context.Context, c Cluster, nodes []node) error {
 	answers := make([]*link.PlanAnswer, len(nodes))
-	err = s.on(nodes, "Comparing devices and DRBD with LINSTOR's database", func(ctx context.Context, n node) (err error) {
+	err := s.on(nodes, "Comparing devices and DRBD with the database", func(ctx context.Context, n node) (err error) {
 		answers[slices.Index(nodes, n)], err = s.compare(ctx, n, desired.Node(c.World, n.Name, link.Fence{}))
 		return err
 	})(ctx)

@@ -3,6 +3,7 @@ package switchover
 import (
 	"context"
 	"errors"
+	"slices"
 )
 
 // Switch hands the cluster to Holdfast, from any stage. Where Holdfast has it already, nodes that
@@ -22,6 +23,9 @@ func (s *Switchover) Switch(ctx context.Context) error {
 		// Somebody may have run LINSTOR meanwhile, so that nothing of the former attempt is used.
 		return s.takeOver(ctx, at.Nodes)
 	}
+	if err := s.here("Looking at this host", s.script(linstorRests))(ctx); err != nil {
+		return err
+	}
 	c, err := s.Databases.ExportHoldfast(ctx)
 	if err != nil {
 		return err
@@ -31,7 +35,11 @@ func (s *Switchover) Switch(ctx context.Context) error {
 		return err
 	}
 	if at.Stage == Holdfast {
-		return s.startHoldfast(nodes)(ctx)
+		late := slices.DeleteFunc(nodes, func(n node) bool { return s.leftOut(n) || s.runs(ctx, n, satellite) })
+		if err := s.examine(ctx, Cluster{World: c.World}, late); err != nil {
+			return err
+		}
+		return s.startHoldfast(late)(ctx)
 	}
 	return steps(ctx, s.startHoldfast(nodes), s.agree)
 }
@@ -65,10 +73,19 @@ func (s *Switchover) prepare(ctx context.Context) ([]node, error) {
 	if err != nil {
 		return nil, err
 	}
+	return nodes, s.examine(ctx, c, nodes)
+}
+
+// examine refuses nodes that are not fit for Holdfast's satellite.
+func (s *Switchover) examine(ctx context.Context, c Cluster, nodes []node) error {
 	if err := s.on(nodes, "Looking for other controllers", s.script(noLinstorController))(ctx); err != nil {
-		return nil, err
+		return err
 	}
-	return nodes, s.Shadow(ctx, c)
+	return s.shadow(ctx, c, nodes)
+}
+
+func (s *Switchover) runs(ctx context.Context, n node, unit string) bool {
+	return s.script("systemctl is-active -q "+unit)(ctx, n) == nil
 }
 
 func (s *Switchover) startHoldfast(nodes []node) func(context.Context) error {
@@ -83,7 +100,7 @@ func (s *Switchover) startHoldfast(nodes []node) func(context.Context) error {
 // have been upgraded since.
 func (s *Switchover) replace(theirs, ours string) work {
 	return func(ctx context.Context, n node) error {
-		if s.script("systemctl is-active -q "+ours)(ctx, n) == nil {
+		if s.runs(ctx, n, ours) {
 			return nil
 		}
 		if err := s.install(ours)(ctx, n); err != nil {

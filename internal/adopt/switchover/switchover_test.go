@@ -186,7 +186,11 @@ func TestNodeFollowsLater(t *testing.T) {
 	for i, move := range []func(context.Context) error{s.Switch, s.Back} {
 		h.away, s.Without = addresses[2], []string{"N3"}
 		err := move(t.Context())
-		h.away, s.Without = "", nil
+		h.away, s.Without, h.answer = "", nil, `{"steps":[{"command":"drbdsetup detach 7"}]}`
+		if i == 0 && s.Switch(t.Context()) == nil {
+			t.Error("the node follows in spite of a difference")
+		}
+		h.answer = "{}"
 		if err := errors.Join(err, move(t.Context())); err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,10 @@ package apply
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"regexp"
+	"strings"
 
 	"sigs.k8s.io/yaml"
 
@@ -113,9 +116,15 @@ func (s Size) MarshalJSON() ([]byte, error) {
 	return json.Marshal(fmt.Sprintf("%d%s", n, []string{"KiB", "MiB", "GiB", "TiB"}[unit]))
 }
 
+// secondDocument matches content on both sides of a separator: the reader of YAML would pass over the rest.
+var secondDocument = regexp.MustCompile(`(?ms)^ *[\w{"'].*^(---|\.\.\.)( +|\s.*^ *|\s)[\w{"']`)
+
 // parse reads a document, and refuses fields that it does not know.
 func parse(data []byte) (Cluster, error) {
 	var c Cluster
+	if secondDocument.Match(data) {
+		return c, errors.New("the file has a second document after '---'; write all objects into one document")
+	}
 	if err := yaml.UnmarshalStrict(data, &c); err != nil {
 		return c, fmt.Errorf("%w; 'export' shows how a file is written", err)
 	}
@@ -127,7 +136,7 @@ func (c *Cluster) check() error {
 	seen := map[string]bool{}
 	var err error
 	one := func(kind, name string) {
-		switch key := kind + "\x00" + name; {
+		switch key := kind + "\x00" + strings.ToUpper(name); {
 		case err != nil:
 		case name == "":
 			err = fmt.Errorf("a %s has no name; give it one in its field 'name'", kind)

@@ -26,15 +26,10 @@ type Place interface {
 	// Move is Import for the export of a database on which no controller has run since: nodes go on
 	// getting orders.
 	Move(ctx context.Context, r io.Reader, force bool) (Imported, error)
-	// String is how reports call the database.
-	String() string
 }
 
 // File is a database of SQLite, by its path.
 type File string
-
-// String is the path.
-func (f File) String() string { return string(f) }
 
 // Check reads the whole database and says how it is.
 func (f File) Check(ctx context.Context) (Report, error) { return Check(ctx, string(f)) }
@@ -64,9 +59,6 @@ type Server struct {
 	// Displace lets work begin while a controller leads, which then stands by until the end.
 	Displace bool
 }
-
-// String is the name.
-func (s Server) String() string { return s.Name }
 
 // Check reads the whole database and says how it is.
 func (s Server) Check(ctx context.Context) (Report, error) {

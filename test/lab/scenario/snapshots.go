@@ -46,10 +46,7 @@ func snapshotUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 		c.place(ctx, t, "vol", n)
 	}
 	c.awaitAllDisks(ctx, t, "vol", 3, upToDate, upToDate, upToDate)
-	if l.Emulated() {
-		// There each call of lvm takes seconds.
-		c.client(ctx, t, "resource-definition", "set-property", "vol", "Snapshot/MaxPause", "60")
-	}
+	c.allowSlowSnapshots(ctx, t)
 	script(ctx, t, l.Node(2), fmt.Sprintf(rounds, strings.Join(c.devices(ctx, t, l.Node(2), "vol"), " ")))
 	t.Logf("the snapshot is answered:\n%s", c.client(ctx, t, "--no-color", "snapshot", "create", "vol", "busy"))
 	written := script(ctx, t, l.Node(2), `rm /run/rounds
@@ -78,6 +75,14 @@ cat /run/rounds.log >&2; cat /run/rounds-count`)
 	}
 }
 
+// allowSlowSnapshots is for emulated machines, where each call of lvm takes seconds.
+func (c cluster) allowSlowSnapshots(ctx context.Context, t *testing.T) {
+	t.Helper()
+	if c.lab.Emulated() {
+		c.client(ctx, t, "resource-definition", "set-property", "vol", "Snapshot/MaxPause", "60")
+	}
+}
+
 // devices are the paths of a resource's volumes, in their order.
 func (c cluster) devices(ctx context.Context, t *testing.T, n *vm.Node, resource string) []string {
 	t.Helper()
@@ -103,6 +108,7 @@ func rollbackWhileAway(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := threeCopies(ctx, t, l)
 	dev := c.device(ctx, t, l.Node(1), "vol")
 	want := overwrite(ctx, t, l.Node(1), dev)
+	c.allowSlowSnapshots(ctx, t)
 	c.client(ctx, t, "snapshot", "create", "vol", "good")
 	overwrite(ctx, t, l.Node(1), dev)
 	c.awaitUnused(ctx, t, "vol")
@@ -129,6 +135,7 @@ func cloneInUse(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.startLoad(ctx, t, l.Node(2), "vol")
 	want := script(ctx, t, l.Node(2), "dd if=/dev/urandom of=/mnt/before bs=1M count=8 conv=fsync status=none; sync; sha256sum </mnt/before")
+	c.allowSlowSnapshots(ctx, t)
 	c.client(ctx, t, "resource-definition", "clone", "vol", "copy")
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.awaitDisks(ctx, t, "copy", upToDate, upToDate, upToDate)

@@ -145,13 +145,16 @@ func (f Folder) Remove(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
+		if len(r.Members) == 1 {
+			return fault.New(v1.FailInvalidRequest, "This host is the only member.").Fix("'member dissolve' takes it back to the file of SQLite.")
+		}
 		for _, m := range r.Members {
 			if m.Name == name || slices.Contains(m.PeerURLs, urlOf(name)) {
 				_, err := c.MemberRemove(ctx, m.ID)
 				return err
 			}
 		}
-		return fault.New(v1.FailNotFoundNode, "There is no controller named %s.", name).Fix("'member list' shows them.")
+		return fault.New(v1.FailNotFoundNode, "There is no controller named %s.", name).Fix("'member list' shows them; a host that has not joined yet goes by its HOST:PORT.")
 	})
 }
 

@@ -119,6 +119,9 @@ func (f Folder) start(ctx context.Context, log *slog.Logger, alone bool) (*embed
 		return nil, err
 	}
 	cfg.ForceNewCluster = alone
+	if c, err := new(net.Dialer).DialContext(ctx, "unix", f.file(fileSocket)); err == nil {
+		return nil, errors.Join(errors.New("a controller runs on this host; stop it first"), c.Close())
+	}
 	// A socket that a dead process has left would be in the way.
 	if err := os.Remove(f.file(fileSocket)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("remove the old socket: %w", err)

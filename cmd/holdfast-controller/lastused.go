@@ -1,0 +1,48 @@
+package main
+
+import (
+	"context"
+	"os"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/conf"
+	"github.com/holdfast-storage/holdfast/internal/fault"
+	"github.com/holdfast-storage/holdfast/internal/statefile"
+	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
+)
+
+// ownDatabase stands for the file of SQLite or the members' folder, wherever their directory is mounted.
+const ownDatabase = "this host's own database"
+
+func lastUsedFile(c *conf.Controller) string { return c.DB.Path + ".last-used" }
+
+func databaseName(c *conf.Controller) string {
+	if c.DB.Remote() {
+		return c.DB.Shown()
+	}
+	return ownDatabase
+}
+
+// noteDatabase remembers that the cluster is in the database that the settings name.
+func noteDatabase(c *conf.Controller) error {
+	return statefile.Write(lastUsedFile(c), []byte(databaseName(c)+"\n"))
+}
+
+// sameDatabase refuses settings that lead away from the cluster, to a database that is empty or old.
+func sameDatabase(ctx context.Context, c *conf.Controller) error {
+	text, _ := os.ReadFile(lastUsedFile(c)) // without it nothing speaks against the settings
+	last := strings.TrimSpace(string(text))
+	if last == "" || last == databaseName(c) {
+		return nil
+	}
+	if last == ownDatabase && !folderOf(c).Present() {
+		if r, err := dbtool.Check(ctx, c.DB.Path); err == nil && r.Kinds["node"] == 0 {
+			return nil // a new installation is being set up
+		}
+	}
+	return fault.New(v1.FailSQL, "The settings name another database than the controller has used last.").
+		Because("the cluster was in %s, and db.connection_url leads to %s", last, databaseName(c)).
+		Fix("Put the section [db] back, start the controller, change the section and run 'holdfast-controller db move'. "+
+			"If the new database has the cluster as it is now, remove %s.", lastUsedFile(c))
+}
