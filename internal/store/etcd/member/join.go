@@ -62,18 +62,20 @@ func (f Folder) Invite(ctx context.Context, name, host string) (string, error) {
 		if err != nil {
 			return err
 		}
+		invited := false
 		for _, m := range have.Members {
 			switch {
 			case m.Name == name:
 				return fault.New(v1.FailExistsNode, "There is a controller named %s already.", name).Fix("Use another name, or 'member remove %s' first.", name)
 			case m.Name == "" && slices.Contains(m.PeerURLs, in.Identity.URL):
-				// It was invited before and did not join yet.
-				if _, err := c.MemberRemove(ctx, m.ID); err != nil {
-					return err
-				}
+				// Removed and added within a second, it would get the same id, which etcd never takes again.
+				invited = true
 			case m.Name != "":
 				in.Identity.Others[m.Name] = m.PeerURLs[0]
 			}
+		}
+		if invited {
+			return nil
 		}
 		// It has no vote before it has all the data: until then it is needed for nothing.
 		_, err = c.MemberAddAsLearner(ctx, []string{in.Identity.URL})

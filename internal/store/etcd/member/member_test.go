@@ -76,8 +76,11 @@ func TestGrowAndShrink(t *testing.T) {
 	write(one)
 	open, invitations := map[string]*Store{}, map[string]string{}
 	for _, name := range []string{"two", "three"} {
-		if invitations[name], err = first.Invite(t.Context(), name, dbserver.FreeAddr(t)); err != nil {
-			t.Fatal(err)
+		address := dbserver.FreeAddr(t)
+		for range 2 { // an invitation that got lost is asked for again
+			if invitations[name], err = first.Invite(t.Context(), name, address); err != nil {
+				t.Fatal(err)
+			}
 		}
 		write(one) // a member that has not joined yet is needed for nothing
 	}
