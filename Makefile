@@ -61,6 +61,7 @@ lint: ## golangci-lint with .golangci.yml (built on first use)
 bench: build ## what the project promises about speed and size, measured
 	$(GO) run ./test/bench -bin bin
 	$(GO) test ./test/bench -run '^$$' -bench Stores -benchtime 1x
+	$(GO) test ./test/s3 -run '^$$' -bench Upload -benchtime 3x
 	@if [ -n "$$HOLDFAST_LAB_MODULES" ]; then $(MAKE) lab RUN='^bench/|twenty-at-once'; \
 	  else echo 'Not measured: a spawn against a bare script on three machines; give HOLDFAST_LAB_MODULES (see make lab).'; fi
 
@@ -69,6 +70,7 @@ microbench: ## the benchmarks of single packages
 
 sim: ## simulated clusters with faults: make sim RUNS=1000 (SEED=n: the first one; REPLICATED=false: without DRBD; LOG=true)
 	$(GO) test ./test/sim/replay -run TestSeeds -v -count=1 -timeout 0 -args -runs=$(RUNS) -seed=$(SEED) -chance=$(CHANCE) -replicated=$(REPLICATED) -log=$(LOG)
+	$(GO) test ./test/cluster -run TestBackupsEndWhateverHappens -count=1 -timeout 0 -args -backup-runs=$(RUNS)
 
 explore: ## property tests with new random cases (the test suite repeats known ones)
 	HOLDFAST_EXPLORE=1 $(GO) test -count=1 $$(grep -rl --include=main_test.go 'fixed.Cases' internal | xargs -n1 dirname | sed 's,^,./,')

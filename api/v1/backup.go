@@ -27,12 +27,20 @@ type Backup struct {
 	BasedOnID         string          `json:"based_on_id,omitempty"`
 	Proof             *BackupProof    `json:"proof,omitempty"`
 	Progress          *BackupProgress `json:"progress,omitempty"`
+	// AgeMS is set for this cluster's newest good backup of each resource: the changes of so many
+	// milliseconds would be lost with the resource.
+	AgeMS int64 `json:"age_ms,omitempty"`
 }
 
-// BackupProgress tells how far a backup is that is being made.
+// BackupProgress tells how far a backup is that is being made, restored or checked.
 type BackupProgress struct {
-	Percent int `json:"percent"`
-	// RemainingMS is how long it takes from now on if it goes on like that, in milliseconds.
+	// Kind is backup, restore, verify or drill.
+	Kind string `json:"kind"`
+	// RateKiB is what went over the network lately, in KiB a second.
+	RateKiB int64 `json:"rate_kib"`
+	Percent int   `json:"percent"`
+	// RemainingMS is how long it takes from now on if it goes on like that, in milliseconds;
+	// 0 where it is not known.
 	RemainingMS int64 `json:"remaining_ms"`
 }
 
@@ -41,6 +49,8 @@ type BackupProof struct {
 	// Timestamp is when that ended, TookMS how long it took; both in milliseconds.
 	Timestamp int64 `json:"timestamp"`
 	TookMS    int64 `json:"took_ms"`
+	// SizeKiB is how much was downloaded for it.
+	SizeKiB int64 `json:"size_kib,omitempty"`
 	// Restored tells that it was restored into a volume on trial, and not only read.
 	Restored bool `json:"restored,omitempty"`
 	// FileSystem is what was found there and checked.

@@ -31,6 +31,10 @@ type S3Remote struct {
 	AccessKey    string `json:"access_key,omitempty"`
 	SecretKey    string `json:"secret_key,omitempty"`
 	UsePathStyle bool   `json:"use_path_style,omitempty"`
+	// CACertificate has the authorities, in PEM, that vouch for the endpoint in place of the hosts'
+	// own. Nil changes nothing; an empty text removes them.
+	CACertificate *string `json:"ca_certificate,omitempty"`
+	RemoteLimits
 }
 
 // LinstorRemote is another cluster that backups go to.
@@ -44,6 +48,15 @@ type LinstorRemote struct {
 	// Fingerprint is the SHA-256 of the other controller's certificate in hexadecimal, where no
 	// authority vouches for it.
 	Fingerprint string `json:"fingerprint,omitempty"`
+	RemoteLimits
+}
+
+// RemoteLimits bound what all nodes together ask of a remote. Nil changes nothing; 0 is no limit.
+type RemoteLimits struct {
+	// MaxRateKiB is in KiB a second, for backups, restores and checks together.
+	MaxRateKiB *int32 `json:"max_rate_kib,omitempty"`
+	// MaxConcurrent is the number of backups that are sent at a time.
+	MaxConcurrent *int32 `json:"max_concurrent,omitempty"`
 }
 
 // EbsRemote is an EBS endpoint.

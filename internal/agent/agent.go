@@ -46,7 +46,7 @@ type Config struct {
 	// Remote opens a place for backups; nil knows none.
 	Remote func(link.Remote) (ship.Store, error)
 	// Offer lets a node of another cluster read streams until stop is called; nil makes none.
-	Offer func(streams map[string]*ship.Stream) (at link.Offer, stop func(), err error)
+	Offer func(streams map[string]*ship.Stream, ports []link.PortRange) (at link.Offer, stop func(), err error)
 	// Deliver sends a stream to a node of a LINSTOR cluster that waits for it.
 	Deliver func(ctx context.Context, host string, port int, s *ship.Stream) error
 	// StateDir is where the progress of uploads is kept over a restart; empty keeps none.

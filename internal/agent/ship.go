@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
@@ -25,7 +23,7 @@ type ships struct {
 	works map[string]*shipWork
 	lease *time.Timer
 	// rate limits what all works move together.
-	rate *rate.Limiter
+	rate bandwidth
 	// looking is held while a thin pool's metadata is looked at.
 	looking sync.Mutex
 	// swept tells that what earlier runs of the satellite have left was looked through.
@@ -33,7 +31,7 @@ type ships struct {
 }
 
 func newShips() *ships {
-	return &ships{works: map[string]*shipWork{}, rate: rate.NewLimiter(rate.Inf, rateStep)}
+	return &ships{works: map[string]*shipWork{}, rate: newBandwidth()}
 }
 
 // shipWork is one job that was begun.
@@ -42,6 +40,8 @@ type shipWork struct {
 	job   link.ShipJob
 	store ship.Store
 	end   context.CancelFunc
+	// rate is the job's share of its remote's limit.
+	rate bandwidth
 	// lapsed tells that it was stopped because no controller had asked for it; ships.mu guards it.
 	lapsed bool
 	// total, looked and moved are in bytes.
@@ -65,7 +65,7 @@ func (a *Agent) Ship(req link.ShipRequest) link.ShipAnswer {
 	if a.ships.lease != nil {
 		a.ships.lease.Stop()
 	}
-	a.ships.limit(req.RateKiB)
+	a.ships.rate.limit(req.RateKiB)
 	var out link.ShipAnswer
 	if !a.ships.swept {
 		a.sweepProgress(req.Jobs)
@@ -85,6 +85,7 @@ func (a *Agent) Ship(req link.ShipRequest) link.ShipAnswer {
 			w = a.beginShip(job)
 			a.ships.works[job.ID] = w
 		}
+		w.rate.limit(job.RateKiB)
 		w.sendTo(job.Deliver)
 		out.Jobs = append(out.Jobs, w.report())
 	}
@@ -118,7 +119,13 @@ func (a *Agent) endShips() {
 }
 
 func (a *Agent) beginShip(job link.ShipJob) *shipWork {
-	w := &shipWork{a: a, job: job, deliver: make(chan link.Delivery, 1)}
+	w := &shipWork{a: a, job: job, rate: newBandwidth(), deliver: make(chan link.Delivery, 1)}
+	w.rate.limit(job.RateKiB)
+	for _, v := range job.Volumes {
+		for _, o := range v.Objects {
+			w.total.Add(o.Bytes)
+		}
+	}
 	var ctx context.Context
 	ctx, w.end = context.WithCancel(a.life.ctx)
 	err := a.life.start(func() { w.finish(w.run(ctx)) })

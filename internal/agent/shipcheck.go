@@ -2,48 +2,53 @@ package agent
 
 import (
 	"context"
-	"errors"
-	"slices"
+	"fmt"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
 	"github.com/holdfast-storage/holdfast/internal/run"
 )
 
-// checkFileSystem checks what is on a volume that was restored on trial, and answers its type;
-// empty where there is none that can be checked. The volume is nobody else's, so that the
-// journal may be brought to its end first, as a mount would.
-func (w *shipWork) checkFileSystem(ctx context.Context, v link.ShipVolume) (kind string, err error) {
-	d, err := w.find(ctx, v, w.job.Snapshot, v.UUID)
+// checker is the command that checks a file system, and its highest exit code without damage.
+func checker(kind, path string) (argv []string, healthy int) {
+	switch kind {
+	case "ext2", "ext3", "ext4":
+		// With -n the journal is not replayed, and a snapshot of a mounted volume looks damaged.
+		return []string{"e2fsck", "-f", "-p", path}, 3
+	case "xfs":
+		return []string{"xfs_repair", "-n", path}, 0
+	case "btrfs":
+		return []string{"btrfs", "check", "--readonly", path}, 0
+	}
+	return nil, 0
+}
+
+// dirtyLog is what xfs_repair says of a log that only a mount can replay; its verdict means nothing then.
+const dirtyLog = "valuable metadata changes in a log"
+
+// checkFileSystem checks the scratch volume of a drill, which it may change, and answers the type of
+// its file system; empty where no file system could be checked.
+func (w *shipWork) checkFileSystem(ctx context.Context, volume int, path string) (string, error) {
+	// Without --usages, DRBD's metadata at the end of the volume hides the file system.
+	r, err := w.a.cfg.Host.Run(ctx, run.Command("blkid", "--probe", "--usages", "filesystem", "--output", "value", "--match-tag", "TYPE", path))
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("look for a file system on volume %d: %w", volume, err)
 	}
-	way, err := d.keeper.PlanRead(d.pool, d.snap, d.have)
-	if err == nil {
-		err = w.steps(ctx, d, way.Open)
-	}
-	if err != nil {
-		return "", err
-	}
-	defer func() { err = errors.Join(err, w.steps(context.WithoutCancel(ctx), d, way.Close)) }()
-	r, err := w.a.cfg.Host.Run(ctx, run.Command("blkid", "--probe", "--output", "value", "--match-tag", "TYPE", way.Path))
-	if err != nil {
-		return "", err
-	}
-	kind = strings.TrimSpace(string(r.Stdout))
-	if !slices.Contains([]string{"ext2", "ext3", "ext4"}, kind) {
+	kind := strings.TrimSpace(string(r.Stdout))
+	argv, healthy := checker(kind, path)
+	if argv == nil {
 		return "", nil
 	}
-	r, err = w.a.cfg.Host.Run(ctx, run.Command("e2fsck", "-f", "-p", way.Path))
-	if err != nil {
-		return "", err
-	}
-	// 1 and 2 tell that the journal was used.
-	if r.ExitCode > 3 {
-		return "", fault.New(v1.FailUnknownError, "The file system of volume %d is damaged in the backup.", v.Number).
-			Because("e2fsck exited with %d: %s", r.ExitCode, strings.TrimSpace(string(r.Stdout))).Fix("Check the volume itself, and make a new backup.")
+	r, err = w.a.cfg.Host.Run(ctx, run.Command(argv...))
+	said := strings.TrimSpace(string(r.Stdout) + string(r.Stderr))
+	switch {
+	case err != nil, strings.Contains(said, dirtyLog):
+		w.a.cfg.Log.Warn("the file system of a backup was not checked", "res", w.job.Resource, "type", kind, "err", err)
+		return "", ctx.Err()
+	case r.ExitCode > healthy:
+		return "", fault.New(v1.FailUnknownError, "The file system of volume %d is damaged in the backup.", volume).
+			Because("%s exited with %d: %.500s", argv[0], r.ExitCode, said).Fix("Check the volume itself, and make a new backup.")
 	}
 	return kind, nil
 }

@@ -10,7 +10,7 @@ import (
 
 // extents are the ranges of a snapshot that have to be read: all that hold anything, or with an
 // earlier snapshot those that may differ from it. Storage that knows neither is read as a whole.
-func (w *shipWork) extents(ctx context.Context, now, base openDevice) ([]ship.Extent, error) {
+func (w *shipWork) extents(ctx context.Context, now, base readable) ([]ship.Extent, error) {
 	if known, ok := now.keeper.(provider.Differ); ok {
 		w.a.ships.looking.Lock()
 		got, err := known.Differences(ctx, w.a.cfg.Host, now.pool, now.have, base.have)

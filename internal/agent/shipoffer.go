@@ -31,7 +31,7 @@ func (w *shipWork) offerVolumes(ctx context.Context) (err error) {
 		w.volumes = append(w.volumes, rep)
 		w.mu.Unlock()
 	}
-	at, stop, err := w.a.cfg.Offer(streams)
+	at, stop, err := w.a.cfg.Offer(streams, w.job.Remote.Ports)
 	if err != nil {
 		return err
 	}

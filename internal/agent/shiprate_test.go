@@ -10,7 +10,7 @@ import (
 func TestRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &Agent{ships: newShips()}
-		both := []*shipWork{{a: a}, {a: a}}
+		both := []*shipWork{{a: a, rate: newBandwidth()}, {a: a, rate: newBandwidth()}}
 		move := func() time.Duration {
 			begun := time.Now()
 			for _, w := range both {
@@ -21,13 +21,17 @@ func TestRate(t *testing.T) {
 		if took := move(); took != 0 {
 			t.Errorf("without a limit 20 MiB take %s", took)
 		}
-		a.ships.limit(1024)
+		a.ships.rate.limit(1024)
 		if took := move(); took != 20*time.Second {
 			t.Errorf("at 1 MiB a second 20 MiB take %s", took)
 		}
-		a.ships.limit(0)
+		a.ships.rate.limit(0)
 		if took := move(); took != 0 {
 			t.Errorf("once the limit is gone 20 MiB take %s", took)
+		}
+		both[0].rate.limit(1024)
+		if took := move(); took != 10*time.Second {
+			t.Errorf("with one job of 10 MiB at 1 MiB a second both take %s", took)
 		}
 	})
 }

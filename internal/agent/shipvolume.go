@@ -109,49 +109,61 @@ func (w *shipWork) upload(ctx context.Context, v link.ShipVolume) (rep link.Ship
 // source opens a volume of a snapshot to be sent, and the earlier snapshot from which only the
 // differences are sent. done closes both.
 func (w *shipWork) source(ctx context.Context, v link.ShipVolume) (src ship.Source, rep link.ShipVolumeReport, done func() error, err error) {
-	rep.Number, rep.Suffix = v.Number, v.Suffix
-	now, closeNow, err := w.openSnapshot(ctx, v, w.job.Snapshot, v.UUID)
+	var base readable
+	now, err := w.findSnapshot(ctx, v, w.job.Snapshot, v.UUID)
+	if err == nil && v.BaseUUID != "" {
+		base, err = w.findSnapshot(ctx, v, v.BaseSnapshot, v.BaseUUID)
+	}
 	if err != nil {
 		return src, rep, nil, err
 	}
-	done = func() error { return closeNow(true) }
-	base := openDevice{}
-	src.Data, rep.SizeKiB, rep.AllocatedKiB = now.disk, now.have.SizeKiB, now.have.AllocatedKiB
-	if v.BaseUUID != "" {
-		earlier, closeEarlier, err := w.openSnapshot(ctx, v, v.BaseSnapshot, v.BaseUUID)
-		if err != nil {
-			return src, rep, nil, errors.Join(err, done())
-		}
-		done = func() error { return errors.Join(closeEarlier(true), closeNow(true)) }
-		base, src.Base = earlier, earlier.disk
+	done = func() error { return nil }
+	if src.Native, err = w.native(ctx, now, base); err == nil && src.Native == nil {
+		src, done, err = w.blocks(ctx, now, base)
 	}
-	if src.Extents, err = w.extents(ctx, now, base); err != nil {
-		return src, rep, nil, errors.Join(err, done())
+	w.total.Add(src.Bytes())
+	rep = link.ShipVolumeReport{Number: v.Number, Suffix: v.Suffix, SizeKiB: now.have.SizeKiB, AllocatedKiB: now.have.AllocatedKiB}
+	if err == nil && src.Native != nil {
+		// What ZFS counts for a snapshot leaves out the blocks that it shares with its volume.
+		rep.AllocatedKiB, err = w.nativeKiB(ctx, now)
 	}
-	for _, e := range src.Extents {
-		w.total.Add(e.Length)
-	}
-	return src, rep, done, nil
+	return src, rep, done, err
 }
 
-// openDevice is the device of a snapshot whose content can be read; the zero value is none.
-type openDevice struct {
+// blocks opens the devices of a snapshot and of its base, if it has a base. done closes them.
+func (w *shipWork) blocks(ctx context.Context, now, base readable) (src ship.Source, done func() error, err error) {
+	var closeNow, closeBase func(bool) error
+	if now.disk, closeNow, err = w.open(ctx, now.shipDevice, now.way, false); err != nil {
+		return src, nil, err
+	}
+	src.Data, done = now.disk, func() error { return closeNow(true) }
+	if base.have != nil {
+		if base.disk, closeBase, err = w.open(ctx, base.shipDevice, base.way, false); err != nil {
+			return src, nil, errors.Join(err, done())
+		}
+		src.Base, done = base.disk, func() error { return errors.Join(closeBase(true), closeNow(true)) }
+	}
+	if src.Extents, err = w.extents(ctx, now, base); err != nil {
+		return src, nil, errors.Join(err, done())
+	}
+	return src, done, nil
+}
+
+// readable is a snapshot that is complete and has the wanted identity; the zero value is no snapshot.
+type readable struct {
 	shipDevice
+	way provider.Access
+	// disk is nil until the device is opened.
 	disk run.Disk
 }
 
-// openSnapshot opens a snapshot that the node has.
-func (w *shipWork) openSnapshot(ctx context.Context, v link.ShipVolume, snapshot, uuid string) (openDevice, func(bool) error, error) {
+func (w *shipWork) findSnapshot(ctx context.Context, v link.ShipVolume, snapshot, uuid string) (readable, error) {
 	d, err := w.find(ctx, v, snapshot, uuid)
 	if err != nil {
-		return openDevice{}, nil, err
+		return readable{}, err
 	}
 	way, err := d.keeper.PlanRead(d.pool, d.snap, d.have)
-	if err != nil {
-		return openDevice{}, nil, err
-	}
-	disk, done, err := w.open(ctx, d, way, false)
-	return openDevice{d, disk}, done, err
+	return readable{shipDevice: d, way: way}, err
 }
 
 // download makes one volume of a snapshot out of objects.
@@ -173,14 +185,12 @@ func (w *shipWork) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 		return rep, err
 	}
 	err = w.receive(ctx, v, disk, disk.Size())
-	if err = errors.Join(err, done(err == nil)); err != nil {
-		return rep, err
+	if err == nil && w.job.Check {
+		// A ZFS snapshot is read-only, and replaying a journal writes: so before the snapshot is taken.
+		rep.FileSystem, err = w.checkFileSystem(ctx, v.Number, way.Path)
 	}
 	rep.SizeKiB = disk.Size() / 1024
-	if w.job.Check {
-		rep.FileSystem, err = w.checkFileSystem(ctx, v)
-	}
-	return rep, err
+	return rep, errors.Join(err, done(err == nil))
 }
 
 // target is the way to write a snapshot: it begins with zeroes, or like an earlier one.
@@ -203,11 +213,6 @@ func (w *shipWork) target(ctx context.Context, v link.ShipVolume, d shipDevice) 
 // receive reads the objects of a volume in their order; without a disk it only checks them.
 func (w *shipWork) receive(ctx context.Context, v link.ShipVolume, disk run.Disk, size int64) error {
 	r := ship.Receiver{Store: w.store, Got: func(n int64) { w.went(ctx, n); w.looked.Add(n) }}
-	for _, o := range v.Objects {
-		for _, p := range o.Parts {
-			w.total.Add(p.Bytes)
-		}
-	}
 	for _, o := range v.Objects {
 		var parts []ship.Part
 		for _, p := range o.Parts {
@@ -235,7 +240,7 @@ func explainShip(key string, err error) error {
 	case errors.Is(err, ship.ErrDamaged):
 		return f.Fix("Use another backup, and delete this one: object %s is not as it was written.", key)
 	case errors.Is(err, ship.ErrForeign):
-		return f.Fix("Restore it with a cluster that has such pools.")
+		return f.Fix("Unpack object %s with zstd, and restore it with the tool that made it.", key)
 	case errors.Is(err, ship.ErrTooSmall):
 		return f.Fix("Report this as a defect.")
 	}

@@ -12,6 +12,10 @@ const (
 	RemoteEBS     RemoteKind = "ebs"
 )
 
+// LocalRemote is the remote that stands for this cluster itself. It is not stored, and no stored
+// remote can have its name.
+const LocalRemote = "@local"
+
 // Remote is a place outside the cluster that backups go to.
 type Remote struct {
 	Name string
@@ -24,6 +28,10 @@ type Remote struct {
 	PathStyle bool   `json:",omitempty"`
 	Region    string `json:",omitempty"`
 	Zone      string `json:",omitempty"`
+	// CA has the certificates, in PEM, that vouch for an S3 endpoint; empty trusts the host's authorities.
+	CA string `json:",omitempty"`
+	// MaxRateKiB, in KiB a second, and MaxConcurrent limit the transfers of all nodes together; 0 is no limit.
+	MaxRateKiB, MaxConcurrent int32 `json:",omitempty"`
 	// Cluster is the identity of another cluster.
 	Cluster string `json:",omitempty"`
 	// Fingerprint is the SHA-256 of another controller's certificate where no authority

@@ -58,6 +58,8 @@ type Transfer struct {
 	// BaseBackup is the id at the remote, BaseSnapshot the name of the local snapshot.
 	BaseBackup   string `json:",omitempty"`
 	BaseSnapshot string `json:",omitempty"`
+	// Increments counts the incremental transfers since the last full transfer, this transfer included.
+	Increments int `json:",omitempty"`
 	// Schedule is the one by which it was begun, Try how often it had failed before.
 	Schedule string `json:",omitempty"`
 	Try      int    `json:",omitempty"`

@@ -66,3 +66,12 @@ type Differ interface {
 	// Two calls for one pool must not overlap.
 	Differences(ctx context.Context, h run.Host, pool Pool, snap, base *Observed) ([]run.Extent, error)
 }
+
+// Sender is a Shipper whose storage has a stream format of its own.
+type Sender interface {
+	Shipper
+	// SendCommand gives the command that writes a snapshot to its standard output, and an estimate of
+	// the stream's length in bytes. With a base the stream is incremental; the command is nil where
+	// the storage cannot relate the two snapshots. The caller has checked their identities.
+	SendCommand(ctx context.Context, h run.Host, pool Pool, snap, base *Observed) (cmd *run.Cmd, bytes int64, err error)
+}

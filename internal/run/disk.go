@@ -10,6 +10,9 @@ type Disks interface {
 	// OpenDisk opens a block device, or a file that is the image of one, for reading or for
 	// reading and writing. It is never made.
 	OpenDisk(ctx context.Context, path string, write bool) (Disk, error)
+	// OpenOutput starts a command that writes the content of a volume to its standard output.
+	// Reading ends with io.EOF only if the command succeeded; closing kills the command.
+	OpenOutput(ctx context.Context, c Cmd) (io.ReadCloser, error)
 }
 
 // Disk is an open device or image. Its offsets and lengths are in bytes.

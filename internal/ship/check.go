@@ -32,7 +32,7 @@ func Check(ctx context.Context, s Store) error {
 	}
 	if !bytes.Equal(got, text) {
 		return fault.New(v1.FailInvalidBackupConfig, "The remote does not give back what was written.").
-			Because("%d bytes were written, and %d others read", len(text), len(got)).Fix("Check that nothing between changes the data.")
+			Because("%d bytes were written, and %d others read", len(text), len(got)).Fix("Check that field 'endpoint' is the address of an S3 service, not of its web pages, and that nothing between changes the data.")
 	}
 	id, err := s.Begin(ctx, key)
 	if err != nil {

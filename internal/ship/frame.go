@@ -14,7 +14,9 @@ const (
 	// block is what is looked at as a whole: it is in the stream or not.
 	block = 64 << 10
 	// frameBytes is how much of a volume is compressed at a time.
-	frameBytes = 2 << 20
+	frameBytes = 1 << 20
+	// maxFrameBytes is room for a frame that cannot be compressed, with its headers.
+	maxFrameBytes = frameBytes + block
 )
 
 // Extent is a range of a volume, in bytes.
@@ -28,9 +30,29 @@ type Source struct {
 	// Base is the volume as it is in an earlier backup, on which this one rests; only what
 	// differs is sent. Nil sends everything.
 	Base io.ReaderAt
-	// Exact tells that all of the extents are sent, also what reads as zeroes: they are known
-	// to be what differs from an earlier backup. Base is nil then.
-	Exact bool
+	// Native replaces the other fields where the storage makes the stream itself.
+	Native *Native
+}
+
+// Bytes is how much there is to read; for a native stream an estimate.
+func (s *Source) Bytes() int64 {
+	if s.Native != nil {
+		return s.Native.Bytes
+	}
+	return total(s.Extents)
+}
+
+// appendEnd appends the frame that ends the stream; a native stream brings its own end.
+func (s *Source) appendEnd(data []byte, count tally) ([]byte, error) {
+	if s.Native != nil {
+		return data, nil
+	}
+	e, err := newEncoder()
+	if err != nil {
+		return nil, err
+	}
+	defer e.z.Close()
+	return e.z.EncodeAll(count.appendEnd(nil), data), nil
 }
 
 // cursor walks over a source in frames, always the same ones.
@@ -58,6 +80,7 @@ func (c *cursor) next() []Extent {
 type frame struct {
 	data  []byte
 	count tally
+	end   position
 	// read is how many bytes of the volume it stands for.
 	read int64
 	err  error
@@ -79,15 +102,19 @@ func newEncoder() (*encoder, error) {
 	return &encoder{z: z}, nil
 }
 
-// encode reads the ranges of a frame and compresses what is to be sent of them.
-func (e *encoder) encode(src *Source, ranges []Extent, first bool) frame {
-	var f frame
+// encode reads the ranges of a frame and compresses what is to be sent of them into a buffer.
+func (e *encoder) encode(src *Source, j job, buffer []byte) frame {
+	f := frame{data: buffer, end: j.end}
+	if j.raw != nil {
+		f.data, f.read = e.z.EncodeAll(j.raw, buffer), int64(len(j.raw))
+		return f
+	}
 	e.raw = e.raw[:0]
-	if first {
+	if j.end.frames == 1 {
 		e.raw = head{kind: kindBegin}.append(e.raw)
 		f.count.count(kindBegin)
 	}
-	for _, r := range ranges {
+	for _, r := range j.ranges {
 		if f.err = e.read(src, r); f.err != nil {
 			return f
 		}
@@ -95,7 +122,7 @@ func (e *encoder) encode(src *Source, ranges []Extent, first bool) frame {
 		e.records(src, r, &f.count)
 	}
 	if len(e.raw) > 0 {
-		f.data = e.z.EncodeAll(e.raw, nil)
+		f.data = e.z.EncodeAll(e.raw, buffer)
 	}
 	return f
 }
@@ -132,8 +159,6 @@ func (e *encoder) records(src *Source, r Extent, count *tally) {
 		end := min(at+block-(r.Offset+at)%block, r.Length)
 		var sent bool
 		switch {
-		case src.Exact:
-			sent = true
 		case src.Base != nil:
 			sent = !bytes.Equal(e.data[at:end], e.base[at:end])
 		default:

@@ -1,6 +1,7 @@
 package ship
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -9,6 +10,8 @@ import (
 	"io"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/holdfast-storage/holdfast/internal/ship/zfsstream"
 )
 
 // Target takes the content of a volume.
@@ -38,7 +41,17 @@ func (r *Receiver) Receive(ctx context.Context, key string, parts []Part, to Tar
 		return fmt.Errorf("set up the decompression: %w", err)
 	}
 	defer z.Close()
-	if err := apply(&records{r: decoded{z}}, to, size, fresh); err != nil {
+	stream := bufio.NewReader(decoded{z})
+	begin, err := stream.Peek(zfsstream.MagicBytes)
+	switch {
+	case errors.Is(err, io.EOF):
+		err = damaged("it ends before its first record")
+	case zfsstream.Is(begin):
+		err = applyZFS(stream, to, size)
+	case err == nil:
+		err = apply(&records{r: stream}, to, size, fresh)
+	}
+	if err != nil {
 		return fmt.Errorf("read object %s: %w", key, err)
 	}
 	return nil
@@ -70,7 +83,7 @@ func apply(s *records, to Target, size int64, fresh bool) error {
 			return err
 		}
 		if h.kind <= kindUnmap && to != nil && h.offset+h.length > size {
-			return fmt.Errorf("%w: it writes at byte %d, and the volume has %d bytes", ErrTooSmall, h.offset+h.length, size)
+			return tooSmall(h.offset+h.length, size)
 		}
 		switch {
 		case h.kind == kindData:
@@ -91,6 +104,10 @@ func apply(s *records, to Target, size int64, fresh bool) error {
 
 // ErrTooSmall is a volume that the content does not fit in.
 var ErrTooSmall = errors.New("the volume is too small for the backup")
+
+func tooSmall(end, size int64) error {
+	return fmt.Errorf("%w: it writes at byte %d, and the volume has %d bytes", ErrTooSmall, end, size)
+}
 
 // write writes the data of a record, but for blocks that are empty.
 func write(r io.Reader, to Target, h head, buf []byte, fresh bool) error {
@@ -192,12 +209,21 @@ func (o *object) close() {
 type checked struct {
 	r     io.Reader
 	parts []Part
-	ready bytes.Reader
+	ready bytes.Buffer
 	begun bool
+	// err stays, so that a part that was refused is never handed on.
+	err error
 }
 
 // Read implements io.Reader.
-func (c *checked) Read(b []byte) (int, error) {
+func (c *checked) Read(b []byte) (n int, _ error) {
+	if c.err == nil {
+		n, c.err = c.read(b)
+	}
+	return n, c.err
+}
+
+func (c *checked) read(b []byte) (int, error) {
 	if c.ready.Len() > 0 {
 		return c.ready.Read(b)
 	}
@@ -209,16 +235,17 @@ func (c *checked) Read(b []byte) (int, error) {
 		return n, err
 	}
 	p := c.parts[0]
-	data := make([]byte, p.Bytes)
-	if _, err := io.ReadFull(c.r, data); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	// The length comes from the bucket: beyond a usual part, memory is taken only for bytes that arrive.
+	c.ready.Reset()
+	c.ready.Grow(int(min(max(p.Bytes, 0), PartBytes)) + maxFrameBytes)
+	if _, err := io.CopyN(&c.ready, c.r, p.Bytes); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return 0, damaged("it is shorter than what was written")
 	} else if err != nil {
 		return 0, err
 	}
-	if sum := sha256.Sum256(data); !bytes.Equal(sum[:], p.Sum) {
+	if sum := sha256.Sum256(c.ready.Bytes()); !bytes.Equal(sum[:], p.Sum) {
 		return 0, damaged("the checksum of a part of %d bytes is wrong", p.Bytes)
 	}
 	c.parts, c.begun = c.parts[1:], true
-	c.ready.Reset(data)
 	return c.ready.Read(b)
 }

@@ -73,16 +73,13 @@ func (t tally) appendEnd(b []byte) []byte {
 var (
 	// ErrDamaged is a stream that is not as it was written.
 	ErrDamaged = errors.New("the backup is damaged")
-	// ErrForeign is a stream of another kind of storage, such as ZFS.
+	// ErrForeign is a stream in an unknown format.
 	ErrForeign = errors.New("the backup is of a kind that cannot be read here")
 )
 
 func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, args...))
 }
-
-// zfsMagic is what a stream of "zfs send" has at its ninth byte, in little endian.
-const zfsMagic = 0x2F5BACBAC
 
 // records reads the records of a stream.
 type records struct {
@@ -108,7 +105,7 @@ func (s *records) next() (head, error) {
 		return head{}, damaged("it goes on after its end")
 	}
 	h := head{offset: int64(binary.BigEndian.Uint64(raw[8:])), length: int64(binary.BigEndian.Uint64(raw[16:])), kind: kind(binary.BigEndian.Uint32(raw[24:]))}
-	if err := s.check(binary.BigEndian.Uint64(raw[:]), binary.LittleEndian.Uint64(raw[8:]), h); err != nil {
+	if err := s.check(binary.BigEndian.Uint64(raw[:]), h); err != nil {
 		return head{}, err
 	}
 	s.seen.count(h.kind)
@@ -118,13 +115,11 @@ func (s *records) next() (head, error) {
 	return h, nil
 }
 
-func (s *records) check(got, second uint64, h head) error {
+func (s *records) check(got uint64, h head) error {
 	if s.magic == 0 {
 		switch {
 		case got == magic && h.kind != kindBegin:
 			return damaged("it has no beginning")
-		case got != magic && got != magic10 && second == zfsMagic:
-			return fmt.Errorf("%w: it was made of a ZFS volume", ErrForeign)
 		case got != magic && got != magic10:
 			return fmt.Errorf("%w: it does not begin as a backup of a volume", ErrForeign)
 		}
@@ -133,7 +128,7 @@ func (s *records) check(got, second uint64, h head) error {
 		return damaged("a record does not begin as one")
 	}
 	known := h.kind <= kindEnd || h.kind&kindOptional != 0
-	if !known || s.magic == magic10 && h.kind > kindUnmap || h.offset < 0 || h.length < 0 {
+	if !known || s.magic == magic10 && h.kind > kindUnmap || h.offset < 0 || h.length < 0 || h.offset+h.length < 0 {
 		return damaged("it has a record of kind %d at %d with %d bytes", h.kind, h.offset, h.length)
 	}
 	return nil

@@ -12,11 +12,13 @@ import (
 
 const (
 	// PartBytes is the least size of a part; S3 takes none below 5 MiB but the last.
-	PartBytes = 8 << 20
+	PartBytes = 6 << 20
 	// maxParts is how many an object may have.
 	maxParts = 10000
 	// uploads is how many parts are sent at a time.
 	uploads = 3
+	// uploadBytes bounds the parts under way together: large parts go one at a time.
+	uploadBytes = 24 << 20
 )
 
 // Part is one part of an object that the store has.
@@ -29,6 +31,8 @@ type Part struct {
 	// records in them.
 	Frames int64 `json:"frames"`
 	Count  tally `json:"count"`
+	// CRC is the CRC-32C of a native stream up to the end of this part.
+	CRC uint32 `json:"crc,omitempty"`
 }
 
 // Progress is how far the sending of an object has come. It is all that is needed to go on
@@ -64,7 +68,7 @@ func (s *Sender) Send(ctx context.Context, key string, src Source, done Progress
 	ranges := fingerprint(src)
 	if done.ID != "" && done.Source == ranges {
 		out, err := s.send(ctx, key, src, done)
-		if !errors.Is(err, ErrNotFound) {
+		if !errors.Is(err, ErrNotFound) && !errors.Is(err, errStreamChanged) {
 			return out, err
 		}
 	}
@@ -78,7 +82,7 @@ func (s *Sender) Send(ctx context.Context, key string, src Source, done Progress
 // fingerprint tells whether a source is walked over as before.
 func fingerprint(src Source) string {
 	h := sha256.New()
-	fmt.Fprint(h, src.Base != nil, src.Exact, src.Extents)
+	fmt.Fprint(h, frameBytes, src.Base != nil, src.Native != nil, src.Extents)
 	return hex.EncodeToString(h.Sum(nil))
 }
 
@@ -113,7 +117,7 @@ func Abandon(ctx context.Context, store Store, p Patience, key string) error {
 
 func (s *Sender) send(ctx context.Context, key string, src Source, done Progress) (Sent, error) {
 	var out Sent
-	run := sending{Sender: s, key: key, src: &src, progress: done, partBytes: partSize(src.Extents)}
+	run := sending{Sender: s, key: key, src: &src, progress: done, partBytes: partSize(src.Bytes())}
 	if err := run.all(ctx); err != nil {
 		return out, err
 	}
@@ -152,13 +156,7 @@ func (s *Sender) save(p Progress) error {
 }
 
 // partSize keeps an object within its number of parts, even if nothing can be compressed.
-func partSize(extents []Extent) int {
-	all := int64(0)
-	for _, e := range extents {
-		all += e.Length
-	}
-	return max(PartBytes, int(all/(maxParts*9/10))+1)
-}
+func partSize(bytes int64) int { return max(PartBytes, int(bytes/(maxParts*9/10))+1) }
 
 // sending is one run of Send.
 type sending struct {
@@ -171,14 +169,17 @@ type sending struct {
 
 // all sends what is left.
 func (s *sending) all(ctx context.Context) error {
-	skip := int64(0)
+	var part Part
 	if n := len(s.progress.Parts); n > 0 {
-		skip = s.progress.Parts[n-1].Frames
+		part = s.progress.Parts[n-1]
 	}
-	if skip < 0 {
+	if part.Frames < 0 {
 		return nil // all parts are there
 	}
-	return produce(ctx, s.src, skip, func(n int64) { s.tell(s.Read, n) }, s.collect)
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(1 + min(max(uploadBytes/s.partBytes, 1), uploads))
+	g.Go(func() error { return s.assemble(ctx, g, part) })
+	return g.Wait()
 }
 
 func total(ranges []Extent) (n int64) {
@@ -194,64 +195,40 @@ func (s *sending) tell(whom func(int64), n int64) {
 	}
 }
 
-// collect puts frames together into parts and sends them.
-func (s *sending) collect(ctx context.Context, ordered <-chan job) error {
+// assemble puts the frames after a part together into further parts, and has g upload them.
+func (s *sending) assemble(ctx context.Context, g *errgroup.Group, part Part) error {
 	up := &uploader{sending: s, next: len(s.progress.Parts)}
-	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(uploads)
-	part := Part{}
-	if n := len(s.progress.Parts); n > 0 {
-		part = s.progress.Parts[n-1]
-	}
-	var data []byte
+	buffers := newFreeList(uploads+1, s.partBytes+maxFrameBytes)
 	number := up.next
+	data := make([]byte, 0, min(s.src.Bytes(), int64(buffers.bytes)))
 	send := func() {
 		number++
 		n, p, d := number, part, data
-		data = nil
-		g.Go(func() error { return up.put(gctx, n, p, d) })
+		g.Go(func() error {
+			defer buffers.put(d)
+			return up.put(ctx, n, p, d)
+		})
 	}
-	for j := range ordered {
-		var f frame
-		select {
-		case f = <-j.answer:
-		case <-gctx.Done():
-			return firstError(g.Wait(), ctx.Err())
-		}
-		if f.err != nil {
-			return firstError(f.err, g.Wait())
-		}
-		if data == nil {
-			data = make([]byte, 0, s.partBytes+frameBytes)
-		}
-		data = append(data, f.data...)
-		part.Frames++
-		part.Count.add(f.count)
-		s.tell(s.Read, f.read)
+	frames := producer{src: s.src, from: position{part.Frames, part.CRC}, skipped: func(n int64) { s.tell(s.Read, n) }}
+	err := frames.run(ctx, func(f frame) error {
+		// A full part waits for the next frame, so that the last part is never empty.
 		if len(data) >= s.partBytes {
 			send()
+			data = buffers.get()
 		}
-	}
-	if ctx.Err() != nil {
-		return firstError(g.Wait(), ctx.Err())
-	}
-	e, err := newEncoder()
+		data, part.Frames, part.CRC = append(data, f.data...), f.end.frames, f.end.crc
+		part.Count.add(f.count)
+		s.tell(s.Read, f.read)
+		return nil
+	})
 	if err != nil {
 		return err
 	}
-	defer e.z.Close()
-	data = append(data, e.z.EncodeAll(part.Count.appendEnd(nil), nil)...)
+	if data, err = s.src.appendEnd(data, part.Count); err != nil {
+		return err
+	}
 	part.Frames = -1
 	send()
-	return g.Wait()
-}
-
-func firstError(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
 	return nil
 }
 

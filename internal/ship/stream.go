@@ -23,8 +23,9 @@ type Stream struct {
 
 // mark is the end of a frame in a stream.
 type mark struct {
-	at, frames int64
-	count      tally
+	position
+	at    int64
+	count tally
 }
 
 // NewStream makes the object of a source.
@@ -34,9 +35,26 @@ func NewStream(src Source) *Stream { return &Stream{src: src} }
 func (s *Stream) WriteFrom(ctx context.Context, w io.Writer, from int64) error {
 	at := s.before(from)
 	out := &tail{w: w, skip: from - at.at, sent: s.Sent}
-	return produce(ctx, &s.src, at.frames, func(int64) {}, func(ctx context.Context, ordered <-chan job) error {
-		return s.write(ctx, ordered, out, at)
+	frames := producer{src: &s.src, from: at.position, skipped: func(int64) {}}
+	err := frames.run(ctx, func(f frame) error {
+		if err := out.write(f.data); err != nil {
+			return err
+		}
+		at.at, at.position = at.at+int64(len(f.data)), f.end
+		at.count.add(f.count)
+		if s.note(at) && s.Read != nil {
+			s.Read(f.read)
+		}
+		return nil
 	})
+	if err != nil {
+		return err
+	}
+	end, err := s.src.appendEnd(nil, at.count)
+	if err != nil {
+		return err
+	}
+	return out.write(end)
 }
 
 // before is the last known end of a frame that is not behind a byte.
@@ -51,37 +69,6 @@ func (s *Stream) before(from int64) mark {
 		return mark{}
 	}
 	return s.marks[i-1]
-}
-
-func (s *Stream) write(ctx context.Context, ordered <-chan job, out *tail, at mark) error {
-	for j := range ordered {
-		var f frame
-		select {
-		case f = <-j.answer:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		if f.err != nil {
-			return f.err
-		}
-		if err := out.write(f.data); err != nil {
-			return err
-		}
-		at.at, at.frames = at.at+int64(len(f.data)), at.frames+1
-		at.count.add(f.count)
-		if s.note(at) && s.Read != nil {
-			s.Read(f.read)
-		}
-	}
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	e, err := newEncoder()
-	if err != nil {
-		return err
-	}
-	defer e.z.Close()
-	return out.write(e.z.EncodeAll(at.count.appendEnd(nil), nil))
 }
 
 // note keeps the end of a frame; false for one that is known.

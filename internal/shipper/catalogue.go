@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/model/catalogue"
+	"github.com/holdfast-storage/holdfast/internal/object/remote"
 	"github.com/holdfast-storage/holdfast/internal/ship"
 )
 
@@ -36,7 +37,7 @@ type described struct {
 // Catalogue reads what backups there are at a remote.
 func (s *Shipper) Catalogue(ctx context.Context, name string) (*catalogue.Catalogue, error) {
 	w := s.cfg.Engine.World()
-	if r, ok := w.Remotes.Get(name); ok && r.Kind == model.RemoteLinstor {
+	if _, err := remote.Find(w, name, model.RemoteLinstor); err == nil {
 		// What was sent to another cluster is a resource there.
 		return &catalogue.Catalogue{Progress: s.progress()}, nil
 	}
@@ -52,7 +53,7 @@ func (s *Shipper) Catalogue(ctx context.Context, name string) (*catalogue.Catalo
 }
 
 func (s *Shipper) read(ctx context.Context, name string, store ship.Store) (*catalogue.Catalogue, error) {
-	objects := map[string]int64{}
+	objects, listed := map[string]int64{}, time.Now()
 	var metas []ship.Object
 	err := store.List(ctx, "", func(o ship.Object) bool {
 		objects[o.Key] = o.Bytes
@@ -83,6 +84,7 @@ func (s *Shipper) read(ctx context.Context, name string, store ship.Store) (*cat
 		return nil, err
 	}
 	c := catalogue.New(objects, read)
+	c.Listed = listed
 	return &c, nil
 }
 

@@ -43,7 +43,8 @@ func (s *Shipper) clean(ctx context.Context, t *model.Transfer) {
 
 // wipe removes the objects of a backup that is not complete; false goes on at the next look.
 func (s *Shipper) wipe(ctx context.Context, t *model.Transfer) bool {
-	store, err := s.open(s.cfg.Engine.World(), t.Remote)
+	w := s.cfg.Engine.World()
+	store, err := s.open(w, t.Remote)
 	for _, key := range t.Objects {
 		if err == nil {
 			err = ship.Abandon(ctx, store, quick(), key)
@@ -55,12 +56,7 @@ func (s *Shipper) wipe(ctx context.Context, t *model.Transfer) bool {
 	if err == nil {
 		return true
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.failing[t.ID].IsZero() {
-		s.failing[t.ID] = time.Now()
-	}
-	if ctx.Err() != nil || time.Since(s.failing[t.ID]) < patience && !errors.Is(err, ship.ErrLasting) {
+	if ctx.Err() != nil || errors.Is(s.later(w, t, err), errNotYet) {
 		return false
 	}
 	s.cfg.Log.Warn("objects of a backup that has failed may be left at its remote", "res", t.Definition, "remote", t.Remote, "objects", t.Objects, "err", err)
@@ -69,13 +65,14 @@ func (s *Shipper) wipe(ctx context.Context, t *model.Transfer) bool {
 
 // remove deletes backups; their descriptions go first, so that none is left without its data.
 func (s *Shipper) remove(ctx context.Context, t *model.Transfer) {
-	store, err := s.open(s.cfg.Engine.World(), t.Remote)
+	w := s.cfg.Engine.World()
+	store, err := s.open(w, t.Remote)
 	for _, key := range t.Objects {
 		if err == nil {
 			err = ship.Patience{Tries: 5, First: time.Second, Longest: 8 * time.Second}.Try(ctx, func() error { return store.Delete(ctx, key) })
 		}
 	}
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || err != nil && errors.Is(s.later(w, t, err), errNotYet) {
 		return
 	}
 	why := ""

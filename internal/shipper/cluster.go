@@ -26,8 +26,6 @@ type Cluster interface {
 	Received(ctx context.Context, id string) (v1.BackupReceived, error)
 	// EndReceive has it give that up.
 	EndReceive(ctx context.Context, id string) error
-	// Linstor is for clusters that answer Receive with ErrLinstor.
-	Linstor
 }
 
 // ErrNoBase is another cluster that has not the snapshot that a transfer rests on.
@@ -42,6 +40,9 @@ func (s *Shipper) cluster(t *model.Transfer) (Cluster, error) {
 	r, err := remote.Find(w, t.Remote, model.RemoteLinstor)
 	if err != nil {
 		return nil, err
+	}
+	if remote.IsLocal(w, r) {
+		return localCluster{s.cfg.Engine}, nil
 	}
 	other, err := remote.Cluster(w, r)
 	if err != nil {
@@ -79,7 +80,7 @@ func (s *Shipper) fetched(ctx context.Context, t *model.Transfer, rep wire.ShipR
 		return err
 	}
 	if t.To.Linstor != nil {
-		return s.toLinstor(ctx, t, to, rep)
+		return s.toLinstor(ctx, t, rep)
 	}
 	if !t.To.Accepted {
 		order, err := backup.Order(s.cfg.Engine.World(), t, rep, time.Now(), random)
@@ -87,11 +88,11 @@ func (s *Shipper) fetched(ctx context.Context, t *model.Transfer, rep wire.ShipR
 			return err
 		}
 		err = to.Receive(ctx, order)
-		if errors.Is(err, ErrLinstor) {
+		if errors.Is(err, ErrLinstor) && t.Base == "" {
 			s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.ByLinstor(tx, t); return nil })
 			return nil
 		}
-		if errors.Is(err, ErrNoBase) && t.Base != "" {
+		if (errors.Is(err, ErrNoBase) || errors.Is(err, ErrLinstor)) && t.Base != "" {
 			s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.SendAll(tx, t); return nil })
 			return nil
 		} else if err != nil {
@@ -117,14 +118,8 @@ func (s *Shipper) fetched(ctx context.Context, t *model.Transfer, rep wire.ShipR
 
 // unheard gives a transfer up where the other cluster refuses it, or was out of reach for long.
 func (s *Shipper) unheard(ctx context.Context, t *model.Transfer, err error) {
-	s.mu.Lock()
-	if s.failing[t.ID].IsZero() {
-		s.failing[t.ID] = time.Now()
-	}
-	long := time.Since(s.failing[t.ID]) > patience
-	s.mu.Unlock()
 	s.cfg.Log.Warn("another cluster was not asked to fetch a snapshot", "res", t.Definition, "remote", t.Remote, "err", err)
-	if errors.Is(err, ErrRefused) || long {
+	if errors.Is(err, ErrRefused) || s.failingFor(t) > patience {
 		s.fail(ctx, t, err)
 	}
 }

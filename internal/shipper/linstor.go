@@ -26,13 +26,29 @@ type Linstor interface {
 	LinstorDone(ctx context.Context, r v1.LinstorDone) error
 }
 
+func (s *Shipper) linstor(t *model.Transfer) (Linstor, error) {
+	c, err := s.cluster(t)
+	if err != nil {
+		return nil, err
+	}
+	l, ok := c.(Linstor)
+	if !ok {
+		return nil, fmt.Errorf("%w: remote '%s' is this cluster itself", ErrRefused, t.Remote)
+	}
+	return l, nil
+}
+
 // toLinstor takes the next step of sending a snapshot to a LINSTOR cluster.
-func (s *Shipper) toLinstor(ctx context.Context, t *model.Transfer, to Cluster, rep wire.ShipReport) error {
+func (s *Shipper) toLinstor(ctx context.Context, t *model.Transfer, rep wire.ShipReport) error {
 	switch {
 	case !t.To.Accepted:
 		order, err := backup.LinstorOrder(s.cfg.Engine.World(), t, rep, time.Now())
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrRefused, err)
+		}
+		to, err := s.linstor(t)
+		if err != nil {
+			return err
 		}
 		if err := to.ToLinstor(ctx, order); err != nil {
 			return err
@@ -59,7 +75,7 @@ func (s *Shipper) invite(ctx context.Context, t *model.Transfer) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
-	from, err := s.cluster(t)
+	from, err := s.linstor(t)
 	if err == nil {
 		err = from.FromLinstor(ctx, call)
 	}
@@ -77,7 +93,7 @@ func (s *Shipper) acknowledge(ctx context.Context, t *model.Transfer) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
-	from, err := s.cluster(t)
+	from, err := s.linstor(t)
 	if err == nil {
 		err = from.LinstorDone(ctx, v1.LinstorDone{Responses: []byte("[]"), LinstorRemoteName: t.From.Linstor.Remote, StltRemoteName: t.From.Linstor.Call})
 	}

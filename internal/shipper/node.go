@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
@@ -53,7 +54,7 @@ func (s *Shipper) ask(name string, ts []*model.Transfer) func(context.Context) {
 		if err == nil {
 			n.at, n.holds = time.Now(), append(asked, answer.Leaving...)
 			for _, r := range answer.Jobs {
-				s.reports[r.ID] = r
+				s.reports[r.ID], s.histories[r.ID] = r, s.histories[r.ID].add(n.at, r)
 			}
 		}
 		s.mu.Unlock()
@@ -82,7 +83,7 @@ func (s *Shipper) tell(ctx context.Context, peer link.Peer, name string, ts []*m
 			s.fail(ctx, t, err)
 			continue
 		}
-		req.Jobs, ids = append(req.Jobs, backup.Deliver(t, job)), append(ids, job.ID)
+		req.Jobs, ids = append(req.Jobs, backup.Current(s.cfg.Engine.World(), t, job)), append(ids, job.ID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
@@ -101,10 +102,10 @@ func (s *Shipper) fail(ctx context.Context, t *model.Transfer, err error) {
 	s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Fail(tx, t, words(err), false); return nil })
 }
 
-// words is an error with its cause, in one sentence.
+// words is an error with its cause and its correction.
 func words(err error) string {
 	if f, ok := fault.As(err); ok {
-		return f.Error()
+		return strings.TrimSpace(f.Error() + " " + f.Correction)
 	}
 	return err.Error()
 }
@@ -129,6 +130,7 @@ func (s *Shipper) job(ctx context.Context, t *model.Transfer) (wire.ShipJob, err
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.jobs[t.ID] = job
+	delete(s.failing, t.ID)
 	return job, nil
 }
 
@@ -157,7 +159,7 @@ func (s *Shipper) later(w *model.World, t *model.Transfer, err error) error {
 	_, unlocked := w.MasterKey()
 	f, named := fault.As(err)
 	temporary := !errors.Is(err, ship.ErrLasting) && !errors.Is(err, ship.ErrNotFound) && (!named || f.Err != nil)
-	if errors.Is(err, errNotYet) || !unlocked || temporary && time.Since(*t.Started) < patience {
+	if errors.Is(err, errNotYet) || !unlocked && w.Crypt() != nil || temporary && s.failingFor(t) < patience {
 		s.cfg.Log.Debug("work for a backup waits", "res", t.Definition, "err", err)
 		return errNotYet
 	}
@@ -169,24 +171,13 @@ const patience = 10 * time.Minute
 
 // free makes sure that a backup replaces no other, and that the one it rests on is still there.
 func (s *Shipper) free(ctx context.Context, store ship.Store, t *model.Transfer) error {
-	other, there, err := describedAt(ctx, store, t.Backup+".meta")
-	if err != nil {
-		return err
-	}
-	if there && other.SnapshotUUID != t.SnapshotUUID {
-		// Nothing there is ours to be removed.
-		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
-			next := *t
-			next.Objects = nil
-			backup.Fail(tx, &next, "remote '"+t.Remote+"' has another backup named '"+t.Backup+"': set property BackupShipping/S3KeySuffix where clusters share a bucket", false)
-			return nil
-		})
-		return errNotYet
+	if !backup.OwnsName(t) {
+		return s.claim(ctx, store, t)
 	}
 	if t.BaseBackup == "" {
 		return nil
 	}
-	if _, there, err = describedAt(ctx, store, t.BaseBackup+".meta"); err != nil || there {
+	if _, there, err := describedAt(ctx, store, t.BaseBackup+".meta"); err != nil || there {
 		return err
 	}
 	s.cfg.Log.Warn("the last backup is gone from its remote; a full one is made", "res", t.Definition, "remote", t.Remote)
@@ -215,11 +206,7 @@ func (s *Shipper) open(w *model.World, name string) (ship.Store, error) {
 func (s *Shipper) take(ctx context.Context, t *model.Transfer, r wire.ShipReport) {
 	switch {
 	case r.Problem != nil:
-		why := r.Problem.Message
-		if r.Problem.Cause != "" {
-			why += " (" + r.Problem.Cause + ")"
-		}
-		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Fail(tx, t, why, false); return nil })
+		s.fail(ctx, t, &fault.Fault{Message: r.Problem.Message, Cause: r.Problem.Cause, Correction: r.Problem.Correction})
 	case !r.Done || t.To != nil:
 	case t.Kind == model.TransferVerify || t.Kind == model.TransferDrill:
 		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Proven(tx, t, r); return nil })
@@ -249,6 +236,9 @@ func (s *Shipper) describe(ctx context.Context, t *model.Transfer, r wire.ShipRe
 		if data, err = json.Marshal(m); err == nil {
 			err = ship.Patience{Tries: 3, First: time.Second, Longest: time.Second}.Try(ctx, func() error { return store.Put(ctx, key, data) })
 		}
+	}
+	if err == nil {
+		err = quick().Try(ctx, func() error { return store.Delete(ctx, backup.Claim(t)) })
 	}
 	if err != nil {
 		if err = s.later(w, t, err); !errors.Is(err, errNotYet) {

@@ -26,17 +26,25 @@ func (s *Shipper) schedules(ctx context.Context) {
 			return
 		case <-t.C:
 		}
+		s.begin(ctx, backup.PeriodicDue(s.cfg.Engine.World(), time.Now()))
 		if s.cfg.Engine.World().Schedules.Len() == 0 {
 			continue
 		}
-		for _, run := range schedule.Due(s.cfg.Engine.World(), time.Now(), since) {
-			if err := s.scheduled(ctx, run); err != nil && ctx.Err() == nil {
-				s.cfg.Log.Warn("a backup has not begun when it was due", "res", run.Definition, "schedule", run.Schedule, "err", err)
-				s.change(ctx, "miss a schedule", func(tx *model.Tx) error { backup.Missed(tx, run, words(err)); return nil })
-			}
-		}
+		s.begin(ctx, schedule.Due(s.cfg.Engine.World(), time.Now(), since))
 		for _, run := range schedule.Drills(s.cfg.Engine.World(), time.Now(), since) {
+			if backup.DrillWaits(s.cfg.Engine.World()) {
+				break
+			}
 			s.drill(ctx, run)
+		}
+	}
+}
+
+func (s *Shipper) begin(ctx context.Context, runs []schedule.Run) {
+	for _, run := range runs {
+		if err := s.scheduled(ctx, run); err != nil && ctx.Err() == nil {
+			s.cfg.Log.Warn("a backup has not begun when it was due", "res", run.Definition, "schedule", run.Schedule, "err", err)
+			s.change(ctx, "miss a schedule", func(tx *model.Tx) error { backup.Missed(tx, run, words(err)); return nil })
 		}
 	}
 }
@@ -86,6 +94,6 @@ func (s *Shipper) drill(ctx context.Context, run schedule.Run) {
 	}
 	if err != nil && ctx.Err() == nil {
 		s.cfg.Log.Warn("a backup was not restored on trial", "res", run.Definition, "schedule", run.Schedule, "err", err)
-		s.change(ctx, "miss a drill", func(tx *model.Tx) error { schedule.Drilled(tx, run); return nil })
+		s.change(ctx, "miss a drill", func(tx *model.Tx) error { backup.MissedDrill(tx, run, words(err)); return nil })
 	}
 }

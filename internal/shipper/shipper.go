@@ -54,12 +54,19 @@ type Shipper struct {
 	// busy are the transfers on whose remote something is being done.
 	busy map[string]bool
 	// jobs are worked out once; reports are what nodes said last.
-	jobs    map[string]wire.ShipJob
-	reports map[string]wire.ShipReport
-	// failing is since when the remains of a transfer could not be removed, or the other cluster
-	// could not be reached; asked is when that was asked last.
-	failing, asked map[string]time.Time
-	metas          metas
+	jobs      map[string]wire.ShipJob
+	reports   map[string]wire.ShipReport
+	histories map[string]history
+	failing   map[string]outage
+	// asked is when the other cluster was asked last.
+	asked map[string]time.Time
+	metas metas
+}
+
+// outage is since when the remote of a transfer has been failing. Each phase has its own patience.
+type outage struct {
+	phase model.TransferPhase
+	since time.Time
 }
 
 // node is what a satellite said last.
@@ -74,7 +81,7 @@ type node struct {
 // New makes a Shipper.
 func New(cfg Config) *Shipper {
 	return &Shipper{cfg: cfg, nodes: map[string]*node{}, busy: map[string]bool{}, jobs: map[string]wire.ShipJob{}, reports: map[string]wire.ShipReport{},
-		failing: map[string]time.Time{}, asked: map[string]time.Time{}, metas: metas{known: map[string]described{}}}
+		histories: map[string]history{}, failing: map[string]outage{}, asked: map[string]time.Time{}, metas: metas{known: map[string]described{}}}
 }
 
 // Recover gives up the backups whose snapshot was being taken when the controller ended. It is
@@ -159,7 +166,8 @@ func (s *Shipper) forgetEnded(active []*model.Transfer) {
 	}
 	maps.DeleteFunc(s.jobs, func(id string, _ wire.ShipJob) bool { return over(id) })
 	maps.DeleteFunc(s.reports, func(id string, _ wire.ShipReport) bool { return over(id) })
-	maps.DeleteFunc(s.failing, func(id string, _ time.Time) bool { return over(id) })
+	maps.DeleteFunc(s.histories, func(id string, _ history) bool { return over(id) })
+	maps.DeleteFunc(s.failing, func(id string, _ outage) bool { return over(id) })
 	maps.DeleteFunc(s.asked, func(id string, _ time.Time) bool { return over(id) })
 }
 
@@ -208,15 +216,12 @@ func (s *Shipper) with(ctx context.Context, t *model.Transfer, f func(*model.Tx,
 	})
 }
 
-// progress is how far transfers are, in percent, by what their nodes said last.
-func (s *Shipper) progress() map[string]int {
+// failingFor notes that the remote of a transfer has failed, and answers for how long it has been failing.
+func (s *Shipper) failingFor(t *model.Transfer) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	out := map[string]int{}
-	for id, r := range s.reports {
-		if r.TotalKiB > 0 {
-			out[id] = int(min(100*r.ReadKiB/r.TotalKiB, 100))
-		}
+	if s.failing[t.ID].phase != t.Phase {
+		s.failing[t.ID] = outage{t.Phase, time.Now()}
 	}
-	return out
+	return time.Since(s.failing[t.ID].since)
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -54,6 +55,23 @@ func (p *Process) OpenDisk(ctx context.Context, path string, write bool) (run.Di
 // OpenDisk opens a device or an image as the machine's own process.
 func (m *Machine) OpenDisk(ctx context.Context, path string, write bool) (run.Disk, error) {
 	return m.own().OpenDisk(ctx, path, write)
+}
+
+// OpenOutput implements run.Disks.
+func (p *Process) OpenOutput(ctx context.Context, c run.Cmd) (io.ReadCloser, error) {
+	r, err := p.Run(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if r.ExitCode != 0 {
+		return nil, &run.ExitError{Cmd: c, Result: r}
+	}
+	return io.NopCloser(bytes.NewReader(r.Stdout)), nil
+}
+
+// OpenOutput runs the command as the machine's own process.
+func (m *Machine) OpenOutput(ctx context.Context, c run.Cmd) (io.ReadCloser, error) {
+	return m.own().OpenOutput(ctx, c)
 }
 
 func (d *disk) Size() int64 { return d.size }

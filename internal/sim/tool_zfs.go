@@ -297,6 +297,8 @@ func (z *ZFS) zfs(c run.Cmd) run.Result {
 		return z.destroy(sub)
 	case "snapshot":
 		return z.snapshot(sub)
+	case "send":
+		return z.send(sub)
 	case "clone":
 		return z.clone(sub)
 	case "rename":

@@ -1,10 +1,13 @@
 package sim
 
 import (
+	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/run"
+	"github.com/holdfast-storage/holdfast/internal/ship/zfsstream"
 )
 
 // Snapshot takes a snapshot of a volume as a user would.
@@ -118,4 +121,32 @@ func (z *ZFS) showSnapshots(volume string, show bool) run.Result {
 	}
 	z.m.changed()
 	return ok("")
+}
+
+// send models zfs send [-n -P] [-i BASE] SNAPSHOT. The stream has the marks as OpenDisk shows them.
+func (z *ZFS) send(c run.Cmd) run.Result {
+	o, bad := parseArgs(c, "n", "P", "i:")
+	if bad != nil {
+		return *bad
+	}
+	if len(o.rest) != 1 {
+		return usage(c, "anything but one snapshot")
+	}
+	snap, base := z.sets[o.rest[0]], z.sets[o.set["i"]]
+	switch {
+	case snap == nil || snap.kind != "snapshot":
+		return fail(1, "cannot open '%s': dataset does not exist", o.rest[0])
+	case o.has("i") && (base == nil || parent(base.name) != parent(snap.name)):
+		return fail(1, "cannot send '%s': not an earlier snapshot from the same fs", snap.name)
+	case o.has("n"):
+		return ok(fmt.Sprintf("full\t%s\t%d\nsize\t%[2]d\n", snap.name, markBytes))
+	}
+	if base != nil && maps.Equal(base.content.all(), snap.content.all()) {
+		return run.Result{Stdout: zfsstream.Encode(true)}
+	}
+	text, err := json.Marshal(snap.content.all())
+	if err != nil || len(text) > markBytes {
+		return fail(1, "sim: the marks of %s do not fit", snap.name)
+	}
+	return run.Result{Stdout: zfsstream.Encode(base != nil, zfsstream.Change{Data: append(text, make([]byte, markBytes-len(text))...)})}
 }

@@ -275,29 +275,8 @@ func TestBackupOfLVM(t *testing.T) {
 // node that has none of them. Nothing but the volumes is left in the pools.
 func TestBackupOfZFS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New(t, testLog(t))
+		c := onZFS(t)
 		defer c.Close()
-		c.Rescan = time.Minute
-		fill(c, 3)
-		for _, n := range []string{"n1", "n2", "n3"} {
-			m := c.Node(n).Machine
-			m.AddDisk("/dev/vdc", "c", 1<<30)
-			if err := sim.NewZFS(m).AddPool("tank", "/dev/vdc"); err != nil {
-				t.Fatal(err)
-			}
-			c.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{StoragePoolName: "tank", ProviderKind: v1.ProviderKindZfsThin, Props: map[string]string{"StorDriver/StorPoolName": "tank"}})
-		}
-		for _, n := range []string{"n1", "n2", "n3"} {
-			c.Must("PUT", "/v1/nodes/"+n+"/reconnect", nil)
-		}
-		time.Sleep(time.Minute)
-		bucket(c)
-		defined(c, "aa", nil)
-		for _, n := range []string{"n1", "n2"} {
-			c.Must("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{onPool(n, "tank")})
-		}
-		awaitDisks(t, c, "aa", map[string]string{"n1": up, "n2": up, "n3": "Diskless"})
-		put(t, c, "n3", "before")
 		full := backUp(t, c, v1.BackupCreate{RscName: "aa"})
 		put(t, c, "n3", "later")
 		inc := backUp(t, c, v1.BackupCreate{RscName: "aa"})
@@ -316,9 +295,42 @@ func TestBackupOfZFS(t *testing.T) {
 			c.Must("DELETE", "/v1/resource-definitions/"+name, nil)
 		}
 		time.Sleep(time.Hour)
-		left, err := c.Node("n3").Machine.Run(t.Context(), run.Command("zfs", "list", "-H", "-r", "-d", "2", "-t", "volume,snapshot", "-o", "name", "tank"))
-		if err != nil || len(left.Stdout) > 0 {
-			t.Errorf("left in the pool: %s, %v", left.Stdout, err)
-		}
+		zpoolIsEmpty(t, c)
 	})
+}
+
+// onZFS is withRemote with the data in ZFS pools.
+func onZFS(t *testing.T) *Cluster {
+	t.Helper()
+	c := New(t, testLog(t))
+	c.Rescan = time.Minute
+	fill(c, 3)
+	for _, n := range []string{"n1", "n2", "n3"} {
+		m := c.Node(n).Machine
+		m.AddDisk("/dev/vdc", "c", 1<<30)
+		if err := sim.NewZFS(m).AddPool("tank", "/dev/vdc"); err != nil {
+			t.Fatal(err)
+		}
+		c.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{StoragePoolName: "tank", ProviderKind: v1.ProviderKindZfsThin, Props: map[string]string{"StorDriver/StorPoolName": "tank"}})
+	}
+	for _, n := range []string{"n1", "n2", "n3"} {
+		c.Must("PUT", "/v1/nodes/"+n+"/reconnect", nil)
+	}
+	time.Sleep(time.Minute)
+	bucket(c)
+	defined(c, "aa", nil)
+	for _, n := range []string{"n1", "n2"} {
+		c.Must("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{onPool(n, "tank")})
+	}
+	awaitDisks(t, c, "aa", map[string]string{"n1": up, "n2": up, "n3": "Diskless"})
+	put(t, c, "n3", "before")
+	return c
+}
+
+func zpoolIsEmpty(t *testing.T, c *Cluster) {
+	t.Helper()
+	left, err := c.Node("n3").Machine.Run(t.Context(), run.Command("zfs", "list", "-H", "-r", "-d", "2", "-t", "volume,snapshot", "-o", "name", "tank"))
+	if err != nil || len(left.Stdout) > 0 {
+		t.Errorf("left in the pool: %s, %v", left.Stdout, err)
+	}
 }

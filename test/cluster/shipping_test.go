@@ -196,5 +196,12 @@ func TestShippedAsLinstorDoes(t *testing.T) {
 		if left := Get[[]v1.Snapshot](far, "/v1/view/snapshots"); len(left) != 0 {
 			t.Errorf("snapshots are left: %+v", left)
 		}
+		// LINSTOR starts from an empty volume, so that an increment would lose data.
+		for range 2 {
+			rcs := near.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{SrcRscName: "aa", DstRscName: "kept", DownloadOnly: true})
+			if b := sent(t, near, rcs[0].ObjRefs["Snapshot"]); !b.Success || b.BasedOnID != "" {
+				t.Errorf("shipping the snapshot alone: %+v", b)
+			}
+		}
 	})
 }

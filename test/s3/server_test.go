@@ -22,6 +22,8 @@ type server struct {
 	remote link.Remote
 	// dir has the bucket's objects as files.
 	dir string
+	// addr is where the server itself listens.
+	addr string
 
 	mu sync.Mutex
 	// fault is asked for every request; nil lets it pass. Requests that it answers itself do
@@ -36,8 +38,8 @@ var gateway = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	program := filepath.Join(dir, "versitygw")
-	cmd := exec.Command("go", "build", "-o", program, "github.com/versity/versitygw/cmd/versitygw")
-	cmd.Dir, cmd.Env = "server", append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false")
+	cmd := exec.Command("go", "build", "-buildvcs=false", "-o", program, "github.com/versity/versitygw/cmd/versitygw")
+	cmd.Dir, cmd.Env = "server", append(os.Environ(), "CGO_ENABLED=0")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return "", &exec.Error{Name: string(out), Err: err}
@@ -53,7 +55,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func start(t *testing.T) *server {
+func start(t testing.TB) *server {
 	t.Helper()
 	program, err := gateway()
 	if err != nil {
@@ -69,6 +71,7 @@ func start(t *testing.T) *server {
 	}
 	addr := l.Addr().String()
 	_ = l.Close()
+	s.addr = addr
 	cmd := exec.Command(program, "--port", addr, "posix", s.dir)
 	cmd.Env = append(os.Environ(), "ROOT_ACCESS_KEY=access", "ROOT_SECRET_KEY=secret-key")
 	if err := cmd.Start(); err != nil {

@@ -2,14 +2,19 @@ package s3
 
 import (
 	"bytes"
+	"encoding/pem"
 	"errors"
+	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -49,6 +54,10 @@ func TestFaults(t *testing.T) {
 			return true
 		},
 		"changed on the way": func(_ http.ResponseWriter, r *http.Request) bool { r.Body = &flipped{ReadCloser: r.Body}; return false },
+		"slow, in small pieces": func(_ http.ResponseWriter, r *http.Request) bool {
+			r.Body = io.NopCloser(io.MultiReader(iotest.OneByteReader(io.LimitReader(r.Body, 64<<10)), r.Body))
+			return false
+		},
 		"the answer is lost": func(w http.ResponseWriter, r *http.Request) bool { cutAfter(w, r, r.ContentLength); return true },
 		"an answer that is a web page": func(w http.ResponseWriter, _ *http.Request) bool {
 			http.Error(w, "<html>busy</html>", http.StatusBadGateway)
@@ -115,13 +124,59 @@ func TestWhatIsMissing(t *testing.T) {
 	} {
 		r := s.remote
 		change(&r)
-		b, err := s3.New(r)
-		if err == nil {
-			err = ship.Check(t.Context(), b)
-		}
-		f, named := fault.As(err)
-		if !named || f.Correction == "" || !strings.Contains(f.Cause, want) || strings.Contains(f.Error(), "secret-key") {
-			t.Errorf("want %q, got %v", want, err)
-		}
+		wantFault(t, check(t, r), want)
+	}
+	for _, c := range []struct {
+		method     string
+		status     int
+		body, want string
+	}{
+		{"PUT", 403, "<Error><Code>AccessDenied</Code></Error>", "no permission"},
+		{"PUT", 507, "<Error><Code>XMinioStorageFull</Code></Error>", "is full"},
+		{"", 403, "<Error><Code>RequestTimeTooSkewed</Code></Error>", "clocks"},
+		{"", 200, "<!doctype html><html><meta charset=utf-8><p>Sign in</html>", "field 'endpoint'"},
+		{"", 200, "<html><body>Sign in</body></html>", "field 'endpoint'"},
+	} {
+		s.setFault(func(w http.ResponseWriter, r *http.Request) bool {
+			if c.method != "" && r.Method != c.method {
+				return false
+			}
+			w.WriteHeader(c.status)
+			fmt.Fprint(w, c.body)
+			return true
+		})
+		wantFault(t, check(t, s.remote), c.want)
+	}
+}
+
+// TestOwnAuthority: an endpoint with a private certificate works with its authority, and not without.
+func TestOwnAuthority(t *testing.T) {
+	s := start(t)
+	front := httptest.NewTLSServer(s.proxy(s.addr))
+	defer front.Close()
+	r := s.remote
+	r.Endpoint = front.URL
+	wantFault(t, check(t, r), "not trusted")
+	r.CA = "no certificate"
+	wantFault(t, check(t, r), "field 'ca_certificate' must")
+	r.CA = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: front.Certificate().Raw}))
+	if err := check(t, r); err != nil {
+		t.Error(err)
+	}
+}
+
+func check(t *testing.T, r link.Remote) error {
+	b, err := s3.New(r)
+	if err != nil {
+		return err
+	}
+	return ship.Check(t.Context(), b)
+}
+
+func wantFault(t *testing.T, err error, want string) {
+	t.Helper()
+	f, named := fault.As(err)
+	if !named || f.Correction == "" || !strings.Contains(f.Cause+f.Correction, want) || strings.Contains(f.Error(), "secret-key") {
+		t.Errorf("want %q, got %v", want, err)
 	}
 }

@@ -15,11 +15,21 @@ type Remote struct {
 	AccessKey string `json:"access_key"`
 	SecretKey string `json:"secret_key"`
 	PathStyle bool   `json:"path_style,omitempty"`
-	// Origin is another node that offers its volumes; the other fields are empty then.
+	// CA has certificates in PEM that replace the authorities which the host trusts.
+	CA string `json:"ca,omitempty"`
+	// Offer is another node that offers its volumes; the other fields are empty then.
 	Offer *Offer `json:"offer,omitempty"`
 	// Listen are the objects that a node of a LINSTOR cluster sends: the satellite waits for a
 	// connection for each of them. The other fields are empty then.
 	Listen []string `json:"listen,omitempty"`
+	// Ports are where the satellite may listen, for Listen and for a ShipOffer.
+	Ports []PortRange `json:"ports,omitempty"`
+}
+
+// PortRange is a range of TCP ports, both ends included.
+type PortRange struct {
+	Min int `json:"min"`
+	Max int `json:"max"`
 }
 
 // Delivery is a node of a LINSTOR cluster that waits for volumes.
@@ -71,6 +81,8 @@ type ShipJob struct {
 	ID     string   `json:"id"`
 	Kind   ShipKind `json:"kind"`
 	Remote Remote   `json:"remote"`
+	// RateKiB limits this job, in KiB a second; 0 is no limit. It may change while the job runs.
+	RateKiB int64 `json:"rate_kib,omitempty"`
 	// Check has the file system of a download checked.
 	Check bool `json:"check,omitempty"`
 	// Resource and Snapshot name what is read or made on the node.
@@ -102,6 +114,8 @@ type ShipVolume struct {
 // ShipObject is one object at a remote.
 type ShipObject struct {
 	Key string `json:"key"`
+	// Bytes is the size of an object that is read; 0 where it is not known.
+	Bytes int64 `json:"bytes,omitempty"`
 	// Parts are what it was made of; none are known of backups that others have made.
 	Parts []ShipPart `json:"parts,omitempty"`
 }

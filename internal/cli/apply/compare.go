@@ -113,7 +113,7 @@ func (d *difference) newRemote(r S3Remote) { d.add("create", "remote", r.Name, n
 func (d *difference) remote(want, have S3Remote) {
 	want.Name, want.AccessKeyEnv, want.SecretKeyEnv = have.Name, "", ""
 	if want != have {
-		d.add("change", "remote", have.Name, []string{"endpoint, bucket, region or path style"}, setRemote(want))
+		d.add("change", "remote", have.Name, []string{"endpoint, bucket, region, path style, certificate authority or limits"}, setRemote(want))
 	}
 }
 

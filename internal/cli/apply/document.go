@@ -52,13 +52,16 @@ type Pool struct {
 // S3Remote is a bucket for backups. Its keys are never in a file: they are taken from two
 // environment variables when the remote is made.
 type S3Remote struct {
-	Name         string `json:"name"`
-	Endpoint     string `json:"endpoint"`
-	Bucket       string `json:"bucket"`
-	Region       string `json:"region,omitempty"`
-	UsePathStyle bool   `json:"use_path_style,omitempty"`
-	AccessKeyEnv string `json:"access_key_env,omitempty"`
-	SecretKeyEnv string `json:"secret_key_env,omitempty"`
+	Name          string `json:"name"`
+	Endpoint      string `json:"endpoint"`
+	Bucket        string `json:"bucket"`
+	Region        string `json:"region,omitempty"`
+	UsePathStyle  bool   `json:"use_path_style,omitempty"`
+	CACertificate string `json:"ca_certificate,omitempty"`
+	MaxRateKiB    int32  `json:"max_rate_kib,omitempty"`
+	MaxConcurrent int32  `json:"max_concurrent,omitempty"`
+	AccessKeyEnv  string `json:"access_key_env,omitempty"`
+	SecretKeyEnv  string `json:"secret_key_env,omitempty"`
 }
 
 // Group is a resource group.

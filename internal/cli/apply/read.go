@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -56,7 +57,8 @@ func readRemotes(ctx context.Context, api *client.Client, c *Cluster) error {
 		return err
 	}
 	for _, r := range remotes.S3Remotes {
-		c.S3Remotes = append(c.S3Remotes, S3Remote{Name: r.RemoteName, Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, UsePathStyle: r.UsePathStyle})
+		c.S3Remotes = append(c.S3Remotes, S3Remote{Name: r.RemoteName, Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, UsePathStyle: r.UsePathStyle,
+			CACertificate: *cmp.Or(r.CACertificate, new(string)), MaxRateKiB: *cmp.Or(r.MaxRateKiB, new(int32)), MaxConcurrent: *cmp.Or(r.MaxConcurrent, new(int32))})
 	}
 	schedules, err := api.Schedules.List(ctx)
 	c.Schedules = schedules.Data

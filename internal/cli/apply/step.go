@@ -69,7 +69,8 @@ func setPool(node, name string, props map[string]string) action {
 }
 
 func (r S3Remote) api() v1.S3Remote {
-	return v1.S3Remote{RemoteName: r.Name, Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, UsePathStyle: r.UsePathStyle}
+	return v1.S3Remote{RemoteName: r.Name, Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, UsePathStyle: r.UsePathStyle,
+		CACertificate: &r.CACertificate, RemoteLimits: v1.RemoteLimits{MaxRateKiB: &r.MaxRateKiB, MaxConcurrent: &r.MaxConcurrent}}
 }
 
 func createRemote(r S3Remote) action {

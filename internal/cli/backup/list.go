@@ -58,7 +58,7 @@ func show(c *cli.Call, l v1.BackupList) error {
 		case b.Shipping:
 			st = table.Colored("Shipping"+progress(b.Progress), table.Yellow)
 		case b.Restorable:
-			st = proven(b.Proof)
+			st = proven(b)
 		case b.FailMessages != "":
 			st = table.Colored("Not restorable: "+b.FailMessages, table.Red)
 		}
@@ -77,20 +77,44 @@ func progress(p *v1.BackupProgress) string {
 	if p == nil {
 		return ""
 	}
-	return fmt.Sprintf(" %d %%, %s left", p.Percent, (time.Duration(p.RemainingMS) * time.Millisecond).Round(time.Second))
+	out := fmt.Sprintf(" %d %%, %s/s", p.Percent, cli.FormatSize(p.RateKiB))
+	if p.RemainingMS > 0 {
+		out += ", " + duration(p.RemainingMS) + " left"
+	}
+	return out
 }
 
-// proven tells that a backup is complete, and whether it was read back since.
-func proven(p *v1.BackupProof) table.Cell {
-	switch {
-	case p == nil:
-		return table.Colored("Success", table.Lime)
-	case p.Problem != "":
-		return table.Colored("Damaged: "+p.Problem, table.Red)
-	case p.Restored:
-		return table.Colored("Success, restored on trial "+cli.Date(p.Timestamp), table.Lime)
+func duration(ms int64) string {
+	return (time.Duration(ms) * time.Millisecond).Round(time.Second).String()
+}
+
+// proven tells that a backup is complete, whether it was read back since, and what it lacks by now.
+func proven(b v1.Backup) table.Cell {
+	text := "Success"
+	if p := b.Proof; p != nil {
+		if p.Problem != "" {
+			return table.Colored("Damaged: "+p.Problem, table.Red)
+		}
+		text += ", " + proofText(p)
 	}
-	return table.Colored("Success, read back "+cli.Date(p.Timestamp), table.Lime)
+	if b.AgeMS > 0 {
+		text += ", newest: lacks the last " + duration(b.AgeMS)
+	}
+	if b.Progress != nil {
+		text += ", " + b.Progress.Kind + progress(b.Progress)
+	}
+	return table.Colored(text, table.Lime)
+}
+
+func proofText(p *v1.BackupProof) string {
+	how, checked := "read back", ""
+	if p.Restored {
+		how = "restored on trial"
+	}
+	if p.FileSystem != "" {
+		checked = ", " + p.FileSystem + " checked"
+	}
+	return fmt.Sprintf("%s %s (%s in %s%s)", how, cli.Date(p.Timestamp), cli.FormatSize(p.SizeKiB), duration(p.TookMS), checked)
 }
 
 // queries turns options into query parameters: texts by their value, flags by
@@ -118,6 +142,7 @@ func queue() *cli.Command {
 			s.Opt("-s,--snaps,--snapshots", "only of these snapshots").Any()
 			s.Opt("--rscs,--resources", "only of these resources").Any()
 			s.Opt("--remotes", "only to these remotes").Any()
+			s.Flag("--why", "add a column with what each shipment waits for")
 			s.Flag("--snap-to-node,--stn,--s2n", "print the nodes per snapshot")
 			cli.Pastable(s)
 		},
@@ -132,10 +157,13 @@ func queue() *cli.Command {
 }
 
 func showQueue(c *cli.Call, q v1.BackupQueues) error {
-	snap := func(s v1.SnapQueue) []string {
-		return []string{s.ResourceName, s.SnapshotName, s.RemoteName, strings.TrimSuffix(s.BasedOn, ".meta"), cli.Date(s.StartTimestamp), s.PrefNode}
-	}
 	columns := []string{"Resource", "Snapshot", "Remote", "Based_On", "Created_at", "Preferred_Node"}
+	if c.V.Bool("why") {
+		columns = append(columns, "Reason")
+	}
+	snap := func(s v1.SnapQueue) []string {
+		return []string{s.ResourceName, s.SnapshotName, s.RemoteName, strings.TrimSuffix(s.BasedOn, ".meta"), cli.Date(s.StartTimestamp), s.PrefNode, s.Reason}[:len(columns)]
+	}
 	if c.V.Bool("snap-to-node") {
 		t := c.Table().Columns(append(columns, "Node")...)
 		for _, s := range q.SnapQueues {

@@ -17,6 +17,8 @@ func modifyS3() *cli.Command {
 			s.Opt("--region", "region of the bucket")
 			s.Opt("--access_key", "access key")
 			s.Opt("--secret_key", "secret key; asked for when it is left out").Maybe().Secret()
+			caOption(s)
+			limitOptions(s)
 			s.Pos("name", "name of the remote")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -28,8 +30,12 @@ func modifyS3() *cli.Command {
 			if err != nil {
 				return err
 			}
+			ca, err := caCertificate(c)
+			if err != nil {
+				return err
+			}
 			return c.Change(api.Remotes.ModifyS3(ctx, c.V.Str("name"), v1.S3Remote{RemoteName: c.V.Str("name"), Endpoint: c.V.Str("endpoint"),
-				Bucket: c.V.Str("bucket"), Region: c.V.Str("region"), AccessKey: c.V.Str("access_key"), SecretKey: secret}, c.Opts()...))
+				Bucket: c.V.Str("bucket"), Region: c.V.Str("region"), AccessKey: c.V.Str("access_key"), SecretKey: secret, CACertificate: ca, RemoteLimits: limits(c)}, c.Opts()...))
 		},
 	}
 }
@@ -43,6 +49,7 @@ func modifyLinstor() *cli.Command {
 			s.Opt("--passphrase", "the other cluster's passphrase; asked for when it is left out").Maybe().Secret()
 			s.Opt("--token", "a token of the other cluster; asked for when it is left out").Maybe().Secret()
 			s.Opt("--fingerprint", "SHA-256 of the other controller's certificate, where no authority vouches for it")
+			limitOptions(s)
 			s.Pos("name", "name of the remote")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -59,7 +66,7 @@ func modifyLinstor() *cli.Command {
 				return err
 			}
 			return c.Change(api.Remotes.ModifyLinstor(ctx, c.V.Str("name"), v1.LinstorRemote{RemoteName: c.V.Str("name"), URL: c.V.Str("url"),
-				ClusterID: c.V.Str("cluster-id"), Passphrase: secret, Token: token, Fingerprint: c.V.Str("fingerprint")}, c.Opts()...))
+				ClusterID: c.V.Str("cluster-id"), Passphrase: secret, Token: token, Fingerprint: c.V.Str("fingerprint"), RemoteLimits: limits(c)}, c.Opts()...))
 		},
 	}
 }

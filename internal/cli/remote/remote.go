@@ -73,6 +73,8 @@ func createS3() *cli.Command {
 		Name: "s3", Short: "Adds an S3 bucket.",
 		Args: func(s *args.Spec) {
 			s.Flag("--use-path-style", "put the bucket into the path instead of the host name")
+			caOption(s)
+			limitOptions(s)
 			s.Pos("name", "name of the new remote")
 			s.Pos("endpoint", "host of the S3 service")
 			s.Pos("bucket", "name of the bucket")
@@ -89,8 +91,12 @@ func createS3() *cli.Command {
 			if err != nil {
 				return err
 			}
+			ca, err := caCertificate(c)
+			if err != nil {
+				return err
+			}
 			return c.Change(api.Remotes.CreateS3(ctx, v1.S3Remote{RemoteName: c.V.Str("name"), Endpoint: c.V.Str("endpoint"),
-				Bucket: c.V.Str("bucket"), Region: c.V.Str("region"), AccessKey: c.V.Str("access_key"), SecretKey: secret,
+				Bucket: c.V.Str("bucket"), Region: c.V.Str("region"), AccessKey: c.V.Str("access_key"), SecretKey: secret, CACertificate: ca, RemoteLimits: limits(c),
 				UsePathStyle: c.V.Bool("use-path-style")}, c.Opts()...))
 		},
 	}
@@ -104,6 +110,7 @@ func createLinstor() *cli.Command {
 			s.Opt("--passphrase", "the other cluster's passphrase; asked for when it is left out").Maybe().Secret()
 			s.Opt("--token", "a token of the other cluster; asked for when it is left out").Maybe().Secret()
 			s.Opt("--fingerprint", "SHA-256 of the other controller's certificate, where no authority vouches for it")
+			limitOptions(s)
 			s.Pos("name", "name of the new remote")
 			s.Pos("url", "address of the other controller")
 		},
@@ -121,7 +128,7 @@ func createLinstor() *cli.Command {
 				return err
 			}
 			return c.Change(api.Remotes.CreateLinstor(ctx, v1.LinstorRemote{RemoteName: c.V.Str("name"), URL: c.V.Str("url"),
-				ClusterID: c.V.Str("cluster-id"), Passphrase: secret, Token: token, Fingerprint: c.V.Str("fingerprint")}, c.Opts()...))
+				ClusterID: c.V.Str("cluster-id"), Passphrase: secret, Token: token, Fingerprint: c.V.Str("fingerprint"), RemoteLimits: limits(c)}, c.Opts()...))
 		},
 	}
 }

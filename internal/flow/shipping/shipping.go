@@ -21,7 +21,7 @@ func waits(w *model.World, d *model.Definition) []flow.Wait {
 		}
 		wait := flow.Wait{Object: object(t), Wanted: wanted(t.Kind), Missing: "its end", Why: phase(t)}
 		if t.Phase != model.TransferCleaning && t.Kind != model.TransferDelete {
-			wait.Fix = "'backup queue list' shows how far it is; 'backup abort " + t.Remote + " " + t.Definition + "' stops it."
+			wait.Fix = "'backup list " + t.Remote + "' shows how far it is; 'backup abort " + t.Remote + " " + t.Definition + "' stops it."
 		}
 		out = append(out, wait)
 	}

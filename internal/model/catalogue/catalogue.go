@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Catalogue is all that is in a bucket.
@@ -14,8 +17,10 @@ type Catalogue struct {
 	Backups []Backup
 	// Others are the names of objects that belong to no backup.
 	Others []string
-	// Progress is how far transfers are that have begun, in percent by their id.
-	Progress map[string]int
+	// Progress is how far transfers are that have begun, by their id.
+	Progress map[string]v1.BackupProgress
+	// Listed is when the listing of the bucket began: later backups may be missing.
+	Listed time.Time
 }
 
 // Backup is one backup with what there is of it.

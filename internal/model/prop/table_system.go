@@ -24,10 +24,6 @@ func systemTable() []Property {
 		{Key: "RestoreFromResource", in: volume | vol, ReadOnly: leaveIt, Help: "Resource whose snapshot the volume starts with"},
 		{Key: "RestoreFromSnapshot", in: volume | vol, ReadOnly: leaveIt, Help: "Snapshot that the volume starts with"},
 		{Key: "SequenceNumber", in: snap, ReadOnly: leaveIt, Help: "Position of the snapshot in the order of creation"},
-		{Key: "SnapshotShipping/TargetNode", in: rscDef, ReadOnly: useShip, Help: "Former target of snapshot shipping"},
-		{Key: "SnapshotShipping/SourceNode", in: rscDef, ReadOnly: useShip, Help: "Former source of snapshot shipping"},
-		{Key: "SnapshotShipping/RunEvery", in: rscDef, ReadOnly: useShip, Help: "Former interval of snapshot shipping"},
-		{Key: "SnapshotShipping/Keep", in: rscDef, ReadOnly: useShip, Help: "Former number of shipped snapshots"},
 	}
 }
 

@@ -1,8 +1,6 @@
 package backup
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -12,15 +10,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
-
-// keyLimit is the property with the number of transfers that a node works on at a time.
-const keyLimit = "BackupShipping/MaxConcurrentBackupsPerNode"
-
-// keyRate is the property with the limit for all of them together.
-const keyRate = "BackupShipping/MaxRate"
-
-// defaultLimit holds where nobody has set one: many at once only share one network.
-const defaultLimit = 3
 
 // Begin starts those transfers for which a node is free.
 func Begin(tx *model.Tx) {
@@ -53,7 +42,13 @@ func place(w *model.World, t *model.Transfer) (node, why string) {
 	if !ok || s.UUID != t.SnapshotUUID {
 		return "", "its snapshot is gone"
 	}
+	if why := remoteBusy(w, t.Remote); why != "" {
+		return "", why
+	}
 	best, only := -1, own(w, t, s)
+	if only == "" {
+		only = chainNode(w, t, s)
+	}
 	why = "no node has its snapshot"
 	for _, n := range s.Nodes {
 		if n.Created == nil || n.Deleting != nil || only != "" && n.Node != only {
@@ -88,6 +83,19 @@ func place(w *model.World, t *model.Transfer) (node, why string) {
 	return node, ""
 }
 
+// chainNode is the node that can send a backup incrementally, and is worth waiting for; empty where
+// any node will do.
+func chainNode(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) string {
+	last := Last(w, t.Definition, t.Remote)
+	if last == nil || !t.Incremental || t.Wanted != "" && model.Key(t.Wanted) != model.Key(last.Node) {
+		return ""
+	}
+	if n, here := s.On(last.Node); !here || n.Created == nil || n.Deleting != nil || !show.Online(w, n.Node) || limitOn(w, n.Node) == 0 {
+		return ""
+	}
+	return last.Node
+}
+
 // own is the one node whose data is meant, where nothing replicates it: each node has other
 // data then. It is the wanted one, or the one that uses the resource, or the one with the most in it.
 // Empty is any node.
@@ -116,57 +124,20 @@ func own(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) string 
 	return node
 }
 
-// busy says why a node takes no more work; empty where it does.
-func busy(w *model.World, node string) string {
-	if !show.Online(w, node) {
-		return "node '" + node + "' is not online"
-	}
-	if n, limit := moving(w, node), limitOn(w, node); limit >= 0 && n >= limit {
-		return fmt.Sprintf("node '%s' is working on %d others", node, n)
-	}
-	return ""
-}
-
-func moving(w *model.World, node string) int {
-	n := 0
-	for t := range w.Transfers.All {
-		if t.Phase == model.TransferMoving && model.Key(t.Node) == model.Key(node) {
-			n++
-		}
-	}
-	return n
-}
-
-func limitOn(w *model.World, node string) int { return setting(w, node, keyLimit, defaultLimit) }
-
-// Rate is how much a node may move for its backups, in KiB a second; 0 is no limit.
-func Rate(w *model.World, node string) int64 { return int64(max(setting(w, node, keyRate, 0), 0)) }
-
-// setting is a number that a node has, or the controller for all of them.
-func setting(w *model.World, node, key string, missing int) int {
-	own := ""
-	if n, ok := w.Nodes.Get(node); ok {
-		own = n.Props[key]
-	}
-	if n, err := strconv.Atoi(cmp.Or(own, w.Props()[key])); err == nil {
-		return n
-	}
-	return missing
-}
-
 // base lets a backup rest on the last one, if its snapshot is still there and has the same
-// volumes.
+// volumes. A chain stays on one node: replicas differ in their blocks, by the keys of LUKS and the
+// metadata of DRBD.
 func base(w *model.World, t *model.Transfer) {
 	if !t.Incremental || t.Kind != model.TransferBackup {
 		return
 	}
 	last := Last(w, t.Definition, t.Remote)
-	if last == nil || last.SnapshotUUID == t.SnapshotUUID || !sameDestination(last.To, t.To) {
+	if last == nil || model.Key(last.Node) != model.Key(t.Node) || last.SnapshotUUID == t.SnapshotUUID || !sameDestination(last.To, t.To) {
 		return
 	}
 	s, _ := w.Snapshots.Get(t.Definition, t.Snapshot)
 	old, ok := w.Snapshots.Get(t.Definition, last.Snapshot)
-	if !ok || old.UUID != last.SnapshotUUID || old.Deleting != nil {
+	if !ok || old.UUID != last.SnapshotUUID || old.Deleting != nil || sequence(old) > sequence(s) {
 		return
 	}
 	n, here := old.On(t.Node)
@@ -182,12 +153,12 @@ func base(w *model.World, t *model.Transfer) {
 }
 
 // sameDestination tells whether another cluster keeps both of two snapshots in one place, or a
-// bucket does.
+// bucket does. LINSTOR is told to start from an empty volume each time.
 func sameDestination(a, b *model.Destination) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return a.DownloadOnly && b.DownloadOnly && model.Key(a.Definition) == model.Key(b.Definition)
+	return a.Linstor == nil && model.Key(a.Node) == model.Key(b.Node) && a.DownloadOnly && b.DownloadOnly && model.Key(a.Definition) == model.Key(b.Definition)
 }
 
 // Last is the newest good backup that was made of a resource at a remote; nil for none.

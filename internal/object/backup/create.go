@@ -53,10 +53,7 @@ func order(tx *model.Tx, r *object.Request, rem *model.Remote, in *v1.BackupCrea
 	n := backupName(tx, t)
 	t.Backup = n.ID()
 	if t.To == nil {
-		t.Objects = []string{n.Meta()}
-		for _, v := range s.Volumes {
-			t.Objects = append(t.Objects, n.Volume("", v.Number))
-		}
+		t.Objects = []string{Claim(t)}
 	}
 	tx.PutTransfer(t)
 	began := v1.ApiCallRc{RetCode: v1.Created, Message: fmt.Sprintf("Backup of resource '%s' to remote '%s' began.", d.Name, rem.Name),
@@ -75,7 +72,11 @@ func taken(tx *model.Tx, r *object.Request, t *model.Transfer) (*model.SnapshotD
 		}
 	}
 	r.TakeSnapshots = tx.NewUUID()
-	_, notes, err := snapshot.Order(tx, v1.Snapshot{ResourceName: t.Definition, Name: n}, r.TakeSnapshots)
+	want := v1.Snapshot{ResourceName: t.Definition, Name: n}
+	if t.Schedule == periodic {
+		want.Nodes = []string{t.Wanted}
+	}
+	_, notes, err := snapshot.Order(tx, want, r.TakeSnapshots)
 	if err != nil {
 		return nil, nil, err
 	}

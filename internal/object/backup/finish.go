@@ -163,7 +163,7 @@ func GiveUp(tx *model.Tx) {
 			s, ok = &model.SnapshotDefinition{}, true // it needs none
 		}
 		_, reachable := tx.Remotes.Get(t.Remote)
-		reachable = reachable || t.From != nil
+		reachable = reachable || t.From != nil || t.Remote == model.LocalRemote
 		_, known := tx.Nodes.Get(t.Node)
 		switch {
 		case !ok || s.UUID != t.SnapshotUUID || s.Deleting != nil:

@@ -16,6 +16,7 @@ func Job(w *model.World, t *model.Transfer, c *catalogue.Catalogue) (link.ShipJo
 	if job.Remote, err = storeOf(w, t); err != nil {
 		return job, err
 	}
+	job.Remote.Ports = listenPorts(w)
 	if t.To != nil {
 		job.Kind = link.ShipOffer
 	}
@@ -47,6 +48,12 @@ func Job(w *model.World, t *model.Transfer, c *catalogue.Catalogue) (link.ShipJo
 	}
 	based(w, t, job.Volumes)
 	return job, nil
+}
+
+// Current completes a job by what may change while it runs: its bandwidth, and where its volumes go.
+func Current(w *model.World, t *model.Transfer, job link.ShipJob) link.ShipJob {
+	job.Deliver, job.RateKiB = delivery(t, job.Volumes), share(w, t.Remote)
+	return job
 }
 
 func keysOf(volumes []link.ShipVolume) []string {
@@ -132,7 +139,7 @@ func objectOf(b *catalogue.Backup, number int) []link.ShipObject {
 		if _, layer, _, ok := catalogue.ParseVolume(d.Name); !ok || layer != "" {
 			continue // the metadata of a layer is made anew
 		}
-		o := link.ShipObject{Key: d.Name}
+		o := link.ShipObject{Key: d.Name, Bytes: b.Bytes[d.Name]}
 		if b.Meta.Holdfast != nil {
 			for _, p := range b.Meta.Holdfast.Parts[d.Name] {
 				o.Parts = append(o.Parts, link.ShipPart{Bytes: p.Bytes, Sum: p.Sum})

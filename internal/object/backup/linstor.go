@@ -90,6 +90,9 @@ func linstorSends(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	want := v1.BackupRestore{TargetRscName: in.DstRscName, NodeName: in.DstNodeName, StorPoolMap: in.StorPoolRenameMap, DownloadOnly: in.DownloadOnly, DstRscGrp: in.DstRscGrp}
+	if in.DstStorPool != "" {
+		want.StorPoolMap = map[string]string{"*": in.DstStorPool}
+	}
 	if want.NodeName == "" {
 		if want.NodeName, err = roomiest(tx.World, &c.Backups[0], want.StorPoolMap); err != nil {
 			return nil, err
@@ -222,10 +225,4 @@ func delivery(t *model.Transfer, volumes []link.ShipVolume) *link.Delivery {
 		}
 	}
 	return out
-}
-
-// Deliver completes the work of a node by where its volumes are sent to.
-func Deliver(t *model.Transfer, job link.ShipJob) link.ShipJob {
-	job.Deliver = delivery(t, job.Volumes)
-	return job
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -23,16 +24,24 @@ func list(w *model.World, r *object.Request) (any, error) {
 			out.Linstor[b.ID()] = one
 		}
 	}
+	noteAges(w, r, out.Linstor)
 	sent := map[string]bool{}
 	for t := range w.Transfers.All {
-		if t.Kind != model.TransferBackup || model.Key(t.Remote) != model.Key(r.Param("remote")) {
+		if model.Key(t.Remote) != model.Key(r.Param("remote")) {
+			continue
+		}
+		if t.Kind != model.TransferBackup {
+			if b, ok := out.Linstor[t.Backup]; ok && t.Phase == model.TransferMoving && t.From == nil {
+				b.Progress = progress(t, r.Catalogue)
+				out.Linstor[t.Backup] = b
+			}
 			continue
 		}
 		for _, o := range t.Objects {
 			sent[o] = t.Active()
 		}
 		if _, there := r.Catalogue.Find(t.Backup); !there && (t.Active() || t.Problem != "" || t.To != nil) && names.Has(t.Definition) && snaps.Has(t.Snapshot) {
-			out.Linstor[t.Backup] = underway(t, r.Catalogue.Progress[t.ID], r.Now)
+			out.Linstor[t.Backup] = underway(t, r.Catalogue)
 		}
 	}
 	for _, o := range r.Catalogue.Others {
@@ -64,23 +73,47 @@ func proof(w *model.World, rem string, b *catalogue.Backup) *v1.BackupProof {
 			continue
 		}
 		if out == nil || t.Ended.UnixMilli() > out.Timestamp {
-			out = &v1.BackupProof{Timestamp: t.Ended.UnixMilli(), TookMS: t.Ended.Sub(t.Begun).Milliseconds(), Restored: t.Kind == model.TransferDrill, FileSystem: t.FileSystem, Problem: t.Problem}
+			out = &v1.BackupProof{Timestamp: t.Ended.UnixMilli(), TookMS: t.Ended.Sub(t.Begun).Milliseconds(), SizeKiB: kib(t.Bytes),
+				Restored: t.Kind == model.TransferDrill, FileSystem: t.FileSystem, Problem: t.Problem}
 		}
 	}
 	return out
 }
 
-func underway(t *model.Transfer, percent int, now time.Time) v1.Backup {
+func underway(t *model.Transfer, c *catalogue.Catalogue) v1.Backup {
 	out := v1.Backup{ID: t.Backup, StartTime: stamp(t.Begun), StartTimestamp: t.Begun.UnixMilli(), OriginRsc: t.Definition, OriginSnap: t.Snapshot,
 		OriginNode: t.Node, Vlms: []v1.BackupVolumes{}, Shipping: t.Active() && t.Phase != model.TransferCleaning, FailMessages: t.Problem, BasedOnID: t.BaseBackup}
 	if t.Phase == model.TransferDone && t.Problem == "" {
 		out.Success, out.Restorable, out.FinishedTime, out.FinishedTimestamp = true, true, stamp(*t.Ended), t.Ended.UnixMilli()
 	}
-	if t.Phase == model.TransferMoving && percent > 0 {
-		took := now.Sub(*t.Started)
-		out.Progress = &v1.BackupProgress{Percent: percent, RemainingMS: (took * time.Duration(100-percent) / time.Duration(percent)).Milliseconds()}
-	}
+	out.Progress = progress(t, c)
 	return out
+}
+
+func progress(t *model.Transfer, c *catalogue.Catalogue) *v1.BackupProgress {
+	p, ok := c.Progress[t.ID]
+	if !ok || t.Phase != model.TransferMoving {
+		return nil
+	}
+	p.Kind = string(t.Kind)
+	return &p
+}
+
+// noteAges marks this cluster's newest good backup of each resource with its age.
+func noteAges(w *model.World, r *object.Request, listed map[string]v1.Backup) {
+	seen := map[string]bool{}
+	for _, b := range slices.Backward(r.Catalogue.Backups) {
+		row, ok := listed[b.ID()]
+		bad := ok && (!row.Restorable || row.Proof != nil && row.Proof.Problem != "")
+		if bad || seen[model.Key(b.Resource)] || b.Meta.Cluster != w.Props()["Cluster/LocalID"] {
+			continue
+		}
+		seen[model.Key(b.Resource)] = true
+		if ok {
+			row.AgeMS = r.Now.UnixMilli() - b.Meta.Begun
+			listed[b.ID()] = row
+		}
+	}
 }
 
 func milli(at int64) string {

@@ -22,7 +22,12 @@ func receivedID(theirs string) string { return "received-" + theirs }
 
 // receive has a node fetch a snapshot from a node of another cluster.
 func receive(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.BackupReceive)
+	return Receive(tx, r.Body.(*v1.BackupReceive))
+}
+
+// Receive has a node fetch a snapshot that a node offers; asking again changes nothing.
+// FAIL_NOT_FOUND_SNAPSHOT asks for a full transfer in place of an incremental transfer.
+func Receive(tx *model.Tx, in *v1.BackupReceive) ([]v1.ApiCallRc, error) {
 	if in.ID == "" || len(in.Addresses) == 0 || in.Port <= 0 || in.Port > 65535 || in.Fingerprint == "" || in.Token == "" {
 		return nil, fault.New(v1.FailInvalidRequest, "The snapshot cannot be fetched.").
 			Because("field 'id', 'addresses', 'port', 'fingerprint' or 'token' is missing or wrong").Fix("Use 'backup ship' on the sending cluster.")
@@ -35,19 +40,25 @@ func receive(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, want, base := &c.Backups[0], in.Restore, ""
+	b, want := &c.Backups[0], in.Restore
+	t := &model.Transfer{ID: receivedID(in.ID), Remote: remoteOf(tx.World, in.ClusterID), From: from, Schedule: in.Schedule}
 	if in.Base != "" {
-		if base, err = beside(tx.World, in.Base, b, &want); err != nil {
+		if t.BaseSnapshot, err = beside(tx.World, in.Base, b, &want); err != nil {
 			return nil, err
 		}
+		t.Increments = receiving(tx.World, in.Base).Increments + 1
 	}
 	if want.NodeName == "" {
 		if want.NodeName, err = roomiest(tx.World, b, want.StorPoolMap); err != nil {
 			return nil, err
 		}
 	}
-	return fetch(tx, &want, b, &model.Transfer{ID: receivedID(in.ID), Remote: remoteOf(tx.World, in.ClusterID), From: from, Schedule: in.Schedule, BaseSnapshot: base})
+	return fetch(tx, &want, b, t)
 }
+
+// maxClones bounds a chain of received ZFS snapshots: each is a clone that holds the space of all
+// earlier snapshots of the chain, also after they were deleted.
+const maxClones = 48
 
 // beside has a snapshot restored next to the one that it differs from, whose name it answers.
 func beside(w *model.World, theirs string, b *catalogue.Backup, want *v1.BackupRestore) (string, error) {
@@ -72,9 +83,8 @@ func beside(w *model.World, theirs string, b *catalogue.Backup, want *v1.BackupR
 			return "", gone.Because("snapshot '%s' has no volume %d", s.Name, nr)
 		}
 		p, known := w.Pools.Get(n.Node, n.Devices[i].Pool)
-		if !known || kind.Of(p.Kind).Has(kind.HeldBySnapshots) {
-			// A ZFS snapshot that begins like another one would keep that for ever.
-			return "", gone.Because("storage pool '%s' cannot put snapshots together", n.Devices[i].Pool)
+		if !known || kind.Of(p.Kind).Has(kind.HeldBySnapshots) && last.Increments >= maxClones {
+			return "", gone.Because("storage pool '%s' has to begin a new chain of clones", n.Devices[i].Pool)
 		}
 		want.StorPoolMap[storage.Pool.Name] = p.Name
 	}
@@ -169,19 +179,29 @@ func receiving(w *model.World, theirs string) *model.Transfer {
 
 // received tells another cluster how far the fetching of its snapshot is.
 func received(w *model.World, r *object.Request) (any, error) {
-	t := receiving(w, r.Param("id"))
+	return Received(w, r.Param("id"))
+}
+
+// Received tells how far the fetching of a snapshot is, by the sender's id of the transfer.
+func Received(w *model.World, id string) (v1.BackupReceived, error) {
+	t := receiving(w, id)
 	if t == nil {
-		return nil, fault.New(v1.FailNotFoundBackup, "Nothing is being fetched under that id.").Because("it was never asked for, or has been forgotten").Fix("Repeat 'backup ship' on the sending cluster.")
+		return v1.BackupReceived{}, fault.New(v1.FailNotFoundBackup, "Nothing is being fetched under that id.").Because("it was never asked for, or has been forgotten").Fix("Repeat 'backup ship' on the sending cluster.")
 	}
 	return v1.BackupReceived{ResourceName: t.Definition, NodeName: t.Node, Done: t.Phase == model.TransferDone, Problem: t.Problem}, nil
 }
 
 // endReceive gives up what another cluster does not send any more.
 func endReceive(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
-	t := receiving(tx.World, r.Param("id"))
+	return EndReceive(tx, r.Param("id")), nil
+}
+
+// EndReceive gives up fetching a snapshot, by the sender's id of the transfer.
+func EndReceive(tx *model.Tx, id string) []v1.ApiCallRc {
+	t := receiving(tx.World, id)
 	if t == nil || !t.Active() || t.Phase == model.TransferCleaning || t.Phase == model.TransferRestoring {
-		return []v1.ApiCallRc{{RetCode: v1.WarnNotFound, Message: "Nothing is being fetched under that id."}}, nil
+		return []v1.ApiCallRc{{RetCode: v1.WarnNotFound, Message: "Nothing is being fetched under that id."}}
 	}
 	Fail(tx, t, "the sending cluster has ended it", true)
-	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: "The snapshot of resource '" + t.Definition + "' is not fetched any more."}}, nil
+	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: "The snapshot of resource '" + t.Definition + "' is not fetched any more."}}
 }

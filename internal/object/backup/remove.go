@@ -30,8 +30,8 @@ func remove(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	for _, b := range picked {
-		if t := reading(tx.World, rem.Name, b.ID()); t != nil {
-			return nil, fault.New(v1.FailInUse, "Backup '%s' is not deleted.", b.ID()).Because("resource '%s' is being restored from it, or backed up on top of it", t.Definition).
+		if t := reading(tx.World, r.Catalogue, rem.Name, b.ID()); t != nil {
+			return nil, fault.New(v1.FailInUse, "Backup '%s' is not deleted.", b.ID()).Because("a %s of resource '%s' needs it", t.Kind, t.Definition).
 				Fix("Repeat the command when that has ended, or end it with 'backup abort %s %s'.", rem.Name, t.Definition)
 		}
 	}
@@ -149,9 +149,15 @@ func closed(r *object.Request, picked []*catalogue.Backup) ([]*catalogue.Backup,
 }
 
 // reading is a transfer that needs a backup now; nil for none.
-func reading(w *model.World, rem, id string) *model.Transfer {
+func reading(w *model.World, c *catalogue.Catalogue, rem, id string) *model.Transfer {
 	for t := range w.Transfers.All {
-		if t.Active() && t.Phase != model.TransferCleaning && model.Key(t.Remote) == model.Key(rem) && (t.Kind == model.TransferRestore && t.Backup == id || t.BaseBackup == id) {
+		if model.Key(t.Remote) != model.Key(rem) || t.Problem != "" || t.Backup != id && t.BaseBackup != id {
+			continue
+		}
+		// A backup that ended while the bucket was listed may be missing in the catalogue.
+		_, listed := c.Find(t.Backup)
+		unlisted := !listed && t.Ended != nil && !t.Ended.Before(c.Listed)
+		if t.Active() || unlisted {
 			return t
 		}
 	}

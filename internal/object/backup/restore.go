@@ -33,7 +33,15 @@ func restore(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if why := r.Catalogue.Restorable(b); why != "" {
 		return nil, broken(rem.Name, b, why)
 	}
-	return fetch(tx, in, b, &model.Transfer{ID: tx.NewUUID(), Remote: rem.Name})
+	out, err := fetch(tx, in, b, &model.Transfer{ID: tx.NewUUID(), Remote: rem.Name})
+	if err != nil {
+		return nil, err
+	}
+	if in.LastBackup == "" && slices.ContainsFunc(r.Catalogue.Of(b.Resource, ""), func(o *catalogue.Backup) bool { return o.Meta.Cluster != b.Meta.Cluster }) {
+		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The newest backup is of cluster '" + b.Meta.Cluster + "'.",
+			Cause: "Several clusters back up a resource '" + b.Resource + "' to this bucket.", Correction: "To restore a backup of a different cluster, choose it with --id."})
+	}
+	return out, nil
 }
 
 // fetch defines a resource with the snapshot of a backup, and has a node fetch it. t says where
@@ -48,6 +56,9 @@ func fetch(tx *model.Tx, in *v1.BackupRestore, b *catalogue.Backup, t *model.Tra
 		return nil, err
 	}
 	s := &model.SnapshotDefinition{Definition: d.Name, Name: b.SnapshotName(), UUID: tx.NewUUID()}
+	if source, ok := tx.Snapshots.Get(d.Name, s.Name); ok && t.From != nil && source.UUID == b.Meta.SnapshotUUID {
+		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name+"-shipped") // to a node of the same resource
+	}
 	if _, taken := tx.Snapshots.Get(d.Name, s.Name); taken {
 		return nil, object.Exists(v1.FailExistsSnapshotDefinition, show.SnapshotName(d.Name, s.Name)).
 			Fix("Restore into another resource, or delete that snapshot.").Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
@@ -84,11 +95,11 @@ func onlineNode(w *model.World, n string) (*model.Node, error) {
 	return node, nil
 }
 
-// destination is the resource definition that a backup goes into: a new one, or one that takes
-// its snapshot only.
+// destination is the resource definition that a backup goes into: a new or empty definition, or
+// a definition that takes its snapshot only.
 func destination(tx *model.Tx, in *v1.BackupRestore, b *catalogue.Backup) (d *model.Definition, made bool, err error) {
 	if old, ok := tx.Definitions.Get(in.TargetRscName); ok && old.Deleting == nil {
-		if in.DownloadOnly {
+		if in.DownloadOnly || len(old.Volumes) == 0 && len(slices.Collect(tx.Resources.Under(old.Name))) == 0 {
 			return old, false, nil
 		}
 		return nil, false, fault.New(v1.FailExistsResourceDefinition, "Resource definition '%s' already exists.", old.Name).
@@ -109,7 +120,7 @@ func destination(tx *model.Tx, in *v1.BackupRestore, b *catalogue.Backup) (d *mo
 func fitting(props map[string]string) map[string]string {
 	out := map[string]string{}
 	for _, k := range slices.Sorted(maps.Keys(props)) {
-		if strings.HasPrefix(k, "Schedule/") || strings.HasPrefix(k, "BackupShipping/") {
+		if strings.HasPrefix(k, "Schedule/") || strings.HasPrefix(k, "BackupShipping/") || strings.HasPrefix(k, "SnapshotShipping/") {
 			continue
 		}
 		if _, _, err := object.ModifyProps(prop.ResourceDefinition, nil, map[string]string{k: props[k]}, nil, nil); err == nil {

@@ -24,6 +24,9 @@ const (
 // taken, and what comes then.
 func Scheduled(tx *model.Tx, run schedule.Run, r *object.Request) error {
 	r.Path = map[string]string{"remote": run.Remote}
+	if run.Schedule == periodic {
+		return shipPeriodic(tx, run, r)
+	}
 	in := &v1.BackupCreate{RscName: run.Definition, NodeName: run.Node, Incremental: &run.Incremental}
 	if d, ok := tx.Definitions.Get(run.Definition); ok && run.Node != "" && nodeAble(tx.World, d, run.Node) != nil {
 		in.NodeName = "" // it is only preferred
@@ -48,7 +51,9 @@ func Missed(tx *model.Tx, run schedule.Run, why string) {
 	if _, ok := tx.Definitions.Get(run.Definition); !ok {
 		return
 	}
-	schedule.Began(tx, run)
+	if run.Schedule != periodic {
+		schedule.Began(tx, run)
+	}
 	end(tx, &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferBackup, Remote: run.Remote, Definition: run.Definition, Schedule: run.Schedule, Try: run.Try,
 		Incremental: run.Incremental, Backup: catalogue.Name{Resource: run.Definition, Time: catalogue.SnapshotName(tx.Now)}.ID(), Begun: tx.Now, Problem: why})
 }
@@ -56,6 +61,10 @@ func Missed(tx *model.Tx, run schedule.Run, why string) {
 // Retain deletes what a schedule does not keep any more, now that it has a new backup. It
 // counts full backups; what rests on them goes and stays with them.
 func Retain(tx *model.Tx, t *model.Transfer, c *catalogue.Catalogue) {
+	if t.Schedule == periodic {
+		// The source needs only the base of the next shipment.
+		forgetSnapshots(tx, oldSnapshots(tx.World, t, sourceProps(t.Remote), 1))
+	}
 	s, ok := tx.Schedules.Get(t.Schedule)
 	if !ok {
 		return
@@ -98,7 +107,7 @@ func oldBackups(w *model.World, t *model.Transfer, c *catalogue.Catalogue, keep 
 	}
 	for i := len(mine) - 1; i >= 0; i-- {
 		used := slices.ContainsFunc(c.Resting(mine[i]), func(b *catalogue.Backup) bool { return !slices.Contains(mine, b) })
-		if used || reading(w, t.Remote, mine[i].ID()) != nil {
+		if used || reading(w, c, t.Remote, mine[i].ID()) != nil {
 			mine = slices.Delete(mine, i, i+1)
 		}
 	}
@@ -110,22 +119,19 @@ func sourceProps(rem string) string { return "BackupShipping/Source/" + rem + "/
 
 const targetProps = "BackupShipping/Target/"
 
-// oldSnapshots are those of a schedule before the newest ones that were sent as a whole.
+// oldSnapshots are those of a schedule before the newest ones that were sent as a whole. Periodic
+// shipping counts every snapshot.
 func oldSnapshots(w *model.World, t *model.Transfer, prefix string, keep int) []*model.SnapshotDefinition {
 	var mine []*model.SnapshotDefinition
 	for s := range w.Snapshots.Under(t.Definition) {
-		if s.Deleting == nil && s.Props[prefix+keySchedule] == t.Schedule {
+		if s.Deleting == nil && t.Schedule != "" && s.Props[prefix+keySchedule] == t.Schedule {
 			mine = append(mine, s)
 		}
 	}
-	order := func(s *model.SnapshotDefinition) int {
-		n, _ := strconv.Atoi(s.Props[snapshotting.KeySequence])
-		return n
-	}
-	slices.SortFunc(mine, func(a, b *model.SnapshotDefinition) int { return cmp.Compare(order(a), order(b)) })
+	slices.SortFunc(mine, func(a, b *model.SnapshotDefinition) int { return cmp.Compare(sequence(a), sequence(b)) })
 	full := 0
 	for i, s := range slices.Backward(mine) {
-		if s.Props[prefix+keyBase] != "" {
+		if s.Props[prefix+keyBase] != "" && t.Schedule != periodic {
 			continue
 		}
 		if full++; full == keep {
@@ -133,4 +139,10 @@ func oldSnapshots(w *model.World, t *model.Transfer, prefix string, keep int) []
 		}
 	}
 	return nil
+}
+
+// sequence orders the snapshots of a definition by age.
+func sequence(s *model.SnapshotDefinition) int {
+	n, _ := strconv.Atoi(s.Props[snapshotting.KeySequence])
+	return n
 }

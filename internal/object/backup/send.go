@@ -47,6 +47,9 @@ func Order(w *model.World, t *model.Transfer, rep link.ShipReport, now time.Time
 	if s, ok := w.Schedules.Get(t.Schedule); ok && s.KeepRemote != nil {
 		out.Keep = max(*s.KeepRemote, 1)
 	}
+	if t.Schedule == periodic {
+		out.Keep = periodicKeep(w, t.Definition)
+	}
 	_, m := Describe(w, t, rep, now)
 	m.BasedOn = "" // the other cluster puts it together at once
 	var err error

@@ -101,12 +101,33 @@ func scratch(tx *model.Tx, t *model.Transfer, b *catalogue.Backup, n *model.Node
 func Drill(tx *model.Tx, run schedule.Run, c *catalogue.Catalogue) error {
 	schedule.Drilled(tx, run)
 	for _, b := range slices.Backward(c.Of(run.Definition, "")) {
-		if c.Restorable(b) == "" {
-			_, err := prove(tx, run.Remote, b, &v1.BackupVerify{Restore: true})
-			return err
+		if b.Meta.Cluster != tx.Props()["Cluster/LocalID"] {
+			continue
 		}
+		if why := c.Restorable(b); why != "" {
+			return broken(run.Remote, b, why)
+		}
+		_, err := prove(tx, run.Remote, b, &v1.BackupVerify{Restore: true})
+		return err
+	}
+	if last := Last(tx.World, run.Definition, run.Remote); last != nil && last.Ended.Before(c.Listed) {
+		return fault.New(v1.FailNotFoundBackup, "Backup '%s' has vanished from remote '%s'.", last.Backup, run.Remote).Fix("Check the bucket's lifecycle rules, and make a new backup.")
 	}
 	return nil
+}
+
+// MissedDrill notes that a drill could not even begin, which needs somebody as much as a drill that failed.
+func MissedDrill(tx *model.Tx, run schedule.Run, why string) {
+	if _, ok := tx.Definitions.Get(run.Definition); !ok {
+		return
+	}
+	schedule.Drilled(tx, run)
+	end(tx, &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferDrill, Remote: run.Remote, Definition: run.Definition, Begun: tx.Now, Problem: why})
+}
+
+// DrillWaits tells whether a drill has to wait for its turn: each takes scratch space and bandwidth.
+func DrillWaits(w *model.World) bool {
+	return len(slices.DeleteFunc(all(w), func(t *model.Transfer) bool { return t.Kind != model.TransferDrill || !t.Active() })) >= defaultLimit
 }
 
 // Proven notes that a backup is good. What was restored on trial is removed.

@@ -45,6 +45,9 @@ func putLinstor(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if err := seal(tx, field{"", in.Passphrase, &next.Passphrase}, field{"", in.Token, &next.Token}); err != nil {
 		return nil, err
 	}
+	if err := setLimits(next, in.RemoteLimits); err != nil {
+		return nil, err
+	}
 	notes, err := introduce(next, in, r.Other)
 	if err != nil {
 		return nil, err
@@ -111,7 +114,7 @@ func meetCluster(w *model.World, r *object.Request) (*object.OtherCluster, error
 	}
 	address, err := controllerURL(cmp.Or(in.URL, out.URL))
 	out.URL, out.Token = address, cmp.Or(in.Token, out.Token)
-	if err != nil || out.Token != "" && readable(out.URL) {
+	if err != nil || out.Token != "" && readable(out.URL) || IsLocal(w, &model.Remote{Endpoint: address, Cluster: cmp.Or(in.ClusterID, out.ID)}) {
 		return nil, nil
 	}
 	return out, nil
@@ -147,11 +150,19 @@ func Passphrase(w *model.World, r *model.Remote) (string, error) {
 // readable tells whether others on the network can read what is sent to an address.
 func readable(address string) bool {
 	u, err := url.Parse(address)
-	if err != nil || u.Scheme == "https" {
-		return false
-	}
+	return err == nil && u.Scheme != "https" && !loopback(u)
+}
+
+func loopback(u *url.URL) bool {
 	ip, err := netip.ParseAddr(u.Hostname())
-	return u.Hostname() != "localhost" && (err != nil || !ip.IsLoopback())
+	return u.Hostname() == "localhost" || err == nil && ip.IsLoopback()
+}
+
+// IsLocal tells whether a remote is this cluster itself, which needs neither network nor token. The
+// id alone does not tell: a cluster that began with a copy of our database has it, too.
+func IsLocal(w *model.World, r *model.Remote) bool {
+	u, err := url.Parse(r.Endpoint)
+	return r.Name == model.LocalRemote || err == nil && loopback(u) && r.Cluster != "" && r.Cluster == w.Props()["Cluster/LocalID"]
 }
 
 // controllerURL completes the address of another cluster's controller.

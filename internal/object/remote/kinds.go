@@ -67,6 +67,10 @@ func putS3(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := setLimits(next, in.RemoteLimits); err != nil {
+		return nil, err
+	}
+	next.CA = *cmp.Or(in.CACertificate, &next.CA)
 	next.PathStyle = next.PathStyle || in.UsePathStyle
 	var access, secret string
 	if err := take(created, field{"access_key", in.AccessKey, &access}, field{"secret_key", in.SecretKey, &secret}); err != nil {
@@ -102,6 +106,7 @@ func reachS3(w *model.World, r *object.Request) (*link.Remote, error) {
 	if _, err := master(w); err != nil {
 		return nil, err
 	}
+	out.CA = *cmp.Or(in.CACertificate, &out.CA)
 	out.PathStyle = out.PathStyle || in.UsePathStyle
 	return &out, nil
 }
@@ -113,7 +118,7 @@ func Open(w *model.World, r *model.Remote) (link.Remote, error) {
 	if err != nil {
 		return link.Remote{}, err
 	}
-	out := link.Remote{Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, PathStyle: r.PathStyle}
+	out := link.Remote{Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, PathStyle: r.PathStyle, CA: r.CA}
 	for _, s := range []field{{"", r.AccessKey, &out.AccessKey}, {"", r.SecretKey, &out.SecretKey}} {
 		if *s.to, err = k.Decrypt(s.value); err != nil {
 			return link.Remote{}, fault.New(v1.FailCryptInit, "The keys of remote '%s' cannot be decrypted.", r.Name).Because("%v", err).

@@ -42,9 +42,10 @@ func shown(w *model.World) v1.RemoteList {
 	for r := range w.Remotes.All {
 		switch r.Kind {
 		case model.RemoteS3:
-			out.S3Remotes = append(out.S3Remotes, v1.S3Remote{RemoteName: r.Name, Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, UsePathStyle: r.PathStyle})
+			out.S3Remotes = append(out.S3Remotes, v1.S3Remote{RemoteName: r.Name, Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, UsePathStyle: r.PathStyle,
+				CACertificate: ifSet(r.CA), RemoteLimits: limitsOf(r)})
 		case model.RemoteLinstor:
-			out.LinstorRemotes = append(out.LinstorRemotes, v1.LinstorRemote{RemoteName: r.Name, URL: r.Endpoint, ClusterID: r.Cluster, Fingerprint: r.Fingerprint})
+			out.LinstorRemotes = append(out.LinstorRemotes, v1.LinstorRemote{RemoteName: r.Name, URL: r.Endpoint, ClusterID: r.Cluster, Fingerprint: r.Fingerprint, RemoteLimits: limitsOf(r)})
 		case model.RemoteEBS:
 			out.EbsRemotes = append(out.EbsRemotes, v1.EbsRemote{RemoteName: r.Name, Endpoint: r.Endpoint, Region: r.Region, AvailabilityZone: r.Zone})
 		}
@@ -57,6 +58,9 @@ func list(w *model.World, _ *object.Request) (any, error) { return shown(w), nil
 // Find finds a remote of a kind; an empty kind takes any.
 func Find(w *model.World, n string, kind model.RemoteKind) (*model.Remote, error) {
 	r, ok := w.Remotes.Get(n)
+	if n == model.LocalRemote {
+		r, ok = &model.Remote{Name: n, Kind: model.RemoteLinstor}, true
+	}
 	if !ok {
 		// Clients tell an unknown remote by this very code.
 		return nil, fault.New(v1.FailInvalidRemoteName, "Remote '%s' not found.", n).Because("there is no remote of that name").
@@ -76,6 +80,9 @@ func begun(tx *model.Tx, r *object.Request, wanted string, kind model.RemoteKind
 		known, err := Find(tx.World, old, kind)
 		if err != nil {
 			return nil, false, err
+		}
+		if known.Name == model.LocalRemote {
+			return nil, false, fault.New(v1.FailInvalidRemoteName, "Remote '%s' cannot be changed.", old).Because("it stands for this cluster itself").Fix("Create a remote with 'remote create linstor'.")
 		}
 		next := *known
 		return &next, false, nil

@@ -84,7 +84,7 @@ func (*Provider) PlanRestore(pool provider.Pool, state provider.PoolState, want 
 	if state.Err != nil {
 		return nil, state.Err
 	}
-	args := []string{"zfs", "clone", "-o", propUUID + "=" + want.UUID}
+	var args []string
 	if pool.Kind != v1.ProviderKindZfsThin {
 		size := haveSnap.SizeKiB << 10
 		if err := room(pool, state, want, footprint(size, defaultBlock)>>10); err != nil {
@@ -92,11 +92,16 @@ func (*Provider) PlanRestore(pool provider.Pool, state provider.PoolState, want 
 		}
 		args = append(args, "-o", fmt.Sprintf("refreservation=%d", size))
 	}
-	from := pool.Backing + "/" + haveSnap.Name
+	return clone(pool, want, haveSnap, args...), nil
+}
+
+func clone(pool provider.Pool, want provider.Volume, snap *provider.Observed, options ...string) []provider.Step {
+	args := append([]string{"zfs", "clone", "-o", propUUID + "=" + want.UUID}, options...)
+	from := pool.Backing + "/" + snap.Name
 	return []provider.Step{
 		step(provider.EffectCreate, fmt.Sprintf("make volume %s from snapshot %s", dataset(pool, want), from), append(args, from, dataset(pool, want))...),
 		settle(provider.EffectCreate, fmt.Sprintf("wait for the device of %s", dataset(pool, want)), "--exit-if-exists=/dev/zvol/"+dataset(pool, want)),
-	}, nil
+	}
 }
 
 // PlanSnapshotDelete destroys the snapshot, and nothing that depends on it.

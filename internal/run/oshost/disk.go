@@ -3,6 +3,7 @@
 package oshost
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -102,14 +103,19 @@ func (d *disk) Clear(off, length int64) error {
 	if err == nil || !errors.Is(err, unix.EOPNOTSUPP) && !errors.Is(err, unix.EINVAL) {
 		return err
 	}
-	// Not all devices can: then it is written.
-	empty := make([]byte, min(length, 1<<20))
+	// Thin volumes cannot punch holes. Zeroes are written over data only, or they would fill the pool.
+	const step = 64 << 10
+	empty, old := make([]byte, min(length, step)), make([]byte, min(length, step))
 	for length > 0 {
-		n, err := d.f.WriteAt(empty[:min(length, int64(len(empty)))], off)
-		if err != nil {
-			return err
+		n := min(length, step-off%step)
+		_, err := d.f.ReadAt(old[:n], off)
+		if err == nil && !bytes.Equal(old[:n], empty[:n]) {
+			_, err = d.f.WriteAt(empty[:n], off)
 		}
-		off, length = off+int64(n), length-int64(n)
+		if err != nil {
+			return fmt.Errorf("clear %s at byte %d: %w", d.f.Name(), off, err)
+		}
+		off, length = off+n, length-n
 	}
 	return nil
 }

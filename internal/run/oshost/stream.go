@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -27,21 +28,30 @@ var _ run.Streamer = (*Host)(nil)
 // Stream follows a command until it or the context ends. It may stand still for
 // ever; its process group is killed at the end.
 func (h *Host) Stream(ctx context.Context, c run.Cmd, line func(string)) error {
+	lines := &lineWriter{line: line}
+	defer lines.stop()
+	if err := h.runInto(ctx, c, lines); err != nil {
+		return err
+	}
+	return fmt.Errorf("run %s: ended with exit code 0", c.Argv[0])
+}
+
+// runInto runs a command without a time limit; an exit code other than 0 is an error.
+func (h *Host) runInto(ctx context.Context, c run.Cmd, stdout io.Writer) error {
 	if len(c.Argv) == 0 {
 		return errors.New("run: empty command")
 	}
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("run %s: %w", c.Argv[0], err)
 	}
-	lines, complaint := &lineWriter{line: line}, &capped{limit: maxComplaint}
-	defer lines.stop()
+	complaint := &capped{limit: maxComplaint}
 	p := exec.Command(c.Argv[0], c.Argv[1:]...)
 	p.Env = append(environment(os.Environ()), c.Env...)
 	p.Dir = "/"
 	if len(c.Stdin) > 0 {
 		p.Stdin = bytes.NewReader(c.Stdin)
 	}
-	p.Stdout, p.Stderr = lines, complaint
+	p.Stdout, p.Stderr = stdout, complaint
 	p.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	p.WaitDelay = or(h.Grace, DefaultGrace)
 	if err := p.Start(); err != nil {
@@ -58,6 +68,9 @@ func (h *Host) Stream(ctx context.Context, c run.Cmd, line func(string)) error {
 		if err = exited(p, err); err != nil {
 			return fmt.Errorf("run %s: %w", c.Argv[0], err)
 		}
+	}
+	if p.ProcessState.Success() {
+		return nil
 	}
 	return fmt.Errorf("run %s: ended with exit code %d: %s", c.Argv[0], p.ProcessState.ExitCode(), strings.TrimSpace(string(complaint.buf)))
 }

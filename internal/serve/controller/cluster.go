@@ -23,6 +23,8 @@ type clusters struct{ transport http.RoundTripper }
 // otherCluster is the controller of another cluster.
 type otherCluster struct{ api *client.Client }
 
+var _ shipper.Linstor = otherCluster{}
+
 func (c clusters) open(to *object.OtherCluster) (shipper.Cluster, error) {
 	api, err := c.client(to)
 	return otherCluster{api}, err

@@ -123,7 +123,7 @@ func Run(ctx context.Context, cfg Config) error {
 // openRemote gives access to a bucket, or to what another cluster's node offers or sends.
 func openRemote(r wire.Remote) (ship.Store, error) {
 	if len(r.Listen) > 0 {
-		return direct.Listen(r.Listen)
+		return direct.Listen(r.Listen, r.Ports)
 	}
 	if r.Offer != nil {
 		return direct.Open(*r.Offer)

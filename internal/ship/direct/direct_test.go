@@ -22,7 +22,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func offer(t *testing.T, text string) link.Offer {
 	t.Helper()
 	src := ship.Source{Data: strings.NewReader(text), Extents: []ship.Extent{{Offset: 0, Length: int64(len(text))}}}
-	at, stop, err := direct.Offer(map[string]*ship.Stream{"vol": ship.NewStream(src)})
+	at, stop, err := direct.Offer(map[string]*ship.Stream{"vol": ship.NewStream(src)}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

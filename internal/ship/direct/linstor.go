@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/ship"
 )
 
@@ -31,10 +32,10 @@ type waiting struct {
 }
 
 // Listen waits for objects that LINSTOR's nodes send.
-func Listen(keys []string) (ship.Listener, error) {
+func Listen(keys []string, ports []link.PortRange) (ship.Listener, error) {
 	out := &waiting{at: map[string]*net.TCPListener{}}
 	for _, k := range keys {
-		l, err := listen()
+		l, err := listen(ports)
 		if err != nil {
 			return nil, errors.Join(err, out.Close())
 		}
@@ -83,6 +84,8 @@ func (w *waiting) Open(ctx context.Context, key string, from int64) (io.ReadClos
 	if err != nil {
 		return nil, fmt.Errorf("wait for the sending node: %w: %w", err, ship.ErrLasting)
 	}
+	// An abort must also end a read from a sender that has fallen silent.
+	context.AfterFunc(ctx, func() { _ = c.Close() })
 	return c, l.Close()
 }
 

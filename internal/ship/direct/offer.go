@@ -31,12 +31,12 @@ const (
 const headersLimit = 10 * time.Second
 
 // Offer lets another node read streams, by their keys, until stop is called.
-func Offer(streams map[string]*ship.Stream) (at link.Offer, stop func(), err error) {
+func Offer(streams map[string]*ship.Stream, ports []link.PortRange) (at link.Offer, stop func(), err error) {
 	pair, own, err := certificate()
 	if err != nil {
 		return at, nil, err
 	}
-	l, err := listen()
+	l, err := listen(ports)
 	if err != nil {
 		return at, nil, err
 	}
@@ -77,15 +77,20 @@ func certificate() (pair tls.Certificate, own *x509.Certificate, err error) {
 	return pair, own, nil
 }
 
-// listen takes the first free port.
-func listen() (net.Listener, error) {
-	for port := FirstPort; port <= LastPort; port++ {
-		l, err := net.Listen("tcp", ":"+strconv.Itoa(port))
-		if !errors.Is(err, syscall.EADDRINUSE) {
-			return l, err
+// listen takes the first free port of some ranges; without ranges, from FirstPort to LastPort.
+func listen(ports []link.PortRange) (net.Listener, error) {
+	if len(ports) == 0 {
+		ports = []link.PortRange{{Min: FirstPort, Max: LastPort}}
+	}
+	for _, r := range ports {
+		for port := r.Min; port <= r.Max; port++ {
+			l, err := net.Listen("tcp", ":"+strconv.Itoa(port))
+			if !errors.Is(err, syscall.EADDRINUSE) {
+				return l, err
+			}
 		}
 	}
-	return nil, fmt.Errorf("offer volumes to another node: all ports from %d to %d are in use", FirstPort, LastPort)
+	return nil, errors.New("all ports for shipping are in use: widen the controller's property SnapshotShipping/TcpPortRange")
 }
 
 func handler(streams map[string]*ship.Stream, token string) http.Handler {

@@ -3,6 +3,7 @@ package s3
 import (
 	"context"
 	"crypto/tls"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"net"
@@ -20,6 +21,12 @@ func badEndpoint(endpoint string) error {
 	return lasting(fault.New(v1.FailInvalidBackupConfig, "'%s' is no address of an S3 service.", endpoint).
 		Because("field 'endpoint' must be a host name, or a URL with http or https and without a path").
 		Fix("Write it like s3.eu-central-1.amazonaws.com or https://s3.example.com:9000."))
+}
+
+func badCA() error {
+	return lasting(fault.New(v1.FailInvalidBackupConfig, "The certificate authority of the remote cannot be used.").
+		Because("field 'ca_certificate' must hold certificates in PEM, and no private key").
+		Fix("Give --ca-file a file with nothing but blocks that begin with -----BEGIN CERTIFICATE-----."))
 }
 
 // known says of S3's error codes what is wrong and what to do.
@@ -63,10 +70,13 @@ func (b *Bucket) explain(what string, err error) error {
 	}
 	var dns *net.DNSError
 	var cert *tls.CertificateVerificationError
+	var markup *xml.SyntaxError
 	switch {
+	case errors.As(err, &markup):
+		return f.Because("its answer is not the XML of S3").Fix("Check that field 'endpoint' is the address of an S3 service, not of its web pages.")
 	case errors.As(err, &cert):
 		return lasting(f.Because("its certificate is not trusted: %v", cert.Err).
-			Fix("Add the certificate authority to those that the host trusts, on the controller and all satellites."))
+			Fix("Give its certificate authority with --ca-file (field 'ca_certificate')."))
 	case errors.As(err, &dns) && dns.IsNotFound:
 		return lasting(f.Because("there is no host of that name: %s", dns.Name).Fix("Correct field 'endpoint' with 'remote modify s3', or use path style."))
 	case strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
@@ -77,7 +87,7 @@ func (b *Bucket) explain(what string, err error) error {
 		return lasting(f.Because("it answers with HTTP status %d: %s", r.StatusCode, said(r)).
 			Fix("Check that field 'endpoint' is the address of an S3 service, not of its web pages."))
 	}
-	return f.Because("%v", short(err)).Fix("Check that the S3 service runs and can be reached from this host.")
+	return f.Because("%v", short(err)).Fix("Check that field 'endpoint' is the address of an S3 service that runs and can be reached from this host.")
 }
 
 func said(r minio.ErrorResponse) string {

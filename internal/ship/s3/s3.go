@@ -7,6 +7,8 @@ package s3
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/hex"
 	"fmt"
 	"io"
@@ -53,18 +55,26 @@ func New(r link.Remote) (*Bucket, error) {
 	if r.PathStyle {
 		lookup = minio.BucketLookupPath
 	}
+	trust := &tls.Config{MinVersion: tls.VersionTLS12}
+	if r.CA != "" {
+		trust.RootCAs = x509.NewCertPool()
+		if !trust.RootCAs.AppendCertsFromPEM([]byte(r.CA)) || strings.Contains(r.CA, "PRIVATE KEY") {
+			return nil, badCA()
+		}
+	}
 	core, err := minio.NewCore(u.Host, &minio.Options{Creds: credentials.NewStaticV4(r.AccessKey, r.SecretKey, ""), Secure: u.Scheme == "https",
-		Region: r.Region, BucketLookup: lookup, Transport: transport(), MaxRetries: 1})
+		Region: r.Region, BucketLookup: lookup, Transport: transport(trust), MaxRetries: 1})
 	if err != nil {
 		return nil, badEndpoint(r.Endpoint)
 	}
 	return &Bucket{core: core, bucket: r.Bucket, remote: r}, nil
 }
 
-func transport() http.RoundTripper {
+func transport(trust *tls.Config) http.RoundTripper {
 	d := net.Dialer{Timeout: dialLimit, KeepAlive: 15 * time.Second}
 	return &http.Transport{
-		Proxy: http.ProxyFromEnvironment,
+		TLSClientConfig: trust,
+		Proxy:           http.ProxyFromEnvironment,
 		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			c, err := d.DialContext(ctx, network, addr)
 			if err != nil {
@@ -89,7 +99,8 @@ func (c lively) Read(b []byte) (int, error) {
 }
 
 func (c lively) Write(b []byte) (int, error) {
-	if err := c.SetWriteDeadline(time.Now().Add(silence)); err != nil {
+	// The wait for the answer has begun already, and must last as long as a part takes on a slow line.
+	if err := c.SetDeadline(time.Now().Add(silence)); err != nil {
 		return 0, err
 	}
 	return c.Conn.Write(b)
@@ -148,7 +159,8 @@ func (b *Bucket) Begin(ctx context.Context, key string) (string, error) {
 
 // PutPart implements ship.Store.
 func (b *Bucket) PutPart(ctx context.Context, key, id string, number int, data []byte, sum [32]byte) (string, error) {
-	p, err := b.core.PutObjectPart(ctx, b.bucket, key, id, number, bytes.NewReader(data), int64(len(data)), minio.PutObjectPartOptions{Sha256Hex: hex.EncodeToString(sum[:])})
+	// The sum is signed as it is; the library would hash the part a second time, chunk by chunk.
+	p, err := b.core.PutObjectPart(ctx, b.bucket, key, id, number, bytes.NewReader(data), int64(len(data)), minio.PutObjectPartOptions{Sha256Hex: hex.EncodeToString(sum[:]), DisableContentSha256: true})
 	if slices.Contains([]string{"SignatureDoesNotMatch", "XAmzContentSHA256Mismatch", "BadDigest", "InvalidDigest"}, minio.ToErrorResponse(err).Code) {
 		// The keys were right when the object was begun: the data has changed on its way.
 		return "", fmt.Errorf("part %d of object %s has not arrived as it was sent: %w", number, key, err)

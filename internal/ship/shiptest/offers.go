@@ -79,7 +79,7 @@ func (w *waiting) Open(ctx context.Context, key string, from int64) (io.ReadClos
 }
 
 // Offer is what a satellite uses to let others read.
-func (o *Offers) Offer(streams map[string]*ship.Stream) (link.Offer, func(), error) {
+func (o *Offers) Offer(streams map[string]*ship.Stream, _ []link.PortRange) (link.Offer, func(), error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.made++

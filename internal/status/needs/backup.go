@@ -51,6 +51,9 @@ func (f *finder) backups() {
 		}
 		need := v1.Need{Kind: v1.NeedBackup, Severity: v1.NeedWarning, What: "The last backup of " + t.Definition + " to " + t.Remote + " has failed.", Why: t.Problem,
 			Correction: "Mend the cause and make a new backup.", Command: "linstor backup create " + t.Remote + " " + t.Definition, Since: t.Begun.UnixMilli()}
+		if t.To != nil || t.Remote == model.LocalRemote {
+			need.Command = "linstor backup list " + t.Remote
+		}
 		if t.Kind != model.TransferBackup {
 			need.What = "A backup of " + t.Definition + " at " + t.Remote + " could not be restored on trial, or read back."
 			need.Command = "linstor backup list " + t.Remote

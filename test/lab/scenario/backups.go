@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,8 +19,8 @@ const bucketAt = "http://10.77.0.1:7070"
 func (c cluster) startBucket(ctx context.Context, t *testing.T) {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "versitygw")
-	build := exec.CommandContext(ctx, "go", "build", "-o", program, "github.com/versity/versitygw/cmd/versitygw")
-	build.Dir, build.Env = filepath.Join("..", "s3", "server"), append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false")
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", program, "github.com/versity/versitygw/cmd/versitygw")
+	build.Dir, build.Env = filepath.Join("..", "s3", "server"), append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the S3 server: %v\n%s", err, out)
 	}
@@ -40,9 +41,13 @@ func (c cluster) startBucket(ctx context.Context, t *testing.T) {
 // awaitBackups waits until so many backups of the volume are complete.
 func (c cluster) awaitBackups(ctx context.Context, t *testing.T, want int) {
 	t.Helper()
-	c.await(ctx, t, "complete backups", func() (bool, string) {
+	c.awaitMoving(ctx, t, "complete backups", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "backup", "list", "store")
-		return strings.Count(out, "Success") == want, out
+		if strings.Contains(out, "Not restorable") {
+			t.Fatalf("a backup has failed:\n%s", out)
+		}
+		good := strings.Count(out, "Success")
+		return good == want, fmt.Sprintf("%d complete, %d under way", good, strings.Count(out, "Shipping"))
 	})
 }
 
@@ -83,5 +88,34 @@ e2fsck -fn `+c.device(ctx, t, l.Node(1), "copy")+" >&2")
 		t.Errorf("the restored volume has %s, want %s", got, want)
 	}
 	c.stopLoad(ctx, t, l.Node(2))
+	c.drill(ctx, t, "vol")
 	c.verify(ctx, t, l.Node(2), "vol")
+}
+
+// drill restores the newest backup of a resource with an ext4 on trial.
+func (c cluster) drill(ctx context.Context, t *testing.T, resource string) {
+	t.Helper()
+	c.client(ctx, t, "backup", "verify", "store", "--resource", resource, "--restore")
+	var out string
+	c.await(ctx, t, "the end of the drill", func() (bool, string) {
+		out = c.client(ctx, t, "--no-color", "backup", "list", "store")
+		return strings.Contains(out, "on trial") || strings.Contains(out, "Damaged"), out
+	})
+	if !strings.Contains(out, "ext4 checked") {
+		t.Errorf("the drill has not checked the file system:\n%s", out)
+	}
+}
+
+// fiftyBackups: fifty resources that are due in the same minute are all backed up.
+func fiftyBackups(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUp(ctx, t, l)
+	c.startBucket(ctx, t)
+	c.client(ctx, t, "resource-group", "create", "single", "--place-count", "1", "--storage-pool", pool, "--layer-list", "storage")
+	c.client(ctx, t, "volume-group", "create", "single")
+	for i := range 50 {
+		c.client(ctx, t, "resource-group", "spawn-resources", "single", fmt.Sprint("vol", i), "8M")
+	}
+	c.client(ctx, t, "schedule", "create", "daily", strings.TrimSpace(script(ctx, t, l.Node(1), `date -d '1 minute' '+%-M %-H * * *'`)))
+	c.client(ctx, t, "backup", "schedule", "enable", "store", "daily")
+	c.awaitBackups(ctx, t, 50)
 }

@@ -74,6 +74,8 @@ func All() []Scenario {
 		{Name: "snapshots/clone-in-use", Modules: drbd, Binaries: true, Run: cloneInUse},
 		{Name: "snapshots/controller-killed", Modules: drbd, Binaries: true, Run: controllerKilledInSnapshot},
 		{Name: "backups/node-killed-in-the-middle", Modules: drbd, Binaries: true, Run: backupUnderLoad},
+		{Name: "backups/zfs-streams", Nodes: 2, Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsBackups},
+		{Name: "backups/fifty-at-once", Binaries: true, Run: fiftyBackups},
 		{Name: "replicated/taken-over-from-linstor", Modules: drbd, Binaries: true, Run: takenOver},
 		{Name: "layers/luks", Modules: drbd, Binaries: true, Run: luksLayer},
 		{Name: "layers/caches", Modules: drbd, Binaries: true, Run: caches},

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// zfsShipped: the snapshot of a ZFS volume goes to another cluster, which is the same one here, and
+// zfsShipped: a ZFS snapshot and an increment go to another cluster, which is the same one here, and
 // a resource made of it there holds the same data. Nothing of the way is left in the pools.
 func zfsShipped(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := cluster{lab: l}
@@ -17,24 +17,27 @@ func zfsShipped(ctx context.Context, t *testing.T, l *vm.Lab) {
 	places := []zfsPlace{{l.Node(1), "tank", "thick"}, {l.Node(2), "slim", "thin"}}
 	c.makeZpools(ctx, t, places)
 	c.spawnIn(ctx, t, "thick", "data", "64M")
-	want := script(ctx, t, l.Node(1), awaitLink("tank/data_00000")+`
-dd if=/dev/urandom of=/dev/zvol/tank/data_00000 bs=1M count=20 seek=3 oflag=direct status=none
-head -c 64M /dev/zvol/tank/data_00000 | sha256sum`)
-
 	c.client(ctx, t, "encryption", "create-passphrase", "--passphrase", "hush")
 	token := strings.Fields(c.client(ctx, t, "--no-color", "token", "create", "itself"))
 	c.client(ctx, t, "remote", "create", "linstor", "itself", "http://127.0.0.1:3370", "--token", token[len(token)-1])
-	c.client(ctx, t, "backup", "ship", "itself", "data", "copy", "--download-only", "--target-node", l.Node(2).Name(), "--storpool-rename", "thick=thin")
-	c.await(ctx, t, "the snapshot in the other cluster", func() (bool, string) {
-		out := c.client(ctx, t, "--no-color", "backup", "list", "itself")
-		return strings.Contains(out, "Success"), out
-	})
-	snap := regexp.MustCompile(`back_\d+_\d+`).FindString(c.client(ctx, t, "--no-color", "snapshot", "list", "-r", "copy"))
+	var snaps []string
+	for _, blocks := range []string{"count=20 seek=3", "count=2 seek=22"} {
+		script(ctx, t, l.Node(1), awaitLink("tank/data_00000")+"\ndd if=/dev/urandom of=/dev/zvol/tank/data_00000 bs=1M oflag=direct status=none "+blocks)
+		began := c.client(ctx, t, "backup", "ship", "itself", "data", "copy", "--download-only", "--target-node", l.Node(2).Name(), "--storpool-rename", "thick=thin")
+		snaps = append(snaps, regexp.MustCompile(`back_\d+_\d+`).FindString(began))
+		c.await(ctx, t, "the snapshot in the other cluster", func() (bool, string) {
+			out := c.client(ctx, t, "--no-color", "backup", "list", "itself", "-s", snaps[len(snaps)-1])
+			return strings.Contains(out, "Success") && strings.Contains(out, snaps[0]), out // the second is based on the first
+		})
+	}
+	snap, want := snaps[1], zvolSum(ctx, t, l.Node(1), "tank/data_00000")
+	c.client(ctx, t, "snapshot", "delete", "copy", snaps[0])
+	c.client(ctx, t, "snapshot", "delete", "data", snaps[0])
 	c.client(ctx, t, "resource-definition", "create", "back")
 	for _, what := range []string{"volume-definition", "resource"} {
 		c.client(ctx, t, "snapshot", what, "restore", "--from-resource", "copy", "--from-snapshot", snap, "--to-resource", "back")
 	}
-	if got := script(ctx, t, l.Node(2), awaitLink("slim/back_00000")+"\nhead -c 64M /dev/zvol/slim/back_00000 | sha256sum"); got != want {
+	if got := zvolSum(ctx, t, l.Node(2), "slim/back_00000"); got != want {
 		t.Errorf("the other cluster has %s, sent was %s", got, want)
 	}
 

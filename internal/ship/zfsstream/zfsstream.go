@@ -1,0 +1,190 @@
+// Package zfsstream reads what "zfs send" without options writes of a volume, full or incremental.
+// Reading it here, and not with "zfs receive", restores a ZFS backup into any kind of pool, verifies
+// it without a pool, and keeps bytes from outside the cluster away from the kernel's parser.
+//
+// Invariant: Next answers io.EOF only after an end record whose checksum covers the whole stream.
+package zfsstream
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+)
+
+// The layout is that of dmu_replay_record_t in OpenZFS, in little endian.
+const (
+	// MagicBytes is how much of a stream Is needs.
+	MagicBytes = 16
+
+	magic       = 0x2F5BACBAC
+	recordBytes = 312
+	checksumAt  = recordBytes - 32
+	maxPayload  = 16 << 20
+	// singleSnapshot is the header type without "zfs send -R"; plainFeatures are the feature flags
+	// that leave write records as they are: spill blocks, large blocks, large dnodes.
+	singleSnapshot = 1
+	plainFeatures  = 1<<2 | 1<<19 | 1<<23
+	volumeDataset  = 3
+	// dataObject holds a volume's content; the other object holds its size.
+	dataObject = 1
+)
+
+// Record types.
+const (
+	typeBegin = iota
+	typeObject
+	typeFreeObjects
+	typeWrite
+	typeFree
+	typeEnd
+)
+
+// Errors of streams that cannot be read.
+var (
+	ErrDamaged     = errors.New("damaged ZFS stream")
+	ErrUnsupported = errors.New("unsupported ZFS stream")
+)
+
+// Is tells whether the first MagicBytes of a stream are those of "zfs send".
+func Is(begin []byte) bool {
+	return len(begin) >= MagicBytes && binary.LittleEndian.Uint64(begin) == typeBegin && binary.LittleEndian.Uint64(begin[8:]) == magic
+}
+
+// Change is a range of a volume, in bytes, with its new content.
+type Change struct {
+	Offset, Length int64
+	// Data is valid until the next call of Next. Nil is a freed range: it reads as zeroes, and
+	// may reach beyond the volume's end.
+	Data []byte
+}
+
+// Reader reads the changes of one stream.
+type Reader struct {
+	// Incremental tells that the changes apply to an earlier snapshot.
+	Incremental bool
+
+	in      io.Reader
+	sum     fletcher4
+	record  [recordBytes]byte
+	payload []byte
+}
+
+// NewReader reads the begin record. Errors match ErrDamaged or ErrUnsupported, or come from in.
+func NewReader(in io.Reader) (*Reader, error) {
+	r := &Reader{in: in}
+	if err := r.fill(r.record[:]); err != nil {
+		return nil, err
+	}
+	r.sum.add(r.record[:])
+	switch version := r.field64(16); {
+	case !Is(r.record[:]):
+		return nil, fmt.Errorf("%w: it has no begin record", ErrDamaged)
+	case version&3 != singleSnapshot || version>>2&^plainFeatures != 0:
+		return nil, fmt.Errorf("%w: it was made with options of zfs send (version field %#x)", ErrUnsupported, version)
+	case r.field32(32) != volumeDataset:
+		return nil, fmt.Errorf("%w: it holds a file system, not a volume", ErrUnsupported)
+	}
+	r.Incremental = r.field64(48) != 0
+	return r, nil
+}
+
+// Next gives the next change, and io.EOF after the last change.
+func (r *Reader) Next() (Change, error) {
+	for {
+		err := r.readRecord()
+		if err != nil {
+			return Change{}, err
+		}
+		switch kind, content := r.field32(0), r.field64(8) == dataObject; kind {
+		case typeEnd:
+			return Change{}, r.end()
+		case typeObject:
+			err = r.readPayload((r.field32(28) + 7) &^ 7)
+		case typeWrite:
+			if err = r.readPayload(r.field64(32)); err == nil && content {
+				return change(r.field64(24), r.field64(32), r.payload), nil
+			}
+		case typeFree:
+			if content {
+				return change(r.field64(16), r.field64(24), nil), nil
+			}
+		case typeFreeObjects: // a volume keeps its two objects for life
+		default:
+			err = fmt.Errorf("%w: it has a record of type %d", ErrUnsupported, kind)
+		}
+		if err != nil {
+			return Change{}, err
+		}
+	}
+}
+
+// change caps offset and length so that their sum cannot overflow: "to the end" is all bits set.
+func change(offset, length uint64, data []byte) Change {
+	const limit = math.MaxInt64 / 2
+	return Change{Offset: int64(min(offset, limit)), Length: int64(min(length, limit)), Data: data}
+}
+
+// readRecord reads a record, which ends with the checksum of all bytes before it.
+func (r *Reader) readRecord() error {
+	if err := r.fill(r.record[:]); err != nil {
+		return err
+	}
+	r.sum.add(r.record[:checksumAt])
+	for i, want := range r.sum {
+		if r.field64(checksumAt+8*i) != want {
+			return fmt.Errorf("%w: the checksum of a record is wrong", ErrDamaged)
+		}
+	}
+	r.sum.add(r.record[checksumAt:])
+	return nil
+}
+
+func (r *Reader) readPayload(n uint64) error {
+	if n > maxPayload || n%8 != 0 {
+		return fmt.Errorf("%w: a record claims %d bytes", ErrDamaged, n)
+	}
+	if uint64(cap(r.payload)) < n {
+		r.payload = make([]byte, n)
+	}
+	r.payload = r.payload[:n]
+	if err := r.fill(r.payload); err != nil {
+		return err
+	}
+	r.sum.add(r.payload)
+	return nil
+}
+
+func (r *Reader) end() error {
+	if _, err := io.ReadFull(r.in, r.record[:1]); err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: it goes on after its end record", ErrDamaged)
+}
+
+func (r *Reader) fill(b []byte) error {
+	_, err := io.ReadFull(r.in, b)
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("%w: it ends before its end record", ErrDamaged)
+	}
+	return err
+}
+
+func (r *Reader) field32(at int) uint64 { return uint64(binary.LittleEndian.Uint32(r.record[at:])) }
+
+func (r *Reader) field64(at int) uint64 { return binary.LittleEndian.Uint64(r.record[at:]) }
+
+// fletcher4 is ZFS's running checksum over words of 32 bits.
+type fletcher4 [4]uint64
+
+func (f *fletcher4) add(data []byte) {
+	a, b, c, d := f[0], f[1], f[2], f[3]
+	for ; len(data) >= 4; data = data[4:] {
+		a += uint64(binary.LittleEndian.Uint32(data))
+		b += a
+		c += b
+		d += c
+	}
+	*f = fletcher4{a, b, c, d}
+}
