@@ -62,6 +62,7 @@ bench: build ## what the project promises about speed and size, measured
 	$(GO) run ./test/bench -bin bin
 	$(GO) test ./test/bench -run '^$$' -bench Stores -benchtime 1x
 	$(GO) test ./test/s3 -run '^$$' -bench Upload -benchtime 3x
+	$(GO) test ./internal/web -run '^$$' -bench Pages -benchtime 10x
 	@if [ -n "$$HOLDFAST_LAB_MODULES" ]; then $(MAKE) lab RUN='^bench/|twenty-at-once'; \
 	  else echo 'Not measured: a spawn against a bare script on three machines; give HOLDFAST_LAB_MODULES (see make lab).'; fi
 

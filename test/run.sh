@@ -26,7 +26,7 @@ look() {
 	# Tests that only root can run, on real loop devices, file systems, volume groups, and
 	# with the real parser of DRBD's configuration; and the web pages in a real browser.
 	real=$(lacking drbdadm=drbd-utils lvm=lvm2 thin_check=thin-provisioning-tools losetup=mount losetup=util-linux \
-		pg_createcluster=postgresql mariadbd=mariadb-server etcd=etcd-server chromium=chromium mkfs.ext4=e2fsprogs mkfs.xfs=xfsprogs mkfs.btrfs=btrfs-progs)
+		pg_createcluster=postgresql mariadbd=mariadb-server etcd=etcd-server chromium=chromium npm=npm zstd=zstd mkfs.ext4=e2fsprogs mkfs.xfs=xfsprogs mkfs.btrfs=btrfs-progs)
 	python3 -c "import ensurepip" 2>/dev/null || real="$real python3-venv"
 }
 look

@@ -39,7 +39,7 @@ func (s *Shipper) Catalogue(ctx context.Context, name string) (*catalogue.Catalo
 	w := s.cfg.Engine.World()
 	if _, err := remote.Find(w, name, model.RemoteLinstor); err == nil {
 		// What was sent to another cluster is a resource there.
-		return &catalogue.Catalogue{Progress: s.progress()}, nil
+		return &catalogue.Catalogue{Progress: s.Progress()}, nil
 	}
 	store, err := s.open(w, name)
 	if err != nil {
@@ -47,7 +47,7 @@ func (s *Shipper) Catalogue(ctx context.Context, name string) (*catalogue.Catalo
 	}
 	c, err := s.read(ctx, name, store)
 	if err == nil {
-		c.Progress = s.progress()
+		c.Progress = s.Progress()
 	}
 	return c, err
 }

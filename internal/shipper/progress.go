@@ -44,8 +44,8 @@ func (h history) progress() (p v1.BackupProgress) {
 	return p
 }
 
-// progress is how far transfers are, by their ids.
-func (s *Shipper) progress() map[string]v1.BackupProgress {
+// Progress is how far transfers are, by their ids.
+func (s *Shipper) Progress() map[string]v1.BackupProgress {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := map[string]v1.BackupProgress{}

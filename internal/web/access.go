@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"unicode"
 
 	"github.com/holdfast-storage/holdfast/internal/web/page"
 )
@@ -60,7 +61,8 @@ func (s *Site) back(r *http.Request) string {
 // login keeps a token that the API takes, or a name with its password.
 func (s *Site) login(w http.ResponseWriter, r *http.Request) {
 	name, token, next := strings.TrimSpace(r.PostFormValue("name")), strings.TrimSpace(r.PostFormValue("token")), r.PostFormValue("next")
-	if !strings.HasPrefix(next, "/") || strings.HasPrefix(next, "//") || strings.Contains(next, `\`) {
+	// Browsers read a backslash as a slash and drop tabs, either of which could lead to a foreign host.
+	if !strings.HasPrefix(next, "/") || strings.HasPrefix(next, "//") || strings.Contains(next, `\`) || strings.ContainsFunc(next, unicode.IsControl) {
 		next = "/"
 	}
 	r.Header.Set("Authorization", "Bearer "+token)

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -216,10 +217,13 @@ func (s *Site) call(r *http.Request, call page.Call, query url.Values) (int, []b
 			return http.StatusInternalServerError, nil
 		}
 	}
-	u, err := url.Parse(call.Path + "?" + query.Encode())
+	u, err := url.Parse(call.Path)
 	if err != nil {
 		return http.StatusBadRequest, nil
 	}
+	merged := u.Query()
+	maps.Copy(merged, query)
+	u.RawQuery = merged.Encode()
 	in := r.Clone(r.Context())
 	in.Method, in.URL, in.RequestURI, in.Form, in.PostForm = call.Method, u, u.RequestURI(), nil, nil
 	in.Body, in.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))

@@ -39,6 +39,8 @@ type Config struct {
 	// API answers every path that is not a page, and makes all changes.
 	API     http.Handler
 	Version v1.ControllerVersion
+	// Progress tells how far backups and restores are, by the ids of their transfers; nil tells nothing.
+	Progress func() map[string]v1.BackupProgress
 	// Passwords tells that people can log in with those of a directory.
 	Passwords bool
 	// Reader tells whether who asks may look and change nothing; nil means nobody is so limited.
@@ -152,7 +154,11 @@ func (s *Site) facts() page.Facts {
 		s.status, s.health = needs.Look(w)
 		s.syncs = s.pace.Note(s.cfg.Now(), page.Syncs(w))
 	}
-	return page.Facts{World: w, Status: s.status, Healths: s.health, Syncs: s.syncs, Now: s.cfg.Now()}
+	f := page.Facts{World: w, Status: s.status, Healths: s.health, Syncs: s.syncs, Now: s.cfg.Now()}
+	if s.cfg.Progress != nil {
+		f.Progress = s.cfg.Progress()
+	}
+	return f
 }
 
 // show writes a page.

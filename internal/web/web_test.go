@@ -101,8 +101,10 @@ func TestLogin(t *testing.T) {
 	if !c.HttpOnly || c.SameSite != http.SameSiteStrictMode {
 		t.Errorf("the cookie can be read or sent by others: %v", c)
 	}
-	if to := post("/web/login", url.Values{"token": {"secret"}, "next": {"//evil.example"}}).Header().Get("Location"); to != "/" {
-		t.Errorf("the login leads to %q", to)
+	for _, foreign := range []string{"//evil.example", `/\evil.example`, "/\t/evil.example"} {
+		if to := post("/web/login", url.Values{"token": {"secret"}, "next": {foreign}}).Header().Get("Location"); to != "/" {
+			t.Errorf("the login leads to %q", to)
+		}
 	}
 	r := httptest.NewRequest("GET", "/", nil)
 	r.AddCookie(c)
@@ -168,5 +170,18 @@ func TestPlansAtOnce(t *testing.T) {
 	}
 	if got != want {
 		t.Errorf("the plan is about %s", got)
+	}
+}
+
+// TestTextFromOutside: markup stays text, and characters that hide or reorder text are made visible.
+func TestTextFromOutside(t *testing.T) {
+	const hostile = "<img src=x>\x1b[2J\u202egnp.exe"
+	tx := model.NewWorld().Begin(model.Env{})
+	tx.PutGroup(&model.Group{Name: "safe", Description: hostile})
+	h := site(t, tx.Commit(1), "")
+	for _, path := range []string{"/groups", "/search?q=" + url.QueryEscape(hostile), "/volumes/" + url.PathEscape(hostile), "/do/grow?volume=" + url.QueryEscape(hostile)} {
+		if body := get(h, path).Body.String(); strings.Contains(body, "<img") || strings.ContainsAny(body, "\x1b\u202e") || !strings.Contains(body, "&lt;img src=x&gt;\ufffd[2J\ufffdgnp.exe") {
+			t.Errorf("%s: %s", path, body)
+		}
 	}
 }

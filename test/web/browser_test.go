@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -41,12 +42,19 @@ type tab struct {
 	t   *testing.T
 	ctx context.Context
 	srv *httptest.Server
+	// badGateway answers as a proxy does that has lost the controller.
+	badGateway atomic.Bool
 }
 
 // open serves a cluster's pages and opens one of them.
 func open(t *testing.T, browser context.Context, s *scene.Scene, path string) *tab {
 	t.Helper()
+	p := &tab{t: t, ctx: browser}
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if p.badGateway.Load() {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
 		if c := s.Controller(); c != nil {
 			c.API().ServeHTTP(w, r)
 			return
@@ -54,7 +62,7 @@ func open(t *testing.T, browser context.Context, s *scene.Scene, path string) *t
 		// Without a controller the connection just ends.
 		panic(http.ErrAbortHandler)
 	}))
-	p := &tab{t: t, ctx: browser, srv: srv}
+	p.srv = srv
 	t.Cleanup(func() {
 		p.do(chromedp.Navigate("about:blank"))
 		srv.CloseClientConnections()

@@ -9,6 +9,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/sim"
 	"github.com/holdfast-storage/holdfast/internal/status/needs"
 	"github.com/holdfast-storage/holdfast/test/web/scene"
 )
@@ -19,7 +20,9 @@ func TestJourneys(t *testing.T) {
 	t.Run("from an empty cluster to a volume", func(t *testing.T) {
 		s := scene.New(t)
 		defer s.Close()
-		s.AddNode("n1", 64<<20)
+		m := s.AddNode("n1", 64<<20).Machine
+		m.AddDisk("/dev/vdb", "b", 20<<30)
+		sim.NewLVM(m)
 		p := open(t, b, s, "/")
 		p.see("Three steps to the first volume")
 		p.click("Add a node")
@@ -29,7 +32,12 @@ func TestJourneys(t *testing.T) {
 		p.click("Add the node")
 		p.click("Go to n1")
 		p.see("Nothing is stored here")
-		s.Pool("n1")
+		p.click("Use a free disk")
+		p.click("Make a storage pool")
+		p.fill("name", "pool")
+		p.click("Show the plan")
+		p.click("Make the pool")
+		p.see("Go to Storage")
 		p.visit("/groups")
 		p.click("New group")
 		p.fill("name", "one")

@@ -15,6 +15,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/test/tools"
 	"github.com/holdfast-storage/holdfast/test/web/scene"
 )
 
@@ -28,16 +30,17 @@ func axe(t *testing.T) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		t.Skipf("no place to keep axe-core: %v", err)
+		t.Fatalf("no place to keep axe-core: %v", err)
 	}
 	dir := filepath.Join(cache, "holdfast-test")
 	file := filepath.Join(dir, "axe-core-"+axeVersion+".tgz")
 	if _, err := os.Stat(file); err != nil {
+		tools.Need(t, "npm")
 		if err := os.MkdirAll(dir, 0o755); err != nil {
-			t.Skipf("no place to keep axe-core: %v", err)
+			t.Fatalf("no place to keep axe-core: %v", err)
 		}
 		if out, err := exec.CommandContext(t.Context(), "npm", "pack", "axe-core@"+axeVersion, "--pack-destination", dir).CombinedOutput(); err != nil {
-			t.Skipf("axe-core is not at hand and npm does not fetch it: %v %s", err, out)
+			t.Fatalf("axe-core is not at hand and npm does not fetch it: %v %s", err, out)
 		}
 	}
 	text, err := unpack(file, "package/axe.min.js")
@@ -75,14 +78,21 @@ func unpack(archive, name string) (string, error) {
 // pages are all kinds of pages of a cluster with a volume "web" that is split.
 func pages(s *scene.Scene) []string {
 	return []string{"/", "/volumes", "/volumes/web", "/nodes", "/nodes/n1", "/storage", "/storage/disks", "/groups", "/protection", "/protection/exports", "/activity", "/settings", "/search?q=n",
-		"/do/spawn", "/do/grow?volume=web", "/do/set-property?on=controller", "/do/change-group?group=pair", "/do/grow?volume=web&volume=mail&size=2G", "/do/delete-volume?volume=web", "/do/heal?volume=web&survivor=" + s.Nodes("web")[0], "/volumes/nosuch"}
+		"/do/spawn", "/do/grow?volume=web", "/do/set-property?on=controller", "/do/change-group?group=pair", "/do/grow?volume=web&volume=mail&size=2G", "/do/delete-volume?volume=web", "/do/heal?volume=web&survivor=" + s.Nodes("web")[0], "/volumes/nosuch",
+		"/volumes/" + longName, "/do/delete-volume?volume=" + longName, "/do/add-bucket", "/web/login"}
 }
+
+// longName is as long as a name can be, and has no place to break a line.
+const longName = "customer_database_production_frankfurt_replica_1"
 
 func troubled(t *testing.T) *scene.Scene {
 	t.Helper()
 	s := scene.New(t, "n1", "n2")
 	s.Group("pair", 2)
-	s.Spawn("pair", 1<<20, "web", "pvc-0f6b1e0a-8d4c-4f3e-9b6e-5c1d2e3f4a5b")
+	s.Spawn("pair", 1<<20, "web", longName)
+	s.Remote()
+	s.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "nightly", FullCron: "0 2 * * *"})
+	s.Must("POST", "/v1/remotes/offsite/backups", v1.BackupCreate{RscName: "web"})
 	s.Split("web", "n1", "n2")
 	return s
 }

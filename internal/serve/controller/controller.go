@@ -242,7 +242,7 @@ func assemble(ctx context.Context, cfg Config, db store.Store, holder string) (*
 		Invite: network.Invite, Compare: links.Compare, JoinToken: cfg.JoinToken, Wait: cfg.Wait, TakeSnapshots: taker.Take, Reach: reachWith(cfg.Remote), Meet: clusters{cfg.Clusters}.meet, Catalogue: backups.Catalogue,
 		Files: files, Export: exporter(cfg, db, eng),
 		CopyDir: cfg.CopyDir, LogDir: cfg.LogDir, RecentLog: recent(cfg.Recent), Targets: targets, TargetRoutes: target.Routes(), Metrics: collector.Handler(), Observe: collector.Observe})
-	site, err := web.New(web.Config{GUI: guiIn(cfg.GUI), State: eng, API: api, Passwords: cfg.Access.Directory != nil, Reader: readersOf(entrance), Version: cfg.Version, Log: cfg.Log, Now: time.Now})
+	site, err := web.New(web.Config{GUI: guiIn(cfg.GUI), State: eng, API: api, Progress: backups.Progress, Passwords: cfg.Access.Directory != nil, Reader: readersOf(entrance), Version: cfg.Version, Log: cfg.Log, Now: time.Now})
 	if err != nil {
 		return nil, err
 	}

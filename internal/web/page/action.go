@@ -165,7 +165,7 @@ func (d *Do) Mark(wrong []Wrong) {
 	}
 }
 
-// Blame notes a refusal beside the fields whose values it quotes.
+// Blame notes a refusal beside the fields that it names, or whose values it quotes.
 func (d *Do) Blame(refused []v1.ApiCallRc) {
 	for i := range d.Fields {
 		f := &d.Fields[i]
@@ -173,8 +173,8 @@ func (d *Do) Blame(refused []v1.ApiCallRc) {
 			continue
 		}
 		for _, m := range refused {
-			if strings.Contains(m.Message+m.Cause, "'"+f.Value+"'") && f.Wrong == "" {
-				f.Wrong = m.Message
+			if (strings.Contains(m.Message+m.Cause, "'"+f.Value+"'") || strings.Contains(m.Cause, "field '"+f.Name+"'")) && f.Wrong == "" {
+				f.Wrong = strings.TrimSpace(m.Message + " " + m.Correction)
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package page
 
 import (
 	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
@@ -10,7 +11,9 @@ import (
 )
 
 func protectionActions() []Action {
-	return []Action{restoreBackup(), addBucket(), addSchedule(), enableSchedule()}
+	return []Action{restoreBackup(), verifyBackup(), abortBackup(), addBucket(), deleteRemote(), addSchedule(), deleteSchedule(),
+		switchSchedule("enable", "on", "The first backup is made at the next time of the schedule."),
+		switchSchedule("disable", "off", "Existing backups stay. The setting of a volume counts before that of its group, and that before the setting for all volumes.")}
 }
 
 // restoreBackup makes a volume of the newest backup of one that may be gone.
@@ -54,7 +57,9 @@ func addSchedule() Action {
 		Text: "It does nothing until it is switched on for volumes.",
 		Fields: func(Facts, url.Values) []Field {
 			return []Field{{Name: "name", Label: "Name", Kind: "text"}, {Name: "full", Label: "All data", Kind: "text", Value: "0 2 * * 6", Help: "minute, hour, day, month, day of the week: Saturdays at 2"},
-				{Name: "changes", Label: "Only what has changed", Kind: "text", Value: "0 2 * * 0-5", Help: "empty for never"}}
+				{Name: "changes", Label: "Only what has changed", Kind: "text", Value: "0 2 * * 0-5", Help: "empty for never"},
+				{Name: "keep", Label: "Full backups to keep", Kind: "text", Help: "with their increments and snapshots; empty keeps all"},
+				{Name: "drill", Label: "Restore on trial", Kind: "text", Help: "such as 0 6 * * 0; empty for never"}}
 		},
 		Call: func(v url.Values) (Call, []Wrong) {
 			n, full, changes := strings.TrimSpace(v.Get("name")), strings.TrimSpace(v.Get("full")), strings.TrimSpace(v.Get("changes"))
@@ -62,20 +67,31 @@ func addSchedule() Action {
 			if changes != "" {
 				words = append(words, "--incremental-cron", changes)
 			}
-			return Call{Method: "POST", Path: "/v1/schedules", Body: v1.Schedule{ScheduleName: n, FullCron: full, IncCron: changes}, Command: command(words...)}, needed(v, "name", "full")
+			body := v1.Schedule{ScheduleName: n, FullCron: full, IncCron: changes, DrillCron: strings.TrimSpace(v.Get("drill"))}
+			if body.DrillCron != "" {
+				words = append(words, "--drill", body.DrillCron)
+			}
+			if keep := strings.TrimSpace(v.Get("keep")); keep != "" {
+				count, err := strconv.ParseInt(keep, 10, 32)
+				if err != nil || count < 1 {
+					return Call{}, []Wrong{{"keep", "Give a number from 1 on, or leave it empty."}}
+				}
+				body.KeepRemote, body.KeepLocal = new(int32(count)), new(int32(count))
+				words = append(words, "--keep-remote", keep, "--keep-local", keep)
+			}
+			return Call{Method: "POST", Path: "/v1/schedules", Body: body, Command: command(words...)}, needed(v, "name", "full")
 		}}
 }
 
-// enableSchedule has volumes backed up by a schedule, or all of them where none is named.
-func enableSchedule() Action {
-	return Action{Name: "enable-schedule", Verb: "Switch it on", Back: toProtection, Each: eachOf("volume"),
+// switchSchedule enables or disables a schedule for volumes, or for all volumes where none is named.
+func switchSchedule(verb, state, text string) Action {
+	return Action{Name: verb + "-schedule", Verb: "Switch it " + state, Back: toProtection, Each: eachOf("volume"), Text: text,
 		Title: func(v url.Values) string {
 			if v.Get("volume") == "" {
-				return "Back up all volumes by a schedule"
+				return "Switch a schedule " + state + " for all volumes"
 			}
-			return "Back up " + volumes(v) + " by a schedule"
+			return "Switch a schedule " + state + " for " + volumes(v)
 		},
-		Text: "The first backup is made at the next time of the schedule.",
 		Fields: func(f Facts, v url.Values) []Field {
 			schedule := Field{Name: "schedule", Label: "Schedule", Kind: "select"}
 			for s := range f.World.Schedules.All {
@@ -84,11 +100,49 @@ func enableSchedule() Action {
 			return []Field{hidden("volume"), schedule, remoteField(f)}
 		},
 		Call: func(v url.Values) (Call, []Wrong) {
-			words := []string{"linstor", "backup", "schedule", "enable", v.Get("remote"), v.Get("schedule")}
+			words := []string{"linstor", "backup", "schedule", verb, v.Get("remote"), v.Get("schedule")}
 			if n := v.Get("volume"); n != "" {
 				words = append(words, "--rd", n)
 			}
-			return Call{Method: "PUT", Path: at("remotes", v.Get("remote"), "backups", "schedule", v.Get("schedule"), "enable"), Body: v1.BackupSchedule{RscName: v.Get("volume")},
+			return Call{Method: "PUT", Path: at("remotes", v.Get("remote"), "backups", "schedule", v.Get("schedule"), verb), Body: v1.BackupSchedule{RscName: v.Get("volume")},
 				Command: command(words...)}, needed(v, "schedule", "remote")
+		}}
+}
+
+func verifyBackup() Action {
+	return Action{Name: "verify-backup", Verb: "Restore it on trial", Back: toProtection, Title: func(v url.Values) string { return "Verify the newest backup of " + v.Get("volume") },
+		Text:   "It is restored into a scratch volume, checked, and removed again. The volume itself is not touched.",
+		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("remote")} },
+		Call: func(v url.Values) (Call, []Wrong) {
+			return Call{Method: "POST", Path: at("remotes", v.Get("remote"), "backups", "verify"), Body: v1.BackupVerify{RscName: v.Get("volume"), Restore: true},
+				Command: command("linstor", "backup", "verify", v.Get("remote"), "--resource", v.Get("volume"), "--restore")}, nil
+		}}
+}
+
+func abortBackup() Action {
+	return Action{Name: "abort-backup", Verb: "Abort them", Back: toProtection, Title: func(v url.Values) string { return "Abort the transfers of " + v.Get("volume") },
+		Text:   "Its backups and restores that are under way at this remote end, and what they have written is removed. Complete backups stay.",
+		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("remote")} },
+		Call: func(v url.Values) (Call, []Wrong) {
+			return Call{Method: "POST", Path: at("remotes", v.Get("remote"), "backups", "abort"), Body: v1.BackupAbort{RscName: v.Get("volume")},
+				Command: command("linstor", "backup", "abort", v.Get("remote"), v.Get("volume"))}, nil
+		}}
+}
+
+func deleteRemote() Action {
+	return Action{Name: "delete-remote", Verb: "Delete the remote", Back: toProtection, Title: func(v url.Values) string { return "Delete remote " + v.Get("remote") },
+		Text:   "Holdfast forgets its address and keys, and sends no more backups there. Existing backups stay where they are.",
+		Fields: func(Facts, url.Values) []Field { return []Field{hidden("remote")} },
+		Call: func(v url.Values) (Call, []Wrong) {
+			return Call{Method: "DELETE", Path: "/v1/remotes?remote_name=" + url.QueryEscape(v.Get("remote")), Command: command("linstor", "remote", "delete", v.Get("remote"))}, nil
+		}}
+}
+
+func deleteSchedule() Action {
+	return Action{Name: "delete-schedule", Verb: "Delete the schedule", Back: toProtection, Title: func(v url.Values) string { return "Delete schedule " + v.Get("schedule") },
+		Text:   "It makes no more backups. Existing backups stay.",
+		Fields: func(Facts, url.Values) []Field { return []Field{hidden("schedule")} },
+		Call: func(v url.Values) (Call, []Wrong) {
+			return Call{Method: "DELETE", Path: at("schedules", v.Get("schedule")), Command: command("linstor", "schedule", "delete", v.Get("schedule"))}, nil
 		}}
 }

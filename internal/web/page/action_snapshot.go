@@ -94,7 +94,7 @@ func backUp() Action {
 
 // remoteField lets a form choose a bucket.
 func remoteField(f Facts) Field {
-	out := Field{Name: "remote", Label: "To", Kind: "select"}
+	out := Field{Name: "remote", Label: "Remote", Kind: "select"}
 	for r := range f.World.Remotes.All {
 		if r.Kind == model.RemoteS3 {
 			out.Options = append(out.Options, Option{r.Name, r.Name})

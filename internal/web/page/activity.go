@@ -11,6 +11,7 @@ import (
 // Activity is what is going on, what has happened, and what went wrong meanwhile.
 type Activity struct {
 	Wanted  Wanted
+	Needs   []NeedRow
 	Syncs   []Sync
 	Running []TransferRow
 	Changes []Change
@@ -62,9 +63,14 @@ const (
 
 // ShowActivity lists what is under way and the newest changes.
 func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, wanted Wanted) Activity {
-	out := Activity{Wanted: wanted, Running: transfers(f.World), Spans: []Option{{"", "all that is kept"}, {"1h", "the last hour"}, {"24h", "the last day"}, {"168h", "the last week"}}}
+	out := Activity{Wanted: wanted, Running: transfers(f, wanted.Text), Spans: []Option{{"", "all that is kept"}, {"1h", "the last hour"}, {"24h", "the last day"}, {"168h", "the last week"}}}
+	for _, n := range f.Status.Needs {
+		if len(out.Needs) < activityChanges && wanted.has(n.Resource+" "+n.Node+" "+n.What) {
+			out.Needs = append(out.Needs, needRow(n))
+		}
+	}
 	for _, s := range f.Syncs {
-		if wanted.has(s.Resource + " " + s.From + " " + s.To) {
+		if len(out.Syncs) < activityChanges && wanted.has(s.Resource+" "+s.From+" "+s.To) {
 			out.Syncs = append(out.Syncs, s)
 		}
 	}

@@ -44,7 +44,9 @@ type Facts struct {
 	Healths map[*model.Definition]needs.Health
 	// Syncs are the copies that are being brought up to date.
 	Syncs []Sync
-	Now   time.Time
+	// Progress is how far transfers are, by their ids.
+	Progress map[string]v1.BackupProgress
+	Now      time.Time
 }
 
 // health is how the data of a volume is.

@@ -16,7 +16,7 @@ import (
 const (
 	overviewNeeds  = 12
 	overviewSyncs  = 8
-	overviewRecent = 8
+	overviewRecent = 10
 )
 
 // Overview answers whether the data is safe and what needs somebody.
@@ -50,7 +50,7 @@ type NeedRow struct {
 
 // ShowOverview makes the overview; journal is the newest first.
 func ShowOverview(f Facts, journal []v1.JournalEntry) Overview {
-	out := Overview{Running: transfers(f.World), Capacity: capacity(f.World), Recent: recent(f.World, journal, overviewRecent)}
+	out := Overview{Running: transfers(f, ""), Capacity: capacity(f.World), Recent: recent(f.World, journal, overviewRecent)}
 	out.Headline, out.Rest = headline(f.Status)
 	for _, n := range f.Status.Needs[:min(overviewNeeds, len(f.Status.Needs))] {
 		out.Needs = append(out.Needs, needRow(n))
@@ -108,6 +108,9 @@ func needRow(n v1.Need) NeedRow {
 	return row
 }
 
+// backupCommand begins the command of a need that a new backup mends.
+const backupCommand = "linstor backup create "
+
 // remedy leads to where a need can be seen to.
 func remedy(n v1.Need, subject Link) Link {
 	switch {
@@ -115,6 +118,11 @@ func remedy(n v1.Need, subject Link) Link {
 		return Link{"Compare and choose", subject.Href}
 	case n.Kind == v1.NeedLocked:
 		return Link{"Enter the passphrase", "/settings"}
+	case strings.HasPrefix(n.Command, backupCommand) && n.Resource != "":
+		remote, _, _ := strings.Cut(strings.TrimPrefix(n.Command, backupCommand), " ")
+		return Link{"Repeat the backup", "/do/back-up?" + url.Values{"volume": {n.Resource}, "remote": {remote}}.Encode()}
+	case n.Kind == v1.NeedBackup && n.Node == "":
+		return Link{"See the backups", "/protection?q=" + url.QueryEscape(n.Resource)}
 	case n.ResourceGroup != "":
 		return Link{"Place them", "/do/adjust?group=" + url.QueryEscape(n.ResourceGroup)}
 	case n.StoragePool != "":

@@ -35,6 +35,8 @@ type ProtectedRow struct {
 	// Backup is when the newest good backup was begun, Remote where it is.
 	Backup time.Time
 	Remote string
+	// InBucket tells that this cluster can restore and verify that backup.
+	InBucket bool
 	// Proven is when a backup was last read back or restored on trial.
 	Proven time.Time
 	// Next is when a schedule makes the next one.
@@ -48,6 +50,10 @@ type ProtectedRow struct {
 type TransferRow struct {
 	Volume, What, Remote, Node string
 	Since                      time.Time
+	// Progress is nil until data moves; Left is zero where it is not known.
+	Progress  *v1.BackupProgress
+	Left      time.Duration
+	Abortable bool
 }
 
 // ScheduleRow is a schedule of backups.
@@ -59,7 +65,7 @@ type RemoteRow struct{ Name, Kind, Address string }
 // ShowProtection lists the volumes, those first that have least; planned is what schedules will do.
 func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protection {
 	w := f.World
-	out := Protection{Filter: filter, Running: transfers(w)}
+	out := Protection{Filter: filter, Running: transfers(f, filter.Text)}
 	next := map[string]time.Time{}
 	for _, p := range planned {
 		if at := time.UnixMilli(p.NextExecTime); p.NextExecTime > 0 && (next[model.Key(p.RscName)].IsZero() || at.Before(next[model.Key(p.RscName)])) {
@@ -67,11 +73,14 @@ func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protecti
 		}
 	}
 	var all []ProtectedRow
-	bare := 0
+	bare, failed := 0, 0
 	for d := range w.Definitions.All {
 		row := protectedRow(w, d, next[model.Key(d.Name)])
-		if row.Backup.IsZero() && row.Next.IsZero() {
+		if row.Backup.IsZero() {
 			bare++
+		}
+		if row.Problem != "" {
+			failed++
 		}
 		if filter.Text == "" || strings.Contains(model.Key(d.Name), model.Key(filter.Text)) {
 			all = append(all, row)
@@ -83,7 +92,7 @@ func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protecti
 	})
 	first, last := out.Pages.cut(filter, len(all))
 	out.Rows = all[first:last]
-	out.Headline = protectionHeadline(out.Total, bare, all)
+	out.Headline = protectionHeadline(out.Total, bare, failed)
 	for s := range w.Schedules.All {
 		out.Schedules = append(out.Schedules, ScheduleRow{Name: s.Name, Full: s.FullCron, Incremental: s.IncCron, Keeps: keeps(s)})
 	}
@@ -97,15 +106,25 @@ func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protecti
 	return out
 }
 
-// transfers are the backups and restores that are under way.
-func transfers(w *model.World) []TransferRow {
+// mostTransfers is how many transfers a page lists.
+const mostTransfers = 50
+
+// transfers are the oldest backups and restores under way of the volumes that have a text in their name.
+func transfers(f Facts, text string) []TransferRow {
 	var out []TransferRow
-	for t := range w.Transfers.All {
-		if t.Active() {
-			out = append(out, TransferRow{Volume: t.Definition, What: transferWords(t), Remote: t.Remote, Node: t.Node, Since: t.Begun})
+	for t := range f.World.Transfers.All {
+		if !t.Active() || !strings.Contains(model.Key(t.Definition), model.Key(text)) {
+			continue
 		}
+		row := TransferRow{Volume: t.Definition, What: transferWords(t), Remote: t.Remote, Node: t.Node, Since: t.Begun,
+			Abortable: t.Remote != "" && t.Kind != model.TransferDelete && t.Phase != model.TransferCleaning}
+		if p, ok := f.Progress[t.ID]; ok && t.Phase == model.TransferMoving {
+			row.Progress, row.Left = &p, time.Duration(p.RemainingMS)*time.Millisecond
+		}
+		out = append(out, row)
 	}
-	return out
+	slices.SortStableFunc(out, func(a, b TransferRow) int { return a.Since.Compare(b.Since) })
+	return out[:min(len(out), mostTransfers)]
 }
 
 func protectedRow(w *model.World, d *model.Definition, next time.Time) ProtectedRow {
@@ -128,7 +147,7 @@ func protectedRow(w *model.World, d *model.Definition, next time.Time) Protected
 			}
 		case t.Kind == model.TransferBackup:
 			if t.Begun.After(row.Backup) {
-				row.Backup, row.Remote = t.Begun, t.Remote
+				row.Backup, row.Remote, row.InBucket = t.Begun, t.Remote, t.To == nil
 			}
 		case t.Begun.After(row.Proven):
 			row.Proven = t.Begun
@@ -146,13 +165,7 @@ func protectedRow(w *model.World, d *model.Definition, next time.Time) Protected
 	return row
 }
 
-func protectionHeadline(total, bare int, all []ProtectedRow) Label {
-	failed := 0
-	for _, r := range all {
-		if r.Problem != "" {
-			failed++
-		}
-	}
+func protectionHeadline(total, bare, failed int) Label {
 	switch {
 	case total == 0:
 		return Label{ToneQuiet, "none", "There are no volumes yet."}
@@ -161,7 +174,7 @@ func protectionHeadline(total, bare int, all []ProtectedRow) Label {
 	case bare == total:
 		return Label{ToneUnknown, "unknown", "No volume has a backup. Copies do not help against deletions and mistakes."}
 	case bare > 0:
-		return Label{ToneUnknown, "unknown", fmt.Sprintf("%s of %s have no backup and no schedule.", Number(bare), Count(total, "volume"))}
+		return Label{ToneUnknown, "unknown", fmt.Sprintf("There is no backup of %s of %s.", Number(bare), Count(total, "volume"))}
 	}
 	return Label{ToneQuiet, "good", "All volumes are backed up."}
 }
@@ -171,13 +184,16 @@ func transferWords(t *model.Transfer) string {
 	if t.Phase == model.TransferQueued || t.Phase == model.TransferPreparing {
 		return what + ", waits"
 	}
+	if t.Phase == model.TransferCleaning {
+		return what + ", cleaning up"
+	}
 	return what
 }
 
 func keeps(s *model.Schedule) string {
 	var out []string
 	if s.KeepRemote != nil {
-		out = append(out, fmt.Sprintf("%d backups", *s.KeepRemote))
+		out = append(out, fmt.Sprintf("%d full backups", *s.KeepRemote))
 	}
 	if s.KeepLocal != nil {
 		out = append(out, fmt.Sprintf("%d snapshots", *s.KeepLocal))

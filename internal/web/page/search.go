@@ -51,7 +51,8 @@ func FindAll(f Facts, text string) Search {
 		}
 	}
 	for _, a := range []Hit{{"action", "New volume", "/do/spawn"}, {"action", "Add a node", "/do/add-node"}, {"action", "New group", "/do/add-group"},
-		{"action", "Use a free disk", "/storage/disks"}, {"page", "Settings", "/settings"}, {"page", "Activity", "/activity"}} {
+		{"action", "Use a free disk", "/storage/disks"}, {"action", "Restore a backup", "/do/restore-backup"}, {"action", "Add an S3 bucket", "/do/add-bucket"},
+		{"page", "Settings", "/settings"}, {"page", "Activity", "/activity"}} {
 		look(a.Kind, a.Text, a.Href)
 	}
 	all := slices.Concat(begin, deeds(f.World, key), within)

@@ -11,6 +11,7 @@ import (
 	"path"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/holdfast-storage/holdfast/internal/web/page"
 )
@@ -63,10 +64,19 @@ func (t *Templates) Render(name string, f page.Frame) ([]byte, error) {
 	if err := own.ExecuteTemplate(&out, "frame", f); err != nil {
 		return nil, fmt.Errorf("write page %q: %w", name, err)
 	}
+	html := bytes.Map(visible, out.Bytes())
 	if f.Reader {
-		return withoutActions(out.Bytes()), nil
+		return withoutActions(html), nil
 	}
-	return out.Bytes(), nil
+	return html, nil
+}
+
+// visible replaces the characters by which a text from outside could hide or reorder what a page says.
+func visible(r rune) rune {
+	if unicode.IsControl(r) && !unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r) {
+		return unicode.ReplacementChar
+	}
+	return r
 }
 
 // withoutActions leaves the ways to change something on a page, and switches them off: whoever may

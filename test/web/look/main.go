@@ -46,12 +46,11 @@ func trouble(s *scene.Scene, many int) {
 	s.Group("scratch", 1)
 	s.Spawn("safe", 20<<20, "db-01", "db-02", "mail")
 	s.Spawn("pair", 4<<20, "vm-103-disk-0", "pvc-0f6b1e0a-8d4c-4f3e-9b6e-5c1d2e3f4a5b")
-	s.Spawn("scratch", 1<<20, "build-cache")
+	s.Spawn("scratch", 1<<20, "build-cache", "customer_database_production_frankfurt_replica_1")
 	for i := range many {
 		s.Spawn("pair", 1<<20, fmt.Sprintf("vm-%d-disk-0", 200+i))
 	}
-	s.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
-	s.Must("POST", "/v1/remotes/s3", v1.S3Remote{RemoteName: "offsite", Endpoint: "https://s3.example.com", Bucket: "backups", Region: "eu-central-1", AccessKey: "a", SecretKey: "s"})
+	s.Remote()
 	two := int32(2)
 	s.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "nightly", FullCron: "0 2 * * *", IncCron: "0 */6 * * *", KeepRemote: &two})
 	s.Must("PUT", "/v1/remotes/offsite/backups/schedule/nightly/enable", v1.BackupSchedule{RscName: "db-01"})

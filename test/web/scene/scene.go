@@ -53,12 +53,6 @@ func Start(tb cluster.TB, started func(*controller.Controller), nodes ...string)
 	return s
 }
 
-// Pool makes the storage pool of a node that is known already.
-func (s *Scene) Pool(node string) {
-	s.Must("POST", "/v1/nodes/"+node+"/storage-pools", v1.StoragePool{StoragePoolName: "pool", ProviderKind: v1.ProviderKindFileThin,
-		Props: map[string]string{model.KeyPoolBacking: "/pool"}})
-}
-
 // Group makes a resource group with a number of copies. Its volumes get no tiebreaker, so
 // that two nodes of a pair can part.
 func (s *Scene) Group(name string, copies int) {
@@ -142,4 +136,10 @@ func Fresh(started *controller.Controller, files fs.FS) http.Handler {
 		}
 		build().ServeHTTP(w, r)
 	})
+}
+
+// Remote makes the S3 remote "offsite".
+func (s *Scene) Remote() {
+	s.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+	s.Must("POST", "/v1/remotes/s3", v1.S3Remote{RemoteName: "offsite", Endpoint: "https://s3.example.com", Bucket: "backups", Region: "eu-central-1", AccessKey: "a", SecretKey: "s"})
 }

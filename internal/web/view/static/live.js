@@ -30,26 +30,26 @@ function tell(words) {
   cut.hidden = false;
 }
 
+// Progress and ages change without an event, and a connection can die without an error.
+function pollLater(seconds) {
+  clearTimeout(poll);
+  poll = setTimeout(refresh, 1000 * (document.querySelector("[data-progress]") ? 3 : seconds));
+}
+
 function connected(yes) {
-  clearInterval(poll);
-  if (yes) {
-    cut.hidden = true;
-    document.body.classList.remove("old");
-    return;
-  }
-  if (cut.hidden) {
-    tell("Not connected to the controller since " + new Date().toLocaleTimeString() + ". What you see may be old.");
-    document.body.classList.add("old");
-  }
-  poll = setInterval(refresh, 10000);
+  if (yes) cut.hidden = true;
+  else if (cut.hidden) tell("Not connected to the controller since " + new Date().toLocaleTimeString() + ". What you see may be old.");
+  document.body.classList.toggle("old", !yes);
+  pollLater(yes ? 60 : 5);
 }
 
 async function refresh() {
+  if (document.hidden) return;
   if (busy) { again = true; return; }
   busy = true;
   try {
-    const answer = await fetch(location.href, { cache: "no-store" });
-    if (answer.ok && !answer.redirected) {
+    const answer = await fetch(location.href, { cache: "no-store", signal: AbortSignal.timeout(20000) });
+    if ((answer.ok || answer.status === 404) && !answer.redirected) {
       const page = new DOMParser().parseFromString(await answer.text(), "text/html");
       document.title = page.title;
       document.body.dataset.seen = page.body.dataset.seen;
@@ -59,9 +59,13 @@ async function refresh() {
       for (const b of document.querySelectorAll("tbody .pick input")) b.checked = picked.has(b.value);
       local();
       connected(true);
+      // A browser gives a stream up for good when it is answered with an error, as by a proxy.
+      if (source.readyState === EventSource.CLOSED) listen();
     } else if (answer.status === 401) {
       // Loading the page asks for the login; nothing else is lost here.
       location.reload();
+    } else {
+      connected(false);
     }
   } catch { connected(false); }
   busy = false;
@@ -74,6 +78,7 @@ function listen() {
   if (document.hidden) return;
   source = new EventSource("/web/events?about=" + encodeURIComponent(about) + "&seen=" + document.body.dataset.seen);
   source.addEventListener("change", refresh);
+  source.onopen = () => (cut.hidden ? pollLater(60) : refresh());
   source.onerror = () => connected(false);
 }
 
@@ -104,5 +109,5 @@ document.addEventListener("submit", send);
 local();
 if (about) {
   listen();
-  document.addEventListener("visibilitychange", listen);
+  document.addEventListener("visibilitychange", () => { listen(); refresh(); });
 }
