@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/ship"
 	"github.com/holdfast-storage/holdfast/internal/ship/shiptest"
+	"github.com/holdfast-storage/holdfast/internal/status/needs"
 	"github.com/holdfast-storage/holdfast/test/web/scene"
 )
 
@@ -132,5 +133,16 @@ func TestSchedulesAndRemotes(t *testing.T) {
 	confirmed(t, s, "/do/delete-remote", url.Values{"remote": {"offsite"}})
 	if w := s.World(); w.Remotes.Len()+w.Schedules.Len() != 0 {
 		t.Error("the remote or the schedule is left")
+	}
+}
+
+// TestAbsentNodeWithTheOnlyCopy: beside the button that gives a node up, its page names what would be lost.
+func TestAbsentNodeWithTheOnlyCopy(t *testing.T) {
+	s := withVolume(t, 1, "n1")
+	defer s.Close()
+	s.Node("n1").Stop()
+	s.Await("the node is away", func(w *model.World) bool { return needs.Status(w).Nodes.Online == 0 })
+	if page := visit(s, "GET", "/nodes/n1", nil).Body.String(); !strings.Contains(page, `Without data</dt><dd><a href="/volumes/web">`) {
+		t.Errorf("the page does not name the volume: %s", page)
 	}
 }

@@ -19,9 +19,9 @@ func backupTable() []Property {
 			Help: "How many backups a node ships at the same time; a negative number sets no limit"},
 		{Key: "BackupShipping/MaxRate", Rule: whole(), Default: "0", Unit: "KiB/s", in: ctrl | node,
 			Help: "How much a node sends and receives for all its backups together; 0 sets no limit"},
-		{Key: "SnapshotShipping/TargetNode", in: rscDef, Help: "The node of this cluster to which snapshots are shipped periodically"},
-		{Key: "SnapshotShipping/SourceNode", in: rscDef, Help: "The node from which snapshots are shipped periodically; without it, any active replica"},
-		{Key: "SnapshotShipping/RunEvery", Rule: whole(), Unit: "minutes", in: rscDef, Help: "How often a snapshot is shipped to the target node; 0 or less ships none"},
-		{Key: "SnapshotShipping/Keep", Rule: whole(), Default: "10", in: rscDef, Help: "How many shipped snapshots the target node keeps"},
+		{Key: "SnapshotShipping/TargetNode", in: def, Help: "The node of this cluster to which snapshots are shipped periodically"},
+		{Key: "SnapshotShipping/SourceNode", in: def, Help: "The node from which snapshots are shipped periodically; without it, any active replica"},
+		{Key: "SnapshotShipping/RunEvery", Rule: whole(), Unit: "minutes", in: def, Help: "How often a snapshot is shipped to the target node; 0 or less ships none"},
+		{Key: "SnapshotShipping/Keep", Rule: whole(), Default: "10", in: def, Help: "How many shipped snapshots the target node keeps"},
 	}
 }

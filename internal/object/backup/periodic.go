@@ -30,16 +30,16 @@ const periodic = "@SnapshotShipping"
 // PeriodicDue lists the shipments within the cluster that are to begin now.
 func PeriodicDue(w *model.World, now time.Time) (out []schedule.Run) {
 	for d := range w.Definitions.All {
-		if d.Props[keyTargetNode] == "" || d.Deleting != nil {
+		if inherited(w, d, keyTargetNode) == "" || d.Deleting != nil {
 			continue
 		}
-		minutes, err := strconv.Atoi(d.Props[keyRunEvery])
+		minutes, err := strconv.Atoi(inherited(w, d, keyRunEvery))
 		recent := func(t *model.Transfer) bool { return t.Active() || now.Sub(t.Begun).Minutes() < float64(minutes) }
 		if err != nil || minutes <= 0 || slices.ContainsFunc(of(w, d.Name, model.LocalRemote, model.TransferBackup), recent) {
 			continue
 		}
-		out = append(out, schedule.Run{Definition: d.Name, Remote: model.LocalRemote, Schedule: periodic, Node: d.Props[keySourceNode], Incremental: true,
-			To: model.Destination{Definition: d.Name, Node: d.Props[keyTargetNode], DownloadOnly: true}})
+		out = append(out, schedule.Run{Definition: d.Name, Remote: model.LocalRemote, Schedule: periodic, Node: inherited(w, d, keySourceNode), Incremental: true,
+			To: model.Destination{Definition: d.Name, Node: inherited(w, d, keyTargetNode), DownloadOnly: true}})
 	}
 	return out
 }
@@ -86,9 +86,15 @@ func periodicSource(w *model.World, run schedule.Run) (source *model.Resource) {
 // periodicKeep is how many shipped snapshots of a definition the target node keeps.
 func periodicKeep(w *model.World, definition string) int {
 	if d, ok := w.Definitions.Get(definition); ok {
-		if n, err := strconv.Atoi(d.Props[keyKeep]); err == nil && n > 0 {
+		if n, err := strconv.Atoi(inherited(w, d, keyKeep)); err == nil && n > 0 {
 			return n
 		}
 	}
 	return defaultKeep
+}
+
+// inherited is a property of a definition or of its group; empty where neither has it.
+func inherited(w *model.World, d *model.Definition, key string) string {
+	value, _ := w.Prop(d, key)
+	return value
 }

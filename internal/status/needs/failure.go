@@ -10,7 +10,7 @@ import (
 // Failure is what would follow if a node failed now. Each resource is named once, where it
 // is worst.
 type Failure struct {
-	// NoData resources have their only good copy there.
+	// NoData resources have their only good copy there, or have a disk there and no good copy in reach.
 	NoData []string
 	// NoQuorum resources have good copies elsewhere that could not be written to: too few
 	// nodes would see each other.
@@ -43,6 +43,9 @@ func Fails(w *model.World, node string, judge func(*model.Definition) Health) Fa
 			left--
 		}
 		switch {
+		case h.Good == 0 && r.Diskless == model.Diskful:
+			// It cannot be used now, and this disk may be its only way back.
+			out.NoData = append(out.NoData, d.Name)
 		case h.Good == 0:
 			// It cannot be used now, whatever this node does.
 		case left == 0:
