@@ -36,12 +36,13 @@ type Receiver struct {
 func (r *Receiver) Receive(ctx context.Context, key string, parts []Part, to Target, size int64, fresh bool) error {
 	in := &object{ctx: ctx, Receiver: r, key: key}
 	defer in.close()
-	z, err := zstd.NewReader(&checked{r: in, parts: parts}, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(128<<20))
+	compressed := &checked{r: in, parts: parts}
+	z, err := zstd.NewReader(compressed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(128<<20))
 	if err != nil {
 		return fmt.Errorf("set up the decompression: %w", err)
 	}
 	defer z.Close()
-	stream := bufio.NewReader(decoded{z})
+	stream := bufio.NewReader(decoded{z, compressed})
 	begin, err := stream.Peek(zfsstream.MagicBytes)
 	switch {
 	case errors.Is(err, io.EOF):
@@ -58,17 +59,22 @@ func (r *Receiver) Receive(ctx context.Context, key string, parts []Part, to Tar
 }
 
 // decoded tells damage that the decompression has found from a store that fails.
-type decoded struct{ z *zstd.Decoder }
+type decoded struct {
+	z    *zstd.Decoder
+	from *checked
+}
 
 func (d decoded) Read(b []byte) (int, error) {
 	n, err := d.z.Read(b)
-	for _, bad := range []error{zstd.ErrCRCMismatch, zstd.ErrMagicMismatch, zstd.ErrBlockTooSmall, zstd.ErrReservedBlockType, zstd.ErrCompressedSizeTooBig,
-		zstd.ErrWindowSizeExceeded, zstd.ErrUnexpectedBlockSize, io.ErrUnexpectedEOF} {
-		if errors.Is(err, bad) {
-			return n, damaged("%v", err)
-		}
+	switch {
+	case err == nil:
+		return n, nil
+	case d.from.err != nil && d.from.err != io.EOF: //nolint:errorlint // a wrapped EOF is a connection that broke
+		return n, d.from.err
+	case errors.Is(err, io.EOF):
+		return n, io.EOF
 	}
-	return n, err
+	return n, damaged("%v", err)
 }
 
 // apply writes the records of a stream to a volume.
