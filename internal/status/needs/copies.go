@@ -48,7 +48,9 @@ const (
 
 // Health is how the data of one resource is.
 type Health struct {
-	State State
+	// failed tells that a satellite has reported a failure of a replica; it saves a second walk over all replicas.
+	failed bool
+	State  State
 	// Want is how many copies there shall be, Good how many can be used now.
 	Want, Good int
 	// Copies has the state of the copy on each node with a disk, by display name.
@@ -65,10 +67,11 @@ func Judge(w *model.World, d *model.Definition) Health {
 	moving, awaited := 0, 0
 	replicated := replica.Replicated(d)
 	for r := range w.Resources.Under(d.Name) {
+		st, _ := w.ResourceStatus.Get(d.Name, r.Node)
+		h.failed = h.failed || st != nil && st.Progress == model.ProgressFailed
 		if r.Deleting != nil || r.Inactive {
 			continue
 		}
-		st, _ := w.ResourceStatus.Get(d.Name, r.Node)
 		if st != nil && show.Online(w, r.Node) {
 			h.Apart = h.Apart || len(st.Apart) > 0
 			if st.DRBD != nil && len(st.DRBD.Suspended) > 0 {

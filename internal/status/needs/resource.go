@@ -16,7 +16,9 @@ func (f *finder) resource(d *model.Definition) {
 	h := Judge(f.w, d)
 	f.healths[d] = h
 	tally(&f.out.Resources, h.State)
-	f.failed(d)
+	if h.failed {
+		f.failed(d)
+	}
 	if h.Apart {
 		f.split(d)
 	}
