@@ -64,6 +64,22 @@ func (s *GatewayService) Stop(ctx context.Context, p GatewayProtocol, id string,
 	return s.change(ctx, http.MethodPost, p.path(id, "stop"), nil, opts)
 }
 
+// Upgrade takes a target of LINSTOR Gateway over; every other change does so too.
+func (s *GatewayService) Upgrade(ctx context.Context, p GatewayProtocol, id string, opts ...Option) (*Reply, error) {
+	return s.change(ctx, http.MethodPost, p.path(id, "upgrade"), nil, opts)
+}
+
+// HandBack turns a target into the external file by which LINSTOR Gateway manages it.
+func (s *GatewayService) HandBack(ctx context.Context, p GatewayProtocol, id string, opts ...Option) (*Reply, error) {
+	return s.change(ctx, http.MethodPost, p.path(id, "hand-back"), nil, opts)
+}
+
+// Health tells which nodes could serve which kinds of targets.
+func (s *GatewayService) Health(ctx context.Context, opts ...Option) ([]v1.GatewayHealth, error) {
+	out, err := get[[]v1.GatewayHealth](ctx, s.c, "/api/v2/health", opts)
+	return out, gatewayError(err)
+}
+
 // PutVolume adds a volume to a target, or grows it.
 func (s *GatewayService) PutVolume(ctx context.Context, p GatewayProtocol, id string, v v1.GatewayVolume, opts ...Option) (*Reply, error) {
 	return s.change(ctx, http.MethodPut, p.path(id, strconv.Itoa(v.Number)), v, opts)

@@ -7,12 +7,12 @@ type GatewayTarget struct {
 	IQN  string `json:"iqn,omitempty"`
 	NQN  string `json:"nqn,omitempty"`
 	Name string `json:"name,omitempty"`
-	// ServiceIPs are addresses with the length of their prefix; the protocols other than
-	// iSCSI have one.
+	// ServiceIPs are addresses with the length of their prefix. NFS and NVMe/TCP have their first
+	// address in ServiceIP, and need ServiceIPs only for several.
 	ServiceIPs        []string `json:"service_ips,omitempty"`
 	ServiceIP         string   `json:"service_ip,omitempty"`
-	AllowedInitiators []string `json:"allowed_initiators,omitempty"`
-	AllowedIPs        []string `json:"allowed_ips,omitempty"`
+	AllowedInitiators []string `json:"allowed_initiators,omitzero"`
+	AllowedIPs        []string `json:"allowed_ips,omitzero"`
 	Username          string   `json:"username,omitempty"`
 	// Password is only for requests.
 	Password       string          `json:"password,omitempty"`
@@ -72,4 +72,13 @@ type GatewayError struct {
 	// Code is the text of the HTTP status.
 	Code    string `json:"code"`
 	Message string `json:"message"`
+}
+
+// GatewayHealth tells whether a node can serve targets of a kind.
+type GatewayHealth struct {
+	Node string `json:"node"`
+	// Server is iscsi, nvme-of, nfs or nfs-ganesha.
+	Server string `json:"server"`
+	// Problem is what the node lacks, with the correction; empty for nothing.
+	Problem string `json:"problem,omitempty"`
 }

@@ -19,7 +19,7 @@ const reactorCommand = "reactor"
 func reactor(st daemon.Streams, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	err := ctl.Run(ctx, ctl.Machine{Host: oshost.New(), Sleep: sleep, Out: st.Out, Err: st.Err}, args)
+	err := ctl.Run(ctx, ctl.Machine{Host: oshost.New(), Sleep: sleep, Edit: oshost.Edit, Out: st.Out, Err: st.Err}, args)
 	usage, isUsage := errors.AsType[*ctl.UsageError](err)
 	switch {
 	case err == nil:

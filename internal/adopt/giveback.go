@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/crypt"
+	"github.com/holdfast-storage/holdfast/internal/gateway"
 	"github.com/holdfast-storage/holdfast/internal/model"
 )
 
@@ -45,7 +46,12 @@ func GiveBack(w *model.World, was io.Reader, env Env, out io.Writer) ([]Finding,
 	if err != nil {
 		return nil, err
 	}
-	g := &giving{w: w, env: env, was: doc, rows: map[string][]row{}, props: map[string]map[string]string{}, index: map[string]map[string]row{}}
+	// LINSTOR keeps targets as external files. The change is never stored.
+	tx := w.Begin(model.Env{})
+	for t := range w.Targets.All {
+		gateway.HandBack(tx, t)
+	}
+	g := &giving{w: tx.World, env: env, was: doc, rows: map[string][]row{}, props: map[string]map[string]string{}, index: map[string]map[string]row{}}
 	for _, name := range slices.Concat(ownTables(), dependentTables()) {
 		g.rows[name] = []row{} // or the last object of a kind would come back after its deletion
 	}

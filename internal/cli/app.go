@@ -74,7 +74,7 @@ func (a *App) execute(ctx context.Context, words []string, globals *args.Values,
 		return a.fail(nil, err)
 	}
 	prog := a.Prog + " " + strings.Join(path, " ")
-	if cmd.Verbatim != nil {
+	if cmd.Verbatim != nil && (cmd.Remote == nil || !cmd.Remote(rest)) {
 		return a.fail(nil, cmd.Verbatim(ctx, &a.Env, rest))
 	}
 	if cmd.Run == nil {

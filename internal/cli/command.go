@@ -44,6 +44,8 @@ type Command struct {
 	// Verbatim commands have a grammar of their own and get their words as they are; Args
 	// and Run are not used.
 	Verbatim func(context.Context, *Env, []string) error
+	// Remote tells that the words of a Verbatim command are for Args and Run after all; nil for never.
+	Remote func(words []string) bool
 	// Local commands need no controller and never connect.
 	Local bool
 	// Transaction commands are allowed while resources are being collected.

@@ -74,7 +74,7 @@ func DefaultController() *Controller {
 		HTTP:          Listen{Enabled: true, Address: "::", Port: 3370},
 		HTTPS:         Listen{Address: "::", Port: 3371},
 		Gateway:       Listen{Address: "::", Port: 8337},
-		DB:            Database{Path: "/var/lib/holdfast/holdfast.db", CopyEvery: 24 * time.Hour, CopyKeep: 7},
+		DB:            Database{Path: ownFolder + databaseFile, CopyEvery: 24 * time.Hour, CopyKeep: 7},
 		Logging:       Logging{Level: "INFO", Format: "auto", Directory: "/var/log/holdfast-controller"},
 		GUI:           "/usr/share/linstor-server/ui",
 		Wait:          30 * time.Second,
@@ -102,6 +102,9 @@ func LoadController(in Input) (*Controller, error) {
 	}
 	if isUsage(err) {
 		return c, err
+	}
+	if !c.isSet("db.path") && in.Stat != nil {
+		c.DB.Path = defaultDatabase(in.Stat)
 	}
 	problems := Problems(nil).add(err)
 	return c, append(problems, append(c.check(), c.cross()...)...).orNil()

@@ -158,6 +158,11 @@ func (p *Placer) sweep(ctx context.Context, req link.FilesRequest, known map[str
 		if slices.ContainsFunc(req.Files, func(f link.ExternalFile) bool { return f.Path == file }) {
 			continue
 		}
+		if slices.Contains(req.Ceded, file) {
+			delete(known, file)
+			changed = true
+			continue
+		}
 		forget, err := p.remove(ctx, file, known[file])
 		if err != nil {
 			out.Files[file] = link.FileState{Allowed: p.allowed(file), Problem: err.Error()}

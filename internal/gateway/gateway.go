@@ -67,29 +67,60 @@ func (a agent) String() string {
 // they are not ready to be used.
 func File(t *model.Target, d *model.Definition, numbers []int) string {
 	dev := func(number int) string {
+		if own, _ := t.Volume(number); own.Device != "" {
+			return own.Device
+		}
 		v, _ := d.Volume(number)
 		return "/dev/drbd" + strconv.Itoa(v.Minor)
 	}
 	shown := *t
 	shown.Volumes = slices.DeleteFunc(slices.Clone(t.Volumes), func(v model.TargetVolume) bool { return !slices.Contains(numbers, v.Number) })
-	var agents []agent
 	targetAs := "Requires"
-	switch t.Kind {
-	case model.TargetISCSI:
-		agents = iscsi(&shown, dev)
-	case model.TargetNVMe:
-		agents = nvme(&shown, dev)
-	case model.TargetNFS:
-		agents, targetAs = nfs(&shown, dev), "BindsTo"
+	if t.Kind == model.TargetNFS {
+		targetAs = "BindsTo"
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n[[promoter]]\n\n[promoter.metadata]\n%s = 1\n\n[promoter.resources.%s]\n", snippet.GatewayKey, d.Name)
 	fmt.Fprintf(&b, "runner = \"systemd\"\nstop-services-on-exit = true\non-drbd-demote-failure = \"reboot-immediate\"\ntarget-as = %s\nstart = [\n", quoted(targetAs))
-	for _, a := range agents {
+	for _, a := range agents(&shown, dev) {
 		fmt.Fprintf(&b, "  %s,\n", quoted(a.String()))
 	}
 	b.WriteString("]\n")
 	return Sealed(t.ID, b.String())
+}
+
+func agents(t *model.Target, dev device) []agent {
+	switch t.Kind {
+	case model.TargetISCSI:
+		return iscsi(t, dev)
+	case model.TargetNVMe:
+		return nvme(t, dev)
+	}
+	return nfs(t, dev)
+}
+
+// Entries is the start list of a target without devices, for nodes to check before it exists.
+func Entries(t *model.Target) (out []string) {
+	for _, a := range agents(t, func(int) string { return "" }) {
+		out = append(out, a.String())
+	}
+	return out
+}
+
+// perAddress makes an agent for each address of an NFS or NVMe target. The name of the first agent has
+// no number, as in the files of LINSTOR Gateway.
+func perAddress(t *model.Target, build func(suffix, cidr string) agent) (out []agent) {
+	for i, cidr := range t.Addresses {
+		out = append(out, build(strings.TrimPrefix(strconv.Itoa(i), "0"), cidr))
+	}
+	return out
+}
+
+// network gives the agents that close a port, add the addresses and open the port again.
+func network(t *model.Target, port int) (blocks, addresses, unblocks []agent) {
+	return perAddress(t, func(n, cidr string) agent { return block("portblock"+n, cidr, port) }),
+		perAddress(t, func(n, cidr string) agent { return serviceIP("service_ip"+n, cidr) }),
+		perAddress(t, func(n, cidr string) agent { return unblock(t, "portunblock"+n, cidr, port) })
 }
 
 // quoted is a TOML string: no character of a value ends it.
@@ -115,19 +146,20 @@ const seal = "# Holdfast writes this file for target "
 
 // Sealed puts a line above a file's text that tells whether somebody has changed it.
 func Sealed(id, text string) string {
-	return seal + id + "; change the target instead. Seal: " + sum(text) + "\n" + text
+	return seal + id + "; change the target instead. Seal: " + Checksum(text) + "\n" + text
 }
 
 // Ours tells whether a file was written by Holdfast and has not been changed since.
 func Ours(content string) bool {
 	head, text, _ := strings.Cut(content, "\n")
-	return strings.HasPrefix(head, seal) && strings.HasSuffix(head, " "+sum(text))
+	return strings.HasPrefix(head, seal) && strings.HasSuffix(head, " "+Checksum(text))
 }
 
 // WasOurs tells whether a file was written by Holdfast, whatever it is now.
 func WasOurs(content string) bool { return strings.HasPrefix(content, seal) }
 
-func sum(text string) string {
+// Checksum identifies the content of a file.
+func Checksum(text string) string {
 	h := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(h[:12])
 }

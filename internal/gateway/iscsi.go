@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"crypto/md5"
 	"fmt"
 	"strconv"
@@ -35,7 +36,7 @@ func iscsi(t *model.Target, dev device) []agent {
 			continue
 		}
 		out = append(out, with(t, agent{"iSCSILogicalUnit", fmt.Sprintf("lu%d", v.Number), map[string]string{"target_iqn": t.ID,
-			"lun": strconv.Itoa(v.Number), "path": dev(v.Number), "product_id": v.Identity, "scsi_sn": v.Identity}}))
+			"lun": strconv.Itoa(v.Number), "path": dev(v.Number), "product_id": cmp.Or(v.Product, v.Identity), "scsi_sn": v.Identity}}))
 	}
 	for i, ip := range t.Addresses {
 		out = append(out, unblock(t, fmt.Sprintf("portunblock%d", i), ip, iscsiPort))

@@ -6,8 +6,9 @@ import (
 	"encoding/hex"
 	"fmt"
 	"hash/crc32"
-	"net/netip"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/model"
 )
@@ -52,13 +53,9 @@ func portID(id string) string { return strconv.Itoa(1 + int(crc32.ChecksumIEEE([
 
 func nvme(t *model.Target, dev device) []agent {
 	serial := sha256.Sum256([]byte(t.ID))
-	ip, _ := address(t.Addresses[0])
-	family := "ipv4"
-	if a, err := netip.ParseAddr(ip); err == nil && a.Is6() {
-		family = "ipv6"
-	}
-	out := []agent{block("portblock", t.Addresses[0], nvmePort), private(t, dev), serviceIP("service_ip", t.Addresses[0]),
-		{"nvmet-subsystem", "subsys", map[string]string{"nqn": t.ID, "serial": hex.EncodeToString(serial[:8])}}}
+	blocks, addresses, unblocks := network(t, nvmePort)
+	out := slices.Concat(blocks, []agent{private(t, dev)}, addresses,
+		[]agent{{"nvmet-subsystem", "subsys", map[string]string{"nqn": t.ID, "serial": hex.EncodeToString(serial[:8])}}})
 	for _, v := range t.Volumes {
 		if v.Number == 0 {
 			continue
@@ -66,6 +63,15 @@ func nvme(t *model.Target, dev device) []agent {
 		out = append(out, agent{"nvmet-namespace", fmt.Sprintf("ns_%d", v.Number), map[string]string{"nqn": t.ID, "namespace_id": strconv.Itoa(v.Number),
 			"backing_path": dev(v.Number), "uuid": v.Identity, "nguid": v.Identity}})
 	}
-	return append(out, agent{"nvmet-port", "port", map[string]string{"nqns": t.ID, "addr": ip, "type": "tcp", "addr_fam": family, "port_id": portID(t.ID)}},
-		unblock(t, "portunblock", t.Addresses[0], nvmePort))
+	ports := perAddress(t, func(n, cidr string) agent {
+		ip, _ := address(cidr)
+		family := "ipv4"
+		if strings.Contains(ip, ":") {
+			family = "ipv6"
+		}
+		// No NQN has a blank, so that a further port never has the number of a similar target's.
+		id := portID(strings.TrimSpace(t.ID + " " + n))
+		return agent{"nvmet-port", "port" + n, map[string]string{"nqns": t.ID, "addr": ip, "type": "tcp", "addr_fam": family, "port_id": id}}
+	})
+	return slices.Concat(out, ports, unblocks)
 }

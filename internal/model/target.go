@@ -34,6 +34,9 @@ type Target struct {
 	// Implementation is the kind of server, where the user has chosen one.
 	Implementation string         `json:",omitempty"`
 	Volumes        []TargetVolume `json:",omitempty"`
+	// Replaces is the checksum of the file of LINSTOR Gateway that the target was taken over from:
+	// the grant for nodes to overwrite that file.
+	Replaces string `json:",omitempty"`
 	// Stopped targets are not served on any node.
 	Stopped  bool       `json:",omitempty"`
 	Deleting *time.Time `json:",omitempty"`
@@ -47,6 +50,10 @@ type TargetVolume struct {
 	Ready bool `json:",omitempty"`
 	// Identity is what clients recognise the volume by; it never changes.
 	Identity string `json:",omitempty"`
+	// Device and Product are the device path and the SCSI product ID in a file that was taken over;
+	// empty for /dev/drbdMINOR and Identity.
+	Device  string `json:",omitempty"`
+	Product string `json:",omitempty"`
 	// FileSystem and Path are for NFS: what is on the volume and how the export is called.
 	FileSystem string `json:",omitempty"`
 	Path       string `json:",omitempty"`
@@ -76,4 +83,14 @@ func (tx *Tx) PutTarget(t *Target) {
 func (tx *Tx) DeleteTarget(kind TargetKind, id string) {
 	tx.Targets.m.Delete(Key(string(kind), id))
 	tx.record(kindTarget, Key(string(kind), id), nil)
+}
+
+// TargetOf finds the target that a resource definition belongs to.
+func (w *World) TargetOf(definition string) (*Target, bool) {
+	for t := range w.Targets.All {
+		if Key(t.Definition) == Key(definition) {
+			return t, true
+		}
+	}
+	return nil, false
 }

@@ -134,7 +134,7 @@ type zipper struct {
 }
 
 func compress(w http.ResponseWriter, r *http.Request) (http.ResponseWriter, func()) {
-	if !strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") || strings.HasPrefix(r.URL.Path, "/v1/events") ||
+	if !strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") || strings.HasPrefix(r.URL.Path, "/v1/events") || r.URL.Path == gatewayPath+"/events" ||
 		strings.HasSuffix(r.URL.Path, "/download") { // what is downloaded is compressed already
 		return w, func() {}
 	}

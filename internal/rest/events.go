@@ -66,12 +66,13 @@ type streams struct {
 	promotion map[*stream]bool
 	nodes     map[*stream]bool
 	audit     map[*stream]bool
+	targets   map[*stream]bool
 	ended     chan struct{}
 	end       sync.Once
 }
 
 func newStreams() *streams {
-	return &streams{promotion: map[*stream]bool{}, nodes: map[*stream]bool{}, audit: map[*stream]bool{}, ended: make(chan struct{})}
+	return &streams{promotion: map[*stream]bool{}, nodes: map[*stream]bool{}, audit: map[*stream]bool{}, targets: map[*stream]bool{}, ended: make(chan struct{})}
 }
 
 // EndStreams ends all streams of events, so that the server can stop.
@@ -85,6 +86,12 @@ func (h *streams) notice(old, now *model.World, t model.Touched) {
 	if len(h.promotion) > 0 {
 		events := promotions(old, now, t)
 		for s := range h.promotion {
+			s.add(events)
+		}
+	}
+	if len(h.targets) > 0 {
+		events := targetEvents(old, now)
+		for s := range h.targets {
 			s.add(events)
 		}
 	}

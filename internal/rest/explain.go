@@ -20,7 +20,7 @@ func (s *Server) explainResource(r *http.Request) (any, error) {
 	if !ok {
 		return nil, object.NotFound(v1.FailNotFoundResourceDefinition, show.DefinitionName(n), "RscDfn", n)
 	}
-	return explanation.Resource(w, d), nil
+	return append(explanation.Resource(w, d), s.explainTargetOf(w, d)...), nil
 }
 
 func (s *Server) explainNode(r *http.Request) (any, error) {

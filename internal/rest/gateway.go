@@ -21,6 +21,10 @@ const gatewayPath = "/api/v2"
 type Targets interface {
 	// Settle waits until a target is as it shall be; the error says what is in the way.
 	Settle(ctx context.Context, kind model.TargetKind, id string) error
+	// Check asks the nodes whether a change of a target can work; next is the state with the change.
+	Check(ctx context.Context, next *model.World, kind model.TargetKind, id string) error
+	// Health tells which nodes could serve which kinds of targets.
+	Health(ctx context.Context) []v1.GatewayHealth
 	// GiveUp deletes a target that has come to nothing.
 	GiveUp(ctx context.Context, kind model.TargetKind, id string) error
 	// Problems says by node why it does not serve a target.
@@ -41,6 +45,12 @@ func (s *Server) gateway() {
 			s.changeTarget(w, r, rt)
 		})
 	}
+	s.handle("GET "+gatewayPath+"/health", func(w http.ResponseWriter, r *http.Request) {
+		s.write(w, http.StatusOK, s.cfg.Targets.Health(r.Context()))
+	})
+	s.handle("GET "+gatewayPath+"/events", func(w http.ResponseWriter, r *http.Request) {
+		s.stream(w, r, s.streams.targets, allTargets)
+	})
 	s.handle("GET "+gatewayPath+"/status", func(w http.ResponseWriter, _ *http.Request) {
 		s.write(w, http.StatusOK, map[string]string{"status": "ok"})
 	})
@@ -96,6 +106,10 @@ func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt object.
 			}
 		}
 	}
+	if err := s.checkTarget(r, rt, *req, id); err != nil {
+		s.failTarget(w, r, err, http.StatusBadRequest)
+		return
+	}
 	if dryRun(r) {
 		s.preview(w, r, rt, req)
 		return
@@ -136,6 +150,23 @@ func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt object.
 	s.answerTarget(w, rt, req, id)
 }
 
+// checkTarget has the nodes judge a change before it is stored.
+func (s *Server) checkTarget(r *http.Request, rt object.Route, req object.Request, id string) error {
+	if rt.Method == http.MethodDelete && req.Bool("force", false) {
+		return nil
+	}
+	tx, err := s.cfg.Engine.Preview(actor(r), func(tx *model.Tx) error {
+		if _, err := rt.Write(tx, &req); err != nil {
+			return err
+		}
+		return mayChange(r, tx)
+	})
+	if err != nil {
+		return nil //nolint:nilerr // the change itself fails in the same way, and says more
+	}
+	return s.cfg.Targets.Check(r.Context(), tx.World, kindOf(rt), id)
+}
+
 // answerTarget shows the target, or an empty object where it is gone.
 func (s *Server) answerTarget(w http.ResponseWriter, rt object.Route, req *object.Request, id string) {
 	if rt.Success == http.StatusCreated {
@@ -144,14 +175,17 @@ func (s *Server) answerTarget(w http.ResponseWriter, rt object.Route, req *objec
 	req.Path["target"] = id
 	for _, get := range s.cfg.TargetRoutes {
 		// What GET shows of the same object is the answer to its change.
-		path := strings.TrimSuffix(strings.TrimSuffix(rt.Path, "/start"), "/stop")
-		if rt.Success == http.StatusCreated {
-			path += "/{target}"
+		path := rt.Path
+		if rt.Method == http.MethodPost {
+			path = "/" + string(kindOf(rt)) + "/{target}"
 		}
 		if get.Read == nil || get.Path != path || rt.Method == http.MethodDelete {
 			continue
 		}
 		if body, err := get.Read(s.cfg.Engine.World(), req); err == nil {
+			if shown, ok := body.(v1.GatewayTarget); ok {
+				s.explainTarget(kindOf(rt), &shown)
+			}
 			s.write(w, rt.Success, body)
 			return
 		}

@@ -42,7 +42,7 @@ func NewServices(m *Machine, where *Whereabouts) *Services {
 	m.Register("id", func(*Machine, run.Cmd) run.Result { return ok("0\n") })
 	m.Register("getent", func(*Machine, run.Cmd) run.Result { return ok("root:x:0:\n") })
 	for _, a := range []string{"Filesystem", "IPaddr2", "portblock", "iSCSITarget", "iSCSILogicalUnit", "nfsserver", "exportfs",
-		"nvmet-subsystem", "nvmet-namespace", "nvmet-port"} {
+		"nvmet-subsystem", "nvmet-namespace", "nvmet-port", "ganesha-nfs"} {
 		m.Register(agentFolder+a, s.agent)
 		m.do(func() {
 			m.files.mkdirAll(agentFolder)
@@ -50,6 +50,14 @@ func NewServices(m *Machine, where *Whereabouts) *Services {
 			_ = m.files.enter(agentFolder+a, m.files.newNode(agentFolder+a, 'f'))
 		})
 	}
+	m.do(func() {
+		// The agents' programs are only looked for.
+		const folder = "/usr/local/sbin/"
+		m.files.mkdirAll(folder)
+		for _, program := range []string{"iptables", "exportfs", "ganesha.nfsd"} {
+			_ = m.files.enter(folder+program, m.files.newNode(folder+program, 'f'))
+		}
+	})
 	m.OnPowerLoss(func() {
 		for name := range s.runs {
 			s.end(name)

@@ -41,6 +41,9 @@ contents:
   - dst: /etc/linstor
     type: dir
     file_info: {mode: 0755}
+  - dst: /var/lib/linstor
+    type: dir
+    file_info: {mode: 0700}
 scripts:
   postinstall: packaging/scripts/controller-postinstall.sh
   preremove: packaging/scripts/controller-preremove.sh

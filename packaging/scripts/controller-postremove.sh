@@ -6,5 +6,5 @@ if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload || true
 fi
 if [ "$1" = purge ] && [ -e /var/lib/holdfast ]; then
-	echo 'holdfast-controller: the database in /var/lib/holdfast is kept; remove it by hand if the cluster is gone.'
+	echo 'holdfast-controller: the database in /var/lib/linstor or /var/lib/holdfast is kept; remove it by hand if the cluster is gone.'
 fi

@@ -10,7 +10,7 @@ import (
 // goroutines, so that the same input always gives the same answer.
 func pure() []string {
 	return []string{"api/...", "internal/fault", "internal/crypt", "internal/drbd/...", "internal/kind", "internal/model/...", "internal/adopt", "internal/place", "internal/membership", "internal/desired", "internal/rules",
-		"internal/object/...", "internal/resource/...", "internal/flow/...", "internal/status/...", "internal/access", "internal/mask", "internal/promote", "internal/promote/snippet", "internal/web/page", "internal/layer", "internal/provider", "internal/store", "internal/run"}
+		"internal/object/...", "internal/resource/...", "internal/flow/...", "internal/status/...", "internal/access", "internal/mask", "internal/gateway", "internal/promote", "internal/promote/snippet", "internal/web/page", "internal/layer", "internal/provider", "internal/store", "internal/run"}
 }
 
 // outside are packages of the standard library that reach out of the process.

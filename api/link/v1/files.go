@@ -9,6 +9,8 @@ type FilesRequest struct {
 	// Files are all that the node shall have: what the satellite has written before and is not
 	// among them goes.
 	Files []ExternalFile `json:"files,omitempty"`
+	// Ceded are paths that belong to targets of the gateway by now: the files stay, and are forgotten.
+	Ceded []string `json:"ceded,omitempty"`
 	// Look only asks how these files are; nothing is written or removed.
 	Look bool `json:"look,omitempty"`
 }

@@ -29,15 +29,15 @@ func Main(version string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	prog := filepath.Base(os.Args[0])
-	commands := Commands()
+	commands, words := Commands(), os.Args[1:]
 	if prog == "linstor-gateway" {
-		commands = gateway.Protocols()
+		commands, words = gateway.Protocols(), gateway.Words(words)
 	}
 	app := &cli.App{
 		Prog: prog, Commands: commands, Env: environment(),
 		Version: prog + "-client " + version,
 	}
-	return app.Run(ctx, os.Args[1:])
+	return app.Run(ctx, words)
 }
 
 func environment() cli.Env {

@@ -18,19 +18,13 @@ func (p protocol) create() *cli.Command {
 			s.Opt("-r,--resource-group", "resource group of the volumes").Or("DfltRscGrp")
 			s.Flag("--gross", "sizes are those of the storage, with what replication needs of it")
 			s.Opt("--resource-timeout", "how long to wait for the target, such as 30s")
-			switch p.kind {
-			case client.GatewayISCSI:
-				s.Opt("-u,--username", "name that initiators log in with")
-				s.Opt("-p,--password", "password that initiators log in with; it is asked for if it is left out").Maybe().Secret()
-				s.Opt("--allowed-initiators", "initiators that may log in, separated by commas")
-				s.Opt("--implementation", "software that serves the target").Choose("iet", "tgt", "lio", "lio-t", "scst")
-			case client.GatewayNFS:
-				s.Opt("--export-path", "path of the export; one for each volume, separated by commas").Or("/")
-				s.Opt("--allowed-ips", "networks that may mount it, separated by commas")
+			p.accessOptions(s)
+			if p.kind == client.GatewayNFS {
+				s.Opt("-p,--export-path", "path of the export; one for each volume, separated by commas").Or("/")
 				s.Opt("-f,--filesystem", "file system of the volumes").Choose("ext4", "xfs")
 			}
 			s.Pos(p.id, "name of the new target")
-			s.Pos("service_ip", "address with the length of its prefix, such as 10.0.0.99/24")
+			s.Pos("service_ip", addressHelp)
 			s.Pos("size", "size of each volume, such as 10G").Many()
 		},
 		Run: p.runCreate,
@@ -38,7 +32,11 @@ func (p protocol) create() *cli.Command {
 }
 
 func (p protocol) runCreate(ctx context.Context, c *cli.Call) error {
-	t := v1.GatewayTarget{ResourceGroup: c.V.Str("resource-group"), GrossSize: c.V.Bool("gross"), Implementation: c.V.Str("implementation")}
+	t, err := p.access(c, c.V.Str("service_ip"))
+	if err != nil {
+		return err
+	}
+	t.ResourceGroup, t.GrossSize = c.V.Str("resource-group"), c.V.Bool("gross")
 	if text := c.V.Str("resource-timeout"); text != "" {
 		wait, err := time.ParseDuration(text)
 		if err != nil {
@@ -46,20 +44,7 @@ func (p protocol) runCreate(ctx context.Context, c *cli.Call) error {
 		}
 		t.ResourceTimeout = int64(wait)
 	}
-	id, address := c.V.Str(p.id), c.V.Str("service_ip")
-	switch p.kind {
-	case client.GatewayISCSI:
-		t.IQN, t.ServiceIPs, t.AllowedInitiators, t.Username = id, words(address), words(c.V.Str("allowed-initiators")), c.V.Str("username")
-		var err error
-		if t.Password, _, err = c.Secret("password", "Password of the initiators: "); err != nil {
-			return err
-		}
-	case client.GatewayNFS:
-		t.Name, t.ServiceIP, t.AllowedIPs = id, address, words(c.V.Str("allowed-ips"))
-	case client.GatewayNVMe:
-		t.NQN, t.ServiceIP = id, address
-	}
-	var err error
+	id := c.V.Str(p.id)
 	if t.Volumes, err = p.volumes(c); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ package gateway
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,7 +27,8 @@ func Protocols() []*cli.Command {
 	out := []*cli.Command{checkHealth()}
 	for _, p := range protocols {
 		sub := []*cli.Command{p.list(), p.create(), p.remove(), p.move("start", "Has targets served again.", (*client.GatewayService).Start),
-			p.move("stop", "Ends the service of targets and keeps their data.", (*client.GatewayService).Stop), p.putVolume(), p.deleteVolume()}
+			p.move("stop", "Ends the service of targets and keeps their data.", (*client.GatewayService).Stop), p.putVolume(), p.deleteVolume(), p.modify(), p.upgrade(),
+			p.move("hand-back", "Leaves targets to LINSTOR Gateway, as external files.", (*client.GatewayService).HandBack)}
 		out = append(out, &cli.Command{Name: p.name, Short: p.short, Sub: sub})
 	}
 	return out
@@ -77,7 +79,7 @@ func (p protocol) show(c *cli.Call, list []v1.GatewayTarget) error {
 			g.Status = &v1.GatewayStatus{}
 		}
 		addresses := g.ServiceIPs
-		if g.ServiceIP != "" {
+		if len(addresses) == 0 {
 			addresses = []string{g.ServiceIP}
 		}
 		for _, v := range g.Volumes {
@@ -135,12 +137,20 @@ func problems(c *cli.Call, list []v1.GatewayTarget) int {
 func checkHealth() *cli.Command {
 	return &cli.Command{
 		Name: "check-health", Short: "Tells whether all targets can be served, and what is in the way.",
+		Args: func(s *args.Spec) {
+			s.Opt("-m,--mode", "agent also checks the programs and kernel modules of all nodes").Choose("agent", "server", "client").Or("agent")
+		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
 			targets, bad := 0, 0
+			if c.V.Str("mode") == "agent" {
+				if bad, err = checkNodes(ctx, c, api); err != nil {
+					return err
+				}
+			}
 			for _, p := range protocols {
 				list, err := api.Gateway.List(ctx, p.kind)
 				if err != nil {
@@ -162,6 +172,20 @@ func checkHealth() *cli.Command {
 			return nil
 		},
 	}
+}
+
+// checkNodes prints what nodes lack, and counts the nodes that can serve no kind of target.
+func checkNodes(ctx context.Context, c *cli.Call, api *client.Client) (int, error) {
+	list, err := api.Gateway.Health(ctx)
+	nodes, able := map[string]bool{}, map[string]bool{}
+	for _, h := range list {
+		if nodes[h.Node] = true; h.Problem == "" {
+			able[h.Node] = true
+			continue
+		}
+		c.Printf("%s cannot serve %s: %s\n", h.Node, h.Server, h.Problem)
+	}
+	return len(nodes) - len(able), err
 }
 
 // each makes a change to each of the targets that are named.
@@ -198,6 +222,10 @@ func (p protocol) answer(c *cli.Call, r *client.Reply, err error, id, done strin
 		return c.PrintJSON(r.Raw)
 	default:
 		c.Printf("%s target '%s' %s.\n", p.name, id, done)
+		var now v1.GatewayTarget
+		if json.Unmarshal(r.Raw, &now) == nil {
+			problems(c, []v1.GatewayTarget{now})
+		}
 	}
 	return nil
 }
@@ -218,11 +246,14 @@ func (p protocol) remove() *cli.Command {
 	return &cli.Command{
 		Name: "delete", Aliases: []string{"d"}, Short: "Deletes targets with all their data.",
 		Args: func(s *args.Spec) {
-			s.Flag("-f,--force", "accepted for scripts: nothing is asked")
+			s.Flag("-f,--force", "also while clients are connected")
 			p.ids(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return p.each(ctx, c, "deleted", func(g *client.GatewayService, id string, o ...client.Option) (*client.Reply, error) {
+				if c.V.Bool("force") {
+					o = append(o, client.Query("force", "true"))
+				}
 				return g.Delete(ctx, p.kind, id, o...)
 			})
 		},
@@ -233,8 +264,29 @@ type step func(*client.GatewayService, context.Context, client.GatewayProtocol, 
 
 func (p protocol) move(name, short string, f step) *cli.Command {
 	return &cli.Command{Name: name, Short: short, Args: p.ids, Run: func(ctx context.Context, c *cli.Call) error {
-		return p.each(ctx, c, map[string]string{"start": "started", "stop": "stopped"}[name], func(g *client.GatewayService, id string, o ...client.Option) (*client.Reply, error) {
+		return p.each(ctx, c, map[string]string{"start": "started", "stop": "stopped", "upgrade": "taken over", "hand-back": "handed back"}[name], func(g *client.GatewayService, id string, o ...client.Option) (*client.Reply, error) {
 			return f(g, ctx, p.kind, id, o...)
 		})
 	}}
+}
+
+func (p protocol) upgrade() *cli.Command {
+	cmd := p.move("upgrade", "Takes targets of LINSTOR Gateway over, with the identities that their clients know.", (*client.GatewayService).Upgrade)
+	cmd.Args = func(s *args.Spec) {
+		s.Flag("-y,--yes", "accepted for scripts: nothing is asked")
+		p.ids(s)
+	}
+	return cmd
+}
+
+// Words translates linstor-gateway's option -c, --connect at the beginning of a command line.
+func Words(words []string) []string {
+	if len(words) == 0 {
+		return words
+	}
+	name, _, _ := strings.Cut(words[0], "=")
+	if name != "-c" && name != "--connect" {
+		return words
+	}
+	return append([]string{"--controllers" + strings.TrimPrefix(words[0], name)}, words[1:]...)
 }

@@ -1,17 +1,86 @@
-// Package reactor holds the commands about services that follow their data. They work on
-// the machine where they are called, with the grammar of drbd-reactorctl.
+// Package reactor holds the commands about services that follow their data, with the grammar of
+// drbd-reactorctl. They work on the machine where they are called, or with --nodes through the controller.
 package reactor
 
 import (
 	"context"
+	"encoding/json"
+	"slices"
+	"strings"
 
+	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
+	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
 // Command is the object reactor.
 func Command() *cli.Command {
-	return &cli.Command{Name: "reactor", Short: "Shows and moves the services of this host that follow their data.", Local: true,
+	return &cli.Command{Name: "reactor", Short: "Shows and moves services that follow their data: on this host, or with --nodes through the controller.",
 		Verbatim: func(ctx context.Context, env *cli.Env, words []string) error {
 			return env.Satellite(ctx, append([]string{"reactor"}, words...))
-		}}
+		},
+		Remote: func(words []string) bool {
+			return slices.ContainsFunc(words, func(w string) bool { return w == "--nodes" || strings.HasPrefix(w, "--nodes=") })
+		},
+		Args: func(s *args.Spec) {
+			s.Opt("--nodes", "nodes to run the command on, separated by commas")
+			s.Flag("--now", "with disable: stop the services too")
+			s.Flag("--json", "print the answers of the nodes as JSON")
+			s.Pos("command", "what to do; 'reactor help' has the further commands for this host").Choose("status", "evict", "enable", "disable", "restart")
+			s.Pos("config", "name of a file in /etc/drbd-reactor.d").Maybe()
+		},
+		Run: remote}
+}
+
+func remote(ctx context.Context, c *cli.Call) error {
+	verb, config, nodes := c.V.Str("command"), c.V.Str("config"), strings.Split(c.V.Str("nodes"), ",")
+	if c.G.DryRun && verb != "status" {
+		c.Printf("Would run 'reactor %s %s' on %s.\n", verb, config, strings.Join(nodes, ", "))
+		return nil
+	}
+	api, err := c.API()
+	if err != nil {
+		return err
+	}
+	var answers []v1.ReactorExecResponse
+	if verb == "status" || verb == "evict" {
+		answers, err = api.Nodes.Reactor(ctx, verb, v1.ReactorExecRequest{Nodes: nodes, Resource: config, Wait: true})
+	} else {
+		answers, err = api.Nodes.ReactorPlugin(ctx, verb, v1.ReactorPluginRequest{Nodes: nodes, Config: config, Now: c.V.Bool("now")})
+	}
+	if err != nil {
+		return err
+	}
+	if c.G.Machine || c.V.Bool("json") {
+		err = json.NewEncoder(c.Env.Out).Encode(answers)
+	} else {
+		printAnswers(c, answers)
+	}
+	if slices.ContainsFunc(answers, func(a v1.ReactorExecResponse) bool { return a.ExitCode != 0 }) {
+		return cli.Exitf(cli.ExitUnknown, "")
+	}
+	return err
+}
+
+// printAnswers prints each line with its node, and the JSON of a status as a line for each resource.
+func printAnswers(c *cli.Call, answers []v1.ReactorExecResponse) {
+	for _, a := range answers {
+		var status struct {
+			Promoter []struct {
+				Resource string `json:"drbd_resource"`
+				Path     string `json:"path"`
+				Primary  string `json:"primary_on"`
+				Status   string `json:"status"`
+			} `json:"promoter"`
+		}
+		if json.Unmarshal([]byte(a.StdoutUtf8), &status) == nil {
+			a.StdoutUtf8 = ""
+		}
+		for _, p := range status.Promoter {
+			c.Printf("%s: %s is %s here, Primary on %s (%s)\n", a.Node, p.Resource, p.Status, p.Primary, p.Path)
+		}
+		for line := range strings.Lines(a.StdoutUtf8 + a.StderrUtf8) {
+			c.Printf("%s: %s\n", a.Node, strings.TrimSpace(line))
+		}
+	}
 }

@@ -15,6 +15,7 @@ import (
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/engine"
+	"github.com/holdfast-storage/holdfast/internal/gateway"
 	"github.com/holdfast-storage/holdfast/internal/link"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/object/file"
@@ -129,7 +130,7 @@ func (k *Keeper) tell(ctx context.Context, name, session string, peer link.Peer,
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
-	answer, err := peer.Files(ctx, wire.FilesRequest{Fence: k.cfg.Fence(), Files: files})
+	answer, err := peer.Files(ctx, wire.FilesRequest{Fence: k.cfg.Fence(), Files: files, Ceded: ceded(k.cfg.Engine.World())})
 	wrong := map[string]string{}
 	for path, s := range answer.Files {
 		if s.Problem != "" {
@@ -149,6 +150,14 @@ func (k *Keeper) tell(ctx context.Context, name, session string, peer link.Peer,
 		}
 	}
 	n.session, n.told, n.at, n.wrong = session, sum, time.Now(), wrong
+}
+
+// ceded are the files of targets: removing the external file that a target was made from would stop the target.
+func ceded(w *model.World) (paths []string) {
+	for t := range w.Targets.All {
+		paths = append(paths, gateway.Path(t))
+	}
+	return paths
 }
 
 // warnings tells what is in the way, by file and node.

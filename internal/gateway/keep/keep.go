@@ -122,7 +122,11 @@ func (k *Keeper) store(ctx context.Context) {
 
 // request is what a node shall have.
 func request(w *model.World, name string) (req wire.ServicesRequest) {
+	req.Replaces = map[string]string{}
 	for t := range w.Targets.All {
+		if t.Replaces != "" {
+			req.Replaces[gateway.Path(t)] = t.Replaces
+		}
 		text, gone := target.FileOn(w, t, name)
 		switch {
 		case gone:

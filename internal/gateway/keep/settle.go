@@ -59,6 +59,9 @@ func (k *Keeper) unsettled(t *model.Target, why string) error {
 	case t.Stopped:
 		what = "has not stopped yet"
 	}
+	if on := target.Active(k.cfg.Engine.World(), t); on != "" && !t.Serves() {
+		why += "; node '" + on + "' still uses its resource, and the log of that satellite says which service does not stop"
+	}
 	problems := k.Problems(t)
 	for _, n := range nodesOf(problems) {
 		why += "; on node '" + n + "': " + strings.TrimSuffix(problems[n], ".")

@@ -206,6 +206,11 @@ func Remove(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if !ok {
 		return []v1.ApiCallRc{object.Missing(show.DefinitionName(n), "RscDfn", n)}, nil
 	}
+	if t, ok := tx.TargetOf(d.Name); ok && t.Deleting == nil {
+		// The target would export, and later delete, the next resource of this name.
+		return nil, fault.New(v1.FailInUse, "Resource definition '%s' belongs to a target.", d.Name).
+			Because("it holds the data of the %s target '%s'", t.Kind, t.ID).Fix("Delete the target with 'holdfast gateway'.").Ref("RscDfn", d.Name)
+	}
 	for s := range tx.Snapshots.Under(d.Name) {
 		f := fault.New(v1.FailExistsSnapshotDefinition, "Resource definition '%s' has snapshots.", d.Name).Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 		if s.Deleting != nil {

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"path"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
+	"github.com/holdfast-storage/holdfast/internal/gateway"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/model/name"
 )
@@ -64,7 +66,10 @@ func (p protocol) fill(w *model.World, t *model.Target, in *v1.GatewayTarget) er
 		return err
 	}
 	field, list := "service_ips", in.ServiceIPs
-	if p.kind != model.TargetISCSI {
+	if in.ServiceIP != "" && len(list) > 0 && in.ServiceIP != list[0] {
+		return invalid("service_ip", "it is not the first address of service_ips", "Give only one of the two fields.")
+	}
+	if p.kind != model.TargetISCSI && len(list) == 0 {
 		field, list = "service_ip", nil
 		if in.ServiceIP != "" {
 			list = []string{in.ServiceIP}
@@ -96,7 +101,7 @@ func (p protocol) fill(w *model.World, t *model.Target, in *v1.GatewayTarget) er
 			return invalid(field, "it has characters that target software misreads, or begins with a dash", "Use letters, digits and . _ : @ %% + = , / ^ -")
 		}
 	}
-	return p.implementation(t, in.Implementation)
+	return p.implementation(w, t, in.Implementation)
 }
 
 // foreign refuses fields that belong to another protocol: they would have no effect.
@@ -108,7 +113,7 @@ func (p protocol) foreign(in *v1.GatewayTarget) error {
 		fits  bool
 	}{
 		{"iqn", in.IQN != "", iscsi}, {"nqn", in.NQN != "", p.kind == model.TargetNVMe}, {"name", in.Name != "", nfs},
-		{"service_ips", len(in.ServiceIPs) > 0, iscsi}, {"service_ip", in.ServiceIP != "", !iscsi},
+		{"service_ip", in.ServiceIP != "", !iscsi},
 		{"allowed_initiators", len(in.AllowedInitiators) > 0, iscsi}, {"allowed_ips", len(in.AllowedIPs) > 0, nfs},
 		{"username", in.Username != "", iscsi}, {"password", in.Password != "", iscsi},
 	} {
@@ -132,7 +137,7 @@ func free(w *model.World, t *model.Target, field, text string) (string, error) {
 			}
 		}
 	}
-	for o := range w.Targets.All {
+	for _, o := range all(w) {
 		if o.Kind == t.Kind && o.ID == t.ID {
 			continue
 		}
@@ -163,10 +168,36 @@ func (p protocol) clients(t *model.Target, in *v1.GatewayTarget) error {
 	return nil
 }
 
-func (p protocol) implementation(t *model.Target, wanted string) error {
-	known := map[model.TargetKind][]string{model.TargetISCSI: {"iet", "tgt", "lio", "lio-t", "scst"}, model.TargetNFS: {"kernel"}}[p.kind]
+func (p protocol) implementation(w *model.World, t *model.Target, wanted string) error {
+	known := map[model.TargetKind][]string{model.TargetISCSI: {"iet", "tgt", "lio", "lio-t", "scst"}, model.TargetNFS: {"kernel", gateway.Ganesha}}[p.kind]
 	if wanted != "" && !slices.Contains(known, wanted) {
 		return invalid("implementation", fmt.Sprintf("'%s' is not known", wanted), "Leave it out, or use one of: %s.", strings.Join(known, ", "))
+	}
+	if p.kind == model.TargetNFS {
+		return nfsServer(w, t, wanted)
+	}
+	t.Implementation = wanted
+	return nil
+}
+
+// nfsServer chooses the NFS server. The kernel's listens on all addresses of a node, and so excludes
+// every other NFS target.
+func nfsServer(w *model.World, t *model.Target, wanted string) error {
+	exists := len(t.Volumes) > 0
+	if exists && !t.Stopped && (wanted == gateway.Ganesha) != (t.Implementation == gateway.Ganesha) {
+		return invalid("implementation", "the file handles of clients are not valid with a different server", "Unmount the exports on all clients and stop the target first.")
+	}
+	for _, o := range all(w) {
+		if o.Kind != model.TargetNFS || o.ID == t.ID || o.Fault != nil {
+			continue
+		}
+		if wanted = cmp.Or(wanted, o.Implementation); wanted != gateway.Ganesha || o.Implementation != gateway.Ganesha {
+			return invalid("implementation", "the kernel's NFS server allows no second NFS target, and the "+Inline(o.Kind, o.ID)+" exists",
+				"Give all NFS targets the implementation ganesha, or add a volume and an address to '%s'.", o.ID)
+		}
+	}
+	if wanted == gateway.Ganesha && len(t.Addresses) > 1 {
+		return invalid("service_ips", "NFS-Ganesha listens on a single address", "Make a target for each address.")
 	}
 	t.Implementation = wanted
 	return nil

@@ -87,22 +87,14 @@ func set(w *model.World, group, key string) bool {
 	return w.Props()[key] != ""
 }
 
-// unused refuses a name that is taken, and a second NFS server on the same nodes.
+// unused refuses a name that is taken.
 func (p protocol) unused(w *model.World, id string) error {
-	if t, ok := w.Targets.Get(string(p.kind), id); ok {
+	if t, err := Find(w, p.kind, id); err == nil {
 		f := object.Exists(v1.FailExistsResourceDefinition, Inline(p.kind, id))
 		if t.Deleting != nil {
 			return f.Because("it is still being deleted").Fix("Wait until it is gone.")
 		}
 		return f
-	}
-	if p.kind != model.TargetNFS {
-		return nil
-	}
-	for t := range w.Targets.Under(string(model.TargetNFS)) {
-		return fault.New(v1.FailInUse, "There cannot be another NFS target.").
-			Because("a node's kernel has one NFS server, and it belongs to the %s", Inline(t.Kind, t.ID)).
-			Fix("Add a volume to that target: it has a path of its own.")
 	}
 	return nil
 }
@@ -157,11 +149,8 @@ func (p protocol) modify(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error
 	}
 	return p.change(tx, r, func(t *model.Target) error {
 		// What is not given stays.
-		if len(in.ServiceIPs) == 0 && p.kind == model.TargetISCSI {
+		if len(in.ServiceIPs) == 0 && in.ServiceIP == "" {
 			in.ServiceIPs = t.Addresses
-		}
-		if in.ServiceIP == "" && p.kind != model.TargetISCSI {
-			in.ServiceIP = t.Addresses[0]
 		}
 		if in.AllowedInitiators == nil && p.kind == model.TargetISCSI {
 			in.AllowedInitiators = t.Allowed

@@ -18,9 +18,15 @@ func Show(w *model.World, t *model.Target) v1.GatewayTarget {
 	case model.TargetISCSI:
 		out.IQN, out.ServiceIPs, out.AllowedInitiators = t.ID, t.Addresses, t.Allowed
 	case model.TargetNVMe:
-		out.NQN, out.ServiceIP = t.ID, t.Addresses[0]
+		out.NQN = t.ID
 	case model.TargetNFS:
-		out.Name, out.ServiceIP, out.AllowedIPs = t.ID, t.Addresses[0], t.Allowed
+		out.Name, out.AllowedIPs = t.ID, t.Allowed
+	}
+	if t.Kind != model.TargetISCSI && len(t.Addresses) > 0 {
+		out.ServiceIP = t.Addresses[0]
+	}
+	if len(t.Addresses) > 1 {
+		out.ServiceIPs = t.Addresses
 	}
 	d, _ := w.Definitions.Get(t.Definition)
 	if d != nil {
@@ -125,12 +131,7 @@ func FileOn(w *model.World, t *model.Target, node string) (text string, gone boo
 	if !known || !placed || !t.Serves() || r.Deleting != nil || r.Inactive || d.Deleting != nil {
 		return "", true
 	}
-	var ready []int
-	for _, v := range t.Volumes {
-		if vd, ok := d.Volume(v.Number); ok && vd.Deleting == nil && v.Ready {
-			ready = append(ready, v.Number)
-		}
-	}
+	ready := gateway.Ready(t, d)
 	if !slices.Contains(ready, 0) {
 		return "", false
 	}

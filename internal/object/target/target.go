@@ -30,6 +30,8 @@ func Routes() (out []object.Route) {
 			object.Route{Method: "DELETE", Path: path + "/{target}", Mask: mask | v1.MaskDelete, Write: k.remove},
 			object.Route{Method: "POST", Path: path + "/{target}/start", Mask: mask | v1.MaskModify, Write: k.start},
 			object.Route{Method: "POST", Path: path + "/{target}/stop", Mask: mask | v1.MaskModify, Write: k.stop},
+			object.Route{Method: "POST", Path: path + "/{target}/upgrade", Mask: mask | v1.MaskModify, Write: k.upgrade},
+			object.Route{Method: "POST", Path: path + "/{target}/hand-back", Mask: mask | v1.MaskModify, Write: k.handBack, Files: true},
 			object.Route{Method: "GET", Path: path + "/{target}/{volume}", Read: k.getVolume},
 			object.Route{Method: "PUT", Path: path + "/{target}/{volume}", Mask: mask | v1.MaskModify, Body: object.New[v1.GatewayVolume], Write: k.putVolume},
 			object.Route{Method: "DELETE", Path: path + "/{target}/{volume}", Mask: mask | v1.MaskModify, Write: k.removeVolume})
@@ -45,37 +47,30 @@ func of(kind model.TargetKind) protocol { return protocol{kind} }
 // Inline is what messages call a target.
 func Inline(kind model.TargetKind, id string) string { return string(kind) + " target '" + id + "'" }
 
-func (p protocol) find(w *model.World, r *object.Request) (*model.Target, error) {
-	id := r.Param("target")
-	t, ok := w.Targets.Get(string(p.kind), id)
-	if !ok {
-		return nil, object.NotFound(v1.FailNotFoundResourceDefinition, Inline(p.kind, id))
-	}
-	return t, nil
-}
-
 func (p protocol) list(w *model.World, _ *object.Request) (any, error) {
 	out := []v1.GatewayTarget{}
-	for t := range w.Targets.Under(string(p.kind)) {
-		out = append(out, Show(w, t))
+	for _, t := range all(w) {
+		if t.Kind == p.kind {
+			out = append(out, showExternal(w, t))
+		}
 	}
 	return out, nil
 }
 
 func (p protocol) get(w *model.World, r *object.Request) (any, error) {
-	t, err := p.find(w, r)
+	t, err := Find(w, p.kind, r.Param("target"))
 	if err != nil {
 		return nil, err
 	}
-	return Show(w, t), nil
+	return showExternal(w, t), nil
 }
 
 func (p protocol) getVolume(w *model.World, r *object.Request) (any, error) {
-	t, err := p.find(w, r)
+	t, err := Find(w, p.kind, r.Param("target"))
 	if err != nil {
 		return nil, err
 	}
-	shown := Show(w, t)
+	shown := showExternal(w, t)
 	for i, v := range shown.Volumes {
 		if strconv.Itoa(v.Number) == r.Param("volume") {
 			return v1.GatewayVolumeAnswer{Volume: v, Status: shown.Status.Volumes[i]}, nil
@@ -86,7 +81,7 @@ func (p protocol) getVolume(w *model.World, r *object.Request) (any, error) {
 
 // change stores a changed copy of a target that is not being deleted.
 func (p protocol) change(tx *model.Tx, r *object.Request, f func(*model.Target) error) ([]v1.ApiCallRc, error) {
-	t, err := p.find(tx.World, r)
+	t, err := p.own(tx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -113,9 +108,12 @@ func (p protocol) stop(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) 
 
 // remove marks a target for deletion; see Finish.
 func (p protocol) remove(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
-	t, ok := tx.Targets.Get(string(p.kind), r.Param("target"))
-	if !ok {
+	t, err := p.own(tx, r)
+	if f, ok := fault.As(err); ok && f.Code == v1.FailNotFoundResourceDefinition {
 		return []v1.ApiCallRc{object.Missing(Inline(p.kind, r.Param("target")))}, nil
+	}
+	if err != nil {
+		return nil, err
 	}
 	for s := range tx.Snapshots.Under(t.Definition) {
 		return nil, fault.New(v1.FailExistsSnapshotDefinition, "The %s has snapshots.", Inline(p.kind, t.ID)).

@@ -6,6 +6,7 @@ package address
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -91,4 +92,26 @@ func reaches(ctx context.Context, h run.Host, ip string) (string, error) {
 		return f[at+1], nil
 	}
 	return "", fmt.Errorf("no interface of this node is in the network of %s", ip)
+}
+
+// OnLink returns an error where an address is outside all networks of the node.
+func OnLink(ctx context.Context, h run.Host, ip netip.Addr) error {
+	if _, err := reaches(ctx, h, ip.String()); err != nil && !run.NotInstalled(err) {
+		return fmt.Errorf("address %s cannot be served (%w); choose an address from a network of the nodes", ip, err)
+	}
+	return nil
+}
+
+// Answers tells whether a host is seen to have an address. A host that drops pings still answers ARP
+// and neighbour discovery.
+func Answers(ctx context.Context, h run.Host, ip netip.Addr) bool {
+	// The table may remember a target that was just deleted.
+	if _, err := h.Run(ctx, run.Command("ip", "neighbour", "flush", "to", ip.String())); err != nil {
+		return false
+	}
+	if _, err := run.Must(ctx, h, run.Command("ping", "-c", "1", "-W", "1", ip.String())); err == nil {
+		return true
+	}
+	r, err := run.Must(ctx, h, run.Command("ip", "neighbour", "show", "to", ip.String()))
+	return err == nil && strings.Contains(string(r.Stdout), "REACHABLE")
 }

@@ -1,7 +1,7 @@
 // Package ctl is what users do with the services of their node: look at them, move them
 // away, switch their configuration files on and off. Its grammar is that of drbd-reactorctl.
 //
-// Invariant: it starts and stops nothing itself. It changes files, which the satellite
+// Invariant: but for start-until it starts and stops nothing itself. It changes files, which the satellite
 // follows, and waits until that has acted. Where drbd-reactor works on the node it passes
 // the command on to drbd-reactorctl.
 package ctl
@@ -32,9 +32,13 @@ A CONFIG is the name of a file in /etc/drbd-reactor.d, with or without .toml; no
   cat                               print the files
   enable, disable [--now]           follow the files, or no longer; --now stops their services
   restart [--with-targets]          read the files again; with targets, start the services anew
+  edit [-t TYPE] CONFIG             change or make a file in $EDITOR; a file with a mistake is not stored
+  start-until UNIT|NUMBER CONFIG    start the first services of a disabled file, for debugging
   rm [--force]                      remove files
   evict [--delay SECONDS] [--force] [--keep-masked | --unmask]
                                     let another node take the services over
+
+With --nodes A,B the commands status, evict, enable, disable and restart go to these nodes through the controller.
 `
 
 // UsageError is a command line that nobody can obey.
@@ -52,6 +56,8 @@ type Machine struct {
 	// Sleep waits, or until the context ends.
 	Sleep    func(context.Context, time.Duration)
 	Out, Err io.Writer
+	// Edit lets the user change a file; nil without a terminal.
+	Edit func(ctx context.Context, file string) error
 }
 
 type call struct {
@@ -61,6 +67,10 @@ type call struct {
 	json, verbose, now, targets, force, keep, unmask, disabled bool
 	delay                                                      int
 	resources                                                  []string
+	// until is the last entry to start, by name or number.
+	until string
+	// plugin is the section that a new file begins with.
+	plugin string
 	// names are the files that were asked for; given tells whether any were.
 	files []file
 	given bool
@@ -76,15 +86,21 @@ func Run(ctx context.Context, m Machine, args []string) error {
 		return nil
 	}
 	verbs := map[string]func(*call) error{"ls": (*call).list, "status": (*call).status, "cat": (*call).cat, "enable": (*call).enable,
-		"disable": (*call).disable, "restart": (*call).restart, "rm": (*call).remove, "evict": (*call).evict}
+		"disable": (*call).disable, "restart": (*call).restart, "rm": (*call).remove, "evict": (*call).evict, "start-until": (*call).startUntil}
 	do, known := verbs[args[0]]
-	if !known {
+	if !known && args[0] != "edit" {
 		return &UsageError{fmt.Sprintf("there is no command %q\n%s", args[0], Usage)}
 	}
 	c := &call{Machine: m, ctx: ctx}
 	names, err := c.parse(args[0], args[1:])
 	if err != nil {
 		return err
+	}
+	if args[0] == "edit" {
+		return c.edit(names)
+	}
+	if args[0] == "start-until" && len(names) > 0 {
+		c.until, names = names[0], names[1:]
 	}
 	if reactor, err := tend.ReactorWorks(ctx, m.Host); err != nil {
 		return err
@@ -113,6 +129,10 @@ func (c *call) parse(verb string, args []string) (names []string, err error) {
 		f.BoolVar(&c.now, "now", false, "")
 	case "restart":
 		f.BoolVar(&c.targets, "with-targets", false, "")
+	case "edit":
+		f.StringVar(&c.plugin, "type", "promoter", "")
+		f.StringVar(&c.plugin, "t", "promoter", "")
+		fallthrough
 	case "rm":
 		f.BoolVar(&c.force, "force", false, "")
 		f.BoolVar(&c.force, "f", false, "")

@@ -43,6 +43,9 @@ func (c *call) list() error {
 			}
 			fmt.Fprintln(c.Out)
 		}
+		for _, e := range s.Exporters {
+			fmt.Fprintf(c.Out, "- Prometheus: %s%s\n", e.Address, state(f))
+		}
 		for _, name := range s.Others {
 			fmt.Fprintf(c.Out, "- %s: only drbd-reactor itself does this\n", name)
 		}

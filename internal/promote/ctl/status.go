@@ -8,17 +8,18 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/promote"
+	"github.com/holdfast-storage/holdfast/internal/promote/snippet"
 	"github.com/holdfast-storage/holdfast/internal/promote/tend"
 )
 
 // report is the JSON of drbd-reactorctl's status.
 type report struct {
-	Promoter []promoterStatus `json:"promoter"`
+	Promoter   []promoterStatus   `json:"promoter"`
+	Prometheus []snippet.Exporter `json:"prometheus"`
 	// The satellite has none of the other plugins.
-	Prometheus []any `json:"prometheus"`
-	Debugger   []any `json:"debugger"`
-	UMH        []any `json:"umh"`
-	AgentX     []any `json:"agentx"`
+	Debugger []any `json:"debugger"`
+	UMH      []any `json:"umh"`
+	AgentX   []any `json:"agentx"`
 }
 
 type promoterStatus struct {
@@ -59,7 +60,7 @@ func (c *call) primary(resource string) string {
 }
 
 func (c *call) status() error {
-	out := report{Promoter: []promoterStatus{}, Prometheus: []any{}, Debugger: []any{}, UMH: []any{}, AgentX: []any{}}
+	out := report{Promoter: []promoterStatus{}, Prometheus: []snippet.Exporter{}, Debugger: []any{}, UMH: []any{}, AgentX: []any{}}
 	var failed error
 	for _, f := range c.files {
 		s, _, err := c.read(f)
@@ -69,6 +70,7 @@ func (c *call) status() error {
 			failed = ErrUnsuccessful
 			continue
 		}
+		out.Prometheus = append(out.Prometheus, s.Exporters...)
 		for _, r := range s.Services {
 			if len(c.resources) == 0 || slices.Contains(c.resources, r.Resource) {
 				out.Promoter = append(out.Promoter, c.statusOf(f, r))

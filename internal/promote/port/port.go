@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -156,10 +157,18 @@ func established(list string, ports []string) []byte {
 		if len(f) < 5 || f[0] != "ESTAB" || !slices.Contains(ports, f[3][strings.LastIndexByte(f[3], ':')+1:]) {
 			continue
 		}
-		lines = append(lines, f[3]+"\t"+f[4]+"\n")
+		lines = append(lines, unmapped(f[3])+"\t"+unmapped(f[4])+"\n")
 	}
 	slices.Sort(lines) // the kernel's order says nothing
 	return []byte(strings.Join(lines, ""))
+}
+
+// unmapped writes the IPv4 endpoint of an IPv6 socket as IPv4.
+func unmapped(endpoint string) string {
+	if rest, mapped := strings.CutPrefix(endpoint, "[::ffff:"); mapped {
+		return strings.Replace(rest, "]", "", 1)
+	}
+	return endpoint
 }
 
 // wake has clients that wait for an answer of the former node look again. Without it they do so
@@ -179,4 +188,24 @@ func wake(ctx context.Context, h run.Host, a *promote.Agent) error {
 	}
 	_, err = h.Run(ctx, run.Cmd{Argv: []string{tools[0], "-n", "3"}, Stdin: list})
 	return err
+}
+
+// Clients lists address and port of the clients that are connected to the port that an agent opens;
+// nothing for other agents, and where the host cannot tell.
+func Clients(ctx context.Context, h run.Host, a *promote.Agent) (out []string) {
+	if a == nil || a.Type != "portblock" || a.Param("action") != unblock {
+		return nil
+	}
+	ip, err := netip.ParseAddr(a.Param("ip"))
+	if err != nil {
+		return nil
+	}
+	r, err := run.Must(ctx, h, run.Command("ss", "-Htn", "src", "["+ip.String()+"]"))
+	if err != nil {
+		return nil
+	}
+	for line := range strings.Lines(string(established(string(r.Stdout), strings.Split(a.Param("portno"), ",")))) {
+		out = append(out, strings.Fields(line)[1])
+	}
+	return out
 }

@@ -23,12 +23,24 @@ import (
 type File struct {
 	// Services are sorted by resource.
 	Services []promote.Service
+	// Exporters are the sections of the plugin prometheus.
+	Exporters []Exporter
 	// Others are the sections for drbd-reactor's other plugins, by name.
 	Others []string
 	// Folder is where the main file says that the others are; empty for the usual one.
 	Folder string
 	// Warnings are about keys that nobody knows.
 	Warnings []string
+}
+
+// Exporter asks for DRBD's metrics to be served.
+type Exporter struct {
+	// Address is HOST:PORT; empty for port 9942 of all addresses.
+	Address string `toml:"address" json:"address"`
+	// Enums adds a time series for every possible role and state.
+	Enums bool `toml:"enums" json:"enums"`
+	// ID is known and without effect, as in drbd-reactor.
+	ID string `toml:"id" json:"-"`
 }
 
 type document struct {
@@ -38,7 +50,7 @@ type document struct {
 		Resources map[string]resource `toml:"resources"`
 	} `toml:"promoter"`
 
-	Prometheus []map[string]any `toml:"prometheus"`
+	Prometheus []Exporter       `toml:"prometheus"`
 	UMH        []map[string]any `toml:"umh"`
 	AgentX     []map[string]any `toml:"agentx"`
 	Debugger   []map[string]any `toml:"debugger"`
@@ -95,7 +107,7 @@ func Parse(path string, data []byte) (File, error) {
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", path, err)
 	}
-	out.Others, out.Folder = doc.others(), doc.Snippets
+	out.Others, out.Folder, out.Exporters = doc.others(), doc.Snippets, doc.Prometheus
 	for _, p := range doc.Promoter {
 		for _, name := range slices.Sorted(maps.Keys(p.Resources)) {
 			s, err := service(path, name, p.Resources[name])
@@ -113,7 +125,7 @@ func Parse(path string, data []byte) (File, error) {
 }
 
 func (d *document) others() (names []string) {
-	for name, n := range map[string]int{"prometheus": len(d.Prometheus), "umh": len(d.UMH), "agentx": len(d.AgentX), "debugger": len(d.Debugger)} {
+	for name, n := range map[string]int{"umh": len(d.UMH), "agentx": len(d.AgentX), "debugger": len(d.Debugger)} {
 		if n > 0 {
 			names = append(names, name)
 		}

@@ -2,7 +2,7 @@
 // satellite's promoter, or drbd-reactor, follows.
 //
 // Invariant: a file that Holdfast did not write, or that somebody has changed since, is
-// neither written nor removed.
+// neither written nor removed, unless the controller names it by its checksum.
 package targetfile
 
 import (
@@ -10,11 +10,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/gateway"
-	"github.com/holdfast-storage/holdfast/internal/promote"
 	"github.com/holdfast-storage/holdfast/internal/promote/snippet"
 	"github.com/holdfast-storage/holdfast/internal/promote/tend"
 	"github.com/holdfast-storage/holdfast/internal/run"
@@ -28,26 +26,26 @@ type Placer struct{ host run.Host }
 // New makes a placer.
 func New(h run.Host) Placer { return Placer{h} }
 
-// allowed are the only paths that a controller may name.
-var allowed = regexp.MustCompile(`^` + regexp.QuoteMeta(gateway.Folder) + `linstor-gateway-[a-z]+-[A-Za-z0-9_-]+\.toml$`)
-
 // Place writes and removes files; what cannot be done to one does not keep the others back.
 func (p Placer) Place(ctx context.Context, req link.ServicesRequest) link.ServicesAnswer {
-	out := link.ServicesAnswer{Problems: map[string]string{}, Here: map[string]string{}}
+	out := link.ServicesAnswer{Problems: map[string]string{}, Here: map[string]string{}, Findings: map[string]link.ServiceFindings{}}
 	note := func(path string, err error) {
 		if err != nil {
 			out.Problems[path] = err.Error()
 		}
 	}
 	for _, f := range req.Files {
-		err := p.write(ctx, f)
+		err := p.write(ctx, f, req.Replaces[f.Path])
 		if err == nil {
 			err = p.look(ctx, f, out.Here)
 		}
 		note(f.Path, err)
 	}
 	for _, path := range req.Gone {
-		note(path, p.remove(ctx, path))
+		note(path, p.remove(ctx, path, req.Replaces[path]))
+	}
+	for name, c := range req.Checks {
+		out.Findings[name] = p.check(ctx, c)
 	}
 	return out
 }
@@ -75,8 +73,8 @@ func (p Placer) look(ctx context.Context, f link.ServiceFile, here map[string]st
 }
 
 // present reads a file of a target; known is false where there is none.
-func (p Placer) present(ctx context.Context, path string) (text string, known bool, err error) {
-	if !allowed.MatchString(path) {
+func (p Placer) present(ctx context.Context, path, replaces string) (text string, known bool, err error) {
+	if !gateway.IsPath(path) {
 		return "", false, fmt.Errorf("%s is no path of a target's file", path)
 	}
 	data, err := p.host.ReadFile(ctx, path)
@@ -87,7 +85,7 @@ func (p Placer) present(ctx context.Context, path string) (text string, known bo
 		return "", false, fmt.Errorf("read %s: %w", path, err)
 	}
 	switch text := string(data); {
-	case gateway.Ours(text):
+	case gateway.Ours(text), gateway.Checksum(text) == replaces:
 		return text, true, nil
 	case gateway.WasOurs(text):
 		return "", true, fmt.Errorf("somebody has changed %s; move it away if the target's settings are to count", path)
@@ -95,8 +93,8 @@ func (p Placer) present(ctx context.Context, path string) (text string, known bo
 	return "", true, fmt.Errorf("%s %w; move it away if the target's settings are to count", path, errForeign)
 }
 
-func (p Placer) write(ctx context.Context, f link.ServiceFile) error {
-	text, known, err := p.present(ctx, f.Path)
+func (p Placer) write(ctx context.Context, f link.ServiceFile, replaces string) error {
+	text, known, err := p.present(ctx, f.Path, replaces)
 	if err != nil || known && text == f.Text {
 		return err
 	}
@@ -105,9 +103,13 @@ func (p Placer) write(ctx context.Context, f link.ServiceFile) error {
 		return err
 	}
 	for _, s := range parsed.Services {
-		if err := p.equipped(ctx, s.Start); err != nil {
+		if err := tend.Equipped(ctx, p.host, s.Start); err != nil {
 			return err
 		}
+	}
+	// A file that was switched off with 'reactor disable' stays off.
+	if off, err := p.host.Glob(ctx, f.Path+".disabled"); !known && (err != nil || len(off) > 0) {
+		return errors.Join(fmt.Errorf("%s is disabled; use 'holdfast reactor enable'", f.Path), err)
 	}
 	file := run.File{Path: f.Path, Data: []byte(f.Text), Exclusive: !known}
 	err = p.host.WriteFile(ctx, file)
@@ -124,23 +126,9 @@ func (p Placer) write(ctx context.Context, f link.ServiceFile) error {
 	return nil
 }
 
-// equipped tells what the host lacks to run the agents.
-func (p Placer) equipped(ctx context.Context, entries []promote.Entry) error {
-	for _, e := range entries {
-		if e.Agent == nil {
-			continue
-		}
-		path := tend.AgentPath(e.Agent)
-		if found, err := p.host.Glob(ctx, path); err != nil || len(found) == 0 {
-			return errors.Join(fmt.Errorf("the host lacks %s; install the package resource-agents", path), err)
-		}
-	}
-	return nil
-}
-
 // remove leaves a file that never was a target's: nothing of the target is there then.
-func (p Placer) remove(ctx context.Context, path string) error {
-	_, known, err := p.present(ctx, path)
+func (p Placer) remove(ctx context.Context, path, replaces string) error {
+	_, known, err := p.present(ctx, path, replaces)
 	if errors.Is(err, errForeign) || err == nil && !known {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/promote"
 	"github.com/holdfast-storage/holdfast/internal/promote/address"
+	"github.com/holdfast-storage/holdfast/internal/promote/ganesha"
 	"github.com/holdfast-storage/holdfast/internal/promote/lio"
 	"github.com/holdfast-storage/holdfast/internal/promote/mounted"
 	"github.com/holdfast-storage/holdfast/internal/promote/port"
@@ -76,6 +77,7 @@ func builtins() []builtin {
 		{lio.Does, lio.Start, lio.Stop, lio.Runs, false},
 		{port.Does, port.Start, port.Stop, port.Runs, false},
 		{mounted.Does, mounted.Start, mounted.Stop, mounted.Runs, true},
+		{ganesha.Does, ganesha.Start, ganesha.Stop, ganesha.Runs, false},
 		{address.Does, address.Start, address.Stop, address.Runs, false},
 	}
 }

@@ -55,7 +55,8 @@ func (f *files) services(ctx context.Context) (map[string]promote.Service, error
 	}
 	for _, name := range names {
 		if seen[name], err = f.read(ctx, name); err != nil {
-			return nil, err
+			f.log.Warn("a configuration of services counts as it was", "err", err)
+			seen[name] = f.seen[name]
 		}
 	}
 	f.seen = seen
@@ -68,6 +69,14 @@ func (f *files) services(ctx context.Context) (map[string]promote.Service, error
 		}
 	}
 	return out, nil
+}
+
+// exporters are the prometheus sections of the files that were read last.
+func (f *files) exporters() (out []snippet.Exporter) {
+	for _, p := range f.seen {
+		out = append(out, p.file.Exporters...)
+	}
+	return out
 }
 
 func folderOf(main snippet.File) string {

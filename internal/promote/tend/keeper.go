@@ -29,6 +29,9 @@ type keeper struct {
 	node   func(context.Context) string
 	// held tells whether the satellite itself brings the resource up.
 	held func(resource string) bool
+	// inherits tells that the keeper of the former configuration has promoted the resource: it is ours
+	// even where no entry runs.
+	inherits bool
 	// wake holds a token while there may be news.
 	wake chan struct{}
 	// ended gets the outcome of the start or stop that is under way, which cancel breaks off.
@@ -65,7 +68,9 @@ func (k *keeper) turn(ctx context.Context) time.Duration {
 		}
 		return retry
 	}
-	if k.state.Phase == promote.Standby && seen.Primary && seen.Barred == "" && k.left(ctx) {
+	inherits := k.inherits
+	k.inherits = false
+	if k.state.Phase == promote.Standby && seen.Primary && (inherits || seen.Barred == "" && k.left(ctx)) {
 		k.state = promote.Resume(seen)
 		k.begin(ctx, true)
 		return monitorEvery

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/promote"
+	"github.com/holdfast-storage/holdfast/internal/promote/snippet"
 	"github.com/holdfast-storage/holdfast/internal/run"
 )
 
@@ -36,6 +37,8 @@ type Config struct {
 	Node func(context.Context) string
 	// Held tells whether the satellite itself brings a resource up.
 	Held func(resource string) bool
+	// Export is told again and again where the files ask for metrics to be served; it may be nil.
+	Export func([]snippet.Exporter)
 }
 
 type tender struct {
@@ -87,7 +90,8 @@ func (t *tender) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(wanted) > 0 && time.Since(t.looked) >= reactorEvery {
+	exporters := t.files.exporters()
+	if len(wanted)+len(exporters) > 0 && time.Since(t.looked) >= reactorEvery {
 		reactor, err := ReactorWorks(ctx, t.cfg.Host)
 		if err != nil {
 			return err
@@ -98,6 +102,12 @@ func (t *tender) look(ctx context.Context) error {
 		t.mu.Lock()
 		t.reactor, t.looked = reactor, time.Now()
 		t.mu.Unlock()
+	}
+	if t.reactor {
+		exporters = nil
+	}
+	if t.cfg.Export != nil {
+		t.cfg.Export(exporters)
 	}
 	t.mu.Lock()
 	changed := !slices.Equal(off, t.evicted)
@@ -115,16 +125,16 @@ func (t *tender) look(ctx context.Context) error {
 	}
 	for name, s := range wanted {
 		if t.keepers[name] == nil {
-			t.begin(ctx, s)
+			t.begin(ctx, s, false)
 		}
 	}
 	return nil
 }
 
-func (t *tender) begin(ctx context.Context, s promote.Service) {
+func (t *tender) begin(ctx context.Context, s promote.Service, inherits bool) {
 	log := t.cfg.Log.With("resource", s.Resource)
 	k := &running{over: make(chan struct{}), keeper: &keeper{worker: worker{cfg: &s, host: t.cfg.Host, log: log}, state: promote.State{Phase: promote.Standby},
-		barred: t.barred, node: t.cfg.Node, held: t.cfg.Held, wake: make(chan struct{}, 1), ended: make(chan promote.Outcome, 1)}}
+		inherits: inherits, barred: t.barred, node: t.cfg.Node, held: t.cfg.Held, wake: make(chan struct{}, 1), ended: make(chan promote.Outcome, 1)}}
 	ctx, k.end = context.WithCancel(ctx)
 	t.mu.Lock()
 	t.keepers[s.Resource] = k
@@ -147,18 +157,21 @@ func (t *tender) finish(k *running, stop bool) {
 	delete(t.keepers, k.cfg.Resource)
 }
 
-// exchange goes on with a changed configuration: what is no longer in it is stopped, what
-// is new is started, and what is in both goes on.
+// exchange goes on with a changed configuration. New entries are started beside the running entries.
+// A changed or removed entry is stopped after all entries behind it, which depend on it: a target
+// cannot change below its units, and clients have to be kept off meanwhile.
 func (t *tender) exchange(ctx context.Context, k *running, s promote.Service) {
 	t.finish(k, false)
-	if k.state.Phase == promote.Active {
-		gone := slices.DeleteFunc(slices.Clone(k.cfg.Start), func(e promote.Entry) bool {
-			return slices.ContainsFunc(s.Start, func(o promote.Entry) bool { return reflect.DeepEqual(e, o) })
-		})
-		slices.Reverse(gone)
-		k.stopEntries(ctx, gone)
+	serving := k.state.Phase == promote.Active || k.state.Phase == promote.Starting
+	first := slices.IndexFunc(k.cfg.Start, func(e promote.Entry) bool {
+		return !slices.ContainsFunc(s.Start, func(o promote.Entry) bool { return reflect.DeepEqual(e, o) })
+	})
+	if serving && first >= 0 {
+		stale := slices.Clone(k.cfg.Start[first:])
+		slices.Reverse(stale)
+		k.stopEntries(ctx, stale)
 	}
-	t.begin(ctx, s)
+	t.begin(ctx, s, serving || k.inherits)
 }
 
 // endAll ends when the satellite does. Services stay unless their file says otherwise or

@@ -3,6 +3,7 @@ package tend
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -69,7 +70,7 @@ func (w worker) stop(ctx context.Context) {
 	w.stopEntries(ctx, entries)
 	for failures := 0; ctx.Err() == nil; failures++ {
 		err := w.demote(ctx)
-		if err == nil {
+		if err == nil || ctx.Err() != nil {
 			return
 		}
 		w.log.Error("the resource cannot be let go; other nodes cannot take its services over", "err", err)
@@ -97,7 +98,13 @@ func (w worker) stopEntries(ctx context.Context, entries []promote.Entry) {
 }
 
 func (w worker) demote(ctx context.Context) error {
-	_, err := run.Must(ctx, w.host, run.Command("drbdsetup", "secondary", w.cfg.Resource))
+	r, err := run.Must(ctx, w.host, run.Command("drbdsetup", "secondary", w.cfg.Resource))
+	if r.ExitCode == exitUnknown {
+		// A resource that the kernel does not have is no reason to fence the node.
+		if _, known, err := state(ctx, w.host, w.cfg.Resource); err == nil && !known {
+			return nil
+		}
+	}
 	if err == nil || !w.cfg.ForceSecondary {
 		return err
 	}
@@ -117,7 +124,13 @@ func (w worker) giveUp(ctx context.Context) {
 		argv = append(argv, "--force")
 	}
 	w.log.Error("this node is taken out of service, as on-drbd-demote-failure says", "action", w.cfg.Failure)
-	if _, err := run.Must(ctx, w.host, run.Command(argv...)); err != nil {
+	_, err := run.Must(ctx, w.host, run.Command(argv...))
+	if err != nil && how == "immediate" {
+		// Without a working systemd the kernel does the same.
+		key := map[string]string{"reboot": "b", "poweroff": "o"}[action]
+		_, err = run.Must(ctx, w.host, run.Cmd{Argv: []string{"tee", "/proc/sysrq-trigger"}, Stdin: []byte(key)})
+	}
+	if err != nil {
 		w.log.Error("the node stays in service", "err", err)
 	}
 }
@@ -171,4 +184,18 @@ func rest(ctx context.Context, d time.Duration) {
 	case <-ctx.Done():
 	case <-t.C:
 	}
+}
+
+// StartUntil promotes a resource and starts the first entries of its start list, for debugging. No
+// promoter may tend the resource on this node meanwhile.
+func StartUntil(ctx context.Context, h run.Host, s promote.Service, count int) error {
+	if _, err := run.Must(ctx, h, run.Command("drbdsetup", "primary", s.Resource)); err != nil {
+		return fmt.Errorf("promote %s; disable its file on the other nodes first: %w", s.Resource, err)
+	}
+	for _, e := range s.Start[:count] {
+		if err := (worker{cfg: &s, host: h}).startEntry(ctx, e, true); err != nil {
+			return err
+		}
+	}
+	return nil
 }

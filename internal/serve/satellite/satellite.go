@@ -21,6 +21,7 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/agent"
+	"github.com/holdfast-storage/holdfast/internal/drbdmetrics"
 	"github.com/holdfast-storage/holdfast/internal/layer"
 	layers "github.com/holdfast-storage/holdfast/internal/layer/all"
 	"github.com/holdfast-storage/holdfast/internal/link/member"
@@ -106,8 +107,10 @@ func Run(ctx context.Context, cfg Config) error {
 			cfg.Ready(l.Addr().String())
 		}
 		cfg.Log.Info("satellite is ready", "op", l.Addr().String())
+		exporters := drbdmetrics.New(cfg.Host, cfg.Log)
+		defer exporters.Set(nil)
 		// After the node's volumes: whatever runs on them needs them.
-		tend.Run(gctx, tend.Config{Host: cfg.Host, Log: cfg.Log, Held: func(name string) bool { return holds(ag, name) },
+		tend.Run(gctx, tend.Config{Host: cfg.Host, Log: cfg.Log, Export: exporters.Set, Held: func(name string) bool { return holds(ag, name) },
 			Node: func(ctx context.Context) string { return tend.NodeName(ctx, cfg.Host) }})
 		return nil
 	})

@@ -1,0 +1,21 @@
+package oshost
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+)
+
+// Edit opens a file in $EDITOR, or else vi, on the terminal of this process.
+func Edit(ctx context.Context, file string) error {
+	argv := append(strings.Fields(cmp.Or(strings.TrimSpace(os.Getenv("EDITOR")), "vi")), file)
+	editor := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	editor.Stdin, editor.Stdout, editor.Stderr = os.Stdin, os.Stdout, os.Stderr
+	if err := editor.Run(); err != nil {
+		return fmt.Errorf("run editor %s: %w", argv[0], err)
+	}
+	return nil
+}
