@@ -89,7 +89,7 @@ func load(args []string) (*conf.Controller, error) {
 func configure(c *conf.Controller, log *slog.Logger, level *slog.LevelVar) (controller.Config, error) {
 	cfg := controller.Config{
 		HTTP: daemon.Wildcard(c.HTTP.Addr()), HTTPS: daemon.Wildcard(c.HTTPS.Addr()), Gateway: daemon.Wildcard(c.Gateway.Addr()),
-		LogDir: c.Logging.Directory, Wait: c.Wait, Log: log, Level: level,
+		LogDir: c.Logging.Directory, Wait: c.Wait, Log: log, Level: level, Special: startSpecial,
 		GUI: c.GUI, MasterPassphrase: c.MasterPassphrase, JoinToken: c.JoinToken, Settings: c.Settings(), Version: version.Get().API(),
 	}
 	var err error

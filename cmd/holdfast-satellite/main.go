@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/run/logged"
 	"github.com/holdfast-storage/holdfast/internal/run/oshost"
 	"github.com/holdfast-storage/holdfast/internal/serve/satellite"
+	"github.com/holdfast-storage/holdfast/internal/spdk"
 	"github.com/holdfast-storage/holdfast/internal/version"
 )
 
@@ -45,6 +46,12 @@ func run(st daemon.Streams, args []string) int {
 	}
 	if len(args) > 0 && args[0] == shadowCommand {
 		return shadow(st, args[1:])
+	}
+	if len(args) > 0 && args[0] == spdk.Name {
+		return spdkVolumes(st, args[1:])
+	}
+	if len(args) == 2 && args[0] == specialCommand {
+		return special(st, args[1])
 	}
 	build := version.Get().String()
 	s, err := load(args)

@@ -126,8 +126,8 @@ func (c *conversion) pools() error {
 		if r.SpaceKey != r.Node+";"+r.Pool {
 			p.SharedSpace = r.Space
 		}
-		if !kind.Of(p.Kind).Has(kind.Driven) {
-			c.find(object, "Holdfast cannot use storage of kind "+r.Driver+" yet", "Move its volumes to another pool before the nodes change over.")
+		if row := kind.Of(p.Kind); !row.Has(kind.Driven) || row.Stack != nil {
+			c.find(object, "Holdfast cannot take over storage of kind "+r.Driver, "Move its volumes to another pool before the nodes change over.")
 		}
 		c.tx.PutPool(p)
 	}

@@ -53,8 +53,12 @@ func (g *giving) controller() {
 }
 
 func (g *giving) nodes() {
-	types := map[model.NodeType]int{model.NodeController: 1, model.NodeSatellite: 2, model.NodeCombined: 3, model.NodeAuxiliary: 4}
+	types := map[model.NodeType]int{model.NodeController: 1, model.NodeSatellite: 2, model.NodeCombined: 3, model.NodeAuxiliary: 4,
+		model.NodeRemoteSPDK: 4, model.NodeEBSTarget: 4}
 	for n := range g.w.Nodes.All {
+		if n.Type.Special() {
+			g.find(quoted("node", n.Name), "LINSTOR cannot use the volumes that Holdfast has made at this service", "Copy their data elsewhere and delete the node first.")
+		}
 		flags := 0
 		if n.Evicted {
 			flags |= nodeEvicted

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -25,6 +26,8 @@ type piece struct {
 	props   map[string]string
 	// create and remove are the grants that the controller has given.
 	create, remove, takeOver bool
+	// release asks that the device of a shared pool is not active here.
+	release bool
 	// from is the snapshot that it is made from; nil for none.
 	from *link.Origin
 }
@@ -34,7 +37,7 @@ type piece struct {
 func (w *walk) pieces(v link.Volume) ([]piece, error) {
 	goal := w.goal(&v)
 	data := piece{volume: v.Number, pool: v.Pool, uuid: v.UUID, sizeKiB: v.SizeKiB, props: v.Props, create: v.Create, from: v.From, takeOver: v.TakeOver,
-		remove: goal != layer.GoalUp && goal != layer.GoalKeep}
+		release: v.Release, remove: goal != layer.GoalUp && goal != layer.GoalKeep}
 	parts := map[string]link.Part{}
 	for _, p := range v.Parts {
 		parts[p.Suffix] = p
@@ -101,7 +104,10 @@ func (w *walk) planPiece(pc piece) (layer.Device, *provider.Observed, []plannedS
 	may := pc.create && !w.made[pc.uuid]
 	want := provider.Volume{UUID: pc.uuid, Name: StorageName(w.spec.Name, pc.suffix, pc.volume), SizeKiB: pc.sizeKiB, Props: pc.props, MayMake: may,
 		TakeOver: pc.takeOver && !w.made[pc.uuid]}
-	have := found(obs, pool.Name, want.Name)
+	if w.spec.NVMe != nil && !w.spec.Inactive {
+		want.Export = &provider.Export{NVMe: w.spec.NVMe, Volume: pc.volume}
+	}
+	have := cmp.Or(found(obs, pool.Name, want.UUID), found(obs, pool.Name, want.Name))
 	if state.Err != nil && (have == nil || pc.remove) {
 		return layer.Device{}, have, nil, state.Err
 	}
@@ -170,6 +176,11 @@ func (w *walk) device(pc piece, pool provider.Pool, have *provider.Observed, pen
 }
 
 func (w *walk) pieceSteps(pc piece, pool provider.Pool, prov provider.Provider, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+	if releaser, ok := prov.(provider.Releaser); ok && pc.release {
+		if steps, err := releaser.PlanRelease(pool, have); err != nil || len(steps) > 0 || !pc.remove {
+			return steps, err
+		}
+	}
 	if taken(want, have) {
 		// Whatever becomes of it, the device gets its identity first.
 		return prov.Plan(pool, state, want, have)

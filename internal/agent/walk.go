@@ -106,6 +106,11 @@ func (w *walk) all() *resourcePlan {
 
 // arrange finds the layers of the stack.
 func (w *walk) arrange() error {
+	if slices.ContainsFunc(w.spec.Volumes, func(v link.Volume) bool { return kind.Of(w.view.pools[v.Pool].Kind).Stack != nil }) {
+		// The volumes are no block devices here; their provider does all the work.
+		w.bare = true
+		return nil
+	}
 	for _, kind := range slices.Backward(w.spec.Stack) {
 		if kind == v1.LayerTypeStorage {
 			continue

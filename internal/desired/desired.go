@@ -7,11 +7,13 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/membership"
 	"github.com/holdfast-storage/holdfast/internal/model"
 )
@@ -20,7 +22,7 @@ import (
 func Resource(w *model.World, r *model.Resource) link.Resource {
 	out := link.Resource{
 		Name: r.Definition, UUID: r.UUID, Stack: r.Stack, Diskless: membership.Diskless(r),
-		Inactive: r.Inactive || membership.Joining(r), Delete: deleted(w, r),
+		Inactive: r.Inactive || r.Standby != "" || membership.Joining(r), Delete: deleted(w, r),
 	}
 	d, ok := w.Definitions.Get(r.Definition)
 	if !ok {
@@ -35,6 +37,9 @@ func Resource(w *model.World, r *model.Resource) link.Resource {
 			out.Volumes = append(out.Volumes, volume(w, d, vd, r, v))
 		}
 	}
+	if r.EBSInitiator {
+		out.Volumes = attached(w, r, out.Volumes)
+	}
 	out.DRBD = drbdOf(w, d, r)
 	out.NVMe = nvme(w, d, r)
 	out.Fingerprint = fingerprint(out, r)
@@ -48,6 +53,10 @@ func volume(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *m
 		Elsewhere: deleted(w, r) && vd.Deleting == nil && elsewhere(w, d, r, v),
 		Drop:      r.Toggle == model.ToggleRemoving, Props: inherited(w, r, v, volumeProps(w, d, vd, r, v)), Parts: parts(v),
 		Format: v.Format && r.Deleting == nil && vd.Deleting == nil, TakeOver: v.TakeOver,
+	}
+	if r.Standby != "" || r.Inactive && v.Created && !v.TakeOver && len(r.Stack) == 1 {
+		p, ok := w.Pools.Get(r.Node, v.Pool)
+		out.Release, out.Create = ok && p.Locked(), false
 	}
 	if v.From != nil && out.Create {
 		out.From = &link.Origin{Resource: v.From.Definition, Snapshot: v.From.Snapshot, UUID: v.From.UUID, Source: v.From.Source}
@@ -116,8 +125,15 @@ func Pool(w *model.World, p *model.Pool) link.Pool {
 		levels = append(levels, n.Props)
 	}
 	levels = append(levels, w.Props())
-	return link.Pool{Name: p.Name, Kind: p.Kind, Backing: p.Props[model.KeyPoolBacking], Remote: remoteOf(w, p),
-		Props: namespaces([]string{"StorDriver/", "EBS/"}, levels...)}
+	if p.Locked() {
+		levels = append(levels, map[string]string{link.KeyExternalLocking: "true"})
+	}
+	props := namespaces([]string{"StorDriver/", "EBS/"}, levels...)
+	if p.Kind != v1.ProviderKindRemoteSpdk {
+		// Ordinary satellites would keep the password on their disks.
+		maps.DeleteFunc(props, func(key, _ string) bool { return strings.HasPrefix(key, "StorDriver/RemoteSpdk/") })
+	}
+	return link.Pool{Name: p.Name, Kind: p.Kind, Backing: p.Props[model.KeyPoolBacking], Remote: remoteOf(w, p), Props: props}
 }
 
 // namespaces merges the properties of some namespaces; earlier levels win.

@@ -15,6 +15,9 @@ import (
 // subsystemPrefix begins the names of NVMe subsystems, as LINSTOR has them.
 const subsystemPrefix = "LS-NVMe_"
 
+// spdkPrefix is the same for SPDK, which insists on names in the standard's form.
+const spdkPrefix = "nqn.2018-02.linbit.linstor:"
+
 // defaultNVMePort is the port that the standard has for NVMe over fabrics. Subsystems
 // share it, so that there is none to be allocated.
 const defaultNVMePort = 4420
@@ -41,6 +44,11 @@ func nvme(w *model.World, d *model.Definition, r *model.Resource) *link.NVMe {
 	if initiator {
 		if target = nvmeTarget(w, d); target == nil {
 			return out
+		}
+	}
+	for _, v := range target.Volumes {
+		if p, ok := w.Pools.Get(target.Node, v.Pool); ok && kind.Of(p.Kind).Stack != nil {
+			out.Subsystem = spdkPrefix + d.Name
 		}
 	}
 	out.Address = nvmeAddress(w, target)
@@ -134,16 +142,18 @@ func inherited(w *model.World, r *model.Resource, v model.Volume, props map[stri
 	return more
 }
 
-// Initiators are the nodes, in order, whose replicas still use the volumes of an NVMe
+// Initiators are the nodes, in order, whose replicas still use the volumes of an NVMe or EBS
 // target: it is taken down after them, for what they have not written yet would be
 // lost. There are none of a replica that is no target.
 func Initiators(w *model.World, target *model.Resource) []string {
-	if target.Diskless != model.Diskful || !model.HasLayer(target.Stack, v1.LayerTypeNvme) {
+	n, known := w.Nodes.Get(target.Node)
+	ebs := known && n.Type == model.NodeEBSTarget
+	if target.Diskless != model.Diskful || !ebs && !model.HasLayer(target.Stack, v1.LayerTypeNvme) {
 		return nil
 	}
 	var out []string
 	for r := range w.Resources.Under(target.Definition) {
-		if r.Diskless == model.NVMeInitiator {
+		if r.Diskless == model.NVMeInitiator || r.EBSInitiator {
 			out = append(out, r.Node)
 		}
 	}

@@ -1,6 +1,7 @@
 package ebs
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -58,7 +59,7 @@ func findDevice(id, device string) (string, bool, error) {
 // Command runs one command line. What the service is reached with comes from the input.
 func Command(ctx context.Context, m Machine, args []string, in io.Reader, out io.Writer) error {
 	if len(args) == 0 {
-		return errors.New("a command is missing: list, create, attach, grow, mark, delete or version")
+		return errors.New("a command is missing: list, create, attach, detach, grow, mark, delete or version")
 	}
 	w, f := Wish{Tags: map[string]string{}}, flag.NewFlagSet(Name, flag.ContinueOnError)
 	f.SetOutput(io.Discard)
@@ -97,6 +98,11 @@ func Command(ctx context.Context, m Machine, args []string, in io.Reader, out io
 		return m.Grow(ctx, w.Pool, w.Name, w.UUID, w.GiB)
 	case "mark":
 		return m.Mark(ctx, w.Pool, w.Name, w.UUID)
+	case "detach":
+		if v, err := m.own(ctx, w.Pool, w.Name, w.UUID); err != nil || v == nil || !v.Borrowed {
+			return cmp.Or(err, errors.New("no EBS target has such a volume"))
+		}
+		return m.Delete(ctx, w.Pool, w.Name, w.UUID)
 	case "delete":
 		return m.Delete(ctx, w.Pool, w.Name, w.UUID)
 	}

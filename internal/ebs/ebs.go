@@ -19,6 +19,10 @@ const (
 	tagHost = "holdfast.host"
 )
 
+// TargetHost is the Host of a Machine that stands for the zone: it is no instance, and makes volumes for
+// instances to attach. No host has such a name.
+const TargetHost = "@target"
+
 // Volume is a volume of this machine.
 type Volume struct {
 	ID   string `json:"id"`
@@ -31,6 +35,8 @@ type Volume struct {
 	Open bool   `json:"open,omitempty"`
 	// Elsewhere is another machine that has the volume.
 	Elsewhere string `json:"elsewhere,omitempty"`
+	// Borrowed volumes belong to an EBS target; an instance only attaches and detaches them.
+	Borrowed bool `json:"borrowed,omitempty"`
 }
 
 // Machine is the instance that volumes are attached to.
@@ -55,11 +61,15 @@ func (m Machine) List(ctx context.Context, pool string) ([]Volume, error) {
 	out := []Volume{}
 	for _, v := range all {
 		name, of := strings.CutPrefix(v.tag(tagName), pool+"/")
+		borrowed := v.tag(tagHost) == TargetHost && m.Host != TargetHost
+		if borrowed {
+			_, name, of = strings.Cut(v.tag(tagName), "/")
+		}
 		if !of || v.Status == "deleting" || v.Status == "deleted" {
 			continue
 		}
-		shown := Volume{ID: v.ID, Name: name, UUID: v.tag(tagUUID), GiB: v.GiB}
-		here := v.tag(tagHost) == m.Host
+		shown := Volume{ID: v.ID, Name: name, UUID: v.tag(tagUUID), GiB: v.GiB, Borrowed: borrowed}
+		here := borrowed || v.tag(tagHost) == m.Host
 		for _, a := range v.Attached {
 			if a.Instance != m.Instance {
 				shown.Elsewhere = a.Instance
@@ -85,6 +95,9 @@ func (m Machine) own(ctx context.Context, pool, name, uuid string) (*Volume, err
 		return nil, err
 	}
 	for _, v := range all {
+		if v.Borrowed && v.UUID != uuid {
+			continue
+		}
 		if v.Name == name && v.UUID != uuid {
 			return nil, fmt.Errorf("the volume %s has the name %s/%s and another identity", v.ID, pool, name)
 		}
@@ -125,6 +138,9 @@ func (m Machine) Create(ctx context.Context, w Wish) error {
 		if err := m.call(ctx, "CreateVolume", params, nil); err != nil {
 			return err
 		}
+	}
+	if m.Host == TargetHost {
+		return nil
 	}
 	return m.Attach(ctx, w.Pool, w.Name, w.UUID)
 }
@@ -200,7 +216,7 @@ func (m Machine) Mark(ctx context.Context, pool, name, uuid string) error {
 		"Tag.2.Key": {tagHost}, "Tag.2.Value": {m.Host}}, nil)
 }
 
-// Delete detaches a volume and deletes it.
+// Delete detaches a volume, and deletes it unless it is borrowed.
 func (m Machine) Delete(ctx context.Context, pool, name, uuid string) error {
 	asked := false
 	return m.until(ctx, func() (bool, error) {
@@ -208,6 +224,8 @@ func (m Machine) Delete(ctx context.Context, pool, name, uuid string) error {
 		switch {
 		case err != nil || v == nil:
 			return true, err
+		case v.Borrowed && v.Path == "":
+			return true, nil
 		case v.Open:
 			return false, fmt.Errorf("something uses %s", v.Path)
 		case v.Elsewhere != "":

@@ -129,3 +129,31 @@ func TestLifeOfAVolume(t *testing.T) {
 		t.Errorf("a wrong address answers %v", err)
 	}
 }
+
+// TestVolumeOfATarget: instances attach the volume of a target in turn, and cannot delete it.
+func TestVolumeOfATarget(t *testing.T) {
+	a, ctx := server(t), t.Context()
+	zone := Machine{Access: a, Host: TargetHost, Pause: 10 * time.Millisecond}
+	if err := zone.Create(ctx, Wish{Pool: "EBSPool", Name: "r_00000", UUID: "u1", Type: "gp3", GiB: 1}); err != nil {
+		t.Fatal(err)
+	}
+	for _, host := range []string{"n1", "n2"} {
+		m := instance(t, a, host, nil)
+		if err := m.Attach(ctx, "cloud", "r_00000", "u1"); err != nil {
+			t.Fatal(err)
+		}
+		if zone.Delete(ctx, "EBSPool", "r_00000", "u1") == nil {
+			t.Fatal("the target has deleted an attached volume")
+		}
+		if err := m.Delete(ctx, "cloud", "r_00000", "u1"); err != nil {
+			t.Fatal(err)
+		}
+		if left, err := zone.List(ctx, "EBSPool"); err != nil || len(left) != 1 || left[0].Elsewhere != "" {
+			t.Fatalf("after %s has let go the zone has %+v, %v", host, left, err)
+		}
+	}
+	err := zone.Delete(ctx, "EBSPool", "r_00000", "u1")
+	if left, _ := zone.List(ctx, "EBSPool"); err != nil || len(left) > 0 {
+		t.Errorf("after the deletion the zone has %+v, %v", left, err)
+	}
+}

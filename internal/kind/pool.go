@@ -20,6 +20,11 @@ type Pool struct {
 	// common. A diskless pool goes with all.
 	Families []string
 	Traits   Traits
+	// Stack is the only layer stack of a kind whose volumes are no block devices of their node; nil for
+	// all other kinds. Its provider does the work of these layers.
+	Stack []v1.LayerType
+	// NodeType is the type of the special nodes that alone have such pools; empty for ordinary satellites.
+	NodeType string
 	families Families
 }
 

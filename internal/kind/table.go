@@ -11,16 +11,18 @@ var pools = index([]Pool{
 	{Kind: v1.ProviderKindZfsThin, Word: "zfsthin", Column: "ZFS/Thin", Backing: dataset, Families: []string{"zfs"}, Traits: Driven | OnDevices | Mixes | Thin | ZeroFilled | Snapshots | Ships | HeldBySnapshots | Discards},
 	{Kind: v1.ProviderKindFile, Word: "file", Column: "File/Thin", Backing: directory, Families: []string{"file"}, Traits: Driven | ZeroFilled | Snapshots | Ships},
 	{Kind: v1.ProviderKindFileThin, Word: "filethin", Column: "File/Thin", Backing: directory, Families: []string{"file"}, Traits: Driven | Thin | ZeroFilled | Snapshots | Ships},
+	{Kind: v1.ProviderKindSpdk, Word: "spdk", Column: "SPDK", Backing: named("an lvol store"), Families: []string{"spdk"}, Traits: Driven,
+		Stack: []v1.LayerType{v1.LayerTypeNvme, v1.LayerTypeStorage}},
+	{Kind: v1.ProviderKindRemoteSpdk, Word: "remotespdk", Column: "Remote_SPDK", Backing: named("an lvol store"), Families: []string{"remote spdk"}, Traits: Driven,
+		Stack: []v1.LayerType{v1.LayerTypeNvme, v1.LayerTypeStorage}, NodeType: "REMOTE_SPDK"},
 
 	// These are LINSTOR's. Holdfast knows them by name, for requests and clusters that have them.
-	{Kind: v1.ProviderKindSpdk, Word: "spdk", Column: "SPDK", Backing: named("an lvol store"), Families: []string{"spdk"}, Traits: OnDevices},
-	{Kind: v1.ProviderKindRemoteSpdk, Word: "remotespdk", Column: "Remote_SPDK", Backing: named("an lvol store"), Families: []string{"remote spdk"}},
 	{Kind: v1.ProviderKindStorageSpaces, Word: "storagespaces", Column: "Storage_Spaces", Backing: named("a storage pool"), Families: []string{"lvm", "lvm thin", "zfs"}, Traits: Mixes},
 	{Kind: v1.ProviderKindStorageSpacesThin, Word: "storagespacesthin", Column: "Storage_Spaces/Thin", Backing: named("a storage pool"), Families: []string{"lvm", "lvm thin", "zfs"}, Traits: Mixes},
-	{Kind: v1.ProviderKindEbsTarget, Word: "ebs_target", Families: []string{"ebs"}},
 	{Kind: v1.ProviderKindExos, Word: "exos", Families: []string{"exos"}},
 
 	// Without a column, as in the tables of LINSTOR's client.
+	{Kind: v1.ProviderKindEbsTarget, Word: "ebs_target", Families: []string{"ebs"}, Traits: Driven | ZeroFilled, Stack: []v1.LayerType{v1.LayerTypeStorage}, NodeType: "EBS_TARGET"},
 	{Kind: v1.ProviderKindEbsInit, Word: "ebs_initiator", Backing: named("the name of an EBS remote"), Families: []string{"ebs"}, Traits: Driven | ZeroFilled},
 })
 

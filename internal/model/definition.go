@@ -139,6 +139,11 @@ type Resource struct {
 	Inactive bool         `json:",omitempty"`
 	Volumes  []Volume     `json:",omitempty"`
 	Deleting *time.Time   `json:",omitempty"`
+	// Standby is the shared space in which a replica on a different node owns this replica's volumes;
+	// empty for a replica that owns its storage. See package sharedpool.
+	Standby string `json:",omitempty"`
+	// EBSInitiator replicas attach the volumes that the replica on an EBS target node has made.
+	EBSInitiator bool `json:",omitempty"`
 	// Deletions counts how often the deletion was ordered, so that a report from
 	// before cannot be taken for one after it was taken back.
 	Deletions int `json:",omitempty"`

@@ -14,10 +14,16 @@ const (
 	NodeSatellite  NodeType = "SATELLITE"
 	NodeCombined   NodeType = "COMBINED"
 	NodeAuxiliary  NodeType = "AUXILIARY"
+	// Special nodes stand for a storage service.
+	NodeRemoteSPDK NodeType = "REMOTE_SPDK"
+	NodeEBSTarget  NodeType = "EBS_TARGET"
 )
 
 // HasSatellite tells whether a satellite runs on nodes of the type.
-func (t NodeType) HasSatellite() bool { return t == NodeSatellite || t == NodeCombined }
+func (t NodeType) HasSatellite() bool { return t == NodeSatellite || t == NodeCombined || t.Special() }
+
+// Special tells whether the controller itself starts the satellite of such nodes.
+func (t NodeType) Special() bool { return t == NodeRemoteSPDK || t == NodeEBSTarget }
 
 // Node is a host of the cluster.
 type Node struct {

@@ -45,3 +45,18 @@ func (p *Pool) Diskless() bool { return kind.Of(p.Kind).Has(kind.Diskless) }
 
 // Thin tells whether volumes of the pool take space only as they are written.
 func (p *Pool) Thin() bool { return kind.Of(p.Kind).Has(kind.Thin) }
+
+// Locked tells whether the pool is a volume group that several nodes use under lvmlockd.
+func (p *Pool) Locked() bool {
+	return p.SharedSpace != "" && p.ExternalLocking && p.Kind == v1.ProviderKindLvm
+}
+
+// EBSTarget finds the replica of a definition on an EBS target node.
+func (w *World) EBSTarget(definition string) (*Resource, bool) {
+	for r := range w.Resources.Under(definition) {
+		if n, ok := w.Nodes.Get(r.Node); ok && n.Type == NodeEBSTarget {
+			return r, true
+		}
+	}
+	return nil, false
+}

@@ -76,6 +76,8 @@ type Volume struct {
 	// TakeOver is the grant to put the identity onto a device of that name that has none: it
 	// was made by LINSTOR. What is on the device stays, also while it is in use.
 	TakeOver bool
+	// Export is how a provider that is its own NVMe target offers the volume; nil for not at all.
+	Export *Export
 }
 
 // Observed is one device found on the node.
@@ -138,7 +140,7 @@ type PoolState struct {
 // Observation is the outcome of one scan over all pools of a provider.
 type Observation struct {
 	Pools map[string]PoolState
-	// Devices by pool name, then device name.
+	// Devices by pool name, then device name; by identity where the name does not tell the volume.
 	Devices map[string]map[string]Observed
 }
 
@@ -186,6 +188,13 @@ type Step struct {
 // look. ForeseeDelete tells the whole way, for plans that are shown to a user.
 type Foreseer interface {
 	ForeseeDelete(pool Pool, want Volume, have *Observed) ([]Step, error)
+}
+
+// Releaser is a provider whose pools several nodes can share.
+type Releaser interface {
+	// PlanRelease gives the steps that deactivate a volume of Holdfast's on this node; none when it
+	// is not active. A volume in use is a fault. Pure.
+	PlanRelease(pool Pool, have *Observed) ([]Step, error)
 }
 
 // Sweeper is a provider that puts a volume aside whose deletion was ordered and which

@@ -31,6 +31,8 @@ type volGroup struct {
 	lvs  map[string]*logVol
 	// stale is what was last written where extents are free again.
 	stale *Content
+	// shared groups are reported as guarded by lvmlockd.
+	shared bool
 	// missing makes the group partial.
 	missing bool
 }

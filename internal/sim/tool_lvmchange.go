@@ -283,7 +283,7 @@ func (l *LVM) lvextend(c run.Cmd) run.Result {
 // vgcreate models the making of a group on empty devices; with -qq lvm answers no
 // to the question whether to wipe a signature.
 func (l *LVM) vgcreate(c run.Cmd) run.Result {
-	o, bad := lvmArgs(c, "addtag:")
+	o, bad := lvmArgs(c, "addtag:", "shared")
 	if bad != nil {
 		return *bad
 	}
@@ -312,6 +312,7 @@ func (l *LVM) vgcreate(c run.Cmd) run.Result {
 	if err := l.addVG(name, tagList(o), o.rest[1:]); err != nil {
 		return fail(5, "  %v", err)
 	}
+	l.vgs[name].shared = o.has("shared")
 	l.m.changed()
 	return ok("  Volume group %q successfully created\n", name)
 }

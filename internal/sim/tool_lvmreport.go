@@ -112,6 +112,9 @@ func (l *LVM) vgsTool(c run.Cmd) run.Result {
 			total += p.extent
 		}
 		attr, missing := "wz--n-", "0"
+		if g.shared {
+			attr = "wz--ns"
+		}
 		if g.missing {
 			attr, missing = "wz-pn-", "1"
 		}

@@ -159,7 +159,7 @@ func TestBadNodesAreRefused(t *testing.T) {
 		e.ok("POST", nodes, `{"name":"ctl","type":"Controller"}`)
 		refuse(e, []badInput{
 			{"unknown type", "POST", nodes, `{"name":"n9","type":"Satelite"}`, 500, v1.FailInvalidNodeType, []string{"type", "Satelite"}},
-			{"unsupported type", "POST", nodes, `{"name":"n9","type":"Remote_Spdk"}`, 500, v1.FailInvalidNodeType, []string{"type", "Remote_Spdk"}},
+			{"unsupported type", "POST", nodes, `{"name":"n9","type":"Ebs_Target"}`, 500, v1.FailInvalidNodeType, []string{"type", "Ebs_Target"}},
 			{"duplicate", "POST", nodes, nodeBody("N1"), 500, v1.FailExistsNode, []string{"n1"}},
 			{"no interface", "POST", nodes, `{"name":"n9","type":"satellite"}`, 500, v1.FailNoSatelliteConnectionDefined, []string{"n9", "net_interfaces"}},
 			{"no port", "POST", nodes, inet(`,"address":"10.0.0.1"`), 500, v1.FailNoSatelliteConnectionDefined, []string{"n9", "satellite_port"}},

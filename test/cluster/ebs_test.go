@@ -1,11 +1,15 @@
 package cluster
 
 import (
+	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/run"
 	"github.com/holdfast-storage/holdfast/internal/sim"
 )
 
@@ -46,5 +50,72 @@ func TestVolumesAtAmazon(t *testing.T) {
 		c.Must("DELETE", "/v1/resource-definitions/data", nil)
 		c.Must("DELETE", "/v1/nodes/n1/storage-pools/cloud", nil)
 		c.Must("DELETE", "/v1/remotes?remote_name=aws", nil)
+	})
+}
+
+// zone is a single volume at EBS as a target node and the instances see it.
+type zone struct {
+	mu             sync.Mutex
+	uuid, attached string
+	changes        []string
+}
+
+func (z *zone) command(node string, c run.Cmd) run.Result {
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	switch verb := c.Argv[2]; verb {
+	case "version":
+		return run.Result{Stdout: []byte("EC2 i-0")}
+	case "list":
+		if z.uuid == "" {
+			return run.Result{Stdout: []byte("[]")}
+		}
+		place := `"elsewhere":"` + z.attached + `"`
+		if z.attached == node {
+			place = `"path":"/dev/nvme1n1"`
+		}
+		return run.Result{Stdout: fmt.Appendf(nil, `[{"id":"vol-1","name":"data_00000","gib":1,"uuid":%q,"borrowed":%v,%s}]`, z.uuid, node != "zone", place)}
+	case "create":
+		z.uuid = c.Argv[slices.Index(c.Argv, "--uuid")+1]
+	case "attach":
+		z.attached = node
+	case "detach":
+		z.attached = ""
+	case "delete":
+		z.uuid = ""
+	}
+	z.changes = append(z.changes, node+" "+c.Argv[2])
+	return run.Result{}
+}
+
+// TestEBSTarget: the volume of a target goes from instance to instance, and is deleted by the target alone.
+func TestEBSTarget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, z := New(t, testLog(t)), &zone{}
+		defer c.Close()
+		for _, name := range []string{"zone", "n1", "n2"} {
+			c.AddNode(name, 1<<20).Machine.Register("holdfast-satellite", func(_ *sim.Machine, cmd run.Cmd) run.Result { return z.command(name, cmd) })
+		}
+		c.StartController()
+		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+		c.Must("POST", "/v1/remotes/ebs", v1.EbsRemote{RemoteName: "aws", AvailabilityZone: "eu-central-1a", AccessKey: "AKIA", SecretKey: "topsecret"})
+		c.Must("POST", "/v1/nodes/ebs", v1.NodeCreateEbs{Name: "zone", EbsRemoteName: "aws"})
+		for _, name := range []string{"n1", "n2"} {
+			c.Register(name)
+			c.Must("POST", "/v1/nodes/"+name+"/storage-pools", v1.StoragePool{StoragePoolName: "cloud", ProviderKind: v1.ProviderKindEbsInit, Props: map[string]string{"StorDriver/EBS/Remote": "aws"}})
+		}
+		defineData(c)
+		initiator := v1.ResourceCreate{Resource: &v1.Resource{Flags: []string{"EBS_INITIATOR"}}}
+		c.Must("POST", dataReplicas+"zone", v1.ResourceCreate{})
+		c.Must("POST", dataReplicas+"n1", initiator)
+		refusedWith(t, c, "POST", dataReplicas+"n2", initiator, "attached to node 'n1'")
+		refusedWith(t, c, "DELETE", dataReplicas+"zone", nil, "initiators on 'n1'")
+		c.Must("DELETE", dataReplicas+"n1", nil)
+		c.Must("POST", dataReplicas+"n2", initiator)
+		c.Must("DELETE", "/v1/resource-definitions/data", nil)
+		synctest.Wait()
+		if got, want := strings.Join(z.changes, ", "), "zone create, n1 attach, n1 detach, n2 attach, n2 detach, zone delete"; got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/promote/tend"
 	"github.com/holdfast-storage/holdfast/internal/run"
 	"github.com/holdfast-storage/holdfast/internal/sim"
 )
@@ -19,7 +20,9 @@ const diskTarget = "iqn.2026-01.com.example:disk1"
 // gatewayCluster is a cluster of three nodes whose satellites serve targets.
 func gatewayCluster(t *testing.T) *tended {
 	t.Helper()
-	c := &tended{Cluster: replicated(t, 3), t: t, services: map[string]*sim.Services{}, stops: map[string]func(){}}
+	c := &tended{Cluster: New(t, testLog(t)), t: t, services: map[string]*sim.Services{}, stops: map[string]func(){}}
+	c.FileFolders = []string{tend.Folder}
+	fill(c.Cluster, 3)
 	where := sim.NewWhereabouts()
 	for _, n := range []string{"n1", "n2", "n3"} {
 		c.services[n] = sim.NewServices(c.Node(n).Machine, where)

@@ -109,6 +109,9 @@ type Applied struct {
 	Number uint64 `json:"number"`
 }
 
+// KeyExternalLocking is among the properties of a pool that lvmlockd has to guard.
+const KeyExternalLocking = "StorDriver/internal/ExternalLocking"
+
 // Pool is a storage pool of the node.
 type Pool struct {
 	Name    string            `json:"name"`
@@ -186,6 +189,9 @@ type Volume struct {
 	Format bool `json:"format,omitempty"`
 	// Delete is the grant to destroy the volume.
 	Delete bool `json:"delete,omitempty"`
+	// Release asks that the volume of a shared pool is not active here, so that a different node can
+	// lock it. It is neither made nor grown meanwhile.
+	Release bool `json:"release,omitempty"`
 	// Elsewhere tells of a volume with Delete that its data stays on another node, the
 	// NVMe target: what a cache here has not written back yet must get there first.
 	Elsewhere bool `json:"elsewhere,omitempty"`

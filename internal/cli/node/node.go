@@ -92,7 +92,7 @@ func createSpdk() *cli.Command {
 			const ns = "StorDriver/RemoteSpdk/"
 			props := map[string]string{ns + "ApiHost": c.V.Str("api_host")}
 			for dest, key := range map[string]string{"api-port": "ApiPort", "api-user": "UserName",
-				"api-user-env": "UserNameEnv", "api-pw-env": "UserPwEnv"} {
+				"api-user-env": "UserNameEnv", "api-pw-env": "UserPasswordEnv"} {
 				if v := c.V.Str(dest); v != "" {
 					props[ns+key] = v
 				}
@@ -102,7 +102,7 @@ func createSpdk() *cli.Command {
 				return err
 			}
 			if given {
-				props[ns+"UserPw"] = pw
+				props[ns+"UserPassword"] = pw
 			}
 			port := v1.FlexInt(3366)
 			api, err := c.API()

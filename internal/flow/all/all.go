@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/flow/cloning"
 	"github.com/holdfast-storage/holdfast/internal/flow/formatting"
 	"github.com/holdfast-storage/holdfast/internal/flow/growing"
+	"github.com/holdfast-storage/holdfast/internal/flow/handover"
 	"github.com/holdfast-storage/holdfast/internal/flow/healing"
 	"github.com/holdfast-storage/holdfast/internal/flow/joining"
 	"github.com/holdfast-storage/holdfast/internal/flow/migrating"
@@ -33,6 +34,7 @@ func Flows() []flow.Flow {
 		rollback.Flow(),
 		shipping.Flow(),
 		healing.Flow(),
+		handover.Flow(),
 	}
 }
 

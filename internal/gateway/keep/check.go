@@ -101,7 +101,7 @@ func (k *Keeper) Health(ctx context.Context) []v1.GatewayHealth {
 	}
 	var nodes []string
 	for n := range k.cfg.Engine.World().Nodes.All {
-		if n.Type.HasSatellite() {
+		if n.Type.HasSatellite() && !n.Type.Special() {
 			nodes = append(nodes, n.Name)
 		}
 	}

@@ -10,13 +10,9 @@ package nvme
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"regexp"
 	"strings"
-
-	"github.com/google/uuid"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
@@ -155,17 +151,16 @@ func (p *planner) wait(format string, args ...any) {
 
 // serial is the serial number of the resource's subsystem.
 func (p *planner) serial() string {
-	sum := sha256.Sum256([]byte(p.n.Identity))
-	return "HF" + hex.EncodeToString(sum[:9])
+	return provider.Export{NVMe: p.n}.Serial()
 }
 
 // namespaceUUID is the identity of a volume on the target and its initiators.
 func (p *planner) namespaceUUID(volume int) string {
-	return uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendf(nil, "%s/%d", p.n.Identity, volume)).String()
+	return provider.Export{NVMe: p.n, Volume: volume}.UUID()
 }
 
 // nsid is the number of a volume's namespace; 0 is none.
-func nsid(volume int) int { return volume + 1 }
+func nsid(volume int) int { return provider.Export{Volume: volume}.NSID() }
 
 // complaints are what nvme and the kernel say when something is refused.
 var complaints = []struct{ words, message, fix string }{

@@ -30,6 +30,8 @@ type Dialer struct {
 	Engine *engine.Engine
 	// UserTLS is an outer layer with the user's own certificates, for interfaces of type SSL.
 	UserTLS *tls.Config
+	// Special starts the satellite of a special node, which ends when the peer is closed.
+	Special func(node string) (link.Peer, error)
 	// JoinToken asks new machines for a token.
 	JoinToken bool
 	Now       func() time.Time
@@ -46,6 +48,9 @@ type Dialer struct {
 
 // Dial makes a peer; it connects with the first call.
 func (d *Dialer) Dial(n *model.Node) (link.Peer, error) {
+	if n.Type.Special() && d.Special != nil {
+		return d.Special(n.Name)
+	}
 	i, ok := n.SatelliteAddress()
 	if !ok {
 		return nil, errors.New("the node has no satellite connection; set one with 'node interface modify --active'")

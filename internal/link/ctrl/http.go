@@ -34,6 +34,11 @@ func newPeer(address string, connect func(context.Context) (net.Conn, error)) *h
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return connect(ctx) }}}}
 }
 
+// LocalPeer reaches a satellite of this host at a Unix socket that nobody else can open.
+func LocalPeer(socket string) link.Peer {
+	return newPeer("localhost", func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "unix", socket) })
+}
+
 func (p *httpPeer) Close() { p.client.CloseIdleConnections() }
 
 func (p *httpPeer) send(ctx context.Context, path string, in any) (*http.Response, error) {

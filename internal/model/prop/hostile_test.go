@@ -16,11 +16,11 @@ var harmless = map[string]string{
 	"DrbdOptions/Net/shared-secret":         "quoted in DRBD's file, as quote.go does",
 	"Encryption/Passphrase":                 "goes to cryptsetup by its standard input",
 	"StorDriver/Identity":                   "compared only",
-	"StorDriver/RemoteSpdk/ApiHost":         "not used",
-	"StorDriver/RemoteSpdk/UserName":        "not used",
-	"StorDriver/RemoteSpdk/UserNameEnv":     "not used",
-	"StorDriver/RemoteSpdk/UserPassword":    "not used",
-	"StorDriver/RemoteSpdk/UserPasswordEnv": "not used",
+	"StorDriver/RemoteSpdk/ApiHost":         "goes to the SPDK client as JSON on its standard input",
+	"StorDriver/RemoteSpdk/UserName":        "goes to the SPDK client as JSON on its standard input",
+	"StorDriver/RemoteSpdk/UserNameEnv":     "goes to the SPDK client as JSON on its standard input",
+	"StorDriver/RemoteSpdk/UserPassword":    "goes to the SPDK client as JSON on its standard input",
+	"StorDriver/RemoteSpdk/UserPasswordEnv": "goes to the SPDK client as JSON on its standard input",
 }
 
 // TestNoPropertyCarriesACommand walks over all properties that users can set: those that

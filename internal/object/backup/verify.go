@@ -78,7 +78,7 @@ func prove(tx *model.Tx, rem string, b *catalogue.Backup, in *v1.BackupVerify) (
 func idlest(w *model.World, wanted string) []*model.Node {
 	var out []*model.Node
 	for n := range w.Nodes.All {
-		if n.Type.HasSatellite() && n.Deleting == nil && show.Online(w, n.Name) && (wanted == "" || model.Key(wanted) == model.Key(n.Name)) {
+		if n.Type.HasSatellite() && !n.Type.Special() && n.Deleting == nil && show.Online(w, n.Name) && (wanted == "" || model.Key(wanted) == model.Key(n.Name)) {
 			out = append(out, n)
 		}
 	}

@@ -20,7 +20,7 @@ func Routes() []object.Route {
 		{Method: "GET", Path: "/nodes", Read: list},
 		{Method: "GET", Path: "/nodes/{node}", Read: get},
 		{Method: "POST", Path: "/nodes", Success: 201, Mask: v1.MaskNode | v1.MaskCreate, Body: object.New[v1.Node], Write: create},
-		{Method: "POST", Path: "/nodes/ebs", Mask: v1.MaskNode | v1.MaskCreate, Body: object.New[v1.NodeCreateEbs], Write: createEBS},
+		{Method: "POST", Path: "/nodes/ebs", Success: 201, Mask: v1.MaskNode | v1.MaskCreate, Body: object.New[v1.NodeCreateEbs], Write: createEBS},
 		{Method: "PUT", Path: "/nodes/{node}", Mask: v1.MaskNode | v1.MaskModify, Body: object.New[v1.NodeModify], Write: modify},
 		{Method: "DELETE", Path: "/nodes/{node}", Mask: v1.MaskNode | v1.MaskDelete, Write: remove},
 		{Method: "DELETE", Path: "/nodes/{node}/lost", Mask: v1.MaskNode | v1.MaskDelete, Write: lost, NoWait: true},
@@ -66,29 +66,30 @@ func nodeType(s string) (model.NodeType, error) {
 	case "":
 		return model.NodeSatellite, nil
 	case "REMOTE_SPDK", "EBS_TARGET", "EBS_INIT":
-		return "", fault.New(v1.FailInvalidNodeType, "Nodes of type '%s' are not supported.", s).
-			Because("field 'type': this controller drives satellites on hosts of its own only").
-			Fix("Use Satellite, Combined, Controller or Auxiliary.")
+		return "", fault.New(v1.FailInvalidNodeType, "A node cannot be given the type '%s'.", s).
+			Because("field 'type' names a special node").Fix("Use 'node create-remote-spdk-target' or 'node create-ebs-target'.")
 	}
 	return "", fault.New(v1.FailInvalidNodeType, "'%s' is no node type.", s).
 		Because("field 'type' has an unknown value").Fix("Use Satellite, Combined, Controller or Auxiliary.")
 }
 
-// createEBS says what to do instead of making a node that stands for a remote.
-func createEBS(_ *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
-	in := r.Body.(*v1.NodeCreateEbs)
-	return nil, fault.New(v1.FailInvalidNodeType, "The node '%s' is not needed.", in.Name).
-		Because("a storage pool of an instance makes and attaches its volumes at the remote itself").
-		Fix("Use 'storage-pool create ebs_initiator NODE POOL %s' for each instance, and place resources there.", in.EbsRemoteName)
+func checkNew(w *model.World, node string) error {
+	if f := name.CheckNode(node); f != nil {
+		return f
+	}
+	if _, ok := w.Nodes.Get(node); ok {
+		return object.Exists(v1.FailExistsNode, show.NodeName(node)).Ref("Node", node)
+	}
+	return nil
 }
 
 func create(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.Node)
-	if f := name.CheckNode(in.Name); f != nil {
-		return nil, f
+	if err := checkNew(tx.World, in.Name); err != nil {
+		return nil, err
 	}
-	if _, ok := tx.Nodes.Get(in.Name); ok {
-		return nil, object.Exists(v1.FailExistsNode, show.NodeName(in.Name)).Ref("Node", in.Name)
+	if strings.EqualFold(in.Type, string(model.NodeRemoteSPDK)) {
+		return createSPDK(tx, r, in)
 	}
 	t, err := nodeType(in.Type)
 	if err != nil {
@@ -132,6 +133,10 @@ func modify(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	next := *n
+	if n.Type.Special() && in.NodeType != "" {
+		return nil, fault.New(v1.FailInvalidNodeType, "The type of node '%s' cannot be changed.", n.Name).
+			Because("field 'node_type': the node stands for a storage service").Fix("Leave the field out.")
+	}
 	if in.NodeType != "" {
 		if next.Type, err = nodeType(in.NodeType); err != nil {
 			return nil, err

@@ -158,7 +158,7 @@ func putEBS(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 // volumesAt are the storage pools whose volumes are at an EBS remote.
 func volumesAt(w *model.World, name string) (out []*model.Pool) {
 	for p := range w.Pools.All {
-		if p.Kind == v1.ProviderKindEbsInit && model.Key(p.Props[model.KeyPoolBacking]) == model.Key(name) {
+		if (p.Kind == v1.ProviderKindEbsInit || p.Kind == v1.ProviderKindEbsTarget) && model.Key(p.Props[model.KeyPoolBacking]) == model.Key(name) {
 			out = append(out, p)
 		}
 	}

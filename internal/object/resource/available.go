@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/resource/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/resource/placement"
 	"github.com/holdfast-storage/holdfast/internal/resource/replica"
+	"github.com/holdfast-storage/holdfast/internal/resource/sharedpool"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
@@ -43,6 +44,9 @@ func makeAvailable(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	stack := replica.Stack(tx.World, d, requested)
+	if pool := sharedPool(tx.World, d, n); pool != nil {
+		return availableShared(tx, d, pool)
+	}
 	if res, ok := tx.Resources.Get(d.Name, r.Param("node")); ok {
 		if rcs, mine, err := availableDiskless(tx, r, d, res, in); mine {
 			return rcs, err
@@ -153,6 +157,10 @@ func setInactive(tx *model.Tx, r *object.Request, inactive bool) ([]v1.ApiCallRc
 	}
 	if res.Inactive == inactive {
 		return []v1.ApiCallRc{object.Info(v1.InfoNoop, "The "+show.ResourceName(d.Name, res.Node)+" is already as wanted.")}, nil
+	}
+	if other := sharedpool.Active(tx.World, res); other != nil && !inactive {
+		return nil, fault.New(v1.FailOnlyOneActResourcePerSharedStoragePoolAllowed, "Resource '%s' on node '%s' is not activated.", d.Name, res.Node).
+			Because("node '%s' has the same volumes active", other.Node).Fix("Deactivate it there first, or use 'resource make-available'.").Ref("RscDfn", d.Name)
 	}
 	if inactive && replica.PutOff(tx.World, res) {
 		return nil, fault.New(v1.FailInUse, "Resource '%s' on node '%s' is not deactivated.", d.Name, res.Node).

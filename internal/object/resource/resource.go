@@ -119,6 +119,7 @@ func create(tx *model.Tx, r *object.Request, node string, in v1.ResourceCreate) 
 	}
 	if in.Resource != nil {
 		nr.Inactive = nr.Inactive || define.HasFlag(in.Resource.Flags, "INACTIVE")
+		nr.EBSInitiator = define.HasFlag(in.Resource.Flags, "EBS_INITIATOR")
 		if nr.Diskless, err = disklessness(in.Resource.Flags, nr.Stack); err != nil {
 			return nil, err
 		}
@@ -126,6 +127,7 @@ func create(tx *model.Tx, r *object.Request, node string, in v1.ResourceCreate) 
 			return nil, err
 		}
 	}
+	implyService(tx.World, &nr, len(requested)+len(d.Stack) > 0)
 	if in.DRBDClient && nr.Diskless == model.Diskful {
 		nr.Diskless = model.DRBDDiskless
 	}
@@ -161,11 +163,7 @@ func disklessness(flags []string, stack []v1.LayerType) (model.Disklessness, err
 			out = model.Tiebreaker
 		case "NVME_INITIATOR":
 			out = model.NVMeInitiator
-		case "INACTIVE":
-		case "EBS_INITIATOR":
-			return out, fault.New(v1.FailInvalidRequest, "The resource cannot be an EBS initiator.").
-				Because("field 'resource.flags': a node makes and attaches its volumes at the remote itself").
-				Fix("Leave the flag out, and name a pool of kind EBS_INIT with --storage-pool.")
+		case "INACTIVE", "EBS_INITIATOR":
 		default:
 			return out, fault.New(v1.FailInvalidRequest, "'%s' is no flag for a new resource.", f).
 				Because("field 'resource.flags' has an unknown value").Fix("Use DISKLESS, DRBD_DISKLESS or NVME_INITIATOR, or leave it out.")

@@ -137,6 +137,9 @@ func create(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkShared(tx.World, p); err != nil {
+		return nil, err
+	}
 	ensureDefinition(tx, p.Name)
 	tx.PutPool(p)
 	r.AwaitPools = append(r.AwaitPools, [2]string{n.Name, p.Name})
@@ -148,7 +151,10 @@ func newPool(tx *model.Tx, n *model.Node, in *v1.StoragePool) (*model.Pool, erro
 	if err := checkBacking(in.ProviderKind, given[model.KeyPoolBacking]); err != nil {
 		return nil, err
 	}
-	if in.ProviderKind == v1.ProviderKindEbsInit {
+	if err := checkNodeType(n, in.ProviderKind); err != nil {
+		return nil, err
+	}
+	if in.ProviderKind == v1.ProviderKindEbsInit || in.ProviderKind == v1.ProviderKindEbsTarget {
 		if _, err := remote.Find(tx.World, given[model.KeyPoolBacking], model.RemoteEBS); err != nil {
 			return nil, err
 		}

@@ -8,10 +8,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/provider/ebs"
 	"github.com/holdfast-storage/holdfast/internal/provider/file"
 	"github.com/holdfast-storage/holdfast/internal/provider/lvm"
+	"github.com/holdfast-storage/holdfast/internal/provider/spdk"
 	"github.com/holdfast-storage/holdfast/internal/provider/zfs"
 )
 
 // Providers is every provider that a satellite can drive.
 func Providers() []provider.Provider {
-	return []provider.Provider{diskless.New(), file.New(), lvm.New(), zfs.New(), ebs.New()}
+	return []provider.Provider{diskless.New(), file.New(), lvm.New(), zfs.New(), spdk.New(), ebs.New()}
 }

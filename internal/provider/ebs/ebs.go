@@ -1,5 +1,6 @@
 // Package ebs is the provider of EBS_INIT pools: volumes of Amazon's Elastic Block Store, attached to
-// the instance that the satellite runs on. It drives a command of the satellite's own program,
+// the instance that the satellite runs on; and of EBS_TARGET pools, whose volumes any instance of the
+// zone can attach. It drives a command of the satellite's own program,
 // holdfast-satellite ebs.
 //
 // Invariant: the keys of the service go to the command's input alone, which is never shown.
@@ -45,10 +46,10 @@ var _ provider.Provider = Provider{}
 // New makes the provider.
 func New() Provider { return Provider{} }
 
-// Kinds lists EBS_INIT, which only instances of EC2 can have.
+// Kinds lists EBS_INIT, which only instances of EC2 can have, and EBS_TARGET.
 func (Provider) Kinds() []provider.Kind {
 	return []provider.Kind{{Kind: v1.ProviderKindEbsInit, Tools: []provider.Tool{{Name: "EC2", Argv: []string{program, "ebs", "version"},
-		Version: regexp.MustCompile(`EC2 (i-[0-9a-f]+)`), Package: program}}}}
+		Version: regexp.MustCompile(`EC2 (i-[0-9a-f]+)`), Package: program}}}, {Kind: v1.ProviderKindEbsTarget}}
 }
 
 // volume is what the command lists.
@@ -60,6 +61,7 @@ type volume struct {
 	Path      string `json:"path"`
 	Open      bool   `json:"open"`
 	Elsewhere string `json:"elsewhere"`
+	Borrowed  bool   `json:"borrowed"`
 }
 
 // Scan asks the service once for each pool. One that does not answer keeps no other back.
@@ -106,6 +108,15 @@ func devices(p provider.Pool, list []volume) map[string]provider.Observed {
 			Notes: map[string]string{noteID: v.ID}}
 		if v.Elsewhere != "" {
 			d.Notes[noteElsewhere] = v.Elsewhere
+		}
+		if p.Kind == v1.ProviderKindEbsTarget {
+			d.Path = "ebs:" + v.ID
+		}
+		if v.Borrowed {
+			// By identity: the volumes of targets take no names in this pool.
+			d.Notes[noteBorrowed] = "true"
+			out[v.UUID] = d
+			continue
 		}
 		if v.UUID == "" && v.Elsewhere == "" {
 			d.Notes[provider.NoteUnmarked] = v.ID

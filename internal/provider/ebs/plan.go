@@ -1,6 +1,7 @@
 package ebs
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -16,6 +17,8 @@ import (
 const (
 	noteID        = "id"
 	noteElsewhere = "elsewhere"
+	// noteBorrowed marks a volume that an EBS target makes, grows and deletes.
+	noteBorrowed = "borrowed"
 )
 
 // patience is how long the service may take for a change.
@@ -44,9 +47,12 @@ func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider
 	}
 	var steps []provider.Step
 	if have.Path == "" {
+		if err := free(have); err != nil {
+			return nil, err
+		}
 		steps = append(steps, step(pool, want, provider.EffectAttach, "attach volume "+have.Notes[noteID], "attach"))
 	}
-	if have.SizeKiB < want.SizeKiB {
+	if have.SizeKiB < want.SizeKiB && have.Notes[noteBorrowed] == "" {
 		size := strconv.FormatInt(gib(want.SizeKiB), 10)
 		steps = append(steps, step(pool, want, provider.EffectModify, "grow volume "+have.Notes[noteID]+" to "+size+" GiB", "grow", "--gib", size))
 	}
@@ -55,15 +61,18 @@ func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider
 
 // PlanDelete detaches the volume and deletes it.
 func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
-	if have == nil {
+	if have == nil || have.Notes[noteBorrowed] != "" && have.Path == "" {
 		return nil, nil
 	}
-	if err := owned(want, have); err != nil {
+	if err := cmp.Or(free(have), owned(want, have)); err != nil {
 		return nil, err
 	}
 	if have.Open {
 		return nil, fault.New(v1.FailInUse, "Volume %s cannot be deleted.", have.Notes[noteID]).Because("something on the node uses %s", have.Path).
 			Fix("Find the user with lsblk %s and end it.", have.Path)
+	}
+	if have.Notes[noteBorrowed] != "" {
+		return []provider.Step{step(pool, want, provider.EffectDetach, "detach volume "+have.Notes[noteID], "detach")}, nil
 	}
 	remove := step(pool, want, provider.EffectDestroy, "delete volume "+have.Notes[noteID], "delete")
 	remove.Destructive = true
@@ -76,12 +85,17 @@ func step(pool provider.Pool, want provider.Volume, e provider.Effect, why, verb
 	return provider.Step{Cmd: &c, Why: why, Effect: e}
 }
 
-// owned refuses a volume that is not the wanted one, or that another instance has.
-func owned(want provider.Volume, have *provider.Observed) error {
+// free refuses a volume that a different instance has attached.
+func free(have *provider.Observed) error {
 	if at := have.Notes[noteElsewhere]; at != "" {
 		return fault.New(v1.FailInUse, "Volume %s cannot be used here.", have.Notes[noteID]).Because("it is attached to the instance %s", at).
 			Fix("Detach it there if nothing needs it any more.")
 	}
+	return nil
+}
+
+// owned refuses a volume that is not the wanted one.
+func owned(want provider.Volume, have *provider.Observed) error {
 	if have.UUID != "" && have.UUID == want.UUID {
 		return nil
 	}

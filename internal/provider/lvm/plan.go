@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
 	"github.com/holdfast-storage/holdfast/internal/provider"
@@ -30,6 +31,9 @@ func (*Provider) Plan(pool provider.Pool, state provider.PoolState, want provide
 	}
 	var steps []provider.Step
 	if have.Path == "" {
+		if pool.Props[link.KeyExternalLocking] != "" && state.Err != nil {
+			return nil, state.Err
+		}
 		steps = append(steps, activate(b, want))
 	}
 	if have.SizeKiB >= want.SizeKiB {

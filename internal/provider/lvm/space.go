@@ -1,6 +1,8 @@
 package lvm
 
 import (
+	"cmp"
+
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
 	"github.com/holdfast-storage/holdfast/internal/provider"
@@ -20,7 +22,7 @@ func poolState(p provider.Pool, b backing, f facts) provider.PoolState {
 	if b.thin != "" {
 		return thinState(p, b, g, f)
 	}
-	s := provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: groupFault(p, g)}
+	s := provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: cmp.Or(groupFault(p, g), lockFault(p, g))}
 	s.Space.TotalKiB, s.Space.FreeKiB = g.Size.kib(), g.Free.kib()
 	s.Space.GranularityKiB, s.Space.MinIOSizeBytes = g.Extent.kib(), g.blockBytes
 	pvs, err := choosePVs(p, g, f)

@@ -78,6 +78,10 @@ func checkAlone(w *model.World, r *model.Resource) error {
 // Warnings are what a user should know about the layers of a new replica.
 func Warnings(r *model.Resource) []v1.ApiCallRc {
 	var out []v1.ApiCallRc
+	if r.Standby != "" {
+		out = append(out, v1.ApiCallRc{RetCode: v1.WarnResourceDeactivated, Message: "Resource '" + r.Definition + "' on node '" + r.Node + "' is inactive.",
+			Cause: "a different node has the same volumes in the shared pool", Correction: "Move them here with 'resource make-available'."})
+	}
 	for _, l := range above(r.Stack, v1.LayerTypeLuks) {
 		if !model.HasLayer(Local(r.Stack, r.Diskless), l) {
 			continue

@@ -26,6 +26,9 @@ func CheckStack(w *model.World, d *model.Definition, r *model.Resource) error {
 	if err := checkNVMe(w, d, r); err != nil {
 		return err
 	}
+	if err := checkEBS(w, r); err != nil {
+		return err
+	}
 	return checkAlone(w, r)
 }
 
@@ -38,6 +41,9 @@ func Volume(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *m
 		return nil
 	}
 	s := around(w, d, vd, r, v)
+	if err := checkService(w, r, v, s.get(keyFileSystem)); err != nil {
+		return err
+	}
 	for _, l := range kind.Layers() {
 		if !l.Caches() || !model.HasLayer(Local(r.Stack, r.Diskless), l.Type) {
 			continue
@@ -60,7 +66,7 @@ func Volume(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *m
 // first tells whether this replica is the one to begin the content of a new volume. Without
 // DRBD every replica has a content of its own, unless its storage is the same as another's.
 func first(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume) bool {
-	if v.Created || v.From != nil {
+	if v.Created || v.From != nil || r.Standby != "" {
 		return false
 	}
 	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
@@ -72,7 +78,7 @@ func first(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *mo
 	}
 	for other := range w.Resources.Under(d.Name) {
 		o, has := other.Volume(v.Number)
-		if has && model.Key(other.Node) != model.Key(r.Node) && sharedSpace(w, other.Node, o.Pool) == space {
+		if has && other.Standby == "" && model.Key(other.Node) != model.Key(r.Node) && sharedSpace(w, other.Node, o.Pool) == space {
 			return false
 		}
 	}

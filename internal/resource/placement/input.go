@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/kind"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/place"
 	"github.com/holdfast-storage/holdfast/internal/resource/mixing"
@@ -23,7 +24,7 @@ func Nodes(w *model.World) []*place.Node {
 	defer d.mu.Unlock()
 	defer d.nodes.end()
 	for u := range w.NodeUses {
-		if u.Node.Type.HasSatellite() {
+		if u.Node.Type.HasSatellite() && !u.Node.Type.Special() {
 			out = append(out, d.nodes.of(nodeParts{u, clusterOff}, describeNode))
 		}
 	}
@@ -140,7 +141,7 @@ func (w *viewer) nodeOf(node string) *model.Node {
 func describePool(u poolParts) *place.Pool {
 	p, t := u.Pool, u.Tally
 	out := &place.Pool{Node: p.Node, Name: p.Name, Kind: p.Kind, Thin: thin(p), Diskless: p.Diskless(),
-		ReservedKiB: t.ReservedKiB, SharedSpace: p.SharedSpace, NoAutoplace: isFalse(p.Props[keyTarget])}
+		ReservedKiB: t.ReservedKiB, SharedSpace: p.SharedSpace, NoAutoplace: isFalse(p.Props[keyTarget]) || kind.Of(p.Kind).Stack != nil}
 	if st := u.Status; st != nil {
 		out.CapacityKnown, out.FreeKiB, out.TotalKiB = st.Known, st.FreeKiB, st.TotalKiB
 		out.MinIOSizeBytes = st.MinIOSizeBytes

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/place"
 	"github.com/holdfast-storage/holdfast/internal/resource/replica"
+	"github.com/holdfast-storage/holdfast/internal/resource/sharedpool"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
@@ -64,7 +65,7 @@ func CheckSpace(w *model.World, d *model.Definition, nr replica.New) error {
 		if err != nil {
 			return err
 		}
-		if p, err := replica.PoolFor(w, d, vd, nr); err == nil {
+		if p, err := replica.PoolFor(w, d, vd, nr); err == nil && sharedpool.Owner(w, d.Name, p.SharedSpace) == nil {
 			sums[p.Name] += kib
 		}
 	}

@@ -28,6 +28,8 @@ type New struct {
 	Stack    []v1.LayerType
 	Props    map[string]string
 	Inactive bool
+	// EBSInitiator attaches the volumes of the EBS target instead of making volumes.
+	EBSInitiator bool
 	// DRBD is what is wanted of the DRBD layer.
 	DRBD drbdalloc.Request
 	// From has by number the volumes that are made from snapshots, with pool and keys.
@@ -51,11 +53,11 @@ func Add(tx *model.Tx, in New) ([]v1.ApiCallRc, error) {
 	if old, ok := tx.Resources.Get(d.Name, n.Name); ok {
 		return existing(tx, d, n, old)
 	}
-	if err := CheckLayers(tx.World, n.Name, layerneeds.Local(in.Stack, in.Diskless)); err != nil {
+	if err := CheckLayers(tx.World, n.Name, layerneeds.Local(in.Stack, in.Diskless)); err != nil && !n.Type.Special() {
 		return nil, err
 	}
 	r := &model.Resource{Definition: d.Name, Node: n.Name, UUID: tx.NewUUID(), Props: in.Props, Stack: in.Stack,
-		Diskless: in.Diskless, Inactive: in.Inactive}
+		Diskless: in.Diskless, Inactive: in.Inactive, EBSInitiator: in.EBSInitiator}
 	for _, vd := range d.Volumes {
 		if vd.Deleting != nil {
 			continue

@@ -5,6 +5,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/resource/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/resource/layerneeds"
 	"github.com/holdfast-storage/holdfast/internal/resource/mixing"
+	"github.com/holdfast-storage/holdfast/internal/resource/sharedpool"
 	"github.com/holdfast-storage/holdfast/internal/resource/volumekey"
 )
 
@@ -12,6 +13,9 @@ import (
 // it. It answers the definition as it is now.
 func complete(tx *model.Tx, d *model.Definition, r *model.Resource, in drbdalloc.Request) (*model.Definition, error) {
 	if err := layerneeds.CheckStack(tx.World, d, r); err != nil {
+		return nil, err
+	}
+	if err := sharedpool.Join(tx.World, r); err != nil {
 		return nil, err
 	}
 	d, err := drbdalloc.Replica(tx, d, r, in)
@@ -52,6 +56,9 @@ func CompleteVolume(tx *model.Tx, d *model.Definition, r *model.Resource, number
 		return d, nil
 	}
 	if err := mixing.Check(tx.World, d, r, number); err != nil {
+		return nil, err
+	}
+	if err := sharedpool.Check(tx.World, r); err != nil {
 		return nil, err
 	}
 	// The replica counts as diskful here, also while its peers have yet to hear of the disk.

@@ -44,7 +44,7 @@ func evictionDue(w *model.World, n *model.Node, now time.Time) (string, bool) {
 	}
 	all, away := 0, 0
 	for o := range w.Nodes.All {
-		if !o.Type.HasSatellite() || o.Evicted {
+		if !o.Type.HasSatellite() || o.Type.Special() || o.Evicted {
 			continue
 		}
 		all++

@@ -117,6 +117,8 @@ type Config struct {
 	Version   v1.ControllerVersion
 	// Ready is called with the HTTP address once the API answers.
 	Ready func(addr string)
+	// Special starts the satellite of a special node; see ctrl.Dialer.
+	Special func(node string) (link.Peer, error)
 	// Dial replaces the network, for tests.
 	Dial func(*model.Node) (link.Peer, error)
 	// Remote opens a place for backups; nil means S3.
@@ -213,7 +215,7 @@ func assemble(ctx context.Context, cfg Config, db store.Store, holder string) (*
 		return nil, err
 	}
 	reportBad(book, eng.Bad())
-	network := &ctrl.Dialer{Engine: eng, UserTLS: cfg.SatelliteTLS, JoinToken: cfg.JoinToken, Now: time.Now, Log: cfg.Log}
+	network := &ctrl.Dialer{Engine: eng, Special: cfg.Special, UserTLS: cfg.SatelliteTLS, JoinToken: cfg.JoinToken, Now: time.Now, Log: cfg.Log}
 	dial := cfg.Dial
 	if dial == nil {
 		dial = network.Dial

@@ -78,6 +78,8 @@ type Config struct {
 	Handlers []string
 	// FileFolders are those that external files may be written to.
 	FileFolders []string
+	// special satellites drive storage services alone.
+	special bool
 }
 
 // Run runs a satellite until the context ends.

@@ -26,6 +26,7 @@ func support(ctx context.Context, cfg Config) wire.Welcome {
 	}
 	for _, row := range kind.Pools(kind.Driven) {
 		switch k := kinds[row.Kind]; {
+		case (row.NodeType != "") != cfg.special:
 		case k.Supported:
 			w.Providers = append(w.Providers, row.Kind)
 		case err != nil:

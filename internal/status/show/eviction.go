@@ -23,7 +23,7 @@ func EvictionTime(w *model.World, n *model.Node) (time.Time, bool) {
 	if w.Guard().HeldBack != "" {
 		return time.Time{}, false // the controller is what stays away
 	}
-	if !ok || st.State != model.ConnOffline || n.Evicted || n.Deleting != nil || !n.Type.HasSatellite() {
+	if !ok || st.State != model.ConnOffline || n.Evicted || n.Deleting != nil || !n.Type.HasSatellite() || n.Type.Special() {
 		return time.Time{}, false
 	}
 	get := func(key string) string {

@@ -77,6 +77,9 @@ func resourceFlags(w *model.World, r *model.Resource) []string {
 	default:
 		flags = append(flags, string(r.Diskless))
 	}
+	if r.EBSInitiator {
+		flags = append(flags, "EBS_INITIATOR")
+	}
 	if r.Inactive {
 		flags = append(flags, "INACTIVE")
 	}

@@ -60,19 +60,7 @@ const nvmeTarget = "nqn.2026-01.lab:n1"
 
 func nvme(ctx context.Context, t *testing.T, l *vm.Lab) {
 	target, host := l.Node(1), l.Node(2)
-	script(ctx, t, target, `
-modprobe -a nvmet nvmet-tcp
-cd /sys/kernel/config/nvmet
-mkdir -p subsystems/`+nvmeTarget+`/namespaces/1
-echo 1 >subsystems/`+nvmeTarget+`/attr_allow_any_host
-echo `+target.Disk(1)+` >subsystems/`+nvmeTarget+`/namespaces/1/device_path
-echo 1 >subsystems/`+nvmeTarget+`/namespaces/1/enable
-mkdir ports/1
-echo tcp >ports/1/addr_trtype
-echo ipv4 >ports/1/addr_adrfam
-echo `+target.Addr(vm.NetA)+` >ports/1/addr_traddr
-echo 4420 >ports/1/addr_trsvcid
-ln -s /sys/kernel/config/nvmet/subsystems/`+nvmeTarget+` ports/1/subsystems/`)
+	exportDisk(ctx, t, target)
 	script(ctx, t, host, `
 modprobe nvme-tcp
 nvme connect -t tcp -a `+target.Addr(vm.NetA)+` -s 4420 -n `+nvmeTarget+`
@@ -101,4 +89,22 @@ cmp -n $((8<<20)) /root/want /dev/vg/vol && echo same`)
 	if got != "writecache\nsame" {
 		t.Errorf("got %q, want the volume to be a writecache and its data to be kept", got)
 	}
+}
+
+// exportDisk offers the first data disk of a machine by NVMe/TCP.
+func exportDisk(ctx context.Context, t *testing.T, target *vm.Node) {
+	t.Helper()
+	script(ctx, t, target, `
+modprobe -a nvmet nvmet-tcp
+cd /sys/kernel/config/nvmet
+mkdir -p subsystems/`+nvmeTarget+`/namespaces/1
+echo 1 >subsystems/`+nvmeTarget+`/attr_allow_any_host
+echo `+target.Disk(1)+` >subsystems/`+nvmeTarget+`/namespaces/1/device_path
+echo 1 >subsystems/`+nvmeTarget+`/namespaces/1/enable
+mkdir ports/1
+echo tcp >ports/1/addr_trtype
+echo ipv4 >ports/1/addr_adrfam
+echo `+target.Addr(vm.NetA)+` >ports/1/addr_traddr
+echo 4420 >ports/1/addr_trsvcid
+ln -s /sys/kernel/config/nvmet/subsystems/`+nvmeTarget+` ports/1/subsystems/`)
 }

@@ -24,6 +24,8 @@ type access struct {
 	port                   int
 	// options are further arguments of its creation.
 	options []string
+	// edit are arguments of a change that adds the address 10.77.1.99.
+	edit []string
 	// servers is run on all machines first.
 	servers string
 	// attach connects the client, and mounts the volume at /mnt; detach undoes that.
@@ -50,9 +52,17 @@ func serveFrom(ctx context.Context, t *testing.T, l *vm.Lab, a access) cluster {
 	if c.active(ctx, t, a.resource) != 2 {
 		c.evict(ctx, t, a.resource)
 	}
-	script(ctx, t, l.Node(3), fmt.Sprintf("for i in $(seq 600); do (: >/dev/tcp/%s/%d) 2>/dev/null && exit 0; sleep 0.1; done; exit 1", serviceIP, a.port))
+	script(ctx, t, l.Node(3), awaitPort(serviceIP, a.port))
 	return c
 }
+
+// awaitPort is a script that waits until a port takes connections.
+func awaitPort(ip string, port int) string {
+	return fmt.Sprintf("timeout 120 bash -c 'until timeout 3 bash -c \": >/dev/tcp/%s/%d\"; do sleep 0.3; done' 2>/dev/null\n", ip, port)
+}
+
+// verifySums reads back from the target what the load has written.
+const verifySums = "echo 3 >/proc/sys/vm/drop_caches; (cd /mnt && sha256sum --quiet -c sums)\n"
 
 // active is the number of the machine where a resource is in use; 0 for none.
 func (c cluster) active(ctx context.Context, t *testing.T, resource string) int {
@@ -134,10 +144,11 @@ func survives(ctx context.Context, t *testing.T, l *vm.Lab, a access) {
 		return err == nil && mib > 80, out
 	})
 	c.awaitWrites(ctx, t, client)
-	t.Log(script(ctx, t, client, endLoad+`
-echo 3 >/proc/sys/vm/drop_caches
-(cd /mnt && sha256sum --quiet -c sums)
-`+a.detach))
+	c.standstill(ctx, t, client, "target edited", func() {
+		c.client(ctx, t, append([]string{"gateway", a.protocol, "modify", a.id}, a.edit...)...)
+		script(ctx, t, client, awaitPort("10.77.1.99", a.port))
+	})
+	t.Log(script(ctx, t, client, endLoad+verifySums+a.detach))
 	c.client(ctx, t, "gateway", a.protocol, "delete", "--force", a.id)
 	c.awaitVolumes(ctx, t, nil)
 	c.nothingServed(ctx, t)

@@ -30,6 +30,14 @@ func bringUp(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	c := cluster{lab: l}
 	everywhere(ctx, t, l, thinPool)
 	c.startDaemons(ctx, t)
+	c.register(ctx, t)
+	return c
+}
+
+// register sets up nodes, storage pools and the resource group.
+func (c cluster) register(ctx context.Context, t *testing.T) {
+	t.Helper()
+	l := c.lab
 	for _, n := range l.Nodes() {
 		c.client(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
 	}
@@ -39,7 +47,6 @@ func bringUp(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	}
 	c.client(ctx, t, "resource-group", "create", group, "--place-count", "3", "--storage-pool", pool, "--layer-list", "storage")
 	c.client(ctx, t, "volume-group", "create", group)
-	return c
 }
 
 func (c cluster) startDaemons(ctx context.Context, t *testing.T) {

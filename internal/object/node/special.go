@@ -1,0 +1,59 @@
+package node
+
+import (
+	"net/netip"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/fault"
+	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/model/prop"
+	"github.com/holdfast-storage/holdfast/internal/object"
+	"github.com/holdfast-storage/holdfast/internal/status/show"
+)
+
+const (
+	keySPDKHost = "StorDriver/RemoteSpdk/ApiHost"
+	// ebsPool is the storage pool that an EBS target node comes with.
+	ebsPool = "EBSPool"
+)
+
+// createSPDK makes a node for a remote SPDK target. Its net interface is where initiators connect to.
+func createSPDK(tx *model.Tx, r *object.Request, in *v1.Node) ([]v1.ApiCallRc, error) {
+	host, err := netip.ParseAddr(in.Props[keySPDKHost])
+	if err != nil {
+		return nil, fault.New(v1.FailInvalidProp, "A node of type Remote_Spdk needs the address of its target.").
+			Because("property '%s' is missing or no IP address", keySPDKHost).Fix("Give the IP address of the host that runs SPDK's HTTP proxy.")
+	}
+	n := &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeRemoteSPDK,
+		Interfaces: []model.NetInterface{{UUID: tx.NewUUID(), Name: "default", Address: host.String()}}}
+	if n.Props, _, err = object.ModifyProps(prop.Node, nil, in.Props, nil, nil); err != nil {
+		return nil, err
+	}
+	return putSpecial(tx, r, n), nil
+}
+
+// createEBS makes a node for the zone of an EBS remote, with its storage pool.
+func createEBS(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.NodeCreateEbs)
+	if err := checkNew(tx.World, in.Name); err != nil {
+		return nil, err
+	}
+	remote, ok := tx.Remotes.Get(in.EbsRemoteName)
+	if !ok || remote.Kind != model.RemoteEBS {
+		return nil, fault.New(v1.FailNotFoundRemote, "There is no EBS remote '%s'.", in.EbsRemoteName).
+			Because("field 'ebs_remote_name' has an unknown value").Fix("Make it with 'remote create ebs'.")
+	}
+	out := putSpecial(tx, r, &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeEBSTarget})
+	if _, ok := tx.PoolDefinitions.Get(ebsPool); !ok {
+		tx.PutPoolDefinition(&model.PoolDefinition{Name: ebsPool, UUID: tx.NewUUID()})
+	}
+	tx.PutPool(&model.Pool{Node: in.Name, Name: ebsPool, UUID: tx.NewUUID(), Kind: v1.ProviderKindEbsTarget, Props: map[string]string{model.KeyPoolBacking: remote.Name}})
+	r.AwaitPools = append(r.AwaitPools, [2]string{in.Name, ebsPool})
+	return out, nil
+}
+
+func putSpecial(tx *model.Tx, r *object.Request, n *model.Node) []v1.ApiCallRc {
+	tx.PutNode(n)
+	r.AwaitNodes = append(r.AwaitNodes, n.Name)
+	return []v1.ApiCallRc{object.Created(show.NodeName(n.Name), n.UUID, "Node", n.Name)}
+}

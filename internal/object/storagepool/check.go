@@ -1,0 +1,35 @@
+package storagepool
+
+import (
+	"cmp"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/fault"
+	"github.com/holdfast-storage/holdfast/internal/kind"
+	"github.com/holdfast-storage/holdfast/internal/model"
+)
+
+// checkNodeType keeps special nodes and their kinds of pools to each other.
+func checkNodeType(n *model.Node, k v1.ProviderKind) error {
+	needs := kind.Of(k).NodeType
+	if needs == string(n.Type) || needs == "" && !n.Type.Special() {
+		return nil
+	}
+	return fault.New(v1.FailInvalidNodeType, "Node '%s' cannot have a storage pool of kind %s.", n.Name, k).
+		Because("field 'provider_kind' does not fit the node type %s", n.Type).Fix("Use a node of type %s.", cmp.Or(needs, string(model.NodeSatellite)))
+}
+
+// checkShared refuses a second pool in a shared space unless a lock manager guards the storage.
+func checkShared(w *model.World, p *model.Pool) error {
+	if p.SharedSpace == "" {
+		return nil
+	}
+	for other := range w.Pools.All {
+		if other.SharedSpace == p.SharedSpace && (!p.Locked() || !other.Locked()) {
+			return fault.New(v1.FailInvalidConfig, "Storage pool '%s' cannot share its storage with node '%s'.", p.Name, other.Node).
+				Because("field 'external_locking': without lvmlockd two nodes could give the same extents to different volumes").
+				Fix("Use 'vgcreate --shared', and on all nodes pools of kind LVM with --external-locking.")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,44 @@
+package scenario
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/lab/vm"
+)
+
+// keepLocked locks a file and writes through the locked descriptor: Linux fails such a write once the lock is lost.
+const keepLocked = `
+setsid bash -c 'exec 9>/mnt/locked; flock 9 && while [ -e /run/load ]; do
+	echo x | dd conv=fsync status=none >&9 || { echo the lock is lost >>/run/load.log; touch /run/load-failed; exit; }; sleep 1
+done' >/dev/null 2>&1 </dev/null &`
+
+// gatewaySeveralNFS: a machine serves two NFS targets, which move and go independently; a client keeps
+// its lock. Addresses that cannot work are refused.
+func gatewaySeveralNFS(ctx context.Context, t *testing.T, l *vm.Lab) {
+	do(t, l.AddPackages(ctx, "nfs-ganesha-vfs"))
+	c := serveFrom(ctx, t, l, access{protocol: "nfs", id: "share", resource: "share", port: 2049, options: []string{"--implementation", "ganesha"}})
+	user := l.Node(3)
+	script(ctx, t, user, "ip address add 10.77.0.97/24 dev eth0; mount -t nfs4 "+serviceIP+":/srv/gateway-exports/share /mnt"+load+keepLocked)
+	for words, want := range map[string]string{"create bad 10.77.0.97/24 32M": "is in use", "create bad 192.0.2.9/24 32M": "network of the nodes", "delete share": "10.77.0.3"} {
+		if out := script(ctx, t, l.Node(1), "holdfast gateway nfs "+words+" 2>&1 || true"); !strings.Contains(out, want) {
+			t.Fatalf("%s answers: %s", words, out)
+		}
+	}
+	c.client(ctx, t, "storage-pool", "delete", "n3", pool)
+	c.client(ctx, t, "gateway", "nfs", "create", "-r", pair, "--resource-timeout", "180s", "other", "10.77.0.98/24", "32M")
+	script(ctx, t, user, "mkdir /other; mount -t nfs4 10.77.0.98:/srv/gateway-exports/other /other; echo kept >/other/file")
+	for _, from := range []string{"n2", "n1"} {
+		c.standstill(ctx, t, user, "planned move", func() { t.Log(c.client(ctx, t, "reactor", "--nodes", from, "evict", "linstor-gateway-nfs-share")) })
+	}
+	if pause := c.standstill(ctx, t, user, "power off", l.Node(2).PowerOff); pause > failoverLimit {
+		t.Errorf("the client stood still for %s, more than %s", pause, failoverLimit)
+	}
+	script(ctx, t, user, "echo 3 >/proc/sys/vm/drop_caches; grep kept /other/file; umount /other")
+	if got := script(ctx, t, l.Node(1), "ss -Hltn sport 2049 | wc -l"); got != "2" {
+		t.Errorf("n1 has %s NFS servers", got)
+	}
+	c.standstill(ctx, t, user, "its neighbour stopped", func() { script(ctx, t, l.Node(1), "holdfast reactor disable --now linstor-gateway-nfs-other") })
+	t.Log(script(ctx, t, user, endLoad+verifySums))
+}

@@ -1,0 +1,66 @@
+package scenario
+
+import (
+	"context"
+	"strconv"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/lab/vm"
+)
+
+// joinArray connects a machine to the disk of n3 and starts the lock managers, without a watchdog.
+const joinArray = `
+[[ $HOSTNAME != n3 ]] || exit 0
+modprobe nvme-tcp; nvme connect -t tcp -a 10.77.0.3 -s 4420 -n ` + nvmeTarget + nvmeDisk + `
+echo "global { use_lvmlockd = 1 } local { host_id = ${HOSTNAME#n} }" >/etc/lvm/lvmlocal.conf
+mkdir -p /run/lvm
+sanlock daemon -w 0 -U root -G root >/dev/null 2>&1 </dev/null
+lvmlockd --gl-type sanlock --sanlock-timeout 3 >/dev/null 2>&1 </dev/null`
+
+// sharedPool: two satellites use the same volume group under lvmlockd. A volume moves between them with
+// its data, is never active on both, and is destroyed with its last replica.
+func sharedPool(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c, first, second := cluster{lab: l}, l.Node(1), l.Node(2)
+	do(t, l.AddPackages(ctx, "lvm2-lockd", "sanlock"))
+	exportDisk(ctx, t, l.Node(3))
+	everywhere(ctx, t, l, joinArray)
+	script(ctx, t, first, "vgcreate --config global/sanlock_lv_extend=128 --shared san /dev/nvme0n1")
+	script(ctx, t, second, "vgchange --lockstart san")
+	c.startDaemons(ctx, t)
+	script(ctx, t, first, `
+for i in 1 2; do
+	holdfast node create n$i 10.77.0.$i
+	holdfast storage-pool create lvm --external-locking --shared-space array n$i san san
+done
+holdfast resource-definition create vol --layer-list storage
+holdfast volume-definition create vol 16M
+holdfast resource create n1 vol --storage-pool san`)
+	const (
+		device = "/dev/san/vol_00000"
+		read   = "dd if=" + device + " bs=1M count=4 iflag=direct status=none | sha256sum"
+	)
+	want := script(ctx, t, first, "dd if=/dev/urandom of="+device+" bs=1M count=4 oflag=direct status=none; "+read)
+	only := func(active, idle *vm.Node) {
+		t.Helper()
+		if got := script(ctx, t, active, read); got != want {
+			t.Errorf("%s reads %s, want %s", active.Name(), got, want)
+		}
+		if _, err := idle.Shell(ctx, "test -e "+device+" || lvchange -ay san/vol_00000"); err == nil {
+			t.Fatalf("%s can use the volume too", idle.Name())
+		}
+	}
+	c.client(ctx, t, "resource", "make-available", "n2", "vol")
+	only(second, first)
+	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "32M")
+	c.client(ctx, t, "resource", "delete", "n2", "vol")
+	c.client(ctx, t, "resource", "activate", "n1", "vol")
+	only(first, second)
+	if size := must(ctx, t, first, "blockdev", "--getsize64", device); size != strconv.Itoa(32<<20) {
+		t.Errorf("the volume has %s bytes", size)
+	}
+	c.client(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", "san")
+	c.client(ctx, t, "resource-definition", "delete", "vol")
+	if left := must(ctx, t, second, "lvs", "--noheadings", "san"); left != "" {
+		t.Errorf("the volume group still has %s", left)
+	}
+}
