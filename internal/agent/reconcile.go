@@ -31,6 +31,9 @@ func (a *Agent) reconcile(ctx context.Context, it *item, spec link.Resource, see
 	if n == nil {
 		n = need{}
 	}
+	if changedByOthers(spec, pools) {
+		n = a.freshNeed(spec, pools)
+	}
 	fresh := need{}
 	var p *resourcePlan
 	for range maxRounds {
@@ -65,6 +68,14 @@ func (a *Agent) reconcile(ctx context.Context, it *item, spec link.Resource, see
 	return p.report(progressFailed, fault.New(v1.FailUnknownError, "Resource '%s' does not reach its wanted state.", spec.Name).
 		Because("the same steps are needed again and again").
 		Fix("Look at the devices by hand; the satellite tries again."))
+}
+
+// changedByOthers tells whether other nodes make and grow volumes in a pool of a resource, so that no
+// earlier observation can be relied on.
+func changedByOthers(spec link.Resource, pools map[string]link.Pool) bool {
+	return slices.ContainsFunc(spec.Volumes, func(v link.Volume) bool {
+		return pools[v.Pool].Remote != nil || pools[v.Pool].Props[link.KeyExternalLocking] != ""
+	})
 }
 
 // needAfter says what has to be looked at again after steps: what they have touched.

@@ -42,7 +42,7 @@ func (k *Keeper) asWanted(w *model.World, t *model.Target) bool {
 	case t.Deleting != nil:
 		return false
 	case t.Stopped:
-		return target.Active(w, t) == ""
+		return k.released(w, t)
 	case slices.ContainsFunc(t.Volumes, func(v model.TargetVolume) bool { return !v.Ready }):
 		return false // nobody serves it yet
 	}

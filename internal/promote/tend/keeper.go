@@ -2,6 +2,8 @@ package tend
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/promote"
@@ -117,6 +119,12 @@ func (k *keeper) see(ctx context.Context) (promote.Seen, error) {
 		seen, _, err = look(ctx, k.host, k.cfg.Resource)
 	}
 	seen.Node, seen.Barred = k.node(ctx), k.barred(k.cfg.Resource)
+	if !seen.Primary {
+		// A file goes on all nodes at once: the node that notices last must not take the services over.
+		if _, err := k.host.ReadFile(ctx, k.cfg.Path); errors.Is(err, fs.ErrNotExist) {
+			seen.Barred = "their file is gone"
+		}
+	}
 	if k.state.Phase == promote.Active && time.Since(k.asked) >= monitorEvery {
 		seen.Broken = k.broken(ctx)
 		k.asked = time.Now()
