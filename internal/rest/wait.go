@@ -48,7 +48,7 @@ func concern(base, now *model.World, touched model.Touched, r *object.Request) c
 	for _, name := range touched.Definitions {
 		for res := range now.Resources.Under(name) {
 			old, was := base.Resources.Get(res.Definition, res.Node)
-			if was && res.Toggle == old.Toggle && desired.Resource(base, old).Fingerprint == desired.Resource(now, res).Fingerprint &&
+			if was && res.Toggle == old.Toggle && res.Inactive == old.Inactive && desired.Resource(base, old).Fingerprint == desired.Resource(now, res).Fingerprint &&
 				!desired.Withheld(now, res) && !membership.Joining(res) {
 				continue
 			}

@@ -17,6 +17,7 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/engine"
+	"github.com/holdfast-storage/holdfast/internal/flow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/gateway"
 	"github.com/holdfast-storage/holdfast/internal/link"
 	"github.com/holdfast-storage/holdfast/internal/model"
@@ -221,6 +222,9 @@ func (k *Keeper) released(w *model.World, t *model.Target) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for r := range w.Resources.Under(t.Definition) {
+		if snapshotting.MayWrite(w, r) {
+			return false // its peers still see it as Primary
+		}
 		if _, online := k.cfg.Peer(r.Node); !online {
 			continue
 		}

@@ -18,18 +18,3 @@ func checkNodeType(n *model.Node, k v1.ProviderKind) error {
 	return fault.New(v1.FailInvalidNodeType, "Node '%s' cannot have a storage pool of kind %s.", n.Name, k).
 		Because("field 'provider_kind' does not fit the node type %s", n.Type).Fix("Use a node of type %s.", cmp.Or(needs, string(model.NodeSatellite)))
 }
-
-// checkShared refuses a second pool in a shared space unless a lock manager guards the storage.
-func checkShared(w *model.World, p *model.Pool) error {
-	if p.SharedSpace == "" {
-		return nil
-	}
-	for other := range w.Pools.All {
-		if other.SharedSpace == p.SharedSpace && (!p.Locked() || !other.Locked()) {
-			return fault.New(v1.FailInvalidConfig, "Storage pool '%s' cannot share its storage with node '%s'.", p.Name, other.Node).
-				Because("field 'external_locking': without lvmlockd two nodes could give the same extents to different volumes").
-				Fix("Use 'vgcreate --shared', and on all nodes pools of kind LVM with --external-locking.")
-		}
-	}
-	return nil
-}

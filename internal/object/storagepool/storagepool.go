@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/object"
 	"github.com/holdfast-storage/holdfast/internal/object/node"
 	"github.com/holdfast-storage/holdfast/internal/object/remote"
+	"github.com/holdfast-storage/holdfast/internal/resource/sharedpool"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
@@ -137,7 +138,7 @@ func create(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkShared(tx.World, p); err != nil {
+	if err := sharedpool.CheckPool(tx.World, p); err != nil {
 		return nil, err
 	}
 	ensureDefinition(tx, p.Name)

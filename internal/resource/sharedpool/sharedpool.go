@@ -109,3 +109,18 @@ func Active(w *model.World, r *model.Resource) *model.Resource {
 	}
 	return nil
 }
+
+// CheckPool refuses a second pool in a shared space unless a lock manager guards the storage.
+func CheckPool(w *model.World, p *model.Pool) error {
+	if p.SharedSpace == "" {
+		return nil
+	}
+	for other := range w.Pools.All {
+		if other.SharedSpace == p.SharedSpace && (!p.Locked() || !other.Locked()) {
+			return fault.New(v1.FailInvalidConfig, "Storage pool '%s' cannot share its storage with node '%s'.", p.Name, other.Node).
+				Because("field 'external_locking': without lvmlockd two nodes could give the same extents to different volumes").
+				Fix("Use 'vgcreate --shared', and on all nodes pools of kind LVM with --external-locking.")
+		}
+	}
+	return nil
+}
