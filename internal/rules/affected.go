@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/resource/replica"
+	"github.com/holdfast-storage/holdfast/internal/resource/sharedpool"
 )
 
 // touched lists the definitions that a change has touched.
@@ -25,12 +26,27 @@ func staying(tx *model.Tx) []*model.Definition {
 	return slices.DeleteFunc(touched(tx), func(d *model.Definition) bool { return d.Deleting != nil })
 }
 
-// concerned lists the definitions that a change has touched, and the replicated definitions on a node
+// concerned lists the definitions that a change has touched, and the replicated or shared definitions on a node
 // that has come, gone or changed.
 func concerned(tx *model.Tx) []*model.Definition {
-	out := append(touched(tx), affected(tx)...)
+	out := slices.Concat(touched(tx), affected(tx), inSharedPools(tx))
 	slices.SortFunc(out, byName)
 	return slices.Compact(out)
+}
+
+// inSharedPools lists the definitions in the shared pools of nodes that have come, gone or changed.
+func inSharedPools(tx *model.Tx) (out []*model.Definition) {
+	for node := range tx.Touched().Nodes {
+		if !nodeChanged(tx, node) || !slices.ContainsFunc(slices.Collect(tx.Pools.Under(node)), (*model.Pool).Locked) {
+			continue
+		}
+		for r := range tx.ResourcesOn(node) {
+			if d, ok := tx.Definitions.Get(r.Definition); ok && sharedpool.Space(tx.World, r) != "" {
+				out = append(out, d)
+			}
+		}
+	}
+	return out
 }
 
 func byName(a, b *model.Definition) int { return strings.Compare(model.Key(a.Name), model.Key(b.Name)) }

@@ -38,7 +38,7 @@ func waits(w *model.World, d *model.Definition) []flow.Wait {
 
 // advance ends the grant to make a file system once there is one.
 func advance(tx *model.Tx, d *model.Definition) {
-	for _, r := range replica.Replicas(tx.World, d.Name) {
+	for _, r := range slices.Collect(tx.Resources.Under(d.Name)) {
 		if !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.Format }) {
 			continue
 		}

@@ -31,7 +31,7 @@ func waits(w *model.World, d *model.Definition) (out []flow.Wait) {
 }
 
 func advance(tx *model.Tx, d *model.Definition) {
-	for _, r := range replica.Replicas(tx.World, d.Name) {
+	for _, r := range slices.Collect(tx.Resources.Under(d.Name)) {
 		if r.Standby != "" && r.Deleting == nil && step(tx, r) {
 			return // the other replicas are looked at in the next round
 		}

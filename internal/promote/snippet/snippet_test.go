@@ -42,7 +42,7 @@ func TestParse(t *testing.T) {
 	if diff := cmp.Diff(want, f.Services); diff != "" {
 		t.Error(diff)
 	}
-	if len(f.Warnings) != 1 || !strings.Contains(f.Warnings[0], "/etc/x.toml:12: promoter.resources.linstor_db.colour") || !slices.Equal(f.Others, []string{"prometheus"}) {
+	if len(f.Warnings) != 1 || !strings.Contains(f.Warnings[0], "/etc/x.toml:12: promoter.resources.linstor_db.colour") || len(f.Others) > 0 || len(f.Exporters) != 1 {
 		t.Errorf("warnings %q, others %q", f.Warnings, f.Others)
 	}
 }
