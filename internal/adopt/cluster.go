@@ -9,7 +9,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/kind"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/model/prop"
-	"github.com/holdfast-storage/holdfast/internal/resource/sharedpool"
 )
 
 // Bits of NODES.node_flags.
@@ -129,9 +128,6 @@ func (c *conversion) pools() error {
 		}
 		if row := kind.Of(p.Kind); !row.Has(kind.Driven) || row.Stack != nil {
 			c.find(object, "Holdfast cannot take over storage of kind "+r.Driver, "Move its volumes to another pool before the nodes change over.")
-		}
-		if err := sharedpool.CheckPool(c.tx.World, p); err != nil {
-			return err
 		}
 		c.tx.PutPool(p)
 	}

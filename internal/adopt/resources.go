@@ -10,7 +10,6 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/model/prop"
-	"github.com/holdfast-storage/holdfast/internal/resource/sharedpool"
 )
 
 // Bits of VOLUME_DEFINITIONS.vlm_flags.
@@ -259,10 +258,7 @@ func (c *conversion) resource(r resourceRow, l *layers, volumes []volumeRow) err
 	slices.SortFunc(res.Volumes, func(a, b model.Volume) int { return a.Number - b.Number })
 	c.findings = append(c.findings, layerFindings(object, l.stack)...)
 	c.unfinished(r, object, name, node)
-	if other := sharedpool.Sibling(c.tx.World, res); other != nil {
-		// Both replicas would claim the volume, and deleting either would destroy it.
-		return refuse("%s shares its volumes with node '%s'; delete the inactive replica in LINSTOR, and add it again afterwards", object, other.Node)
-	}
+	c.findings = append(c.findings, storageFindings(c.tx.World, object, res)...)
 	c.tx.PutResource(res)
 	return nil
 }

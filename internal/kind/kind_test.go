@@ -16,7 +16,7 @@ func TestRows(t *testing.T) {
 			t.Errorf("%s is not found by its word '%s'", p.Kind, p.Word)
 		}
 		words[p.Word] = true
-		if p.Has(kind.Driven) && !p.Has(kind.Diskless) && (p.Backing.Help == "" || len(p.Families) == 0) {
+		if p.Has(kind.Driven) && !p.Has(kind.Diskless) && (p.Backing.Help == "" && p.NodeType == "" || len(p.Families) == 0) {
 			t.Errorf("%s is not described: %+v", p.Kind, p)
 		}
 	}

@@ -99,6 +99,10 @@ func situations() []situation {
 		{flow: "shipping", want: "its end", fix: true, change: func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) {
 			tx.PutTransfer(&model.Transfer{ID: "1", Kind: model.TransferBackup, Definition: "r", Remote: "s3", Phase: model.TransferQueued})
 		}},
+		{flow: "handover", want: "the shared volumes", fix: true, soon: true, change: func(tx *model.Tx, _ *model.Definition, a, b *model.Resource) {
+			tx.PutPool(&model.Pool{Node: "a", Name: "san", SharedSpace: "array"})
+			a.Volumes[0].Pool, a.Inactive, b.Standby = "san", true, "array"
+		}},
 		{flow: "healing", want: "its data is given up", fix: true, change: func(tx *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 			snapshot(tx)
 			a.DRBD.Yield = &model.Yield{To: []string{"b"}, Snapshot: "s"}

@@ -27,21 +27,24 @@ func TestCheck(t *testing.T) {
 	h := &plantest.Host{T: t, Answers: []plantest.Answer{
 		{Tool: "lvm", Stdout: lvmSays}, {Tool: "zfs", Stdout: zfsSays},
 		{Tool: "thin_check", Stdout: "0.9.0\n"}, {Tool: "losetup", Stdout: "losetup from util-linux 2.38.1\n"},
-		{Tool: "holdfast-satellite", Stdout: "EC2 i-0123456789abcdef0\n"},
+		{Tool: "holdfast-satellite", Stdout: "EC2 i-0123456789abcdef0\nSPDK v23.05\n"},
 	}}
 	got, err := support.Check(context.Background(), h, all.Providers()...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := map[v1.ProviderKind]map[string]string{
-		v1.ProviderKindDiskless: {},
-		v1.ProviderKindLvm:      {"lvm": "2.03.16", "device-mapper": "4.47.0"},
-		v1.ProviderKindLvmThin:  {"lvm": "2.03.16", "device-mapper": "4.47.0", "thin_check": "0.9.0"},
-		v1.ProviderKindZfs:      {"zfs": "2.1.11", "zfs-kmod": "2.1.11"},
-		v1.ProviderKindZfsThin:  {"zfs": "2.1.11", "zfs-kmod": "2.1.11"},
-		v1.ProviderKindFile:     {"losetup": "2.38.1"},
-		v1.ProviderKindFileThin: {"losetup": "2.38.1"},
-		v1.ProviderKindEbsInit:  {"EC2": "i-0123456789abcdef0"},
+		v1.ProviderKindDiskless:   {},
+		v1.ProviderKindLvm:        {"lvm": "2.03.16", "device-mapper": "4.47.0"},
+		v1.ProviderKindLvmThin:    {"lvm": "2.03.16", "device-mapper": "4.47.0", "thin_check": "0.9.0"},
+		v1.ProviderKindZfs:        {"zfs": "2.1.11", "zfs-kmod": "2.1.11"},
+		v1.ProviderKindZfsThin:    {"zfs": "2.1.11", "zfs-kmod": "2.1.11"},
+		v1.ProviderKindFile:       {"losetup": "2.38.1"},
+		v1.ProviderKindFileThin:   {"losetup": "2.38.1"},
+		v1.ProviderKindEbsInit:    {"EC2": "i-0123456789abcdef0"},
+		v1.ProviderKindSpdk:       {"SPDK": "23.05"},
+		v1.ProviderKindRemoteSpdk: {},
+		v1.ProviderKindEbsTarget:  {},
 	}
 	for kind, k := range got {
 		if d := cmp.Diff(want[kind], k.Versions); d != "" || !k.Supported || len(k.Reasons) > 0 {
@@ -51,7 +54,7 @@ func TestCheck(t *testing.T) {
 	if len(got) != len(want) {
 		t.Errorf("%d kinds, want %d", len(got), len(want))
 	}
-	if len(h.Asked) != 5 {
+	if len(h.Asked) != 6 {
 		t.Errorf("asked more than once: %q", h.Asked)
 	}
 }

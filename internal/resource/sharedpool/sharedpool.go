@@ -75,6 +75,14 @@ func Join(w *model.World, r *model.Resource) error {
 
 // Check refuses a replica that cannot share all its volumes safely with its siblings.
 func Check(w *model.World, r *model.Resource) error {
+	for _, v := range r.Volumes {
+		// An empty pool without locking may have come from LINSTOR.
+		if p, ok := w.Pools.Get(r.Node, v.Pool); ok {
+			if err := CheckPool(w, p); err != nil {
+				return err
+			}
+		}
+	}
 	for _, other := range Siblings(w, r) {
 		for _, member := range []*model.Resource{r, other} {
 			if len(member.Stack) > 1 {
@@ -116,7 +124,7 @@ func CheckPool(w *model.World, p *model.Pool) error {
 		return nil
 	}
 	for other := range w.Pools.All {
-		if other.SharedSpace == p.SharedSpace && (!p.Locked() || !other.Locked()) {
+		if other.Node != p.Node && other.SharedSpace == p.SharedSpace && (!p.Locked() || !other.Locked()) {
 			return fault.New(v1.FailInvalidConfig, "Storage pool '%s' cannot share its storage with node '%s'.", p.Name, other.Node).
 				Because("field 'external_locking': without lvmlockd two nodes could give the same extents to different volumes").
 				Fix("Use 'vgcreate --shared', and on all nodes pools of kind LVM with --external-locking.")

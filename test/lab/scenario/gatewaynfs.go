@@ -18,7 +18,8 @@ done' >/dev/null 2>&1 </dev/null &`
 // its lock. Addresses that cannot work are refused.
 func gatewaySeveralNFS(ctx context.Context, t *testing.T, l *vm.Lab) {
 	do(t, l.AddPackages(ctx, "nfs-ganesha-vfs"))
-	c := serveFrom(ctx, t, l, access{protocol: "nfs", id: "share", resource: "share", port: 2049, options: []string{"--implementation", "ganesha"}})
+	c := serveFrom(ctx, t, l, access{protocol: "nfs", id: "share", resource: "share", port: 2049, servers: "ln -s /proc/mounts /etc/mtab",
+		options: []string{"--implementation", "ganesha"}})
 	user := l.Node(3)
 	script(ctx, t, user, "ip address add 10.77.0.97/24 dev eth0; mount -t nfs4 "+serviceIP+":/srv/gateway-exports/share /mnt"+load+keepLocked)
 	for words, want := range map[string]string{"create bad 10.77.0.97/24 32M": "is in use", "create bad 192.0.2.9/24 32M": "network of the nodes", "delete share": "10.77.0.3"} {
