@@ -1,7 +1,9 @@
 package rest
 
 import (
+	"fmt"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -93,5 +95,16 @@ func TestStreamKeepsNewest(t *testing.T) {
 	const want = "event: may-promote-change\ndata: {\"resource_name\":\"d\",\"node_name\":\"n\",\"may_promote\":false}\n\n"
 	if out.Body.String() != want {
 		t.Errorf("the client is sent %q, want %q", out.Body.String(), want)
+	}
+}
+
+// TestTargetEvents: a target is told of when it changes or goes, and without its password.
+func TestTargetEvents(t *testing.T) {
+	empty := model.NewWorld()
+	tx := empty.Begin(model.Env{})
+	tx.PutTarget(&model.Target{Kind: model.TargetISCSI, ID: "iqn", Password: "hush"})
+	made, same, gone := targetEvents(empty, tx.World), targetEvents(tx.World, tx.World), targetEvents(tx.World, empty)
+	if len(made) != 1 || made[0].name != "target-change" || len(same) > 0 || len(gone) != 1 || gone[0].name != "target-delete" || strings.Contains(fmt.Sprint(made), "hush") {
+		t.Errorf("made %v, unchanged %v, deleted %v", made, same, gone)
 	}
 }

@@ -218,7 +218,7 @@ func offline(w *model.World, n string) error {
 func (s *Server) scrapeTarget(w http.ResponseWriter, _ *http.Request) {
 	targets := []string{}
 	for n := range s.cfg.Engine.World().Nodes.All {
-		if i, ok := n.SatelliteAddress(); ok && n.Type.HasSatellite() {
+		if i, ok := n.SatelliteAddress(); ok && n.Type.HasSatellite() && !n.Type.Special() {
 			targets = append(targets, i.Address+":9942")
 		}
 	}

@@ -274,3 +274,31 @@ func TestReactorCommands(t *testing.T) {
 		}
 	})
 }
+
+// TestEditAndStartUntil: a file with a mistake is not stored, and a disabled start list can be run in part.
+func TestEditAndStartUntil(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := tendedCluster(t, webFile)
+		defer c.end()
+		last := c.active(10 * time.Second)
+		for _, n := range append(others(last), last) {
+			if out, err := c.reactor(n, "disable", "--now", "web"); err != nil {
+				t.Fatal(out, err)
+			}
+		}
+		c.active(time.Minute)
+		host := c.Node("n1").Machine.Observer()
+		edit := func(text string) error {
+			return ctl.Run(t.Context(), ctl.Machine{Host: host, Edit: func(ctx context.Context, file string) error {
+				return host.WriteFile(ctx, run.File{Path: file, Data: []byte(text)})
+			}}, []string{"edit", "web"})
+		}
+		if good, bad := edit(strings.Replace(webFile, "web.service", "shop.service", 1)), edit("[[promoter"); good != nil || bad == nil {
+			t.Errorf("a good file: %v; a broken file: %v", good, bad)
+		}
+		_, err := c.reactor("n1", "start-until", "shop.service", "web")
+		if got := c.services["n1"].Running(); err != nil || !slices.Equal(got, []string{"fs_data", "shop.service"}) {
+			t.Errorf("%v run: %v", got, err)
+		}
+	})
+}

@@ -199,7 +199,7 @@ func removeInterface(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 				break
 			}
 		}
-		if next.Active == "" && n.Type.HasSatellite() && !n.Type.Special() {
+		if next.Active == "" && n.Type.HasSatellite() {
 			out = append(out, v1.ApiCallRc{RetCode: v1.WarnNoSatelliteConnectionDefined,
 				Message:    "Node '" + n.Name + "' has no satellite connection any more.",
 				Correction: "Make one with 'node interface create --active'."})

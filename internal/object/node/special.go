@@ -15,6 +15,8 @@ const (
 	keySPDKHost = "StorDriver/RemoteSpdk/ApiHost"
 	// ebsPool is the storage pool that an EBS target node comes with.
 	ebsPool = "EBSPool"
+	// nominalPort is never used; clients show a node without a satellite port as offline.
+	nominalPort = 10000
 )
 
 // createSPDK makes a node for a remote SPDK target. Its net interface is where initiators connect to.
@@ -24,12 +26,11 @@ func createSPDK(tx *model.Tx, r *object.Request, in *v1.Node) ([]v1.ApiCallRc, e
 		return nil, fault.New(v1.FailInvalidProp, "A node of type Remote_Spdk needs the address of its target.").
 			Because("property '%s' is missing or no IP address", keySPDKHost).Fix("Give the IP address of the host that runs SPDK's HTTP proxy.")
 	}
-	n := &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeRemoteSPDK,
-		Interfaces: []model.NetInterface{{UUID: tx.NewUUID(), Name: "default", Address: host.String()}}}
+	n := &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeRemoteSPDK}
 	if n.Props, _, err = object.ModifyProps(prop.Node, nil, in.Props, nil, nil); err != nil {
 		return nil, err
 	}
-	return putSpecial(tx, r, n), nil
+	return putSpecial(tx, r, n, host.String()), nil
 }
 
 // createEBS makes a node for the zone of an EBS remote, with its storage pool.
@@ -43,7 +44,7 @@ func createEBS(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 		return nil, fault.New(v1.FailNotFoundRemote, "There is no EBS remote '%s'.", in.EbsRemoteName).
 			Because("field 'ebs_remote_name' has an unknown value").Fix("Make it with 'remote create ebs'.")
 	}
-	out := putSpecial(tx, r, &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeEBSTarget})
+	out := putSpecial(tx, r, &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeEBSTarget}, "127.0.0.1")
 	if _, ok := tx.PoolDefinitions.Get(ebsPool); !ok {
 		tx.PutPoolDefinition(&model.PoolDefinition{Name: ebsPool, UUID: tx.NewUUID()})
 	}
@@ -52,7 +53,9 @@ func createEBS(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	return out, nil
 }
 
-func putSpecial(tx *model.Tx, r *object.Request, n *model.Node) []v1.ApiCallRc {
+func putSpecial(tx *model.Tx, r *object.Request, n *model.Node, address string) []v1.ApiCallRc {
+	n.Active = "default"
+	n.Interfaces = []model.NetInterface{{UUID: tx.NewUUID(), Name: n.Active, Address: address, Port: nominalPort, Encryption: "PLAIN"}}
 	tx.PutNode(n)
 	r.AwaitNodes = append(r.AwaitNodes, n.Name)
 	return []v1.ApiCallRc{object.Created(show.NodeName(n.Name), n.UUID, "Node", n.Name)}

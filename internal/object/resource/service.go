@@ -19,7 +19,7 @@ func implyService(w *model.World, nr *replica.New, layersGiven bool) {
 		if implied {
 			nr.Pool = p.Name
 		}
-		if row.Stack != nil && !layersGiven {
+		if nr.AtService = row.Stack != nil; nr.AtService && !layersGiven {
 			nr.Stack = row.Stack
 		}
 		return

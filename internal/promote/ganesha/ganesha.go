@@ -72,6 +72,28 @@ func Start(ctx context.Context, h run.Host, a *promote.Agent, resource string) e
 	if err != nil {
 		return fmt.Errorf("NFS-Ganesha does not listen; see %s, and stop other NFS servers of the node: %w", log, err)
 	}
+	if err := checkExports(ctx, h, a, resource); err != nil {
+		return fmt.Errorf("%w; see %s", err, log)
+	}
+	return nil
+}
+
+// checkExports looks whether the server has the root of each export open. It also starts without an
+// export that it cannot serve, and clients would then get stale file handles.
+func checkExports(ctx context.Context, h run.Host, a *promote.Agent, resource string) error {
+	id, err := process(ctx, h, resource)
+	if err != nil {
+		return err
+	}
+	r, err := h.Run(ctx, run.Command("ls", "-l", "/proc/"+id+"/fd"))
+	if err != nil {
+		return err
+	}
+	for folder := range strings.SplitSeq(a.Param("export_path"), ";") {
+		if !strings.Contains(string(r.Stdout), folder+"\n") {
+			return fmt.Errorf("NFS-Ganesha does not export %s; it needs the package nfs-ganesha-vfs and /etc/mtab", folder)
+		}
+	}
 	return nil
 }
 

@@ -28,6 +28,8 @@ type New struct {
 	Stack    []v1.LayerType
 	Props    map[string]string
 	Inactive bool
+	// AtService tells that a storage service does the work of the layers, which the node then need not have.
+	AtService bool
 	// EBSInitiator attaches the volumes of the EBS target instead of making volumes.
 	EBSInitiator bool
 	// DRBD is what is wanted of the DRBD layer.
@@ -53,7 +55,7 @@ func Add(tx *model.Tx, in New) ([]v1.ApiCallRc, error) {
 	if old, ok := tx.Resources.Get(d.Name, n.Name); ok {
 		return existing(tx, d, n, old)
 	}
-	if err := CheckLayers(tx.World, n.Name, layerneeds.Local(in.Stack, in.Diskless)); err != nil && !n.Type.Special() {
+	if err := CheckLayers(tx.World, n.Name, layerneeds.Local(in.Stack, in.Diskless)); err != nil && !in.AtService {
 		return nil, err
 	}
 	r := &model.Resource{Definition: d.Name, Node: n.Name, UUID: tx.NewUUID(), Props: in.Props, Stack: in.Stack,
