@@ -201,6 +201,8 @@ func TestFindings(t *testing.T) {
 	want := []string{
 		"resource 'doomed' on node 'Delta': LINSTOR was deleting it; here it is an ordinary replica again. Delete it again with 'resource delete Delta doomed'.",
 		"resource 'going' on node 'n1': LINSTOR was deleting it; here it is an ordinary replica again. Delete it again with 'resource delete n1 going'.",
+		"resource 'lun' on node 'n1': its storage pool is shared without external locking. Move its data to a pool that lvmlockd guards first.",
+		"resource 'lun' on node 'n2': it shares its volumes with node 'n1'. Delete the inactive replica first, and add it again afterwards.",
 		"resource 'web01' on node 'n3': LINSTOR was deleting it; here it is an ordinary replica again. Delete it again with 'resource delete n3 web01'.",
 		"resource definition 'going': LINSTOR was deleting, restoring or cloning it; here it is what its replicas are. Look at it with 'resource list -r going', and delete it if it is not needed.",
 	}

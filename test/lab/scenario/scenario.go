@@ -30,7 +30,7 @@ type Scenario struct {
 // All lists the scenarios in the order they are run in.
 func All() []Scenario {
 	drbd := []string{"drbd", "drbd_transport_tcp"}
-	return []Scenario{
+	return append([]Scenario{
 		{Name: "lab/tools-and-modules", Run: tools},
 		{Name: "lab/lvm-thin-on-all-nodes", Run: lvmThin},
 		{Name: "lab/luks-key-on-stdin", Run: luks},
@@ -82,6 +82,18 @@ func All() []Scenario {
 		{Name: "layers/bcache", Binaries: true, Run: bcacheLayer},
 		{Name: "layers/nvme", Binaries: true, Run: nvmeLayer},
 		{Name: "layers/filesystem-qos", Modules: drbd, Binaries: true, Run: fileSystemAndLimits},
+		{Name: "holdfast/shared-pool", Binaries: true, Run: sharedPool},
+		{Name: "bench/spawn-against-script", Modules: drbd, Binaries: true, Run: spawnAgainstScript},
+		{Name: "doctor/split-brain", Modules: drbd, Binaries: true, Run: splitBrain},
+		{Name: "doctor/client-distrusts", Modules: drbd, Binaries: true, Run: clientDistrusts},
+		{Name: "doctor/all-outdated", Modules: drbd, Binaries: true, Run: allOutdated},
+		{Name: "doctor/connecting-in-vain", Modules: drbd, Binaries: true, Run: connectingInVain},
+		{Name: "doctor/lapsed-order", Modules: drbd, Binaries: true, Run: lapsedOrder},
+	}, gatewayScenarios(drbd)...)
+}
+
+func gatewayScenarios(drbd []string) []Scenario {
+	return []Scenario{
 		{Name: "gateway/iscsi", Modules: drbd, Binaries: true, Run: gatewayISCSI},
 		{Name: "gateway/nvme", Modules: drbd, Binaries: true, Run: gatewayNVMe},
 		{Name: "gateway/nfs", Modules: drbd, Binaries: true, Run: gatewayNFS},
@@ -90,13 +102,6 @@ func All() []Scenario {
 		{Name: "gateway/several-nfs-targets", Modules: drbd, Binaries: true, Run: gatewaySeveralNFS},
 		{Name: "gateway/controller", Modules: drbd, Binaries: true, Run: availableController},
 		{Name: "gateway/linstor-gateway", Modules: drbd, Binaries: true, Run: besideLinstorGateway},
-		{Name: "holdfast/shared-pool", Binaries: true, Run: sharedPool},
-		{Name: "bench/spawn-against-script", Modules: drbd, Binaries: true, Run: spawnAgainstScript},
-		{Name: "doctor/split-brain", Modules: drbd, Binaries: true, Run: splitBrain},
-		{Name: "doctor/client-distrusts", Modules: drbd, Binaries: true, Run: clientDistrusts},
-		{Name: "doctor/all-outdated", Modules: drbd, Binaries: true, Run: allOutdated},
-		{Name: "doctor/connecting-in-vain", Modules: drbd, Binaries: true, Run: connectingInVain},
-		{Name: "doctor/lapsed-order", Modules: drbd, Binaries: true, Run: lapsedOrder},
 	}
 }
 
