@@ -25,6 +25,12 @@ func (s *SnapshotService) Get(ctx context.Context, resource, name string, opts .
 	return get[v1.Snapshot](ctx, s.c, path("resource-definitions", resource, "snapshots", name), opts)
 }
 
+// Extents tells where a volume of a snapshot holds data or, with Query("base", SNAPSHOT), where it
+// differs from an earlier snapshot.
+func (s *SnapshotService) Extents(ctx context.Context, resource, name string, volume int32, opts ...Option) (v1.SnapshotExtents, error) {
+	return get[v1.SnapshotExtents](ctx, s.c, path("resource-definitions", resource, "snapshots", name, "extents", num(volume)), opts)
+}
+
 // Create takes a snapshot.
 func (s *SnapshotService) Create(ctx context.Context, resource string, n v1.Snapshot, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "snapshots"), n, opts)

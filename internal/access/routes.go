@@ -110,6 +110,7 @@ reader        GET                  /v1/resource-definitions/{resource}/resources
 reader        GET                  /v1/resource-definitions/{resource}/resources/{node}/volumes/{volume_number}
 reader        GET                  /v1/resource-definitions/{resource}/snapshots
 reader        GET                  /v1/resource-definitions/{resource}/snapshots/{snapshot}
+reader        GET                  /v1/resource-definitions/{resource}/snapshots/{snapshot}/extents/{volume}
 reader        GET                  /v1/resource-definitions/{resource}/sync-status
 reader        GET                  /v1/resource-definitions/{resource}/volume-definitions
 reader        GET                  /v1/resource-definitions/{resource}/volume-definitions/properties/info

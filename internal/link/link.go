@@ -43,6 +43,8 @@ type Peer interface {
 	Collect(ctx context.Context, req link.CollectRequest) (link.CollectAnswer, error)
 	// Ship says what the node shall do for backups, and answers how far it is.
 	Ship(ctx context.Context, req link.ShipRequest) (link.ShipAnswer, error)
+	// Extents answers where a snapshot holds data, or differs from an earlier snapshot.
+	Extents(ctx context.Context, req link.ExtentsRequest) (v1.SnapshotExtents, error)
 	// Close drops the connection.
 	Close()
 }

@@ -49,6 +49,7 @@ func (s *Server) live() {
 	handle("GET /explain/resources/{resource}", s.explainResource)
 	handle("GET /explain/nodes/{node}", s.explainNode)
 	handle("GET /status", func(*http.Request) (any, error) { return needs.Status(s.cfg.Engine.World()), nil })
+	handle("GET /resource-definitions/{resource}/snapshots/{snapshot}/extents/{volume}", s.snapshotExtents)
 	handle("GET /doctor", s.doctorAll)
 	handle("GET /resource-definitions/{resource}/doctor", s.doctorOne)
 	s.handle("PUT /v1/resource-definitions/{resource}/doctor", s.doctorOrder)

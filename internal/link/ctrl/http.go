@@ -12,6 +12,7 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/link"
 )
 
@@ -180,4 +181,9 @@ func (p *httpPeer) Watch(ctx context.Context, f wire.Fence, tell func(wire.Repor
 		silence.Reset(silenceLimit)
 		tell(rep)
 	}
+}
+
+// Extents implements link.Peer.
+func (p *httpPeer) Extents(ctx context.Context, req wire.ExtentsRequest) (v1.SnapshotExtents, error) {
+	return ask[v1.SnapshotExtents](ctx, p, wire.PathExtents, req, 0)
 }

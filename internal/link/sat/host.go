@@ -4,6 +4,7 @@ import (
 	"context"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Host does what concerns the host rather than its volumes.
@@ -38,4 +39,12 @@ func (s *Service) Collect(ctx context.Context, req wire.CollectRequest) (wire.Co
 		return wire.CollectAnswer{}, err
 	}
 	return s.cfg.Host.Collect(ctx, req)
+}
+
+// Extents implements link.Peer.
+func (s *Service) Extents(ctx context.Context, req wire.ExtentsRequest) (v1.SnapshotExtents, error) {
+	if err := s.admit(ctx, req.Fence, false); err != nil {
+		return v1.SnapshotExtents{}, err
+	}
+	return s.cfg.Agent.Extents(ctx, req)
 }

@@ -29,6 +29,7 @@ func Handler(p link.Peer) http.Handler {
 	mux.HandleFunc("POST "+wire.PathReactor, call(p.Reactor))
 	mux.HandleFunc("POST "+wire.PathCollect, call(p.Collect))
 	mux.HandleFunc("POST "+wire.PathShip, call(p.Ship))
+	mux.HandleFunc("POST "+wire.PathExtents, call(p.Extents))
 	mux.HandleFunc("POST "+wire.PathLogLevel, call(p.LogLevel))
 	mux.HandleFunc("POST "+wire.PathPing, call(func(ctx context.Context, f wire.Fence) (struct{}, error) {
 		return struct{}{}, p.Ping(ctx, f)
