@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/access"
 	"github.com/holdfast-storage/holdfast/internal/certs"
@@ -101,6 +102,7 @@ func configure(c *conf.Controller, log *slog.Logger, level *slog.LevelVar) (cont
 		cfg.CopyEvery, cfg.CopyKeep = c.DB.CopyEvery, c.DB.CopyKeep
 	}
 	cfg.TokenFile, cfg.Several = c.Access.TokenFile, c.DB.Remote() || folderOf(c).Present()
+	cfg.InKubernetes = strings.HasPrefix(c.DB.URL, "k8s")
 	if cfg.Open, err = openerOf(c, log); err != nil {
 		return cfg, fmt.Errorf("[db]: %w", err)
 	}

@@ -26,6 +26,8 @@ func (s *snapshot) replication(out chan<- prometheus.Metric) {
 			continue
 		}
 		definition := spelling(s.world, st.Definition)
+		r, wanted := s.world.Resources.Get(st.Definition, st.Node)
+		replicaState(out, definition, st, wanted && r.Diskless == model.Diskful)
 		for _, l := range st.DRBD.Links {
 			gauge(out, connection, float64(slices.Index(states, l.State)), definition, st.Node, l.Peer)
 			for _, v := range l.Volumes {
@@ -35,6 +37,22 @@ func (s *snapshot) replication(out chan<- prometheus.Metric) {
 					gauge(out, done, v.DonePercent, values...)
 				}
 			}
+		}
+	}
+}
+
+// replicaState has what keeps a replica from serving I/O.
+func replicaState(out chan<- prometheus.Metric, definition string, st *model.ResourceStatus, diskful bool) {
+	for _, reason := range st.DRBD.Suspended {
+		gauge(out, prometheus.NewDesc("holdfast_drbd_suspended", "1 while DRBD holds I/O back.", []string{"resource", "node", "reason"}, nil), 1, definition, st.Node, reason)
+	}
+	for _, v := range st.Volumes {
+		labels, values := []string{"resource", "node", "volume"}, []string{definition, st.Node, strconv.Itoa(v.Number)}
+		if v.DRBD != nil && v.DRBD.Quorum != nil && !*v.DRBD.Quorum {
+			gauge(out, prometheus.NewDesc("holdfast_drbd_quorum_lost", "1 while a volume has no quorum.", labels, nil), 1, values...)
+		}
+		if diskful && v.DiskState != drbd.DiskUpToDate {
+			gauge(out, prometheus.NewDesc("holdfast_drbd_disk_not_up_to_date", "1 while a replica that shall have a disk lacks data.", append(labels, "state"), nil), 1, append(values, v.DiskState)...)
 		}
 	}
 }

@@ -16,8 +16,12 @@ import (
 // noteThin says what the thin pool's name stands for: "pool", "other" or nothing.
 const noteThin = "thin"
 
-// poolNames are the volume group and the thin pool of a device pool.
+// poolNames are the volume group and the thin pool of a device pool. The name of a thin pool
+// may give both, as GROUP/POOL.
 func poolNames(kind v1.ProviderKind, name string) backing {
+	if vg, thin, _ := strings.Cut(name, "/"); thin != "" && kind == v1.ProviderKindLvmThin {
+		return backing{vg: vg, thin: thin}
+	}
 	if kind == v1.ProviderKindLvmThin {
 		return backing{vg: "linstor_" + name, thin: name}
 	}

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
@@ -99,7 +100,11 @@ func readToken(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if info.Mode().Perm()&0o077 != 0 {
+	forbidden := os.FileMode(0o077)
+	if owner, ok := info.Sys().(*syscall.Stat_t); ok && owner.Uid == 0 && os.Geteuid() != 0 {
+		forbidden = 0o037 // root hands a secret to an unprivileged container by its group
+	}
+	if info.Mode().Perm()&forbidden != 0 {
 		return "", fmt.Errorf("others than its owner can use %s; make it private with 'chmod 600' and start the controller again", path)
 	}
 	data, err := os.ReadFile(path)

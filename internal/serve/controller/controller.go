@@ -53,9 +53,15 @@ import (
 const (
 	leaseTTL        = 15 * time.Second
 	leaseTTLSeveral = 3 * time.Second
+	// An API server may pause for seconds, and each renewal is a write to its etcd. DRBD takes
+	// longer than this to notice a dead node.
+	leaseTTLKubernetes = 9 * time.Second
 )
 
 func (cfg Config) leaseTTL() time.Duration {
+	if cfg.InKubernetes {
+		return leaseTTLKubernetes
+	}
 	if cfg.Several {
 		return leaseTTLSeveral
 	}
@@ -84,6 +90,8 @@ type Config struct {
 	Open func(context.Context) (store.Store, error)
 	// Several lets other controllers use the store too, where it can be shared.
 	Several bool
+	// InKubernetes tells that the store is the API server of Kubernetes.
+	InKubernetes bool
 	// LogDir is where error reports are kept; empty keeps them in memory.
 	LogDir string
 	// CopyDir is where copies of the database go; empty makes none.

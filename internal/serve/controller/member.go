@@ -184,7 +184,7 @@ func (m *member) standBy(ctx context.Context, holder string) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(lookEvery):
+		case <-time.After(lookEvery * (ttl / leaseTTLSeveral)):
 		}
 	}
 }
