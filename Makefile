@@ -30,7 +30,7 @@ BENCHTIME ?= 1s
 SIM      ?=
 
 .DEFAULT_GOAL := help
-.PHONY: help upgrade-test site build kubernetes generate images k8s-test test check lint bench microbench sim explore fuzz demo demo-down packages dist release components install clean
+.PHONY: help upgrade-test site build kubernetes generate images charts k8s-test test check lint bench microbench sim explore fuzz demo demo-down packages dist release components install clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-13s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -95,9 +95,12 @@ upgrade-test: ## programs of an older version (FROM=revision; the last tag) work
 images: build kubernetes ## container images into dist/images, without a container engine
 	cd k8s && $(GO) run ./image -bin ../bin -out ../dist/images -arch $(ARCH) -tag $(or $(TAG),dev)
 
+charts: ## Helm charts and the operator's manifest into dist/charts (REGISTRY and TAG: where the images are)
+	k8s/deploy/package.sh dist/charts '$(VERSION)' '$(or $(TAG),dev)' '$(REGISTRY)'
+
 k8s-test: images ## pods with volumes on a real Kubernetes on this machine (root; builds it the first time)
 	GO='$(GO)' k8s/testbed/build.sh
-	GO='$(GO)' k8s/testbed/test.sh
+	GO='$(GO)' k8s/testbed/test.sh $(RUN)
 
 packages: build ## deb and rpm packages into dist/
 	@mkdir -p dist

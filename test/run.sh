@@ -26,7 +26,7 @@ look() {
 	# Tests that only root can run, on real loop devices, file systems, volume groups, and
 	# with the real parser of DRBD's configuration; and the web pages in a real browser.
 	real=$(lacking drbdadm=drbd-utils lvm=lvm2 thin_check=thin-provisioning-tools losetup=mount losetup=util-linux \
-		pg_createcluster=postgresql mariadbd=mariadb-server etcd=etcd-server chromium=chromium npm=npm zstd=zstd mkfs.ext4=e2fsprogs mkfs.xfs=xfsprogs mkfs.btrfs=btrfs-progs)
+		pg_createcluster=postgresql mariadbd=mariadb-server etcd=etcd-server promtool=prometheus chromium=chromium npm=npm zstd=zstd mkfs.ext4=e2fsprogs mkfs.xfs=xfsprogs mkfs.btrfs=btrfs-progs)
 	python3 -c "import ensurepip" 2>/dev/null || real="$real python3-venv"
 }
 look
@@ -73,7 +73,10 @@ kubernetes=${XDG_CACHE_HOME:-$HOME/.cache}/holdfast-test/kubernetes
 if ! command -v kube-apiserver >/dev/null && command -v micromamba >/dev/null && [ ! -x "$kubernetes/bin/kube-apiserver" ]; then
 	micromamba create -y -q -p "$kubernetes" -c conda-forge kubernetes-server </dev/null || rm -rf "$kubernetes"
 fi
-export PATH=$PATH:$kubernetes/bin
+if command -v micromamba >/dev/null && [ ! -x "$kubernetes-clients/bin/helm" ]; then
+	micromamba create -y -q -p "$kubernetes-clients" -c conda-forge kubernetes-client kubernetes-helm </dev/null || rm -rf "$kubernetes-clients"
+fi
+export PATH=$PATH:$kubernetes/bin:$kubernetes-clients/bin
 command -v kube-apiserver >/dev/null || echo "test: no kube-apiserver and no micromamba to get it, so the database in Kubernetes is left out" >&2
 
 # An imitation of Amazon's EC2, for volumes of EBS.

@@ -12,8 +12,8 @@ import (
 
 // TestManifests: what 'kubectl apply -k' gets is made of fields that Kubernetes knows.
 func TestManifests(t *testing.T) {
-	read := serializer.NewCodecFactory(clientgo.Scheme, serializer.EnableStrict).UniversalDeserializer()
-	for _, folder := range []string{"base", "snapshots", "operator", "scheduler", "monitoring", "pools"} {
+	decoder := serializer.NewCodecFactory(clientgo.Scheme, serializer.EnableStrict).UniversalDeserializer()
+	for _, folder := range []string{"base", "snapshots", "operator", "scheduler", "monitoring", "monitoring-with-api-tls", "pools", "migration"} {
 		all, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), folder)
 		if err != nil {
 			t.Errorf("%s: %v", folder, err)
@@ -26,7 +26,7 @@ func TestManifests(t *testing.T) {
 			}
 			text, err := r.AsYAML()
 			if err == nil {
-				_, _, err = read.Decode(text, nil, nil)
+				_, _, err = decoder.Decode(text, nil, nil)
 			}
 			if err != nil {
 				t.Errorf("%s: %s %s: %v", folder, r.GetKind(), r.GetName(), err)

@@ -1,85 +1,127 @@
 package deploy
 
 import (
-	"net/http/httptest"
+	"cmp"
+	"errors"
+	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"sigs.k8s.io/yaml"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/sim"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-// expressions are those of the alerts and of the dashboard, by their names.
-func expressions(t *testing.T) map[string]string {
+func read(t *testing.T, name string, into any) {
 	t.Helper()
-	var rules struct {
-		Spec struct {
-			Groups []struct {
-				Rules []struct{ Alert, Expr string }
-			}
-		}
+	data, err := os.ReadFile(name)
+	if err == nil {
+		err = yaml.Unmarshal(data, into)
 	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// scrapes are the metrics of a healthy cluster, and of the same cluster after everything has gone wrong.
+func scrapes(t *testing.T) (healthy, broken string) {
+	synctest.Test(t, func(t *testing.T) {
+		c := cluster.New(t, nil)
+		c.Network, c.Rescan = sim.NewNetwork(), time.Minute
+		c.StartController()
+		defer c.Close()
+		scrape := func() string {
+			time.Sleep(5 * time.Minute) // simulated time
+			_, text := c.Call("GET", "/metrics", nil)
+			return string(text)
+		}
+		for _, n := range []string{"n1", "n2", "n3", "n4", "n5"} {
+			c.AddNode(n, 64<<20)
+			c.Register(n)
+		}
+		spawn := func(name string, nodes ...string) {
+			c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: name, Props: map[string]string{"DrbdOptions/auto-quorum": "suspend-io"},
+				SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(len(nodes))), NodeNameList: nodes}})
+			c.Must("POST", "/v1/resource-groups/"+name+"/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: name, VolumeSizes: []int64{4096}})
+		}
+		spawn("web", "n1", "n2", "n3")
+		spawn("db", "n1", "n2", "n3")
+		spawn("single", "n4")
+		healthy = scrape()
+
+		err := c.Node("n1").Machine.Hold("/dev/drbd1000")
+		c.Network.Isolate("n1")
+		if err = errors.Join(err, c.Node("n2").Machine.WriteThrough("/dev/drbd1001", 4096, "new")); err != nil {
+			t.Fatal(err)
+		}
+		c.Node("n3").DRBD.FailDisk("web", 0)
+		c.Node("n2").Machine.Fill("/pool", 1<<20)
+		c.Node("n5").Machine.RemoveDir("/pool")
+		c.Node("n4").Stop()
+		// Only a defect makes an error report.
+		broken = strings.Replace(scrape(), "linstor_error_reports_count 0", "linstor_error_reports_count 1", 1)
+	})
+	return healthy, broken
+}
+
+// TestDashboard: whatever the dashboard asks for is among the controller's metrics.
+func TestDashboard(t *testing.T) {
 	var board struct {
-		Panels []struct {
-			Title   string
-			Targets []struct{ Expr string }
+		Panels []struct{ Targets []struct{ Expr string } }
+	}
+	read(t, "monitoring/dashboard.json", &board)
+	healthy, _ := scrapes(t)
+	names := regexp.MustCompile(`(linstor|holdfast|drbd)_[a-z_]+`).FindAllString(fmt.Sprint(board), -1)
+	if missing := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return strings.Contains(healthy, "\n"+n) }); len(missing) > 0 || len(names) == 0 {
+		t.Errorf("of the metrics %v there are no %v", names, missing)
+	}
+}
+
+// TestAlertsFire: Prometheus itself evaluates the rules on the controller's real metrics. No alert fires
+// in a healthy hour, and each fires in the broken hour after it, or when the controller is gone then.
+func TestAlertsFire(t *testing.T) {
+	tools.Need(t, "promtool")
+	type object = map[string]any
+	var rules struct{ Spec object }
+	read(t, "monitoring/rules.yaml", &rules)
+	healthy, broken := scrapes(t)
+	values := map[string]*[2]string{}
+	for hour, text := range []string{healthy, broken} {
+		for _, m := range regexp.MustCompile(`(?m)^((?:linstor|holdfast)_.*) (\S+)$`).FindAllStringSubmatch(text, -1) {
+			if strings.Contains(m[1], "_duration_") {
+				continue // hundreds of series, and no rule
+			}
+			values[m[1]] = cmp.Or(values[m[1]], &[2]string{"_x60", "_x60"})
+			values[m[1]][hour] = m[2] + "+0x59"
 		}
 	}
-	for name, into := range map[string]any{"monitoring/rules.yaml": &rules, "monitoring/dashboard.json": &board} {
-		data, err := os.ReadFile(name)
-		if err == nil {
-			err = yaml.Unmarshal(data, into)
-		}
-		if err != nil {
+	var series []object
+	for name, v := range values {
+		series = append(series, object{"series": name, "values": v[0] + " " + v[1]})
+	}
+	checks := []object{{"expr": "count_over_time(ALERTS[1h])", "eval_time": "59m"}}
+	for _, m := range regexp.MustCompile(`alert:(\w+)`).FindAllStringSubmatch(fmt.Sprint(rules), -1) {
+		checks = append(checks, object{"expr": `absent_over_time(ALERTS{alertstate="firing",alertname="` + m[1] + `"}[3h])`, "eval_time": "140m"})
+	}
+	dir := t.TempDir()
+	for name, content := range map[string]object{"rules.yaml": rules.Spec,
+		"test.yaml": {"rule_files": []string{"rules.yaml"}, "tests": []object{{"interval": "1m", "input_series": series, "promql_expr_test": checks}}}} {
+		data, err := yaml.Marshal(content)
+		if err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), data, 0o600)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	out := map[string]string{}
-	for _, r := range rules.Spec.Groups[0].Rules {
-		out[r.Alert] = r.Expr
-	}
-	for _, p := range board.Panels {
-		out[p.Title] = p.Targets[0].Expr
-	}
-	return out
-}
-
-// TestMetrics: whatever alerts and dashboard ask for is among the controller's metrics, with
-// its labels.
-func TestMetrics(t *testing.T) {
-	c := cluster.New(t, nil)
-	c.Network = sim.NewNetwork()
-	c.StartController()
-	defer c.Close()
-	for _, n := range []string{"n1", "n2"} {
-		c.AddNode(n, 64<<20)
-		c.Register(n)
-	}
-	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "two", SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(2))}})
-	c.Must("POST", "/v1/resource-groups/two/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "web", VolumeSizes: []int64{4096}})
-	w := httptest.NewRecorder()
-	c.Controller().API().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
-	metrics := w.Body.String()
-
-	name := regexp.MustCompile(`((?:linstor|holdfast|drbd)_[a-z_]+)(\{[^}]*\})?`)
-	checked := 0
-	for what, expr := range expressions(t) {
-		for _, m := range name.FindAllStringSubmatch(expr, -1) {
-			checked++
-			lines := slices.DeleteFunc(strings.Split(metrics, "\n"), func(l string) bool { return !strings.HasPrefix(l, m[1]+"{") && !strings.HasPrefix(l, m[1]+" ") })
-			want := strings.Trim(m[2], "{}")
-			if !slices.ContainsFunc(lines, func(l string) bool { return strings.Contains(l, want) }) {
-				t.Errorf("%s: no metric is %s; there are %q", what, m[0], lines)
-			}
-		}
-	}
-	if checked < 15 {
-		t.Errorf("only %d metrics were found in the rules", checked)
+	if out, err := exec.Command("promtool", "test", "rules", filepath.Join(dir, "test.yaml")).CombinedOutput(); err != nil || len(checks) < 10 {
+		t.Errorf("%d checks: %v\n%s", len(checks), err, out)
 	}
 }

@@ -30,6 +30,7 @@ machine() { # number: namespaces, network, cgroups, containerd
   until_ok inns "$n" sh -c "[ \$(hostname) = n$n ]"
   if [ "$n" = 1 ]; then inns 1 sh -c "ip link add eth0 type bridge; ip addr add 10.77.0.1/24 dev eth0; ip link set eth0 up; ip route add default dev eth0"
   else
+    inns 1 ip link del "n$n" 2>/dev/null || true # of the node before its power failure
     nsenter -t "$(cat "$L/n1/init")" -n ip link add "n$n" type veth peer name eth0 netns "$(cat "$d/init")"
     inns 1 ip link set "n$n" master eth0 up
     inns "$n" sh -c "ip addr add 10.77.0.$n/24 dev eth0; ip link set eth0 up; ip route add default via 10.77.0.1"
@@ -72,10 +73,11 @@ bin_dir = "/usr/lib/cni"
 conf_dir = "$d/cni"
 X
   bg "$n" containerd containerd -c "$d/containerd.toml"; until_ok inns "$n" ctr -a "$d/cd/sock" version
-  load "$n"
+  [ -e "$d/kubelet.yaml" ] || load "$n" # a node that comes back has them
 }
 
-load() { local f; for f in "$B"/images/*.tar; do inns "$1" ctr -a "$L/n$1/cd/sock" -n k8s.io images import "$f" >/dev/null; done; }
+# Images are unpacked when a pod needs them.
+load() { local f; for f in "$B"/images/*.tar; do inns "$1" ctr -a "$L/n$1/cd/sock" -n k8s.io images import --no-unpack "$f" >/dev/null; done; }
 
 kubelet() { # number
   local n=$1 d=$L/n$1; conf "node-n$n"
@@ -96,7 +98,7 @@ enforceNodeAllocatable: []
 evictionHard: {memory.available: 100Mi, nodefs.available: "1%", imagefs.available: "1%"}
 imageGCHighThresholdPercent: 100
 nodeStatusUpdateFrequency: 5s
-syncFrequency: 3s
+syncFrequency: 15s
 podLogsDir: $d/podlogs
 volumePluginDir: $d/volumeplugins
 X
@@ -114,24 +116,24 @@ up)
   openssl genrsa -out "$L/sa.key" 2048 2>/dev/null; openssl rsa -in "$L/sa.key" -pubout -out "$L/sa.pub" 2>/dev/null
   bg 1 etcd etcd --data-dir "$L/etcd" --unsafe-no-fsync
   # who calls the API, and how often
-  echo '{apiVersion: audit.k8s.io/v1, kind: Policy, omitStages: [RequestReceived], rules: [{level: Metadata, userGroups: ["system:serviceaccounts:linbit-sds"]}, {level: None}]}' >"$L/audit.yaml"
+  printf -- '---\n%s\n' '{apiVersion: audit.k8s.io/v1, kind: Policy, omitStages: [RequestReceived], rules: [{level: Metadata, userGroups: ["system:serviceaccounts:linbit-sds"]}, {level: None}]}' >"$L/audit.yaml"
   bg 1 apiserver "$B/kube-apiserver" --audit-policy-file "$L/audit.yaml" --audit-log-path "$L/audit.log" --etcd-servers http://127.0.0.1:2379 --cert-dir "$L/cert" --advertise-address 10.77.0.1 --service-cluster-ip-range 10.96.0.0/16 \
     --service-account-issuer https://kubernetes.default.svc --service-account-key-file "$L/sa.pub" --service-account-signing-key-file "$L/sa.key" \
     --token-auth-file "$L/tokens.csv" --authorization-mode Node,RBAC --allow-privileged=true --kubelet-preferred-address-types InternalIP --enable-aggregator-routing=true
   until_ok k get --raw /readyz
-  bg 1 controllers "$B/kube-controller-manager" --kubeconfig "$L/kcm.conf" --service-account-private-key-file "$L/sa.key" --root-ca-file "$L/cert/apiserver.crt" --leader-elect=false --node-monitor-grace-period 20s
+  bg 1 controllers "$B/kube-controller-manager" --kubeconfig "$L/kcm.conf" --service-account-private-key-file "$L/sa.key" --root-ca-file "$L/cert/apiserver.crt" --leader-elect=false
   bg 1 scheduler "$B/kube-scheduler" --kubeconfig "$L/sched.conf" --leader-elect=false
   if [ -x "$B/coredns" ]; then
     printf '.:53 {\n errors\n kubernetes cluster.local {\n  kubeconfig %s c\n }\n}\n' "$L/admin.conf" >"$L/Corefile"; bg 1 dns "$B/coredns" -conf "$L/Corefile"
   fi
   kubelet 1 ;;
 node) machine "$2"; kubelet "$2" ;;
-kill) kill -KILL "$(cat "$L/n$2/unshare")" ;;
+kill) inns 1 ip link set "n$2" down; kill -KILL "$(cat "$L/n$2/unshare")"; rm "$L/n$2/unshare" ;; # no peer gets a last packet
 in) shift; inns "$@" ;;
 k) shift; k "$@" ;;
 load) for d in "$L"/n?; do load "${d##*/n}"; done ;;
 down)
-  for d in "$L"/n?; do kill -KILL "$(cat "$d/unshare")" 2>/dev/null || true; done; sleep 1
+  for d in "$L"/n?; do kill -KILL "$(cat "$d/unshare" 2>/dev/null)" 2>/dev/null || true; done; sleep 1
   # Loop devices of volumes are known by their pools: the nodes' folders, as these saw them.
   losetup -l -n -O NAME,BACK-FILE | awk -v l="$L/" 'index($2, l) == 1 || $2 ~ "^/(var/lib/linstor-pools/)?pvc-" {print $1}' | xargs -r -n 1 losetup -d
   for g in $groups; do find /sys/fs/cgroup/"$g"/bed-n? -depth -type d -exec rmdir {} + 2>/dev/null || true; done

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Gathers what the testbed runs in BIN (.cache/k8s): a Kubernetes, the helpers of CSI drivers, a
-# DNS server, and all images. Where micromamba is installed, Kubernetes comes from conda-forge; else
-# it is built, which takes half an hour on two cores. Later runs take seconds.
+# DNS server, and all images. Kubernetes and Helm come from conda-forge. The modules here keep the library
+# versions of ../go.mod, so that client-go is compiled once.
 set -euo pipefail
 cd "$(dirname "$0")"
 go=${GO:-go} root=$(cd ../.. && pwd)
 export BIN=${BIN:-$root/.cache/k8s} CGO_ENABLED=0
 need=()
-for p in etcd=etcd-server containerd=containerd runc=runc nft=nftables mkfs.xfs=xfsprogs ganesha.nfsd=nfs-ganesha nfs-cat=libnfs-utils ip=iproute2 openssl=openssl; do
+for p in etcd=etcd-server containerd=containerd runc=runc nft=nftables mkfs.xfs=xfsprogs ganesha.nfsd=nfs-ganesha nfs-cat=libnfs-utils curl=curl socat=socat ip=iproute2 openssl=openssl; do
   PATH=$PATH:/usr/sbin:/sbin command -v "${p%%=*}" >/dev/null || need+=("${p#*=}")
 done
 compgen -G '/usr/lib/*/ganesha/libfsalvfs.so' >/dev/null || need+=(nfs-ganesha-vfs)
@@ -26,27 +26,27 @@ build() {
   [ -x "$BIN/$name" ] || in_module "$folder" build -trimpath -ldflags "-s -w $*" -o "$BIN/$name" "$package"
 }
 mkdir -p "$BIN/images"
-parts=(kube-apiserver kube-controller-manager kube-proxy kube-scheduler kubectl kubelet)
-if [ ! -x "$BIN/kubelet" ] && command -v micromamba >/dev/null; then
-  if micromamba create -y -q -p "$BIN/conda" -c conda-forge kubernetes; then cp "${parts[@]/#/$BIN/conda/bin/}" "$BIN/"; fi
+parts=(kube-apiserver kube-controller-manager kube-proxy kube-scheduler kubectl kubelet helm)
+if [ ! -x "$BIN/helm" ]; then
+  command -v micromamba >/dev/null || { echo "k8s-test: install micromamba, or put ${parts[*]} into $BIN" >&2; exit 1; }
+  micromamba create -y -q -p "$BIN/conda" -c conda-forge kubernetes kubernetes-helm
+  cp "${parts[@]/#/$BIN/conda/bin/}" "$BIN/"
   rm -rf "$BIN/conda"
 fi
-v=$(in_module kubernetes list -m -f '{{.Version}}' k8s.io/kubernetes)
-x=k8s.io/component-base/version
-for p in "${parts[@]}"; do
-  build kubernetes "k8s.io/kubernetes/cmd/$p" "-X $x.gitVersion=$v -X $x.gitMajor=1 -X $x.gitMinor=$(cut -d. -f2 <<<"$v")"
-done
 build dns .
+build .. github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity
+in_module "$root" build -trimpath -ldflags "-s -w" -o "$BIN/" ./test/demo/bednodes
 [ -x "$BIN/versitygw" ] || in_module "$root/test/s3/server" build -trimpath -o "$BIN/versitygw" github.com/versity/versitygw/cmd/versitygw
 image() { (cd .. && "$go" run ./image -out "$BIN/images" "$@") >/dev/null; }
 sidecars=$(in_module sidecars list tool)
 for p in $sidecars; do
   build sidecars "$p"
   name=${p##*/} module=${p%/cmd/*}
-  image -name "registry.k8s.io/sig-storage/$name:$(in_module sidecars list -m -f '{{.Version}}' "$module")" "$BIN/$name"
+  [ "$BIN/images/$name.tar" -nt "$BIN/$name" ] || image -name "registry.k8s.io/sig-storage/$name:$(in_module sidecars list -m -f '{{.Version}}' "$module")" "$BIN/$name"
 done
 for p in pause app; do
   (cd .. && "$go" build -trimpath -ldflags "-s -w" -o "$BIN/$p" "./testbed/$p")
   image -name "localhost/$p:1" "$BIN/$p"
 done
 cp "$root"/dist/images/*.tar "$BIN/images/"
+PATH=$BIN:$PATH ../deploy/package.sh "$BIN/charts" 0.0.0 dev

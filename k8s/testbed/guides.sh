@@ -4,17 +4,7 @@
 # disks that need a network or a cloud are replaced by what is here.
 set -euo pipefail
 cd "$(dirname "$0")"
-k() { ./bed.sh k "$@"; }
-fail() { echo "k8s-test: $*" >&2; exit 1; }
-
-# seen FILE PATTERN ARGS…: waits until the answer has the pattern.
-seen() {
-  local file=$1 pattern=$2 answer='' end=$((SECONDS + 120)); shift 2
-  until grep -q -- "$pattern" <<<"$answer"; do
-    [ "$SECONDS" -lt "$end" ] || fail "$file: kubectl $* does not show '$pattern' but: $answer"
-    answer=$(k "$@" 2>&1) || true
-  done
-}
+. ./lib.sh
 
 # named fills in what only the cluster knows, as readers of the guides do.
 named() {
@@ -39,7 +29,7 @@ for f in guides/[0-9]*.yaml; do
   k apply -f - <<<"$text" >/dev/null
   while read -r line; do
     read -ra words <<<"${line% => *}"
-    seen "$f" "${line##* => }" "${words[@]}"
+    until_ok shows "${line##* => }" k "${words[@]}"
   done < <(sed -n 's/^# see: //p' <<<"$text")
 done
 k delete -f guides/40-satellites.yaml --wait >/dev/null

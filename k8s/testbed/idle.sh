@@ -9,7 +9,7 @@ sleep 60 # it is what is measured
 # The helpers of CSI renew their leases, which all is that they do.
 tail -n +"$((from + 1))" "$log" | grep -v '"resource":"leases"' | sed -n 's/.*"username":"system:serviceaccount:[^:]*:\([^"]*\)".*/\1/p' | sort | uniq -c >"$BED/calls"
 renewed=$(tail -n +"$((from + 1))" "$log" | grep -c '"resource":"leases"' || true)
-for n in "$BED"/n?; do ./bed.sh in "${n##*/n}" ps -eo rss=,comm= ; done | awk '$2 ~ /^holdfast-(operator|csi|ha|affinity)$/ {if ($1 > m[$2]) m[$2] = $1} END {for (p in m) print int(m[p] / 1024), p}' | sort -k 2 >"$BED/memory"
+for n in "$BED"/n?; do ./bed.sh in "${n##*/n}" ps -eo rss=,args= ; done | awk '{sub(".*/", "", $2)} $2 ~ /^holdfast-(operator|csi|ha|affinity)$/ {if ($1 > m[$2]) m[$2] = $1} END {for (p in m) print int(m[p] / 1024), p}' | sort -k 2 >"$BED/memory"
 [ "$(wc -l <"$BED/memory")" = 4 ] || { echo "k8s-test: a program does not run: $(cat "$BED/memory")" >&2; exit 1; }
 echo "      memory: $(awk '{printf "%s%s %d MiB", s, $2, $1; s = ", "}' "$BED/memory")"
 echo "      calls in a minute: $(awk '{printf "%s%s %d", s, $2, $1; s = ", "}' "$BED/calls"); renewed leases: $renewed"

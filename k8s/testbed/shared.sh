@@ -3,15 +3,12 @@
 # this works on kernels without one; where the kernel has one, the pods have to run too.
 set -euo pipefail
 cd "$(dirname "$0")"
-k() { ./bed.sh k "$@"; }
-ns=linbit-sds
-fail() { echo "k8s-test: shared volume: $*" >&2; exit 1; }
-until_ok() { for _ in $(seq 240); do "$@" >/dev/null 2>&1 && return; sleep 0.25; done; fail "it took too long: $*"; }
+. ./lib.sh
 
 k apply -f shared.yaml >/dev/null
-k wait pvc/shared --for=jsonpath='{.status.phase}'=Bound --timeout=60s >/dev/null
+k wait pvc/shared --for=jsonpath='{.status.phase}'=Bound --timeout="${patience}s" >/dev/null
 volume=$(k get pvc shared -o jsonpath='{.spec.volumeName}')
-until_ok k -n "$ns" wait "deploy/nfs-$volume" --for=condition=Available --timeout=60s
+until_ok k -n "$ns" wait "deploy/nfs-$volume" --for=condition=Available --timeout="${patience}s"
 at=nfs://$(k -n "$ns" get "service/nfs-$volume" -o jsonpath='{.spec.clusterIP}')/$volume
 told() { k get events --field-selector involvedObject.name=shared,reason=VolumeServed -o jsonpath='{.items[*].message}' | grep -q 'served by NFS on node n'; }
 until_ok told
@@ -27,20 +24,20 @@ k -n "$ns" delete pod -l "holdfast.storage/shared-volume=nfs-$volume" --wait >/d
 until_ok has 2 one
 
 k patch pvc shared -p '{"spec":{"resources":{"requests":{"storage":"500Mi"}}}}' >/dev/null
-k wait pvc/shared --for=jsonpath='{.status.capacity.storage}'=500Mi --timeout=60s >/dev/null
+k wait pvc/shared --for=jsonpath='{.status.capacity.storage}'=500Mi --timeout="${patience}s" >/dev/null
 server=$(k -n "$ns" get pods -l "holdfast.storage/shared-volume=nfs-$volume" -o jsonpath='{.items[0].spec.nodeName}')
 folder=$(./bed.sh in "${server#n}" awk -v v="/nfs-$volume/mount/data" 'index($2, v) {print $2}' /proc/mounts)
 grown() { [ "$(./bed.sh in "${server#n}" df --output=size -BM "$folder" | tr -dc 0-9)" -gt 400 ]; }
 until_ok grown
 
 if grep -qw nfs4 /proc/filesystems; then
-  k rollout status daemonset/shared --timeout=60s >/dev/null
+  k rollout status daemonset/shared --timeout="${patience}s" >/dev/null
 else
   refused() { k get events | grep -q "unknown filesystem type 'nfs4'"; }
   until_ok refused
   echo "      (this kernel has no NFS client: the pods' mounts were tried up to the kernel's answer)"
 fi
 k delete daemonset shared --wait >/dev/null
-k delete pvc shared --wait --timeout=60s >/dev/null
+k delete pvc shared --wait --timeout="${patience}s" >/dev/null
 gone() { ! k get pv | grep -q "$volume"; }
 until_ok gone

@@ -46,7 +46,7 @@ func Kubernetes(t testing.TB) *Server {
 	return start(t, &Server{Addr: strings.TrimPrefix(front.URL, "http://"), Dir: dir, Behind: behind, answers: ready,
 		argv: []string{binary, "--etcd-servers", "http://" + behind.Addr, "--cert-dir", filepath.Join(dir, "cert"), "--bind-address", "127.0.0.1", "--secure-port", port(addr),
 			"--advertise-address", "127.0.0.1", "--service-cluster-ip-range", "10.96.0.0/16", "--service-account-issuer", "https://kubernetes.default.svc",
-			"--service-account-key-file", key, "--service-account-signing-key-file", key, "--token-auth-file", tokens, "--authorization-mode", "RBAC"}})
+			"--service-account-key-file", key, "--service-account-signing-key-file", key, "--token-auth-file", tokens, "--authorization-mode", "RBAC", "--allow-privileged"}})
 }
 
 func ready(ctx context.Context, s *Server) error {

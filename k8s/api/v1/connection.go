@@ -33,6 +33,7 @@ type LinstorNodeConnectionList struct {
 // LinstorNodeConnectionSpec selects pairs of nodes and their settings.
 type LinstorNodeConnectionSpec struct {
 	// Selector are terms of which one is enough; without any, all pairs are selected.
+	// +kubebuilder:validation:MaxItems=256
 	// +optional
 	Selector []PairSelector `json:"selector,omitempty"`
 	// Paths are networks for the replication.
@@ -50,10 +51,13 @@ type LinstorNodeConnectionSpec struct {
 // PairSelector holds if all its requirements do.
 type PairSelector struct {
 	// MatchLabels are the requirements.
+	// +kubebuilder:validation:MaxItems=256
 	MatchLabels []PairRequirement `json:"matchLabels"`
 }
 
 // PairRequirement compares a label of two nodes.
+//
+// +kubebuilder:validation:XValidation:rule="(self.op == 'In' || self.op == 'NotIn') == (has(self.values) && size(self.values) > 0)",message="give values with the operators In and NotIn, and only with these"
 type PairRequirement struct {
 	// Key of the label.
 	// +kubebuilder:validation:MinLength=1

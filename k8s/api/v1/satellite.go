@@ -60,11 +60,13 @@ type SatelliteSettings struct {
 	// Properties of the node in the storage cluster.
 	// +listType=map
 	// +listMapKey=name
+	// +kubebuilder:validation:MaxItems=256
 	// +optional
 	Properties []NodeProperty `json:"properties,omitempty"`
 	// StoragePools of the node.
 	// +listType=map
 	// +listMapKey=name
+	// +kubebuilder:validation:MaxItems=64
 	// +optional
 	StoragePools []StoragePool `json:"storagePools,omitempty"`
 	// Patches of the objects that the operator makes for the satellite.
@@ -75,6 +77,7 @@ type SatelliteSettings struct {
 	// +optional
 	InternalTLS *InternalTLS `json:"internalTLS,omitempty"`
 	// IPFamilies are those that replication uses.
+	// +kubebuilder:validation:items:Enum=IPv4;IPv6
 	// +optional
 	IPFamilies []corev1.IPFamily `json:"ipFamilies,omitempty"`
 	// DeletionPolicy says what becomes of the node in the storage cluster when the satellite
@@ -93,14 +96,22 @@ type SatelliteSettings struct {
 // EvacuationStrategy are times; 0 skips the step.
 type EvacuationStrategy struct {
 	// AttachedVolumeReattachTimeout is for volumes that are in use.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="give a duration such as 5m"
 	// +optional
 	AttachedVolumeReattachTimeout *metav1.Duration `json:"attachedVolumeReattachTimeout,omitempty"`
 	// UnattachedVolumeAttachTimeout is for the others.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="give a duration such as 5m"
 	// +optional
 	UnattachedVolumeAttachTimeout *metav1.Duration `json:"unattachedVolumeAttachTimeout,omitempty"`
 }
 
 // StoragePool is a place for volumes. Exactly one kind is set.
+//
+// +kubebuilder:validation:XValidation:rule="[has(self.lvmPool), has(self.lvmThinPool), has(self.filePool), has(self.fileThinPool), has(self.zfsPool), has(self.zfsThinPool)].exists_one(set, set)",message="set exactly one of lvmPool, lvmThinPool, filePool, fileThinPool, zfsPool, zfsThinPool"
+// +kubebuilder:validation:XValidation:rule="!has(self.source) || !(has(self.filePool) || has(self.fileThinPool))",message="a pool of files is not made from devices; remove source"
+// +kubebuilder:validation:XValidation:rule="has(self.lvmPool) == has(oldSelf.lvmPool) && has(self.lvmThinPool) == has(oldSelf.lvmThinPool) && has(self.filePool) == has(oldSelf.filePool) && has(self.fileThinPool) == has(oldSelf.fileThinPool) && has(self.zfsPool) == has(oldSelf.zfsPool) && has(self.zfsThinPool) == has(oldSelf.zfsThinPool)",message="the kind cannot be changed, since volumes may be in the pool; add a pool with a new name"
 type StoragePool struct {
 	// Name of the pool.
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9][A-Za-z0-9_-]{1,46}[A-Za-z0-9]$`
@@ -108,6 +119,7 @@ type StoragePool struct {
 	// Properties of the pool.
 	// +listType=map
 	// +listMapKey=name
+	// +kubebuilder:validation:MaxItems=256
 	// +optional
 	Properties []NodeProperty `json:"properties,omitempty"`
 	// Source is what the pool is made from if it is not there.
@@ -137,39 +149,81 @@ type StoragePool struct {
 type PoolSource struct {
 	// HostDevices are paths below /dev.
 	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=256
+	// +kubebuilder:validation:items:MaxLength=255
+	// +kubebuilder:validation:items:Pattern=`^/dev(/[^/.\s][^/\s]*)+$`
+	// +listType=set
 	// +optional
 	HostDevices []string `json:"hostDevices,omitempty"`
 }
 
 // LvmPool names a volume group.
+//
+// +kubebuilder:validation:XValidation:rule="has(self.volumeGroup) ? has(oldSelf.volumeGroup) && self.volumeGroup == oldSelf.volumeGroup : !has(oldSelf.volumeGroup)",message="volumeGroup cannot be changed, since volumes may be in the pool; add a pool with a new name"
 type LvmPool struct {
 	// VolumeGroup is the pool's name if it is not set.
+	// +kubebuilder:validation:MaxLength=127
+	// +kubebuilder:validation:Pattern=`^([A-Za-z0-9.+_][A-Za-z0-9.+_-]*)?$`
 	// +optional
 	VolumeGroup string `json:"volumeGroup,omitempty"`
+
+	VolumeGroupArguments `json:",inline"`
+}
+
+// VolumeGroupArguments are options for making a volume group.
+type VolumeGroupArguments struct {
+	// PhysicalVolumeCreateArguments are given to pvcreate when the pool is made from devices.
+	// +optional
+	PhysicalVolumeCreateArguments []string `json:"physicalVolumeCreateArguments,omitempty"`
+	// VolumeGroupCreateArguments are given to vgcreate when the pool is made from devices.
+	// +optional
+	VolumeGroupCreateArguments []string `json:"volumeGroupCreateArguments,omitempty"`
 }
 
 // LvmThinPool names a thin pool.
+//
+// +kubebuilder:validation:XValidation:rule="has(self.volumeGroup) ? has(oldSelf.volumeGroup) && self.volumeGroup == oldSelf.volumeGroup : !has(oldSelf.volumeGroup)",message="volumeGroup cannot be changed, since volumes may be in the pool; add a pool with a new name"
+// +kubebuilder:validation:XValidation:rule="has(self.thinPool) ? has(oldSelf.thinPool) && self.thinPool == oldSelf.thinPool : !has(oldSelf.thinPool)",message="thinPool cannot be changed, since volumes may be in the pool; add a pool with a new name"
 type LvmThinPool struct {
 	// VolumeGroup is linstor_ and the thin pool's name if it is not set.
+	// +kubebuilder:validation:MaxLength=127
+	// +kubebuilder:validation:Pattern=`^([A-Za-z0-9.+_][A-Za-z0-9.+_-]*)?$`
 	// +optional
 	VolumeGroup string `json:"volumeGroup,omitempty"`
 	// ThinPool is the pool's name if it is not set.
+	// +kubebuilder:validation:MaxLength=127
+	// +kubebuilder:validation:Pattern=`^([A-Za-z0-9.+_][A-Za-z0-9.+_-]*)?$`
 	// +optional
 	ThinPool string `json:"thinPool,omitempty"`
+	// LogicalVolumeCreateArguments are given to lvcreate when the pool is made from devices.
+	// +optional
+	LogicalVolumeCreateArguments []string `json:"logicalVolumeCreateArguments,omitempty"`
+
+	VolumeGroupArguments `json:",inline"`
 }
 
 // FilePool names a directory.
+//
+// +kubebuilder:validation:XValidation:rule="has(self.directory) ? has(oldSelf.directory) && self.directory == oldSelf.directory : !has(oldSelf.directory)",message="directory cannot be changed, since volumes may be in the pool; add a pool with a new name"
 type FilePool struct {
 	// Directory is /var/lib/linstor-pools/NAME if it is not set.
+	// +kubebuilder:validation:MaxLength=1024
+	// +kubebuilder:validation:XValidation:rule="self == '' || self.matches('^(/[^/]+)+$') && !self.matches('/[.][.]?(/|$)')",message="give an absolute path without . and .., such as /var/lib/linstor-pools/pool1"
 	// +optional
 	Directory string `json:"directory,omitempty"`
 }
 
 // ZfsPool names a zpool.
+//
+// +kubebuilder:validation:XValidation:rule="has(self.zPool) ? has(oldSelf.zPool) && self.zPool == oldSelf.zPool : !has(oldSelf.zPool)",message="zPool cannot be changed, since volumes may be in the pool; add a pool with a new name"
 type ZfsPool struct {
 	// ZPool is the pool's name if it is not set.
+	// +kubebuilder:validation:MaxLength=255
 	// +optional
 	ZPool string `json:"zPool,omitempty"`
+	// ZpoolCreateArguments are given to zpool create when the pool is made from devices.
+	// +optional
+	ZpoolCreateArguments []string `json:"zpoolCreateArguments,omitempty"`
 }
 
 // LinstorSatelliteConfigurationStatus tells where a configuration holds.

@@ -17,6 +17,8 @@ type Property struct {
 
 // NodeProperty is a property whose value may come from the node. Exactly one of value,
 // valueFrom and expandFrom is set.
+//
+// +kubebuilder:validation:XValidation:rule="(has(self.value) && size(self.value) > 0 ? 1 : 0) + (has(self.valueFrom) ? 1 : 0) + (has(self.expandFrom) ? 1 : 0) <= 1",message="set only one of value, valueFrom and expandFrom"
 type NodeProperty struct {
 	// Name of the property.
 	// +kubebuilder:validation:MinLength=1
@@ -38,14 +40,16 @@ type NodeProperty struct {
 // NodeSource names a field of a node.
 type NodeSource struct {
 	// NodeFieldRef is metadata.name, metadata.labels['KEY'] or metadata.annotations['KEY'].
-	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:Pattern=`^metadata\.(name|(labels|annotations)\['[^*']+'\])$`
 	NodeFieldRef string `json:"nodeFieldRef"`
 }
 
 // NodeExpansion names fields of a node by a wildcard.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.nameTemplate) || !has(self.delimiter)",message="set nameTemplate for a property per match or delimiter for a single property, not both"
 type NodeExpansion struct {
 	// NodeFieldRef is such as metadata.labels['topology/*'].
-	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:Pattern=`^metadata\.(labels|annotations)(\['[^*']*\*[^*']*'\])?$`
 	NodeFieldRef string `json:"nodeFieldRef"`
 	// NameTemplate is added to the property's name; $1 is what the wildcard matched, $2 the
 	// field's value. There is then one property for each match.
@@ -159,7 +163,7 @@ type InternalTLS struct {
 	// CAReference is the authority of the other side.
 	// +optional
 	CAReference *CAReference `json:"caReference,omitempty"`
-	// TLSHandshakeDaemon runs what DRBD needs for TLS.
+	// TLSHandshakeDaemon is accepted without effect: satellites are in the host's network, where the host's tlshd serves DRBD.
 	// +optional
 	TLSHandshakeDaemon bool `json:"tlsHandshakeDaemon,omitempty"`
 }

@@ -22,12 +22,12 @@ import (
 var version = "dev"
 
 type settings struct {
-	connect     connect.Settings
-	agent       agent.Config
-	grace       int64
-	health      string
-	level       slog.Level
-	showVersion bool
+	connect         connect.Settings
+	agent           agent.Config
+	grace           int64
+	health, explain string
+	level           slog.Level
+	showVersion     bool
 }
 
 func main() {
@@ -56,6 +56,9 @@ func run(ctx context.Context, s settings) error {
 	var err error
 	if s.agent.Storage, err = connect.Client(s.connect, os.Getenv); err != nil {
 		return err
+	}
+	if s.explain != "" {
+		return agent.New(s.agent).Explain(ctx, s.explain, os.Stdout)
 	}
 	if s.agent.Kube, err = kube.Client(s.connect.Agent); err != nil {
 		return err
@@ -89,6 +92,7 @@ func parse(args []string) (settings, error) {
 	f.BoolVar(&s.agent.NoTaints, "disable-node-taints", false, "leave the taints of nodes alone; detaching then takes up to a minute more")
 	f.BoolVar(&s.agent.Pods.Unsafe, "fail-over-unsafe-pods", false, "move also pods without an owner, and pods that use other storage")
 	f.StringVar(&s.health, "health-bind-address", ":8000", "address of /healthz")
+	f.StringVar(&s.explain, "explain", "", "print which volumes would be taken from this `node`, or why not, and end")
 	f.TextVar(&s.level, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	f.BoolVar(&s.showVersion, "version", false, "print the version")
 	for _, name := range []string{"drbd-status-interval", "operations-timeout", "reconcile-interval", "request-timeout", "satellite-pod-label", "v"} {

@@ -3,12 +3,14 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"flag"
 	"fmt"
 	"log/slog"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
@@ -71,6 +73,8 @@ func run(namespace, health, metricsAt string, leader bool, images map[string]str
 	m, err := ctrl.NewManager(cfg, ctrl.Options{
 		Scheme: scheme, HealthProbeBindAddress: health, Metrics: metrics.Options{BindAddress: metricsAt},
 		LeaderElection: leader, LeaderElectionID: "holdfast-operator", LeaderElectionNamespace: namespace, LeaderElectionReleaseOnCancel: true,
+		// Volumes do not wait for the operator, so its lease is renewed seldom.
+		LeaseDuration: new(time.Minute), RenewDeadline: new(40 * time.Second), RetryPeriod: new(15 * time.Second),
 		// Nodes and the operator's own objects are cluster-wide; all else is in the namespace.
 		Cache: cache.Options{DefaultNamespaces: map[string]cache.Config{namespace: {}}, DefaultTransform: cache.TransformStripManagedFields(), ByObject: map[client.Object]cache.ByObject{
 			&corev1.Node{}:             {Transform: reconcile.SlimNode},
@@ -82,7 +86,12 @@ func run(namespace, health, metricsAt string, leader bool, images map[string]str
 	if err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
-	err = reconcile.Setup(m, reconcile.Common{Client: m.GetClient(), Namespace: namespace, Images: images, Rendered: &manifest.Cache{},
+	ctx := ctrl.SetupSignalHandler()
+	self, err := ownPod(ctx, m.GetAPIReader(), client.ObjectKey{Namespace: namespace, Name: os.Getenv("POD_NAME")})
+	if err != nil {
+		return err
+	}
+	err = reconcile.Setup(m, reconcile.Common{Client: m.GetClient(), Namespace: namespace, Images: images, Operator: self, Rendered: &manifest.Cache{},
 		Storage: func(controllers, token string, certificates *tls.Config) (*storage.Client, error) {
 			return storage.New(storage.Config{Controllers: []string{controllers}, Token: token, TLS: certificates, UserAgent: "holdfast-operator/" + version})
 		}})
@@ -95,5 +104,31 @@ func run(namespace, health, metricsAt string, leader bool, images map[string]str
 	if err := m.AddReadyzCheck("ping", healthz.Ping); err != nil {
 		return fmt.Errorf("serve /readyz: %w", err)
 	}
-	return m.Start(ctrl.SetupSignalHandler())
+	return m.Start(ctx)
+}
+
+// ownPod reads the operator's image and those of its pull secrets that exist.
+func ownPod(ctx context.Context, c client.Reader, key client.ObjectKey) (self manifest.Operator, err error) {
+	if key.Name == "" {
+		return self, nil
+	}
+	pod := &corev1.Pod{}
+	if err := c.Get(ctx, key, pod); err != nil {
+		return self, fmt.Errorf("read the operator's own pod: %w", err)
+	}
+	for _, container := range pod.Spec.Containers {
+		if container.Name == "manager" {
+			self.Image = container.Image
+		}
+	}
+	for _, s := range pod.Spec.ImagePullSecrets {
+		err := c.Get(ctx, client.ObjectKey{Namespace: key.Namespace, Name: s.Name}, &corev1.Secret{})
+		if client.IgnoreNotFound(err) != nil {
+			return self, fmt.Errorf("look for the pull secret %s: %w", s.Name, err)
+		}
+		if err == nil {
+			self.PullSecrets = append(self.PullSecrets, s.Name)
+		}
+	}
+	return self, nil
 }

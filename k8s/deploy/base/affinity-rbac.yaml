@@ -8,6 +8,10 @@ kind: ClusterRole
 metadata:
   name: linstor-affinity-controller
 rules:
+- apiGroups: [security.openshift.io]
+  resources: [securitycontextconstraints]
+  resourceNames: [nonroot-v2]
+  verbs: [use]
 - apiGroups: [""]
   resources: [persistentvolumes]
   verbs: [get, list, create, patch, delete]

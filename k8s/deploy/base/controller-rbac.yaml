@@ -8,6 +8,10 @@ kind: Role
 metadata:
   name: linstor-controller
 rules:
+- apiGroups: [security.openshift.io]
+  resources: [securitycontextconstraints]
+  resourceNames: [nonroot-v2]
+  verbs: [use]
 - apiGroups: [internal.holdfast-storage.github.io]
   resources: [databasechunks]
   verbs: [get, list, create, update, delete]

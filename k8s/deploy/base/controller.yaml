@@ -71,6 +71,18 @@ spec:
         - {name: database, mountPath: /var/lib/holdfast}
         - {name: token, mountPath: /var/lib/linstor.d, readOnly: true}
         - {name: tmp, mountPath: /tmp}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65534
+        fsGroup: 65534
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 100
+            podAffinityTerm:
+              topologyKey: kubernetes.io/hostname
+              labelSelector: {matchLabels: {app.kubernetes.io/component: linstor-controller}}
       tolerations:
       - {key: drbd.linbit.com/lost-quorum, effect: NoSchedule}
       - {key: drbd.linbit.com/force-io-error, effect: NoSchedule}
@@ -82,7 +94,7 @@ spec:
       - name: token
         secret:
           secretName: linstor-api-token
-          defaultMode: 0400
+          defaultMode: 0440
           items: [{key: token, path: auth.json}]
       - name: tmp
         emptyDir: {}

@@ -8,6 +8,10 @@ kind: ClusterRole
 metadata:
   name: linstor-csi-controller
 rules:
+- apiGroups: [security.openshift.io]
+  resources: [securitycontextconstraints]
+  resourceNames: [nonroot-v2]
+  verbs: [use]
 - apiGroups: [""]
   resources: [persistentvolumes]
   verbs: [get, list, watch, create, patch, delete]
@@ -33,8 +37,22 @@ rules:
   resources: [volumeattachments/status]
   verbs: [patch]
 - apiGroups: [snapshot.storage.k8s.io]
-  resources: [volumesnapshots, volumesnapshotclasses]
+  resources: [volumesnapshotclasses]
   verbs: [get, list, watch]
+# The provisioner holds a snapshot by a finalizer while it is restored.
+- apiGroups: [snapshot.storage.k8s.io]
+  resources: [volumesnapshots]
+  verbs: [get, list, watch, update, patch]
+# Snapshot classes name the secrets of their remotes, in any namespace.
+- apiGroups: [""]
+  resources: [secrets]
+  verbs: [get]
+- apiGroups: [groupsnapshot.storage.k8s.io]
+  resources: [volumegroupsnapshotclasses]
+  verbs: [get, list, watch]
+- apiGroups: [groupsnapshot.storage.k8s.io]
+  resources: [volumegroupsnapshotcontents, volumegroupsnapshotcontents/status]
+  verbs: [get, list, watch, update, patch]
 - apiGroups: [snapshot.storage.k8s.io]
   resources: [volumesnapshotcontents]
   verbs: [get, list, watch, update, patch]

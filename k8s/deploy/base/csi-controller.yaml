@@ -25,6 +25,7 @@ spec:
         - --bearer-token=/etc/linstor/token
         - --property-namespace=Aux/topology
         - --label-by-storage-pool=false
+        - --enable-consistency-groups
         env:
         - name: LS_CONTROLLERS
           value: http://linstor-controller:3370
@@ -39,6 +40,9 @@ spec:
         - --csi-address=/csi/csi.sock
         - --timeout=1m
         - --worker-threads=10
+        - --retry-interval-max=30s
+        - --kube-api-qps=50
+        - --kube-api-burst=100
         - --default-fstype=ext4
         - --extra-create-metadata
         - --feature-gates=Topology=true
@@ -54,7 +58,7 @@ spec:
         - {name: csi, mountPath: /csi}
       - name: csi-attacher
         image: registry.k8s.io/sig-storage/csi-attacher:v4.13.1
-        args: [--csi-address=/csi/csi.sock, --timeout=1m, --worker-threads=10, --leader-election]
+        args: [--csi-address=/csi/csi.sock, --timeout=1m, --worker-threads=10, --retry-interval-max=30s, --leader-election]
         volumeMounts:
         - {name: csi, mountPath: /csi}
       - name: csi-resizer
@@ -62,6 +66,18 @@ spec:
         args: [--csi-address=/csi/csi.sock, --timeout=1m, --workers=10, --handle-volume-inuse-error=false, --leader-election]
         volumeMounts:
         - {name: csi, mountPath: /csi}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65534
+        fsGroup: 65534
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 100
+            podAffinityTerm:
+              topologyKey: kubernetes.io/hostname
+              labelSelector: {matchLabels: {app.kubernetes.io/component: linstor-csi-controller}}
       tolerations:
       - {key: drbd.linbit.com/lost-quorum, effect: NoSchedule}
       - {key: drbd.linbit.com/force-io-error, effect: NoSchedule}
@@ -71,4 +87,4 @@ spec:
       - name: csi
         emptyDir: {}
       - name: token
-        secret: {secretName: linstor-api-token, defaultMode: 0400}
+        secret: {secretName: linstor-api-token, defaultMode: 0440}

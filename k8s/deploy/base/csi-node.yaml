@@ -17,6 +17,7 @@ spec:
       # NFS goes on in the node's network when this pod is replaced.
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
+      serviceAccountName: linstor-node
       priorityClassName: system-node-critical
       containers:
       - name: linstor-csi

@@ -8,6 +8,10 @@ kind: ClusterRole
 metadata:
   name: ha-controller
 rules:
+- apiGroups: [security.openshift.io]
+  resources: [securitycontextconstraints]
+  resourceNames: [nonroot-v2]
+  verbs: [use]
 - apiGroups: [""]
   resources: [pods]
   verbs: [list, delete]

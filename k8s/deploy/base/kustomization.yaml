@@ -8,6 +8,7 @@ resources:
 - ../database
 - controller.yaml
 - controller-rbac.yaml
+- node-rbac.yaml
 - satellite.yaml
 - csi-driver.yaml
 - csi-controller.yaml

@@ -18,6 +18,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      serviceAccountName: linstor-node
       priorityClassName: system-cluster-critical
       terminationGracePeriodSeconds: 10
       containers:

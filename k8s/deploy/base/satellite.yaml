@@ -14,6 +14,7 @@ spec:
         app.kubernetes.io/component: linstor-satellite
     spec:
       enableServiceLinks: false
+      serviceAccountName: linstor-node
       priorityClassName: system-node-critical
       # Replication goes on while the pod is replaced, and addresses stay.
       hostNetwork: true
@@ -22,9 +23,19 @@ spec:
       # Modules that the host has not got are left out: the satellite says what it lacks.
       - name: drbd-module-loader
         image: holdfast-satellite:dev
-        command: [sh, -c]
-        args:
-        - for m in drbd drbd_transport_tcp loop dm_thin_pool dm_snapshot dm_crypt dm_writecache dm_cache; do modprobe "$m" || true; done
+        # The operator drops this command, by its last word, when a patch names the image of a different loader.
+        command:
+        - sh
+        - -c
+        - |
+          modprobe -aq libcrc32c loop dm_thin_pool dm_snapshot dm_crypt dm_writecache dm_cache
+          [ "$LB_HOW" != deps_only ] || exit 0
+          # The kernel would look for DRBD's helper program on the host, which has none.
+          modprobe drbd usermode_helper=disabled && modprobe drbd_transport_tcp ||
+            echo "The host has no DRBD 9, and this image compiles none. Install the module, or give drbd-module-loader the image of a loader that does."
+        - holdfast-module-loader
+        env:
+        - {name: LB_DRBD_MIN_LOADED_VERSION, value: "9"}
         securityContext:
           privileged: true
         volumeMounts:

@@ -283,7 +283,8 @@ spec:
                     description: SecretName is the secret with the certificate.
                     type: string
                   tlsHandshakeDaemon:
-                    description: TLSHandshakeDaemon runs what DRBD needs for TLS.
+                    description: 'TLSHandshakeDaemon is accepted without effect: satellites
+                      are in the host''s network, where the host''s tlshd serves DRBD.'
                     type: boolean
                 type: object
               linstorPassphraseSecret:

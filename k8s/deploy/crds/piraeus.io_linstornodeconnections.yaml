@@ -123,10 +123,17 @@ spec:
                         required:
                         - key
                         type: object
+                        x-kubernetes-validations:
+                        - message: give values with the operators In and NotIn, and
+                            only with these
+                          rule: (self.op == 'In' || self.op == 'NotIn') == (has(self.values)
+                            && size(self.values) > 0)
+                      maxItems: 256
                       type: array
                   required:
                   - matchLabels
                   type: object
+                maxItems: 256
                 type: array
             type: object
           status:

@@ -139,9 +139,15 @@ spec:
                     description: AttachedVolumeReattachTimeout is for volumes that
                       are in use.
                     type: string
+                    x-kubernetes-validations:
+                    - message: give a duration such as 5m
+                      rule: duration(self) >= duration('0s')
                   unattachedVolumeAttachTimeout:
                     description: UnattachedVolumeAttachTimeout is for the others.
                     type: string
+                    x-kubernetes-validations:
+                    - message: give a duration such as 5m
+                      rule: duration(self) >= duration('0s')
                 type: object
               internalTLS:
                 description: InternalTLS protects the link to the controller with
@@ -192,7 +198,8 @@ spec:
                     description: SecretName is the secret with the certificate.
                     type: string
                   tlsHandshakeDaemon:
-                    description: TLSHandshakeDaemon runs what DRBD needs for TLS.
+                    description: 'TLSHandshakeDaemon is accepted without effect: satellites
+                      are in the host''s network, where the host''s tlshd serves DRBD.'
                     type: boolean
                 type: object
               ipFamilies:
@@ -201,6 +208,9 @@ spec:
                   description: |-
                     IPFamily represents the IP Family (IPv4 or IPv6). This type is used
                     to express the family of an IP expressed by a type (e.g. service.spec.ipFamilies).
+                  enum:
+                  - IPv4
+                  - IPv6
                   type: string
                 type: array
               patches:
@@ -272,7 +282,7 @@ spec:
                           type: string
                         nodeFieldRef:
                           description: NodeFieldRef is such as metadata.labels['topology/*'].
-                          minLength: 1
+                          pattern: ^metadata\.(labels|annotations)(\['[^*']*\*[^*']*'\])?$
                           type: string
                         valueTemplate:
                           description: ValueTemplate is the value, with the same signs.
@@ -280,6 +290,10 @@ spec:
                       required:
                       - nodeFieldRef
                       type: object
+                      x-kubernetes-validations:
+                      - message: set nameTemplate for a property per match or delimiter
+                          for a single property, not both
+                        rule: '!has(self.nameTemplate) || !has(self.delimiter)'
                     name:
                       description: Name of the property.
                       minLength: 1
@@ -297,7 +311,7 @@ spec:
                         nodeFieldRef:
                           description: NodeFieldRef is metadata.name, metadata.labels['KEY']
                             or metadata.annotations['KEY'].
-                          minLength: 1
+                          pattern: ^metadata\.(name|(labels|annotations)\['[^*']+'\])$
                           type: string
                       required:
                       - nodeFieldRef
@@ -305,6 +319,11 @@ spec:
                   required:
                   - name
                   type: object
+                  x-kubernetes-validations:
+                  - message: set only one of value, valueFrom and expandFrom
+                    rule: '(has(self.value) && size(self.value) > 0 ? 1 : 0) + (has(self.valueFrom)
+                      ? 1 : 0) + (has(self.expandFrom) ? 1 : 0) <= 1'
+                maxItems: 256
                 type: array
                 x-kubernetes-list-map-keys:
                 - name
@@ -329,8 +348,18 @@ spec:
                         directory:
                           description: Directory is /var/lib/linstor-pools/NAME if
                             it is not set.
+                          maxLength: 1024
                           type: string
+                          x-kubernetes-validations:
+                          - message: give an absolute path without . and .., such
+                              as /var/lib/linstor-pools/pool1
+                            rule: self == '' || self.matches('^(/[^/]+)+$') && !self.matches('/[.][.]?(/|$)')
                       type: object
+                      x-kubernetes-validations:
+                      - message: directory cannot be changed, since volumes may be
+                          in the pool; add a pool with a new name
+                        rule: 'has(self.directory) ? has(oldSelf.directory) && self.directory
+                          == oldSelf.directory : !has(oldSelf.directory)'
                     fileThinPool:
                       description: FileThinPool is a directory with files that take
                         what is written.
@@ -338,27 +367,87 @@ spec:
                         directory:
                           description: Directory is /var/lib/linstor-pools/NAME if
                             it is not set.
+                          maxLength: 1024
                           type: string
+                          x-kubernetes-validations:
+                          - message: give an absolute path without . and .., such
+                              as /var/lib/linstor-pools/pool1
+                            rule: self == '' || self.matches('^(/[^/]+)+$') && !self.matches('/[.][.]?(/|$)')
                       type: object
+                      x-kubernetes-validations:
+                      - message: directory cannot be changed, since volumes may be
+                          in the pool; add a pool with a new name
+                        rule: 'has(self.directory) ? has(oldSelf.directory) && self.directory
+                          == oldSelf.directory : !has(oldSelf.directory)'
                     lvmPool:
                       description: LvmPool is a volume group.
                       properties:
+                        physicalVolumeCreateArguments:
+                          description: PhysicalVolumeCreateArguments are given to
+                            pvcreate when the pool is made from devices.
+                          items:
+                            type: string
+                          type: array
                         volumeGroup:
                           description: VolumeGroup is the pool's name if it is not
                             set.
+                          maxLength: 127
+                          pattern: ^([A-Za-z0-9.+_][A-Za-z0-9.+_-]*)?$
                           type: string
+                        volumeGroupCreateArguments:
+                          description: VolumeGroupCreateArguments are given to vgcreate
+                            when the pool is made from devices.
+                          items:
+                            type: string
+                          type: array
                       type: object
+                      x-kubernetes-validations:
+                      - message: volumeGroup cannot be changed, since volumes may
+                          be in the pool; add a pool with a new name
+                        rule: 'has(self.volumeGroup) ? has(oldSelf.volumeGroup) &&
+                          self.volumeGroup == oldSelf.volumeGroup : !has(oldSelf.volumeGroup)'
                     lvmThinPool:
                       description: LvmThinPool is a thin pool in a volume group.
                       properties:
+                        logicalVolumeCreateArguments:
+                          description: LogicalVolumeCreateArguments are given to lvcreate
+                            when the pool is made from devices.
+                          items:
+                            type: string
+                          type: array
+                        physicalVolumeCreateArguments:
+                          description: PhysicalVolumeCreateArguments are given to
+                            pvcreate when the pool is made from devices.
+                          items:
+                            type: string
+                          type: array
                         thinPool:
                           description: ThinPool is the pool's name if it is not set.
+                          maxLength: 127
+                          pattern: ^([A-Za-z0-9.+_][A-Za-z0-9.+_-]*)?$
                           type: string
                         volumeGroup:
                           description: VolumeGroup is linstor_ and the thin pool's
                             name if it is not set.
+                          maxLength: 127
+                          pattern: ^([A-Za-z0-9.+_][A-Za-z0-9.+_-]*)?$
                           type: string
+                        volumeGroupCreateArguments:
+                          description: VolumeGroupCreateArguments are given to vgcreate
+                            when the pool is made from devices.
+                          items:
+                            type: string
+                          type: array
                       type: object
+                      x-kubernetes-validations:
+                      - message: volumeGroup cannot be changed, since volumes may
+                          be in the pool; add a pool with a new name
+                        rule: 'has(self.volumeGroup) ? has(oldSelf.volumeGroup) &&
+                          self.volumeGroup == oldSelf.volumeGroup : !has(oldSelf.volumeGroup)'
+                      - message: thinPool cannot be changed, since volumes may be
+                          in the pool; add a pool with a new name
+                        rule: 'has(self.thinPool) ? has(oldSelf.thinPool) && self.thinPool
+                          == oldSelf.thinPool : !has(oldSelf.thinPool)'
                     name:
                       description: Name of the pool.
                       pattern: ^[A-Za-z0-9][A-Za-z0-9_-]{1,46}[A-Za-z0-9]$
@@ -385,7 +474,7 @@ spec:
                                 type: string
                               nodeFieldRef:
                                 description: NodeFieldRef is such as metadata.labels['topology/*'].
-                                minLength: 1
+                                pattern: ^metadata\.(labels|annotations)(\['[^*']*\*[^*']*'\])?$
                                 type: string
                               valueTemplate:
                                 description: ValueTemplate is the value, with the
@@ -394,6 +483,10 @@ spec:
                             required:
                             - nodeFieldRef
                             type: object
+                            x-kubernetes-validations:
+                            - message: set nameTemplate for a property per match or
+                                delimiter for a single property, not both
+                              rule: '!has(self.nameTemplate) || !has(self.delimiter)'
                           name:
                             description: Name of the property.
                             minLength: 1
@@ -412,7 +505,7 @@ spec:
                               nodeFieldRef:
                                 description: NodeFieldRef is metadata.name, metadata.labels['KEY']
                                   or metadata.annotations['KEY'].
-                                minLength: 1
+                                pattern: ^metadata\.(name|(labels|annotations)\['[^*']+'\])$
                                 type: string
                             required:
                             - nodeFieldRef
@@ -420,6 +513,12 @@ spec:
                         required:
                         - name
                         type: object
+                        x-kubernetes-validations:
+                        - message: set only one of value, valueFrom and expandFrom
+                          rule: '(has(self.value) && size(self.value) > 0 ? 1 : 0)
+                            + (has(self.valueFrom) ? 1 : 0) + (has(self.expandFrom)
+                            ? 1 : 0) <= 1'
+                      maxItems: 256
                       type: array
                       x-kubernetes-list-map-keys:
                       - name
@@ -431,28 +530,71 @@ spec:
                         hostDevices:
                           description: HostDevices are paths below /dev.
                           items:
+                            maxLength: 255
+                            pattern: ^/dev(/[^/.\s][^/\s]*)+$
                             type: string
+                          maxItems: 256
                           minItems: 1
                           type: array
+                          x-kubernetes-list-type: set
                       type: object
                     zfsPool:
                       description: ZfsPool is a zpool.
                       properties:
                         zPool:
                           description: ZPool is the pool's name if it is not set.
+                          maxLength: 255
                           type: string
+                        zpoolCreateArguments:
+                          description: ZpoolCreateArguments are given to zpool create
+                            when the pool is made from devices.
+                          items:
+                            type: string
+                          type: array
                       type: object
+                      x-kubernetes-validations:
+                      - message: zPool cannot be changed, since volumes may be in
+                          the pool; add a pool with a new name
+                        rule: 'has(self.zPool) ? has(oldSelf.zPool) && self.zPool
+                          == oldSelf.zPool : !has(oldSelf.zPool)'
                     zfsThinPool:
                       description: ZfsThinPool is a zpool whose volumes take what
                         is written.
                       properties:
                         zPool:
                           description: ZPool is the pool's name if it is not set.
+                          maxLength: 255
                           type: string
+                        zpoolCreateArguments:
+                          description: ZpoolCreateArguments are given to zpool create
+                            when the pool is made from devices.
+                          items:
+                            type: string
+                          type: array
                       type: object
+                      x-kubernetes-validations:
+                      - message: zPool cannot be changed, since volumes may be in
+                          the pool; add a pool with a new name
+                        rule: 'has(self.zPool) ? has(oldSelf.zPool) && self.zPool
+                          == oldSelf.zPool : !has(oldSelf.zPool)'
                   required:
                   - name
                   type: object
+                  x-kubernetes-validations:
+                  - message: set exactly one of lvmPool, lvmThinPool, filePool, fileThinPool,
+                      zfsPool, zfsThinPool
+                    rule: '[has(self.lvmPool), has(self.lvmThinPool), has(self.filePool),
+                      has(self.fileThinPool), has(self.zfsPool), has(self.zfsThinPool)].exists_one(set,
+                      set)'
+                  - message: a pool of files is not made from devices; remove source
+                    rule: '!has(self.source) || !(has(self.filePool) || has(self.fileThinPool))'
+                  - message: the kind cannot be changed, since volumes may be in the
+                      pool; add a pool with a new name
+                    rule: has(self.lvmPool) == has(oldSelf.lvmPool) && has(self.lvmThinPool)
+                      == has(oldSelf.lvmThinPool) && has(self.filePool) == has(oldSelf.filePool)
+                      && has(self.fileThinPool) == has(oldSelf.fileThinPool) && has(self.zfsPool)
+                      == has(oldSelf.zfsPool) && has(self.zfsThinPool) == has(oldSelf.zfsThinPool)
+                maxItems: 64
                 type: array
                 x-kubernetes-list-map-keys:
                 - name

@@ -49,6 +49,34 @@ spec:
       annotations:
         summary: "Volume {{ $labels.resource }}: node {{ $labels.node }} does not reach node {{ $labels.peer }}."
         description: "'linstor doctor' says what to do."
+    - alert: drbdDeviceNotUpToDate
+      expr: holdfast_drbd_disk_not_up_to_date > 0
+      for: 15m
+      labels: {severity: warning}
+      annotations:
+        summary: "Volume {{ $labels.resource }} on node {{ $labels.node }}: the disk is {{ $labels.state }}."
+        description: "'linstor doctor' says what to do."
+    - alert: drbdDeviceUnintentionalDiskless
+      expr: holdfast_drbd_disk_not_up_to_date{state="Diskless"} > 0
+      for: 2m
+      labels: {severity: warning}
+      annotations:
+        summary: "Volume {{ $labels.resource }} on node {{ $labels.node }}: the disk has failed."
+        description: "'linstor doctor' says what to do."
+    - alert: drbdDeviceWithoutQuorum
+      expr: holdfast_drbd_quorum_lost > 0
+      for: 1m
+      labels: {severity: warning}
+      annotations:
+        summary: "Volume {{ $labels.resource }} on node {{ $labels.node }}: there is no quorum."
+        description: "'linstor doctor' says what to do."
+    - alert: drbdResourceSuspended
+      expr: holdfast_drbd_suspended > 0
+      for: 1m
+      labels: {severity: critical}
+      annotations:
+        summary: "Volume {{ $labels.resource }} on node {{ $labels.node }}: I/O is suspended ({{ $labels.reason }})."
+        description: "'linstor doctor' says what to do."
     - alert: drbdResourceResyncWithoutProgress
       expr: delta(holdfast_drbd_out_of_sync_bytes[10m]) >= 0 and holdfast_drbd_out_of_sync_bytes > 0
       for: 5m

@@ -10,3 +10,4 @@ resources:
 - operator.yaml
 - rbac.yaml
 - storageclasses.yaml
+- uninstall.yaml

@@ -17,6 +17,8 @@ spec:
       enableServiceLinks: false
       priorityClassName: system-cluster-critical
       serviceAccountName: piraeus-operator-controller-manager
+      # Optional. If it exists, all pods of the storage cluster get it.
+      imagePullSecrets: [{name: drbdio-pull-secret}]
       containers:
       - name: manager
         image: holdfast-operator:dev
@@ -24,6 +26,8 @@ spec:
         env:
         - name: POD_NAMESPACE
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+        - name: POD_NAME
+          valueFrom: {fieldRef: {fieldPath: metadata.name}}
         - name: GOMEMLIMIT
           value: 40MiB
         - name: GOGC
@@ -46,3 +50,5 @@ spec:
       tolerations:
       - {key: drbd.linbit.com/lost-quorum, effect: NoSchedule}
       - {key: drbd.linbit.com/force-io-error, effect: NoSchedule}
+      - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+      - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}

@@ -8,6 +8,10 @@ kind: ClusterRole
 metadata:
   name: linstor-pools
 rules:
+- apiGroups: [security.openshift.io]
+  resources: [securitycontextconstraints]
+  resourceNames: [privileged]
+  verbs: [use]
 - apiGroups: [storage.k8s.io]
   resources: [storageclasses]
   verbs: [get, create]

@@ -42,9 +42,10 @@ func Client(s Settings, getenv func(string) string) (*client.Client, error) {
 	}
 	cfg := client.Config{Controllers: []string{cmp.Or(s.Controllers, getenv("LS_CONTROLLERS"))}, TLS: conf, Token: token, UserAgent: s.Agent,
 		User: getenv("LS_USERNAME"), Password: getenv("LS_PASSWORD")}
+	base := http.DefaultTransport.(*http.Transport).Clone()
+	base.TLSClientConfig, base.MaxIdleConnsPerHost, base.DialContext = conf, 8, dial
+	cfg.Transport = base
 	if s.PerSecond > 0 {
-		base := http.DefaultTransport.(*http.Transport).Clone()
-		base.TLSClientConfig, base.MaxIdleConnsPerHost = conf, 8
 		cfg.Transport = limited{base, rate.NewLimiter(rate.Limit(s.PerSecond), max(s.Burst, 1))}
 	}
 	return client.New(cfg)

@@ -1,6 +1,5 @@
-# The claim that the Jenkins chart makes, and a snapshot of it in S3.
-# see: get -n jenkins volumesnapshot jenkins-dr-snapshot-0 -o jsonpath={.status.readyToUse} => true
-# see: exec -n linbit-sds deploy/linstor-controller -- linstor backup list s3-us-west-2 => snapshot-
+# The claim that the Jenkins chart makes, and a class for snapshots in S3.
+# see: logs -n jenkins jenkins-0 => Z jenkins-0
 apiVersion: v1
 kind: Namespace
 metadata: {name: jenkins}
@@ -47,10 +46,3 @@ spec:
       terminationGracePeriodSeconds: 1
       containers: [{name: jenkins, image: "localhost/app:1", args: [/data/log], volumeMounts: [{name: data, mountPath: /data}]}]
       volumes: [{name: data, persistentVolumeClaim: {claimName: jenkins}}]
----
-apiVersion: snapshot.storage.k8s.io/v1
-kind: VolumeSnapshot
-metadata: {name: jenkins-dr-snapshot-0, namespace: jenkins}
-spec:
-  volumeSnapshotClassName: linstor-csi-snapshot-class-s3
-  source: {persistentVolumeClaimName: jenkins}

@@ -1,4 +1,4 @@
-# Pools of disks, which are not there, and the settings of the module loader.
+# Pools of disks, which are not there (replicated.yaml has them), and the settings of the module loader.
 # see: get linstorsatellite n1 -o jsonpath={.status.conditions} => /dev/nvme2n1
 # see: get daemonset -n linbit-sds linstor-satellite.n1 -o yaml => value: compile
 apiVersion: piraeus.io/v1

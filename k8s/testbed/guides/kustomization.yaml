@@ -2,7 +2,7 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: linbit-sds
-resources: [../../deploy/operator]
+resources: [holdfast.yaml]
 generatorOptions: {disableNameSuffixHash: true}
 secretGenerator:
 - name: drbdio-pull-secret

@@ -77,6 +77,7 @@ func All() []Scenario {
 		{Name: "backups/zfs-streams", Nodes: 2, Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsBackups},
 		{Name: "backups/fifty-at-once", Binaries: true, Run: fiftyBackups},
 		{Name: "replicated/taken-over-from-linstor", Modules: drbd, Binaries: true, Run: takenOver},
+		{Name: "kubernetes/ha-agent-decides", Modules: drbd, Binaries: true, Run: haAgentDecides},
 		{Name: "layers/luks", Modules: drbd, Binaries: true, Run: luksLayer},
 		{Name: "layers/caches", Modules: drbd, Binaries: true, Run: caches},
 		{Name: "layers/bcache", Binaries: true, Run: bcacheLayer},

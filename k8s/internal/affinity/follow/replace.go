@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube"
 )
 
@@ -22,7 +23,7 @@ func (c *Controller) replace(ctx context.Context, resource string, next *corev1.
 	if err != nil {
 		return fmt.Errorf("save the persistent volume: %w", err)
 	}
-	_, err = c.cfg.Storage.VolumeDefinitions.Modify(ctx, resource, 0, v1.VolumeDefinitionModify{OverrideProps: map[string]string{saved: string(data)}})
+	_, err = c.cfg.Storage.VolumeDefinitions.Modify(ctx, resource, number(next), v1.VolumeDefinitionModify{OverrideProps: map[string]string{saved: string(data)}})
 	if err != nil {
 		return fmt.Errorf("save the persistent volume: %w", err)
 	}
@@ -37,15 +38,20 @@ func (c *Controller) resume(ctx context.Context) error {
 	}
 	var errs []error
 	for _, d := range all {
-		if len(d.VolumeDefinitions) == 0 || d.VolumeDefinitions[0].Props[saved] == "" {
-			continue
+		for _, vd := range d.VolumeDefinitions {
+			if vd.Props[saved] == "" {
+				continue
+			}
+			next := &corev1.PersistentVolume{}
+			if err := json.Unmarshal([]byte(vd.Props[saved]), next); err != nil {
+				errs = append(errs, fmt.Errorf("volume %s: property %s: %w", d.Name, saved, err))
+				continue
+			}
+			// Clones inherit the property, and whoever may set it must not make arbitrary persistent volumes.
+			if csi := next.Spec.CSI; csi != nil && csi.Driver == handle.Driver && handle.Resource(csi.VolumeHandle) == d.Name {
+				errs = append(errs, c.finish(ctx, d.Name, next))
+			}
 		}
-		next := &corev1.PersistentVolume{}
-		if err := json.Unmarshal([]byte(d.VolumeDefinitions[0].Props[saved]), next); err != nil {
-			errs = append(errs, fmt.Errorf("volume %s: property %s: %w", d.Name, saved, err))
-			continue
-		}
-		errs = append(errs, c.finish(ctx, d.Name, next))
 	}
 	return errors.Join(errs...)
 }
@@ -70,7 +76,7 @@ func (c *Controller) finish(ctx context.Context, resource string, next *corev1.P
 	if err != nil {
 		return fmt.Errorf("replace persistent volume %s: %w", next.Name, err)
 	}
-	_, err = c.cfg.Storage.VolumeDefinitions.Modify(ctx, resource, 0, v1.VolumeDefinitionModify{DeleteProps: []string{saved}})
+	_, err = c.cfg.Storage.VolumeDefinitions.Modify(ctx, resource, number(next), v1.VolumeDefinitionModify{DeleteProps: []string{saved}})
 	return err
 }
 
@@ -103,4 +109,9 @@ func (c *Controller) tell(ctx context.Context, pv *corev1.PersistentVolume) {
 	if err != nil {
 		c.cfg.Log.Warn("an event is missing", "error", err)
 	}
+}
+
+func number(pv *corev1.PersistentVolume) int32 {
+	_, n := handle.Split(pv.Spec.CSI.VolumeHandle)
+	return n
 }

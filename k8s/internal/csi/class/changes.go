@@ -47,7 +47,7 @@ func Surplus(diskful []v1.ResourceWithVolumes, left int) ([]string, error) {
 		switch {
 		case used(r):
 			return 2
-		case upToDate(r):
+		case UpToDate(r):
 			return 1
 		}
 		return 0
@@ -60,13 +60,14 @@ func Surplus(diskful []v1.ResourceWithVolumes, left int) ([]string, error) {
 			return nil, fmt.Errorf("it is in use on node %s with a disk", r.NodeName)
 		case i < n:
 			out = append(out, r.NodeName)
-		case !upToDate(r):
+		case !UpToDate(r):
 			return nil, fmt.Errorf("the replica on node %s is not up to date yet", r.NodeName)
 		}
 	}
 	return out, nil
 }
 
-func upToDate(r v1.ResourceWithVolumes) bool {
+// UpToDate tells whether all volumes of a replica have the newest data.
+func UpToDate(r v1.ResourceWithVolumes) bool {
 	return len(r.Volumes) > 0 && !slices.ContainsFunc(r.Volumes, func(v v1.Volume) bool { return v.State == nil || v.State.DiskState != "UpToDate" })
 }

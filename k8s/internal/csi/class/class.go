@@ -39,6 +39,8 @@ type Class struct {
 	ClaimNamespace, ClaimName string
 	// NameByClaim gives the volume the name of its claim.
 	NameByClaim bool
+	// OverProvision limits the capacity that is reported to so many times the size of the pools; 0 is no limit.
+	OverProvision float64
 	// NFS is how the volume is served if several nodes use it at once.
 	NFS NFS
 

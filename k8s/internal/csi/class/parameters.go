@@ -45,7 +45,7 @@ func parameters(cfg Config) map[string]setter {
 		"postmountxfsopts":     text(func(c *Class, v string) { c.XFSCommands = v }),
 		"usepvcname":           yes(func(c *Class, v bool) { c.NameByClaim = v }),
 		"sizekib":              nowhere, // the claim says the size
-		"overprovision":        nowhere, // pools have a ratio of their own
+		"overprovision":        overProvision,
 		"nfsservicename":       nowhere, // every shared volume has a service of its own
 		"nfsconfigtemplate":    nfsConfig,
 		"nfssquash":            nfsSquash,
@@ -102,6 +102,15 @@ func placeCount(c *Class, v string) error {
 		return fmt.Errorf("%q is not a number of replicas, at least 1", v)
 	}
 	c.Filter.PlaceCount = new(v1.FlexInt(n))
+	return nil
+}
+
+func overProvision(c *Class, v string) error {
+	factor, err := strconv.ParseFloat(v, 64)
+	if err != nil || !(factor > 0 && factor <= 1e6) {
+		return fmt.Errorf("%q is not a factor above 0, such as 1.5", v)
+	}
+	c.OverProvision = factor
 	return nil
 }
 

@@ -13,10 +13,15 @@ import (
 
 // Snapshots is what a volume snapshot class says.
 type Snapshots struct {
-	// Kind is where snapshots are kept: handle.InCluster or handle.S3.
+	// Kind is where snapshots are kept: handle.InCluster, handle.S3 or handle.Linstor.
 	Kind string
 	// Remote is the bucket of those in S3, without its keys.
 	Remote v1.S3Remote
+	// Target is the cluster that gets snapshots of the kind Linstor, and TargetPool its storage pool.
+	Target     v1.LinstorRemote
+	TargetPool string
+	// DeleteLocal deletes the snapshot in the cluster once it is in the bucket.
+	DeleteLocal bool
 	// Incremental sends only what has changed since the last one.
 	Incremental bool
 	// MaxIncrements and FullAfter force a full one now and then; 0 is never.
@@ -39,7 +44,13 @@ func ParseSnapshots(params map[string]string) (Snapshots, error) {
 		case "type":
 			s.Kind, err = snapshotKind(v)
 		case "remote-name":
-			s.Remote.RemoteName = v
+			s.Remote.RemoteName, s.Target.RemoteName = v, v
+		case "linstor-target-url":
+			s.Target.URL = v
+		case "linstor-target-cluster-id":
+			s.Target.ClusterID = v
+		case "linstor-target-storage-pool":
+			s.TargetPool = v
 		case "s3-endpoint":
 			s.Remote.Endpoint = v
 		case "s3-bucket":
@@ -51,7 +62,7 @@ func ParseSnapshots(params map[string]string) (Snapshots, error) {
 		case "allow-incremental":
 			s.Incremental, err = strconv.ParseBool(v)
 		case "delete-local":
-			_, err = strconv.ParseBool(v) // the local snapshot stays as the base of the next one
+			s.DeleteLocal, err = strconv.ParseBool(v)
 		case "max-increments":
 			s.MaxIncrements, err = strconv.Atoi(v)
 		case "full-snapshot-after":
@@ -63,19 +74,19 @@ func ParseSnapshots(params map[string]string) (Snapshots, error) {
 			return s, fmt.Errorf("parameter %s: %w", key, err)
 		}
 	}
-	if s.Kind == handle.S3 && s.Remote.RemoteName == "" {
-		return s, fmt.Errorf("parameter %sremote-name is missing: it names the bucket in the storage cluster", ofSnapshots)
+	if s.Kind != handle.InCluster && s.Remote.RemoteName == "" {
+		return s, fmt.Errorf("parameter %sremote-name is missing: it names the remote in the storage cluster", ofSnapshots)
 	}
 	return s, nil
 }
 
 func snapshotKind(v string) (string, error) {
-	for _, known := range []string{handle.InCluster, handle.S3} {
+	for _, known := range []string{handle.InCluster, handle.S3, handle.Linstor} {
 		if strings.EqualFold(v, known) {
 			return known, nil
 		}
 	}
-	return "", fmt.Errorf("type %q is not supported; use InCluster or S3", v)
+	return "", fmt.Errorf("type %q is not supported; use InCluster, S3 or Linstor", v)
 }
 
 // Next tells whether the next backup of a volume may be an incremental one, after those that there are.

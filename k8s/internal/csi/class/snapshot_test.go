@@ -18,7 +18,7 @@ func TestSnapshotParameters(t *testing.T) {
 		{map[string]string{"csi.storage.k8s.io/snapshotter-secret-name": "x"}, "InCluster", ""},
 		{map[string]string{own + "type": "s3", own + "remote-name": "far", own + "allow-incremental": "true", own + "full-snapshot-after": "24h"}, "S3", ""},
 		{map[string]string{own + "type": "S3"}, "", "remote-name is missing"},
-		{map[string]string{own + "type": "Linstor"}, "", "use InCluster or S3"},
+		{map[string]string{own + "type": "Tape"}, "", "use InCluster, S3 or Linstor"},
 		{map[string]string{own + "s3-buckt": "b"}, "", "s3-buckt: unknown"},
 		{map[string]string{own + "allow-incremental": "perhaps"}, "", "allow-incremental"},
 	} {

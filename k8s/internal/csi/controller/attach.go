@@ -11,11 +11,10 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
-
-const twoPrimaries = "DrbdOptions/Net/allow-two-primaries"
 
 // ControllerPublishVolume makes a volume usable on a node: where there is no replica it
 // is reached over the network.
@@ -33,6 +32,7 @@ func (s *Server) ControllerPublishVolume(ctx context.Context, r *csi.ControllerP
 		return nil, err
 	}
 	id, server := share.Server(id)
+	id, number := handle.Split(id)
 	release, err := s.busy.Take(id)
 	if err != nil {
 		return nil, err
@@ -44,16 +44,18 @@ func (s *Server) ControllerPublishVolume(ctx context.Context, r *csi.ControllerP
 	if err := s.reachable(ctx, id, node); err != nil {
 		return nil, err
 	}
-	if r.GetVolumeCapability().GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER {
-		_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, id, v1.ResourceDefinitionModify{OverrideProps: map[string]string{twoPrimaries: "yes"}})
-		if err != nil {
-			return nil, failed(err, "let two nodes write to volume %s", id)
+	if r.GetVolumeCapability().GetBlock() != nil && r.GetVolumeCapability().GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER {
+		if err := s.twoWriters(ctx, r.GetVolumeId(), node); err != nil {
+			return nil, err
 		}
+	}
+	if _, err := s.noteAttachment(ctx, id, number, node, true); err != nil {
+		return nil, err
 	}
 	if _, err := s.cfg.Client.Resources.MakeAvailable(ctx, id, node, v1.ResourceMakeAvailable{}); err != nil {
 		return nil, failed(err, "make volume %s available on node %s", id, node)
 	}
-	v, err := s.cfg.Client.Resources.Volume(ctx, id, node, 0)
+	v, err := s.cfg.Client.Resources.Volume(ctx, id, node, number)
 	if err != nil {
 		return nil, failed(err, "look for the device of volume %s on node %s", id, node)
 	}
@@ -110,11 +112,15 @@ func (s *Server) ControllerUnpublishVolume(ctx context.Context, r *csi.Controlle
 		return nil, status.Error(codes.InvalidArgument, "the volume's id is missing")
 	}
 	id, server := share.Server(id)
+	id, number := handle.Split(id)
 	release, err := s.busy.Take(id)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
+	if needed, err := s.noteAttachment(ctx, id, number, node, false); err != nil || needed {
+		return &csi.ControllerUnpublishVolumeResponse{}, err
+	}
 	if may, err := s.leaves(ctx, id, node, server); err != nil || !may {
 		return &csi.ControllerUnpublishVolumeResponse{}, err
 	}
@@ -142,33 +148,4 @@ func (s *Server) ControllerUnpublishVolume(ctx context.Context, r *csi.Controlle
 // justUses tells whether a replica has no disk and is there only to be used.
 func justUses(r v1.Resource) bool {
 	return !topology.HasDisk(r) && !slices.Contains(r.Flags, "TIE_BREAKER") && !slices.Contains(r.Flags, "DELETE")
-}
-
-// oneWriter forbids two writers again when no more than one node uses the volume.
-func (s *Server) oneWriter(ctx context.Context, id string) error {
-	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, id)
-	if client.IsNotFound(err) || err == nil && rd.Props[twoPrimaries] == "" {
-		return nil
-	}
-	if err != nil {
-		return failed(err, "look for volume %s", id)
-	}
-	replicas, err := s.cfg.Client.Resources.List(ctx, id)
-	if err != nil {
-		return failed(err, "list the replicas of volume %s", id)
-	}
-	users := 0
-	for _, r := range replicas {
-		if r.State != nil && r.State.InUse != nil && *r.State.InUse {
-			users++
-		}
-	}
-	if users > 1 {
-		return nil
-	}
-	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, id, v1.ResourceDefinitionModify{DeleteProps: []string{twoPrimaries}})
-	if err != nil {
-		return failed(err, "let only one node write to volume %s", id)
-	}
-	return nil
 }

@@ -16,15 +16,9 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// Keys of the secret of a volume snapshot class.
-const (
-	accessKey = "access-key"
-	secretKey = "secret-key"
-)
-
-// backUp takes a snapshot and has it sent to a bucket. It is ready when all of it is there.
+// backUp takes a snapshot and has it sent to a bucket or a cluster. It is ready when all of it is there.
 func (s *Server) backUp(ctx context.Context, r *csi.CreateSnapshotRequest, name string, c class.Snapshots) (*csi.CreateSnapshotResponse, error) {
-	if err := s.remote(ctx, c.Remote, r.GetSecrets()); err != nil {
+	if err := s.remote(ctx, c, r.GetSecrets()); err != nil {
 		return nil, err
 	}
 	volume, at := r.GetSourceVolumeId(), c.Remote.RemoteName
@@ -34,35 +28,20 @@ func (s *Server) backUp(ctx context.Context, r *csi.CreateSnapshotRequest, name 
 	}
 	for _, b := range have {
 		if b.OriginSnap == name {
-			return s.sent(ctx, at, b)
+			return s.sent(ctx, c, b)
 		}
 	}
 	incremental := c.Next(have, time.Now())
-	if _, err := s.cfg.Client.Backups.Create(ctx, at, v1.BackupCreate{RscName: volume, SnapName: name, Incremental: &incremental}); err != nil {
+	if c.Kind == handle.S3 {
+		_, err = s.cfg.Client.Backups.Create(ctx, at, v1.BackupCreate{RscName: volume, SnapName: name, Incremental: &incremental})
+	} else {
+		_, err = s.cfg.Client.Backups.Ship(ctx, at, v1.BackupShip{SrcRscName: volume, SrcSnapName: name, DstRscName: handle.Volume("backup-" + volume),
+			DstStorPool: c.TargetPool, DownloadOnly: true, AllowIncremental: &incremental})
+	}
+	if err != nil {
 		return nil, failed(err, "back volume %s up to %s", volume, at)
 	}
-	return s.sent(ctx, at, v1.Backup{OriginRsc: volume, OriginSnap: name, StartTimestamp: time.Now().UnixMilli(), Shipping: true})
-}
-
-// remote makes a bucket known to the storage cluster. One that is there is left as it is.
-func (s *Server) remote(ctx context.Context, r v1.S3Remote, secrets map[string]string) error {
-	all, err := s.cfg.Client.Remotes.ListS3(ctx)
-	if err != nil {
-		return failed(err, "list the remotes")
-	}
-	for _, have := range all {
-		if strings.EqualFold(have.RemoteName, r.RemoteName) {
-			return nil
-		}
-	}
-	r.AccessKey, r.SecretKey = secrets[accessKey], secrets[secretKey]
-	if r.AccessKey == "" || r.SecretKey == "" {
-		return status.Errorf(codes.InvalidArgument, "volume snapshot class: there is no remote %s yet, and no secret with the keys %s and %s to make it; name the secret by csi.storage.k8s.io/snapshotter-secret-name and -namespace", r.RemoteName, accessKey, secretKey)
-	}
-	if _, err := s.cfg.Client.Remotes.CreateS3(ctx, r); err != nil {
-		return failed(err, "make the remote %s", r.RemoteName)
-	}
-	return nil
+	return s.sent(ctx, c, v1.Backup{OriginRsc: volume, OriginSnap: name, StartTimestamp: time.Now().UnixMilli(), Shipping: true})
 }
 
 func (s *Server) backups(ctx context.Context, remote string, only ...client.Option) ([]v1.Backup, error) {
@@ -77,21 +56,26 @@ func (s *Server) backups(ctx context.Context, remote string, only ...client.Opti
 	return out, nil
 }
 
-func (s *Server) sent(ctx context.Context, remote string, b v1.Backup) (*csi.CreateSnapshotResponse, error) {
-	out, err := s.away(ctx, remote, b)
+func (s *Server) sent(ctx context.Context, c class.Snapshots, b v1.Backup) (*csi.CreateSnapshotResponse, error) {
+	out, err := s.away(ctx, c.Kind, c.Remote.RemoteName, b)
 	if err != nil {
 		return nil, err
+	}
+	if c.DeleteLocal && c.Kind == handle.S3 && out.GetReadyToUse() {
+		if _, err := s.cfg.Client.Snapshots.Delete(ctx, b.OriginRsc, b.OriginSnap); err != nil && !client.IsNotFound(err) {
+			return nil, failed(err, "delete the local copy of snapshot %s", b.OriginSnap)
+		}
 	}
 	return &csi.CreateSnapshotResponse{Snapshot: out}, nil
 }
 
 // away is a backup as Kubernetes sees it.
-func (s *Server) away(ctx context.Context, remote string, b v1.Backup) (*csi.Snapshot, error) {
+func (s *Server) away(ctx context.Context, kind, remote string, b v1.Backup) (*csi.Snapshot, error) {
 	if !b.Shipping && !b.Success {
 		return nil, status.Errorf(codes.Internal, "the backup of volume %s to %s has failed: %s; delete the snapshot and take another one", b.OriginRsc, remote, b.FailMessages)
 	}
 	out := &csi.Snapshot{SourceVolumeId: b.OriginRsc, ReadyToUse: b.Success && !b.Shipping, CreationTime: timestamppb.New(time.UnixMilli(b.StartTimestamp)),
-		SnapshotId: handle.SnapshotID{Kind: handle.S3, Remote: remote, Resource: b.OriginRsc, Name: b.OriginSnap}.String()}
+		SnapshotId: handle.SnapshotID{Kind: kind, Remote: remote, Resource: b.OriginRsc, Name: b.OriginSnap}.String()}
 	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, b.OriginRsc, 0)
 	if err != nil && !client.IsNotFound(err) {
 		return nil, failed(err, "look at volume %s", b.OriginRsc)
@@ -109,7 +93,7 @@ func (s *Server) listBackup(ctx context.Context, h handle.SnapshotID) (*csi.List
 	if err != nil {
 		return nil, err
 	}
-	snap, err := s.away(ctx, remote, b)
+	snap, err := s.away(ctx, handle.S3, remote, b)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +104,7 @@ func (s *Server) listBackup(ctx context.Context, h handle.SnapshotID) (*csi.List
 func (s *Server) find(ctx context.Context, h handle.SnapshotID) (remote string, b v1.Backup, err error) {
 	remotes := []string{h.Remote}
 	switch h.Kind {
-	case handle.InCluster:
+	case handle.InCluster, handle.Linstor:
 		remotes = nil
 	case "":
 		all, err := s.cfg.Client.Remotes.ListS3(ctx)

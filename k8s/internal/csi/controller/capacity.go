@@ -10,8 +10,10 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
 
 // anyGroup is the resource group that every cluster has.
@@ -49,6 +51,47 @@ func (s *Server) GetCapacity(ctx context.Context, r *csi.GetCapacityRequest) (*c
 	if info.SpaceInfo == nil {
 		return &csi.GetCapacityResponse{}, nil
 	}
-	return &csi.GetCapacityResponse{AvailableCapacity: info.SpaceInfo.AvailableSizeInKiB * 1024,
-		MaximumVolumeSize: wrapperspb.Int64(info.SpaceInfo.MaxVlmSizeInKiB * 1024)}, nil
+	available, largest := info.SpaceInfo.AvailableSizeInKiB, info.SpaceInfo.MaxVlmSizeInKiB
+	if c.OverProvision > 0 {
+		limit, err := s.unreserved(ctx, c, from)
+		if err != nil {
+			return nil, err
+		}
+		available, largest = min(available, limit), min(largest, limit)
+	}
+	return &csi.GetCapacityResponse{AvailableCapacity: available * 1024, MaximumVolumeSize: wrapperspb.Int64(largest * 1024)}, nil
+}
+
+// unreserved is the size of a class's pools on some nodes, times overProvision, less the size of their volumes, in KiB.
+func (s *Server) unreserved(ctx context.Context, c class.Class, on []string) (int64, error) {
+	only := []client.Option{client.Filter("nodes", on...), client.Filter("storage_pools", c.Filter.StoragePoolList...), client.Cached()}
+	pools, err := s.cfg.Client.StoragePools.View(ctx, only...)
+	if err != nil {
+		return 0, failed(err, "list the storage pools")
+	}
+	replicas, err := s.cfg.Client.Resources.View(ctx, only...)
+	if err != nil {
+		return 0, failed(err, "list the replicas")
+	}
+	definitions, err := s.cfg.Client.ResourceDefinitions.List(ctx, client.WithVolumeDefinitions())
+	if err != nil {
+		return 0, failed(err, "list the volumes")
+	}
+	left, sizes := int64(0), map[string]int64{}
+	for _, rd := range definitions {
+		for _, vd := range rd.VolumeDefinitions {
+			sizes[rd.Name] += vd.SizeKiB
+		}
+	}
+	for _, p := range pools {
+		if p.ProviderKind != v1.ProviderKindDiskless && p.TotalCapacity != nil {
+			left += int64(float64(*p.TotalCapacity) * c.OverProvision)
+		}
+	}
+	for _, r := range replicas {
+		if topology.HasDisk(r.Resource) {
+			left -= sizes[r.Name]
+		}
+	}
+	return max(left, 0), nil
 }

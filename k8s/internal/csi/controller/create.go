@@ -27,11 +27,18 @@ type order struct {
 	shared bool
 	// changes are those of the volume attributes class, if there is one.
 	changes class.Changes
+	// member is the requested name of a volume in a consistency group, whose resource is id; number is its
+	// volume number, and origin the snapshot that the group is restored from.
+	member, origin string
+	number         int32
 }
 
 // CreateVolume makes a volume, empty or with the content of a snapshot or another volume.
 func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (*csi.CreateVolumeResponse, error) {
 	o, err := s.order(r)
+	if err == nil {
+		o, err = s.withGroup(ctx, o, r.GetName())
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -40,12 +47,17 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 		return nil, err
 	}
 	defer release()
-	size, err := s.ensure(ctx, o)
+	var size int64
+	if o.member != "" {
+		size, err = s.ensureMember(ctx, &o)
+	} else {
+		size, err = s.ensure(ctx, o)
+	}
 	if err != nil {
 		return nil, err
 	}
 	if len(r.GetMutableParameters()) > 0 {
-		rd, err := s.volume(ctx, o.id)
+		rd, err := s.withVolumes(ctx, o.id)
 		if err == nil {
 			err = s.change(ctx, rd, o.changes)
 		}
@@ -61,7 +73,7 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 	if err != nil {
 		return nil, err
 	}
-	out := &csi.Volume{VolumeId: o.id, CapacityBytes: size * 1024, VolumeContext: volumeContext(o.class), ContentSource: o.source}
+	out := &csi.Volume{VolumeId: handle.Join(o.id, o.number), CapacityBytes: size * 1024, VolumeContext: volumeContext(o.class), ContentSource: o.source}
 	if o.shared {
 		s.shareContext(o, out.VolumeContext)
 		return &csi.CreateVolumeResponse{Volume: out}, nil // every node reaches the server
@@ -111,6 +123,9 @@ func (s *Server) ensure(ctx context.Context, o order) (int64, error) {
 		return 0, status.Errorf(codes.AlreadyExists, "resource %s is there and was not made for this claim, so its data is left alone; delete the resource with its snapshots if nobody needs it, or choose another name", o.id)
 	}
 	size, err := s.fill(ctx, o, err == nil)
+	if err == nil && o.origin != "" {
+		err = s.disown(ctx, o)
+	}
 	if err == nil {
 		err = s.finish(ctx, o)
 	}
@@ -197,7 +212,11 @@ func (s *Server) begin(ctx context.Context, o order, define func(props map[strin
 	if err != nil {
 		return failed(err, "prepare resource group %s", o.class.Group)
 	}
-	return define(map[string]string{propBegun: "holdfast-csi/" + s.cfg.Version})
+	props := map[string]string{propBegun: "holdfast-csi/" + s.cfg.Version}
+	if o.origin != "" {
+		props[propOrigin] = o.origin
+	}
+	return define(props)
 }
 
 // dropGroup removes a group that the driver has made, if nothing is in it any more.

@@ -10,13 +10,14 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
 
 // DeleteVolume removes a volume with its data. Its snapshots stay, and its definition
 // with them.
 func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (*csi.DeleteVolumeResponse, error) {
-	id := r.GetVolumeId()
+	id, number := handle.Split(r.GetVolumeId())
 	if id == "" {
 		return nil, status.Error(codes.InvalidArgument, "the volume's id is missing")
 	}
@@ -31,6 +32,11 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 	}
 	if err != nil {
 		return nil, failed(err, "look for volume %s", id)
+	}
+	if isGroup(id) || number != 0 {
+		if last, err := s.deleteMember(ctx, id, number); !last {
+			return &csi.DeleteVolumeResponse{}, err
+		}
 	}
 	replicas, err := s.cfg.Client.Resources.List(ctx, id)
 	if err != nil {

@@ -52,6 +52,9 @@ func (s *Server) empty(ctx context.Context, o order, there bool) error {
 		}
 	}
 	props := map[string]string{}
+	if o.member != "" {
+		props[propMember] = o.member
+	}
 	if o.fs != "" {
 		props[propFS] = o.fs
 	}
@@ -59,7 +62,7 @@ func (s *Server) empty(ctx context.Context, o order, there bool) error {
 		props[propMkfs] = o.class.FSOpts
 	}
 	_, err := s.cfg.Client.VolumeDefinitions.Create(ctx, o.id, v1.VolumeDefinitionCreate{
-		VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: new(int32(0)), SizeKiB: o.sizeKiB, Props: props}})
+		VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: new(o.number), SizeKiB: o.sizeKiB, Props: props}})
 	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {
 		return failed(err, "define volume %s", o.id)
 	}
@@ -170,14 +173,14 @@ func enough(o order, sourceKiB int64, source string) error {
 
 // atLeast grows a volume whose source was smaller.
 func (s *Server) atLeast(ctx context.Context, o order) (int64, error) {
-	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, o.id, 0)
+	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, o.id, o.number)
 	if err != nil {
 		return 0, failed(err, "look at volume %s", o.id)
 	}
 	if vd.SizeKiB >= o.sizeKiB {
 		return vd.SizeKiB, nil
 	}
-	if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, o.id, 0, v1.VolumeDefinitionModify{SizeKiB: &o.sizeKiB}); err != nil {
+	if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, o.id, o.number, v1.VolumeDefinitionModify{SizeKiB: &o.sizeKiB}); err != nil {
 		return 0, failed(err, "grow volume %s", o.id)
 	}
 	return o.sizeKiB, nil
@@ -202,7 +205,17 @@ func (s *Server) findSnapshot(ctx context.Context, id string) (v1.Snapshot, erro
 		return v1.Snapshot{}, err
 	}
 	for _, snap := range all {
-		if snap.Name == h.Name && len(snap.VolumeDefinitions) > 0 {
+		if snap.Name == h.Name && len(snap.VolumeDefinitions) > 0 && sourceOf(snap) == handle.Join(snap.ResourceName, h.Number) {
+			return snap, nil
+		}
+	}
+	// linstor-csi notes here under which name a snapshot for a different cluster was taken.
+	renamed, err := s.cfg.Client.KeyValues.Get(ctx, "csi-backup-mapping")
+	if err != nil && !client.IsNotFound(err) {
+		return v1.Snapshot{}, failed(err, "look for snapshot %s", id)
+	}
+	for _, snap := range all {
+		if renamed.Props[h.Name] == snap.ResourceName+"/"+snap.Name && len(snap.VolumeDefinitions) > 0 {
 			return snap, nil
 		}
 	}

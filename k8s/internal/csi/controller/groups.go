@@ -1,7 +1,9 @@
 package controller
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
@@ -28,6 +31,14 @@ func (s *Server) CreateVolumeGroupSnapshot(ctx context.Context, r *csi.CreateVol
 	if r.GetName() == "" || len(r.GetSourceVolumeIds()) == 0 {
 		return nil, status.Error(codes.InvalidArgument, "the group's name or the ids of its volumes are missing")
 	}
+	if c, err := class.ParseSnapshots(r.GetParameters()); err != nil || c.Kind != handle.InCluster {
+		return nil, status.Errorf(codes.InvalidArgument, "volume group snapshot class: %v", cmp.Or(err, errors.New("group snapshots are not sent to remotes; use the type InCluster")))
+	}
+	var resources []string
+	for _, id := range r.GetSourceVolumeIds() {
+		resources = append(resources, handle.Resource(id))
+	}
+	resources = slices.Compact(slices.Sorted(slices.Values(resources)))
 	name := handle.Snapshot(r.GetName())
 	release, err := s.busy.Take("snapshot " + name)
 	if err != nil {
@@ -40,7 +51,7 @@ func (s *Server) CreateVolumeGroupSnapshot(ctx context.Context, r *csi.CreateVol
 	}
 	if len(have) == 0 {
 		in := v1.CreateMultiSnapshotRequest{}
-		for _, v := range r.GetSourceVolumeIds() {
+		for _, v := range resources {
 			in.Snapshots = append(in.Snapshots, v1.Snapshot{Name: name, ResourceName: v})
 		}
 		if _, err := s.cfg.Client.Snapshots.CreateMulti(ctx, in); err != nil {
@@ -54,9 +65,10 @@ func (s *Server) CreateVolumeGroupSnapshot(ctx context.Context, r *csi.CreateVol
 	for _, snap := range have {
 		of = append(of, snap.ResourceName)
 	}
-	if want := slices.Sorted(slices.Values(r.GetSourceVolumeIds())); !slices.Equal(of, want) {
+	if of = slices.Compact(of); !slices.Equal(of, resources) {
 		return nil, status.Errorf(codes.AlreadyExists, "the snapshots %s are there, of the volumes %v", name, of)
 	}
+	have = slices.DeleteFunc(have, func(snap v1.Snapshot) bool { return !slices.Contains(r.GetSourceVolumeIds(), sourceOf(snap)) })
 	out, err := grouped(name, have)
 	if err != nil {
 		return nil, err
@@ -114,8 +126,8 @@ func (s *Server) members(ctx context.Context, group string, ids []string) ([]v1.
 		return nil, err
 	}
 	for _, snap := range have {
-		id := handle.SnapshotID{Kind: handle.InCluster, Resource: snap.ResourceName, Name: snap.Name}.String()
-		if len(ids) > 0 && !slices.Contains(ids, id) {
+		id := localID(snap)
+		if len(ids) > 0 && !isGroup(snap.ResourceName) && !slices.Contains(ids, id) {
 			return nil, status.Errorf(codes.InvalidArgument, "snapshot %s is one of the group %s and is not named", id, group)
 		}
 	}

@@ -49,7 +49,7 @@ func (s *Server) mode(c *csi.VolumeCapability) error {
 		csi.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY:
 		return nil
 	case csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER:
-		if c.GetBlock() != nil && s.cfg.SharedBlocks {
+		if c.GetBlock() != nil && (s.cfg.SharedBlocks || s.cfg.Kube != nil) {
 			return nil
 		}
 		if c.GetBlock() != nil {

@@ -22,16 +22,21 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/busy"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/kubeapi"
 )
 
 // Config is what the server works with.
 type Config struct {
 	Client *client.Client
 	Class  class.Config
+	// Kube reads claims, pods and classes; nil outside Kubernetes.
+	Kube *kubeapi.Client
+	// ConsistencyGroups makes claims with the same label volumes of one resource. It needs Kube.
+	ConsistencyGroups bool
 	// PoolLabels adds a topology key for every storage pool of a node.
 	PoolLabels bool
-	// SharedBlocks allows raw volumes that several nodes write to at once. Who uses them
-	// has to take turns, as a virtual machine does that moves.
+	// SharedBlocks lets any pods on two nodes write to a raw volume, not only the pods of a
+	// virtual machine that migrates.
 	SharedBlocks bool
 	// NFSNamespace is where volumes are served by NFS that several nodes use at once; empty if
 	// nobody does that.
@@ -45,6 +50,7 @@ type Config struct {
 type Server struct {
 	csi.UnimplementedControllerServer
 	csi.UnimplementedGroupControllerServer
+	csi.UnimplementedSnapshotMetadataServer
 	cfg  Config
 	busy busy.Names
 	// groups keeps a resource group from being deleted between its lookup and its use.
@@ -69,6 +75,8 @@ func (s *Server) ControllerGetCapabilities(context.Context, *csi.ControllerGetCa
 		csi.ControllerServiceCapability_RPC_GET_VOLUME,
 		csi.ControllerServiceCapability_RPC_SINGLE_NODE_MULTI_WRITER,
 		csi.ControllerServiceCapability_RPC_MODIFY_VOLUME,
+		csi.ControllerServiceCapability_RPC_GET_VOLUME_HEALTH,
+		csi.ControllerServiceCapability_RPC_LIST_VOLUME_HEALTH,
 	} {
 		out.Capabilities = append(out.Capabilities, &csi.ControllerServiceCapability{
 			Type: &csi.ControllerServiceCapability_Rpc{Rpc: &csi.ControllerServiceCapability_RPC{Type: c}}})

@@ -27,6 +27,8 @@ func (s *Server) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotReques
 		return nil, status.Error(codes.InvalidArgument, "the snapshot's name is missing")
 	case volume == "":
 		return nil, status.Error(codes.InvalidArgument, "the id of the volume is missing")
+	case isGroup(handle.Resource(volume)):
+		return nil, status.Errorf(codes.FailedPrecondition, "volume %s is in a consistency group; take a VolumeGroupSnapshot of the group", volume)
 	case err != nil:
 		return nil, status.Errorf(codes.InvalidArgument, "volume snapshot class: %v", err)
 	}
@@ -36,7 +38,7 @@ func (s *Server) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotReques
 		return nil, err
 	}
 	defer release()
-	if c.Kind == handle.S3 {
+	if c.Kind != handle.InCluster {
 		return s.backUp(ctx, r, name, c)
 	}
 	all, err := s.snapshots(ctx, "")
@@ -75,13 +77,18 @@ func described(snap v1.Snapshot) (*csi.Snapshot, bool) {
 	if len(snap.VolumeDefinitions) == 0 || slices.ContainsFunc(snap.Flags, func(f string) bool { return strings.HasPrefix(f, "FAILED") }) {
 		return nil, false
 	}
-	out := &csi.Snapshot{SourceVolumeId: snap.ResourceName, SizeBytes: snap.VolumeDefinitions[0].SizeKiB * 1024,
-		SnapshotId: handle.SnapshotID{Kind: handle.InCluster, Resource: snap.ResourceName, Name: snap.Name}.String(),
+	out := &csi.Snapshot{SourceVolumeId: sourceOf(snap), SizeBytes: snap.VolumeDefinitions[0].SizeKiB * 1024,
+		SnapshotId: localID(snap),
 		ReadyToUse: slices.Contains(snap.Flags, "SUCCESSFUL"), CreationTime: timestamppb.New(time.UnixMilli(0))}
 	if len(snap.Snapshots) > 0 {
 		out.CreationTime = timestamppb.New(time.UnixMilli(snap.Snapshots[0].CreateTimestamp))
 	}
 	return out, true
+}
+
+func localID(snap v1.Snapshot) string {
+	resource, number := handle.Split(sourceOf(snap))
+	return handle.SnapshotID{Kind: handle.InCluster, Resource: resource, Number: number, Name: snap.Name}.String()
 }
 
 // DeleteSnapshot removes a snapshot, and the definition of a volume that was deleted
@@ -91,7 +98,7 @@ func (s *Server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotReques
 		return nil, status.Error(codes.InvalidArgument, "the snapshot's id is missing")
 	}
 	h, err := handle.ParseSnapshot(r.GetSnapshotId())
-	if err == nil && h.Kind != handle.InCluster {
+	if err == nil && (h.Kind == handle.S3 || h.Kind == "") { // what a different cluster has got is its own
 		if err := s.deleteBackup(ctx, h); err != nil {
 			return nil, err
 		}
@@ -102,6 +109,9 @@ func (s *Server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotReques
 	}
 	if err != nil {
 		return nil, err
+	}
+	if isGroup(snap.ResourceName) {
+		return nil, status.Errorf(codes.FailedPrecondition, "snapshot %s is of a consistency group; delete its VolumeGroupSnapshot", snap.Name)
 	}
 	release, err := s.busy.Take(snap.ResourceName)
 	if err != nil {
@@ -142,17 +152,17 @@ func (s *Server) forget(ctx context.Context, id string) error {
 
 // ListSnapshots lists snapshots, of one volume or with one id if that is asked for.
 func (s *Server) ListSnapshots(ctx context.Context, r *csi.ListSnapshotsRequest) (*csi.ListSnapshotsResponse, error) {
-	if h, err := handle.ParseSnapshot(r.GetSnapshotId()); err == nil && h.Kind == handle.S3 {
-		return s.listBackup(ctx, h)
+	if r.GetSnapshotId() != "" {
+		return s.listOne(ctx, r.GetSnapshotId())
 	}
-	all, err := s.snapshots(ctx, r.GetSourceVolumeId())
+	all, err := s.snapshots(ctx, handle.Resource(r.GetSourceVolumeId()))
 	if err != nil {
 		return nil, err
 	}
 	var entries []*csi.ListSnapshotsResponse_Entry
 	for _, snap := range all {
 		out, ok := described(snap)
-		if ok && (r.GetSnapshotId() == "" || r.GetSnapshotId() == out.GetSnapshotId() || r.GetSnapshotId() == snap.Name) {
+		if ok && (r.GetSourceVolumeId() == "" || r.GetSourceVolumeId() == out.GetSourceVolumeId()) {
 			entries = append(entries, &csi.ListSnapshotsResponse_Entry{Snapshot: out})
 		}
 	}
@@ -161,6 +171,24 @@ func (s *Server) ListSnapshots(ctx context.Context, r *csi.ListSnapshotsRequest)
 		return nil, err
 	}
 	return &csi.ListSnapshotsResponse{Entries: page, NextToken: next}, nil
+}
+
+// listOne looks for a snapshot in the cluster, and in buckets if its handle allows that.
+func (s *Server) listOne(ctx context.Context, id string) (*csi.ListSnapshotsResponse, error) {
+	h, err := handle.ParseSnapshot(id)
+	if err != nil {
+		return &csi.ListSnapshotsResponse{}, nil //nolint:nilerr // CSI wants an empty list for an unknown id
+	}
+	snap, err := s.findSnapshot(ctx, id)
+	if h.Kind == handle.S3 || status.Code(err) == codes.NotFound {
+		return s.listBackup(ctx, h)
+	}
+	out, ok := described(snap)
+	if !ok {
+		return &csi.ListSnapshotsResponse{}, err
+	}
+	out.SnapshotId = id
+	return &csi.ListSnapshotsResponse{Entries: []*csi.ListSnapshotsResponse_Entry{{Snapshot: out}}}, nil
 }
 
 // snapshots lists those of a volume, or all, in a lasting order.
@@ -176,5 +204,9 @@ func (s *Server) snapshots(ctx context.Context, volume string) ([]v1.Snapshot, e
 	slices.SortStableFunc(all, func(a, b v1.Snapshot) int {
 		return cmp.Or(cmp.Compare(a.ResourceName, b.ResourceName), cmp.Compare(a.Name, b.Name))
 	})
-	return all, nil
+	var out []v1.Snapshot
+	for _, snap := range all {
+		out = append(out, perVolume(snap)...)
+	}
+	return out, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
 // ListVolumes lists what the driver has made.
@@ -22,8 +23,10 @@ func (s *Server) ListVolumes(ctx context.Context, r *csi.ListVolumesRequest) (*c
 	}
 	var entries []*csi.ListVolumesResponse_Entry
 	for _, rd := range all {
-		if (rd.Props[propDone] != "" || rd.Props[propOld] != "") && len(rd.VolumeDefinitions) > 0 {
-			entries = append(entries, &csi.ListVolumesResponse_Entry{Volume: shown(rd)})
+		for _, vd := range rd.VolumeDefinitions {
+			if (rd.Props[propDone] != "" || rd.Props[propOld] != "") && (numberOf(vd) == 0 || vd.Props[propMember] != "") {
+				entries = append(entries, &csi.ListVolumesResponse_Entry{Volume: shown(rd.Name, vd)})
+			}
 		}
 	}
 	slices.SortFunc(entries, func(a, b *csi.ListVolumesResponse_Entry) int {
@@ -36,9 +39,11 @@ func (s *Server) ListVolumes(ctx context.Context, r *csi.ListVolumesRequest) (*c
 	return &csi.ListVolumesResponse{Entries: page, NextToken: next}, nil
 }
 
-func shown(rd v1.ResourceDefinition) *csi.Volume {
-	return &csi.Volume{VolumeId: rd.Name, CapacityBytes: rd.VolumeDefinitions[0].SizeKiB * 1024}
+func shown(resource string, vd v1.VolumeDefinition) *csi.Volume {
+	return &csi.Volume{VolumeId: handle.Join(resource, numberOf(vd)), CapacityBytes: vd.SizeKiB * 1024}
 }
+
+func numberOf(vd v1.VolumeDefinition) int32 { return *cmp.Or(vd.VolumeNumber, new(int32)) }
 
 // paged gives the part of a list that begins at a token, and the token of the next one.
 func paged[T any](list []T, token string, limit int32) ([]T, string, error) {
@@ -66,10 +71,21 @@ func (s *Server) ControllerGetVolume(ctx context.Context, r *csi.ControllerGetVo
 	if err != nil {
 		return nil, err
 	}
-	return &csi.ControllerGetVolumeResponse{Volume: shown(rd), Status: &csi.ControllerGetVolumeResponse_VolumeStatus{}}, nil
+	return &csi.ControllerGetVolumeResponse{Volume: shown(rd.Name, rd.VolumeDefinitions[0]), Status: &csi.ControllerGetVolumeResponse_VolumeStatus{}}, nil
 }
 
+// volume gives the resource of a handle, with the handle's volume definition alone.
 func (s *Server) volume(ctx context.Context, id string) (v1.ResourceDefinition, error) {
+	resource, number := handle.Split(id)
+	rd, err := s.withVolumes(ctx, resource)
+	rd.VolumeDefinitions = slices.DeleteFunc(rd.VolumeDefinitions, func(vd v1.VolumeDefinition) bool { return numberOf(vd) != number })
+	if err == nil && len(rd.VolumeDefinitions) == 0 {
+		return rd, status.Errorf(codes.NotFound, "volume %s was deleted", id)
+	}
+	return rd, err
+}
+
+func (s *Server) withVolumes(ctx context.Context, id string) (v1.ResourceDefinition, error) {
 	if id == "" {
 		return v1.ResourceDefinition{}, status.Error(codes.InvalidArgument, "the volume's id is missing")
 	}
@@ -80,9 +96,6 @@ func (s *Server) volume(ctx context.Context, id string) (v1.ResourceDefinition, 
 	rd.VolumeDefinitions, err = s.cfg.Client.VolumeDefinitions.List(ctx, id)
 	if err != nil {
 		return rd, failed(err, "look for volume %s", id)
-	}
-	if len(rd.VolumeDefinitions) == 0 {
-		return rd, status.Errorf(codes.NotFound, "volume %s was deleted; only its snapshots are left", id)
 	}
 	return rd, nil
 }
@@ -127,7 +140,7 @@ func (s *Server) ControllerExpandVolume(ctx context.Context, r *csi.ControllerEx
 		return nil, err
 	}
 	if size > vd.SizeKiB {
-		if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, rd.Name, 0, v1.VolumeDefinitionModify{SizeKiB: &size}); err != nil {
+		if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, rd.Name, numberOf(vd), v1.VolumeDefinitionModify{SizeKiB: &size}); err != nil {
 			return nil, failed(err, "grow volume %s", rd.Name)
 		}
 	}

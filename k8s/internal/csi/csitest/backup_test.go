@@ -1,11 +1,17 @@
 package csitest
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
+	"github.com/holdfast-storage/holdfast/test/cluster"
 )
 
 // TestBackup: a snapshot is sent to a bucket, and a volume is made of it by its bare name after the
@@ -64,5 +70,32 @@ func TestBackup(t *testing.T) {
 	all, err := c.storage.ResourceDefinitions.List(t.Context())
 	if err != nil || len(all) != 1 || all[0].Name != "pvc-2" {
 		t.Errorf("left are %v, %v", all, err)
+	}
+}
+
+// TestSnapshotToCluster: a snapshot of the type Linstor is ready when the target cluster has it, where it
+// stays after its deletion here.
+func TestSnapshotToCluster(t *testing.T) {
+	c, far := call(t), cluster.New(t, nil)
+	far.Network, far.Offers = sim.NewNetwork(), c.machines.Offers
+	far.StartController()
+	defer far.Close()
+	far.AddNode("f1", 10*gib)
+	far.Register("f1")
+	c.machines.Others = map[string]*cluster.Cluster{"far.example.com": far}
+	c.create(wanted("pvc-1", "n1", nil))
+	take := &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1", Parameters: map[string]string{"snap.linstor.csi.linbit.com/type": "Linstor",
+		"snap.linstor.csi.linbit.com/remote-name": "far", "snap.linstor.csi.linbit.com/linstor-target-url": "far.example.com"}}
+	const id = "Linstor://far/pvc-1/snapshot-1"
+	kubetest.Eventually(t, id+" true", func() string {
+		snap := must(c.CreateSnapshot(t.Context(), take)).GetSnapshot()
+		return fmt.Sprintln(snap.GetSnapshotId(), snap.GetReadyToUse())
+	})
+	restored := wanted("pvc-2", "n1", nil)
+	restored.VolumeContentSource = restoring(id)
+	c.create(restored)
+	must(c.DeleteSnapshot(t.Context(), &csi.DeleteSnapshotRequest{SnapshotId: id}))
+	if got := cluster.Get[[]v1.Snapshot](far, "/v1/view/snapshots"); len(got) != 1 || got[0].ResourceName != "backup-pvc-1" {
+		t.Errorf("the target cluster has %+v", got)
 	}
 }

@@ -3,6 +3,7 @@
 package csitest
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -21,6 +22,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/sim"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/controller"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/kubeapi"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/mount"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/node"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/serve"
@@ -50,7 +52,7 @@ func storage(t *testing.T) (*cluster.Cluster, *client.Client) {
 }
 
 // driver serves the driver of node n1 and gives its socket.
-func driver(t *testing.T, c *client.Client) string {
+func driver(t *testing.T, c *client.Client, objects ...*kubeapi.Client) string {
 	t.Helper()
 	socket := filepath.Join(t.TempDir(), "csi.sock")
 	l, err := serve.Listen(t.Context(), socket)
@@ -61,7 +63,7 @@ func driver(t *testing.T, c *client.Client) string {
 	if testing.Verbose() {
 		log = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}
-	ctl := controller.New(controller.Config{Client: c, Class: class.Config{Namespace: "Aux/topology"}, NFSNamespace: "storage", Version: "test", Log: log})
+	ctl := controller.New(controller.Config{Client: c, Kube: cmp.Or(objects...), ConsistencyGroups: len(objects) > 0, Class: class.Config{Namespace: "Aux/topology"}, NFSNamespace: "storage", Version: "test", Log: log})
 	nod := node.New(node.Config{Client: c, Mounter: &mounts{}, Node: "n1", Namespace: "Aux/topology"})
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -70,6 +72,7 @@ func driver(t *testing.T, c *client.Client) string {
 			csi.RegisterIdentityServer(s, serve.Identity{Version: "test"})
 			csi.RegisterControllerServer(s, ctl)
 			csi.RegisterGroupControllerServer(s, ctl)
+			csi.RegisterSnapshotMetadataServer(s, ctl)
 			csi.RegisterNodeServer(s, nod)
 		})
 	}()

@@ -12,23 +12,27 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/kubeapi"
+	"github.com/holdfast-storage/holdfast/test/cluster"
 )
 
 // caller calls the driver as the sidecars and the kubelet do.
 type caller struct {
 	t *testing.T
 	csi.ControllerClient
-	storage *client.Client
+	storage  *client.Client
+	machines *cluster.Cluster
+	conn     *grpc.ClientConn
 }
 
-func call(t *testing.T) caller {
-	_, c := storage(t)
-	conn, err := grpc.NewClient(driver(t, c), grpc.WithTransportCredentials(insecure.NewCredentials()))
+func call(t *testing.T, objects ...*kubeapi.Client) caller {
+	machines, c := storage(t)
+	conn, err := grpc.NewClient(driver(t, c, objects...), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	return caller{t, csi.NewControllerClient(conn), c}
+	return caller{t, csi.NewControllerClient(conn), c, machines, conn}
 }
 
 func mounted() *csi.VolumeCapability {

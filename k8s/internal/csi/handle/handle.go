@@ -5,9 +5,11 @@
 package handle
 
 import (
-	"crypto/sha1" //nolint:gosec // the names' own definition, not a protection
+	"crypto/sha1"
 	"fmt"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/google/uuid"
@@ -25,6 +27,29 @@ func Valid(name string) bool { return valid.MatchString(name) && !strings.EqualF
 func Resource(volume string) string {
 	name, _, _ := strings.Cut(volume, "/")
 	return name
+}
+
+// Split gives the resource and the volume number of a handle, which is NAME or, for members of
+// consistency groups, NAME/NUMBER. Any other text is taken for a name, so that it finds no volume.
+func Split(volume string) (resource string, number int32) {
+	name, rest, _ := strings.Cut(volume, "/")
+	if n, err := strconv.ParseUint(rest, 10, 16); err == nil {
+		return name, int32(n)
+	}
+	return volume, 0
+}
+
+// Join is the reverse of Split.
+func Join(resource string, number int32) string {
+	if number == 0 {
+		return resource
+	}
+	return resource + "/" + fmt.Sprint(number)
+}
+
+// ConsistencyGroup gives the resource of the claims in a namespace that have a group's label.
+func ConsistencyGroup(namespace, group string) string {
+	return "cg-" + Hashed(Driver, namespace+"/"+group)
 }
 
 // Volume gives the resource's name for a requested one: the same if possible.
@@ -55,6 +80,8 @@ const (
 	InCluster = "InCluster"
 	// S3 were sent to a bucket.
 	S3 = "S3"
+	// Linstor were sent to a different storage cluster.
+	Linstor = "Linstor"
 )
 
 // SnapshotID is what a snapshot's handle says.
@@ -66,6 +93,8 @@ type SnapshotID struct {
 	// Resource is the volume; empty for a bare name.
 	Resource string
 	Name     string
+	// Number is the volume number in the resource.
+	Number int32
 }
 
 // String is the handle.
@@ -73,7 +102,7 @@ func (s SnapshotID) String() string {
 	if s.Resource == "" {
 		return s.Name
 	}
-	return fmt.Sprintf("%s://%s/%s/%s", s.Kind, s.Remote, s.Resource, s.Name)
+	return fmt.Sprintf("%s://%s/%s/%s", s.Kind, s.Remote, Join(s.Resource, s.Number), s.Name)
 }
 
 // ParseSnapshot reads a handle; a name without anything else is one too.
@@ -86,12 +115,18 @@ func ParseSnapshot(id string) (SnapshotID, error) {
 		return SnapshotID{Name: id}, nil
 	}
 	parts := strings.Split(rest, "/")
+	var number int32
+	if len(parts) == 4 {
+		if resource, n := Split(parts[1] + "/" + parts[2]); resource == parts[1] {
+			parts, number = slices.Delete(parts, 2, 3), n
+		}
+	}
 	if len(parts) != 3 || parts[1] == "" || parts[2] == "" {
 		return SnapshotID{}, fmt.Errorf("snapshot id %q is not of the form KIND://REMOTE/VOLUME/SNAPSHOT", id)
 	}
-	for _, known := range []string{InCluster, S3, "Linstor"} {
+	for _, known := range []string{InCluster, S3, Linstor} {
 		if strings.EqualFold(kind, known) {
-			return SnapshotID{Kind: known, Remote: parts[0], Resource: parts[1], Name: parts[2]}, nil
+			return SnapshotID{Kind: known, Remote: parts[0], Resource: parts[1], Name: parts[2], Number: number}, nil
 		}
 	}
 	return SnapshotID{}, fmt.Errorf("snapshot id %q begins with the unknown kind %q", id, kind)

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/busy"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/controller"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/mount"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
@@ -54,6 +55,8 @@ func (s *Server) NodeGetCapabilities(context.Context, *csi.NodeGetCapabilitiesRe
 	for _, c := range []csi.NodeServiceCapability_RPC_Type{
 		csi.NodeServiceCapability_RPC_GET_VOLUME_STATS,
 		csi.NodeServiceCapability_RPC_EXPAND_VOLUME,
+		csi.NodeServiceCapability_RPC_GET_VOLUME_HEALTH,
+		csi.NodeServiceCapability_RPC_GET_STORAGE_HEALTH,
 		csi.NodeServiceCapability_RPC_SINGLE_NODE_MULTI_WRITER,
 	} {
 		out.Capabilities = append(out.Capabilities, &csi.NodeServiceCapability{
@@ -153,7 +156,8 @@ func (s *Server) device(ctx context.Context, r *csi.NodePublishVolumeRequest) (s
 	if d := r.GetPublishContext()[controller.ContextDevice]; d != "" {
 		return d, nil
 	}
-	v, err := s.cfg.Client.Resources.Volume(ctx, r.GetVolumeId(), s.cfg.Node, 0)
+	resource, number := handle.Split(r.GetVolumeId())
+	v, err := s.cfg.Client.Resources.Volume(ctx, resource, s.cfg.Node, number)
 	if client.IsNotFound(err) {
 		return "", status.Errorf(codes.NotFound, "volume %s is not attached to node %s", r.GetVolumeId(), s.cfg.Node)
 	}

@@ -154,6 +154,7 @@ func (a *Agent) back(ctx context.Context, own []v1.ResourceWithVolumes) error {
 			return err
 		}
 		a.tell(ctx, n, "NodeStorageQuorumRegained", "the node has its volumes again")
+		return nil // the next pass looks again: Kubernetes changes the taints of a returning node too, and may have won
 	}
 	a.doubt.Store(false)
 	return nil

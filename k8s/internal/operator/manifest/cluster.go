@@ -3,6 +3,7 @@ package manifest
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
@@ -48,6 +49,7 @@ metadata: {name: linstor-controller}
 spec:
   template:
     spec:
+      securityContext: {runAsNonRoot: false, runAsUser: 0}
       nodeSelector: {holdfast.storage/controller: "true"}
       containers:
       - name: linstor-controller
@@ -62,9 +64,12 @@ spec:
 // Cluster gives the objects of a cluster, without its satellites.
 func Cluster(s Settings, c *v1.LinstorClusterSpec) ([]*unstructured.Unstructured, error) {
 	s.Repository = cmp.Or(c.Repository, s.Repository)
-	var files []string
+	files := []string{"node-rbac.yaml"}
 	var patches []v1.Patch
 	if s.LocalDatabase && c.ExternalController == nil {
+		if c.Controller != nil && c.Controller.Replicas != nil && *c.Controller.Replicas > 1 {
+			return nil, errors.New("field controller.replicas: the database is on the disk of one node, where one controller can use it; remove the field")
+		}
 		patches = append(patches, v1.Patch{Patch: localDatabase})
 	}
 	for _, p := range parts(c) {
@@ -91,9 +96,6 @@ func Cluster(s Settings, c *v1.LinstorClusterSpec) ([]*unstructured.Unstructured
 			}
 			patches = append(patches, v1.Patch{Patch: string(one), Target: &v1.Selector{Kind: p.kind, Name: p.name}})
 		}
-	}
-	if len(files) == 0 {
-		return nil, nil
 	}
 	if c.APITLS != nil && c.ExternalController == nil {
 		files = append(files, "controller-tls.yaml")
@@ -148,7 +150,7 @@ func (p part) patches(c *v1.LinstorClusterSpec) ([]v1.Patch, error) {
 		}
 		out = append(out, one)
 	}
-	if p.settings != nil && p.settings.Replicas != nil && p.name != "linstor-controller" && p.kind == "Deployment" {
+	if p.settings != nil && p.settings.Replicas != nil && p.kind == "Deployment" {
 		out = append(out, v1.Patch{Patch: fmt.Sprintf(`{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":%q},"spec":{"replicas":%d}}`, p.name, *p.settings.Replicas)})
 	}
 	if p.settings != nil && p.settings.PodTemplate != nil {

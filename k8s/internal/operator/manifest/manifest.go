@@ -7,6 +7,7 @@ package manifest
 import (
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -25,7 +26,8 @@ type Settings struct {
 	// Instance is the cluster's name.
 	Instance string
 	// Images replaces images by their names, such as holdfast-csi; with a tag after a colon.
-	Images map[string]string
+	Images   map[string]string
+	Operator Operator
 	// Snapshots tells that the cluster has the definitions of volume snapshots.
 	Snapshots bool
 	// LocalDatabase tells that the controller's database is on the disk of a node, as that of
@@ -33,6 +35,13 @@ type Settings struct {
 	LocalDatabase bool
 	// Repository is where all images come from, if it is set.
 	Repository string
+}
+
+// Operator is how the operator's own pod gets its image; Holdfast's other images come the same way.
+type Operator struct {
+	// Image is such as registry.example/holdfast-operator:1.2; empty outside a pod.
+	Image       string
+	PullSecrets []string
 }
 
 // render builds the named manifests with patches, as kubectl would.
@@ -48,10 +57,13 @@ func render(s Settings, files []string, patches []v1.Patch) ([]*unstructured.Uns
 		}
 	}
 	k := types.Kustomization{Namespace: s.Namespace, Resources: files,
-		Labels: []types.Label{{IncludeTemplates: true, Pairs: map[string]string{"app.kubernetes.io/name": "piraeus-datastore", "app.kubernetes.io/instance": s.Instance}},
-			{Pairs: map[string]string{"app.kubernetes.io/managed-by": "piraeus-operator"}}}}
+		Labels: []types.Label{{IncludeTemplates: true, Pairs: map[string]string{"app.kubernetes.io/name": "piraeus-datastore"}},
+			{Pairs: map[string]string{"app.kubernetes.io/managed-by": "piraeus-operator", "app.kubernetes.io/instance": s.Instance}}}}
 	k.APIVersion, k.Kind = types.KustomizationVersion, types.KustomizationKind
-	for _, p := range patches {
+	// Pods get this label by the first patch, so that later patches can change it.
+	instance := template("Deployment", "any", fmt.Appendf(nil, `{"metadata":{"labels":{"app.kubernetes.io/instance":%q}}}`, s.Instance))
+	instance.Target = &v1.Selector{Group: "apps"}
+	for _, p := range append([]v1.Patch{instance}, patches...) {
 		k.Patches = append(k.Patches, kustomized(p))
 	}
 	data, err := yaml.Marshal(k)
@@ -109,17 +121,52 @@ func images(s Settings, u *unstructured.Unstructured) error {
 			if c, ok := c.(map[string]any); ok {
 				name, _ := c["image"].(string)
 				c["image"] = s.image(name)
+				if err := foreignLoader(u, c, name); err != nil {
+					return err
+				}
 			}
 		}
 		if err := unstructured.SetNestedSlice(u.Object, all, path...); err != nil {
 			return fmt.Errorf("%s %s: %w", u.GetKind(), u.GetName(), err)
 		}
 	}
+	if u.GetAPIVersion() != "apps/v1" {
+		return nil
+	}
+	path := []string{"spec", "template", "spec", "imagePullSecrets"}
+	if _, patched, err := unstructured.NestedSlice(u.Object, path...); patched || err != nil {
+		return err
+	}
+	for _, name := range s.Operator.PullSecrets {
+		if err := add(u.Object, path, object{"name": name}); err != nil {
+			return fmt.Errorf("%s %s: %w", u.GetKind(), u.GetName(), err)
+		}
+	}
 	return nil
+}
+
+// foreignLoader lets a module loader image that a patch has named run its own entry point, with the
+// host's kernel headers.
+func foreignLoader(u *unstructured.Unstructured, container object, image string) error {
+	command, _ := container["command"].([]any)
+	if strings.Contains(image, "holdfast-satellite") || !slices.Contains(command, any("holdfast-module-loader")) {
+		return nil
+	}
+	delete(container, "command")
+	mounts, _ := container["volumeMounts"].([]any)
+	if slices.ContainsFunc(mounts, func(m any) bool { mount, _ := m.(object); return mount["mountPath"] == "/usr/src" }) {
+		return nil
+	}
+	container["volumeMounts"] = append(mounts, object{"name": "kernel-headers", "mountPath": "/usr/src", "readOnly": true})
+	return add(u.Object, []string{"spec", "template", "spec", "volumes"}, object{"name": "kernel-headers", "hostPath": object{"path": "/usr/src"}})
 }
 
 func (s Settings) image(name string) string {
 	short, _, _ := strings.Cut(name[strings.LastIndex(name, "/")+1:], ":")
+	own, _, _ := strings.Cut(s.Operator.Image, "@") // a digest is that of the operator alone
+	if i := strings.LastIndex(own, "holdfast-operator"); i >= 0 && name == short+":dev" && strings.HasPrefix(short, "holdfast-") {
+		name = own[:i] + short + strings.TrimPrefix(own[i:], "holdfast-operator")
+	}
 	if other, ok := s.Images[short]; ok {
 		name = other
 	}

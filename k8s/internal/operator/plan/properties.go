@@ -3,7 +3,6 @@ package plan
 import (
 	"fmt"
 	"maps"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -109,71 +108,4 @@ func field(ref string, n *corev1.Node) (map[string]string, error) {
 		}
 	}
 	return out, nil
-}
-
-// Pool is a storage pool as the storage controller knows it.
-type Pool struct {
-	Name, Provider string
-	// Backing is the volume group, thin pool, zpool or directory.
-	Backing string
-	Props   map[string]string
-	// Devices are what it is made from if it is not there.
-	Devices []string
-}
-
-// Pools are those of a node.
-func Pools(pools []v1.StoragePool, n *corev1.Node) ([]Pool, error) {
-	var out []Pool
-	for _, p := range pools {
-		props, err := Values(p.Properties, n)
-		if err != nil {
-			return nil, fmt.Errorf("storage pool %s: %w", p.Name, err)
-		}
-		one, err := pool(p)
-		if err != nil {
-			return nil, fmt.Errorf("storage pool %s: %w", p.Name, err)
-		}
-		one.Name, one.Props = p.Name, props
-		if p.Source != nil {
-			one.Devices = p.Source.HostDevices
-		}
-		out = append(out, one)
-	}
-	return out, nil
-}
-
-func pool(p v1.StoragePool) (Pool, error) {
-	var all []Pool
-	or := func(s, other string) string {
-		if s == "" {
-			return other
-		}
-		return s
-	}
-	if k := p.LvmPool; k != nil {
-		all = append(all, Pool{Provider: "LVM", Backing: or(k.VolumeGroup, p.Name)})
-	}
-	if k := p.LvmThinPool; k != nil {
-		thin := or(k.ThinPool, p.Name)
-		all = append(all, Pool{Provider: "LVM_THIN", Backing: or(k.VolumeGroup, "linstor_"+thin) + "/" + thin})
-	}
-	if k := p.FilePool; k != nil {
-		all = append(all, Pool{Provider: "FILE", Backing: or(k.Directory, "/var/lib/linstor-pools/"+p.Name)})
-	}
-	if k := p.FileThinPool; k != nil {
-		all = append(all, Pool{Provider: "FILE_THIN", Backing: or(k.Directory, "/var/lib/linstor-pools/"+p.Name)})
-	}
-	if k := p.ZfsPool; k != nil {
-		all = append(all, Pool{Provider: "ZFS", Backing: or(k.ZPool, p.Name)})
-	}
-	if k := p.ZfsThinPool; k != nil {
-		all = append(all, Pool{Provider: "ZFS_THIN", Backing: or(k.ZPool, p.Name)})
-	}
-	if len(all) != 1 {
-		return Pool{}, fmt.Errorf("it has %d kinds; set exactly one of lvmPool, lvmThinPool, filePool, fileThinPool, zfsPool and zfsThinPool", len(all))
-	}
-	if d := all[0].Backing; strings.HasPrefix(all[0].Provider, "FILE") && (!path.IsAbs(d) || path.Clean(d) != d || d == "/") {
-		return Pool{}, fmt.Errorf("field directory: %q is not an absolute and clean path", d)
-	}
-	return all[0], nil
 }

@@ -6,11 +6,19 @@ package reconcile
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 )
@@ -34,9 +42,87 @@ func forClusters() []schema.GroupVersionKind {
 	}
 }
 
-// keep makes the objects of an owner as they are wanted, and removes the others of these
-// kinds that it owns.
+// reapply is how long objects are taken to be as they were applied, unless a workload has changed.
+const reapply = 10 * time.Minute
+
+type appliedState struct {
+	fingerprint [sha256.Size]byte
+	at          time.Time
+}
+
+// keep is applyAll, unless neither the wanted objects nor the owner's workloads have changed: an idle
+// cluster leaves the API server alone.
 func (r *Common) keep(ctx context.Context, owner client.Object, instance string, kinds []schema.GroupVersionKind, want []*unstructured.Unstructured) error {
+	if r.applied == nil {
+		return r.applyAll(ctx, owner, instance, kinds, want)
+	}
+	fingerprint, err := r.fingerprint(ctx, owner, want)
+	if err != nil {
+		return err
+	}
+	if last, ok := r.applied.Load(owner.GetName()); ok {
+		if last := last.(appliedState); last.fingerprint == fingerprint && time.Since(last.at) < reapply {
+			return nil
+		}
+	}
+	r.applied.Delete(owner.GetName())
+	if err := r.applyAll(ctx, owner, instance, kinds, want); err != nil {
+		return err
+	}
+	r.applied.Store(owner.GetName(), appliedState{fingerprint, time.Now()})
+	return nil
+}
+
+// fingerprint covers the wanted objects and the generations of the owner's workloads, which are watched.
+func (r *Common) fingerprint(ctx context.Context, owner client.Object, want []*unstructured.Unstructured) (sum [sha256.Size]byte, err error) {
+	generations := map[types.UID]int64{}
+	for _, kind := range []string{"DeploymentList", "DaemonSetList"} {
+		list := &metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: kind}}
+		if err := r.List(ctx, list, client.InNamespace(r.Namespace)); err != nil {
+			return sum, fmt.Errorf("list the workloads: %w", err)
+		}
+		for _, o := range list.Items {
+			if metav1.IsControlledBy(&o, owner) {
+				generations[o.UID] = o.Generation
+			}
+		}
+	}
+	data, err := json.Marshal([]any{owner.GetUID(), generations, want})
+	return sha256.Sum256(data), err
+}
+
+// applyOne applies an object. A workload of the same owner with a different selector, as the piraeus
+// operator leaves it, is replaced: selectors cannot be changed.
+func (r *Common) applyOne(ctx context.Context, owner client.Object, u *unstructured.Unstructured) error {
+	apply := func() error {
+		return r.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), client.FieldOwner(manager), client.ForceOwnership)
+	}
+	err := apply()
+	if !onlySelectorRefused(err) {
+		return err
+	}
+	old := u.DeepCopy()
+	if r.Get(ctx, client.ObjectKeyFromObject(u), old) != nil || !owned(old, owner) {
+		return err
+	}
+	if err := r.Delete(ctx, old, client.PropagationPolicy(metav1.DeletePropagationBackground)); err != nil {
+		return err
+	}
+	return apply()
+}
+
+func onlySelectorRefused(err error) bool {
+	refusal, ok := errors.AsType[*apierrors.StatusError](err)
+	if !ok || refusal.ErrStatus.Details == nil {
+		return false
+	}
+	causes := refusal.ErrStatus.Details.Causes
+	return len(causes) == 1 && causes[0].Field == "spec.selector" && strings.Contains(causes[0].Message, "immutable")
+}
+
+// applyAll makes the objects of an owner as they are wanted, and removes the others of these
+// kinds that it owns.
+func (r *Common) applyAll(ctx context.Context, owner client.Object, instance string, kinds []schema.GroupVersionKind, want []*unstructured.Unstructured) error {
 	keep := map[string]bool{}
 	id := func(u *unstructured.Unstructured) string {
 		return u.GetKind() + "/" + u.GetNamespace() + "/" + u.GetName()
@@ -49,7 +135,7 @@ func (r *Common) keep(ctx context.Context, owner client.Object, instance string,
 		if err := controllerutil.SetControllerReference(owner, u, r.Scheme()); err != nil {
 			return fmt.Errorf("%s %s: %w", u.GetKind(), u.GetName(), err)
 		}
-		if err := r.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), client.FieldOwner(manager), client.ForceOwnership); err != nil {
+		if err := r.applyOne(ctx, owner, u); err != nil {
 			return fmt.Errorf("apply %s %s: %w", u.GetKind(), u.GetName(), err)
 		}
 	}

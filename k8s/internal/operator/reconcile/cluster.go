@@ -8,15 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
@@ -43,6 +42,9 @@ type Common struct {
 	// Namespace is where everything runs.
 	Namespace string
 	Images    map[string]string
+	Operator  manifest.Operator
+	// applied has an appliedState for the name of each owner; nil applies in every pass.
+	applied *sync.Map
 	// Rendered keeps the manifests of each owner as they were last.
 	Rendered *manifest.Cache
 	// Storage connects to the controller at an address with a token, and with certificates if
@@ -59,10 +61,17 @@ func (r *Cluster) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result,
 	if err := r.Get(ctx, req.NamespacedName, c); err != nil || c.DeletionTimestamp != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+	if other := c.Annotations[operatorNamespace]; other != "" && other != r.Namespace {
+		return ctrl.Result{}, r.event(ctx, c, corev1.EventTypeWarning, "SecondOperator",
+			"the operator in namespace "+other+" runs this cluster and has its database; uninstall the operator in namespace "+r.Namespace+", which does nothing")
+	}
 	before := c.Status.DeepCopy()
-	applied := r.apply(ctx, c)
+	var configured error
+	applied := r.claim(ctx, c)
+	if applied == nil {
+		applied, configured = r.apply(ctx, c), r.configure(ctx, c)
+	}
 	set(&c.Status.Conditions, c.Generation, v1.Applied, applied, "")
-	configured := r.configure(ctx, c)
 	if !equality.Semantic.DeepEqual(before, &c.Status) {
 		if err := r.Status().Update(ctx, c); err != nil {
 			return result(client.IgnoreNotFound(err))
@@ -93,7 +102,7 @@ func (r *Cluster) apply(ctx context.Context, c *v1.LinstorCluster) error {
 		return fmt.Errorf("list the nodes: %w", err)
 	}
 	slices.SortFunc(nodes.Items, func(a, b corev1.Node) int { return cmp.Compare(a.Name, b.Name) })
-	if err := r.token(ctx, c); err != nil {
+	if err := r.token(ctx); err != nil {
 		return err
 	}
 	all, err := r.objects(ctx, c)
@@ -113,28 +122,25 @@ func (r *Common) objects(ctx context.Context, c *v1.LinstorCluster) ([]*unstruct
 	if err := r.List(ctx, nodes, client.MatchingLabels{controllerNode: "true"}); err != nil {
 		return nil, fmt.Errorf("look for the node with the controller's database: %w", err)
 	}
-	_, err := r.RESTMapper().RESTMapping(schema.GroupKind{Group: "snapshot.storage.k8s.io", Kind: "VolumeSnapshotClass"})
-	if err != nil && !meta.IsNoMatchError(err) {
-		return nil, fmt.Errorf("ask whether there are volume snapshots: %w", err)
+	snapshots, err := r.hasKind("snapshot.storage.k8s.io", "VolumeSnapshotClass")
+	if err != nil {
+		return nil, err
 	}
-	settings := manifest.Settings{Namespace: r.Namespace, Instance: c.Name, Images: r.Images, Snapshots: err == nil, LocalDatabase: len(nodes.Items) > 0}
+	settings := manifest.Settings{Namespace: r.Namespace, Instance: c.Name, Images: r.Images, Operator: r.Operator, Snapshots: snapshots, LocalDatabase: len(nodes.Items) > 0}
 	return r.Rendered.Get("cluster "+c.Name, []any{settings, c.Spec}, func() ([]*unstructured.Unstructured, error) {
 		return manifest.Cluster(settings, &c.Spec)
 	})
 }
 
 // token makes the secret by which everything here signs in at the controller. One that is
-// there is left as it is.
-func (r *Cluster) token(ctx context.Context, c *v1.LinstorCluster) error {
+// there is left as it is. Like the database, it outlives the LinstorCluster.
+func (r *Cluster) token(ctx context.Context) error {
 	s := &corev1.Secret{}
 	err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: tokenSecret}, s)
 	if !apierrors.IsNotFound(err) {
 		return err
 	}
 	s = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: tokenSecret}, StringData: map[string]string{"token": rand.Text() + rand.Text()}}
-	if err := controllerutil.SetControllerReference(c, s, r.Scheme()); err != nil {
-		return fmt.Errorf("make the secret %s: %w", tokenSecret, err)
-	}
 	if err := r.Create(ctx, s); err != nil {
 		return fmt.Errorf("make the secret %s: %w", tokenSecret, err)
 	}
@@ -174,11 +180,25 @@ func (r *Cluster) satellites(ctx context.Context, c *v1.LinstorCluster, nodes []
 	}
 	for _, s := range have.Items {
 		if !wanted[s.Name] && s.DeletionTimestamp == nil && s.Spec.ClusterRef.Name == c.Name {
-			errs = append(errs, client.IgnoreNotFound(r.Delete(ctx, &s)))
+			errs = append(errs, client.IgnoreNotFound(r.deselect(ctx, c, &s)))
 		}
 	}
 	c.Status.ScheduledSatellites = int32(len(wanted)) //nolint:gosec // a number of nodes
 	return errors.Join(append(errs, r.report(ctx, configs.Items, applied))...)
+}
+
+// deselect deletes the satellite of a node that is gone or does not fit any more.
+func (r *Cluster) deselect(ctx context.Context, c *v1.LinstorCluster, s *v1.LinstorSatellite) error {
+	metav1.SetMetaDataAnnotation(&s.ObjectMeta, deselected, "true")
+	if err := r.Update(ctx, s); err != nil {
+		return fmt.Errorf("mark the satellite of node %s: %w", s.Name, err)
+	}
+	err := r.event(ctx, c, corev1.EventTypeNormal, "SatelliteRemovalPlanned",
+		"node "+s.Name+" is gone, or does not fit nodeSelector, nodeAffinity and tolerations; its satellite is removed with the deletion policy "+s.Spec.DeletionPolicy)
+	if err != nil {
+		return err
+	}
+	return r.Delete(ctx, s)
 }
 
 func (r *Cluster) satellite(ctx context.Context, c *v1.LinstorCluster, node string, want plan.Satellite) error {

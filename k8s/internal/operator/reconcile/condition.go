@@ -3,10 +3,13 @@ package reconcile
 import (
 	"cmp"
 	"errors"
+	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	storage "github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
@@ -28,7 +31,7 @@ func (q queued) Error() string {
 func set(c *v1.Conditions, generation int64, kind string, err error, message string) {
 	next := metav1.Condition{Type: kind, Status: metav1.ConditionTrue, Reason: v1.ReasonAsExpected, Message: cmp.Or(message, "as expected"), ObservedGeneration: generation}
 	if err != nil {
-		next.Status, next.Reason, next.Message = metav1.ConditionFalse, v1.ReasonError, err.Error()
+		next.Status, next.Reason, next.Message = metav1.ConditionFalse, v1.ReasonError, explained(err)
 		var (
 			w waiting
 			q queued
@@ -41,4 +44,15 @@ func set(c *v1.Conditions, generation int64, kind string, err error, message str
 		}
 	}
 	meta.SetStatusCondition(&c.Conditions, next)
+}
+
+// explained is an error's text with its correction.
+func explained(err error) string {
+	if refusal, ok := errors.AsType[*storage.APIError](err); ok {
+		return strings.Replace(err.Error(), refusal.Error(), refusal.Explained(), 1)
+	}
+	if apierrors.IsForbidden(err) {
+		return err.Error() + "; apply the operator's manifest or chart again, which has the roles that it needs"
+	}
+	return err.Error()
 }

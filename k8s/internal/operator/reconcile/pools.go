@@ -2,12 +2,14 @@ package reconcile
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
@@ -18,31 +20,36 @@ const (
 
 // pools gives a node its storage pools. Those that the operator has made and that are no
 // longer wanted are taken off the list; what they stand on stays.
-func (r *Satellite) pools(ctx context.Context, c *storage.Client, node string, want []plan.Pool) error {
+func (r *Satellite) pools(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, want []plan.Pool) error {
+	node := s.Name
 	have, err := c.StoragePools.List(ctx, node)
 	if err != nil {
 		return fmt.Errorf("list the storage pools of node %s: %w", node, err)
 	}
+	var errs []error
 	for _, p := range want {
 		i := slices.IndexFunc(have, func(h api.StoragePool) bool { return strings.EqualFold(h.StoragePoolName, p.Name) })
 		if i < 0 {
-			err = create(ctx, c, node, p)
+			err = r.createPool(ctx, c, s, p)
 		} else {
 			err = keep(ctx, c, node, p, have[i])
 		}
 		if err != nil {
-			return fmt.Errorf("storage pool %s: %w", p.Name, err)
+			errs = append(errs, fmt.Errorf("storage pool %s: %w", p.Name, err))
 		}
 	}
 	for _, h := range have {
 		if h.Props[managedBy] == "" || slices.ContainsFunc(want, func(p plan.Pool) bool { return strings.EqualFold(h.StoragePoolName, p.Name) }) {
 			continue
 		}
-		if _, err := c.StoragePools.Delete(ctx, node, h.StoragePoolName); err != nil {
+		remove := func(o ...storage.Option) (*storage.Reply, error) {
+			return c.StoragePools.Delete(ctx, node, h.StoragePoolName, o...)
+		}
+		if err := r.announced(ctx, s, "StoragePoolRemovalPlanned", "no configuration has storage pool "+h.StoragePoolName+" any more", remove); err != nil {
 			return fmt.Errorf("take storage pool %s off the list, which is no longer wanted: %w", h.StoragePoolName, err)
 		}
 	}
-	return usable(ctx, c, node)
+	return errors.Join(append(errs, usable(ctx, c, node))...)
 }
 
 // usable passes on what the node says of its pools.
@@ -61,31 +68,25 @@ func usable(ctx context.Context, c *storage.Client, node string) error {
 	return nil
 }
 
-// create registers a pool. Devices are taken for it only if all of them are free; if not,
-// the pool is there already, or the controller says what is missing.
-func create(ctx context.Context, c *storage.Client, node string, p plan.Pool) error {
+// createPool registers a pool, after making it from its devices unless its volume group or zpool
+// exists. The satellite refuses devices that are not empty, and says what is on them.
+func (r *Satellite) createPool(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, p plan.Pool) error {
 	props, _ := change(nil, p.Props)
 	props[managedBy] = "piraeus-operator"
 	if len(p.Devices) > 0 {
-		free, err := c.PhysicalStorage.ListNode(ctx, node)
-		if err != nil {
-			return fmt.Errorf("list the free devices: %w", err)
-		}
-		unused := func(d string) bool {
-			return slices.ContainsFunc(free, func(f api.PhysicalStorageNode) bool { return f.Device == d })
-		}
-		if !slices.ContainsFunc(p.Devices, func(d string) bool { return !unused(d) }) {
-			_, name, found := strings.Cut(p.Backing, "/")
-			if !found {
-				name = p.Backing
-			}
-			_, err := c.PhysicalStorage.Create(ctx, node, api.PhysicalStorageCreate{ProviderKind: api.ProviderKind(p.Provider), DevicePaths: p.Devices,
-				PoolName: name, WithStoragePool: &api.PhysicalStorageStoragePoolCreate{Name: p.Name, Props: props}})
+		in := p.Create
+		in.ProviderKind, in.DevicePaths, in.PoolName = api.ProviderKind(p.Provider), p.Devices, p.Backing
+		in.WithStoragePool = &api.PhysicalStorageStoragePoolCreate{Name: p.Name, Props: props}
+		err := r.announced(ctx, s, "StoragePoolPlanned", "storage pool "+p.Name+" is made from "+strings.Join(p.Devices, ", "),
+			func(o ...storage.Option) (*storage.Reply, error) {
+				return c.PhysicalStorage.Create(ctx, s.Name, in, o...)
+			})
+		if !storage.HasCode(err, api.FailExistsStoragePool) {
 			return err
 		}
 	}
 	props[backing] = p.Backing
-	_, err := c.StoragePools.Create(ctx, node, api.StoragePool{StoragePoolName: p.Name, ProviderKind: api.ProviderKind(p.Provider), Props: props})
+	_, err := c.StoragePools.Create(ctx, s.Name, api.StoragePool{StoragePoolName: p.Name, ProviderKind: api.ProviderKind(p.Provider), Props: props})
 	return err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -231,5 +232,27 @@ func TestEvacuation(t *testing.T) {
 	}
 	if strings.Join(with, " ") != "n2 n3" {
 		t.Errorf("the data is on %v, want n2 and n3", with)
+	}
+}
+
+// TestEvacuationCalledOff: a node whose label was changed by mistake is restored when the label is back.
+func TestEvacuationCalledOff(t *testing.T) {
+	b := start(t, "n1")
+	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {topology.kubernetes.io/zone: zone-n1}}}`))
+	b.create(object[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {deletionPolicy: Evacuate, storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.pass()
+	b.machines.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", api.ResourceGroupSpawn{ResourceDefinitionName: "web", VolumeSizes: []int64{4096},
+		SelectFilter: &api.AutoSelectFilter{PlaceCount: new(api.FlexInt(1))}})
+	for _, zone := range []string{"typo", "zone-n1"} {
+		n := &corev1.Node{}
+		b.get("n1", n)
+		n.Labels["topology.kubernetes.io/zone"] = zone
+		if err := b.Update(t.Context(), n); err != nil {
+			t.Fatal(err)
+		}
+		b.pass()
+		if got, err := b.storage.Nodes.Get(t.Context(), "n1"); err != nil || slices.Contains(got.Flags, "EVACUATE") != (zone == "typo") {
+			t.Errorf("in zone %s the node has the flags %v, %v", zone, got.Flags, err)
+		}
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -22,7 +22,12 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
-const protection = "piraeus.io/satellite-protection"
+const (
+	protection = "piraeus.io/satellite-protection"
+	// owningCluster is the property of a storage node with the UID of its LinstorCluster: an external
+	// controller may have nodes of other clusters, too.
+	owningCluster = "Aux/piraeus.io/cluster-uid"
+)
 
 // Satellite reconciles a LinstorSatellite.
 type Satellite struct{ Common }
@@ -37,7 +42,12 @@ func (r *Satellite) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resul
 	if s.DeletionTimestamp != nil {
 		return r.remove(ctx, s, before)
 	}
-	if controllerutil.AddFinalizer(s, protection) {
+	// With Retain nothing is left to do at the end, so nothing hangs when the operator is gone.
+	update := controllerutil.AddFinalizer
+	if retains(s) {
+		update = controllerutil.RemoveFinalizer
+	}
+	if update(s, protection) {
 		if err := r.Update(ctx, s); err != nil {
 			return result(err)
 		}
@@ -71,6 +81,9 @@ func (r *Satellite) pass(ctx context.Context, s *v1.LinstorSatellite) error {
 	}
 	defer c.Close()
 	n, err := r.register(ctx, c, s, node)
+	if err == nil {
+		err = r.restore(ctx, c, s, n)
+	}
 	message := ""
 	if err == nil && n.ConnectionStatus != "ONLINE" {
 		err = waiting{strings.TrimSpace(n.ConnectionStatus + " " + n.ConnectionReason)}
@@ -80,7 +93,7 @@ func (r *Satellite) pass(ctx context.Context, s *v1.LinstorSatellite) error {
 	set(&s.Status.Conditions, s.Generation, v1.Available, err, message)
 	if err == nil {
 		s.Status.StorageProviders, s.Status.DeviceLayers = sorted(n.StorageProviders), sorted(n.ResourceLayers)
-		err = r.pools(ctx, c, node.Name, pools)
+		err = r.pools(ctx, c, s, pools)
 	}
 	if err == nil {
 		s.Status.Usage, err = usage(ctx, c, node.Name)
@@ -106,7 +119,7 @@ func (r *Satellite) apply(ctx context.Context, s *v1.LinstorSatellite, pools []p
 		}
 	}
 	instance := s.Spec.ClusterRef.Name
-	settings := manifest.Settings{Namespace: r.Namespace, Instance: instance, Images: r.Images}
+	settings := manifest.Settings{Namespace: r.Namespace, Instance: instance, Images: r.Images, Operator: r.Operator}
 	want, err := r.Rendered.Get("satellite "+s.Name, []any{settings, s.Spec, dirs}, func() ([]*unstructured.Unstructured, error) {
 		return manifest.Satellite(settings, s.Name, &s.Spec, dirs)
 	})
@@ -131,6 +144,9 @@ func (r *Satellite) register(ctx context.Context, c *storage.Client, s *v1.Linst
 		if _, ok := want[k]; !ok {
 			want[k] = v
 		}
+	}
+	if owner := metav1.GetControllerOf(s); owner != nil && owner.UID != "" {
+		want[owningCluster] = string(owner.UID)
 	}
 	n, err := c.Nodes.Get(ctx, s.Name)
 	if storage.IsNotFound(err) {
@@ -196,114 +212,4 @@ func (r *Satellite) addresses(ctx context.Context, s *v1.LinstorSatellite) ([]ap
 		return nil, waiting{"the satellite's pod has no address yet; 'kubectl -n " + r.Namespace + " describe pods -l " + manifest.NodeLabel + "=" + s.Name + "' says why"}
 	}
 	return out, nil
-}
-
-// remove does what the deletion policy says, and lets the object go when it is done.
-func (r *Satellite) remove(ctx context.Context, s *v1.LinstorSatellite, before *v1.LinstorSatelliteStatus) (ctrl.Result, error) {
-	if !controllerutil.ContainsFinalizer(s, protection) {
-		return ctrl.Result{}, nil
-	}
-	err := r.leave(ctx, s)
-	if err == nil {
-		controllerutil.RemoveFinalizer(s, protection)
-		return result(client.IgnoreNotFound(r.Update(ctx, s)))
-	}
-	set(&s.Status.Conditions, s.Generation, v1.SatelliteDeleted, err, "")
-	if !equality.Semantic.DeepEqual(before, &s.Status) {
-		if err := r.Status().Update(ctx, s); err != nil {
-			return result(client.IgnoreNotFound(err))
-		}
-	}
-	return result(err)
-}
-
-func (r *Satellite) leave(ctx context.Context, s *v1.LinstorSatellite) error {
-	if s.Spec.DeletionPolicy != "Evacuate" && s.Spec.DeletionPolicy != "Delete" {
-		return nil
-	}
-	clusters := &v1.LinstorClusterList{}
-	if err := r.List(ctx, clusters); err != nil {
-		return fmt.Errorf("look for the cluster: %w", err)
-	}
-	i := slices.IndexFunc(clusters.Items, func(c v1.LinstorCluster) bool { return c.Name == s.Spec.ClusterRef.Name && c.DeletionTimestamp == nil })
-	if i < 0 {
-		return nil // everything goes, and data stays where it is
-	}
-	c, err := r.connect(ctx, s.Spec.ClusterRef)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	n, err := c.Nodes.Get(ctx, s.Name)
-	if storage.IsNotFound(err) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("look for node %s: %w", s.Name, err)
-	}
-	if s.Spec.DeletionPolicy == "Delete" {
-		if _, err := c.Nodes.Lost(ctx, s.Name); err != nil {
-			return fmt.Errorf("forget node %s: %w", s.Name, err)
-		}
-		return nil
-	}
-	all := &v1.LinstorSatelliteList{}
-	if err := r.List(ctx, all); err != nil {
-		return fmt.Errorf("list the satellites that leave: %w", err)
-	}
-	if first := plan.Before(all.Items, s.Name, clusters.Items[i].Spec.MaxConcurrentEvacuations); len(first) > 0 && !slices.Contains(n.Flags, "EVACUATE") {
-		return evacuated(s, queued{strings.Join(first, ", ")}, "")
-	}
-	return r.evacuate(ctx, c, s, n)
-}
-
-// evacuated writes both conditions that tell of an evacuation.
-func evacuated(s *v1.LinstorSatellite, err error, message string) error {
-	set(&s.Status.Conditions, s.Generation, v1.EvacuationCompleted, err, message)
-	set(&s.Status.Conditions, s.Generation, v1.SatelliteEvacuated, err, message)
-	return err
-}
-
-// unused waits for pods to leave a node before their replicas do.
-func (r *Satellite) unused(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite) error {
-	here, err := c.Resources.View(ctx, storage.Filter("nodes", s.Name))
-	if err != nil || len(here) == 0 {
-		return err
-	}
-	var names []string
-	for _, res := range here {
-		names = append(names, res.Name)
-	}
-	all, err := c.Resources.View(ctx, storage.Filter("resources", names...))
-	if err != nil {
-		return fmt.Errorf("find out who uses the volumes of node %s: %w", s.Name, err)
-	}
-	if why := plan.Moving(all, s.Name, s.Spec.EvacuationStrategy, time.Since(s.DeletionTimestamp.Time)); why != "" {
-		return evacuated(s, waiting{why}, "")
-	}
-	return nil
-}
-
-// evacuate has the controller move all replicas to other nodes, and then forget the node.
-func (r *Satellite) evacuate(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, n api.Node) error {
-	if !slices.Contains(n.Flags, "EVACUATE") {
-		if err := r.unused(ctx, c, s); err != nil {
-			return err
-		}
-		if _, err := c.Nodes.Evacuate(ctx, s.Name, api.NodeEvacuate{}); err != nil {
-			return fmt.Errorf("evacuate node %s: %w", s.Name, err)
-		}
-	}
-	left, err := c.Resources.View(ctx, storage.Filter("nodes", s.Name))
-	if err != nil {
-		return fmt.Errorf("list what is left on node %s: %w", s.Name, err)
-	}
-	if len(left) > 0 {
-		return evacuated(s, waiting{fmt.Sprintf("%d resources are still on the node, such as %s", len(left), left[0].Name)}, "")
-	}
-	_ = evacuated(s, nil, "nothing is left on the node")
-	if _, err := c.Nodes.Delete(ctx, s.Name); err != nil && !storage.IsNotFound(err) {
-		return fmt.Errorf("delete node %s: %w", s.Name, err)
-	}
-	return nil
 }

@@ -5,14 +5,18 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
@@ -24,9 +28,11 @@ import (
 
 // Setup has the manager run all reconcilers.
 func Setup(m ctrl.Manager, c Common) error {
+	c.applied = &sync.Map{}
 	// Status is what the reconcilers write themselves.
 	spec := builder.WithPredicates(predicate.GenerationChangedPredicate{})
-	err := ctrl.NewControllerManagedBy(m).For(&v1.LinstorCluster{}, spec).Owns(&appsv1.Deployment{}, spec, builder.OnlyMetadata).Owns(&appsv1.DaemonSet{}, spec, builder.OnlyMetadata).
+	err := newController(m).For(&v1.LinstorCluster{}, builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
+		Owns(&appsv1.Deployment{}, spec, builder.OnlyMetadata).Owns(&appsv1.DaemonSet{}, spec, builder.OnlyMetadata).
 		Owns(&v1.LinstorSatellite{}, spec).
 		Watches(&corev1.Node{}, clusters(c.Client), builder.WithPredicates(placement())).
 		Watches(&v1.LinstorSatelliteConfiguration{}, clusters(c.Client), spec).
@@ -37,21 +43,27 @@ func Setup(m ctrl.Manager, c Common) error {
 	node := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []reconcile.Request {
 		return []reconcile.Request{{NamespacedName: types.NamespacedName{Name: o.GetLabels()[manifest.NodeLabel]}}}
 	})
-	err = ctrl.NewControllerManagedBy(m).For(&v1.LinstorSatellite{}, spec).Owns(&appsv1.DaemonSet{}, spec, builder.OnlyMetadata).
+	err = newController(m).For(&v1.LinstorSatellite{}, spec).Owns(&appsv1.DaemonSet{}, spec, builder.OnlyMetadata).
 		Watches(&corev1.Pod{}, node).
-		Complete(&Satellite{c})
+		Watches(&corev1.Node{}, &handler.EnqueueRequestForObject{}, builder.WithPredicates(placement())).
+		Complete(c.whenClaimed(&Satellite{c}))
 	if err != nil {
 		return fmt.Errorf("watch satellites: %w", err)
 	}
-	if err := ctrl.NewControllerManagedBy(m).For(&v1.LinstorNodeConnection{}, spec).Complete(&Connections{c}); err != nil {
+	if err := newController(m).For(&v1.LinstorNodeConnection{}, spec).Complete(c.whenClaimed(&Connections{c})); err != nil {
 		return fmt.Errorf("watch node connections: %w", err)
 	}
-	err = ctrl.NewControllerManagedBy(m).Named("shares").For(&corev1.PersistentVolume{}, builder.WithPredicates(predicate.NewPredicateFuncs(Shared))).
+	err = newController(m).Named("shares").For(&corev1.PersistentVolume{}, builder.WithPredicates(predicate.NewPredicateFuncs(Shared))).
 		Owns(&appsv1.Deployment{}, builder.OnlyMetadata).
 		Watches(&v1.LinstorCluster{}, shares(c.Client), spec).
-		Complete(&Shares{Common: c, Live: m.GetAPIReader()})
+		Complete(c.whenClaimed(&Shares{Common: c, Live: m.GetAPIReader()}))
 	if err != nil {
 		return fmt.Errorf("watch shared volumes: %w", err)
+	}
+	err = newController(m).Named("volumes").For(&v1.LinstorCluster{}).Watches(&corev1.PersistentVolume{}, clusters(c.Client)).
+		Complete(c.whenClaimed(reconcile.Func(c.markVolumes)))
+	if err != nil {
+		return fmt.Errorf("watch persistent volumes: %w", err)
 	}
 	return nil
 }
@@ -95,4 +107,11 @@ func placement() predicate.Predicate {
 		return !maps.Equal(a.Labels, b.Labels) || !maps.Equal(a.Annotations, b.Annotations) ||
 			!slices.EqualFunc(a.Spec.Taints, b.Spec.Taints, func(x, y corev1.Taint) bool { return equality.Semantic.DeepEqual(x, y) })
 	}}
+}
+
+// newController limits the pause after errors, which by default grows to a quarter of an hour: work
+// goes on soon after a long outage of the API server or the storage controller.
+func newController(m ctrl.Manager) *builder.Builder {
+	limiter := workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](100*time.Millisecond, again/2)
+	return ctrl.NewControllerManagedBy(m).WithOptions(controller.Options{RateLimiter: limiter})
 }

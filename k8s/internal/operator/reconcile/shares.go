@@ -1,7 +1,9 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -74,14 +76,10 @@ func (r *Shares) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, 
 
 // serve makes what serves a volume.
 func (r *Shares) serve(ctx context.Context, pv *corev1.PersistentVolume, name string) error {
-	clusters := &v1.LinstorClusterList{}
-	if err := r.List(ctx, clusters); err != nil {
-		return fmt.Errorf("look for the LinstorCluster: %w", err)
+	c, err := r.active(ctx)
+	if c == nil {
+		return cmp.Or(err, errors.New("there is no LinstorCluster, which says how to serve it"))
 	}
-	if len(clusters.Items) == 0 {
-		return fmt.Errorf("there is no LinstorCluster, which says how to serve it")
-	}
-	c := &clusters.Items[0]
 	all, err := r.objects(ctx, c)
 	if err != nil {
 		return err

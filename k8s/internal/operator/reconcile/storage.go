@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -104,7 +105,7 @@ func (r *Cluster) settings(ctx context.Context, s *storage.Client, c *v1.Linstor
 	c.Status.RunningSatellites = int32(running) //nolint:gosec // a number of nodes
 	c.Status.Satellites = fmt.Sprintf("%d/%d", running, c.Status.ScheduledSatellites)
 	c.Status.Usage, err = usage(ctx, s, "")
-	return err
+	return errors.Join(err, r.replaceGone(ctx, s, c, nodes), r.monitoringToken(ctx, s))
 }
 
 // passphrase sets the master passphrase if there is none yet.

@@ -1,0 +1,37 @@
+{{- /* package.sh puts the manifests of deploy/operator into files/, so that they are written once. */}}
+{{- $secrets := .Values.imagePullSecrets }}
+{{- with .Values.imageCredentials }}
+{{- if .username }}
+{{- $secrets = append $secrets (dict "name" "drbdio-pull-secret") }}
+{{- $host := .registry | default (splitList "/" $.Values.image.registry | first) | default "drbd.io" }}
+{{- $login := dict "username" (toString .username) "password" (required "imageCredentials.password is missing; give it with the username" .password | toString) }}
+apiVersion: v1
+kind: Secret
+metadata: {name: drbdio-pull-secret, namespace: {{ quote $.Release.Namespace }}}
+type: kubernetes.io/dockerconfigjson
+data:
+  .dockerconfigjson: {{ dict "auths" (dict $host $login) | toJson | b64enc }}
+{{- end }}
+{{- end }}
+{{- range $path, $_ := .Files.Glob "files/*.yaml" }}
+{{- range $.Files.Get $path | splitList "\n---\n" }}
+{{- $object := fromYaml . }}
+{{- if has $object.kind (list "Deployment" "ServiceAccount" "Role" "RoleBinding") }}
+{{- $_ := set $object.metadata "namespace" $.Release.Namespace }}
+{{- end }}
+{{- range $object.subjects }}
+{{- $_ := set . "namespace" $.Release.Namespace }}
+{{- end }}
+{{- if eq $object.kind "Deployment" }}
+{{- $pod := $object.spec.template.spec }}
+{{- $_ := set $object.spec "replicas" $.Values.replicaCount }}
+{{- $_ := set $pod "imagePullSecrets" $secrets }}
+{{- $_ := set $pod "nodeSelector" $.Values.nodeSelector }}
+{{- $_ := set $pod "tolerations" (concat $pod.tolerations $.Values.tolerations) }}
+{{- $image := printf "%s/holdfast-operator:%v" (trimSuffix "/" $.Values.image.registry) ($.Values.image.tag | default $.Chart.AppVersion) }}
+{{- $_ := set (first $pod.containers) "image" (trimPrefix "/" $image) }}
+{{- end }}
+---
+{{ toYaml $object }}
+{{- end }}
+{{- end }}

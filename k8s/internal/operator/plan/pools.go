@@ -1,0 +1,78 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	api "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+)
+
+// Pool is a storage pool as the storage controller knows it.
+type Pool struct {
+	Name, Provider string
+	// Backing is the volume group, thin pool, zpool or directory.
+	Backing string
+	Props   map[string]string
+	// Devices are what it is made from if it is not there.
+	Devices []string
+	// Create has the arguments of the tools that make it from devices.
+	Create api.PhysicalStorageCreate
+}
+
+// Pools are those of a node.
+func Pools(pools []v1.StoragePool, n *corev1.Node) ([]Pool, error) {
+	var out []Pool
+	for _, p := range pools {
+		props, err := Values(p.Properties, n)
+		if err != nil {
+			return nil, fmt.Errorf("storage pool %s: %w", p.Name, err)
+		}
+		one, err := pool(p)
+		if err != nil {
+			return nil, fmt.Errorf("storage pool %s: %w", p.Name, err)
+		}
+		one.Name, one.Props = p.Name, props
+		if p.Source != nil {
+			one.Devices = p.Source.HostDevices
+		}
+		out = append(out, one)
+	}
+	return out, nil
+}
+
+func pool(p v1.StoragePool) (Pool, error) {
+	var all []Pool
+	if k := p.LvmPool; k != nil {
+		all = append(all, Pool{Provider: "LVM", Backing: cmp.Or(k.VolumeGroup, p.Name),
+			Create: api.PhysicalStorageCreate{PVCreateArguments: k.PhysicalVolumeCreateArguments, VGCreateArguments: k.VolumeGroupCreateArguments}})
+	}
+	if k := p.LvmThinPool; k != nil {
+		thin := cmp.Or(k.ThinPool, p.Name)
+		all = append(all, Pool{Provider: "LVM_THIN", Backing: cmp.Or(k.VolumeGroup, "linstor_"+thin) + "/" + thin,
+			Create: api.PhysicalStorageCreate{PVCreateArguments: k.PhysicalVolumeCreateArguments, VGCreateArguments: k.VolumeGroupCreateArguments, LVCreateArguments: k.LogicalVolumeCreateArguments}})
+	}
+	if k := p.FilePool; k != nil {
+		all = append(all, Pool{Provider: "FILE", Backing: cmp.Or(k.Directory, "/var/lib/linstor-pools/"+p.Name)})
+	}
+	if k := p.FileThinPool; k != nil {
+		all = append(all, Pool{Provider: "FILE_THIN", Backing: cmp.Or(k.Directory, "/var/lib/linstor-pools/"+p.Name)})
+	}
+	if k := p.ZfsPool; k != nil {
+		all = append(all, Pool{Provider: "ZFS", Backing: cmp.Or(k.ZPool, p.Name), Create: api.PhysicalStorageCreate{ZpoolCreateArguments: k.ZpoolCreateArguments}})
+	}
+	if k := p.ZfsThinPool; k != nil {
+		all = append(all, Pool{Provider: "ZFS_THIN", Backing: cmp.Or(k.ZPool, p.Name), Create: api.PhysicalStorageCreate{ZpoolCreateArguments: k.ZpoolCreateArguments}})
+	}
+	if len(all) != 1 {
+		return Pool{}, fmt.Errorf("it has %d kinds; set exactly one of lvmPool, lvmThinPool, filePool, fileThinPool, zfsPool and zfsThinPool", len(all))
+	}
+	if d := all[0].Backing; strings.HasPrefix(all[0].Provider, "FILE") && (!path.IsAbs(d) || path.Clean(d) != d || d == "/") {
+		return Pool{}, fmt.Errorf("field directory: %q is not an absolute and clean path", d)
+	}
+	return all[0], nil
+}

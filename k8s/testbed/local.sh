@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# Installed by kustomize, with real satellites and volumes without replication.
+set -euo pipefail
+cd "$(dirname "$0")"
+. ./lib.sh
+crds=$(cd sidecars && GOWORK=off "${GO:-go}" list -m -f '{{.Dir}}' github.com/kubernetes-csi/external-snapshotter/client/v8)/config/crd
+
+k apply --server-side -k "$crds" >/dev/null
+k apply -f snapshot-controller.yaml >/dev/null
+cp guides/kustomization.yaml "$BIN/charts/holdfast.yaml" "$BED"
+k apply --server-side -k "$BED" >/dev/null
+until_ok k apply -f cluster.yaml
+storage_ready n1 n2 n3
+await -n "$ns" pods --all --for=condition=Ready
+step "Holdfast runs, and all nodes know its driver"
+
+k apply -f workload.yaml >/dev/null
+until_ok await pod/db-0 pod/db-1 pod/db-2 --for=condition=Ready
+step "three pods run with new volumes"
+
+k patch pvc data-db-0 -p '{"spec":{"resources":{"requests":{"storage":"500Mi"}}}}' >/dev/null
+await pvc/data-db-0 --for=jsonpath='{.status.capacity.storage}'=500Mi
+step "a volume in use has grown"
+
+k apply -f copies.yaml >/dev/null
+for p in restored cloned; do until_ok starts $p 2; done
+step "a snapshot was restored, and a volume was cloned"
+
+./shared.sh
+step "two nodes have written to one file system, its server was replaced, and it has grown"
+
+gone=$(k get pods -l app=db -o jsonpath='{.items[?(@.spec.nodeName=="n2")].metadata.name}' | cut -d' ' -f1)
+./bed.sh kill 2
+./bed.sh node 2
+until_ok starts "$gone" 2
+step "a node has lost its power and come back, and its pod has its data"
+
+./guides.sh
+step "the manifests of the guides do what they say"
+
+./blocks.sh
+step "the changed blocks of a snapshot are those that were written"
+
+./sanity.sh
+step "csi-sanity passes with real mounts"
+
+./speed.sh
+step "a hundred claims were bound at once"
+
+./outage.sh
+step "volumes went on without the controller and the API server, and claims were bound afterwards"
+
+shows 'persistent volumes of linstor.csi.linbit.com are left' k delete namespace "$ns" --dry-run=server
+k delete statefulset db --wait >/dev/null
+k delete pods,volumesnapshots --all --timeout="${patience}s" >/dev/null
+k delete --raw /api/v1/namespaces/default/persistentvolumeclaims >/dev/null
+nothing_left() { [ "$(linstor -m resource-definition list | tr -d ' \n')" = "[[]]" ]; }
+until_ok nothing_left
+step "uninstalling was refused while there were volumes, and nothing is left of them"
+
+./idle.sh
+step "an idle cluster makes next to no calls"
+
+./tls.sh
+step "API and link work with certificates from secrets"
+
+k apply -f "$BIN/charts/holdfast-import.yaml" >/dev/null
+await pod/holdfast-import --for=condition=Ready
+k attach -q -i holdfast-import <../../internal/adopt/testdata/linstor-1.33.3.json >"$BED/import.log" 2>&1
+await pod/holdfast-import --for=jsonpath='{.status.phase}'=Succeeded
+shows databasechunk k get databasechunks -o name
+step "a database of LINSTOR was imported"

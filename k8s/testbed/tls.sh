@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# A running cluster changes to certificates from plain secrets, for its API and its link.
+set -euo pipefail
+cd "$(dirname "$0")"
+. ./lib.sh
+
+certificate() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" -keyout "$BED/$1.key" -out "$BED/$1.crt" "${@:2}" 2>/dev/null; }
+certificate ca
+certificate tls -CA "$BED/ca.crt" -CAkey "$BED/ca.key" -addext "subjectAltName=DNS:linstor-controller,DNS:linstor-controller.$ns.svc"
+for name in api client csi-controller csi-node affinity-controller link; do
+  k create secret generic -n "$ns" "linstor-$name-tls" --from-file "$BED/ca.crt,$BED/tls.crt,$BED/tls.key" >/dev/null
+done
+link='"internalTLS":{"secretName":"linstor-link-tls"}'
+k patch linstorcluster linstorcluster --type merge -p "{\"spec\":{\"apiTLS\":{},$link}}" >/dev/null
+k patch linstorsatelliteconfiguration storage-pool --type merge -p "{\"spec\":{$link}}" >/dev/null
+for n in n1 n2 n3; do until_ok shows "$n.*SSL.*Online" linstor node list; done
+k rollout status -n "$ns" deployments,daemonsets --timeout="${patience}s" >/dev/null
+claim by-tls | k create -f - >/dev/null
+await pvc/by-tls --for=jsonpath='{.status.phase}'=Bound
