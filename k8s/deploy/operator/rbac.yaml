@@ -28,6 +28,9 @@ rules:
 - apiGroups: [storage.k8s.io]
   resources: [csidrivers]
   verbs: [get, list, watch, create, patch, delete]
+- apiGroups: [storage.k8s.io]
+  resources: [storageclasses]
+  verbs: [list, watch]
 # Roles of the CSI driver and the other parts; it cannot give them more than they name.
 - apiGroups: [rbac.authorization.k8s.io]
   resources: [clusterroles, clusterrolebindings]

@@ -9,6 +9,6 @@ spec:
       containers:
       - name: csi-snapshotter
         image: registry.k8s.io/sig-storage/csi-snapshotter:v8.7.1
-        args: [--csi-address=/csi/csi.sock, --timeout=1m, --worker-threads=10, --leader-election]
+        args: [--csi-address=/csi/csi.sock, --timeout=1m, --worker-threads=10, --retry-interval-max=30s, --leader-election]
         volumeMounts:
         - {name: csi, mountPath: /csi}

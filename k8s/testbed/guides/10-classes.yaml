@@ -1,6 +1,6 @@
-# Storage classes with all parameters that the guides set. Nobody has such a pool here, which the claim says.
+# Storage classes with all parameters that the guides set. Nobody has such a pool here, which the cluster says.
 # see: get storageclass linstor-csi-lvm-thin-r2 linstor-csi-lvm-thin-r3 -o name => r2
-# see: describe pvc -n jenkins without-pool => lvm-thin
+# see: describe linstorcluster => no node has the pool lvm-thin
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: linstor-csi-lvm-thin-r2}

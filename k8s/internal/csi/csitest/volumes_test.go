@@ -1,6 +1,7 @@
 package csitest
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +13,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/controller"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/kubeapi"
+	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
 
@@ -242,4 +245,29 @@ func TestVolumeAttributesClass(t *testing.T) {
 		}
 	}
 	c.refused(modify(map[string]string{"storagePool": "other"}), codes.InvalidArgument, "storagePool")
+}
+
+// TestDetachFromDeadNode: a pod that used its volume over the network can move when its node dies.
+func TestDetachFromDeadNode(t *testing.T) {
+	c, ctx := call(t), t.Context()
+	attach := func(id, node string) string {
+		return must(c.ControllerPublishVolume(ctx, &csi.ControllerPublishVolumeRequest{VolumeId: id, NodeId: node, VolumeCapability: mounted()})).GetPublishContext()[controller.ContextDevice]
+	}
+	for _, n := range []string{"n4", "n5"} {
+		c.machines.AddNode(n, gib)
+		c.machines.Register(n)
+	}
+	dead, volumes := c.machines.Node("n4"), map[string]string{"two": "n1 n2", "three": "n1 n2 n3"}
+	for id, nodes := range volumes {
+		c.create(wanted(id, "n1", map[string]string{"nodeList": nodes}))
+		must(id, dead.Machine.Hold(attach(id, "n4")))
+	}
+	dead.Stop()
+	dead.Machine.PowerLoss(0)
+	kubetest.Eventually(t, "OFFLINE", func() string { return must(c.storage.Nodes.Get(ctx, "n4")).ConnectionStatus })
+	for id := range volumes {
+		must(c.ControllerUnpublishVolume(ctx, &csi.ControllerUnpublishVolumeRequest{VolumeId: id, NodeId: "n4"}))
+		device := attach(id, "n5")
+		kubetest.Eventually(t, "<nil>", func() string { return fmt.Sprint(c.machines.Node("n5").Machine.Hold(device)) })
+	}
 }

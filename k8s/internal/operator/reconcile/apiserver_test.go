@@ -54,7 +54,7 @@ func TestOnAPIServer(t *testing.T) {
 		{"bad objects are refused", live.validation},
 		{"workloads are repaired and pruned", live.workloads},
 		{"a second cluster and a second operator do nothing", live.rivals},
-		{"a deleted node is replaced", live.replacement},
+		{"a deleted node is replaced, and restored when it returns", live.replacement},
 		{"uninstalling is refused while volumes are left", live.uninstall},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { l.t = t; part.run(l) }) {
@@ -121,6 +121,8 @@ func (l live) install() {
 	l.ok(err)
 	l.ok(l.apply(`{apiVersion: v1, kind: Namespace, metadata: {name: ` + ns + `}}`))
 	l.ok(l.apply(`{apiVersion: v1, kind: ServiceAccount, metadata: {name: default, namespace: ` + ns + `}}`))
+	l.ok(l.apply(`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: servicemonitors.monitoring.coreos.com}, spec: {group: monitoring.coreos.com,
+		scope: Namespaced, names: {kind: ServiceMonitor, plural: servicemonitors}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`))
 	l.command("", "../../../deploy/package.sh", l.charts, "1.0.0", "1", "registry.example")
 	l.command(version1Values, "helm", "install", "--kubeconfig", os.DevNull, "--kube-apiserver", l.server, "-n", ns, "-f", "-", "linstor-op", l.charts+"/linstor-1.0.0.tgz")
 	monitoring := l.command("{monitoring: {enabled: true}, linstorCluster: {apiTLS: {}}}", "helm", "template", "--kube-version", "1.34.0", "-f", "-", l.charts+"/linbit-sds-1.0.0.tgz")
@@ -173,6 +175,7 @@ func (l live) pools() {
 	l.shows(workloads+"daemonsets/linstor-satellite.n1", `"image":"registry.example/drbd9-jammy:v9","env":[{"name":"LB_HOW","value":"compile"}`)
 	l.shows(workloads+"deployments/linstor-controller", `"app.kubernetes.io/instance":"linstor-op-cs"`)
 	l.shows(workloads+"deployments/linstor-controller", "registry.example/holdfast-controller:1")
+	l.shows("/api/v1/namespaces/"+ns+"/secrets/"+monitoringSecret, `"token":"`)
 }
 
 func (l live) validation() {
@@ -237,6 +240,11 @@ func (l live) replacement() {
 	l.ok(l.Delete(l.t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}}))
 	l.shows(events+"NodeReplacementPlanned", "create resource web on n4")
 	l.shows(ownObjects+"linstorsatellites/n1", "the only copy of volume single")
+
+	l.machines.Node("n1").Start(slog.New(slog.DiscardHandler))
+	l.create(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}})
+	l.shows(events+"RestorePlanned", "belongs to the cluster again")
+	l.shows(ownObjects+"linstorsatellites/n1", `"message":"ONLINE"`)
 }
 
 func (l live) uninstall() {

@@ -11,12 +11,16 @@ import (
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 const monitoringSecret = "linstor-monitoring-token"
 
 // monitoringToken gives the ServiceMonitor a token that can only read, unless it has one.
-func (r *Cluster) monitoringToken(ctx context.Context, s *storage.Client) error {
+func (r *Cluster) monitoringToken(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
+	if c.Spec.ExternalController != nil {
+		return nil // there is no Service to monitor
+	}
 	if wanted, err := r.hasKind("monitoring.coreos.com", "ServiceMonitor"); !wanted {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
@@ -36,6 +37,7 @@ func Setup(m ctrl.Manager, c Common) error {
 		Owns(&v1.LinstorSatellite{}, spec).
 		Watches(&corev1.Node{}, clusters(c.Client), builder.WithPredicates(placement())).
 		Watches(&v1.LinstorSatelliteConfiguration{}, clusters(c.Client), spec).
+		Watches(&storagev1.StorageClass{}, clusters(c.Client)).
 		Complete(&Cluster{c})
 	if err != nil {
 		return fmt.Errorf("watch clusters: %w", err)

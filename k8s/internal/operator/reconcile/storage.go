@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
@@ -105,7 +106,21 @@ func (r *Cluster) settings(ctx context.Context, s *storage.Client, c *v1.Linstor
 	c.Status.RunningSatellites = int32(running) //nolint:gosec // a number of nodes
 	c.Status.Satellites = fmt.Sprintf("%d/%d", running, c.Status.ScheduledSatellites)
 	c.Status.Usage, err = usage(ctx, s, "")
-	return errors.Join(err, r.replaceGone(ctx, s, c, nodes), r.monitoringToken(ctx, s))
+	return errors.Join(err, r.replaceGone(ctx, s, c, nodes), r.monitoringToken(ctx, s, c), r.checkClasses(ctx, s, c))
+}
+
+// checkClasses writes the condition that tells of storage classes with wrong parameters or pools.
+func (r *Cluster) checkClasses(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
+	classes := &storagev1.StorageClassList{}
+	if err := r.List(ctx, classes); err != nil {
+		return fmt.Errorf("list the storage classes: %w", err)
+	}
+	pools, err := s.StoragePools.View(ctx, storage.Cached())
+	if err != nil {
+		return fmt.Errorf("list the storage pools: %w", err)
+	}
+	set(&c.Status.Conditions, c.Generation, "StorageClassesUsable", plan.StorageClasses(classes.Items, pools), "")
+	return nil
 }
 
 // passphrase sets the master passphrase if there is none yet.
