@@ -58,6 +58,7 @@ nothing_left() { [ "$(linstor -m resource-definition list | tr -d ' \n')" = "[[]
 until_ok nothing_left
 step "uninstalling was refused while there were volumes, and nothing is left of them"
 
+until_ok shows 'No resources' k get pv
 ./idle.sh
 step "an idle cluster makes next to no calls"
 

@@ -10,7 +10,7 @@ node=$(node_of quick | tr -d n)
 folder=$(./bed.sh in "$node" awk -v v="$(k get pvc quick -o jsonpath='{.spec.volumeName}')/mount" 'index($2, v) {print $2}' /proc/mounts)
 
 controllers 0
-await -n "$ns" pods -l app.kubernetes.io/component=linstor-controller --for=delete
+until_ok shows 'No resources' k get -n "$ns" pods -l app.kubernetes.io/component=linstor-controller
 claim without-controller | k create -f - >/dev/null
 until_ok shows 'Unavailable.*linstor-controller' k describe pvc without-controller
 until_ok shows 'the controller cannot be reached' k describe linstorcluster

@@ -34,6 +34,8 @@ spec:
       enableServiceLinks: false
       priorityClassName: system-cluster-critical
       serviceAccountName: linstor-controller
+      # With apiTLS, commands in the pod use the certificate's name, and not every network lets a pod reach itself by its Service.
+      hostAliases: [{ip: 127.0.0.1, hostnames: [linstor-controller]}]
       containers:
       - name: linstor-controller
         image: holdfast-controller:dev
