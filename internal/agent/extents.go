@@ -20,11 +20,15 @@ func (a *Agent) Extents(ctx context.Context, req link.ExtentsRequest) (v1.Snapsh
 			Because("a backup is under way").Fix("Ask again when it has ended.")
 	}
 	w := &shipWork{a: a, job: link.ShipJob{Resource: req.Resource, Snapshot: req.Snapshot}}
-	src, report, done, err := w.source(ctx, req.Volume)
+	now, base, err := w.findWithBase(ctx, req.Volume)
 	if err != nil {
 		return v1.SnapshotExtents{}, err
 	}
-	out := v1.SnapshotExtents{SizeBytes: report.SizeKiB * 1024, Extents: coalesce(src.Extents, 0)}
+	src, done, err := w.blocks(ctx, now, base) // a native stream has no extents
+	if err != nil {
+		return v1.SnapshotExtents{}, err
+	}
+	out := v1.SnapshotExtents{SizeBytes: now.have.SizeKiB * 1024, Extents: coalesce(src.Extents, 0)}
 	for gap := int64(4096); len(out.Extents) > maxExtents; gap *= 2 {
 		out.Extents = coalesce(src.Extents, gap)
 	}

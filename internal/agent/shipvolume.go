@@ -109,11 +109,7 @@ func (w *shipWork) upload(ctx context.Context, v link.ShipVolume) (rep link.Ship
 // source opens a volume of a snapshot to be sent, and the earlier snapshot from which only the
 // differences are sent. done closes both.
 func (w *shipWork) source(ctx context.Context, v link.ShipVolume) (src ship.Source, rep link.ShipVolumeReport, done func() error, err error) {
-	var base readable
-	now, err := w.findSnapshot(ctx, v, w.job.Snapshot, v.UUID)
-	if err == nil && v.BaseUUID != "" {
-		base, err = w.findSnapshot(ctx, v, v.BaseSnapshot, v.BaseUUID)
-	}
+	now, base, err := w.findWithBase(ctx, v)
 	if err != nil {
 		return src, rep, nil, err
 	}
@@ -155,6 +151,15 @@ type readable struct {
 	way provider.Access
 	// disk is nil until the device is opened.
 	disk run.Disk
+}
+
+// findWithBase finds the job's snapshot and, if the volume names a base, that snapshot too.
+func (w *shipWork) findWithBase(ctx context.Context, v link.ShipVolume) (now, base readable, err error) {
+	now, err = w.findSnapshot(ctx, v, w.job.Snapshot, v.UUID)
+	if err == nil && v.BaseUUID != "" {
+		base, err = w.findSnapshot(ctx, v, v.BaseSnapshot, v.BaseUUID)
+	}
+	return now, base, err
 }
 
 func (w *shipWork) findSnapshot(ctx context.Context, v link.ShipVolume, snapshot, uuid string) (readable, error) {
