@@ -59,12 +59,13 @@ func scrapes(t *testing.T) (healthy, broken string) {
 		spawn("single", "n4")
 		healthy = scrape()
 
+		c.Node("n3").DRBD.FailDisk("web", 0)
+		scrape() // the controller sets the disk aside, so that the satellite does not attach it again
 		err := c.Node("n1").Machine.Hold("/dev/drbd1000")
 		c.Network.Isolate("n1")
 		if err = errors.Join(err, c.Node("n2").Machine.WriteThrough("/dev/drbd1001", 4096, "new")); err != nil {
 			t.Fatal(err)
 		}
-		c.Node("n3").DRBD.FailDisk("web", 0)
 		c.Node("n2").Machine.Fill("/pool", 1<<20)
 		c.Node("n5").Machine.RemoveDir("/pool")
 		c.Node("n4").Stop()

@@ -35,3 +35,7 @@ done
 k delete -f guides/40-satellites.yaml --wait >/dev/null
 k delete statefulset,pod,volumesnapshot,pvc --all -n jenkins --wait --timeout=120s >/dev/null
 k delete storageclass linstor-csi-lvm-thin-r2 linstor-csi-lvm-thin-r3 >/dev/null
+# Without their patch the satellites start anew.
+until_ok shows '^$' k get -n "$ns" pods -o jsonpath='{..env[?(@.name=="LB_HOW")].value}'
+k rollout status -n "$ns" daemonsets --timeout="${patience}s" >/dev/null
+for n in n1 n2 n3; do until_ok shows "$n.*Online" linstor node list; done
