@@ -139,7 +139,7 @@ func (z *ZFS) send(c run.Cmd) run.Result {
 	case o.has("i") && (base == nil || parent(base.name) != parent(snap.name)):
 		return fail(1, "cannot send '%s': not an earlier snapshot from the same fs", snap.name)
 	case o.has("n"):
-		return ok(fmt.Sprintf("full\t%s\t%d\nsize\t%[2]d\n", snap.name, markBytes))
+		return ok("%s", fmt.Sprintf("full\t%s\t%d\nsize\t%[2]d\n", snap.name, markBytes))
 	}
 	if base != nil && maps.Equal(base.content.all(), snap.content.all()) {
 		return run.Result{Stdout: zfsstream.Encode(true)}
