@@ -52,10 +52,10 @@ func measureStore(b *testing.B, open all.Opener, dir, dataDir, dbKeys string) {
 	}
 	empty := bytesIn(dataDir)
 	fillStore(b.Context(), db, 10_000, 3)
+	b.ReportMetric(float64(bytesIn(dataDir)-empty)/1e6, "MB-on-disk")
 	if err := db.Close(); err != nil {
 		b.Fatal(err)
 	}
-	b.ReportMetric(float64(bytesIn(dataDir)-empty)/1e6, "MB-on-disk")
 	c := (&bench{bin: "../../bin"}).controller(dir, filepath.Join(dir, "holdfast.db"), "rsc09999", dbKeys)
 	defer c.stop()
 	commits, took := c.changes(300, 1)
