@@ -77,8 +77,11 @@ func run(st daemon.Streams, args []string) int {
 		alive = daemon.Always
 	}
 	return daemon.Run(log, daemon.Systemd(log, alive), func(ctx context.Context, ready func(string)) error {
-		cfg.Ready = ready
-		controller.CollectSeldom()
+		started := controller.CollectAfterStart()
+		cfg.Ready = func(address string) {
+			started()
+			ready(address)
+		}
 		return (&pausable{settings: c, reload: func() (*conf.Controller, error) { return load(args) }, cfg: cfg}).run(ctx)
 	})
 }

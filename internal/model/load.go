@@ -46,6 +46,7 @@ func Load(rev uint64, each func(yield func(kind, key string, data []byte) bool))
 	})
 	out.step(readers, waiting, read)
 	out.step(nil, nil, waiting)
+	out.World.buildIndexes()
 	return out
 }
 

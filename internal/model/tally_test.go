@@ -71,11 +71,12 @@ func changeReplicas(t *rapid.T, tx *Tx) {
 func recount(t *rapid.T, w *World) {
 	fresh := NewWorld()
 	for d := range w.Definitions.All {
-		fresh.putDefinition(d)
+		fresh.loadDefinition(d)
 	}
 	for r := range w.Resources.All {
-		fresh.putResource(r)
+		fresh.loadResource(r)
 	}
+	fresh.buildIndexes()
 	for s := range w.ResourceStatus.All {
 		fresh.putResourceStatus(s)
 	}

@@ -44,10 +44,12 @@ func (b *bench) grown(definitions int) {
 		}
 		return more
 	}
-	before := rss(c.pid)
+	peak := memory(c.pid, "VmHWM")
+	before := c.rest()
 	replicas := fmt.Sprintf("%d 000 resources: ", definitions*3/1000)
 	b.add(replicas+"start", "< "+limit(time.Second, 3*time.Second).String(), c.took.Round(time.Millisecond).String(), c.took < limit(time.Second, 3*time.Second))
-	b.add("  resident memory then", "< 600 MB", fmt.Sprintf("%d MB", before/1000), before < 600_000)
+	b.add("  most resident memory until then", "< 600 MB", fmt.Sprintf("%d MB", peak/1000), peak < 600_000)
+	b.add("  resident memory at rest", "< 600 MB", fmt.Sprintf("%d MB", before/1000), before < 600_000)
 	for _, m := range []struct {
 		what, query string
 		limit       time.Duration
@@ -58,7 +60,7 @@ func (b *bench) grown(definitions int) {
 		{"all", "", limit(500*time.Millisecond, 5*time.Second)},
 	} {
 		var took []time.Duration
-		for range b.runs {
+		for began := time.Now(); len(took) < b.runs || time.Since(began) < time.Second/4; {
 			t := time.Now()
 			resp, err := http.Get(c.url + "/v1/view/resources" + m.query)
 			if err == nil {
@@ -72,11 +74,28 @@ func (b *bench) grown(definitions int) {
 		}
 		b.add("  "+m.what, "< "+m.limit.String(), median(took).Round(time.Millisecond/100).String(), median(took) < m.limit)
 	}
-	more := rss(c.pid) - before
-	b.add("  memory more than at the start", "< 50 MB", fmt.Sprintf("%d MB", more/1000), more < 50_000)
-	b.add("  resident memory after the lists", "< 600 MB", fmt.Sprintf("%d MB", (before+more)/1000), before+more < 600_000)
+	more := memory(c.pid, "VmHWM") - before
+	if small {
+		// A small heap is collected seldom on purpose, see controller.CollectSeldom.
+		b.add("  most resident memory during the lists", "< 300 MB", fmt.Sprintf("%d MB", (before+more)/1000), before+more < 300_000)
+	} else {
+		b.add("  most memory during the lists, above that at rest", "< 50 MB", fmt.Sprintf("%d MB", more/1000), more < 50_000)
+	}
 	rate, _ := c.changes(5000, 32)
 	b.add("  changes, 32 in flight", "≥ 1000/s", fmt.Sprintf("%.0f/s", rate), rate >= 1000)
+}
+
+// rest waits until the controller has returned the memory of its start, and gives its resident
+// memory in kB. The kernel counts the peak anew from there.
+func (c started) rest() int64 {
+	now := rss(c.pid)
+	for before := 2 * now; now < before; before, now = now, rss(c.pid) {
+		time.Sleep(2 * time.Second)
+	}
+	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", c.pid), []byte("5"), 0); err != nil {
+		fatal{}.Fatalf("reset the peak of resident memory: %v", err)
+	}
+	return now
 }
 
 // changes sets a property of the first definitions, and gives the changes in a second and how long each took.

@@ -93,13 +93,16 @@ func (b *bench) daemon(name string, args ...string) (*exec.Cmd, func()) {
 	}
 }
 
-func rss(pid int) int64 {
+func rss(pid int) int64 { return memory(pid, "VmRSS") }
+
+// memory is a figure of /proc/PID/status, in kB.
+func memory(pid int, field string) int64 {
 	data, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
 	if err != nil {
 		return 0
 	}
 	for line := range strings.SplitSeq(string(data), "\n") {
-		if v, ok := strings.CutPrefix(line, "VmRSS:"); ok {
+		if v, ok := strings.CutPrefix(line, field+":"); ok {
 			n, _ := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(v), " kB"), 10, 64)
 			return n
 		}

@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 )
 
 const (
@@ -14,10 +15,12 @@ const (
 	// cluster leaves behind in a burst of calls fits into it; the runtime collects an idle
 	// heap by itself and returns the memory.
 	heapFloorBytes = 192 << 20
-	// mostGarbageBytes is what a very large heap may grow by, unless that is less than
-	// leastPercent: lists of all objects would take gigabytes before they are collected.
-	mostGarbageBytes = 192 << 20
-	leastPercent     = 50
+	// Beyond heapCeilingBytes a heap grows by leastPercent alone: lists of all objects would
+	// take gigabytes before they are collected.
+	heapCeilingBytes = 288 << 20
+	leastPercent     = 12
+	// loadingPercent is the growth while the state is loaded.
+	loadingPercent = 80
 )
 
 // CollectSeldom lets the heap grow before it is collected, for memory is cheaper here than
@@ -28,13 +31,21 @@ func CollectSeldom() {
 	afterCollection(CollectSeldom)
 }
 
+// CollectAfterStart is CollectSeldom for a process that has yet to load its state. Most of what
+// loading allocates stays, so that collecting meanwhile costs time and gains little. The process
+// calls started once it answers.
+func CollectAfterStart() (started func()) {
+	debug.SetGCPercent(loadingPercent)
+	return sync.OnceFunc(CollectSeldom)
+}
+
 // heapPercent is the growth in percent that takes a heap of live bytes to the floor, or
 // further where it is large.
 func heapPercent(live uint64) int {
 	// The runtime takes any smaller heap for one of that size.
 	const smallest = 4 << 20
 	live = max(live, smallest)
-	growth := min(growthPercent, max(leastPercent, int(100*mostGarbageBytes/live)))
+	growth := min(growthPercent, max(leastPercent, int(100*heapCeilingBytes/live)-100))
 	return max(growth, int(100*heapFloorBytes/live)-100)
 }
 

@@ -13,8 +13,8 @@ func TestHeapPercent(t *testing.T) {
 		32 << 20:  5 * 100,
 		48 << 20:  growthPercent,
 		64 << 20:  growthPercent,
-		128 << 20: 150,
-		192 << 20: 100,
+		128 << 20: 125,
+		192 << 20: 50,
 		1 << 40:   leastPercent,
 		1<<64 - 1: leastPercent,
 	} {

@@ -3,7 +3,6 @@ package sqlite
 import (
 	"context"
 	"database/sql/driver"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -77,7 +76,7 @@ func (c *content) scan(ctx context.Context, dc any) error {
 	if err != nil {
 		return err
 	}
-	// Checking takes as long as reading, so another goroutine does it.
+	// A second goroutine checks the rows meanwhile.
 	read := make(chan []row, 4)
 	checked := make(chan struct{})
 	go func() {
@@ -132,7 +131,8 @@ func (c *content) add(s *summer, row []driver.Value) {
 		where: [2]any{row[0], row[1]}})
 }
 
-// check says what is wrong with a row, "" if nothing is.
+// check says what is wrong with a row, "" if nothing is. Data whose checksum matches is JSON,
+// for nothing else is written.
 func check(s *summer, row []driver.Value) (store.Record, int64, string) {
 	kind, ok1 := row[0].(string)
 	key, ok2 := row[1].(string)
@@ -145,8 +145,6 @@ func check(s *summer, row []driver.Value) (store.Record, int64, string) {
 		return r, sum, "a column of the row has the wrong type"
 	case s.object(kind, key, r.Rev, data) != sum:
 		return r, sum, "the checksum of the row does not match its content"
-	case !json.Valid(data):
-		return r, sum, "the data of the row is not JSON"
 	}
 	return r, sum, ""
 }
