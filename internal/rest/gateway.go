@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
@@ -124,7 +125,7 @@ func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt object.
 	if creates {
 		status = http.StatusBadRequest
 	}
-	rcs, err := s.commit(r, rt, req)
+	rcs, made, err := s.commitTarget(r, rt, req, id)
 	if err != nil {
 		s.failTarget(w, r, err, status)
 		return
@@ -133,7 +134,7 @@ func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt object.
 		err = s.cfg.Targets.Settle(ctx, kindOf(rt), id)
 	}
 	if err != nil {
-		if creates {
+		if creates && made {
 			// The caller may have gone; what has come to nothing is taken back all the same.
 			undo, end := context.WithTimeout(context.WithoutCancel(r.Context()), undoLimit)
 			defer end()
@@ -148,6 +149,19 @@ func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt object.
 		return
 	}
 	s.answerTarget(w, rt, req, id)
+}
+
+// commitTarget stores a change, and tells whether the target was missing until this very change.
+func (s *Server) commitTarget(r *http.Request, rt object.Route, req *object.Request, id string) (rcs []v1.ApiCallRc, made bool, err error) {
+	var missing atomic.Bool
+	write, kind := rt.Write, string(kindOf(rt))
+	rt.Write = func(tx *model.Tx, req *object.Request) ([]v1.ApiCallRc, error) {
+		_, exists := tx.Targets.Get(kind, id)
+		missing.Store(!exists)
+		return write(tx, req)
+	}
+	rcs, err = s.commit(r, rt, req)
+	return rcs, missing.Load(), err
 }
 
 // checkTarget has the nodes judge a change before it is stored.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/access"
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/object/target"
 	"github.com/holdfast-storage/holdfast/internal/resource/quota"
 )
 
@@ -55,7 +56,7 @@ func (s *Server) groups(r *http.Request) []string {
 
 // mayChange looks at what a change has led to: whatever a request names, its caller may
 // touch only what is in the caller's resource groups, before and after, and nobody goes beyond
-// the quota of a group.
+// the quota of a group or undermines a target.
 func mayChange(r *http.Request, tx *model.Tx) error {
 	var groups []string
 	for _, name := range tx.Touched().Definitions {
@@ -66,6 +67,9 @@ func mayChange(r *http.Request, tx *model.Tx) error {
 		}
 	}
 	if err := access.Judge(caller(r), r.Pattern, groups...); err != nil {
+		return err
+	}
+	if err := target.Guard(tx); err != nil {
 		return err
 	}
 	return quota.Check(tx)

@@ -29,6 +29,8 @@ type Services struct {
 	refuses map[string]bool
 	// enabled are units that systemd starts itself.
 	enabled map[string]bool
+	// grown are the file systems that were told to grow, in order.
+	grown []string
 }
 
 // agentFolder is where OCF resource agents are.
@@ -38,6 +40,12 @@ const agentFolder = "/usr/lib/ocf/resource.d/heartbeat/"
 func NewServices(m *Machine, where *Whereabouts) *Services {
 	s := &Services{m: m, where: where, runs: map[string]map[string]string{}, refuses: map[string]bool{}, enabled: map[string]bool{}}
 	m.Register("systemctl", s.systemctl)
+	for _, tool := range []string{"resize2fs", "xfs_growfs"} {
+		m.Register(tool, func(_ *Machine, c run.Cmd) run.Result {
+			s.grown = append(s.grown, c.Argv[len(c.Argv)-1])
+			return ok("")
+		})
+	}
 	// The only user of the machine, with a group of that name, is root.
 	m.Register("id", func(*Machine, run.Cmd) run.Result { return ok("0\n") })
 	m.Register("getent", func(*Machine, run.Cmd) run.Result { return ok("root:x:0:\n") })
@@ -75,6 +83,12 @@ func (s *Services) Running() (out []string) {
 // Params are the parameters that a running agent was started with.
 func (s *Services) Params(name string) (out map[string]string) {
 	s.m.do(func() { out = maps.Clone(s.runs[name]) })
+	return out
+}
+
+// Grown lists the devices and mount points of the file systems that were told to grow since the last call.
+func (s *Services) Grown() (out []string) {
+	s.m.do(func() { out, s.grown = s.grown, nil })
 	return out
 }
 

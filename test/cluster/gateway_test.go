@@ -179,6 +179,48 @@ func TestNFSTarget(t *testing.T) {
 				t.Errorf("%s is started with %q, want %q", name, got, want)
 			}
 		}
+		c.services[node].Grown()
+		c.mustTarget("PUT", "nfs/files/2", `{"size_kib":2097152}`)
+		time.Sleep(3 * time.Minute) // simulated time
+		if grown := c.services[node].Grown(); len(grown) != 3 || grown[2] != "/srv/gateway-exports/files/b" {
+			t.Errorf("the file systems that were grown are %v, want each once", grown)
+		}
 		c.mustTarget("DELETE", "nfs/files", "")
+	})
+}
+
+// TestTargetIsGuarded: no call undermines a target, a target that nobody serves says so, and repeating
+// its creation never takes it back.
+func TestTargetIsGuarded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := gatewayCluster(t)
+		defer c.end()
+		body := `{"iqn":"` + diskTarget + `","service_ips":["10.0.0.99/24"],"resource_group":"three","volumes":[{"number":1,"size_kib":1048576}]}`
+		c.mustTarget("POST", "iscsi", body)
+		c.mustTarget("POST", "iscsi", body)
+		for _, s := range c.services {
+			s.Refuse("lu1_disk1", true)
+			s.Kill("lu1_disk1")
+		}
+		time.Sleep(2 * time.Minute) // simulated time
+		const path = "/api/v2/iscsi/" + diskTarget
+		for _, call := range [][4]string{
+			{"POST", "/api/v2/iscsi", body, "is not served"},
+			{"POST", "/api/v2/iscsi", strings.Replace(body, "1048576", "2097152", 1), "exists"},
+			{"PUT", "/v1/resource-definitions/disk1", `{"override_props":{"DrbdOptions/Resource/quorum":"off"}}`, "quorum off"},
+			{"PUT", "/v1/resource-groups/three", `{"override_props":{"DrbdOptions/Net/allow-two-primaries":"yes"}}`, "allow-two-primaries yes"},
+			{"DELETE", "/v1/resource-definitions/disk1/volume-definitions/1", `{}`, "belongs to a target"},
+			{"PUT", path, `{"service_ips":["10.0.0.255/24"]}`, "no usable address"},
+			{"PUT", path, `{"service_ips":["10.0.0.0/24"]}`, "no usable address"},
+			{"PUT", path, `{"service_ips":["10.0.0.99/1"]}`, "no usable address"},
+			{"PUT", path, `{"username":"u","password":"NULL12345678"}`, "field 'password'"},
+		} {
+			if status, text := c.Call(call[0], call[1], json.RawMessage(call[2])); status < http.StatusBadRequest || !strings.Contains(string(text), call[3]) {
+				t.Errorf("%v answers %d: %s", call, status, text)
+			}
+		}
+		if got := c.mustTarget("GET", "iscsi/"+diskTarget, "").Status; len(got.Problems) == 0 {
+			t.Errorf("the target that nobody serves is %+v", got)
+		}
 	})
 }

@@ -58,11 +58,13 @@ func (c *tended) write(node, text string) {
 }
 
 // tend starts the promoter of a node's satellite.
-func (c *tended) tend(node string) {
+func (c *tended) tend(node string) { c.tendOn(node, c.Node(node).Machine.Process()) }
+
+func (c *tended) tendOn(node string, host run.Host) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		tend.Run(ctx, tend.Config{Host: c.Node(node).Machine.Process(), Log: slog.New(slog.DiscardHandler),
+		tend.Run(ctx, tend.Config{Host: host, Log: slog.New(slog.DiscardHandler),
 			Node: func(context.Context) string { return node }, Held: func(string) bool { return true }})
 	})
 	c.stops[node] = func() { cancel(); wg.Wait() }

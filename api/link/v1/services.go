@@ -36,6 +36,9 @@ type ServiceFindings struct {
 type ServiceFile struct {
 	Path string `json:"path"`
 	Text string `json:"text"`
+	// ExportedKiB is the size of the volumes whose file systems the target exports. The node that
+	// serves the target grows them when it changes; 0 leaves them alone.
+	ExportedKiB int64 `json:"exported_kib,omitempty"`
 }
 
 // ServicesAnswer tells what the node could not do.

@@ -246,18 +246,30 @@ func (p protocol) remove() *cli.Command {
 	return &cli.Command{
 		Name: "delete", Aliases: []string{"d"}, Short: "Deletes targets with all their data.",
 		Args: func(s *args.Spec) {
-			s.Flag("-f,--force", "also while clients are connected")
+			s.Flag("-f,--force", "do not ask")
+			s.Flag("--disconnect", "also while clients are connected")
 			p.ids(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return p.each(ctx, c, "deleted", func(g *client.GatewayService, id string, o ...client.Option) (*client.Reply, error) {
-				if c.V.Bool("force") {
+				if !c.V.Bool("force") && !c.G.Curl && !c.G.DryRun && !agreed(c, id) {
+					return nil, cli.Exitf(cli.ExitUnknown, "Error: target '%s' was not deleted; answer y, or give --force", id)
+				}
+				if c.V.Bool("disconnect") {
 					o = append(o, client.Query("force", "true"))
 				}
 				return g.Delete(ctx, p.kind, id, o...)
 			})
 		},
 	}
+}
+
+// agreed asks whether a target is to be deleted. No answer means no.
+func agreed(c *cli.Call, id string) bool {
+	fmt.Fprintf(c.Env.Err, "Delete target '%s' with all its data? [y/N] ", id)
+	var answer string
+	_, _ = fmt.Fscanln(c.Env.In, &answer)
+	return strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes")
 }
 
 type step func(*client.GatewayService, context.Context, client.GatewayProtocol, string, ...client.Option) (*client.Reply, error)

@@ -60,7 +60,7 @@ func (k *Keeper) Check(ctx context.Context, next *model.World, kind model.Target
 		case t.Deleting != nil && len(found.Clients) > 0:
 			return fault.New(v1.FailInUse, "The %s is in use.", target.Inline(kind, id)).
 				Because("clients are connected from %s", strings.Join(found.Clients, ", ")).
-				Fix("Disconnect the clients, or cut them off: stop the target first, or delete it with --force.")
+				Fix("Disconnect the clients, or cut them off: stop the target first, or delete it with --disconnect (?force=true).")
 		case len(found.InUse) > 0:
 			return fault.New(v1.FailInvalidRequest, "The service address %s is in use.", found.InUse[0]).
 				Because("node '%s' gets an answer from a host with this address", name).Fix("Give an address that no host has.")

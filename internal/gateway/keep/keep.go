@@ -133,7 +133,7 @@ func request(w *model.World, name string) (req wire.ServicesRequest) {
 		case gone:
 			req.Gone = append(req.Gone, gateway.Path(t))
 		case text != "":
-			req.Files = append(req.Files, wire.ServiceFile{Path: gateway.Path(t), Text: text})
+			req.Files = append(req.Files, wire.ServiceFile{Path: gateway.Path(t), Text: text, ExportedKiB: target.ExportedKiB(w, t)})
 		}
 	}
 	return req
@@ -240,7 +240,7 @@ func (k *Keeper) released(w *model.World, t *model.Target) bool {
 func (k *Keeper) Problems(t *model.Target) map[string]string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	out := map[string]string{}
+	out := target.Unserved(k.cfg.Engine.World(), t)
 	for name, n := range k.nodes {
 		path := gateway.Path(t)
 		_, placed := k.cfg.Engine.World().Resources.Get(t.Definition, name)

@@ -29,7 +29,7 @@ var (
 )
 
 func invalid(field, why, fix string, args ...any) error {
-	return fault.New(v1.FailInvalidRequest, "The target cannot be like this.").Because("field '%s': %s", field, why).Fix(fix, args...)
+	return fault.New(v1.FailInvalidRequest, "The target cannot be like this.").Because("field '%s': %s", field, why).Fix(fix, args...).WithStatus(400)
 }
 
 // identify gives a target's name, and that of its resource.
@@ -40,7 +40,7 @@ func (p protocol) identify(in *v1.GatewayTarget) (id, resource string, err error
 		if m := iqnShape.FindStringSubmatch(id); m != nil {
 			resource = m[1]
 		}
-		if resource == "" {
+		if resource == "" || len(id) > longestName {
 			return "", "", invalid("iqn", fmt.Sprintf("'%s' is no usable IQN", id), "Write it like iqn.2026-01.com.example:disk1, with lower case letters, digits and dashes.")
 		}
 	case model.TargetNVMe:
@@ -48,7 +48,7 @@ func (p protocol) identify(in *v1.GatewayTarget) (id, resource string, err error
 		if m := nqnShape.FindStringSubmatch(id); m != nil {
 			resource = m[1]
 		}
-		if resource == "" {
+		if resource == "" || len(id) > longestName {
 			return "", "", invalid("nqn", fmt.Sprintf("'%s' is no usable NQN", id), "Write it as VENDOR:nvme:NAME, such as example:nvme:disk1.")
 		}
 	default:
@@ -92,16 +92,37 @@ func (p protocol) fill(w *model.World, t *model.Target, in *v1.GatewayTarget) er
 	if err := p.clients(t, in); err != nil {
 		return err
 	}
-	t.Username, t.Password = in.Username, in.Password
-	if (in.Username == "") != (in.Password == "") {
+	if err := credentials(t, in); err != nil {
+		return err
+	}
+	return p.implementation(w, t, in.Implementation)
+}
+
+// Lengths in bytes that the kernel's targets take.
+const (
+	longestName   = 223
+	longestSecret = 255
+)
+
+// credentials takes a new CHAP user and password over. What the target has already stays unchecked: it
+// may come from LINSTOR Gateway.
+func credentials(t *model.Target, in *v1.GatewayTarget) error {
+	if in.Username == t.Username && in.Password == t.Password {
+		return nil
+	}
+	if in.Username == "" || in.Password == "" {
 		return invalid("password", "a user name and a password belong together", "Give both, or none.")
 	}
 	for field, text := range map[string]string{"username": in.Username, "password": in.Password} {
-		if text != "" && !secretShape.MatchString(text) {
+		switch {
+		case !secretShape.MatchString(text):
 			return invalid(field, "it has characters that target software misreads, or begins with a dash", "Use letters, digits and . _ : @ %% + = , / ^ -")
+		case len(text) > longestSecret, strings.HasPrefix(text, "NULL"):
+			return invalid(field, "the kernel would not take it", "Use at most %d characters that do not begin with NULL.", longestSecret)
 		}
 	}
-	return p.implementation(w, t, in.Implementation)
+	t.Username, t.Password = in.Username, in.Password
+	return nil
 }
 
 // foreign refuses fields that belong to another protocol: they would have no effect.
@@ -124,10 +145,23 @@ func (p protocol) foreign(in *v1.GatewayTarget) error {
 	return nil
 }
 
+// shortestPrefix is the largest network that a service address may make the node route directly.
+const shortestPrefix = 8
+
+// ofHost tells whether a host can have an address: not that of the network itself, nor its broadcast.
+func ofHost(p netip.Prefix) bool {
+	a := p.Addr()
+	if !a.IsGlobalUnicast() && !a.IsLinkLocalUnicast() || a.Is4In6() || p.Bits() < shortestPrefix {
+		return false
+	}
+	pointToPoint := a.BitLen()-p.Bits() <= 1
+	return pointToPoint || a != p.Masked().Addr() && (a.Is6() || p.Contains(a.Next()))
+}
+
 // free checks an address that is to move with a target: it must belong to nobody else.
 func free(w *model.World, t *model.Target, field, text string) (string, error) {
 	prefix, err := netip.ParsePrefix(strings.TrimSpace(text))
-	if err != nil || prefix.Addr().IsUnspecified() || prefix.Addr().IsMulticast() || prefix.Addr().IsLoopback() {
+	if err != nil || !ofHost(prefix) {
 		return "", invalid(field, fmt.Sprintf("'%s' is no usable address", text), "Write an address with the length of its prefix, such as 10.0.0.99/24.")
 	}
 	for n := range w.Nodes.All {
@@ -153,7 +187,7 @@ func free(w *model.World, t *model.Target, field, text string) (string, error) {
 func (p protocol) clients(t *model.Target, in *v1.GatewayTarget) error {
 	t.Allowed = nil
 	for _, i := range in.AllowedInitiators {
-		if !initiatorShape.MatchString(i) {
+		if !initiatorShape.MatchString(i) || len(i) > longestName {
 			return invalid("allowed_initiators", fmt.Sprintf("'%s' is no name of an initiator", i), "See /etc/iscsi/initiatorname.iscsi on the client.")
 		}
 		t.Allowed = append(t.Allowed, i)

@@ -17,12 +17,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/resource/placement"
 )
 
-// create makes a target with its resource.
+// create makes a target with its resource. A repeated call changes nothing, and has no entries.
 func (p protocol) create(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.GatewayTarget)
 	id, resource, err := p.identify(in)
 	if err != nil {
 		return nil, err
+	}
+	if t, ok := tx.Targets.Get(string(p.kind), id); ok && t.Deleting == nil && p.repeats(tx.World, t, in) {
+		return nil, nil
 	}
 	if err := p.unused(tx.World, id); err != nil {
 		return nil, err
@@ -85,6 +88,22 @@ func set(w *model.World, group, key string) bool {
 		return true
 	}
 	return w.Props()[key] != ""
+}
+
+// repeats tells whether a request asks for just the target that exists.
+func (p protocol) repeats(w *model.World, t *model.Target, in *v1.GatewayTarget) bool {
+	asked, has := &model.Target{Kind: t.Kind, ID: t.ID}, Show(w, t)
+	if p.fill(w, asked, in) != nil || !slices.Equal(asked.Addresses, t.Addresses) || !slices.Equal(asked.Allowed, t.Allowed) {
+		return false
+	}
+	if asked.Username != t.Username || asked.Password != t.Password || asked.Implementation != t.Implementation || in.GrossSize != has.GrossSize ||
+		model.Key(cmp.Or(in.ResourceGroup, model.DefaultGroup)) != model.Key(has.ResourceGroup) {
+		return false
+	}
+	private := func(v v1.GatewayVolume) bool { return v.Number == 0 }
+	return slices.EqualFunc(slices.DeleteFunc(slices.Clone(in.Volumes), private), slices.DeleteFunc(has.Volumes, private), func(a, b v1.GatewayVolume) bool {
+		return p.exported(asked, &a) == nil && a.Number == b.Number && a.SizeKiB == b.SizeKiB && a.FileSystem == b.FileSystem && a.ExportPath == b.ExportPath
+	})
 }
 
 // unused refuses a name that is taken.

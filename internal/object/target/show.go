@@ -90,6 +90,37 @@ func Active(w *model.World, t *model.Target) string {
 	return last
 }
 
+// Unserved says by node why a started target is not known to be served; it is empty where an online
+// node uses the resource.
+func Unserved(w *model.World, t *model.Target) map[string]string {
+	out := map[string]string{}
+	if on := Active(w, t); !t.Serves() || on != "" && show.Online(w, on) {
+		return out
+	}
+	for r := range w.Resources.Under(t.Definition) {
+		out[r.Node] = "no node is known to serve it; that needs quorum, good data and services that start: see 'holdfast doctor' and the satellite's log"
+		if !show.Online(w, r.Node) {
+			out[r.Node] = "the satellite does not answer; see 'node list'"
+		}
+	}
+	return out
+}
+
+// ExportedKiB is the size of all volumes of an NFS target; 0 for a block target, and while a volume grows.
+func ExportedKiB(w *model.World, t *model.Target) (sum int64) {
+	d, ok := w.Definitions.Get(t.Definition)
+	if !ok || t.Kind != model.TargetNFS {
+		return 0
+	}
+	for _, v := range d.Volumes {
+		if v.Resize != nil {
+			return 0
+		}
+		sum += v.SizeKiB
+	}
+	return sum
+}
+
 func volumeState(w *model.World, t *model.Target, number int) string {
 	good, bad, known := 0, 0, false
 	for r := range w.Resources.Under(t.Definition) {
@@ -98,8 +129,9 @@ func volumeState(w *model.World, t *model.Target, number int) string {
 		}
 		st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 		vs, told := st.Volume(number)
-		known = known || ok && told
-		if vs.DiskState == drbd.DiskUpToDate {
+		online := show.Online(w, r.Node)
+		known = known || ok && told && online
+		if online && vs.DiskState == drbd.DiskUpToDate {
 			good++
 		} else {
 			bad++

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/promote"
@@ -36,9 +37,19 @@ const (
 // where no software is named.
 func others() []string { return []string{"ietadm", "tgtadm", "tcm_node"} }
 
+// understood tells whether the package knows all parameters of an agent, and needs none of the agent's
+// defaults. An ignored parameter could open a unit to all initiators.
+func understood(a *promote.Agent) bool {
+	known, needed := []string{"implementation", "iqn", "portals", "incoming_username", "incoming_password", "allowed_initiators"}, "portals"
+	if a.Type == unitAgent {
+		known, needed = []string{"implementation", "target_iqn", "lun", "path", "scsi_sn", "product_id"}, "scsi_sn"
+	}
+	return a.Param(needed) != "" && !slices.ContainsFunc(a.Params, func(p promote.Param) bool { return p.Value != "" && !slices.Contains(known, p.Name) })
+}
+
 // Does tells whether the package does the work of an agent on this host.
 func Does(ctx context.Context, h run.Host, a *promote.Agent) (bool, error) {
-	if a == nil || a.Vendor != "heartbeat" || a.Type != targetAgent && a.Type != unitAgent {
+	if a == nil || a.Vendor != "heartbeat" || a.Type != targetAgent && a.Type != unitAgent || !understood(a) {
 		return false, nil
 	}
 	switch a.Param("implementation") {

@@ -120,3 +120,15 @@ func TestOtherSoftware(t *testing.T) {
 		t.Error("lio-t was chosen, and is not done here")
 	}
 }
+
+func TestUnknownParametersAreLeftToTheAgent(t *testing.T) {
+	serial := promote.Param{Name: "scsi_sn", Value: "0a"}
+	for _, c := range []struct {
+		params []promote.Param
+		does   bool
+	}{{[]promote.Param{serial}, true}, {nil, false}, {[]promote.Param{serial, {Name: "allowed_initiators", Value: "iqn.a"}}, false}} {
+		if does, err := Does(t.Context(), newConfigfs(), &promote.Agent{Vendor: "heartbeat", Type: unitAgent, Params: c.params}); does != c.does || err != nil {
+			t.Errorf("%v: %v, %v", c.params, does, err)
+		}
+	}
+}

@@ -68,6 +68,9 @@ func (p Placer) look(ctx context.Context, f link.ServiceFile, here map[string]st
 				return err
 			}
 		}
+		if err := p.grow(ctx, f, s); err != nil {
+			return err
+		}
 	}
 	return nil
 }

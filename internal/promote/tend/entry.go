@@ -110,6 +110,9 @@ func act(ctx context.Context, h run.Host, e promote.Entry, resource string, do v
 		}
 	}
 	_, err = run.Must(ctx, h, command(e, resource, do))
+	if err == nil && do == stop && e.Agent != nil && e.Agent.Type == "nfsserver" {
+		return endThreads(ctx, h)
+	}
 	return err
 }
 

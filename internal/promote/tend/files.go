@@ -40,6 +40,17 @@ type parsed struct {
 	file snippet.File
 }
 
+// assume takes started services for what their files said before, which counts where a file is
+// unusable by now.
+func (f *files) assume(started []promote.Service) {
+	f.seen = map[string]parsed{}
+	for _, s := range started {
+		p := f.seen[s.Path]
+		p.file.Services = append(p.file.Services, s)
+		f.seen[s.Path] = p
+	}
+}
+
 // services are what all files ask for, by resource.
 func (f *files) services(ctx context.Context) (map[string]promote.Service, error) {
 	seen := map[string]parsed{}
@@ -108,8 +119,8 @@ func (f *files) read(ctx context.Context, name string) (parsed, error) {
 	if err != nil {
 		return parsed{}, fmt.Errorf("read %s: %w", name, err)
 	}
-	old, known := f.seen[name]
-	if known && bytes.Equal(old.text, text) {
+	old := f.seen[name]
+	if old.text != nil && bytes.Equal(old.text, text) {
 		return old, nil
 	}
 	p := parsed{text: text}

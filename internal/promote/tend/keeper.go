@@ -31,9 +31,9 @@ type keeper struct {
 	node   func(context.Context) string
 	// held tells whether the satellite itself brings the resource up.
 	held func(resource string) bool
-	// inherits tells that the keeper of the former configuration has promoted the resource: it is ours
-	// even where no entry runs.
-	inherits bool
+	// inherited is the configuration with which a former keeper or run of the satellite has started
+	// services; nil once they are stopped or resumed.
+	inherited *promote.Service
 	// wake holds a token while there may be news.
 	wake chan struct{}
 	// ended gets the outcome of the start or stop that is under way, which cancel breaks off.
@@ -41,6 +41,11 @@ type keeper struct {
 	cancel context.CancelFunc
 	// asked is when the services were last asked whether they run.
 	asked time.Time
+	// monitored gets the answer while they are being asked, which endMonitor breaks off; dead is the
+	// service that the answer has named.
+	monitored  chan string
+	endMonitor context.CancelFunc
+	dead       string
 }
 
 func (k *keeper) news() {
@@ -70,9 +75,11 @@ func (k *keeper) turn(ctx context.Context) time.Duration {
 		}
 		return retry
 	}
-	inherits := k.inherits
-	k.inherits = false
-	if k.state.Phase == promote.Standby && seen.Primary && (inherits || seen.Barred == "" && k.left(ctx)) {
+	inherits := k.inherited != nil
+	if inherits && !k.inherit(ctx, seen) {
+		return 0
+	}
+	if inherits || k.state.Phase == promote.Standby && seen.Primary && seen.Barred == "" && k.unrecorded(ctx) {
 		k.state = promote.Resume(seen)
 		k.begin(ctx, true)
 		return monitorEvery
@@ -85,26 +92,12 @@ func (k *keeper) turn(ctx context.Context) time.Duration {
 		k.hold(ctx, promote.Thaw) // systemd does not stop what is frozen
 	}
 	k.state = next
+	k.monitor(ctx)
 	k.act(ctx, do)
 	if k.state.Phase == promote.Waiting {
 		return time.Until(k.state.Due(k.cfg, seen))
 	}
 	return monitorEvery
-}
-
-// left tells whether an earlier run of the satellite has left services running. Those that
-// belong to a target of drbd-reactor are systemd's to start and stop.
-func (k *keeper) left(ctx context.Context) bool {
-	target := "drbd-services@" + k.cfg.Resource + ".target"
-	foreign, err := Runs(ctx, k.host, promote.Entry{Unit: target}, k.cfg.Resource)
-	if foreign {
-		k.log.Warn("services were started by drbd-reactor, which does not run any more; stop its target so that they can be tended", "target", target)
-	}
-	if foreign || err != nil && !run.NotInstalled(err) {
-		return false
-	}
-	running, err := k.anyRuns(ctx)
-	return running && err == nil
 }
 
 func (k *keeper) see(ctx context.Context) (promote.Seen, error) {
@@ -125,11 +118,23 @@ func (k *keeper) see(ctx context.Context) (promote.Seen, error) {
 			seen.Barred = "their file is gone"
 		}
 	}
-	if k.state.Phase == promote.Active && time.Since(k.asked) >= monitorEvery {
-		seen.Broken = k.broken(ctx)
-		k.asked = time.Now()
-	}
+	seen.Broken, k.dead = k.dead, ""
 	return seen, err
+}
+
+// monitor asks in the background whether the services run: an agent that hangs must not hide
+// the loss of quorum.
+func (k *keeper) monitor(ctx context.Context) {
+	switch {
+	case k.state.Phase != promote.Active && k.monitored != nil:
+		k.endMonitor()
+		k.monitored = nil
+	case k.state.Phase == promote.Active && k.monitored == nil && time.Since(k.asked) >= monitorEvery:
+		answer := make(chan string, 1)
+		ctx, k.endMonitor = context.WithCancel(ctx)
+		k.monitored = answer
+		go func() { answer <- k.broken(ctx) }()
+	}
 }
 
 // act does what was decided; starts and stops go on in the background.
@@ -166,9 +171,15 @@ func (k *keeper) wait(ctx context.Context, limit time.Duration) {
 	case <-t.C:
 	case <-k.wake:
 		rest(ctx, gather)
+	case k.dead = <-k.monitored:
+		k.endMonitor()
+		k.monitored, k.asked = nil, time.Now()
 	case o := <-k.ended:
 		k.cancel()
 		k.cancel = nil
+		if ctx.Err() != nil {
+			return // it was broken off, and the phase says what is left to do
+		}
 		k.asked = time.Now()
 		if k.state.Phase == promote.Stopping {
 			k.state = k.state.Stopped()
@@ -176,19 +187,4 @@ func (k *keeper) wait(ctx context.Context, limit time.Duration) {
 		}
 		k.state = k.state.Started(o, time.Now())
 	}
-}
-
-// leave stops the services for good, after run has ended.
-func (k *keeper) leave() {
-	switch k.state.Phase {
-	case promote.Standby, promote.Waiting, "":
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), exitLimit)
-	defer cancel()
-	k.log.Info("services leave this node", "why", "the satellite ends, or the file that asks for them is gone")
-	if k.state.Phase == promote.Frozen {
-		k.hold(ctx, promote.Thaw)
-	}
-	k.worker.stop(ctx)
 }

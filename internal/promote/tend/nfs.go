@@ -41,6 +41,17 @@ func hurry(ctx context.Context, h run.Host) error {
 	return nil
 }
 
+// endThreads ends the kernel's NFS server, whose clients' open files keep the exports from being
+// unmounted. Init scripts signal its threads, which newer kernels ignore.
+func endThreads(ctx context.Context, h run.Host) error {
+	threads, err := h.ReadFile(ctx, nfsdFolder+"threads")
+	if err != nil || strings.TrimSpace(string(threads)) == "0" {
+		return unlessMissing(err)
+	}
+	_, err = run.Must(ctx, h, run.Command("rpc.nfsd", "0"))
+	return err
+}
+
 // unlessMissing leaves it to an agent to say what the host lacks.
 func unlessMissing(err error) error {
 	if run.NotInstalled(err) {

@@ -9,7 +9,6 @@ package tend
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -59,11 +58,26 @@ type running struct {
 	*keeper
 	end  context.CancelFunc
 	over chan struct{}
+	task task
 }
+
+// task is what a keeper is there for. The keepers of a resource follow each other in the background,
+// so that a slow service delays no other resource.
+type task int
+
+const (
+	// remembering stands for an earlier run of the satellite, and does nothing.
+	remembering task = iota
+	// tending follows a file.
+	tending
+	// clearing deals with the services of a file that is gone.
+	clearing
+)
 
 // Run tends all services that the node's files ask for, until the context ends.
 func Run(ctx context.Context, cfg Config) {
 	t := &tender{cfg: cfg, files: files{host: cfg.Host, log: cfg.Log}, keepers: map[string]*running{}}
+	t.remember(ctx)
 	following := false
 	for ctx.Err() == nil {
 		if err := t.look(ctx); err != nil && ctx.Err() == nil {
@@ -77,6 +91,18 @@ func Run(ctx context.Context, cfg Config) {
 	}
 	t.endAll()
 	t.wg.Wait()
+}
+
+// remember takes up the services that an earlier run of the satellite has started.
+func (t *tender) remember(ctx context.Context) {
+	started, err := recorded(ctx, t.cfg.Host, t.cfg.Log)
+	if err != nil {
+		t.cfg.Log.Warn("what services were started is not known", "err", err)
+	}
+	t.files.assume(started)
+	for _, s := range started {
+		t.begin(ctx, s, remembering)
+	}
 }
 
 // look compares what the files ask for with what is tended.
@@ -115,63 +141,64 @@ func (t *tender) look(ctx context.Context) error {
 	t.mu.Unlock()
 	for name, k := range t.keepers {
 		switch now, still := wanted[name]; {
+		case !still && k.task != clearing:
+			t.begin(ctx, *k.cfg, clearing)
 		case !still:
-			t.finish(k, k.cfg.StopWhenGone)
-		case !reflect.DeepEqual(now, *k.cfg):
-			t.exchange(ctx, k, now)
+			t.drop(k)
+		case k.task != tending || !reflect.DeepEqual(now, *k.cfg):
+			t.begin(ctx, now, tending)
 		case changed:
 			k.news()
 		}
 	}
 	for name, s := range wanted {
 		if t.keepers[name] == nil {
-			t.begin(ctx, s, false)
+			t.begin(ctx, s, tending)
 		}
 	}
 	return nil
 }
 
-func (t *tender) begin(ctx context.Context, s promote.Service, inherits bool) {
+// begin starts a keeper in the place of the resource's former keeper.
+func (t *tender) begin(ctx context.Context, s promote.Service, do task) {
 	log := t.cfg.Log.With("resource", s.Resource)
-	k := &running{over: make(chan struct{}), keeper: &keeper{worker: worker{cfg: &s, host: t.cfg.Host, log: log}, state: promote.State{Phase: promote.Standby},
-		inherits: inherits, barred: t.barred, node: t.cfg.Node, held: t.cfg.Held, wake: make(chan struct{}, 1), ended: make(chan promote.Outcome, 1)}}
+	k := &running{over: make(chan struct{}), task: do, keeper: &keeper{worker: worker{cfg: &s, host: t.cfg.Host, log: log}, state: promote.State{Phase: promote.Standby},
+		barred: t.barred, node: t.cfg.Node, held: t.cfg.Held, wake: make(chan struct{}, 1), ended: make(chan promote.Outcome, 1)}}
 	ctx, k.end = context.WithCancel(ctx)
 	t.mu.Lock()
+	former := t.keepers[s.Resource]
 	t.keepers[s.Resource] = k
 	t.mu.Unlock()
 	t.wg.Go(func() {
 		defer close(k.over)
-		k.run(ctx)
+		defer k.end()
+		if former != nil {
+			former.end()
+			<-former.over
+			k.inherited = former.started()
+		}
+		switch {
+		case do == remembering:
+			k.inherited = &s
+		case do == tending:
+			k.run(ctx)
+		case s.StopWhenGone || former.state.Phase == promote.Stopping:
+			k.leave(ctx, "the file that asks for them is gone")
+		default:
+			k.forget(ctx)
+		}
 	})
 }
 
-// finish ends a keeper, and its services where that is wanted.
-func (t *tender) finish(k *running, stop bool) {
-	k.end()
-	<-k.over
-	if stop || k.state.Phase == promote.Stopping {
-		k.leave()
+// drop forgets a keeper that has ended.
+func (t *tender) drop(k *running) {
+	select {
+	case <-k.over:
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		delete(t.keepers, k.cfg.Resource)
+	default:
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.keepers, k.cfg.Resource)
-}
-
-// exchange goes on with a changed configuration. New entries are started beside the running entries.
-// A changed or removed entry is stopped after all entries behind it, which depend on it: a target
-// cannot change below its units, and clients have to be kept off meanwhile.
-func (t *tender) exchange(ctx context.Context, k *running, s promote.Service) {
-	t.finish(k, false)
-	serving := k.state.Phase == promote.Active || k.state.Phase == promote.Starting
-	first := slices.IndexFunc(k.cfg.Start, func(e promote.Entry) bool {
-		return !slices.ContainsFunc(s.Start, func(o promote.Entry) bool { return reflect.DeepEqual(e, o) })
-	})
-	if serving && first >= 0 {
-		stale := slices.Clone(k.cfg.Start[first:])
-		slices.Reverse(stale)
-		k.stopEntries(ctx, stale)
-	}
-	t.begin(ctx, s, serving || k.inherits)
 }
 
 // endAll ends when the satellite does. Services stay unless their file says otherwise or
@@ -185,8 +212,15 @@ func (t *tender) endAll() {
 	r, err := t.cfg.Host.Run(ctx, run.Command("systemctl", "is-system-running"))
 	down := err == nil && strings.TrimSpace(string(r.Stdout)) == "stopping"
 	var wg sync.WaitGroup
-	for _, k := range slices.Collect(maps.Values(t.keepers)) { // finish takes them out of the map
-		wg.Go(func() { t.finish(k, down || k.cfg.StopOnExit) })
+	for _, k := range t.keepers {
+		wg.Go(func() {
+			<-k.over
+			if down || k.cfg.StopOnExit || k.state.Phase == promote.Stopping || k.task == clearing && k.cfg.StopWhenGone {
+				ctx, cancel := context.WithTimeout(context.Background(), exitLimit)
+				defer cancel()
+				k.leave(ctx, "the satellite ends")
+			}
+		})
 	}
 	wg.Wait()
 }

@@ -24,8 +24,8 @@ type worker struct {
 // start promotes the resource and starts its services in order. Where they are resumed, what runs
 // already stays; else nothing can run yet, and clients wait: nobody is asked first.
 func (w worker) start(ctx context.Context, resumed bool) promote.Outcome {
-	if _, err := run.Must(ctx, w.host, run.Command("drbdsetup", "primary", w.cfg.Resource)); err != nil {
-		w.log.Info("another node may be faster: the resource was not promoted", "err", err)
+	w.record(ctx)
+	if !resumed && !w.promote(ctx) {
 		return promote.Refused
 	}
 	failed := false
@@ -48,6 +48,16 @@ func (w worker) start(ctx context.Context, resumed bool) promote.Outcome {
 	return promote.Done
 }
 
+// promote tells whether DRBD has made this node Primary.
+func (w worker) promote(ctx context.Context) bool {
+	_, err := run.Must(ctx, w.host, run.Command("drbdsetup", "primary", w.cfg.Resource))
+	if err != nil && ctx.Err() == nil {
+		w.log.Info("another node may be faster: the resource was not promoted", "err", err)
+		w.forget(ctx)
+	}
+	return err == nil
+}
+
 // startEntry starts an entry unless it runs: some agents interrupt their clients when they
 // are started again.
 func (w worker) startEntry(ctx context.Context, e promote.Entry, resumed bool) error {
@@ -67,7 +77,34 @@ func (w worker) stop(ctx context.Context) {
 	if len(w.cfg.Stop) > 0 {
 		entries = w.cfg.Stop
 	}
-	w.stopEntries(ctx, entries)
+	left := w.stopEntries(ctx, entries)
+	for round := 1; slices.ContainsFunc(left, outlivesDemotion) && ctx.Err() == nil; round++ {
+		if round == stopRounds {
+			w.giveUp(ctx)
+			break
+		}
+		rest(ctx, retry)
+		left = w.stopEntries(ctx, left)
+	}
+	w.release(ctx)
+	for len(left) > 0 && ctx.Err() == nil {
+		rest(ctx, retry)
+		left = w.stopEntries(ctx, left)
+	}
+	if ctx.Err() == nil {
+		w.forget(ctx)
+	}
+}
+
+// stopRounds is how often services are asked to stop before the node fences itself.
+const stopRounds = 3
+
+// outlivesDemotion tells whether an entry would be in the way of the next Primary, as an address is.
+// A mount only gets errors.
+func outlivesDemotion(e promote.Entry) bool { return e.Agent == nil || e.Agent.Type != "Filesystem" }
+
+// release demotes the resource, however long that takes.
+func (w worker) release(ctx context.Context) {
 	for failures := 0; ctx.Err() == nil; failures++ {
 		err := w.demote(ctx)
 		if err == nil || ctx.Err() != nil {
@@ -81,7 +118,8 @@ func (w worker) stop(ctx context.Context) {
 	}
 }
 
-func (w worker) stopEntries(ctx context.Context, entries []promote.Entry) {
+// stopEntries returns the entries that have failed to stop and are seen to run.
+func (w worker) stopEntries(ctx context.Context, entries []promote.Entry) (left []promote.Entry) {
 	for _, e := range entries {
 		if e.Script != "" && len(w.cfg.Stop) == 0 {
 			continue // a script that starts something is no way to stop it
@@ -91,10 +129,15 @@ func (w worker) stopEntries(ctx context.Context, entries []promote.Entry) {
 			w.log.Warn("service does not stop; trying once more", "err", err)
 			err = ask(ctx, w.host, e, w.cfg.Resource, stop)
 		}
-		if err != nil {
-			w.log.Error("service was not stopped", "err", err)
+		if err == nil {
+			continue
+		}
+		w.log.Error("service was not stopped", "err", err)
+		if on, _ := Runs(ctx, w.host, e, w.cfg.Resource); on && e.Script == "" {
+			left = append(left, e)
 		}
 	}
+	return left
 }
 
 func (w worker) demote(ctx context.Context) error {
@@ -151,6 +194,9 @@ func (w worker) hold(ctx context.Context, do promote.Do) {
 func (w worker) broken(ctx context.Context) string {
 	for _, e := range w.cfg.Start {
 		on, err := Runs(ctx, w.host, e, w.cfg.Resource)
+		if ctx.Err() != nil {
+			break
+		}
 		if err != nil {
 			// Nothing is known, so nothing is done.
 			w.log.Warn("service could not be asked", "err", err)

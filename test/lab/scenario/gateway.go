@@ -149,7 +149,7 @@ func survives(ctx context.Context, t *testing.T, l *vm.Lab, a access) {
 		script(ctx, t, client, awaitPort("10.77.1.99", a.port))
 	})
 	t.Log(script(ctx, t, client, endLoad+verifySums+a.detach))
-	c.client(ctx, t, "gateway", a.protocol, "delete", "--force", a.id)
+	c.client(ctx, t, "gateway", a.protocol, "delete", "--force", "--disconnect", a.id)
 	c.awaitVolumes(ctx, t, nil)
 	c.nothingServed(ctx, t)
 }

@@ -67,7 +67,7 @@ func gatewayNeighbours(ctx context.Context, t *testing.T, l *vm.Lab) {
 	script(ctx, t, client, "nvme disconnect -n "+other)
 	everywhere(ctx, t, l, "sed -i '/^# by hand$/d' /etc/drbd-reactor.d/linstor-gateway-nvmeof-other.toml")
 	pause := c.standstill(ctx, t, client, "its neighbour deleted", func() {
-		c.client(ctx, t, "gateway", "nvme", "delete", "--force", other)
+		c.client(ctx, t, "gateway", "nvme", "delete", "--force", "--disconnect", other)
 	})
 	if pause > 5*time.Second {
 		t.Errorf("the deletion of a target has held the other one up for %s", pause)

@@ -41,7 +41,7 @@ func takenOver(ctx context.Context, t *testing.T, l *vm.Lab) {
 	before := c.onEach(ctx, t, links)
 
 	// What somebody has changed behind LINSTOR's back is shown, and stops the switch.
-	script(ctx, t, l.Node(3), "drbdsetup disk-options 1000 --al-extents=500")
+	script(ctx, t, l.Node(3), "drbdsetup disk-options 1000 --read-balancing=round-robin")
 	out := script(ctx, t, l.Node(1), "! holdfast adopt switch --ssh labsh 2>&1 && systemctl is-active -q linstor-controller")
 	if !strings.Contains(out, "n2: no difference") || !strings.Contains(out, "drbdsetup disk-options 1000") {
 		t.Errorf("a switch with a difference on n3:\n%s", out)

@@ -1,0 +1,89 @@
+package tend
+
+import (
+	"context"
+	"reflect"
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/internal/promote"
+	"github.com/holdfast-storage/holdfast/internal/run"
+)
+
+// started is the configuration of the services that may run on this node, after run has ended;
+// nil for none.
+func (k *keeper) started() *promote.Service {
+	if k.inherited != nil || k.state.Phase == promote.Standby || k.state.Phase == promote.Waiting {
+		return k.inherited
+	}
+	return k.cfg
+}
+
+// inherit deals with the services of a former configuration or run of the satellite, and tells
+// whether to resume them. A changed or removed entry is stopped after all entries behind it, which
+// depend on it: a target cannot change below its units, and clients have to be kept off meanwhile.
+func (k *keeper) inherit(ctx context.Context, seen promote.Seen) (resume bool) {
+	if !seen.Primary || seen.Barred != "" || k.reactorStarted(ctx) {
+		k.leave(ctx, "the resource is not promoted here any more, or they are kept off this node")
+		return false
+	}
+	former := worker{cfg: k.inherited, host: k.host, log: k.log}
+	if former.cfg.Freeze {
+		former.hold(ctx, promote.Thaw)
+	}
+	first := slices.IndexFunc(former.cfg.Start, func(e promote.Entry) bool {
+		return !slices.ContainsFunc(k.cfg.Start, func(o promote.Entry) bool { return reflect.DeepEqual(e, o) })
+	})
+	if first >= 0 {
+		stale := slices.Clone(former.cfg.Start[first:])
+		slices.Reverse(stale)
+		former.stopEntries(ctx, stale)
+	}
+	if ctx.Err() != nil {
+		return false
+	}
+	k.inherited = nil
+	return true
+}
+
+// leave stops what was started on this node. No start or stop may be under way.
+func (k *keeper) leave(ctx context.Context, why string) {
+	former := worker{cfg: k.started(), host: k.host, log: k.log}
+	switch {
+	case former.cfg == nil:
+	case k.reactorStarted(ctx):
+		k.forget(ctx)
+	default:
+		k.log.Info("services leave this node", "why", why)
+		if former.cfg.Freeze {
+			former.hold(ctx, promote.Thaw) // systemd does not stop what is frozen
+		}
+		former.stop(ctx)
+	}
+	if ctx.Err() == nil {
+		k.inherited, k.state = nil, k.state.Stopped()
+	}
+}
+
+// reactorStarted tells whether the services belong to a target of drbd-reactor, and so are systemd's
+// to start and stop.
+func (k *keeper) reactorStarted(ctx context.Context) bool {
+	on, _ := Runs(ctx, k.host, k.reactorTarget(), k.cfg.Resource)
+	return on
+}
+
+func (k *keeper) reactorTarget() promote.Entry {
+	return promote.Entry{Unit: "drbd-services@" + k.cfg.Resource + ".target"}
+}
+
+// unrecorded tells whether services run without a record, as they do when their file was away.
+func (k *keeper) unrecorded(ctx context.Context) bool {
+	foreign, err := Runs(ctx, k.host, k.reactorTarget(), k.cfg.Resource)
+	if foreign {
+		k.log.Warn("services were started by drbd-reactor, which does not run any more; stop its target so that they can be tended", "target", k.reactorTarget().Unit)
+	}
+	if foreign || err != nil && !run.NotInstalled(err) {
+		return false
+	}
+	running, err := k.anyRuns(ctx)
+	return running && err == nil
+}
