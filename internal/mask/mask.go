@@ -13,12 +13,15 @@ const Masked = "********"
 
 const (
 	// secretWord is part of the names of settings whose values nobody shall read.
-	secretWord = `pass|secret|token|credential|chap|pwd|api[_-]?key|access[_-]?key|private[_-]?key`
+	secretWord = plainWords + "|" + keyWords
+	plainWords = `pass|secret|token|credential|chap|pwd`
+	keyWords   = `api[_-]?key|access[_-]?key|private[_-]?key`
 	// quoted is a text in quotes: TOML's long form, that within another text, and the usual ones.
 	quoted = `"""[\s\S]*?"""|\\"(?:[^"\\]|\\[^"])*\\"|"(?:[^"\\]|\\.)*"|'[^']*'`
 )
 
 var (
+	keyName    = regexp.MustCompile(keyWords)
 	privateKey = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(-----END [A-Z ]*PRIVATE KEY-----|\z)`)
 	assigned   = regexp.MustCompile(`(?i)([\w./-]*(?:` + secretWord + `)[\w./-]*\\?["']?\s*[=:]\s*)(` + quoted + `|[^\s,;"'\\]+)`)
 	drbdSecret = regexp.MustCompile(`(?i)(shared-secret\s+)("(?:[^"\\]|\\.)*"|[^\s;]+)`)
@@ -35,9 +38,18 @@ func Text(text []byte) []byte {
 	return assigned.ReplaceAll(text, []byte(`${1}"`+Masked+`"`))
 }
 
-// secretField matches names of fields and properties in JSON. The names are those of our own
-// records too, such as FormerKey.
-var secretField = regexp.MustCompile(`(?i)` + secretWord + `|cipher|crypt(hash)?$|salt|certificate|content|key$`)
+// secretField tells the names of secret fields and properties in JSON. The names are those of our own
+// records too, such as FormerKey. Every change is audited, and a regular expression would be its slowest part.
+func secretField(name string) bool {
+	name = strings.ToLower(strings.ToUpper(name)) // as encoding/json folds the names of fields
+	for word := range strings.SplitSeq(plainWords+"|cipher|salt|certificate|content", "|") {
+		if strings.Contains(name, word) {
+			return true
+		}
+	}
+	return strings.HasSuffix(name, "key") || strings.HasSuffix(name, "crypt") || strings.HasSuffix(name, "crypthash") ||
+		strings.Contains(name, "key") && keyName.MatchString(name)
+}
 
 // JSON gives a value as indented JSON without its secrets.
 func JSON(v any) ([]byte, error) {
@@ -62,7 +74,7 @@ func Value(v any, all bool) any {
 		}
 	case map[string]any:
 		for k := range v {
-			v[k] = Value(v[k], all || secretField.MatchString(k))
+			v[k] = Value(v[k], all || secretField(k))
 		}
 	case string:
 		if all && v != "" && !strings.EqualFold(v, "true") && !strings.EqualFold(v, "false") {

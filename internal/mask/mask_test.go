@@ -25,7 +25,7 @@ func TestText(t *testing.T) {
 }
 
 func TestJSON(t *testing.T) {
-	got, err := JSON(map[string]any{"Secret": "GEHEIM", "FormerKey": "GEHEIM", "Props": map[string]string{"Aux/password": "GEHEIM", "Aux/site": "a"},
+	got, err := JSON(map[string]any{"Secret": "GEHEIM", "FormerKey": "GEHEIM", "Props": map[string]string{"Aux/password": "GEHEIM", "Aux/site": "a", "Aux/API-Key-1": "GEHEIM", "ſecret": "GEHEIM", "CryptHash": "GEHEIM"},
 		"Crypt": map[string][]byte{"Salt": []byte("GEHEIM")}})
 	if err != nil || strings.Contains(string(got), "GEHEIM") || strings.Contains(string(got), "R0VIRUlN") || !strings.Contains(string(got), `"Aux/site": "a"`) {
 		t.Errorf("%v %s", err, got)

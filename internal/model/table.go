@@ -117,3 +117,22 @@ func (t Table[T]) Under(parts ...string) func(yield func(*T) bool) {
 		})
 	}
 }
+
+// AppendUnder appends what Under walks over to a list. It allocates nothing while the list has room,
+// which counts for rules: each of them asks for the replicas of a definition.
+func (t Table[T]) AppendUnder(list []*T, part string) []*T {
+	var room [keyRoom]byte
+	key, ok := appendKey(room[:0], []string{part})
+	if !ok {
+		key = []byte(Key(part))
+	}
+	prefix := string(append(key, '/'))
+	t.m.Ascend(prefix, func(k string, v any) bool {
+		below := strings.HasPrefix(k, prefix)
+		if below {
+			list = append(list, v.(*T))
+		}
+		return below
+	})
+	return list
+}

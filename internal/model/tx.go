@@ -48,6 +48,9 @@ type Touched struct {
 	Definitions map[string]string
 	Nodes       map[string]string
 	Pools       map[string][2]string
+	// OwnNodes has the keys of the Nodes whose own record or status was written, in the order of
+	// writing. The other Nodes are touched by what they hold.
+	OwnNodes []string
 	// All is set when something that concerns every node has changed.
 	All bool
 	// Status is set when a report has changed.
@@ -175,6 +178,12 @@ func (tx *Tx) ask(definition string) {
 
 func (tx *Tx) touchDefinition(name string) { tx.touched.Definitions[Key(name)] = name }
 func (tx *Tx) touchNode(name string)       { tx.touched.Nodes[Key(name)] = name }
+func (tx *Tx) touchOwnNode(name string) {
+	tx.touchNode(name)
+	if key := Key(name); !slices.Contains(tx.touched.OwnNodes, key) {
+		tx.touched.OwnNodes = append(tx.touched.OwnNodes, key)
+	}
+}
 func (tx *Tx) touchPool(node, name string) {
 	tx.touched.Pools[Key(node, name)] = [2]string{node, name}
 }

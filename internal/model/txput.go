@@ -27,7 +27,7 @@ func (tx *Tx) PutNode(n *Node) {
 	tx.touchPeers(n)
 	tx.putNode(n)
 	tx.record(kindNode, Key(n.Name), n)
-	tx.touchNode(n.Name)
+	tx.touchOwnNode(n.Name)
 }
 
 // DeleteNode removes a node, its pools, its connections and its status.
@@ -49,7 +49,7 @@ func (tx *Tx) DeleteNode(name string) {
 	tx.Nodes.m.Delete(Key(name))
 	tx.NodeStatus.m.Delete(Key(name))
 	tx.record(kindNode, Key(name), nil)
-	tx.touchNode(name)
+	tx.touchOwnNode(name)
 }
 
 // PutPoolDefinition stores a storage pool definition.
@@ -232,7 +232,7 @@ func (tx *Tx) SetSnapshotStatus(s *SnapshotStatus) {
 // SetNodeStatus takes over what is known of a satellite; it is not stored.
 func (tx *Tx) SetNodeStatus(s *NodeStatus) {
 	tx.NodeStatus.m.Set(Key(s.Node), s)
-	tx.touchNode(s.Node)
+	tx.touchOwnNode(s.Node)
 	tx.touched.Status = true
 }
 

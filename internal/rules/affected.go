@@ -29,6 +29,9 @@ func staying(tx *model.Tx) []*model.Definition {
 // concerned lists the definitions that a change has touched, and the replicated or shared definitions on a node
 // that has come, gone or changed.
 func concerned(tx *model.Tx) []*model.Definition {
+	if change := tx.Touched(); !change.All && len(change.OwnNodes) == 0 {
+		return touched(tx)
+	}
 	out := slices.Concat(touched(tx), affected(tx), inSharedPools(tx))
 	slices.SortFunc(out, byName)
 	return slices.Compact(out)
@@ -36,7 +39,7 @@ func concerned(tx *model.Tx) []*model.Definition {
 
 // inSharedPools lists the definitions in the shared pools of nodes that have come, gone or changed.
 func inSharedPools(tx *model.Tx) (out []*model.Definition) {
-	for node := range tx.Touched().Nodes {
+	for _, node := range tx.Touched().OwnNodes {
 		if !nodeChanged(tx, node) || !slices.ContainsFunc(slices.Collect(tx.Pools.Under(node)), (*model.Pool).Locked) {
 			continue
 		}
@@ -70,7 +73,7 @@ func affected(tx *model.Tx) []*model.Definition {
 	for key := range tx.Concerned() {
 		add(key)
 	}
-	for key := range change.Nodes {
+	for _, key := range change.OwnNodes {
 		if !nodeChanged(tx, key) {
 			continue
 		}
@@ -87,8 +90,8 @@ func affected(tx *model.Tx) []*model.Definition {
 	return slices.Compact(out)
 }
 
-// nodeChanged tells whether a node itself has changed: every new replica touches its node, and looking
-// at all replicas there each time would make spawning slow.
+// nodeChanged tells whether a node has changed in what matters to its replicas: looking at all of them
+// for each report of the node would be slow.
 func nodeChanged(tx *model.Tx, node string) bool {
 	was, had := tx.Base().Nodes.Get(node)
 	is, has := tx.Nodes.Get(node)

@@ -5,7 +5,6 @@
 package rules
 
 import (
-	"iter"
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/desired"
@@ -69,7 +68,7 @@ func each(name string, of func(*model.Tx) []*model.Definition, apply func(*model
 // walks over the list.
 func replicas(tx *model.Tx, definition string) []*model.Resource {
 	// Mostly there are two or three, and most rules ask for them.
-	return slices.AppendSeq(make([]*model.Resource, 0, 4), iter.Seq[*model.Resource](tx.Resources.Under(definition)))
+	return tx.Resources.AppendUnder(make([]*model.Resource, 0, 4), definition)
 }
 
 // recordCreation notes when a replica was first reported ready, and which of its

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -76,30 +77,22 @@ func parseListing(out []byte) (listing, error) {
 }
 
 func parseEntry(rec string) (dir, depth string, e entry, err error) {
-	f := strings.SplitN(rec, "\t", 8)
-	if len(f) != 8 {
-		return "", "", e, fmt.Errorf("parse find output: %d fields in %q", len(f), rec)
-	}
-	e = entry{kind: f[2], name: f[7]}
-	var blocks int64
-	for _, n := range []struct {
-		text string
-		into *int64
-	}{{f[3], &e.bytes}, {f[4], &blocks}} {
-		if *n.into, err = strconv.ParseInt(n.text, 10, 64); err != nil {
-			return "", "", e, fmt.Errorf("parse find output %q: %w", rec, err)
+	var f [7]string // the name comes last, and may hold tabs
+	name := rec
+	for i := range f {
+		var more bool
+		if f[i], name, more = strings.Cut(name, "\t"); !more {
+			return "", "", e, fmt.Errorf("parse find output: %d fields in %q", i+1, rec)
 		}
 	}
-	for _, n := range []struct {
-		text string
-		into *uint64
-	}{{f[5], &e.dev}, {f[6], &e.ino}} {
-		if *n.into, err = strconv.ParseUint(n.text, 10, 64); err != nil {
-			return "", "", e, fmt.Errorf("parse find output %q: %w", rec, err)
-		}
+	bytes, badBytes := strconv.ParseInt(f[3], 10, 64)
+	blocks, badBlocks := strconv.ParseInt(f[4], 10, 64)
+	dev, badDev := strconv.ParseUint(f[5], 10, 64)
+	ino, badIno := strconv.ParseUint(f[6], 10, 64)
+	if err := cmp.Or(badBytes, badBlocks, badDev, badIno); err != nil {
+		return "", "", e, fmt.Errorf("parse find output %q: %w", rec, err)
 	}
-	e.allocated = blocks * 512
-	return f[0], f[1], e, nil
+	return f[0], f[1], entry{name: name, kind: f[2], bytes: bytes, allocated: blocks * 512, dev: dev, ino: ino}, nil
 }
 
 // complaints gives each directory the first line of stderr about it or something

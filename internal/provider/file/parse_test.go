@@ -1,6 +1,7 @@
 package file
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
@@ -141,6 +142,9 @@ func FuzzParsers(f *testing.F) {
 	f.Add([]byte("/srv/pool\t1\tf\t2\t8\t65024\t101\t.x.img.holdfast\x00"))
 	f.Add([]byte("Type\next4 264212084 82637468 /srv/pool\n"))
 	f.Add([]byte(`{"uuid":"u","phase":"ready","size_kib":4}`))
+	for _, size := range []string{"4", "04", "+4", "4.5", "", "99999999999999999999"} {
+		f.Add([]byte(`{"uuid":"0a-1b","phase":"ready","size_kib":` + size + "}\n"))
+	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if loops, err := parseLoops(data); err == nil {
 			for _, l := range loops {
@@ -162,6 +166,10 @@ func FuzzParsers(f *testing.F) {
 					t.Errorf("negative space: %+v", s)
 				}
 			}
+		}
+		var plain sidecar
+		if s, err := decodeSidecar(data); (err == nil) != (json.Unmarshal(data, &plain) == nil) || s != plain {
+			t.Errorf("the sidecar %+v is read as %+v, %v", plain, s, err)
 		}
 		if s, err := parseSidecar(data); err == nil {
 			again, err := parseSidecar(s.file("/p").Data)

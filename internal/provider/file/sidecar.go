@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/run"
 )
@@ -29,8 +31,8 @@ type sidecar struct {
 }
 
 func parseSidecar(data []byte) (sidecar, error) {
-	var s sidecar
-	if err := json.Unmarshal(data, &s); err != nil {
+	s, err := decodeSidecar(data)
+	if err != nil {
 		return sidecar{}, fmt.Errorf("parse sidecar: %w", err)
 	}
 	switch s.Phase {
@@ -43,6 +45,23 @@ func parseSidecar(data []byte) (sidecar, error) {
 	}
 	return s, nil
 }
+
+// decodeSidecar knows the text of a finished volume by sight, since each scan reads the sidecars of all volumes.
+func decodeSidecar(data []byte) (sidecar, error) {
+	text, begins := strings.CutPrefix(string(data), `{"uuid":"`)
+	text, ends := strings.CutSuffix(text, "}\n")
+	id, size, _ := strings.Cut(text, `","phase":"ready","size_kib":`)
+	if begins && ends && size >= "1" && !strings.ContainsFunc(id, unusual) {
+		if sizeKiB, err := strconv.ParseInt(size, 10, 64); err == nil {
+			return sidecar{UUID: id, Phase: phaseReady, SizeKiB: sizeKiB}, nil
+		}
+	}
+	var s sidecar
+	err := json.Unmarshal(data, &s)
+	return s, err
+}
+
+func unusual(r rune) bool { return r != '-' && (r < '0' || r > '9') && (r < 'a' || r > 'f') }
 
 func (s sidecar) file(path string) *run.File {
 	data, _ := json.Marshal(s) // plain data cannot fail

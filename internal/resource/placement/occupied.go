@@ -15,10 +15,10 @@ import (
 func occupied(w *model.World, definition string) map[string]string {
 	out := map[string]string{}
 	for n := range w.NodeStatus.All {
-		if _, own := w.Resources.Get(definition, n.Node); own || n.Host == nil {
+		if n.Host == nil || !slices.ContainsFunc(n.Host.Leftovers, func(r link.DRBDRunning) bool { return model.Key(r.Name) == model.Key(definition) }) {
 			continue
 		}
-		if slices.ContainsFunc(n.Host.Leftovers, func(r link.DRBDRunning) bool { return model.Key(r.Name) == model.Key(definition) }) {
+		if _, own := w.Resources.Get(definition, n.Node); !own {
 			out[n.Node] = fmt.Sprintf("DRBD runs another resource of that name there; if its data is not needed, stop it with 'drbdsetup down %s' and reconnect the node", definition)
 		}
 	}

@@ -46,13 +46,9 @@ func Replicated(d *model.Definition) bool { return model.HasLayer(d.Stack, v1.La
 // Replicas lists the DRBD replicas of a definition; the state may change while the
 // caller walks over the list.
 func Replicas(w *model.World, definition string) []*model.Resource {
-	var out []*model.Resource
-	for r := range w.Resources.Under(definition) {
-		if model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
-			out = append(out, r)
-		}
-	}
-	return out
+	var room [8]*model.Resource
+	all := w.Resources.AppendUnder(room[:0], definition)
+	return append([]*model.Resource(nil), slices.DeleteFunc(all, func(r *model.Resource) bool { return !model.HasLayer(r.Stack, v1.LayerTypeDrbd) })...)
 }
 
 // Removing tells whether a replica is about to lose its disk.
