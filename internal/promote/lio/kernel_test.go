@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/run"
 )
 
-// configfs models the kernel's target software as far as its rules matter here: folders bring
+// simulated models the kernel's target software as far as its rules matter here: folders bring
 // their own files, what is used cannot go, and names are fixed once a device is seen.
-type configfs struct {
+type simulated struct {
 	files map[string]string
 	// dirs are folders that were made, and links symbolic ones.
 	dirs  map[string]bool
@@ -28,8 +28,8 @@ type configfs struct {
 	tools []string
 }
 
-func newConfigfs() *configfs {
-	return &configfs{files: map[string]string{}, dirs: map[string]bool{root: true}, links: map[string]string{}}
+func newSimulated() *simulated {
+	return &simulated{files: map[string]string{}, dirs: map[string]bool{root: true}, links: map[string]string{}}
 }
 
 // brings are the kernel's own files in a new folder.
@@ -49,7 +49,7 @@ func brings(dir string) []string {
 }
 
 // paths are all names that can be seen, also through links.
-func (c *configfs) paths() []string {
+func (c *simulated) paths() []string {
 	all := slices.Concat(slices.Collect(maps.Keys(c.files)), slices.Collect(maps.Keys(c.dirs)))
 	for range 2 { // a link to a folder that has one
 		for at, to := range c.links {
@@ -64,7 +64,7 @@ func (c *configfs) paths() []string {
 }
 
 // real follows links.
-func (c *configfs) real(name string) string {
+func (c *simulated) real(name string) string {
 	for at, to := range c.links {
 		if rest, below := strings.CutPrefix(name, at+"/"); below {
 			return c.real(to + "/" + rest)
@@ -73,7 +73,7 @@ func (c *configfs) real(name string) string {
 	return name
 }
 
-func (c *configfs) Glob(_ context.Context, pattern string) (out []string, err error) {
+func (c *simulated) Glob(_ context.Context, pattern string) (out []string, err error) {
 	for _, p := range c.paths() {
 		if ok, _ := path.Match(pattern, p); ok {
 			out = append(out, p)
@@ -82,7 +82,7 @@ func (c *configfs) Glob(_ context.Context, pattern string) (out []string, err er
 	return out, nil
 }
 
-func (c *configfs) ReadFile(_ context.Context, name string) ([]byte, error) {
+func (c *simulated) ReadFile(_ context.Context, name string) ([]byte, error) {
 	text, ok := c.files[c.real(name)]
 	if !ok {
 		return nil, fs.ErrNotExist
@@ -90,19 +90,19 @@ func (c *configfs) ReadFile(_ context.Context, name string) ([]byte, error) {
 	return []byte(text), nil
 }
 
-func (c *configfs) WriteFile(context.Context, run.File) error {
+func (c *simulated) WriteFile(context.Context, run.File) error {
 	panic("the kernel's files cannot be exchanged")
 }
-func (c *configfs) Remove(context.Context, string) error {
+func (c *simulated) Remove(context.Context, string) error {
 	panic("the kernel's files cannot be removed")
 }
 func refused(why string) (run.Result, error) {
 	return run.Result{ExitCode: 1, Stderr: []byte(why)}, nil
 }
-func (c *configfs) enabled(unit string) bool {
+func (c *simulated) enabled(unit string) bool {
 	return c.files[path.Dir(path.Dir(unit))+"/enable"] == "1"
 }
-func (c *configfs) used(dir string) bool {
+func (c *simulated) used(dir string) bool {
 	return slices.Contains(slices.Collect(maps.Values(c.links)), dir)
 }
 func under(dir string) func(string) bool {
@@ -111,9 +111,10 @@ func under(dir string) func(string) bool {
 func anyUnder[V any](m map[string]V, dir string) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(m)), under(dir))
 }
-func (c *configfs) Run(_ context.Context, cmd run.Cmd) (run.Result, error) {
+func (c *simulated) Run(_ context.Context, cmd run.Cmd) (run.Result, error) {
 	c.done = append(c.done, cmd.String())
-	for line := range strings.Lines(strings.TrimPrefix(string(cmd.Stdin), put)) {
+	_, changes, _ := strings.Cut(string(cmd.Stdin), "\n")
+	for line := range strings.Lines(changes) {
 		if r, err := c.one(strings.Split(strings.Trim(line, "' \n"), "' '")); err != nil || r.ExitCode != 0 {
 			return r, err
 		}
@@ -122,7 +123,7 @@ func (c *configfs) Run(_ context.Context, cmd run.Cmd) (run.Result, error) {
 }
 
 // one makes one change.
-func (c *configfs) one(words []string) (run.Result, error) {
+func (c *simulated) one(words []string) (run.Result, error) {
 	if c.left--; c.left == 0 {
 		return refused("the power is off")
 	}
@@ -155,7 +156,7 @@ func (c *configfs) one(words []string) (run.Result, error) {
 	return run.Result{}, nil
 }
 
-func (c *configfs) mkdir(dir string) (run.Result, error) {
+func (c *simulated) mkdir(dir string) (run.Result, error) {
 	for ; dir != core && dir != fabric && !slices.Contains([]string{"lun", "acls", "np"}, path.Base(dir)) && !c.dirs[dir]; dir = path.Dir(dir) {
 		c.dirs[dir] = true
 		for _, f := range brings(dir) {
@@ -165,7 +166,7 @@ func (c *configfs) mkdir(dir string) (run.Result, error) {
 	return run.Result{}, nil
 }
 
-func (c *configfs) write(file, text string) (run.Result, error) {
+func (c *simulated) write(file, text string) (run.Result, error) {
 	switch old, there := c.files[file]; {
 	case !there:
 		return refused("no such file: " + file)

@@ -9,14 +9,10 @@ package lio
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io/fs"
-	"path"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/promote"
+	"github.com/holdfast-storage/holdfast/internal/promote/configfs"
 	"github.com/holdfast-storage/holdfast/internal/run"
 )
 
@@ -63,54 +59,44 @@ func Does(ctx context.Context, h run.Host, a *promote.Agent) (bool, error) {
 	default:
 		return false, nil
 	}
-	if loaded, err := exists(ctx, h, root); loaded || err != nil {
-		return loaded, err
-	}
 	// A host without these modules has the agent say what is missing.
-	r, err := h.Run(ctx, run.Command("modprobe", "-a", "target_core_mod", "target_core_iblock", "iscsi_target_mod"))
-	if run.NotInstalled(err) || err == nil && r.ExitCode != 0 {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	return exists(ctx, h, root)
+	return configfs.Load(ctx, h, root, "target_core_mod", "target_core_iblock", "iscsi_target_mod")
 }
 
 // Start makes the target, or one of its units; what is there already stays.
 func Start(ctx context.Context, h run.Host, a *promote.Agent, resource string) error {
-	k := kernel{ctx: ctx, host: h}
+	k := open(ctx, h)
 	if a.Type == targetAgent {
 		k.startTarget(a)
 	} else {
 		k.startUnit(a, a.Instance+"_"+resource)
 	}
-	return k.flush()
+	return k.Flush()
 }
 
 // Stop removes the target, or one of its units.
 func Stop(ctx context.Context, h run.Host, a *promote.Agent, resource string) error {
-	k := kernel{ctx: ctx, host: h}
+	k := open(ctx, h)
 	if a.Type == targetAgent {
 		k.stopTarget(a)
 	} else {
 		k.stopUnit(a, a.Instance+"_"+resource)
 	}
-	return k.flush()
+	return k.Flush()
 }
 
 // Runs tells whether initiators find the target, or the unit.
 func Runs(ctx context.Context, h run.Host, a *promote.Agent, _ string) (bool, error) {
-	k := kernel{ctx: ctx, host: h}
+	k := open(ctx, h)
 	on := false
 	if a.Type == targetAgent {
-		on = k.get(group(a.Param("iqn"))+"/enable") == "1"
+		on = k.Get(group(a.Param("iqn"))+"/enable") == "1"
 	} else {
-		for _, link := range k.list(unit(a) + "/*/udev_path") {
-			on = on || k.get(link) == a.Param("path")
+		for _, link := range k.List(unit(a) + "/*/udev_path") {
+			on = on || k.Get(link) == a.Param("path")
 		}
 	}
-	return on, k.err
+	return on, k.Flush()
 }
 
 // group is the folder of a target's only portal group.
@@ -121,73 +107,9 @@ func unit(a *promote.Agent) string {
 	return group(a.Param("target_iqn")) + "/lun/lun_" + a.Param("lun")
 }
 
-// kernel reads and writes the configuration files, until the first error. Changes are gathered, and
-// made by one process before anything is read: each process is time for which initiators wait.
-type kernel struct {
-	ctx     context.Context
-	host    run.Host
-	err     error
-	changes strings.Builder
-}
+// kernel is the configuration of the kernel's iSCSI target.
+type kernel struct{ *configfs.Tree }
 
-// put writes a file as it is, in one piece. A line end would become a part of names and passwords.
-const put = `put() { printf %s "$2" >"$1" || { echo "$1 cannot be written" >&2; exit 1; }; }` + "\n"
-
-func (k *kernel) change(words ...string) {
-	for _, w := range words {
-		k.changes.WriteString("'" + strings.ReplaceAll(w, "'", `'\''`) + "' ")
-	}
-	k.changes.WriteString("\n")
-}
-
-// flush makes the gathered changes. They are the input of the shell: some are secrets.
-func (k *kernel) flush() error {
-	if k.changes.Len() > 0 && k.err == nil {
-		if _, err := run.Must(k.ctx, k.host, run.Cmd{Argv: []string{"sh", "-e"}, Stdin: []byte(put + k.changes.String())}); err != nil {
-			k.err = fmt.Errorf("configure the kernel's iSCSI target: %w", err)
-		}
-	}
-	k.changes.Reset()
-	return k.err
-}
-
-func (k *kernel) set(file, value string) { k.change("put", file, value) }
-
-func (k *kernel) mkdir(dir string) { k.change("mkdir", "-p", dir) }
-
-func (k *kernel) rmdir(dir string) { k.change("rmdir", dir) }
-
-// link makes a symbolic link of the same name in another folder.
-func (k *kernel) link(to, in, name string) {
-	if at := path.Join(in, name); !k.has(at) {
-		k.change("ln", "-s", to, at)
-	}
-}
-
-func (k *kernel) list(pattern string) []string {
-	if k.flush() != nil {
-		return nil
-	}
-	found, err := k.host.Glob(k.ctx, pattern)
-	k.err = err
-	return found
-}
-
-func (k *kernel) has(name string) bool { return len(k.list(name)) > 0 }
-
-// get reads a file; a missing one is empty.
-func (k *kernel) get(file string) string {
-	if k.flush() != nil {
-		return ""
-	}
-	data, err := k.host.ReadFile(k.ctx, file)
-	if !errors.Is(err, fs.ErrNotExist) {
-		k.err = err
-	}
-	return strings.TrimSpace(string(data))
-}
-
-func exists(ctx context.Context, h run.Host, name string) (bool, error) {
-	found, err := h.Glob(ctx, name)
-	return len(found) > 0, err
+func open(ctx context.Context, h run.Host) *kernel {
+	return &kernel{configfs.Open(ctx, h, "iSCSI target")}
 }

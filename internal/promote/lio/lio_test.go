@@ -47,7 +47,7 @@ func start(t *testing.T, h run.Host, list []*promote.Agent) {
 // TestTargetComesAndGoes: a target is whole, can be started again, and leaves nothing; no
 // initiator ever sees a unit vanish.
 func TestTargetComesAndGoes(t *testing.T) {
-	h := newConfigfs()
+	h := newSimulated()
 	list := agents("allowed_initiators=iqn.1993-08.org.debian:01:a iqn.1993-08.org.debian:01:b", "incoming_username=u", "incoming_password=topsecret")
 	start(t, h, list)
 	dir := group(iqn)
@@ -87,10 +87,10 @@ func TestTargetComesAndGoes(t *testing.T) {
 
 // TestStartGoesOnAfterACrash: wherever a start was broken off, the next one completes it.
 func TestStartGoesOnAfterACrash(t *testing.T) {
-	whole := newConfigfs()
+	whole := newSimulated()
 	start(t, whole, agents())
 	for steps := range whole.changes {
-		h := newConfigfs()
+		h := newSimulated()
 		h.left = steps + 1
 		for _, a := range agents() {
 			if Start(t.Context(), h, a, "disk") != nil {
@@ -106,17 +106,17 @@ func TestStartGoesOnAfterACrash(t *testing.T) {
 
 // TestOtherSoftware: what is chosen, or what the agents would choose, serves the target.
 func TestOtherSoftware(t *testing.T) {
-	h := newConfigfs()
-	for _, other := range []*promote.Agent{nil, agent("IPaddr2", "ip"), agent(targetAgent, "t", "implementation=tgt")} {
+	h := newSimulated()
+	for _, other := range []*promote.Agent{nil, agent("IPaddr2", "ip"), agent(targetAgent, "t", "portals=10.0.0.9:3260", "implementation=tgt")} {
 		if own, err := Does(t.Context(), h, other); own || err != nil {
 			t.Errorf("the work of %v would be done here: %v", other, err)
 		}
 	}
 	h.tools = []string{"/usr/sbin/tgtadm"}
-	if own, _ := Does(t.Context(), h, agent(targetAgent, "t")); own {
+	if own, _ := Does(t.Context(), h, agent(targetAgent, "t", "portals=10.0.0.9:3260")); own {
 		t.Error("the agent would have taken tgt")
 	}
-	if own, _ := Does(t.Context(), h, agent(targetAgent, "t", "implementation=lio-t")); !own {
+	if own, _ := Does(t.Context(), h, agent(targetAgent, "t", "portals=10.0.0.9:3260", "implementation=lio-t")); !own {
 		t.Error("lio-t was chosen, and is not done here")
 	}
 }
@@ -127,7 +127,7 @@ func TestUnknownParametersAreLeftToTheAgent(t *testing.T) {
 		params []promote.Param
 		does   bool
 	}{{[]promote.Param{serial}, true}, {nil, false}, {[]promote.Param{serial, {Name: "allowed_initiators", Value: "iqn.a"}}, false}} {
-		if does, err := Does(t.Context(), newConfigfs(), &promote.Agent{Vendor: "heartbeat", Type: unitAgent, Params: c.params}); does != c.does || err != nil {
+		if does, err := Does(t.Context(), newSimulated(), &promote.Agent{Vendor: "heartbeat", Type: unitAgent, Params: c.params}); does != c.does || err != nil {
 			t.Errorf("%v: %v, %v", c.params, does, err)
 		}
 	}

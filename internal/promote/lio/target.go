@@ -11,25 +11,25 @@ import (
 func (k *kernel) startTarget(a *promote.Agent) {
 	iqn, user, password := a.Param("iqn"), a.Param("incoming_username"), a.Param("incoming_password")
 	dir := group(iqn)
-	if k.get(dir+"/enable") == "1" {
+	if k.Get(dir+"/enable") == "1" {
 		return
 	}
-	k.mkdir(dir)
+	k.Mkdir(dir)
 	allowed := strings.Fields(a.Param("allowed_initiators"))
 	for _, v := range attributes(user != "", len(allowed) == 0) {
-		k.set(dir+"/attrib/"+v.name, v.value)
+		k.Set(dir+"/attrib/"+v.name, v.value)
 	}
 	if len(allowed) == 0 {
 		k.login(dir, user, password)
 	}
 	for _, initiator := range allowed {
-		k.mkdir(dir + "/acls/" + initiator)
+		k.Mkdir(dir + "/acls/" + initiator)
 		k.login(dir+"/acls/"+initiator, user, password)
 	}
 	for _, portal := range strings.Fields(a.Param("portals")) {
-		k.mkdir(dir + "/np/" + portal)
+		k.Mkdir(dir + "/np/" + portal)
 	}
-	k.set(dir+"/enable", "1")
+	k.Set(dir+"/enable", "1")
 }
 
 type attribute struct{ name, value string }
@@ -50,14 +50,14 @@ func (k *kernel) login(dir, user, password string) {
 	if user == "" {
 		return
 	}
-	k.set(dir+"/auth/userid", user)
-	k.set(dir+"/auth/password", password)
+	k.Set(dir+"/auth/userid", user)
+	k.Set(dir+"/auth/password", password)
 }
 
 // release ends all sessions of a target; its initiators try to come back.
 func (k *kernel) release(iqn string) {
-	if enable := group(iqn) + "/enable"; k.get(enable) == "1" {
-		k.set(enable, "0")
+	if enable := group(iqn) + "/enable"; k.Get(enable) == "1" {
+		k.Set(enable, "0")
 	}
 }
 
@@ -66,8 +66,8 @@ func (k *kernel) stopTarget(a *promote.Agent) {
 	dir := group(iqn)
 	k.release(iqn)
 	for _, pattern := range []string{dir + "/acls/*", dir + "/np/*", dir, path.Dir(dir)} {
-		for _, found := range k.list(pattern) {
-			k.rmdir(found)
+		for _, found := range k.List(pattern) {
+			k.Rmdir(found)
 		}
 	}
 }

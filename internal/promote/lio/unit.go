@@ -14,25 +14,25 @@ func (k *kernel) startUnit(a *promote.Agent, name string) {
 	if store == "" {
 		// The kernel wants a number for each group of devices.
 		store = fmt.Sprintf("%s/iblock_%d/%s", core, crc32.ChecksumIEEE([]byte(name))%65536, name)
-		k.mkdir(store)
+		k.Mkdir(store)
 	}
 	dir := unit(a)
 	if len(k.links(dir)) == 0 {
 		k.device(store, a)
-		k.mkdir(dir)
-		k.link(store, dir, name)
+		k.Mkdir(dir)
+		k.Link(store, dir, name)
 	}
 	// Initiators that are listed see the units that they are given.
-	for _, initiator := range k.list(group(a.Param("target_iqn")) + "/acls/*") {
+	for _, initiator := range k.List(group(a.Param("target_iqn")) + "/acls/*") {
 		seen := initiator + "/" + path.Base(dir)
-		k.mkdir(seen)
-		k.link(dir, seen, name)
+		k.Mkdir(seen)
+		k.Link(dir, seen, name)
 	}
 }
 
 // store is the folder of a device that the kernel's target software holds; empty for none.
 func (k *kernel) store(name string) string {
-	for _, found := range k.list(core + "/iblock_*/" + name) {
+	for _, found := range k.List(core + "/iblock_*/" + name) {
 		return found
 	}
 	return ""
@@ -40,7 +40,7 @@ func (k *kernel) store(name string) string {
 
 // links are the devices behind a unit.
 func (k *kernel) links(dir string) (out []string) {
-	for _, file := range k.list(dir + "/*/udev_path") {
+	for _, file := range k.List(dir + "/*/udev_path") {
 		out = append(out, path.Dir(file))
 	}
 	return out
@@ -50,18 +50,18 @@ func (k *kernel) links(dir string) (out []string) {
 // takes them only as long as nobody sees the device.
 func (k *kernel) device(store string, a *promote.Agent) {
 	dev := a.Param("path")
-	if k.get(store+"/enable") != "1" {
-		k.set(store+"/control", "udev_path="+dev)
-		k.set(store+"/udev_path", dev)
-		k.set(store+"/enable", "1")
+	if k.Get(store+"/enable") != "1" {
+		k.Set(store+"/control", "udev_path="+dev)
+		k.Set(store+"/udev_path", dev)
+		k.Set(store+"/enable", "1")
 	}
-	if have := k.get(store + "/udev_path"); have != dev && k.err == nil {
-		k.err = fmt.Errorf("the kernel's iSCSI target already offers %s as %s, and %s is wanted; remove it with targetcli if nothing needs it", have, path.Base(store), dev)
+	if have := k.Get(store + "/udev_path"); have != dev {
+		k.Fail(fmt.Errorf("the kernel's iSCSI target already offers %s as %s, and %s is wanted; remove it with targetcli if nothing needs it", have, path.Base(store), dev))
 	}
 	for _, id := range []attribute{{"vpd_unit_serial", a.Param("scsi_sn")}, {"product_id", a.Param("product_id")}} {
 		// Older kernels have no product_id.
-		if file := store + "/wwn/" + id.name; id.value != "" && k.has(file) {
-			k.set(file, id.value)
+		if file := store + "/wwn/" + id.name; id.value != "" && k.Has(file) {
+			k.Set(file, id.value)
 		}
 	}
 }
@@ -69,31 +69,31 @@ func (k *kernel) device(store string, a *promote.Agent) {
 // stopUnit takes a unit away, and closes its device.
 func (k *kernel) stopUnit(a *promote.Agent, name string) {
 	dir := unit(a)
-	if k.has(dir) {
+	if k.Has(dir) {
 		k.release(a.Param("target_iqn"))
 	}
-	for _, seen := range k.list(group(a.Param("target_iqn")) + "/acls/*/" + path.Base(dir)) {
+	for _, seen := range k.List(group(a.Param("target_iqn")) + "/acls/*/" + path.Base(dir)) {
 		// Beside the link there are the kernel's own folders, which go with this one.
-		for _, file := range k.list(seen + "/*/alua_tg_pt_gp") {
-			k.change("rm", path.Dir(file))
+		for _, file := range k.List(seen + "/*/alua_tg_pt_gp") {
+			k.Unlink(path.Dir(file))
 		}
-		k.rmdir(seen)
+		k.Rmdir(seen)
 	}
 	for _, link := range k.links(dir) {
-		k.change("rm", link)
+		k.Unlink(link)
 	}
-	if k.has(dir) {
-		k.rmdir(dir)
+	if k.Has(dir) {
+		k.Rmdir(dir)
 	}
 	if store := k.store(name); store != "" {
-		k.rmdir(store)
+		k.Rmdir(store)
 		k.closeGroup(path.Dir(store))
 	}
 }
 
 // closeGroup removes a group of devices that has none any more.
 func (k *kernel) closeGroup(dir string) {
-	if len(k.list(dir+"/*/udev_path")) == 0 {
-		k.rmdir(dir)
+	if len(k.List(dir+"/*/udev_path")) == 0 {
+		k.Rmdir(dir)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/promote/ganesha"
 	"github.com/holdfast-storage/holdfast/internal/promote/lio"
 	"github.com/holdfast-storage/holdfast/internal/promote/mounted"
+	"github.com/holdfast-storage/holdfast/internal/promote/nvmet"
 	"github.com/holdfast-storage/holdfast/internal/promote/port"
 	"github.com/holdfast-storage/holdfast/internal/run"
 )
@@ -75,6 +76,7 @@ type builtin struct {
 func builtins() []builtin {
 	return []builtin{
 		{lio.Does, lio.Start, lio.Stop, lio.Runs, false},
+		{nvmet.Does, nvmet.Start, nvmet.Stop, nvmet.Runs, false},
 		{port.Does, port.Start, port.Stop, port.Runs, false},
 		{mounted.Does, mounted.Start, mounted.Stop, mounted.Runs, true},
 		{ganesha.Does, ganesha.Start, ganesha.Stop, ganesha.Runs, false},
