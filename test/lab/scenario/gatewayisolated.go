@@ -53,12 +53,13 @@ func gatewayNeighbours(ctx context.Context, t *testing.T, l *vm.Lab) {
 	script(ctx, t, client, a.attach+load)
 	began := time.Now()
 	const other = "example:nvme:other"
+	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false") // the client is to have no copy
 	c.client(ctx, t, "gateway", "nvme", "create", "--resource-group", pair, "--resource-timeout", "180s", other, "10.77.0.98/24", "32M")
 	t.Logf("a second target is served after %s", time.Since(began).Round(100*time.Millisecond))
 	if c.active(ctx, t, "other") != 2 {
 		must(ctx, t, l.Node(1), vm.BinaryClient, "reactor", "evict", "linstor-gateway-nvmeof-other")
 	}
-	script(ctx, t, client, "modprobe nvme-tcp; nvme connect -t tcp -a 10.77.0.98 -s 4420 -n "+other+nvmeDisk+"dd if=$dev of=/dev/null bs=1M status=none")
+	script(ctx, t, client, awaitPort("10.77.0.98", 4420)+"modprobe nvme-tcp; nvme connect -t tcp -a 10.77.0.98 -s 4420 -n "+other+nvmeDisk+"dd if=$dev of=/dev/null bs=1M status=none")
 	everywhere(ctx, t, l, "echo '# by hand' >>/etc/drbd-reactor.d/linstor-gateway-nvmeof-other.toml")
 	c.await(ctx, t, "the fault in the list", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "gateway", "nvme", "list")
