@@ -8,6 +8,6 @@ type JournalEntry struct {
 	Time     time.Time `json:"time"`
 	// Actors are those whose changes share the revision.
 	Actors []string `json:"actors"`
-	// Changes are "modify" or "delete", the kind and the key of each object.
+	// Changes are "create", "modify" or "delete", the kind and the key of each object.
 	Changes []string `json:"changes"`
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/store"
 )
 
@@ -61,13 +62,25 @@ func (e *Engine) entry(rev uint64, done []worked, changes []store.Change) v1.Jou
 			out.Changes = append(out.Changes, fmt.Sprintf("… and %d more", len(changes)-i))
 			break
 		}
-		verb := "modify"
-		if c.Data == nil {
-			verb = "delete"
-		}
-		out.Changes = append(out.Changes, verb+" "+c.Kind+" "+c.Key)
+		out.Changes = append(out.Changes, verb(done[0].out.Base, done[len(done)-1].out.World, c)+" "+c.Kind+" "+c.Key)
 	}
 	return out
+}
+
+// verb says what became of an object. A deletion is noted when it is ordered, since that entry
+// names who wanted it, and again when the nodes have done it.
+func verb(before, after *model.World, c store.Change) string {
+	if c.Data == nil {
+		return "delete"
+	}
+	was, is := presenceIn(before, c), presenceIn(after, c)
+	switch {
+	case was == absent:
+		return "create"
+	case was == present && is == leaving:
+		return "delete"
+	}
+	return "modify"
 }
 
 // Journal lists the newest revisions, newest first.
