@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -40,5 +41,44 @@ func TestAstray(t *testing.T) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+// TestAstrayOfMany: a judge that has seen other definitions says the same as a new judge.
+func TestAstrayOfMany(t *testing.T) {
+	tx := replicated(0, time.Hour, "", func(tx *model.Tx) {
+		for i, rack := range []string{"a", "b", "a", ""} {
+			n := &model.Node{Name: fmt.Sprint("n", i), Type: model.NodeSatellite}
+			if rack != "" {
+				n.Props = map[string]string{"Aux/rack": rack}
+			}
+			tx.PutNode(n)
+			tx.PutPool(&model.Pool{Node: n.Name, Name: "san", Kind: v1.ProviderKindLvm, SharedSpace: "san"})
+		}
+		// Each node has no replica, one in either pool, or one without a disk.
+		for i := range 256 {
+			name := fmt.Sprint("d", i)
+			tx.PutDefinition(&model.Definition{Name: name, Group: "grp"})
+			for k := range 4 {
+				way := i >> (2 * k) & 3
+				r := &model.Resource{Definition: name, Node: fmt.Sprint("n", k), Volumes: []model.Volume{{Pool: []string{"", "pool", "san", "pool"}[way]}}}
+				if way == 3 {
+					r.Diskless = model.Tiebreaker
+				}
+				if way > 0 {
+					tx.PutResource(r)
+				}
+			}
+		}
+	})
+	for i, filter := range []v1.AutoSelectFilter{{}, {StoragePoolList: []string{"pool"}}, {NodeNameList: []string{"n0", "n1"}},
+		{ReplicasOnDifferent: []string{"Aux/rack"}}, {ReplicasOnSame: []string{"Aux/rack"}}, {ReplicasOnDifferent: []string{"Aux/rack=b"}}} {
+		g := &model.Group{Name: "grp", Filter: filter}
+		seasoned := Astray(tx.World, g)
+		for d := range tx.Definitions.All {
+			if got, want := seasoned(d), Astray(tx.World, g)(d); !slices.Equal(got, want) {
+				t.Errorf("filter %d, %s: got %q, want %q", i, d.Name, got, want)
+			}
+		}
 	}
 }

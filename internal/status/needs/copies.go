@@ -49,8 +49,9 @@ const (
 // Health is how the data of one resource is.
 type Health struct {
 	// failed tells that a satellite has reported a failure of a replica; it saves a second walk over all replicas.
-	failed bool
-	State  State
+	failed  bool
+	members []member
+	State   State
 	// Want is how many copies there shall be, Good how many can be used now.
 	Want, Good int
 	// Copies has the state of the copy on each node with a disk, by display name.
@@ -62,17 +63,19 @@ type Health struct {
 }
 
 // Judge says how the data of a resource is.
-func Judge(w *model.World, d *model.Definition) Health {
-	h := Health{Copies: map[string]Copy{}}
+func Judge(w *model.World, d *model.Definition) Health { return judge(w, d, membersOf(w, d.Name)) }
+
+func judge(w *model.World, d *model.Definition, members []member) Health {
+	h := Health{Copies: map[string]Copy{}, members: members}
 	moving, awaited := 0, 0
 	replicated := replica.Replicated(d)
-	for r := range w.Resources.Under(d.Name) {
-		st, _ := w.ResourceStatus.Get(d.Name, r.Node)
+	for _, m := range members {
+		r, st := m.Resource, m.status
 		h.failed = h.failed || st != nil && st.Progress == model.ProgressFailed
 		if r.Deleting != nil || r.Inactive {
 			continue
 		}
-		if st != nil && show.Online(w, r.Node) {
+		if st != nil && m.online {
 			h.Apart = h.Apart || len(st.Apart) > 0
 			if st.DRBD != nil && len(st.DRBD.Suspended) > 0 {
 				h.Suspended = append(h.Suspended, r.Node)
@@ -81,7 +84,7 @@ func Judge(w *model.World, d *model.Definition) Health {
 		if !replica.HasDisk(r) && !replica.Adding(r) {
 			continue
 		}
-		c := judgeCopy(w, r, st, replicated)
+		c := judgeCopy(w, m, replicated)
 		h.Copies[r.Node] = c
 		h.Want++
 		switch c {
@@ -127,9 +130,10 @@ func asked(w *model.World, d *model.Definition, placed int) int {
 	return replica.Wanted(w, d)
 }
 
-func judgeCopy(w *model.World, r *model.Resource, st *model.ResourceStatus, replicated bool) Copy {
+func judgeCopy(w *model.World, m member, replicated bool) Copy {
+	r, st := m.Resource, m.status
 	switch {
-	case !show.Online(w, r.Node):
+	case !m.online:
 		if replicated && seenGood(w, r) {
 			// Only the satellite is away: the kernel goes on replicating.
 			return CopyGood

@@ -4,7 +4,6 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/drbd"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/resource/replica"
-	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
 // Failure is what would follow if a node failed now. Each resource is named once, where it
@@ -23,11 +22,6 @@ type Failure struct {
 
 // IfFails says what would follow if a node failed now.
 func IfFails(w *model.World, node string) Failure {
-	return Fails(w, node, func(d *model.Definition) Health { return Judge(w, d) })
-}
-
-// Fails is IfFails for those who have judged the resources already.
-func Fails(w *model.World, node string, judge func(*model.Definition) Health) Failure {
 	var out Failure
 	for r := range w.ResourcesOn(node) {
 		d, ok := w.Definitions.Get(r.Definition)
@@ -37,45 +31,99 @@ func Fails(w *model.World, node string, judge func(*model.Definition) Health) Fa
 		if replica.InUse(w, r) {
 			out.InUse = append(out.InUse, d.Name)
 		}
-		h := judge(d)
-		left := h.Good
-		if h.Copies[r.Node] == CopyGood {
-			left--
-		}
-		switch {
-		case h.Good == 0 && r.Diskless == model.Diskful:
-			// It cannot be used now, and this disk may be its only way back.
+		switch lossOf(w, d, Judge(w, d), r) {
+		case lossData:
 			out.NoData = append(out.NoData, d.Name)
-		case h.Good == 0:
-			// It cannot be used now, whatever this node does.
-		case left == 0:
-			out.NoData = append(out.NoData, d.Name)
-		case losesQuorum(w, d, h, r.Node):
+		case lossQuorum:
 			out.NoQuorum = append(out.NoQuorum, d.Name)
-		case left == 1 && h.Good > 1:
+		case lossSpare:
 			out.LastCopy = append(out.LastCopy, d.Name)
+		case lossNone:
 		}
 	}
 	return out
 }
 
-// losesQuorum tells whether too few nodes would be left to write to a resource. With exactly
-// half of the disks, those without a disk decide.
-func losesQuorum(w *model.World, d *model.Definition, h Health, without string) bool {
+// Risk counts the resources that would stop if a node failed now; see Failure.
+type Risk struct{ NoData, NoQuorum int }
+
+// Risks gives the risk of all nodes by their keys, from what Look has answered.
+func Risks(w *model.World, healths map[*model.Definition]Health) map[string]Risk {
+	out := map[string]Risk{}
+	for d, h := range healths {
+		if 2*(h.Good-1) > len(h.Copies) {
+			// A majority of good copies is left, whichever node fails.
+			continue
+		}
+		for _, m := range h.members {
+			loss := lossOf(w, d, h, m.Resource)
+			if m.Deleting != nil || loss != lossData && loss != lossQuorum {
+				continue
+			}
+			key := model.Key(m.Node)
+			risk := out[key]
+			if loss == lossData {
+				risk.NoData++
+			} else {
+				risk.NoQuorum++
+			}
+			out[key] = risk
+		}
+	}
+	return out
+}
+
+// loss is what a resource loses with one of its replicas.
+type loss int
+
+const (
+	lossNone loss = iota
+	// lossSpare leaves one good copy.
+	lossSpare
+	lossQuorum
+	lossData
+)
+
+func lossOf(w *model.World, d *model.Definition, h Health, r *model.Resource) loss {
+	left := h.Good
+	if h.Copies[r.Node] == CopyGood {
+		left--
+	}
+	switch {
+	case h.Good == 0 && r.Diskless == model.Diskful:
+		// It cannot be used now, and this disk may be its only way back.
+		return lossData
+	case h.Good == 0:
+		// It cannot be used now, whatever this node does.
+		return lossNone
+	case left == 0:
+		return lossData
+	case outvoted(h, r) && needsMajority(w, d):
+		return lossQuorum
+	case left == 1 && h.Good > 1:
+		return lossSpare
+	}
+	return lossNone
+}
+
+func needsMajority(w *model.World, d *model.Definition) bool {
 	if !replica.Replicated(d) {
 		return false
 	}
 	quorum, _ := w.Prop(d, replica.KeyQuorum)
-	if quorum != drbd.QuorumMajority {
-		return false
-	}
+	return quorum == drbd.QuorumMajority
+}
+
+// outvoted tells whether the other replicas would have no majority. With exactly half of the
+// disks, the replicas without a disk decide.
+func outvoted(h Health, without *model.Resource) bool {
 	disks, left, helpers, helping := 0, 0, 0, 0
-	for r := range w.Resources.Under(d.Name) {
-		if r.Deleting != nil || r.Inactive {
+	for _, m := range h.members {
+		if m.Deleting != nil || m.Inactive {
 			continue
 		}
-		there := model.Key(r.Node) != model.Key(without) && (show.Online(w, r.Node) || h.Copies[r.Node] == CopyGood)
-		if replica.HasDisk(r) {
+		there := m.Node != without.Node && (m.online || h.Copies[m.Node] == CopyGood)
+		if replica.HasDisk(m.Resource) {
 			disks++
 			if there {
 				left++

@@ -29,9 +29,10 @@ func Status(w *model.World) v1.ClusterStatus {
 // being deleted, for those who show many of them.
 func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f := finder{w: w, groups: map[string]*v1.Need{}, lacking: map[string]int{}, healths: make(map[*model.Definition]Health, w.Definitions.Len())}
+	members := allMembers(w)
 	for d := range w.Definitions.All {
 		if d.Deleting == nil {
-			f.resource(d)
+			f.resource(d, judge(w, d, members[model.Key(d.Name)]))
 			f.unsnapped(d)
 			f.lostSnapshots(d)
 		}

@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
-func (f *finder) resource(d *model.Definition) {
-	h := Judge(f.w, d)
+func (f *finder) resource(d *model.Definition, h Health) {
 	f.healths[d] = h
 	tally(&f.out.Resources, h.State)
 	if h.failed {
