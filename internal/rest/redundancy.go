@@ -71,7 +71,7 @@ func (n copies) String() string {
 		parts[0] += fmt.Sprintf(" (%d after its sync)", n.syncing)
 	}
 	if n.leaving > 0 {
-		parts = append(parts, fmt.Sprintf("%d that stays until then", n.leaving))
+		parts = append(parts, fmt.Sprintf("%d more until replaced", n.leaving))
 	}
 	if n.diskless > 0 {
 		parts = append(parts, fmt.Sprintf("%d diskless", n.diskless))

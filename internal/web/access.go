@@ -79,6 +79,12 @@ func (s *Site) login(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, next, http.StatusSeeOther)
 }
 
+// logout has the browser forget its credentials.
+func (s *Site) logout(w http.ResponseWriter, r *http.Request) {
+	http.SetCookie(w, &http.Cookie{Name: tokenCookie, Path: "/", MaxAge: -1, HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode})
+	http.Redirect(w, r, "/", http.StatusSeeOther)
+}
+
 // credentials gives a call of the API those of the browser's session.
 func (s *Site) credentials(h http.Header, r *http.Request) {
 	c, err := r.Cookie(tokenCookie)

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -96,7 +97,7 @@ func (s *Site) work(r *http.Request, a page.Action, do *page.Do) {
 		return
 	}
 	calls, do.Command = able, commands(able)
-	do.Plan, do.LeftOut = &plan, refused
+	do.Plan, do.LeftOut = page.ShowPlan(plan), refused
 	if !a.AtOnce {
 		// No page has a trace of a secret.
 		do.Print = fingerprint(calls, plan)
@@ -110,14 +111,19 @@ func (s *Site) work(r *http.Request, a page.Action, do *page.Do) {
 	case do.Confirm != "" && do.Confirmed != do.Confirm:
 		do.Unconfirmed = fmt.Sprintf("Type %s to go on.", do.Confirm)
 	default:
-		do.Plan = nil
+		do.Plan, do.Print = nil, ""
 		do.Answer, do.Refused = s.change(r, calls)
+		do.Blame(do.Refused)
 	}
 }
 
+// commands gives the lines for all calls, or none: a part would not be the same.
 func commands(calls []page.Call) string {
 	lines := make([]string, len(calls))
 	for i, c := range calls {
+		if c.Command == "" {
+			return ""
+		}
 		lines[i] = c.Command
 	}
 	return strings.Join(lines, "\n")
@@ -167,6 +173,9 @@ func (s *Site) planOne(r *http.Request, call page.Call) (v1.Plan, []v1.ApiCallRc
 		}
 		return plan, nil
 	}
+	if status < http.StatusBadRequest {
+		return plan, []v1.ApiCallRc{{Message: fmt.Sprintf("The API answered %d %s, and gave no plan.", status, http.StatusText(status))}}
+	}
 	return plan, messages(status, data)
 }
 
@@ -179,19 +188,41 @@ func (s *Site) change(r *http.Request, calls []page.Call) (done, refused []v1.Ap
 	}
 	for _, c := range calls {
 		status, data := s.call(r, c, url.Values{"wait": {wait}})
-		if status >= http.StatusBadRequest {
-			refused = append(refused, messages(status, data)...)
-			continue
+		all := messages(status, data)
+		failed := slices.ContainsFunc(all, isError)
+		for _, m := range all {
+			// A change that was stored, and has then failed on a node, has messages of both kinds.
+			if isError(m) || !failed && status >= http.StatusMultipleChoices {
+				refused = append(refused, m)
+			} else {
+				done = append(done, m)
+			}
 		}
-		done = append(done, messages(status, data)...)
 	}
 	return done, refused
 }
 
+func isError(m v1.ApiCallRc) bool { return m.RetCode.IsError() }
+
+// messages reads an answer: most calls give a list, a clone has it within an object, and the
+// gateway's calls give one message or the target.
 func messages(status int, data []byte) []v1.ApiCallRc {
-	var out []v1.ApiCallRc
-	if json.Unmarshal(data, &out) == nil && len(out) > 0 {
-		return out
+	var list []v1.ApiCallRc
+	if json.Unmarshal(data, &list) == nil && len(list) > 0 {
+		return list
+	}
+	var object struct {
+		Message  string
+		Messages []v1.ApiCallRc
+	}
+	_ = json.Unmarshal(data, &object) // Any other answer has no words of its own.
+	switch {
+	case len(object.Messages) > 0:
+		return object.Messages
+	case object.Message != "":
+		return []v1.ApiCallRc{{Message: object.Message}}
+	case status < http.StatusMultipleChoices:
+		return []v1.ApiCallRc{{Message: "It is done."}}
 	}
 	return []v1.ApiCallRc{{Message: fmt.Sprintf("The API answered %d %s.", status, http.StatusText(status))}}
 }

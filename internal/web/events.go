@@ -1,7 +1,6 @@
 package web
 
 import (
-	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
 const (
@@ -16,6 +16,9 @@ const (
 	pause = time.Second
 	// sign is how often a page hears that the connection still stands.
 	sign = 25 * time.Second
+	// mostStreams bounds the work of the engine's writer, which looks at each stream for each
+	// change. Further pages ask from time to time.
+	mostStreams = 1000
 )
 
 // changes tells open pages that something has changed; they then fetch what they show.
@@ -46,13 +49,13 @@ func (c *changes) last() uint64 {
 }
 
 // Notice takes note of a change of the state; see engine.Listener.
-func (s *Site) Notice(_, _ *model.World, t model.Touched) {
+func (s *Site) Notice(old, now *model.World, t model.Touched) {
 	c := s.changes
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.number++
 	for l := range c.pages {
-		if !l.concerned(t) {
+		if !l.concerned(old, now, t) {
 			continue
 		}
 		select {
@@ -62,19 +65,46 @@ func (s *Site) Notice(_, _ *model.World, t model.Touched) {
 	}
 }
 
-func (l *listener) concerned(t model.Touched) bool {
-	ok := true
+func (l *listener) concerned(old, now *model.World, t model.Touched) bool {
 	switch {
 	case t.All:
 	case l.kind == "definition":
-		_, ok = t.Definitions[l.key]
+		return concernsVolume(old, now, t, l.key)
 	case l.kind == "node":
-		_, ok = t.Nodes[l.key]
-		for _, p := range t.Pools {
-			ok = ok || model.Key(p[0]) == l.key
+		return concernsNode(now, t, l.key)
+	}
+	return true
+}
+
+// concernsVolume counts the nodes of a volume too: a node that dies reports nothing about it.
+func concernsVolume(old, now *model.World, t model.Touched, key string) bool {
+	if _, ok := t.Definitions[key]; ok {
+		return true
+	}
+	for node := range t.Nodes {
+		if _, ok := now.Resources.Get(key, node); ok && show.Online(old, node) != show.Online(now, node) {
+			return true
 		}
 	}
-	return ok
+	return false
+}
+
+// concernsNode counts the volumes of a node too: its page says what its failure would do to them.
+func concernsNode(now *model.World, t model.Touched, key string) bool {
+	if _, ok := t.Nodes[key]; ok {
+		return true
+	}
+	for _, p := range t.Pools {
+		if model.Key(p[0]) == key {
+			return true
+		}
+	}
+	for volume := range t.Definitions {
+		if _, ok := now.Resources.Get(volume, key); ok {
+			return true
+		}
+	}
+	return false
 }
 
 // EndStreams ends all streams, those of the API included, so that the server can stop.
@@ -91,6 +121,11 @@ func (s *Site) events(w http.ResponseWriter, r *http.Request) {
 	l := &listener{kind: kind, key: model.Key(name), news: make(chan struct{}, 1)}
 	c := s.changes
 	c.mu.Lock()
+	if len(c.pages) >= mostStreams {
+		c.mu.Unlock()
+		http.Error(w, "Too many pages are open.", http.StatusServiceUnavailable)
+		return
+	}
 	c.pages[l] = true
 	if seen, err := strconv.ParseUint(r.URL.Query().Get("seen"), 10, 64); err != nil || seen != c.number {
 		// Something changed between the page and its stream, or while it was cut off.
@@ -109,12 +144,11 @@ func (s *Site) events(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Site) stream(w http.ResponseWriter, r *http.Request, l *listener) {
-	out := http.NewResponseController(w)
 	alive := time.NewTicker(sign)
 	defer alive.Stop()
 	text := ": connected\n\n"
 	for {
-		if _, err := fmt.Fprint(w, text); err != nil || out.Flush() != nil {
+		if send(w, []byte(text)) != nil {
 			return
 		}
 		// What changes within the pause is told once after it.

@@ -18,6 +18,7 @@ func (s *Site) pages() {
 	s.mux.HandleFunc("POST /web/scheme", s.setScheme)
 	s.mux.HandleFunc("GET /web/login", s.askLogin)
 	s.mux.HandleFunc("POST /web/login", s.login)
+	s.mux.HandleFunc("POST /web/logout", s.logout)
 	s.look("/{$}", "overview", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
 		return page.Frame{Title: "Overview", Section: "/", Live: "all", Body: page.ShowOverview(f, s.cfg.State.Journal())}, true
 	})
@@ -71,7 +72,7 @@ func (s *Site) pages() {
 	})
 	s.look("/settings", "settings", func(f page.Facts, r *http.Request) (page.Frame, bool) {
 		body := page.ShowSettings(f, s.cfg.Version, scheme(r))
-		body.GUI = s.hasGUI()
+		body.GUI, body.LoggedIn = s.hasGUI(), len(r.CookiesNamed(tokenCookie)) > 0
 		tokens, refused := ask[v1.AuthTokenListResponse](s, r, "/v1/controller/auth/token")
 		config, _ := ask[v1.ControllerConfig](s, r, "/v1/controller/config")
 		body.Access(tokens.List, len(refused) == 0, config)

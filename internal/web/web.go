@@ -16,6 +16,7 @@ import (
 	"log/slog"
 	"net/http"
 	"path"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -188,6 +189,26 @@ func write(w http.ResponseWriter, r *http.Request, status int, kind string, data
 			data = out.Bytes()
 		}
 	}
+	w.Header().Set("Content-Length", strconv.Itoa(len(data)))
 	w.WriteHeader(status)
-	_, _ = w.Write(data)
+	// A browser that has gone needs no answer.
+	_ = send(w, data)
+}
+
+// stall is how long a client may take to read what it is sent.
+const stall = 30 * time.Second
+
+// send writes to a client that may have stopped reading.
+func send(w http.ResponseWriter, data []byte) error {
+	conn := http.NewResponseController(w)
+	// Where the connection knows no deadline there is none to be kept.
+	_ = conn.SetWriteDeadline(time.Now().Add(stall))
+	defer func() { _ = conn.SetWriteDeadline(time.Time{}) }()
+	if _, err := w.Write(data); err != nil {
+		return fmt.Errorf("write to the browser: %w", err)
+	}
+	if err := conn.Flush(); err != nil {
+		return fmt.Errorf("write to the browser: %w", err)
+	}
+	return nil
 }

@@ -82,11 +82,15 @@ func TestTwoPeople(t *testing.T) {
 func TestSecretsAreTried(t *testing.T) {
 	s := scene.New(t, "n1")
 	defer s.Close()
-	first := visit(s, "POST", "/do/first-passphrase", url.Values{"new": {"open sesame"}, "step": {"do"}})
+	slip := visit(s, "POST", "/do/first-passphrase", url.Values{"new": {"open sesame"}, "again": {"open sesamy"}, "step": {"do"}}).Body.String()
+	if s.World().Crypt() != nil || !strings.Contains(slip, "The two differ") || strings.Contains(slip, "sesam") {
+		t.Fatalf("a passphrase with a typing error was taken, or is shown: %s", slip)
+	}
+	first := visit(s, "POST", "/do/first-passphrase", url.Values{"new": {"open sesame"}, "again": {"open sesame"}, "step": {"do"}})
 	if first.Code != http.StatusOK || s.World().Crypt() == nil {
 		t.Fatalf("the passphrase was not set, %d: %s", first.Code, first.Body)
 	}
-	wrong := visit(s, "POST", "/do/change-passphrase", url.Values{"old": {"open barley"}, "new": {"shut sesame"}, "step": {"do"}})
+	wrong := visit(s, "POST", "/do/change-passphrase", url.Values{"old": {"open barley"}, "new": {"shut sesame"}, "again": {"shut sesame"}, "step": {"do"}})
 	if body := wrong.Body.String(); wrong.Code != http.StatusConflict || strings.Contains(body, "barley") || strings.Contains(body, "sesame") {
 		t.Errorf("a wrong passphrase is answered %d: %s", wrong.Code, body)
 	}

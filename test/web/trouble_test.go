@@ -136,7 +136,7 @@ func TestSchedulesAndRemotes(t *testing.T) {
 	}
 }
 
-// TestAbsentNodeWithTheOnlyCopy: beside the button that gives a node up, its page names what would be lost.
+// TestAbsentNodeWithTheOnlyCopy: beside the button that declares a node lost, its page names what would be lost.
 func TestAbsentNodeWithTheOnlyCopy(t *testing.T) {
 	s := withVolume(t, 1, "n1")
 	defer s.Close()

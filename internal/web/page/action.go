@@ -1,6 +1,7 @@
 package page
 
 import (
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -29,7 +30,7 @@ type Action struct {
 	// Foresee says what follows that no plan of the API tells; nil for nothing.
 	Foresee func(Facts, url.Values) string
 	// Confirm gives what has to be typed once more where data is lost; nil asks for nothing.
-	Confirm func(url.Values) string
+	Confirm func(Facts, url.Values) string
 	// Back leads to what was changed.
 	Back func(url.Values) Link
 }
@@ -67,7 +68,7 @@ type Do struct {
 	AtOnce                          bool
 	// Command is the same on the command line, with a line for each call.
 	Command string
-	Plan    *v1.Plan
+	Plan    *Plan
 	// LeftOut are the messages of calls that are refused while others can be made.
 	LeftOut []v1.ApiCallRc
 	// Foreseen is what follows that the plan does not tell.
@@ -81,7 +82,8 @@ type Do struct {
 	Since []Change
 	// Refused are the messages of a call that was not done, Answer those of one that was.
 	Refused, Answer []v1.ApiCallRc
-	Back            Link
+	// Back leads to where the change began, Next to what it has made.
+	Back, Next Link
 }
 
 // Actions are all changes that pages offer.
@@ -102,7 +104,10 @@ func FindAction(name string) (Action, bool) {
 
 // Form is an action with the values that are known.
 func (a Action) Form(f Facts, v url.Values) Do {
-	out := Do{Action: a.Name, Title: a.Title(v), Text: a.Text, Verb: a.Verb, AtOnce: a.AtOnce, Back: a.Back(v)}
+	// What the field "name" names does not exist before the change.
+	before := maps.Clone(v)
+	delete(before, "name")
+	out := Do{Action: a.Name, Title: a.Title(v), Text: a.Text, Verb: a.Verb, AtOnce: a.AtOnce, Back: a.Back(before), Next: a.Back(v)}
 	for _, field := range a.Fields(f, v) {
 		if got := v[field.Name]; field.Kind == "hidden" && len(got) > 0 {
 			for _, value := range got {
@@ -121,7 +126,7 @@ func (a Action) Form(f Facts, v url.Values) Do {
 		out.Foreseen = a.Foresee(f, v)
 	}
 	if a.Confirm != nil {
-		out.Confirm, out.Confirmed = a.Confirm(v), v.Get("confirm")
+		out.Confirm, out.Confirmed = a.Confirm(f, v), v.Get("confirm")
 	}
 	return out
 }
@@ -132,16 +137,28 @@ func (a Action) Calls(v url.Values) ([]Call, []Wrong) {
 	if a.Each != nil {
 		forms = a.Each(v)
 	}
+	if len(forms) > mostCalls {
+		return nil, []Wrong{{Why: "One change takes " + Count(mostCalls, "object") + " at most. Select fewer."}}
+	}
 	out := make([]Call, 0, len(forms))
 	for _, form := range forms {
 		c, wrong := a.Call(form)
 		if len(wrong) > 0 {
 			return nil, wrong
 		}
+		if slices.ContainsFunc(strings.Split(c.Path, "/")[1:], func(part string) bool { return part == "" || part == "." || part == ".." }) {
+			return nil, []Wrong{{Why: "The address of this page does not name what is to be changed. Begin at the page of the object."}}
+		}
+		if !safeToPaste(form) {
+			c.Command = ""
+		}
 		out = append(out, c)
 	}
 	return out, nil
 }
+
+// mostCalls bounds what one form has planned, which takes the time of satellites.
+const mostCalls = 200
 
 // Secrets are the fields of a form whose values no page may have.
 func (a Action) Secrets(f Facts, v url.Values) []string {
@@ -154,13 +171,17 @@ func (a Action) Secrets(f Facts, v url.Values) []string {
 	return out
 }
 
-// Mark notes what is wrong beside the fields.
+// Mark notes what is wrong beside the fields, or above the form where no field can be seen.
 func (d *Do) Mark(wrong []Wrong) {
 	for _, w := range wrong {
-		for i := range d.Fields {
-			if d.Fields[i].Name == w.Field {
-				d.Fields[i].Wrong = w.Why
-			}
+		i := slices.IndexFunc(d.Fields, func(f Field) bool { return f.Name == w.Field && f.Kind != "hidden" })
+		switch {
+		case i >= 0:
+			d.Fields[i].Wrong = w.Why
+		case w.Field == "":
+			d.Refused = append(d.Refused, v1.ApiCallRc{Message: w.Why})
+		default:
+			d.Refused = append(d.Refused, v1.ApiCallRc{Message: "The address of this page names no " + w.Field + ". Begin at the page of the object."})
 		}
 	}
 }
@@ -194,20 +215,6 @@ func at(parts ...string) string {
 		out += "/" + url.PathEscape(p)
 	}
 	return out
-}
-
-// command makes a command line that can be copied into a shell.
-func command(args ...string) string {
-	out := make([]string, len(args))
-	for i, a := range args {
-		out[i] = a
-		if a == "" || strings.ContainsFunc(a, func(c rune) bool {
-			return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:=+,@%", c)
-		}) {
-			out[i] = "'" + strings.ReplaceAll(a, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(out, " ")
 }
 
 func needed(v url.Values, fields ...string) []Wrong {

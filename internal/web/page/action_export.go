@@ -11,9 +11,8 @@ import (
 
 func exportActions() []Action {
 	stop := onExport("stop-export", "Stop it", "Stop ", "Clients lose their connection. The data stays.", "POST", "stop")
-	stop.Confirm = nil
 	remove := onExport("delete-export", "Delete it and its data", "Delete ", "Clients lose their connection, and all data of the export is destroyed. This cannot be undone.", "DELETE", "")
-	remove.Confirm = func(v url.Values) string { return v.Get("export") }
+	remove.Confirm = func(_ Facts, v url.Values) string { return v.Get("export") }
 	return []Action{addExport(), onExport("start-export", "Start it", "Start ", "The nodes with its data agree on one that serves it.", "POST", "start"), stop, remove}
 }
 

@@ -40,7 +40,7 @@ func policyFields(f Facts, g *model.Group) []Field {
 			pool.Options = append(pool.Options, Option{p.Name, p.Name})
 		}
 	}
-	apart := Field{Name: "apart", Label: "Copies apart by", Kind: "select", Options: []Option{{"", "node"}}, Help: "Nodes have such properties of your own: 'linstor node set-property --aux NODE rack a'."}
+	apart := Field{Name: "apart", Label: "Copies apart by", Kind: "select", Options: []Option{{"", "node"}}, Help: "Give nodes a setting of your own, such as Aux/rack, and it is offered here."}
 	for _, key := range places(f.World) {
 		apart.Options = append(apart.Options, Option{key, strings.TrimPrefix(key, "Aux/")})
 	}

@@ -14,10 +14,9 @@ const satellitePort = 3366
 func nodeActions() []Action {
 	return []Action{addNode(),
 		evacuate(),
-		onNode("restore", "Take it back", "Take back ", "The node takes new replicas again.", "PUT", "restore", "restore"),
+		onNode("restore", "Restore the node", "Restore ", "The node takes new replicas again.", "PUT", "restore", "restore"),
 		onNode("reconnect", "Connect again", "Connect again with ", "The controller ends its connection to the satellite and makes a new one. No volume is touched.", "PUT", "reconnect", "reconnect"),
-		onNode("delete-node", "Delete the node", "Delete ", "It must have no replicas any more.", "DELETE", "", "delete"),
-		maintain(false), maintain(true), lost()}
+		deleteNode(), maintain(false), maintain(true), lost()}
 }
 
 func evacuate() Action {
@@ -68,11 +67,19 @@ func onNode(name, verb, title, text, method, path, cli string) Action {
 }
 
 func lost() Action {
-	a := onNode("lost", "Give the node up", "Give up ", "For a host that will never come back. The copies on it are forgotten; what only it had is lost.", "DELETE", "lost", "lost")
-	a.Confirm = func(v url.Values) string { return v.Get("node") }
-	a.Back = func(url.Values) Link { return Link{"Nodes", "/nodes"} }
+	a := onNode("lost", "Declare it lost", "Lost for good: ", "For a host that will never come back. The copies on it are forgotten; what only it had is lost.", "DELETE", "lost", "lost")
+	a.Confirm = func(_ Facts, v url.Values) string { return v.Get("node") }
+	a.Back = toNodes
 	return a
 }
+
+func deleteNode() Action {
+	a := onNode("delete-node", "Delete the node", "Delete ", "It must have no replicas any more.", "DELETE", "", "delete")
+	a.Back = toNodes
+	return a
+}
+
+func toNodes(url.Values) Link { return Link{"Nodes", "/nodes"} }
 
 func addNode() Action {
 	return Action{Name: "add-node", Verb: "Add the node", Title: func(url.Values) string { return "Add a node" },

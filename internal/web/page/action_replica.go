@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/resource/replica"
+	"github.com/holdfast-storage/holdfast/internal/status/needs"
 )
 
 func replicaActions() []Action {
@@ -46,7 +47,7 @@ func giveUpDisk() Action {
 		Title: func(v url.Values) string {
 			return "Use " + v.Get("volume") + " on " + v.Get("node") + " without a copy there"
 		},
-		Text:   "The node reads and writes over the network. Its copy is destroyed once others are known to be good.",
+		Text: "The node reads and writes over the network. Its copy is destroyed once others are known to be good.", Confirm: onlyCopy,
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("node")} },
 		Call: func(v url.Values) (Call, []Wrong) {
 			return Call{Method: "PUT", Path: at("resource-definitions", v.Get("volume"), "resources", v.Get("node"), "toggle-disk", "diskless"),
@@ -56,13 +57,31 @@ func giveUpDisk() Action {
 
 func removeReplica() Action {
 	return Action{Name: "remove-replica", Verb: "Remove the replica", Back: toVolume,
-		Title:  func(v url.Values) string { return "Remove " + v.Get("volume") + " from " + v.Get("node") },
-		Text:   "The replica's storage is destroyed once other copies are known to be good.",
+		Title: func(v url.Values) string { return "Remove " + v.Get("volume") + " from " + v.Get("node") },
+		Text:  "The replica's storage is destroyed, and with it all data that no other copy has.", Confirm: onlyCopy,
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("node")} },
 		Call: func(v url.Values) (Call, []Wrong) {
 			return Call{Method: "DELETE", Path: at("resource-definitions", v.Get("volume"), "resources", v.Get("node")),
 				Command: command("linstor", "resource", "delete", v.Get("node"), v.Get("volume"))}, nil
 		}}
+}
+
+// onlyCopy asks for the name of a volume unless another good copy has the data of the replica.
+func onlyCopy(f Facts, v url.Values) string {
+	d, ok := f.World.Definitions.Get(v.Get("volume"))
+	r, there := f.World.Resources.Get(v.Get("volume"), v.Get("node"))
+	if !ok || !there || r.Diskless != model.Diskful {
+		return ""
+	}
+	h := f.health(d)
+	others := h.Good
+	if h.Copies[r.Node] == needs.CopyGood {
+		others--
+	}
+	if others > 0 && !h.Apart && replica.Replicated(d) {
+		return ""
+	}
+	return d.Name
 }
 
 func moveReplica() Action {
@@ -98,7 +117,7 @@ func heal() Action {
 			return append(out, Field{Name: "keep", Label: "What is given up", Kind: "select",
 				Options: []Option{{"", "is kept in a snapshot first"}, {"no", "is lost for good"}}})
 		},
-		Confirm: func(v url.Values) string {
+		Confirm: func(_ Facts, v url.Values) string {
 			if v.Get("keep") != "no" {
 				return ""
 			}

@@ -99,6 +99,9 @@ func setProperty() Action {
 			}
 			o := ownerOf(v)
 			words := []string{"linstor", o.noun, "set-property"}
+			if strings.HasPrefix(value, "-") {
+				words = append(words, "--")
+			}
 			for _, f := range o.fields {
 				words = append(words, v.Get(f))
 			}
@@ -136,11 +139,13 @@ func propertyFields(f Facts, v url.Values) []Field {
 		}
 	}
 	value := Field{Name: "value", Label: "Value", Kind: "text", Help: "Leave it empty for what holds without it."}
-	if k := strings.TrimSpace(v.Get("key")); !prop.IsSecret(k) {
-		value.Value = o.props(f.World, v)[k]
-		if p, ok := prop.Find(o.class, k); ok && p.Help != "" {
-			key.Help, value.Help = p.Help+".", upperFirst(p.Rule.Words())+"; empty for what holds without it."
-		}
+	k := strings.TrimSpace(v.Get("key"))
+	if prop.IsSecret(k) {
+		return append(out, key, secret(value.Name, value.Label))
+	}
+	value.Value = o.props(f.World, v)[k]
+	if p, ok := prop.Find(o.class, k); ok && p.Help != "" {
+		key.Help, value.Help = p.Help+".", upperFirst(p.Rule.Words())+"; empty for what holds without it."
 	}
 	return append(out, key, value)
 }
@@ -156,7 +161,12 @@ func passphrase(name, verb, title, text, method, cli string, body func(url.Value
 			for _, f := range fields {
 				names = append(names, f.Name)
 			}
-			return Call{Method: method, Path: "/v1/encryption/passphrase", Body: body(v), Command: "linstor encryption " + cli}, needed(v, names...)
+			wrong := needed(v, names...)
+			if len(wrong) == 0 && v.Get("new") != v.Get("again") {
+				// Nobody sees what was typed, and a passphrase that nobody knows loses the data.
+				wrong = []Wrong{{"again", "The two differ. Type the new passphrase twice."}}
+			}
+			return Call{Method: method, Path: "/v1/encryption/passphrase", Body: body(v), Command: "linstor encryption " + cli}, wrong
 		}}
 }
 
@@ -168,7 +178,7 @@ func unlock() Action {
 func firstPassphrase() Action {
 	return passphrase("first-passphrase", "Set it", "Set the master passphrase",
 		"It protects the keys of encrypted volumes. Keep it safe: without it their data is lost once the controller was started anew.", "POST", "create-passphrase",
-		func(v url.Values) any { return v1.PassPhraseCreate{NewPassphrase: v.Get("new")} }, secret("new", "Master passphrase"))
+		func(v url.Values) any { return v1.PassPhraseCreate{NewPassphrase: v.Get("new")} }, secret("new", "Master passphrase"), secret("again", "The same once more"))
 }
 
 func changePassphrase() Action {
@@ -176,7 +186,7 @@ func changePassphrase() Action {
 		func(v url.Values) any {
 			return v1.PassPhraseCreate{NewPassphrase: v.Get("new"), OldPassphrase: v.Get("old")}
 		},
-		secret("old", "Present passphrase"), secret("new", "New passphrase"))
+		secret("old", "Present passphrase"), secret("new", "New passphrase"), secret("again", "The new passphrase once more"))
 }
 
 func logLevel() Action {

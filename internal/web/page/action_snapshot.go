@@ -40,7 +40,7 @@ func snapshotOfAll(name string, volumes []string) Call {
 
 func deleteSnapshot() Action {
 	return Action{Name: "delete-snapshot", Verb: "Delete the snapshot", Title: func(v url.Values) string { return "Delete snapshot " + v.Get("snapshot") + " of " + v.Get("volume") }, Back: toVolume,
-		Text:   "The volume stays as it is. What only the snapshot has is lost.",
+		Text: "The volume stays as it is. What only the snapshot has is lost.", Confirm: func(_ Facts, v url.Values) string { return v.Get("snapshot") },
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("snapshot")} },
 		Call: func(v url.Values) (Call, []Wrong) {
 			return Call{Method: "DELETE", Path: at("resource-definitions", v.Get("volume"), "snapshots", v.Get("snapshot")),
@@ -49,8 +49,8 @@ func deleteSnapshot() Action {
 }
 
 func rollBack() Action {
-	return Action{Name: "roll-back", Verb: "Take the volume back", Title: func(v url.Values) string { return "Take " + v.Get("volume") + " back to " + v.Get("snapshot") }, Back: toVolume,
-		Text: "What was written since is lost. Nobody may use the volume meanwhile.", Confirm: func(v url.Values) string { return v.Get("volume") },
+	return Action{Name: "roll-back", Verb: "Roll the volume back", Title: func(v url.Values) string { return "Roll " + v.Get("volume") + " back to " + v.Get("snapshot") }, Back: toVolume,
+		Text: "What was written since is lost. Nobody may use the volume meanwhile.", Confirm: func(_ Facts, v url.Values) string { return v.Get("volume") },
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("snapshot")} },
 		Call: func(v url.Values) (Call, []Wrong) {
 			return Call{Method: "POST", Path: at("resource-definitions", v.Get("volume"), "snapshot-rollback", v.Get("snapshot")), Body: v1.SnapshotRollback{},

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/status/needs"
 )
 
 func world(change func(tx *model.Tx)) *model.World {
@@ -25,11 +27,18 @@ func TestCallsOfMany(t *testing.T) {
 		form   url.Values
 		want   []string
 	}{
-		"a volume":      {"grow", url.Values{"volume": {"web"}, "size": {"2G"}}, []string{"linstor volume-definition set-size web 0 2GiB"}},
-		"several":       {"grow", url.Values{"volume": {"web", "mail"}, "size": {"2G"}}, []string{"linstor volume-definition set-size web 0 2GiB", "linstor volume-definition set-size mail 0 2GiB"}},
-		"one moment":    {"take-snapshot", url.Values{"volume": {"web", "mail"}, "name": {"s"}}, []string{"linstor snapshot create-multiple s --resource_names web mail"}},
-		"disks by node": {"make-pool", url.Values{"device": {"a:/dev/sdb", "b:/dev/sdb", "a:/dev/sdc"}, "name": {"ssd"}, "kind": {"LVM_THIN"}}, []string{"linstor physical-storage create-device-pool lvmthin a /dev/sdb /dev/sdc --pool-name ssd --storage-pool ssd", "linstor physical-storage create-device-pool lvmthin b /dev/sdb --pool-name ssd --storage-pool ssd"}},
-		"settings":      {"set-property", url.Values{"on": {"volume"}, "volume": {"web", "mail"}, "key": {"Aux/team"}}, []string{"linstor resource-definition set-property web Aux/team", "linstor resource-definition set-property mail Aux/team"}},
+		"a volume":             {"grow", url.Values{"volume": {"web"}, "size": {"2G"}}, []string{"linstor volume-definition set-size web 0 2GiB"}},
+		"several":              {"grow", url.Values{"volume": {"web", "mail"}, "size": {"2G"}}, []string{"linstor volume-definition set-size web 0 2GiB", "linstor volume-definition set-size mail 0 2GiB"}},
+		"one moment":           {"take-snapshot", url.Values{"volume": {"web", "mail"}, "name": {"s"}}, []string{"linstor snapshot create-multiple s --resource_names web mail"}},
+		"disks by node":        {"make-pool", url.Values{"device": {"a:/dev/sdb", "b:/dev/sdb", "a:/dev/sdc"}, "name": {"ssd"}, "kind": {"LVM_THIN"}}, []string{"linstor physical-storage create-device-pool lvmthin a /dev/sdb /dev/sdc --pool-name ssd --storage-pool ssd", "linstor physical-storage create-device-pool lvmthin b /dev/sdb --pool-name ssd --storage-pool ssd"}},
+		"named twice":          {"add-replica", url.Values{"volume": {"web", "WEB"}}, []string{"linstor resource create web --auto-place +1"}},
+		"quoted":               {"grow", url.Values{"volume": {"a'; $(reboot)"}, "size": {"2G"}}, []string{`linstor volume-definition set-size 'a'\''; $(reboot)' 0 2GiB`}},
+		"an option as a name":  {"delete-volume", url.Values{"volume": {"--controllers=evil.example"}}, []string{""}},
+		"an option in a list":  {"make-pool", url.Values{"device": {"a:--controllers=evil.example"}, "name": {"ssd"}}, []string{""}},
+		"keys of a terminal":   {"delete-volume", url.Values{"volume": {"a\x15\rreboot\r"}}, []string{""}},
+		"a backslash":          {"delete-volume", url.Values{"volume": {`a\'; reboot; '`}}, []string{""}},
+		"an option as a value": {"set-property", url.Values{"key": {"StorDriver/LvcreateOptions"}, "value": {"-K"}}, []string{"linstor controller set-property -- StorDriver/LvcreateOptions -K"}},
+		"settings":             {"set-property", url.Values{"on": {"volume"}, "volume": {"web", "mail"}, "key": {"Aux/team"}}, []string{"linstor resource-definition set-property web Aux/team", "linstor resource-definition set-property mail Aux/team"}},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -112,7 +121,7 @@ func TestNoSecretProperties(t *testing.T) {
 		tx.PutDefinition(&model.Definition{Name: "web", Props: map[string]string{key: "hush"}})
 	})
 	a, _ := FindAction("set-property")
-	v := url.Values{"on": {"volume"}, "volume": {"web"}, "key": {key}}
+	v := url.Values{"on": {"volume"}, "volume": {"web"}, "key": {key}, "value": {"hush"}}
 	for _, f := range a.Form(Facts{World: w}, v).Fields {
 		if f.Value == "hush" {
 			t.Errorf("field %s shows the secret", f.Name)
@@ -150,5 +159,58 @@ func TestFirstVolume(t *testing.T) {
 		if got := firstVolume(w).Action.Href; got != want {
 			t.Errorf("the step leads to %s, want %s", got, want)
 		}
+	}
+}
+
+// TestTooMany: one form cannot have thousands of plans made, and the page says so.
+func TestTooMany(t *testing.T) {
+	v := url.Values{}
+	for i := range mostCalls + 1 {
+		v.Add("volume", fmt.Sprint("vm", i))
+	}
+	calls, wrong := deleteVolume().Calls(v)
+	var d Do
+	if d.Mark(wrong); len(calls) > 0 || len(d.Refused) != 1 {
+		t.Errorf("%d calls, refused with %v", len(calls), d.Refused)
+	}
+}
+
+// TestCancel: leaving a plan does not lead to the object that it would have made.
+func TestCancel(t *testing.T) {
+	d := spawn().Form(Facts{World: model.NewWorld()}, url.Values{"name": {"web"}})
+	if d.Back.Href != "/volumes" || d.Next.Href != "/volumes/web" {
+		t.Errorf("back to %s, on to %s", d.Back.Href, d.Next.Href)
+	}
+}
+
+// TestHeadline: the first sentence is about the worst volume.
+func TestHeadline(t *testing.T) {
+	for want, h := range map[string]needs.Health{
+		"1 of 2 volumes has its writes held.":     {State: needs.StateDegraded, Suspended: []string{"n1"}},
+		"1 of 2 volumes is split.":                {State: needs.StateDegraded, Apart: true},
+		"1 of 2 volumes lacks a copy.":            {State: needs.StateDegraded},
+		"1 of 3 volumes has no copy on any node.": {State: needs.StateEmpty},
+	} {
+		f := Facts{World: model.NewWorld(), Status: v1.ClusterStatus{Resources: v1.ResourceTally{Total: 2, Degraded: 1}},
+			Healths: map[*model.Definition]needs.Health{{Volumes: []model.VolumeDefinition{{}}}: h}}
+		if got, _ := headline(f); got.Text != want {
+			t.Errorf("got %q, want %q", got.Text, want)
+		}
+	}
+}
+
+// TestWorstOfANode: a node's page lists the copy in trouble, however many come before it by name.
+func TestWorstOfANode(t *testing.T) {
+	w := world(func(tx *model.Tx) {
+		tx.PutNode(&model.Node{Name: "n1", Type: model.NodeSatellite})
+		tx.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOnline})
+		for i := range nodeVolumes + 1 {
+			tx.PutDefinition(&model.Definition{Name: fmt.Sprintf("vm%03d", i)})
+			tx.PutResource(&model.Resource{Definition: fmt.Sprintf("vm%03d", i), Node: "n1"})
+		}
+		tx.SetResourceStatus(&model.ResourceStatus{Definition: "vm100", Node: "n1", Progress: model.ProgressFailed})
+	})
+	if n, _ := ShowNode(Facts{World: w}, "n1", nil); n.Volumes[0].Name != "vm100" || n.More != 1 {
+		t.Errorf("the first is %+v, and %d more", n.Volumes[0], n.More)
 	}
 }

@@ -96,7 +96,7 @@ func grow() Action {
 
 // deletion is what has to be typed: a name, or what happens to several volumes. Their number may
 // change when some are left out.
-func deletion(v url.Values) string {
+func deletion(_ Facts, v url.Values) string {
 	if len(v["volume"]) > 1 {
 		return "delete"
 	}

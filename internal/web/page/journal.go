@@ -2,6 +2,7 @@ package page
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -17,7 +18,8 @@ type Change struct {
 	Who      string
 	// What is the object that matters most, with the kind before it.
 	Kind, What string
-	Deleted    bool
+	// Verb is created, changed or deleted.
+	Verb string
 	// More is the number of other objects that changed with it.
 	More    int
 	Details []string
@@ -45,14 +47,25 @@ func byPeople(e v1.JournalEntry) bool {
 
 // kindWords are the stored kinds that pages name, the one that says most first.
 func kindWords() [][2]string {
-	return [][2]string{{"resource-definition", "volume"}, {"snapshot-definition", "snapshot"}, {"resource", "replica"}, {"node", "node"},
+	return [][2]string{{"node", "node"}, {"resource-definition", "volume"}, {"snapshot-definition", "snapshot"}, {"resource", "replica"},
 		{"resource-group", "group"}, {"storage-pool", "storage pool"}, {"gateway-target", "export"}, {"transfer", "backup of"}, {"schedule", "schedule"},
 		{"remote", "remote"}, {"token", "token"}, {"external-file", "file"}, {"controller", "settings"}}
 }
 
+// kindWord is how pages name a stored kind.
+func kindWord(kind string) string {
+	for _, k := range kindWords() {
+		if k[0] == kind && kind != "transfer" {
+			return k[1]
+		}
+	}
+	return strings.ReplaceAll(kind, "-", " ")
+}
+
 func change(w *model.World, e v1.JournalEntry) Change {
-	out := Change{Revision: e.Revision, At: e.Time, Who: who(e.Actors), Details: e.Changes}
-	best := len(kindWords())
+	out := Change{Revision: e.Revision, At: e.Time, Verb: "changed", Who: who(e.Actors), Details: e.Changes}
+	kinds := kindWords()
+	best := 2 * len(kinds)
 	for _, c := range e.Changes {
 		verb, rest, _ := strings.Cut(c, " ")
 		kind, key, ok := strings.Cut(rest, " ")
@@ -60,14 +73,22 @@ func change(w *model.World, e v1.JournalEntry) Change {
 			continue
 		}
 		out.More++
-		if i := slices.IndexFunc(kindWords(), func(k [2]string) bool { return k[0] == kind }); i >= 0 && i < best {
-			best = i
-			out.Kind, out.What, out.Deleted = kindWords()[i][1], spelt(w, kind, key), verb == "delete"
+		i := slices.IndexFunc(kinds, func(k [2]string) bool { return k[0] == kind })
+		if i < 0 {
+			continue
+		}
+		// A replica that is made or deleted says more than that its volume has changed with it.
+		rank, word := i, verb+"d"
+		if verb == "modify" {
+			rank, word = i+len(kinds), "changed"
+		}
+		if rank < best {
+			best, out.Kind, out.What, out.Verb = rank, kinds[i][1], spelt(w, kind, key), word
 		}
 	}
 	out.More = max(0, out.More-1)
 	if out.Kind == "" && len(e.Changes) > 0 {
-		out.Kind = strings.TrimPrefix(strings.TrimPrefix(e.Changes[0], "modify "), "delete ")
+		_, out.Kind, _ = strings.Cut(e.Changes[0], " ")
 	}
 	return out
 }
@@ -113,16 +134,31 @@ func spelt(w *model.World, kind, key string) string {
 			return fmt.Sprintf("%s on %s", p.Name, p.Node)
 		}
 	}
-	return strings.ToLower(strings.Join(parts, " "))
+	return gone(kind, strings.ToLower(key))
+}
+
+// gone names an object of which only the key is left.
+func gone(kind, key string) string {
+	owner, own, _ := strings.Cut(key, "/")
+	switch kind {
+	case "resource":
+		return owner + " on " + own
+	case "snapshot-definition":
+		return own + " of " + owner
+	case "storage-pool":
+		return own + " on " + owner
+	}
+	return strings.ReplaceAll(key, "/", " ")
 }
 
 // who names actors as people know them.
 func who(actors []string) string {
 	var out []string
 	for _, a := range actors {
-		if addr, ok := strings.CutPrefix(a, "rest "); ok {
-			// The port says nothing: each call has its own.
-			a = strings.Trim(addr[:max(0, strings.LastIndexByte(addr, ':'))], "[]")
+		// The port says nothing: each call has its own.
+		at := strings.LastIndexByte(a, ' ') + 1
+		if from, err := netip.ParseAddrPort(a[at:]); err == nil {
+			a = strings.TrimPrefix(a[:at]+from.Addr().String(), "rest ")
 		}
 		if !slices.Contains(out, a) {
 			out = append(out, a)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/model/prop"
 	"github.com/holdfast-storage/holdfast/internal/status/needs"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 	"github.com/holdfast-storage/holdfast/internal/status/space"
@@ -47,6 +48,8 @@ type PoolRow struct {
 	Thin, Snapshots            bool
 	Replicas                   int
 	Backing, Problem, Fix      string
+	// Old tells that the node is away: the figures are from its last report.
+	Old bool
 	// FullInDays is when the pool will be full at the pace of the last weeks; 0 for not soon.
 	FullInDays int
 }
@@ -74,9 +77,10 @@ func ShowNodes(f Facts, filter Filter) Nodes {
 	out.Found = len(all)
 	first, last := out.Pages.cut(filter, len(all))
 	out.Rows = all[first:last]
+	risks := needs.Risks(f.World, f.Healths)
 	for i := range out.Rows {
 		out.Rows[i].Pools = poolsOn(f.World, out.Rows[i].Name)
-		out.Rows[i].Risk = risk(needs.Fails(f.World, out.Rows[i].Name, f.health))
+		out.Rows[i].Risk = risk(risks[model.Key(out.Rows[i].Name)])
 	}
 	return out
 }
@@ -102,12 +106,12 @@ func nodeLabel(w *model.World, n *model.Node) Label {
 }
 
 // risk says in a few words what is worst if a node fails.
-func risk(x needs.Failure) Label {
+func risk(x needs.Risk) Label {
 	switch {
-	case len(x.NoData) > 0:
-		return Label{ToneAttention, "", Count(len(x.NoData), "volume") + " without data"}
-	case len(x.NoQuorum) > 0:
-		return Label{ToneAttention, "", Count(len(x.NoQuorum), "volume") + " without quorum"}
+	case x.NoData > 0:
+		return Label{ToneAttention, "", Count(x.NoData, "volume") + " without data"}
+	case x.NoQuorum > 0:
+		return Label{ToneAttention, "", Count(x.NoQuorum, "volume") + " without quorum"}
 	}
 	return Label{ToneQuiet, "", "nothing stops"}
 }
@@ -134,6 +138,7 @@ func poolRow(w *model.World, p *model.Pool) PoolRow {
 		return out
 	}
 	out.Known, out.TotalKiB, out.FreeKiB, out.UsedKiB = true, st.TotalKiB, st.FreeKiB, st.TotalKiB-st.FreeKiB
+	out.Old = !show.Online(w, p.Node)
 	out.Percent, _ = needs.Fill(&model.PoolStatus{Known: true, TotalKiB: st.TotalKiB, FreeKiB: st.FreeKiB})
 	if ahead, known := space.Ahead(w, p.Node, p.Name); known {
 		out.FullInDays = ahead.FullInDays
@@ -161,6 +166,7 @@ type Node struct {
 	// Outcome says in a sentence what follows if the node fails.
 	Outcome  Label
 	Lacks    []Lack
+	Settings []Setting
 	Volumes  []VolumeOn
 	More     int
 	Recent   []Change
@@ -209,38 +215,43 @@ func ShowNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 	}
 	out.Evicts, _ = show.EvictionTime(w, n)
 	out.Failure = needs.IfFails(w, n.Name)
-	out.Outcome = outcome(out.Failure, out.Replicas)
-	out.volumes(w)
+	out.Outcome = outcome(out.Failure, out.Replicas, out.Why != "")
+	out.Settings = visibleSettings(prop.Node, n.Props)
+	out.volumes(f)
 	out.Recent = recent(w, about(journal, model.Key(n.Name)), overviewRecent)
 	return out, true
 }
 
-func (n *Node) volumes(w *model.World) {
+func (n *Node) volumes(f Facts) {
+	w := f.World
 	for r := range w.ResourcesOn(n.Name) {
 		d, ok := w.Definitions.Get(r.Definition)
 		if !ok {
 			continue
 		}
-		if len(n.Volumes) == nodeVolumes {
-			n.More++
-			continue
-		}
-		one := replicaOf(w, d, r, needs.Judge(w, d))
+		one := replicaState(w, r, f.health(d))
 		n.Volumes = append(n.Volumes, VolumeOn{Name: d.Name, Label: one.Label, Pool: one.Pool, InUse: one.InUse})
 	}
 	slices.SortStableFunc(n.Volumes, func(a, b VolumeOn) int { return cmp.Compare(severity(a.Label.Tone), severity(b.Label.Tone)) })
+	n.More = max(0, len(n.Volumes)-nodeVolumes)
+	n.Volumes = n.Volumes[:len(n.Volumes)-n.More]
 }
 
-func outcome(x needs.Failure, replicas int) Label {
+// outcome says what follows if a node fails, or stays away.
+func outcome(x needs.Failure, replicas int, away bool) Label {
+	until := " until it returns."
+	if away {
+		until = "."
+	}
 	switch {
 	case replicas == 0:
 		return Label{ToneQuiet, "good", "Nothing is stored here."}
 	case len(x.NoData) > 0:
-		return Label{ToneAttention, "attention", fmt.Sprintf("%s would have no data until it returns.", Count(len(x.NoData), "volume"))}
+		return Label{ToneAttention, "attention", Count(len(x.NoData), "volume") + " would have no data" + until}
 	case len(x.NoQuorum) > 0:
-		return Label{ToneAttention, "attention", fmt.Sprintf("%s could not be written to until it returns.", Count(len(x.NoQuorum), "volume"))}
+		return Label{ToneAttention, "attention", Count(len(x.NoQuorum), "volume") + " could not be written to" + until}
 	case len(x.InUse) > 0:
-		return Label{ToneQuiet, "good", fmt.Sprintf("All data stays in reach; %s would have to be started elsewhere.", Count(len(x.InUse), "volume in use"))}
+		return Label{ToneQuiet, "good", fmt.Sprintf("All data stays in reach; what uses %s here would have to be started elsewhere.", Count(len(x.InUse), "volume"))}
 	}
 	return Label{ToneQuiet, "good", "All data stays in reach."}
 }

@@ -1,7 +1,6 @@
 package page
 
 import (
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -51,7 +50,7 @@ type NeedRow struct {
 // ShowOverview makes the overview; journal is the newest first.
 func ShowOverview(f Facts, journal []v1.JournalEntry) Overview {
 	out := Overview{Running: transfers(f, ""), Capacity: capacity(f.World), Recent: recent(f.World, journal, overviewRecent)}
-	out.Headline, out.Rest = headline(f.Status)
+	out.Headline, out.Rest = headline(f)
 	for _, n := range f.Status.Needs[:min(overviewNeeds, len(f.Status.Needs))] {
 		out.Needs = append(out.Needs, needRow(n))
 	}
@@ -65,32 +64,6 @@ func ShowOverview(f Facts, journal []v1.JournalEntry) Overview {
 		out.Steps = steps(f)
 	}
 	return out
-}
-
-// headline says first what is worst.
-func headline(s v1.ClusterStatus) (Label, string) {
-	r, n := s.Resources, s.Nodes
-	heard := fmt.Sprintf("%d of %s heard from.", n.Online, Count(n.Total, "node"))
-	if n.Total == 0 {
-		heard = "No node is known either."
-	}
-	if r.Total == 0 {
-		return Label{ToneQuiet, "none", "There are no volumes yet."}, heard
-	}
-	reach := "No data is out of reach. "
-	switch {
-	case r.Unreachable > 0:
-		return Label{ToneBad, "bad", fmt.Sprintf("%s of %s cannot be used.", Number(r.Unreachable), Count(r.Total, "volume"))}, heard
-	case r.Degraded > 0:
-		return Label{ToneAttention, "attention", fmt.Sprintf("%s of %s have all their copies.", Number(r.Total-r.Degraded), Count(r.Total, "volume"))}, reach + heard
-	case r.Awaited > 0:
-		return Label{ToneUnknown, "unknown", fmt.Sprintf("Waiting to hear from %s.", Count(n.Awaited, "node"))}, "The controller was started a moment ago."
-	case r.Syncing > 0:
-		return Label{ToneWorking, "working", fmt.Sprintf("All data can be used; %s %s being brought up to date.", Count(r.Syncing, "volume"), be(r.Syncing))}, heard
-	case r.Total == 1:
-		return Label{ToneQuiet, "good", "The volume has all its copies."}, heard
-	}
-	return Label{ToneQuiet, "good", fmt.Sprintf("All %s volumes have all their copies.", Number(r.Total))}, heard
 }
 
 func needRow(n v1.Need) NeedRow {
@@ -212,7 +185,7 @@ func steps(f Facts) []Step {
 	return []Step{
 		{Done: f.Status.Nodes.Online > 0, Title: "Add a node", Text: "Install the satellite on a host that has disks, and tell the controller its address.",
 			Command: "linstor node create NAME ADDRESS", Action: Link{"Add a node", "/do/add-node"}},
-		{Done: pools, Title: "Give it storage", Text: "Make a storage pool from a free disk, or name one that is there.",
+		{Done: pools, Title: "Give it storage", Text: "Make a storage pool from a free disk. For a volume group or zpool that exists, use 'linstor storage-pool create'.",
 			Command: "linstor physical-storage create-device-pool --pool-name pool --storage-pool pool lvmthin NAME /dev/DISK", Action: Link{"Use a free disk", "/storage/disks"}},
 		firstVolume(f.World),
 	}

@@ -174,7 +174,7 @@ func protectionHeadline(total, bare, failed int) Label {
 	case bare == total:
 		return Label{ToneUnknown, "unknown", "No volume has a backup. Copies do not help against deletions and mistakes."}
 	case bare > 0:
-		return Label{ToneUnknown, "unknown", fmt.Sprintf("There is no backup of %s of %s.", Number(bare), Count(total, "volume"))}
+		return Label{ToneUnknown, "unknown", fmt.Sprintf("Without a backup: %s of %s.", Number(bare), Count(total, "volume"))}
 	}
 	return Label{ToneQuiet, "good", "All volumes are backed up."}
 }
@@ -193,10 +193,10 @@ func transferWords(t *model.Transfer) string {
 func keeps(s *model.Schedule) string {
 	var out []string
 	if s.KeepRemote != nil {
-		out = append(out, fmt.Sprintf("%d full backups", *s.KeepRemote))
+		out = append(out, Count(int(*s.KeepRemote), "full backup"))
 	}
 	if s.KeepLocal != nil {
-		out = append(out, fmt.Sprintf("%d snapshots", *s.KeepLocal))
+		out = append(out, Count(int(*s.KeepLocal), "snapshot"))
 	}
 	if len(out) == 0 {
 		return "everything"

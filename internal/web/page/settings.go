@@ -22,6 +22,8 @@ type Settings struct {
 	LogLevel     string
 	Tokens       []Token
 	MaySeeTokens bool
+	// LoggedIn tells that the browser keeps credentials which a page can have it forget.
+	LoggedIn bool
 	// GUI tells that LINBIT's GUI is installed, too.
 	GUI bool
 }
@@ -46,8 +48,7 @@ func (s *Settings) Access(tokens []v1.AuthToken, may bool, c v1.ControllerConfig
 	}
 }
 
-// ShowSettings lists the controller's properties, without those that Holdfast keeps for
-// itself and without secrets.
+// ShowSettings lists the controller's properties.
 func ShowSettings(f Facts, version v1.ControllerVersion, scheme string) Settings {
 	out := Settings{Version: version, Scheme: scheme, Encryption: "unset"}
 	if f.World.Crypt() != nil {
@@ -56,10 +57,16 @@ func ShowSettings(f Facts, version v1.ControllerVersion, scheme string) Settings
 			out.Encryption = "open"
 		}
 	}
-	props := f.World.Props()
+	out.Properties = visibleSettings(prop.Controller, f.World.Props())
+	return out
+}
+
+// visibleSettings lists properties without those that Holdfast keeps for itself and without secrets.
+func visibleSettings(class prop.Class, props map[string]string) []Setting {
+	var out []Setting
 	for _, k := range slices.Sorted(maps.Keys(props)) {
 		if !strings.HasPrefix(k, "Internal/") && !prop.IsSecret(k) {
-			out.Properties = append(out.Properties, setting(prop.Controller, k, props[k], ""))
+			out = append(out, setting(class, k, props[k], ""))
 		}
 	}
 	return out

@@ -17,7 +17,13 @@ func eachOf(field string) func(url.Values) []url.Values {
 			return []url.Values{v}
 		}
 		out := make([]url.Values, 0, len(v[field]))
+		have := map[string]bool{}
 		for _, value := range v[field] {
+			// What is named twice would be planned once, and done twice.
+			if have[model.Key(value)] {
+				continue
+			}
+			have[model.Key(value)] = true
 			form := maps.Clone(v)
 			form[field] = []string{value}
 			out = append(out, form)
@@ -52,6 +58,9 @@ func Since(w *model.World, journal []v1.JournalEntry, v url.Values, revision int
 		for _, name := range v[field] {
 			objects[kind+" "+model.Key(name)] = true
 		}
+	}
+	if v.Has("pool") {
+		objects["storage-pool "+model.Key(v.Get("node"), v.Get("pool"))] = true
 	}
 	if v.Get("on") == onController {
 		objects["controller CONTROLLER"] = true

@@ -31,6 +31,8 @@ type Volume struct {
 	Recent    []Change
 	// Diagnosis is what the doctor says; nil where the nodes report that all is well.
 	Diagnosis *v1.Diagnosis
+	// Unheard are the nodes of a split volume without which its copies cannot be compared.
+	Unheard []string
 	// Ails tells that the doctor has to be asked.
 	Ails     bool
 	Drawing  *Drawing
@@ -47,7 +49,9 @@ type Replica struct {
 	Label              Label
 	InUse, HasDisk     bool
 	// Stays tells that it is not being removed.
-	Stays        bool
+	Stays bool
+	// AllocatedKiB counts where the node has Measured it.
+	Measured     bool
 	AllocatedKiB int64
 	// Missing is what is not as it shall be, Why and Correction come with it.
 	Missing, Why, Correction string
@@ -85,6 +89,9 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 	for r := range w.Resources.Under(d.Name) {
 		out.Replicas = append(out.Replicas, replicaOf(w, d, r, h))
 	}
+	if h.Apart {
+		out.Unheard = replica.DisksAway(w, d.Name)
+	}
 	if g, ok := w.Groups.Get(d.Group); ok {
 		out.Reasons = append(out.Reasons, v1.Explanation{Object: "Place", Have: policy(g), Why: "Group '" + g.Name + "' asks for it."})
 	}
@@ -109,8 +116,14 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 }
 
 func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h needs.Health) Replica {
-	e := explain.Replica(w, d, r)
-	out := Replica{Node: r.Node, Stays: r.Deleting == nil && d.Deleting == nil, InUse: replica.InUse(w, r), Missing: e.Missing, Why: e.Why, Correction: e.Correction}
+	out, e := replicaState(w, r, h), explain.Replica(w, d, r)
+	out.Stays, out.Missing, out.Why, out.Correction = r.Deleting == nil && d.Deleting == nil, e.Missing, e.Why, e.Correction
+	return out
+}
+
+// replicaState is a replica without its explanation, which takes too long for a list.
+func replicaState(w *model.World, r *model.Resource, h needs.Health) Replica {
+	out := Replica{Node: r.Node, InUse: replica.InUse(w, r)}
 	if c, ok := h.Copies[r.Node]; ok {
 		out.Label, out.HasDisk = copyLabel(c), true
 	} else {
@@ -122,8 +135,8 @@ func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h needs.H
 			out.Pool = p.Name
 		}
 	}
-	if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok && len(st.Volumes) > 0 && show.Online(w, r.Node) {
-		out.Device = st.Volumes[0].DevicePath
+	if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok && len(st.Volumes) > 0 && show.Online(w, r.Node) {
+		out.Measured, out.Device = out.HasDisk, st.Volumes[0].DevicePath
 		for _, v := range st.Volumes {
 			out.AllocatedKiB += v.AllocatedKiB
 		}

@@ -29,6 +29,9 @@ func volumeLabel(d *model.Definition, h needs.Health) Label {
 	case needs.StateAwaited:
 		return Label{ToneUnknown, "unknown", "Not heard yet"}
 	case needs.StateEmpty:
+		if len(d.Volumes) > 0 {
+			return Label{ToneAttention, "attention", "No copy"}
+		}
 		return Label{ToneUnknown, "none", "Not placed"}
 	case needs.StateWhole:
 	}

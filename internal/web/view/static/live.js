@@ -4,7 +4,7 @@
 "use strict";
 const about = document.body.dataset.live;
 const cut = document.getElementById("cut");
-let source, busy = false, again = false, poll;
+let source, busy = false, again = false, poll, sent = 0;
 
 // take makes an element like another one and keeps what the user has: focus, marked
 // text and opened details.
@@ -96,11 +96,15 @@ async function send(e) {
     return;
   }
   e.preventDefault();
+  // The second of two quick clicks would make the change once more.
+  if (Date.now() - sent < 1000) return;
+  sent = Date.now();
   try {
     await fetch("/health", { cache: "no-store" });
     form.dataset.sure = "yes";
     form.requestSubmit(e.submitter);
   } catch {
+    sent = 0;
     tell("The controller cannot be reached. Nothing was sent; what you typed stays here. Try again in a moment.");
   }
 }
