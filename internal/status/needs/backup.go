@@ -18,8 +18,12 @@ func (f *finder) unsnapped(d *model.Definition) {
 }
 
 // lostSnapshots finds those that have vanished from the storage of a node.
-func (f *finder) lostSnapshots(d *model.Definition) {
-	for s := range f.w.Snapshots.Under(d.Name) {
+func (f *finder) lostSnapshots() {
+	for s := range f.w.Snapshots.All {
+		d, ok := f.w.Definitions.Get(s.Definition)
+		if !ok || d.Deleting != nil {
+			continue
+		}
 		for _, n := range s.Nodes {
 			if !show.SnapshotLost(f.w, s, n) {
 				continue

@@ -25,8 +25,8 @@ func membersOf(w *model.World, definition string) []member {
 	return out
 }
 
-// allMembers gives the replicas of all resources, by the keys of their definitions. Replicas and
-// reports have the same order: walking beside each other saves a search for every replica.
+// allMembers gives the replicas of all resources, by how the first of each spells its definition.
+// Replicas and reports have the same order: walking beside each other saves a search for each.
 func allMembers(w *model.World) map[string][]member {
 	reports := make([]*model.ResourceStatus, 0, w.ResourceStatus.Len())
 	for st := range w.ResourceStatus.All {
@@ -45,10 +45,10 @@ func allMembers(w *model.World) map[string][]member {
 	out := make(map[string][]member, w.Definitions.Len())
 	for len(all) > 0 {
 		n := 1
-		for n < len(all) && strings.EqualFold(all[n].Definition, all[0].Definition) {
+		for n < len(all) && (all[n].Definition == all[0].Definition || strings.EqualFold(all[n].Definition, all[0].Definition)) {
 			n++
 		}
-		out[model.Key(all[0].Definition)], all = all[:n:n], all[n:]
+		out[all[0].Definition], all = all[:n:n], all[n:]
 	}
 	return out
 }

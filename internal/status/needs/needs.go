@@ -29,14 +29,19 @@ func Status(w *model.World) v1.ClusterStatus {
 // being deleted, for those who show many of them.
 func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f := finder{w: w, groups: map[string]*v1.Need{}, lacking: map[string]int{}, healths: make(map[*model.Definition]Health, w.Definitions.Len())}
-	members := allMembers(w)
+	all := allMembers(w)
 	for d := range w.Definitions.All {
-		if d.Deleting == nil {
-			f.resource(d, judge(w, d, members[model.Key(d.Name)]))
-			f.unsnapped(d)
-			f.lostSnapshots(d)
+		if d.Deleting != nil {
+			continue
 		}
+		members, ok := all[d.Name]
+		if !ok {
+			members = membersOf(w, d.Name)
+		}
+		f.resource(d, judge(w, d, members))
+		f.unsnapped(d)
 	}
+	f.lostSnapshots()
 	f.guard()
 	f.nodes()
 	f.pools()

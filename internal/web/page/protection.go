@@ -72,7 +72,7 @@ func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protecti
 			next[model.Key(p.RscName)] = at
 		}
 	}
-	var all []ProtectedRow
+	all := make([]ProtectedRow, 0, w.Definitions.Len())
 	bare, failed := 0, 0
 	for d := range w.Definitions.All {
 		row := protectedRow(w, d, next[model.Key(d.Name)])

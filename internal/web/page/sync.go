@@ -30,13 +30,13 @@ type Sync struct {
 func Syncs(w *model.World) []Sync {
 	var out []Sync
 	for st := range w.ResourceStatus.All {
-		if st.DRBD == nil || !show.Online(w, st.Node) {
+		if st.DRBD == nil {
 			continue
 		}
 		for i := range st.DRBD.Links {
 			l := &st.DRBD.Links[i]
 			for _, v := range l.Volumes {
-				if drbd.Receives(v.Replication) {
+				if drbd.Receives(v.Replication) && show.Online(w, st.Node) {
 					out = append(out, Sync{Resource: st.Definition, Volume: v.Number, From: l.Peer, To: st.Node,
 						Percent: max(0, v.DonePercent), LeftKiB: v.OutOfSyncKiB, Waits: v.Replication != drbd.SyncTarget})
 				}

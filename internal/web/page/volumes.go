@@ -90,7 +90,7 @@ func ShowVolumes(f Facts, filter Filter) Volumes {
 		l      Label
 		astray []string
 	}
-	var all []found
+	all := make([]found, 0, out.Total)
 	astray := astrayByGroup(f.World)
 	for d := range f.World.Definitions.All {
 		if !filter.passes(f.World, d) {
