@@ -50,6 +50,9 @@ func (c *changes) last() uint64 {
 
 // Notice takes note of a change of the state; see engine.Listener.
 func (s *Site) Notice(old, now *model.World, t model.Touched) {
+	if onlyDialled(old, now, t) {
+		return
+	}
 	c := s.changes
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -63,6 +66,22 @@ func (s *Site) Notice(old, now *model.World, t model.Touched) {
 		default:
 		}
 	}
+}
+
+// onlyDialled tells that the controller has called absent nodes in vain once more. It does so every
+// few seconds, and no page shows it.
+func onlyDialled(old, now *model.World, t model.Touched) bool {
+	if t.All || old.Rev != now.Rev || len(t.Definitions)+len(t.Pools) > 0 || len(t.Nodes) == 0 {
+		return false
+	}
+	for node := range t.Nodes {
+		was, known := old.NodeStatus.Get(node)
+		is, still := now.NodeStatus.Get(node)
+		if !known || !still || was.Attempts >= is.Attempts || was.State != is.State || was.Why != is.Why {
+			return false
+		}
+	}
+	return true
 }
 
 func (l *listener) concerned(old, now *model.World, t model.Touched) bool {

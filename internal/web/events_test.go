@@ -40,6 +40,23 @@ func TestConcerned(t *testing.T) {
 	}
 }
 
+// TestDiallingIsNoNews: a node that stays away costs open pages nothing.
+func TestDiallingIsNoNews(t *testing.T) {
+	s, w := &Site{changes: newChanges()}, model.NewWorld()
+	for attempt, c := range []struct {
+		why  string
+		news uint64
+	}{{"refused", 1}, {"refused", 1}, {"no route", 2}} {
+		tx := w.Begin(model.Env{})
+		tx.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOffline, Why: c.why, Attempts: attempt})
+		old, touched := w, tx.Touched()
+		w = tx.Commit(old.Rev)
+		if s.Notice(old, w, touched); s.changes.last() != c.news {
+			t.Errorf("after attempt %d pages were told %d times, want %d", attempt, s.changes.last(), c.news)
+		}
+	}
+}
+
 func TestTooManyStreams(t *testing.T) {
 	s := &Site{changes: newChanges()}
 	for range mostStreams {

@@ -67,7 +67,8 @@ func onNode(name, verb, title, text, method, path, cli string) Action {
 }
 
 func lost() Action {
-	a := onNode("lost", "Declare it lost", "Lost for good: ", "For a host that will never come back. The copies on it are forgotten; what only it had is lost.", "DELETE", "lost", "lost")
+	a := onNode("lost", "Declare it lost", "", "For a host that will never come back. The copies on it are forgotten; what only it had is lost.", "DELETE", "lost", "lost")
+	a.Title = func(v url.Values) string { return "Declare " + v.Get("node") + " lost" }
 	a.Confirm = func(_ Facts, v url.Values) string { return v.Get("node") }
 	a.Back = toNodes
 	return a
