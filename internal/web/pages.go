@@ -11,14 +11,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/web/page"
 )
 
-// pages registers what can be looked at, and what can be done.
-func (s *Site) pages() {
+// forms registers what can be done.
+func (s *Site) forms() {
 	s.mux.HandleFunc("GET /do/{action}", s.action)
 	s.mux.HandleFunc("POST /do/{action}", s.action)
 	s.mux.HandleFunc("POST /web/scheme", s.setScheme)
 	s.mux.HandleFunc("GET /web/login", s.askLogin)
 	s.mux.HandleFunc("POST /web/login", s.login)
 	s.mux.HandleFunc("POST /web/logout", s.logout)
+}
+
+// pages registers what can be looked at.
+func (s *Site) pages() {
 	s.look("/{$}", "overview", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
 		return page.Frame{Title: "Overview", Section: "/", Live: "all", Body: page.ShowOverview(f, s.cfg.State.Journal())}, true
 	})

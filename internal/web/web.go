@@ -94,6 +94,7 @@ func New(cfg Config) (*Site, error) {
 	}
 	s.mux.HandleFunc("GET /web/events", s.events)
 	s.mux.HandleFunc("GET /web/{file}", s.file)
+	s.forms()
 	s.pages()
 	return s, nil
 }
