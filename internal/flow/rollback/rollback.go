@@ -51,7 +51,19 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 	if !placed {
 		return refused(d, s, v1.FailNotFoundResource, "the resource is on no node", "Use 'snapshot resource restore' to make it anew.")
 	}
+	if !slices.ContainsFunc(parts, func(n model.SnapshotNode) bool {
+		r, ok := w.Resources.Get(d.Name, n.Node)
+		return ok && r.Diskless == model.Diskful
+	}) {
+		return withoutDisk(d, s, parts)
+	}
 	return nil
+}
+
+// withoutDisk refuses a snapshot that no replica would be made from: all would begin empty.
+func withoutDisk(d *model.Definition, s *model.SnapshotDefinition, parts []model.SnapshotNode) error {
+	return refused(d, s, v1.FailNotFoundResource, "the snapshot is on "+show.NodeNames(restoring.Nodes(parts))+", where the resource has no replica with a disk",
+		"Create a replica there first; or restore the snapshot into a new resource.")
 }
 
 func refused(d *model.Definition, s *model.SnapshotDefinition, code v1.Code, why, fix string) *fault.Fault {
@@ -150,6 +162,7 @@ func Refill(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	d = anew(tx, d)
+	made := false
 	for _, n := range parts {
 		i := slices.IndexFunc(d.Rollback.Lacking, func(r model.Resource) bool {
 			return model.Key(r.Node) == model.Key(n.Node) && r.Diskless == model.Diskful
@@ -161,7 +174,10 @@ func Refill(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		if err != nil {
 			return nil, err
 		}
-		notes = append(notes, rcs...)
+		notes, made = append(notes, rcs...), true
+	}
+	if !made {
+		return nil, withoutDisk(d, s, parts)
 	}
 	d, _ = tx.Definitions.Get(definition)
 	rcs, err := succeed(tx, d)

@@ -16,8 +16,6 @@ import (
 // safetyPrefix begins the names of the snapshots that keep what a rollback takes away.
 const safetyPrefix = "safety-snap-"
 
-// rollBack takes a resource back to one of its snapshots. What is there is kept in another one
-// until the replicas have been made anew.
 func rollBack(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	s, err := find(tx.World, r)
 	if err != nil {
@@ -31,6 +29,12 @@ func rollBack(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 				Because("field 'zfs_rollback_strategy' has an unknown value").Fix("Use rollback, clone or dynamic, or leave it out.")
 		}
 	}
+	return RollBack(tx, s, r)
+}
+
+// RollBack takes a resource back to one of its snapshots. What is there is kept in a safety snapshot
+// until the replicas have been made anew. The request is told what is to be taken, and what comes then.
+func RollBack(tx *model.Tx, s *model.SnapshotDefinition, r *object.Request) ([]v1.ApiCallRc, error) {
 	d, err := resourcedefinition.Find(tx.World, s.Definition)
 	if err != nil {
 		return nil, err
