@@ -185,7 +185,7 @@ func (w *shipWork) run(ctx context.Context) error {
 		case link.ShipDownload:
 			rep, err = w.download(ctx, v)
 		case link.ShipVerify:
-			err = w.receive(ctx, v, nil, 0)
+			err = w.receive(ctx, v, nil, 0, downloaded{}, nil)
 		default:
 			err = fault.New(v1.FailInvalidRequest, "'%s' is no work for backups.", w.job.Kind).
 				Because("this satellite is older than the controller").Fix("Update the satellite.")

@@ -15,7 +15,8 @@ func checker(kind, path string) (argv []string, healthy int) {
 	switch kind {
 	case "ext2", "ext3", "ext4":
 		// With -n the journal is not replayed, and a snapshot of a mounted volume looks damaged.
-		return []string{"e2fsck", "-f", "-p", path}, 3
+		// Without -j an external journal is looked for among the node's devices, and written to.
+		return []string{"e2fsck", "-f", "-p", "-j", "/dev/null", path}, 3
 	case "xfs":
 		return []string{"xfs_repair", "-n", path}, 0
 	case "btrfs":
@@ -31,7 +32,8 @@ const dirtyLog = "valuable metadata changes in a log"
 // its file system; empty where no file system could be checked.
 func (w *shipWork) checkFileSystem(ctx context.Context, volume int, path string) (string, error) {
 	// Without --usages, DRBD's metadata at the end of the volume hides the file system.
-	r, err := w.a.cfg.Host.Run(ctx, run.Command("blkid", "--probe", "--usages", "filesystem", "--output", "value", "--match-tag", "TYPE", path))
+	// An external journal adds a line, so that such a file system, which cannot be checked alone, has no checker.
+	r, err := w.a.cfg.Host.Run(ctx, run.Command("blkid", "--probe", "--usages", "filesystem", "--output", "value", "--match-tag", "TYPE", "--match-tag", "EXT_JOURNAL", path))
 	if err != nil {
 		return "", fmt.Errorf("look for a file system on volume %d: %w", volume, err)
 	}

@@ -2,15 +2,9 @@ package agent
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"path"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
@@ -94,8 +88,8 @@ func (w *shipWork) upload(ctx context.Context, v link.ShipVolume) (rep link.Ship
 		return rep, err
 	}
 	defer func() { err = errors.Join(err, done()) }()
-	s := ship.Sender{Store: w.store, Save: w.a.keepProgress(ctx, w.job, v), Read: func(n int64) { w.looked.Add(n) }, Sent: func(n int64) { w.went(ctx, n) }}
-	sent, err := s.Send(ctx, v.Objects[0].Key, src, w.a.progress(ctx, w.job, v))
+	s := ship.Sender{Store: w.store, Save: keepProgress[ship.Progress](ctx, w, v, nil), Read: func(n int64) { w.looked.Add(n) }, Sent: func(n int64) { w.went(ctx, n) }}
+	sent, err := s.Send(ctx, v.Objects[0].Key, src, keptProgress[ship.Progress](ctx, w, v))
 	if err != nil {
 		return rep, err
 	}
@@ -185,17 +179,32 @@ func (w *shipWork) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 		rep.SizeKiB = d.have.SizeKiB
 		return rep, nil
 	}
+	from, err := w.resumeAt(ctx, v, d, way)
+	if err != nil {
+		return rep, err
+	}
 	disk, done, err := w.open(ctx, d, way, true)
 	if err != nil {
 		return rep, err
 	}
-	err = w.receive(ctx, v, disk, disk.Size())
+	if way.UnzeroedChunk > 0 && d.have != nil && v.BaseUUID == "" {
+		// A loss of power may have cut off the zeroing of a chunk.
+		err = disk.Clear(0, disk.Size())
+	}
+	if err == nil {
+		err = w.receive(ctx, v, writable(disk, way), disk.Size(), from, keepProgress[downloaded](ctx, w, v, disk.Sync))
+	}
 	if err == nil && w.job.Check {
 		// A ZFS snapshot is read-only, and replaying a journal writes: so before the snapshot is taken.
 		rep.FileSystem, err = w.checkFileSystem(ctx, v.Number, way.Path)
 	}
 	rep.SizeKiB = disk.Size() / 1024
-	return rep, errors.Join(err, done(err == nil))
+	if err = errors.Join(err, done(err == nil)); err != nil {
+		return rep, err
+	}
+	// By the observation from before the download, the snapshot would be reported as vanished.
+	_, err = w.find(ctx, v, w.job.Snapshot, v.UUID)
+	return rep, err
 }
 
 // target is the way to write a snapshot: it begins with zeroes, or like an earlier one.
@@ -215,17 +224,32 @@ func (w *shipWork) target(ctx context.Context, v link.ShipVolume, d shipDevice) 
 	return able.PlanContinue(d.pool, d.state, d.snap, d.have, base.snap, base.have)
 }
 
-// receive reads the objects of a volume in their order; without a disk it only checks them.
-func (w *shipWork) receive(ctx context.Context, v link.ShipVolume, disk run.Disk, size int64) error {
-	r := ship.Receiver{Store: w.store, Got: func(n int64) { w.went(ctx, n); w.looked.Add(n) }}
-	for _, o := range v.Objects {
+// writable is the target that a snapshot's disk is written through.
+func writable(disk run.Disk, way provider.Access) ship.Target {
+	if way.UnzeroedChunk == 0 {
+		return disk
+	}
+	return ship.WholeChunks(disk, way.UnzeroedChunk, disk.Size())
+}
+
+// receive reads the objects of a volume in their order, from a position on; without a target it only
+// checks them. passed is told of later positions, unless it is nil.
+func (w *shipWork) receive(ctx context.Context, v link.ShipVolume, to ship.Target, size int64, from downloaded, passed func(downloaded) error) error {
+	w.looked.Add(from.bytes(v))
+	for _, o := range v.Objects[from.index(v):] {
+		r := ship.Receiver{Store: w.store, Got: func(n int64) { w.went(ctx, n); w.looked.Add(n) }}
+		if o.Key == from.Key {
+			r.From = from.Mark
+		}
+		if passed != nil {
+			r.Passed = func(m ship.Mark) error { return passed(downloaded{o.Key, m}) }
+			if err := r.Passed(r.From); err != nil {
+				return err
+			}
+		}
 		var parts []ship.Part
 		for _, p := range o.Parts {
 			parts = append(parts, ship.Part{Bytes: p.Bytes, Sum: p.Sum})
-		}
-		var to ship.Target
-		if disk != nil {
-			to = disk
 		}
 		// What an earlier try has left may be anywhere, so that nothing counts as fresh.
 		if err := r.Receive(ctx, o.Key, parts, to, size, false); err != nil {
@@ -247,77 +271,7 @@ func explainShip(key string, err error) error {
 	case errors.Is(err, ship.ErrForeign):
 		return f.Fix("Unpack object %s with zstd, and restore it with the tool that made it.", key)
 	case errors.Is(err, ship.ErrTooSmall):
-		return f.Fix("Report this as a defect.")
+		return f.Fix("Use another backup: object %s does not fit to its description.", key)
 	}
 	return f.Fix("Check that the remote can be reached from this node, and repeat the command.")
-}
-
-// saveEvery bounds how often the progress is written down: what was sent since is sent again
-// after a crash.
-const saveEvery = 5 * time.Second
-
-func (a *Agent) progressFile(job link.ShipJob, v link.ShipVolume) string {
-	return path.Join(a.cfg.StateDir, fmt.Sprintf("upload-%s-%d%s.json", job.ID, v.Number, v.Suffix))
-}
-
-// keepProgress writes down how far an upload is, so that it goes on after a restart.
-func (a *Agent) keepProgress(ctx context.Context, job link.ShipJob, v link.ShipVolume) func(ship.Progress) error {
-	if a.cfg.StateDir == "" {
-		return nil
-	}
-	var last time.Time
-	return func(p ship.Progress) error {
-		if time.Since(last) < saveEvery {
-			return nil
-		}
-		last = time.Now()
-		data, err := json.Marshal(p)
-		if err != nil {
-			return err
-		}
-		return a.cfg.Host.WriteFile(ctx, run.File{Path: a.progressFile(job, v), Data: data})
-	}
-}
-
-// progress reads how far an upload was; nothing, or nothing that can be read, begins anew.
-func (a *Agent) progress(ctx context.Context, job link.ShipJob, v link.ShipVolume) (p ship.Progress) {
-	if a.cfg.StateDir == "" {
-		return p
-	}
-	data, err := a.cfg.Host.ReadFile(ctx, a.progressFile(job, v))
-	if err == nil {
-		err = json.Unmarshal(data, &p)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		a.cfg.Log.Warn("the progress of an upload cannot be read; it begins anew", "res", job.Resource, "err", err)
-		return ship.Progress{}
-	}
-	return p
-}
-
-// sweepProgress removes the progress of uploads that nobody asks for any more.
-func (a *Agent) sweepProgress(jobs []link.ShipJob) {
-	if a.cfg.StateDir == "" {
-		return
-	}
-	files, err := a.cfg.Host.Glob(a.life.ctx, path.Join(a.cfg.StateDir, "upload-*.json"))
-	for _, f := range files {
-		if err == nil && !slices.ContainsFunc(jobs, func(j link.ShipJob) bool { return strings.HasPrefix(path.Base(f), "upload-"+j.ID) }) {
-			err = a.cfg.Host.Remove(a.life.ctx, f)
-		}
-	}
-	if err != nil {
-		a.cfg.Log.Warn("remove the progress of uploads that have ended", "err", err)
-	}
-}
-
-func (a *Agent) forgetProgress(job link.ShipJob) {
-	if a.cfg.StateDir == "" || job.Kind != link.ShipUpload {
-		return
-	}
-	for _, v := range slices.Backward(job.Volumes) {
-		if err := a.cfg.Host.Remove(a.life.ctx, a.progressFile(job, v)); err != nil {
-			a.cfg.Log.Warn("remove the progress of an upload", "res", job.Resource, "err", err)
-		}
-	}
 }

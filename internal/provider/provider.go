@@ -135,6 +135,8 @@ type PoolState struct {
 	// Notes are what the provider needs to know about the pool in its own plan
 	// functions, such as the physical volumes to allocate from.
 	Notes map[string]string
+	// UnzeroedChunkKiB is the size of the chunks of a thin pool that does not zero them; 0 for other pools.
+	UnzeroedChunkKiB int64 `json:",omitempty"`
 }
 
 // Observation is the outcome of one scan over all pools of a provider.

@@ -34,6 +34,9 @@ type Snapshotter interface {
 type Access struct {
 	Path        string
 	Open, Close []Step
+	// UnzeroedChunk is the size in bytes of the chunks of a pool that does not zero them before their
+	// first use; 0 where what was never written reads as zeroes.
+	UnzeroedChunk int64
 }
 
 // Shipper is a Snapshotter whose snapshots can be copied to other places and back.

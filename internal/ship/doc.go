@@ -3,5 +3,6 @@
 // each. It works on readers, writers and a Store, and knows neither networks nor devices.
 //
 // Invariant: an object is complete or not there at all; what was read back is written to a
-// volume only after its checksum was found right, and a stream without its end is an error.
+// volume only after its checksum was found right, but for the beginning of a very large part; a wrong
+// checksum and a stream without its end are errors.
 package ship

@@ -2,7 +2,6 @@ package ship
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -27,6 +26,18 @@ type Receiver struct {
 	Patience Patience
 	// Got is told of bytes that have come from the store; nil tells nobody.
 	Got func(n int64)
+	// From is how far an earlier Receive of the same object to the same target has come.
+	From Mark
+	// Passed is told of marks: all before the mark has been written to the target. nil tells nobody.
+	Passed func(Mark) error
+}
+
+// Mark is the end of a part of an object, from where it can be received on; the zero value is the
+// object's beginning. Native streams, and objects whose parts are not known, have no other marks.
+type Mark struct {
+	Parts int `json:"parts"`
+	// Count are the records in those parts.
+	Count tally `json:"count"`
 }
 
 // Receive writes the content of an object to a volume of a size in bytes. fresh tells that the
@@ -34,23 +45,22 @@ type Receiver struct {
 // object was made of, and are compared; none are known of backups of others. A nil target only
 // checks the object.
 func (r *Receiver) Receive(ctx context.Context, key string, parts []Part, to Target, size int64, fresh bool) error {
+	if r.From.Parts < 0 || r.From.Parts > max(len(parts)-1, 0) {
+		return fmt.Errorf("read object %s: it has no part after part %d", key, r.From.Parts)
+	}
 	in := &object{ctx: ctx, Receiver: r, key: key}
 	defer in.close()
-	compressed := &checked{r: in, parts: parts}
-	z, err := zstd.NewReader(compressed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(128<<20))
+	for _, p := range parts[:r.From.Parts] {
+		in.at += p.Bytes
+	}
+	z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(128<<20))
 	if err != nil {
 		return fmt.Errorf("set up the decompression: %w", err)
 	}
 	defer z.Close()
-	stream := bufio.NewReader(decoded{z, compressed})
-	begin, err := stream.Peek(zfsstream.MagicBytes)
-	switch {
-	case errors.Is(err, io.EOF):
-		err = damaged("it ends before its first record")
-	case zfsstream.Is(begin):
-		err = applyZFS(stream, to, size)
-	case err == nil:
-		err = apply(&records{r: stream}, to, size, fresh)
+	plain := &decoded{ctx: ctx, z: z, from: &checked{r: in, parts: parts, at: r.From.Parts, sum: sha256.New()}}
+	if err = z.Reset(plain.from); err == nil {
+		err = r.unpack(plain, to, size, fresh)
 	}
 	if err != nil {
 		return fmt.Errorf("read object %s: %w", key, err)
@@ -58,23 +68,28 @@ func (r *Receiver) Receive(ctx context.Context, key string, parts []Part, to Tar
 	return nil
 }
 
-// decoded tells damage that the decompression has found from a store that fails.
-type decoded struct {
-	z    *zstd.Decoder
-	from *checked
-}
-
-func (d decoded) Read(b []byte) (int, error) {
-	n, err := d.z.Read(b)
-	switch {
-	case err == nil:
-		return n, nil
-	case d.from.err != nil && d.from.err != io.EOF: //nolint:errorlint // a wrapped EOF is a connection that broke
-		return n, d.from.err
-	case errors.Is(err, io.EOF):
-		return n, io.EOF
+// unpack writes a stream to a volume, in the format that its beginning shows.
+func (r *Receiver) unpack(plain *decoded, to Target, size int64, fresh bool) error {
+	stream := bufio.NewReader(plain)
+	s := &records{r: stream, seen: r.From.Count}
+	if r.From.Parts > 0 {
+		s.magic = magic
+	} else {
+		begin, err := stream.Peek(zfsstream.MagicBytes)
+		switch {
+		case errors.Is(err, io.EOF):
+			return damaged("it ends before its first record")
+		case zfsstream.Is(begin):
+			return applyZFS(stream, to, size)
+		case err != nil:
+			return err
+		}
 	}
-	return n, damaged("%v", err)
+	if r.Passed != nil {
+		// A part ends with a record, and nothing is read ahead of the record that is being written.
+		plain.passed = func(parts int) error { return r.Passed(Mark{parts, s.seen}) }
+	}
+	return apply(s, to, size, fresh)
 }
 
 // apply writes the records of a stream to a volume.
@@ -209,49 +224,4 @@ func (o *object) close() {
 		_ = o.open.Close() // it was only read
 		o.open = nil
 	}
-}
-
-// checked hands on only whole parts, whose checksum is right.
-type checked struct {
-	r     io.Reader
-	parts []Part
-	ready bytes.Buffer
-	begun bool
-	// err stays, so that a part that was refused is never handed on.
-	err error
-}
-
-// Read implements io.Reader.
-func (c *checked) Read(b []byte) (n int, _ error) {
-	if c.err == nil {
-		n, c.err = c.read(b)
-	}
-	return n, c.err
-}
-
-func (c *checked) read(b []byte) (int, error) {
-	if c.ready.Len() > 0 {
-		return c.ready.Read(b)
-	}
-	if len(c.parts) == 0 {
-		n, err := c.r.Read(b)
-		if c.begun && n > 0 {
-			return 0, damaged("it is longer than what was written")
-		}
-		return n, err
-	}
-	p := c.parts[0]
-	// The length comes from the bucket: beyond a usual part, memory is taken only for bytes that arrive.
-	c.ready.Reset()
-	c.ready.Grow(int(min(max(p.Bytes, 0), PartBytes)) + maxFrameBytes)
-	if _, err := io.CopyN(&c.ready, c.r, p.Bytes); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return 0, damaged("it is shorter than what was written")
-	} else if err != nil {
-		return 0, err
-	}
-	if sum := sha256.Sum256(c.ready.Bytes()); !bytes.Equal(sum[:], p.Sum) {
-		return 0, damaged("the checksum of a part of %d bytes is wrong", p.Bytes)
-	}
-	c.parts, c.begun = c.parts[1:], true
-	return c.ready.Read(b)
 }

@@ -174,3 +174,16 @@ func TestInactiveThinPool(t *testing.T) {
 	state := scan(t, h, thin()).Pools["slim"]
 	plantest.Golden(t, "inactive-pool", plantest.Show(lvm.New().Plan(thin(), state, vol("new_00000", uuidA, 4096), nil)))
 }
+
+// TestReceiveIntoPoolThatDoesNotZero: whoever writes a backup there is told the size of its chunks.
+func TestReceiveIntoPoolThatDoesNotZero(t *testing.T) {
+	for attr, unzeroed := range map[string]bool{"twi-aotz--": false, "twi-aot---": true} {
+		h := lab(t)
+		h.Answers[1].Stdout = strings.ReplaceAll(h.Answers[1].Stdout, "twi-aotz--", attr)
+		state := scan(t, h, thin()).Pools[thin().Name]
+		way, err := lvm.New().PlanReceive(thin(), state, provider.Volume{UUID: "u", Name: "db_00000_back", SizeKiB: 4096}, nil)
+		if err != nil || (way.UnzeroedChunk >= 64<<10) != unzeroed {
+			t.Errorf("%s: chunks of %d bytes, %v", attr, way.UnzeroedChunk, err)
+		}
+	}
+}

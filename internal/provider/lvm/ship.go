@@ -46,7 +46,7 @@ func (p *Provider) PlanReceive(pool provider.Pool, state provider.PoolState, sna
 	if err != nil {
 		return provider.Access{}, err
 	}
-	return received(b, snap, steps), nil
+	return received(b, state, snap, steps), nil
 }
 
 // PlanContinue makes a thin volume that shares the blocks of an earlier snapshot.
@@ -62,12 +62,12 @@ func (p *Provider) PlanContinue(pool provider.Pool, state provider.PoolState, sn
 	if err != nil {
 		return provider.Access{}, err
 	}
-	return received(b, snap, steps), nil
+	return received(b, state, snap, steps), nil
 }
 
 // received is the way to the content of a snapshot that steps bring up.
-func received(b backing, snap provider.Volume, steps []provider.Step) provider.Access {
+func received(b backing, state provider.PoolState, snap provider.Volume, steps []provider.Step) provider.Access {
 	skip := step(provider.EffectModify, fmt.Sprintf("keep %s from being activated with other volumes", b.lv(snap.Name)),
 		command("lvchange", "-qq", "--setactivationskip", "y", "--select", mark(snap.UUID), b.lv(snap.Name)))
-	return provider.Access{Path: "/dev/" + b.lv(snap.Name), Open: steps, Close: []provider.Step{skip, deactivate(b, snap)}}
+	return provider.Access{Path: "/dev/" + b.lv(snap.Name), Open: steps, Close: []provider.Step{skip, deactivate(b, snap)}, UnzeroedChunk: state.UnzeroedChunkKiB * 1024}
 }

@@ -53,6 +53,9 @@ func thinState(p provider.Pool, b backing, g volumeGroup, f facts) provider.Pool
 			s.Notes = map[string]string{noteInactive: "true"}
 		}
 	}
+	if attr(l.Attr, 7) != 'z' {
+		s.UnzeroedChunkKiB = l.Chunk.kib()
+	}
 	return s
 }
 

@@ -31,19 +31,19 @@ func badCA() error {
 
 // known says of S3's error codes what is wrong and what to do.
 func known() map[string][2]string {
-	const keys = "Correct the keys with 'remote modify s3'."
+	const keys = "Correct fields 'access_key' and 'secret_key'."
 	return map[string][2]string{
-		"NoSuchBucket":          {"there is no bucket of that name", "Create the bucket, or correct field 'bucket' with 'remote modify s3'."},
-		"InvalidBucketName":     {"no bucket can have that name", "Correct field 'bucket' with 'remote modify s3'."},
+		"NoSuchBucket":          {"there is no bucket of that name", "Create the bucket, or correct field 'bucket'."},
+		"InvalidBucketName":     {"no bucket can have that name", "Correct field 'bucket'."},
 		"InvalidAccessKeyId":    {"the service does not know the access key (field 'access_key')", keys},
 		"XAdminUserNotFound":    {"the service does not know the access key (field 'access_key')", keys},
 		"SignatureDoesNotMatch": {"the secret key (field 'secret_key') does not belong to the access key", keys},
 		"AccessDenied":          {"the keys are valid, but have no permission for that", "Allow them to list the bucket, and to read, write and delete its objects and multipart uploads."},
 		"AllAccessDisabled":     {"the bucket is locked", "Ask whoever runs the S3 service."},
 		"RequestTimeTooSkewed":  {"the clocks of this host and the S3 service differ too much", "Set the clock of the host; chrony or systemd-timesyncd keep it right."},
-		"PermanentRedirect":     {"the bucket is in another region", "Correct fields 'region' and 'endpoint' with 'remote modify s3'."},
+		"PermanentRedirect":     {"the bucket is in another region", "Correct fields 'region' and 'endpoint'."},
 		"AuthorizationHeaderMalformed": {"the bucket is in another region than field 'region' says",
-			"Correct it with 'remote modify s3'."},
+			"Correct field 'region'."},
 		"QuotaExceeded":      {"the quota of the bucket is used up", "Delete old backups, or raise the quota."},
 		"XMinioStorageFull":  {"the S3 service is full", "Delete old backups, or extend it."},
 		"EntityTooLarge":     {"the object is too large for the service", "Use a service that takes objects of that size."},
@@ -78,11 +78,11 @@ func (b *Bucket) explain(what string, err error) error {
 		return lasting(f.Because("its certificate is not trusted: %v", cert.Err).
 			Fix("Give its certificate authority with --ca-file (field 'ca_certificate')."))
 	case errors.As(err, &dns) && dns.IsNotFound:
-		return lasting(f.Because("there is no host of that name: %s", dns.Name).Fix("Correct field 'endpoint' with 'remote modify s3', or use path style."))
+		return lasting(f.Because("there is no host of that name: %s", dns.Name).Fix("Correct field 'endpoint', or use path style."))
 	case strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
 		return lasting(f.Because("it does not speak TLS").Fix("Begin the endpoint with http://."))
 	case r.StatusCode == http.StatusForbidden:
-		return lasting(f.Because("it refuses the keys").Fix("Correct them with 'remote modify s3'."))
+		return lasting(f.Because("it refuses the keys").Fix("Correct fields 'access_key' and 'secret_key'."))
 	case r.StatusCode >= 400 && r.StatusCode < 500 && r.StatusCode != http.StatusRequestTimeout && r.StatusCode != http.StatusTooManyRequests && r.StatusCode != http.StatusConflict:
 		return lasting(f.Because("it answers with HTTP status %d: %s", r.StatusCode, said(r)).
 			Fix("Check that field 'endpoint' is the address of an S3 service, not of its web pages."))
