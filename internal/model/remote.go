@@ -34,6 +34,8 @@ type Remote struct {
 	MaxRateKiB, MaxConcurrent int32 `json:",omitempty"`
 	// Cluster is the identity of another cluster.
 	Cluster string `json:",omitempty"`
+	// Holdfast tells that Holdfast controls that cluster, and not LINSTOR.
+	Holdfast bool `json:",omitempty"`
 	// Fingerprint is the SHA-256 of another controller's certificate where no authority
 	// vouches for it.
 	Fingerprint string `json:",omitempty"`

@@ -26,6 +26,8 @@ const (
 	TransferQueued TransferPhase = "queued"
 	// TransferMoving is being worked on by its node.
 	TransferMoving TransferPhase = "moving"
+	// TransferReplacing has all data on the node, and the data that it replaces is put into a safety snapshot.
+	TransferReplacing TransferPhase = "replacing"
 	// TransferRestoring has all data on the node, and replicas are made of it.
 	TransferRestoring TransferPhase = "restoring"
 	// TransferCleaning has failed, and what is left of it is removed.
@@ -67,6 +69,8 @@ type Transfer struct {
 	Objects []string `json:",omitempty"`
 	// DownloadOnly leaves the snapshot of a restore as it is, without replicas.
 	DownloadOnly bool `json:",omitempty"`
+	// Replace lets a restore replace the data of its resource.
+	Replace bool `json:",omitempty"`
 	// Made is the UUID of the resource definition that a restore has made.
 	Made  string `json:",omitempty"`
 	Phase TransferPhase
@@ -94,6 +98,8 @@ type Destination struct {
 	Node, Pool, Group string            `json:",omitempty"`
 	Pools             map[string]string `json:",omitempty"`
 	DownloadOnly      bool              `json:",omitempty"`
+	// Force asks that the data of an existing resource is replaced.
+	Force bool `json:",omitempty"`
 	// Accepted tells that the other cluster has begun.
 	Accepted bool `json:",omitempty"`
 	// Linstor is set where LINSTOR controls the other cluster.

@@ -119,8 +119,10 @@ func (tx *Tx) DeleteDefinition(name string) {
 	for _, c := range conns {
 		tx.DeleteResourceConn(c.Definition, c.A, c.B)
 	}
+	d, known := tx.Definitions.Get(name)
 	for _, t := range slices.Collect(tx.Transfers.Under(name)) {
-		if !t.Active() {
+		// A restore that fails deletes the definition that it has made; its reason has to outlast that.
+		if failed := known && t.Made == d.UUID && t.Problem != "" && !t.Aborted; !t.Active() && !failed {
 			tx.DeleteTransfer(t)
 		}
 	}

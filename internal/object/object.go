@@ -73,6 +73,8 @@ type OtherCluster struct {
 	// ID is the cluster's identity, once it has answered, and Problem why it has not.
 	ID      string
 	Problem error
+	// Holdfast tells that it has answered as only Holdfast does.
+	Holdfast bool
 }
 
 // Taken is how a group of snapshots was taken.

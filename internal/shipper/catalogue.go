@@ -45,17 +45,18 @@ func (s *Shipper) Catalogue(ctx context.Context, name string) (*catalogue.Catalo
 	if err != nil {
 		return nil, err
 	}
-	c, err := s.read(ctx, name, store)
+	c, err := s.read(ctx, name, store, "")
 	if err == nil {
 		c.Progress = s.Progress()
 	}
 	return c, err
 }
 
-func (s *Shipper) read(ctx context.Context, name string, store ship.Store) (*catalogue.Catalogue, error) {
+// read reads the backups whose objects begin with a prefix.
+func (s *Shipper) read(ctx context.Context, name string, store ship.Store, prefix string) (*catalogue.Catalogue, error) {
 	objects, listed := map[string]int64{}, time.Now()
 	var metas []ship.Object
-	err := store.List(ctx, "", func(o ship.Object) bool {
+	err := store.List(ctx, prefix, func(o ship.Object) bool {
 		objects[o.Key] = o.Bytes
 		if _, is := catalogue.ParseMeta(o.Key); is {
 			metas = append(metas, o)

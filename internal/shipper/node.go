@@ -1,6 +1,7 @@
 package shipper
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -150,7 +151,7 @@ func (s *Shipper) prepare(ctx context.Context, w *model.World, t *model.Transfer
 	if t.Kind == model.TransferBackup {
 		return nil, s.free(ctx, store, t)
 	}
-	return s.read(ctx, t.Remote, store)
+	return s.read(ctx, t.Remote, store, "")
 }
 
 // later tells errors that may go away by themselves: a remote that does not answer, or a
@@ -169,7 +170,8 @@ func (s *Shipper) later(w *model.World, t *model.Transfer, err error) error {
 // patience is how long a remote may be out of reach before a transfer is given up.
 const patience = 10 * time.Minute
 
-// free makes sure that a backup replaces no other, and that the one it rests on is still there.
+// free makes sure that a backup replaces no other, and that the whole chain below it is still there:
+// lifecycle rules of buckets remove the full backup first.
 func (s *Shipper) free(ctx context.Context, store ship.Store, t *model.Transfer) error {
 	if !backup.OwnsName(t) {
 		return s.claim(ctx, store, t)
@@ -177,10 +179,14 @@ func (s *Shipper) free(ctx context.Context, store ship.Store, t *model.Transfer)
 	if t.BaseBackup == "" {
 		return nil
 	}
-	if _, there, err := describedAt(ctx, store, t.BaseBackup+".meta"); err != nil || there {
+	c, err := s.read(ctx, t.Remote, store, t.Definition+"_")
+	if err != nil {
 		return err
 	}
-	s.cfg.Log.Warn("the last backup is gone from its remote; a full one is made", "res", t.Definition, "remote", t.Remote)
+	if base, there := c.Find(t.BaseBackup); there && c.Restorable(base) == "" {
+		return nil
+	}
+	s.cfg.Log.Warn("the last backup is not complete at its remote any more; a full backup is made", "res", t.Definition, "remote", t.Remote)
 	s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
 		next := *t
 		next.Base, next.BaseBackup, next.BaseSnapshot = "", "", ""
@@ -212,11 +218,13 @@ func (s *Shipper) take(ctx context.Context, t *model.Transfer, r wire.ShipReport
 		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Proven(tx, t, r); return nil })
 	case t.Kind == model.TransferRestore:
 		s.acknowledge(ctx, t)
-		if !s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { return backup.Fetched(tx, t, r) }) {
-			s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
-				backup.Fail(tx, t, "its replica could not be made; the controller's log says why", false)
-				return nil
-			})
+		why := errors.New("its replica could not be stored; the controller's log says why")
+		if !s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+			err := backup.Fetched(tx, t, r)
+			why = cmp.Or(err, why)
+			return err
+		}) {
+			s.fail(ctx, t, why)
 		}
 	default:
 		s.describe(ctx, t, r)

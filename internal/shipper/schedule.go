@@ -42,31 +42,12 @@ func (s *Shipper) schedules(ctx context.Context) {
 
 func (s *Shipper) begin(ctx context.Context, runs []schedule.Run) {
 	for _, run := range runs {
-		if err := s.scheduled(ctx, run); err != nil && ctx.Err() == nil {
+		err := s.withSnapshot(ctx, "schedule", func(tx *model.Tx, r *object.Request) error { return backup.Scheduled(tx, run, r) })
+		if err != nil && ctx.Err() == nil {
 			s.cfg.Log.Warn("a backup has not begun when it was due", "res", run.Definition, "schedule", run.Schedule, "err", err)
 			s.change(ctx, "miss a schedule", func(tx *model.Tx) error { backup.Missed(tx, run, words(err)); return nil })
 		}
 	}
-}
-
-// scheduled takes the snapshot of one backup, and queues it.
-func (s *Shipper) scheduled(ctx context.Context, run schedule.Run) error {
-	var r object.Request
-	_, err := s.cfg.Engine.Do(ctx, "schedule", func(tx *model.Tx) error { r = object.Request{}; return backup.Scheduled(tx, run, &r) })
-	if err != nil {
-		return err
-	}
-	if _, err = s.cfg.Take(ctx, r.TakeSnapshots); err == nil {
-		_, err = s.cfg.Engine.Do(ctx, "schedule", func(tx *model.Tx) error { _, err := r.Then(tx, &r); return err })
-	}
-	if err != nil {
-		// What the controller cannot take back now it gives up at its next start.
-		_, undone := s.cfg.Engine.Do(context.WithoutCancel(ctx), "schedule", r.Undo)
-		if undone != nil {
-			s.cfg.Log.Error("take back a backup that has not begun", "res", run.Definition, "err", undone)
-		}
-	}
-	return err
 }
 
 // retain deletes what the schedule of a new backup does not keep.

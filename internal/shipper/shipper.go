@@ -131,6 +131,8 @@ func (s *Shipper) due(ctx context.Context) []func(context.Context) {
 			if s.released(w, t) {
 				out = append(out, s.once(t, s.clean))
 			}
+		case t.Phase == model.TransferReplacing:
+			out = append(out, s.once(t, s.replace))
 		case t.Phase == model.TransferMoving && t.Kind == model.TransferDelete:
 			out = append(out, s.once(t, s.remove))
 		case t.Phase == model.TransferMoving:

@@ -178,3 +178,33 @@ func TestBackupOnNewCluster(t *testing.T) {
 		reading(t, fresh, "web", "secret", "n1")
 	})
 }
+
+// withhold has the data of a backup out of reach until the bucket's fault is reset.
+func withhold(c *Cluster, b v1.Backup) {
+	c.Bucket.Fail(func(op, key string) error {
+		if op == "Open" && key == b.Vlms[0].S3.Key {
+			return shiptest.ErrCut
+		}
+		return nil
+	})
+}
+
+// TestRestoreGoesOnAfterReboot: what a node has on its disk is not fetched again.
+func TestRestoreGoesOnAfterReboot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withRemote(t)
+		defer c.Close()
+		full := backUp(t, c, v1.BackupCreate{RscName: "aa"})
+		inc := backUp(t, c, v1.BackupCreate{RscName: "aa"})
+		withhold(c, full)
+		c.Must("POST", backups+"/restore", v1.BackupRestore{SrcRscName: "aa", TargetRscName: "back", NodeName: "n3"})
+		time.Sleep(10 * time.Second) // progress is written down every few seconds
+		withhold(c, inc)
+		time.Sleep(20 * time.Second)
+		reboot(c, "n3")
+		withhold(c, full)
+		time.Sleep(time.Minute)
+		awaitDisks(t, c, "back", map[string]string{"n3": up})
+		reading(t, c, "back", "before", "n3")
+	})
+}

@@ -132,7 +132,7 @@ func (c *Cluster) remote(r wire.Remote) (ship.Store, error) {
 
 // RoundTrip carries the controller's calls to other clusters.
 func (c *Cluster) RoundTrip(r *http.Request) (*http.Response, error) {
-	if c.AsLinstor && strings.HasSuffix(r.URL.Path, "/internal/backups/receive") {
+	if c.AsLinstor && strings.Contains(r.URL.Path, "/internal/backups/receive") {
 		said := `[{"ret_code":-4611686018427387904,"message":"Path '` + r.URL.Path + `' not found on server."}]`
 		return &http.Response{StatusCode: http.StatusNotFound, Body: io.NopCloser(strings.NewReader(said)), Header: http.Header{"Content-Type": {"application/json"}}, Request: r}, nil
 	}

@@ -169,7 +169,7 @@ func TestShippedAsLinstorDoes(t *testing.T) {
 		near, far := twoClusters(t)
 		defer near.Close()
 		defer far.Close()
-		near.AsLinstor = true
+		near.AsLinstor, far.AsLinstor = true, true
 		far.Others = map[string]*Cluster{"192.0.2.2": near}
 		ship := func(to string) v1.Backup {
 			rcs := near.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{SrcRscName: "aa", DstRscName: to})

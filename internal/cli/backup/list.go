@@ -93,7 +93,7 @@ func proven(b v1.Backup) table.Cell {
 	text := "Success"
 	if p := b.Proof; p != nil {
 		if p.Problem != "" {
-			return table.Colored("Damaged: "+p.Problem, table.Red)
+			return table.Colored("Check failed: "+p.Problem, table.Red)
 		}
 		text += ", " + proofText(p)
 	}
@@ -102,6 +102,9 @@ func proven(b v1.Backup) table.Cell {
 	}
 	if b.Progress != nil {
 		text += ", " + b.Progress.Kind + progress(b.Progress)
+	}
+	if len(b.FailedRestores) > 0 {
+		return table.Colored(text+"; restore failed "+strings.Join(b.FailedRestores, "; "), table.Yellow)
 	}
 	return table.Colored(text, table.Lime)
 }

@@ -58,7 +58,7 @@ func phase(t *model.Transfer) string {
 		return "it waits for a free node"
 	case model.TransferMoving:
 		return "node '" + t.Node + "' is working on it"
-	case model.TransferRestoring:
+	case model.TransferReplacing, model.TransferRestoring:
 		return "the data is on node '" + t.Node + "', and replicas are made of it"
 	}
 	return "what is left of it is being removed: " + t.Problem

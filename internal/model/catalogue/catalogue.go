@@ -2,6 +2,7 @@ package catalogue
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -84,9 +85,54 @@ func (b *Backup) Numbers() []int {
 	return out
 }
 
-// Missing are the names of objects that are not there any more.
-func (b *Backup) Missing() []string {
-	return slices.DeleteFunc(b.Objects(), func(o string) bool { _, there := b.Bytes[o]; return there })
+// OwnObjects are those of Objects that bear the backup's name. A description may name any
+// object, also the data of a different backup.
+func (b *Backup) OwnObjects() []string {
+	return slices.DeleteFunc(b.Objects(), func(key string) bool {
+		rest, ours := strings.CutPrefix(strings.ToLower(key), strings.ToLower(b.Resource))
+		return !ours || !volumeInfix.MatchString(strings.TrimSuffix(rest, strings.ToLower(b.tail())))
+	})
+}
+
+// Data is the object with the content of a volume, without the metadata of its layers.
+func (b *Backup) Data(number int) (key string, ok bool) {
+	for _, d := range b.Meta.Volumes[strconv.Itoa(number)] {
+		if _, layer, _, ok := ParseVolume(d.Name); ok && layer == "" {
+			return d.Name, true
+		}
+	}
+	return "", false
+}
+
+// Parts are the pieces that an object was written in; none are known of LINSTOR's backups.
+func (b *Backup) Parts(key string) []Part {
+	if b.Meta.Holdfast == nil {
+		return nil
+	}
+	return b.Meta.Holdfast.Parts[key]
+}
+
+// incomplete says what a backup lacks of its own data; empty for nothing.
+func (b *Backup) incomplete() string {
+	for _, nr := range b.Numbers() {
+		if _, ok := b.Data(nr); !ok {
+			return fmt.Sprintf("the description of backup '%s' names no object for volume %d", b.ID(), nr)
+		}
+	}
+	for _, key := range b.Objects() {
+		size, there := b.Bytes[key]
+		if !there {
+			return "object '" + key + "' is not there"
+		}
+		written := int64(0)
+		for _, p := range b.Parts(key) {
+			written += p.Bytes
+		}
+		if len(b.Parts(key)) > 0 && written != size {
+			return fmt.Sprintf("object '%s' has %d bytes, and %d were written", key, size, written)
+		}
+	}
+	return ""
 }
 
 // Find finds a backup by its id, with or without the suffix of its description.
@@ -138,8 +184,8 @@ func (c *Catalogue) Restorable(b *Backup) string {
 		return "backup '" + missing + "', on which it rests, is not there"
 	}
 	for _, one := range chain {
-		if gone := one.Missing(); len(gone) > 0 {
-			return "object '" + gone[0] + "' is not there"
+		if why := one.incomplete(); why != "" {
+			return why
 		}
 	}
 	return ""
@@ -154,4 +200,19 @@ func (c *Catalogue) Resting(b *Backup) []*Backup {
 		}
 	}
 	return out
+}
+
+// Needing is a backup that rests on b, directly or not, and is not among those that go; nil for
+// none. The order of time says nothing of that: clocks are set back.
+func (c *Catalogue) Needing(b *Backup, going []*Backup) *Backup {
+	for above := c.Resting(b); len(above) > 0; above = above[1:] {
+		switch o := above[0]; {
+		case o == b: // the chain goes round
+		case !slices.Contains(going, o):
+			return o
+		default:
+			above = append(above, c.Resting(o)...)
+		}
+	}
+	return nil
 }

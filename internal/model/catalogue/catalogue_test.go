@@ -87,3 +87,22 @@ func TestChain(t *testing.T) {
 		t.Error("a backup without its base can be restored")
 	}
 }
+
+// TestNeeding: what rests on a backup is found through those that go, whatever their times say.
+func TestNeeding(t *testing.T) {
+	metas := map[string]catalogue.Meta{}
+	base := ""
+	for i, at := range []string{"back_20261218_160603", "back_20261218_160602", "back_20261218_160601"} {
+		key := catalogue.Name{Resource: "db", Time: at}.Meta()
+		metas[key], base = catalogue.Meta{BasedOn: base, Begun: int64(-i)}, key
+	}
+	c := catalogue.New(nil, metas)
+	top, middle, full := &c.Backups[0], &c.Backups[1], &c.Backups[2]
+	if got := c.Needing(full, []*catalogue.Backup{full, middle}); got != top {
+		t.Errorf("the full backup is needed by %+v", got)
+	}
+	full.Meta.BasedOn = top.Name.Meta()
+	if got := c.Needing(full, []*catalogue.Backup{full, middle, top}); got != nil {
+		t.Errorf("a ring that goes as a whole is needed by %+v", got)
+	}
+}

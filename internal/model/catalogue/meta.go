@@ -3,6 +3,7 @@ package catalogue
 import (
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
@@ -161,6 +162,11 @@ func Parse(data []byte) (Meta, error) {
 	}
 	if m.Resource == "" || len(m.Definition.Volumes) == 0 {
 		return m, fmt.Errorf("read the description of a backup: it names no resource or no volumes")
+	}
+	for nr := range m.Definition.Volumes {
+		if n, err := strconv.Atoi(nr); err != nil || strconv.Itoa(n) != nr {
+			return m, fmt.Errorf("read the description of a backup: %q is no number of a volume", nr)
+		}
 	}
 	return m, nil
 }

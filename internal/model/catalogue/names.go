@@ -59,6 +59,8 @@ func (n Name) SnapshotName() string {
 var (
 	metaName   = regexp.MustCompile(`^([A-Za-z0-9_-]{2,48})_(back_[0-9]{8}_[0-9]{6})([^^]*?)(?:\^(.*))?\.meta$`)
 	volumeName = regexp.MustCompile(`^([A-Za-z0-9_-]{2,48}?)(\..+)?_([0-9]{5})_(back_[0-9]{8}_[0-9]{6})([^^]*?)(?:\^(.*))?$`)
+	// volumeInfix is what the name of an object with data has between the resource and the time.
+	volumeInfix = regexp.MustCompile(`^(\.[a-z_-]+)?_[0-9]{5}_$`)
 )
 
 // ParseMeta reads the name of an object that describes a backup.

@@ -80,7 +80,7 @@ func abort(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 		both := in.Create == in.Restore
 		wanted := t.Kind == model.TransferBackup && (both || in.Create) || t.Kind == model.TransferRestore && (both || in.Restore) ||
 			both && (t.Kind == model.TransferVerify || t.Kind == model.TransferDrill)
-		if !t.Active() || t.Phase == model.TransferCleaning || !wanted || model.Key(t.Remote) != model.Key(rem.Name) ||
+		if !t.Active() || t.Phase == model.TransferCleaning || irrevocable(t) || !wanted || model.Key(t.Remote) != model.Key(rem.Name) ||
 			in.Snapshot != "" && model.Key(t.Snapshot) != model.Key(in.Snapshot) {
 			continue
 		}

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -132,7 +133,7 @@ func base(w *model.World, t *model.Transfer) {
 		return
 	}
 	last := Last(w, t.Definition, t.Remote)
-	if last == nil || model.Key(last.Node) != model.Key(t.Node) || last.SnapshotUUID == t.SnapshotUUID || !sameDestination(last.To, t.To) {
+	if last == nil || model.Key(last.Node) != model.Key(t.Node) || last.SnapshotUUID == t.SnapshotUUID || !sameDestination(last.To, t.To) || doubted(w, last) {
 		return
 	}
 	s, _ := w.Snapshots.Get(t.Definition, t.Snapshot)
@@ -150,6 +151,14 @@ func base(w *model.World, t *model.Transfer) {
 		return
 	}
 	t.Base, t.BaseBackup, t.BaseSnapshot = last.ID, last.Backup, old.Name
+}
+
+// doubted tells whether a check has failed since a backup began: its chain may be damaged.
+func doubted(w *model.World, last *model.Transfer) bool {
+	checks := slices.Concat(of(w, last.Definition, last.Remote, model.TransferVerify), of(w, last.Definition, last.Remote, model.TransferDrill))
+	return slices.ContainsFunc(checks, func(t *model.Transfer) bool {
+		return t.Problem != "" && !t.Aborted && (t.Ended == nil || !t.Ended.Before(*cmp.Or(last.Started, &last.Begun)))
+	})
 }
 
 // sameDestination tells whether another cluster keeps both of two snapshots in one place, or a

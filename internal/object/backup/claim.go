@@ -24,7 +24,8 @@ func OwnsName(t *model.Transfer) bool { return slices.Contains(t.Objects, t.Back
 func Claimed(tx *model.Tx, t *model.Transfer) {
 	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 	n, valid := catalogue.ParseMeta(t.Backup + ".meta")
-	if !ok || !valid {
+	_, _, _, data := catalogue.ParseVolume(n.Volume("", 0))
+	if !ok || !valid || !data {
 		Fail(tx, t, "its snapshot was deleted, or property "+keySuffix+" makes its name invalid", false)
 		return
 	}

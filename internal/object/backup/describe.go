@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/crypt"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/model/catalogue"
+	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
 // Describe is the description of a backup whose data is at its remote.
@@ -26,7 +27,7 @@ func Describe(w *model.World, t *model.Transfer, rep link.ShipReport, now time.T
 	}
 	props := map[string]string{}
 	if d, ok := w.Definitions.Get(t.Definition); ok {
-		props = d.Props
+		props = show.Props(d.Props)
 	}
 	m.Definition = catalogue.Definition{SnapshotProps: present(s.Props), Props: present(props), Volumes: map[string]catalogue.VolumeDefinition{}}
 	m.Replica = catalogue.Replica{SnapshotProps: map[string]string{}, Props: map[string]string{}, Volumes: map[string]catalogue.ReplicaVolume{}}

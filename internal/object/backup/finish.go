@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/flow/restoring"
+	"github.com/holdfast-storage/holdfast/internal/flow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/flow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/model"
 )
@@ -48,10 +49,7 @@ func copied(w *model.World, s *model.SnapshotDefinition) (*model.Resource, bool)
 // dropDefinition deletes the definition that a restore had made, if nothing else is in it.
 func dropDefinition(tx *model.Tx, t *model.Transfer) {
 	d, ok := tx.Definitions.Get(t.Definition)
-	if !ok || t.Made != d.UUID || d.Deleting != nil {
-		return
-	}
-	for range tx.Resources.Under(d.Name) {
+	if !ok || t.Made != d.UUID || d.Deleting != nil || deployed(tx.World, d.Name) {
 		return
 	}
 	for s := range tx.Snapshots.Under(d.Name) {
@@ -124,6 +122,12 @@ func Fetched(tx *model.Tx, t *model.Transfer, rep link.ShipReport) error {
 		Fail(tx, t, "its resource definition was deleted in the meantime", false)
 		return nil
 	}
+	if t.Replace && deployed(tx.World, d.Name) {
+		moved.Phase = model.TransferReplacing
+		tx.PutTransfer(&moved)
+		return nil
+	}
+	moved.Replace = false
 	s, _ = tx.Snapshots.Get(t.Definition, t.Snapshot)
 	if _, err := restoring.Replicas(tx, restoring.Request{Snapshot: s, To: d}); err != nil {
 		return err
@@ -139,9 +143,13 @@ func Restored(tx *model.Tx) {
 		if t.Phase != model.TransferRestoring {
 			continue
 		}
+		if undone(tx.World, t) {
+			Fail(tx, t, "no replica could be made of the backup, and the resource has its old data again; the controller's log says why", false)
+			continue
+		}
 		s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 		if ok {
-			if _, copying := copied(tx.World, s); copying {
+			if _, copying := copied(tx.World, s); copying || rollback.Needed(tx.World, s) {
 				continue
 			}
 			if s.Deleting == nil {

@@ -133,19 +133,16 @@ func incoming(devices []model.SnapshotDevice, t *model.Transfer, c *catalogue.Ca
 	return out, nil
 }
 
-// objectOf is the object with the data of a volume; there is none where the volume came later.
+// objectOf is the object with the data of a volume; there is none where the volume came later. The
+// metadata of layers is made anew.
 func objectOf(b *catalogue.Backup, number int) []link.ShipObject {
-	for _, d := range b.Meta.Volumes[volumeOf(number)] {
-		if _, layer, _, ok := catalogue.ParseVolume(d.Name); !ok || layer != "" {
-			continue // the metadata of a layer is made anew
-		}
-		o := link.ShipObject{Key: d.Name, Bytes: b.Bytes[d.Name]}
-		if b.Meta.Holdfast != nil {
-			for _, p := range b.Meta.Holdfast.Parts[d.Name] {
-				o.Parts = append(o.Parts, link.ShipPart{Bytes: p.Bytes, Sum: p.Sum})
-			}
-		}
-		return []link.ShipObject{o}
+	key, ok := b.Data(number)
+	if !ok {
+		return nil
 	}
-	return nil
+	o := link.ShipObject{Key: key, Bytes: b.Bytes[key]}
+	for _, p := range b.Parts(key) {
+		o.Parts = append(o.Parts, link.ShipPart{Bytes: p.Bytes, Sum: p.Sum})
+	}
+	return []link.ShipObject{o}
 }

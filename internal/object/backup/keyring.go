@@ -1,8 +1,6 @@
 package backup
 
 import (
-	"maps"
-
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/crypt"
 	"github.com/holdfast-storage/holdfast/internal/fault"
@@ -47,11 +45,4 @@ func (k *keyring) own(tx *model.Tx, sealed string) (string, error) {
 			Because("they were made by a cluster with another master key").Fix("Give that cluster's master passphrase with --passphrase.").Wrap(err)
 	}
 	return k.ours.Encrypt(plain, tx.Random)
-}
-
-// withoutPassphrase leaves out what only the other cluster could decrypt.
-func withoutPassphrase(props map[string]string) map[string]string {
-	out := maps.Clone(props)
-	delete(out, volumekey.PropPassphrase)
-	return out
 }

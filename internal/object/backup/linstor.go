@@ -46,6 +46,10 @@ func sender(w *model.World, r *object.Request) (string, error) {
 		return "", fault.New(v1.FailBackupUnknownCluster, "Cluster '%s' is not known here.", cluster).Because("no remote has that id").
 			Fix("Create a remote for it on the receiving cluster: 'remote create linstor NAME URL --cluster-id %s'.", cluster)
 	}
+	if rem.Holdfast || remote.IsLocal(w, rem) {
+		return "", fault.New(v1.FailAccessDeniedCommand, "No call without credentials is taken in the name of cluster '%s'.", cluster).
+			Because("Holdfast controls it, which has no need of that").Fix("If LINSTOR controls it now, have that noticed with 'remote modify linstor'.")
+	}
 	return rem.Endpoint, nil
 }
 

@@ -31,9 +31,8 @@ func list(w *model.World, r *object.Request) (any, error) {
 			continue
 		}
 		if t.Kind != model.TransferBackup {
-			if b, ok := out.Linstor[t.Backup]; ok && t.Phase == model.TransferMoving && t.From == nil {
-				b.Progress = progress(t, r.Catalogue)
-				out.Linstor[t.Backup] = b
+			if b, ok := out.Linstor[t.Backup]; ok && t.From == nil {
+				out.Linstor[t.Backup] = withReader(b, t, r.Catalogue)
 			}
 			continue
 		}
@@ -50,6 +49,17 @@ func list(w *model.World, r *object.Request) (any, error) {
 		}
 	}
 	return out, nil
+}
+
+// withReader adds what a transfer that reads a backup has to tell: how far it is, or why a restore has failed.
+func withReader(b v1.Backup, t *model.Transfer, c *catalogue.Catalogue) v1.Backup {
+	switch {
+	case t.Phase == model.TransferMoving:
+		b.Progress = progress(t, c)
+	case t.Kind == model.TransferRestore && t.Problem != "" && !t.Aborted:
+		b.FailedRestores = append(b.FailedRestores, "into '"+t.Definition+"': "+t.Problem)
+	}
+	return b
 }
 
 func shown(c *catalogue.Catalogue, b *catalogue.Backup) v1.Backup {

@@ -48,6 +48,9 @@ func Receive(tx *model.Tx, in *v1.BackupReceive) ([]v1.ApiCallRc, error) {
 		}
 		t.Increments = receiving(tx.World, in.Base).Increments + 1
 	}
+	if want.NodeName == "" && want.ForceRestore {
+		want.NodeName = replicaNode(tx.World, want.TargetRscName)
+	}
 	if want.NodeName == "" {
 		if want.NodeName, err = roomiest(tx.World, b, want.StorPoolMap); err != nil {
 			return nil, err

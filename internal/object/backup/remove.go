@@ -64,7 +64,7 @@ func drop(tx *model.Tx, rem string, picked []*catalogue.Backup, others []string,
 	t := &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferDelete, Remote: rem, Phase: model.TransferMoving, Begun: tx.Now, Started: &tx.Now, Objects: others}
 	for _, b := range slices.Backward(picked) { // those that rest on others go first
 		t.Definition = b.Resource
-		t.Objects = append(append(t.Objects, b.Name.Meta()), b.Objects()...)
+		t.Objects = append(append(t.Objects, b.Name.Meta()), b.OwnObjects()...)
 		forget(tx, rem, b, keepSnapshots)
 	}
 	tx.PutTransfer(t)
@@ -133,12 +133,12 @@ func closed(r *object.Request, picked []*catalogue.Backup) ([]*catalogue.Backup,
 		return picked, nil, nil
 	}
 	var out []v1.ApiCallRc
-	for i := len(picked) - 1; i >= 0; i-- { // in the order of time, so that a chain is seen from its end
-		resting := slices.DeleteFunc(r.Catalogue.Resting(picked[i]), func(b *catalogue.Backup) bool { return slices.Contains(picked, b) })
-		if len(resting) == 0 {
+	for i := len(picked) - 1; i >= 0; i-- {
+		resting := r.Catalogue.Needing(picked[i], picked)
+		if resting == nil {
 			continue
 		}
-		message, why := fmt.Sprintf("Backup '%s' is not deleted.", picked[i].ID()), "backup '"+resting[0].ID()+"' rests on it"
+		message, why := fmt.Sprintf("Backup '%s' is not deleted.", picked[i].ID()), "backup '"+resting.ID()+"' rests on it"
 		if r.Query.Get("id")+r.Query.Get("s3key") != "" {
 			return nil, nil, fault.New(v1.FailDependendBackup, "%s", message).Because("%s", why).Fix("Delete that one first, or both with --cascade.")
 		}
@@ -166,8 +166,9 @@ func reading(w *model.World, c *catalogue.Catalogue, rem, id string) *model.Tran
 
 // forget has no later backup rest on one that goes, and deletes its snapshot in this cluster.
 func forget(tx *model.Tx, rem string, b *catalogue.Backup, keepSnapshot bool) {
-	for _, t := range of(tx.World, b.Resource, rem, model.TransferBackup) {
-		if !t.Active() && t.Backup == b.ID() {
+	for _, t := range all(tx.World) {
+		madeOrRestored := t.Kind == model.TransferBackup || t.Kind == model.TransferRestore
+		if madeOrRestored && !t.Active() && t.Backup == b.ID() && model.Key(t.Remote) == model.Key(rem) {
 			tx.DeleteTransfer(t)
 		}
 	}

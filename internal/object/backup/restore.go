@@ -4,11 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
-	"github.com/holdfast-storage/holdfast/internal/flow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/flow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/kind"
 	"github.com/holdfast-storage/holdfast/internal/model"
@@ -55,9 +53,12 @@ func fetch(tx *model.Tx, in *v1.BackupRestore, b *catalogue.Backup, t *model.Tra
 	if err != nil {
 		return nil, err
 	}
-	s := &model.SnapshotDefinition{Definition: d.Name, Name: b.SnapshotName(), UUID: tx.NewUUID()}
+	s := &model.SnapshotDefinition{Definition: d.Name, Name: localName(b), UUID: tx.NewUUID()}
 	if source, ok := tx.Snapshots.Get(d.Name, s.Name); ok && t.From != nil && source.UUID == b.Meta.SnapshotUUID {
 		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name+"-shipped") // to a node of the same resource
+	}
+	if t.Replace = in.ForceRestore && !in.DownloadOnly && len(d.Volumes) > 0; t.Replace {
+		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name) // the snapshot that the backup was made of may still be there
 	}
 	if _, taken := tx.Snapshots.Get(d.Name, s.Name); taken {
 		return nil, object.Exists(v1.FailExistsSnapshotDefinition, show.SnapshotName(d.Name, s.Name)).
@@ -65,6 +66,11 @@ func fetch(tx *model.Tx, in *v1.BackupRestore, b *catalogue.Backup, t *model.Tra
 	}
 	if err := contents(tx, s, b, node, in); err != nil {
 		return nil, err
+	}
+	if t.Replace {
+		if err := replaceable(tx, d, s); err != nil {
+			return nil, err
+		}
 	}
 	snapshotting.Expect(tx, s)
 	t.Kind, t.Definition, t.Snapshot, t.SnapshotUUID, t.Own = model.TransferRestore, d.Name, s.Name, s.UUID, true
@@ -74,8 +80,12 @@ func fetch(tx *model.Tx, in *v1.BackupRestore, b *catalogue.Backup, t *model.Tra
 	}
 	tx.PutTransfer(t)
 	out := []v1.ApiCallRc{{RetCode: v1.Created, Message: fmt.Sprintf("Restoring backup '%s' into resource '%s' on node '%s' began.", b.ID(), d.Name, node.Name),
-		Details: "See 'resource list -r " + d.Name + "' and 'snapshot list -r " + d.Name + "'.",
+		Details: "See 'resource list -r " + d.Name + "'; 'backup list " + t.Remote + "' shows how far it is, and why if it fails.",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name, "Remote": t.Remote, "Node": node.Name}}}
+	if t.Replace {
+		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The data of resource '" + d.Name + "' is replaced once the backup has arrived, unless the resource is in use then.",
+			Correction: "Until then 'backup abort " + t.Remote + " " + d.Name + "' leaves it as it is."})
+	}
 	if in.DownloadOnly {
 		out = append(out, v1.ApiCallRc{RetCode: v1.WarnBackupDownloadOnlyOnly, Message: "Only the snapshot is fetched; no resource is made of it.",
 			Correction: "Use 'snapshot resource restore' when it is there."})
@@ -95,43 +105,31 @@ func onlineNode(w *model.World, n string) (*model.Node, error) {
 	return node, nil
 }
 
-// destination is the resource definition that a backup goes into: a new or empty definition, or
-// a definition that takes its snapshot only.
+// destination is the resource definition that a backup goes into: a new or empty definition, a
+// definition that takes its snapshot only, or a definition whose data is to be replaced.
 func destination(tx *model.Tx, in *v1.BackupRestore, b *catalogue.Backup) (d *model.Definition, made bool, err error) {
 	if old, ok := tx.Definitions.Get(in.TargetRscName); ok && old.Deleting == nil {
-		if in.DownloadOnly || len(old.Volumes) == 0 && len(slices.Collect(tx.Resources.Under(old.Name))) == 0 {
+		if in.DownloadOnly || in.ForceRestore || len(old.Volumes) == 0 && len(slices.Collect(tx.Resources.Under(old.Name))) == 0 {
 			return old, false, nil
 		}
 		return nil, false, fault.New(v1.FailExistsResourceDefinition, "Resource definition '%s' already exists.", old.Name).
 			Because("a backup is restored into a resource of its own, so that nothing is overwritten").
-			Fix("Use another name; or fetch the snapshot alone with --download-only, and take the resource back with 'snapshot rollback'.").Ref("RscDfn", old.Name)
+			Fix("Use another name; or replace its data with --force-restore.").Ref("RscDfn", old.Name)
 	}
 	props := b.Meta.Definition.Props
 	if len(props) == 0 {
 		props = b.Meta.Definition.Older
 	}
-	nd := define.New{Name: in.TargetRscName, Group: in.DstRscGrp, Props: fitting(restoring.OwnProps(prop.ResourceDefinition, props)), Stack: b.Meta.Stack()}
+	nd := define.New{Name: in.TargetRscName, Group: in.DstRscGrp, Props: fitting(prop.ResourceDefinition, props), Stack: b.Meta.Stack()}
 	d, _, err = define.Definition(tx, nd)
 	return d, true, err
 }
 
-// fitting are the properties that can be set on a definition of this cluster. What concerns
-// backups belongs to the resource that was backed up.
-func fitting(props map[string]string) map[string]string {
-	out := map[string]string{}
-	for _, k := range slices.Sorted(maps.Keys(props)) {
-		if strings.HasPrefix(k, "Schedule/") || strings.HasPrefix(k, "BackupShipping/") || strings.HasPrefix(k, "SnapshotShipping/") {
-			continue
-		}
-		if _, _, err := object.ModifyProps(prop.ResourceDefinition, nil, map[string]string{k: props[k]}, nil, nil); err == nil {
-			out[k] = props[k]
-		}
-	}
-	return out
-}
-
 // contents describes the volumes of the snapshot, and where the node keeps them.
 func contents(tx *model.Tx, s *model.SnapshotDefinition, b *catalogue.Backup, node *model.Node, in *v1.BackupRestore) error {
+	if err := plausible(b); err != nil {
+		return err
+	}
 	n := model.SnapshotNode{Node: node.Name, UUID: tx.NewUUID(), Stack: b.Meta.Stack(), Incoming: true}
 	if l := b.Meta.Find(v1.LayerTypeDrbd); l != nil {
 		n.PeerSlots = l.PeerSlots
@@ -143,10 +141,7 @@ func contents(tx *model.Tx, s *model.SnapshotDefinition, b *catalogue.Backup, no
 	need := map[string]int64{}
 	for _, nr := range b.Numbers() {
 		vd := b.Meta.Definition.Volumes[volumeOf(nr)]
-		storage, ok := b.Meta.Storage(nr)
-		if !ok || storage.Pool == nil {
-			return fault.New(v1.FailNotFoundBackup, "Backup '%s' cannot be restored.", b.ID()).Because("its description has no storage for volume %d", nr).Fix("Choose another one.")
-		}
+		storage, _ := b.Meta.Storage(nr)
 		pool, err := target(tx.World, node.Name, storage.Pool.Name, in.StorPoolMap)
 		if err != nil {
 			return err
@@ -157,7 +152,7 @@ func contents(tx *model.Tx, s *model.SnapshotDefinition, b *catalogue.Backup, no
 			props = vd.Older
 		}
 		s.Volumes = append(s.Volumes, model.SnapshotVolume{Number: nr, UUID: tx.NewUUID(), SizeKiB: vd.SizeKiB, Gross: vd.Flags&catalogue.FlagGross != 0,
-			Encrypted: vd.Flags&catalogue.FlagEncrypted != 0, Props: withoutPassphrase(props)})
+			Encrypted: vd.Flags&catalogue.FlagEncrypted != 0, Props: fitting(prop.VolumeDefinition, props)})
 		dev := model.SnapshotDevice{Number: nr, UUID: tx.NewUUID(), Pool: pool.Name}
 		if b.Meta.Holdfast != nil {
 			dev.Source = b.Meta.Holdfast.Sources[volumeOf(nr)]

@@ -87,14 +87,14 @@ func forgetSnapshots(tx *model.Tx, old []*model.SnapshotDefinition) {
 	}
 }
 
-// oldBackups are those before the newest full ones, if nothing that stays rests on them.
+// oldBackups are those before the newest full backups that are complete, if nothing that stays rests on them.
 func oldBackups(w *model.World, t *model.Transfer, c *catalogue.Catalogue, keep int) []*catalogue.Backup {
 	mine := slices.DeleteFunc(c.Of(t.Definition, ""), func(b *catalogue.Backup) bool {
 		return b.Meta.Holdfast == nil || b.Meta.Holdfast.Schedule != t.Schedule || b.Meta.Cluster != w.Props()["Cluster/LocalID"]
 	})
 	full := 0
 	for i, b := range slices.Backward(mine) {
-		if b.Meta.BasedOn != "" {
+		if b.Meta.BasedOn != "" || c.Restorable(b) != "" {
 			continue
 		}
 		if full++; full == keep {
@@ -105,13 +105,9 @@ func oldBackups(w *model.World, t *model.Transfer, c *catalogue.Catalogue, keep 
 	if full < keep {
 		return nil
 	}
-	for i := len(mine) - 1; i >= 0; i-- {
-		used := slices.ContainsFunc(c.Resting(mine[i]), func(b *catalogue.Backup) bool { return !slices.Contains(mine, b) })
-		if used || reading(w, c, t.Remote, mine[i].ID()) != nil {
-			mine = slices.Delete(mine, i, i+1)
-		}
-	}
-	return mine
+	// After the clock was set back, the backup that was just made looks like the oldest.
+	mine = slices.DeleteFunc(mine, func(b *catalogue.Backup) bool { return b.ID() == t.Backup || reading(w, c, t.Remote, b.ID()) != nil })
+	return slices.DeleteFunc(slices.Clone(mine), func(b *catalogue.Backup) bool { return c.Needing(b, mine) != nil })
 }
 
 // sourceProps and targetProps begin the properties that a snapshot has of its way out and in.

@@ -30,14 +30,14 @@ func send(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	// What another cluster makes a resource of, it keeps no snapshot of that more could rest on.
 	incremental := in.DownloadOnly && (in.AllowIncremental == nil || *in.AllowIncremental)
 	to := &model.Destination{Definition: cmp.Or(in.DstRscName, in.SrcRscName), Node: in.DstNodeName, Pool: in.DstStorPool, Group: in.DstRscGrp,
-		Pools: in.StorPoolRename, DownloadOnly: in.DownloadOnly}
+		Pools: in.StorPoolRename, DownloadOnly: in.DownloadOnly, Force: in.ForceRestore}
 	return order(tx, r, rem, &v1.BackupCreate{RscName: in.SrcRscName, NodeName: in.SrcNodeName, SnapName: in.SrcSnapName, Incremental: &incremental}, &model.Transfer{To: to})
 }
 
 // Order is what another cluster is asked for, once the node of a transfer offers its snapshot.
 func Order(w *model.World, t *model.Transfer, rep link.ShipReport, now time.Time, random crypt.Random) (v1.BackupReceive, error) {
 	out := v1.BackupReceive{ID: t.ID, Base: t.Base, Schedule: t.Schedule, ClusterID: w.Props()["Cluster/LocalID"], Addresses: rep.Offer.Addresses, Port: rep.Offer.Port, Fingerprint: rep.Offer.Fingerprint, Token: rep.Offer.Token,
-		Restore: v1.BackupRestore{TargetRscName: t.To.Definition, NodeName: t.To.Node, StorPoolMap: t.To.Pools, DownloadOnly: t.To.DownloadOnly, DstRscGrp: t.To.Group}}
+		Restore: v1.BackupRestore{TargetRscName: t.To.Definition, NodeName: t.To.Node, StorPoolMap: t.To.Pools, DownloadOnly: t.To.DownloadOnly, ForceRestore: t.To.Force, DstRscGrp: t.To.Group}}
 	if t.To.Pool != "" {
 		out.Restore.StorPoolMap = map[string]string{"*": t.To.Pool}
 	}

@@ -86,7 +86,7 @@ func introduce(next *model.Remote, in *v1.LinstorRemote, other *object.OtherClus
 		return nil, fault.New(v1.FailInvalidBackupConfig, "'%s' is another cluster.", next.Endpoint).
 			Because("field 'cluster_id' is '%s', and the controller there says '%s'", in.ClusterID, other.ID).Fix("Leave the id out, or correct the address.")
 	}
-	next.Cluster, next.Fingerprint = other.ID, other.Fingerprint
+	next.Cluster, next.Fingerprint, next.Holdfast = other.ID, other.Fingerprint, other.Holdfast
 	return nil, nil
 }
 

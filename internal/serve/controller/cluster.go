@@ -81,6 +81,9 @@ func (c clusters) identify(ctx context.Context, other *object.OtherCluster) erro
 	if other.ID = props["Cluster/LocalID"]; other.ID == "" {
 		return errors.New("it has no property Cluster/LocalID")
 	}
+	// LINSTOR does not have this call.
+	_, err = api.Backups.Received(ctx, "none")
+	other.Holdfast = client.HasCode(err, v1.FailNotFoundBackup) || client.HasCode(err, v1.FailAccessDeniedCommand)
 	return nil
 }
 

@@ -1,0 +1,38 @@
+package shipper
+
+import (
+	"context"
+
+	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/object"
+	"github.com/holdfast-storage/holdfast/internal/object/backup"
+)
+
+// withSnapshot stores a change that orders a snapshot, takes the snapshot, and stores what follows.
+func (s *Shipper) withSnapshot(ctx context.Context, actor string, order func(*model.Tx, *object.Request) error) error {
+	var r object.Request
+	_, err := s.cfg.Engine.Do(ctx, actor, func(tx *model.Tx) error { r = object.Request{}; return order(tx, &r) })
+	if err != nil {
+		return err
+	}
+	if r.Taken, err = s.cfg.Take(ctx, r.TakeSnapshots); err == nil {
+		_, err = s.cfg.Engine.Do(ctx, actor, func(tx *model.Tx) error { _, err := r.Then(tx, &r); return err })
+	}
+	if err != nil {
+		// What the controller cannot take back now it gives up at its next start.
+		if _, undone := s.cfg.Engine.Do(context.WithoutCancel(ctx), actor, r.Undo); undone != nil {
+			s.cfg.Log.Error("take back what a snapshot was ordered for", "op", actor, "err", undone)
+		}
+	}
+	return err
+}
+
+// replace has a resource give way to the backup that a forced restore has fetched.
+func (s *Shipper) replace(ctx context.Context, t *model.Transfer) {
+	if now, ok := s.cfg.Engine.World().Transfers.Get(t.Definition, t.ID); !ok || now.Phase != t.Phase {
+		return // the look before has done it
+	}
+	if err := s.withSnapshot(ctx, "backup", func(tx *model.Tx, r *object.Request) error { return backup.Replace(tx, t, r) }); err != nil {
+		s.fail(ctx, t, err)
+	}
+}
