@@ -181,7 +181,7 @@ func TestReceiveIntoPoolThatDoesNotZero(t *testing.T) {
 		h := lab(t)
 		h.Answers[1].Stdout = strings.ReplaceAll(h.Answers[1].Stdout, "twi-aotz--", attr)
 		state := scan(t, h, thin()).Pools[thin().Name]
-		way, err := lvm.New().PlanReceive(thin(), state, provider.Volume{UUID: "u", Name: "db_00000_back", SizeKiB: 4096}, nil)
+		way, err := lvm.New().PlanReceive(thin(), state, provider.Volume{UUID: "11111111-2222-4333-8444-555555555555", Name: "db_00000_back", SizeKiB: 4096}, nil)
 		if err != nil || (way.UnzeroedChunk >= 64<<10) != unzeroed {
 			t.Errorf("%s: chunks of %d bytes, %v", attr, way.UnzeroedChunk, err)
 		}

@@ -29,9 +29,9 @@ func TestMeetOtherCluster(t *testing.T) {
 		sent   []string
 		refuse string
 	}{
-		{"without a token", object.OtherCluster{}, object.OtherCluster{ID: "far", Fingerprint: its}, []string{""}, ""},
+		{"without a token", object.OtherCluster{}, object.OtherCluster{ID: "far", Fingerprint: its}, []string{"", ""}, ""},
 		{"token to a stranger", object.OtherCluster{Token: "t"}, object.OtherCluster{Token: "t", Unvouched: its}, nil, "unknown authority"},
-		{"token and fingerprint", object.OtherCluster{Token: "t", Fingerprint: its}, object.OtherCluster{ID: "far", Token: "t", Fingerprint: its}, []string{"Bearer t"}, ""},
+		{"token and fingerprint", object.OtherCluster{Token: "t", Fingerprint: its}, object.OtherCluster{ID: "far", Token: "t", Fingerprint: its}, []string{"Bearer t", "Bearer t"}, ""},
 		{"another certificate", object.OtherCluster{Token: "t", Fingerprint: another}, object.OtherCluster{Token: "t", Fingerprint: another}, nil, "--fingerprint"},
 	} {
 		tokens, c.to.URL, c.want.URL = nil, far.URL, far.URL
