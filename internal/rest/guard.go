@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/access"
 	"github.com/holdfast-storage/holdfast/internal/model"
@@ -69,10 +70,40 @@ func mayChange(r *http.Request, tx *model.Tx) error {
 	if err := access.Judge(caller(r), r.Pattern, groups...); err != nil {
 		return err
 	}
+	if addsFile(r, tx) {
+		if err := access.Judge(caller(r), deployFile); err != nil {
+			return err
+		}
+	}
 	if err := target.Guard(tx); err != nil {
 		return err
 	}
 	return quota.Check(tx)
+}
+
+const deployFile = "POST /v1/resource-definitions/{resource}/files/{file}"
+
+// addsFile tells whether a change deploys an external file, as a property of a definition can. What is
+// taken over from a snapshot or from the original of a clone does not count, nor the file of a gateway's target.
+func addsFile(r *http.Request, tx *model.Tx) bool {
+	if r.PathValue("snapshot") != "" || strings.HasPrefix(r.URL.Path, "/api/v2/") {
+		return false
+	}
+	props := func(w *model.World, definition string) map[string]string {
+		if d, ok := w.Definitions.Get(definition); ok {
+			return d.Props
+		}
+		return nil
+	}
+	original := props(tx.Base(), r.PathValue("resource"))
+	for _, name := range tx.Touched().Definitions {
+		for key, value := range props(tx.World, name) {
+			if strings.HasPrefix(key, "files/") && value != original[key] && value != props(tx.Base(), name)[key] {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // actor names the caller in the journal.
