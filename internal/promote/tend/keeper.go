@@ -14,6 +14,9 @@ import (
 const (
 	// monitorEvery is how often running services are asked whether they still run.
 	monitorEvery = 15 * time.Second
+	// monitorFirst is the first pause after a start; it doubles up to monitorEvery. Asking notes who is
+	// connected, so that the next node can wake these clients, and they all connect just after a start.
+	monitorFirst = 2 * time.Second
 	// retry follows something that could not be found out or done.
 	retry = 5 * time.Second
 	// gather collects news of DRBD, which come in bursts.
@@ -39,8 +42,9 @@ type keeper struct {
 	// ended gets the outcome of the start or stop that is under way, which cancel breaks off.
 	ended  chan promote.Outcome
 	cancel context.CancelFunc
-	// asked is when the services were last asked whether they run.
-	asked time.Time
+	// due is when the services are asked next whether they run, pause the time before that.
+	due   time.Time
+	pause time.Duration
 	// monitored gets the answer while they are being asked, which endMonitor breaks off; dead is the
 	// service that the answer has named.
 	monitored  chan string
@@ -97,6 +101,9 @@ func (k *keeper) turn(ctx context.Context) time.Duration {
 	if k.state.Phase == promote.Waiting {
 		return time.Until(k.state.Due(k.cfg, seen))
 	}
+	if k.state.Phase == promote.Active && k.monitored == nil {
+		return time.Until(k.due)
+	}
 	return monitorEvery
 }
 
@@ -129,12 +136,17 @@ func (k *keeper) monitor(ctx context.Context) {
 	case k.state.Phase != promote.Active && k.monitored != nil:
 		k.endMonitor()
 		k.monitored = nil
-	case k.state.Phase == promote.Active && k.monitored == nil && time.Since(k.asked) >= monitorEvery:
+	case k.state.Phase == promote.Active && k.monitored == nil && !time.Now().Before(k.due):
 		answer := make(chan string, 1)
 		ctx, k.endMonitor = context.WithCancel(ctx)
 		k.monitored = answer
 		go func() { answer <- k.broken(ctx) }()
 	}
+}
+
+func (k *keeper) askIn(pause time.Duration) {
+	k.pause = max(pause, monitorFirst)
+	k.due = time.Now().Add(k.pause)
 }
 
 // act does what was decided; starts and stops go on in the background.
@@ -173,14 +185,15 @@ func (k *keeper) wait(ctx context.Context, limit time.Duration) {
 		rest(ctx, gather)
 	case k.dead = <-k.monitored:
 		k.endMonitor()
-		k.monitored, k.asked = nil, time.Now()
+		k.monitored = nil
+		k.askIn(min(2*k.pause, monitorEvery))
 	case o := <-k.ended:
 		k.cancel()
 		k.cancel = nil
 		if ctx.Err() != nil {
 			return // it was broken off, and the phase says what is left to do
 		}
-		k.asked = time.Now()
+		k.askIn(monitorFirst)
 		if k.state.Phase == promote.Stopping {
 			k.state = k.state.Stopped()
 			return
