@@ -51,9 +51,13 @@ func (c cluster) awaitBackups(ctx context.Context, t *testing.T, want int) {
 	})
 }
 
+// dirtyPool makes a thin pool that hands out chunks with former data in them.
+const dirtyPool = `vgcreate -qq used /dev/disk/by-id/virtio-n1-data2; lvcreate -qq --type thin-pool --zero n -L 256M -n pool used
+{ yes LEFT-BEHIND || true; } | dd of=/dev/mapper/used-pool_tdata bs=1M count=128 iflag=fullblock conv=fsync status=none`
+
 // backupUnderLoad: a volume is backed up while it is written to, and the node that sends it loses its
 // power in the middle. The backup is completed once the node is back. Restored on another node, it has
-// all that was synced before, and a file system that is whole.
+// all that was synced before, a file system that is whole, and nothing of former volumes in its pool.
 func backupUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.startBucket(ctx, t)
@@ -78,8 +82,11 @@ func backupUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.client(ctx, t, "backup", "create", "store", "vol", "--node", "n3")
 	c.awaitBackups(ctx, t, 2)
 
-	c.client(ctx, t, "backup", "restore", "store", "n1", "copy", "--resource", "vol")
+	script(ctx, t, l.Node(1), dirtyPool)
+	c.client(ctx, t, "storage-pool", "create", "lvmthin", "n1", "used", "used/pool")
+	c.client(ctx, t, "backup", "restore", "store", "n1", "copy", "--resource", "vol", "--storpool-rename", pool+"=used")
 	c.awaitListed(ctx, t, "copy", 1)
+	script(ctx, t, l.Node(1), "! grep -aq LEFT-BEHIND "+c.device(ctx, t, l.Node(1), "copy"))
 	got := script(ctx, t, l.Node(1), "mkdir -p /run/copy && mount "+c.device(ctx, t, l.Node(1), "copy")+` /run/copy
 sha256sum </run/copy/before
 umount /run/copy
@@ -99,7 +106,7 @@ func (c cluster) drill(ctx context.Context, t *testing.T, resource string) {
 	var out string
 	c.await(ctx, t, "the end of the drill", func() (bool, string) {
 		out = c.client(ctx, t, "--no-color", "backup", "list", "store")
-		return strings.Contains(out, "on trial") || strings.Contains(out, "Damaged"), out
+		return strings.Contains(out, "on trial") || strings.Contains(out, "Check failed"), out
 	})
 	if !strings.Contains(out, "ext4 checked") {
 		t.Errorf("the drill has not checked the file system:\n%s", out)
