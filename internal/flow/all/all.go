@@ -2,6 +2,9 @@
 package all
 
 import (
+	"slices"
+	"sync"
+
 	"github.com/holdfast-storage/holdfast/internal/flow"
 	"github.com/holdfast-storage/holdfast/internal/flow/beginning"
 	"github.com/holdfast-storage/holdfast/internal/flow/cloning"
@@ -20,7 +23,9 @@ import (
 )
 
 // Flows are all changes in phases, in the order in which explanations name them.
-func Flows() []flow.Flow {
+func Flows() []flow.Flow { return slices.Clone(flows()) }
+
+var flows = sync.OnceValue(func() []flow.Flow {
 	return []flow.Flow{
 		joining.Flow(),
 		toggling.Flow(),
@@ -36,12 +41,12 @@ func Flows() []flow.Flow {
 		healing.Flow(),
 		handover.Flow(),
 	}
-}
+})
 
 // Waits says what is not over yet of all changes of a definition.
 func Waits(w *model.World, d *model.Definition) []flow.Wait {
 	var out []flow.Wait
-	for _, f := range Flows() {
+	for _, f := range flows() {
 		out = append(out, f.Waits(w, d)...)
 	}
 	return out
@@ -53,7 +58,7 @@ func Foresee(w *model.World, definitions []string) *model.World {
 	tx := w.Begin(model.Env{})
 	moved := false
 	for _, name := range definitions {
-		for _, f := range Flows() {
+		for _, f := range flows() {
 			if d, ok := tx.Definitions.Get(name); ok && d.Deleting == nil && f.Foresee != nil {
 				moved = f.Foresee(tx, d) || moved
 			}

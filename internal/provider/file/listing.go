@@ -1,6 +1,7 @@
 package file
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -58,6 +59,7 @@ func list(ctx context.Context, h run.Host, dirs []string) (listing, error) {
 
 func parseListing(out []byte) (listing, error) {
 	l := listing{entries: map[string][]entry{}}
+	room := bytes.Count(out, []byte{0}) // mostly the first directory is the only pool
 	for rec := range strings.SplitSeq(string(out), "\x00") {
 		if rec == "" {
 			continue
@@ -68,7 +70,8 @@ func parseListing(out []byte) (listing, error) {
 		}
 		switch {
 		case depth == "0" && e.kind == "d":
-			l.entries[dir] = append([]entry{}, l.entries[dir]...)
+			l.entries[dir] = append(make([]entry, 0, room), l.entries[dir]...)
+			room = 0
 		case depth == "1":
 			l.entries[dir] = append(l.entries[dir], e)
 		}
@@ -85,14 +88,14 @@ func parseEntry(rec string) (dir, depth string, e entry, err error) {
 			return "", "", e, fmt.Errorf("parse find output: %d fields in %q", i+1, rec)
 		}
 	}
-	bytes, badBytes := strconv.ParseInt(f[3], 10, 64)
+	size, badSize := strconv.ParseInt(f[3], 10, 64)
 	blocks, badBlocks := strconv.ParseInt(f[4], 10, 64)
 	dev, badDev := strconv.ParseUint(f[5], 10, 64)
 	ino, badIno := strconv.ParseUint(f[6], 10, 64)
-	if err := cmp.Or(badBytes, badBlocks, badDev, badIno); err != nil {
+	if err := cmp.Or(badSize, badBlocks, badDev, badIno); err != nil {
 		return "", "", e, fmt.Errorf("parse find output %q: %w", rec, err)
 	}
-	return f[0], f[1], entry{name: name, kind: f[2], bytes: bytes, allocated: blocks * 512, dev: dev, ino: ino}, nil
+	return f[0], f[1], entry{name: name, kind: f[2], bytes: size, allocated: blocks * 512, dev: dev, ino: ino}, nil
 }
 
 // complaints gives each directory the first line of stderr about it or something

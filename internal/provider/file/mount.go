@@ -26,11 +26,13 @@ func listMounts(ctx context.Context, h run.Host) ([]string, error) {
 	for line := range strings.Lines(string(data)) {
 		// ID PARENT MAJOR:MINOR ROOT MOUNTPOINT …; blanks in paths are octal.
 		if f := strings.Fields(line); len(f) > 4 {
-			out = append(out, strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace(f[4]))
+			out = append(out, unescape.Replace(f[4]))
 		}
 	}
 	return out, nil
 }
+
+var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 
 // mountOf is the mount point of a directory's file system; empty for that of the root
 // directory, which is always there.

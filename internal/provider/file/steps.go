@@ -58,7 +58,7 @@ func (v volume) create(state provider.PoolState) []provider.Step {
 
 // complete is what is left to do for a volume that is not ready.
 func (v volume) complete(state provider.PoolState, im image) []provider.Step {
-	var steps []provider.Step
+	steps := make([]provider.Step, 0, 6)
 	if im.Kind == "" {
 		steps = append(steps, provider.Step{Write: &run.File{Path: v.img, Exclusive: true},
 			Why: "create the empty image", Effect: provider.EffectCreate})

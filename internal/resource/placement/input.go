@@ -112,7 +112,7 @@ func (w *viewer) parts(u model.PoolUse) poolParts {
 	return poolParts{PoolUse: u, def: w.definition(u.Pool.Name), node: w.nodeOf(u.Pool.Node), cluster: w.cluster}
 }
 
-func thin(p *model.Pool) bool { return p.Thin() && !p.Diskless() }
+func thin(p *model.Pool) bool { return kind.Of(p.Kind).Traits&(kind.Thin|kind.Diskless) == kind.Thin }
 
 // definition is a pool's definition, nil for none.
 func (w *viewer) definition(pool string) *model.PoolDefinition {
