@@ -79,6 +79,7 @@ func backupUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	do(t, l.Node(3).StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
 	c.awaitBackups(ctx, t, 1)
+	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.client(ctx, t, "backup", "create", "store", "vol", "--node", "n3")
 	c.awaitBackups(ctx, t, 2)
 
