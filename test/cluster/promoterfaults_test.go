@@ -30,7 +30,13 @@ func TestWhatHappensWithoutASatellite(t *testing.T) {
 		"file broken":  {func(c *tended, node string) { c.write(node, "[[promoter") }, []string{"fs_data", "ip_data", "web.service"}},
 		"file removed": {func(c *tended, node string) { _ = c.Node(node).Machine.Remove(c.t.Context(), webPath) }, nil},
 		"demoted": {func(c *tended, node string) {
-			_, _ = c.Node(node).Machine.Run(c.t.Context(), run.Command("drbdsetup", "secondary", "--force", "data"))
+			unmount := run.Cmd{Argv: []string{"/usr/lib/ocf/resource.d/heartbeat/Filesystem", "stop"},
+				Env: []string{"OCF_RESOURCE_INSTANCE=fs_data", "OCF_RESKEY_device=" + drbdDevice}}
+			for _, command := range []run.Cmd{unmount, run.Command("drbdsetup", "secondary", "data")} {
+				if _, err := run.Must(c.t.Context(), c.Node(node).Machine, command); err != nil {
+					c.t.Fatal(err)
+				}
+			}
 		}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -111,6 +117,27 @@ func TestAddressThatStaysFencesTheNode(t *testing.T) {
 		time.Sleep(time.Minute) // simulated time
 		if !fenced.Load() {
 			t.Error("the node has not fenced itself before a peer took the address")
+		}
+	})
+}
+
+// TestSatelliteResumesNothingWithoutQuorum: a peer serves by then, and would lose its clients to the address.
+func TestSatelliteResumesNothingWithoutQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := tendedCluster(t, targetLike)
+		defer c.end()
+		node := c.active(10 * time.Second)
+		c.stops[node]()
+		for _, service := range c.services[node].Running() {
+			c.services[node].Kill(service)
+		}
+		for _, n := range others(node) {
+			c.Network.Cut(node, n)
+		}
+		peer := c.active(time.Minute)
+		c.tend(node)
+		if now := c.active(10 * time.Second); now != peer || !slices.Contains(others(node), now) {
+			t.Errorf("the services ran on %q, and run on %q now that the satellite of %s is back", peer, now, node)
 		}
 	})
 }

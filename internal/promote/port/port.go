@@ -59,8 +59,9 @@ func Start(ctx context.Context, h run.Host, a *promote.Agent, resource string) e
 
 // Stop undoes what Start has done.
 func Stop(ctx context.Context, h run.Host, a *promote.Agent, resource string) error {
+	// The connections cannot be noted on a volume without quorum; the port is closed all the same.
 	running, err := Runs(ctx, h, a, resource)
-	if err != nil {
+	if err != nil && !running {
 		return err
 	}
 	// What was never opened is not to be closed: nobody would open it again.

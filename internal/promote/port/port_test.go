@@ -18,6 +18,8 @@ type machine struct {
 	rules []string
 	// clients are the connections that ss lists, and woken those that were told to look again.
 	clients, woken string
+	// unwritable is the error of every write.
+	unwritable error
 }
 
 func newMachine() *machine {
@@ -54,8 +56,10 @@ func (m *machine) ReadFile(_ context.Context, name string) ([]byte, error) {
 }
 
 func (m *machine) WriteFile(_ context.Context, f run.File) error {
-	m.files[f.Path] = string(f.Data)
-	return nil
+	if m.unwritable == nil {
+		m.files[f.Path] = string(f.Data)
+	}
+	return m.unwritable
 }
 
 func (m *machine) Remove(_ context.Context, name string) error {
@@ -115,6 +119,17 @@ func TestServiceMoves(t *testing.T) {
 	other.files["/srv/10.0.0.9"] = m.files["/srv/10.0.0.9"]
 	if err := Start(t.Context(), other, open, "disk"); err != nil || !strings.Contains(other.woken, "10.0.0.3:40001") {
 		t.Errorf("the next node wakes %q: %v", other.woken, err)
+	}
+}
+
+func TestPortIsClosedWhileTheVolumeFails(t *testing.T) {
+	m, open := newMachine(), agent(unblock, "10.0.0.9")
+	if err := Start(t.Context(), m, open, "disk"); err != nil {
+		t.Fatal(err)
+	}
+	m.clients, m.unwritable = "ESTAB 0 0 10.0.0.9:3260 10.0.0.3:40001\n", fs.ErrInvalid
+	if err := Stop(t.Context(), m, open, "disk"); err != nil || len(m.rules) != 1 {
+		t.Errorf("the rules are %v: %v", m.rules, err)
 	}
 }
 

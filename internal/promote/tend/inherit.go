@@ -26,6 +26,11 @@ func (k *keeper) inherit(ctx context.Context, seen promote.Seen) (resume bool) {
 		k.leave(ctx, "the resource is not promoted here any more, or they are kept off this node")
 		return false
 	}
+	if !seen.Quorum && !k.cfg.Freeze {
+		// Peers may serve by now: an address that is started again would take their clients.
+		k.leave(ctx, "the quorum is lost")
+		return false
+	}
 	former := worker{cfg: k.inherited, host: k.host, log: k.log}
 	if former.cfg.Freeze {
 		former.hold(ctx, promote.Thaw)
