@@ -51,6 +51,19 @@ func (u uuid) String() string {
 // the agent takes where none is given.
 func portID(id string) string { return strconv.Itoa(1 + int(crc32.ChecksumIEEE([]byte(id))%65534)) }
 
+// PortIDs are the numbers of a target's NVMe ports. A node cannot serve two targets that share a number.
+func PortIDs(t *model.Target) (out []string) {
+	if t.Kind != model.TargetNVMe {
+		return nil
+	}
+	for _, a := range nvme(t, func(int) string { return "" }) {
+		if id := a.params["port_id"]; id != "" {
+			out = append(out, id)
+		}
+	}
+	return out
+}
+
 func nvme(t *model.Target, dev device) []agent {
 	serial := sha256.Sum256([]byte(t.ID))
 	blocks, addresses, unblocks := network(t, nvmePort)

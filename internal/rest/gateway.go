@@ -252,7 +252,7 @@ func (s *Server) failTarget(w http.ResponseWriter, r *http.Request, err error, s
 	message := rc.Message
 	for _, more := range []string{rc.Cause, rc.Correction} {
 		if more != "" {
-			message += " " + strings.ToUpper(more[:1]) + strings.TrimSuffix(more[1:], ".") + "."
+			message = strings.TrimSuffix(message, ".") + ". " + strings.ToUpper(more[:1]) + strings.TrimSuffix(more[1:], ".") + "."
 		}
 	}
 	w.Header().Set("Content-Type", "application/json")

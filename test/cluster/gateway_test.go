@@ -166,6 +166,19 @@ func TestBadTargets(t *testing.T) {
 	})
 }
 
+// TestTargetsThatCannotShareANode: the two NQNs lead to the same port ID.
+func TestTargetsThatCannotShareANode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := gatewayCluster(t)
+		defer c.end()
+		const rest = `"resource_group":"three","volumes":[{"number":1,"size_kib":1048576}]}`
+		c.mustTarget("POST", "nvme-of", `{"nqn":"example:nvme:disk234","service_ip":"10.0.0.90/24",`+rest)
+		if status, _, text := c.target("POST", "nvme-of", `{"nqn":"example:nvme:disk373","service_ip":"10.0.0.91/24",`+rest); status != http.StatusBadRequest || !strings.Contains(text, "port ID") {
+			t.Errorf("the second target answers %d: %s", status, text)
+		}
+	})
+}
+
 // TestNFSTarget serves two exports by one server.
 func TestNFSTarget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -203,17 +216,21 @@ func TestTargetIsGuarded(t *testing.T) {
 			s.Kill("lu1_disk1")
 		}
 		time.Sleep(2 * time.Minute) // simulated time
-		const path = "/api/v2/iscsi/" + diskTarget
+		const path, twoPrimaries = "/api/v2/iscsi/" + diskTarget, `{"override_props":{"DrbdOptions/Net/allow-two-primaries":"yes"}}`
 		for _, call := range [][4]string{
 			{"POST", "/api/v2/iscsi", body, "is not served"},
 			{"POST", "/api/v2/iscsi", strings.Replace(body, "1048576", "2097152", 1), "exists"},
 			{"PUT", "/v1/resource-definitions/disk1", `{"override_props":{"DrbdOptions/Resource/quorum":"off"}}`, "quorum off"},
-			{"PUT", "/v1/resource-groups/three", `{"override_props":{"DrbdOptions/Net/allow-two-primaries":"yes"}}`, "allow-two-primaries yes"},
+			{"PUT", "/v1/resource-groups/three", twoPrimaries, "allow-two-primaries yes"},
+			{"PUT", "/v1/resource-definitions/disk1/resource-connections/n1/n3", twoPrimaries, "allow-two-primaries yes"},
+			{"PUT", "/v1/node-connections/n2/n3", twoPrimaries, "allow-two-primaries yes"},
+			{"POST", "/api/v2/nfs", `{"name":"files","service_ip":"10.0.0.95/24","volumes":[{"number":1,"size_kib":1048576,"export_path":"/` + strings.Repeat("a", 256) + `"}]}`, "too long"},
+			{"POST", "/api/v2/nfs", `{"name":"files","service_ip":"10.0.0.95/24","implementation":"ganesha","allowed_ips":["10.0.0.0/24","::/0"]}`, "Field 'allowed_ips'"},
 			{"DELETE", "/v1/resource-definitions/disk1/volume-definitions/1", `{}`, "belongs to a target"},
 			{"PUT", path, `{"service_ips":["10.0.0.255/24"]}`, "no usable address"},
 			{"PUT", path, `{"service_ips":["10.0.0.0/24"]}`, "no usable address"},
 			{"PUT", path, `{"service_ips":["10.0.0.99/1"]}`, "no usable address"},
-			{"PUT", path, `{"username":"u","password":"NULL12345678"}`, "field 'password'"},
+			{"PUT", path, `{"username":"u","password":"NULL12345678"}`, "Field 'password'"},
 		} {
 			if status, text := c.Call(call[0], call[1], json.RawMessage(call[2])); status < http.StatusBadRequest || !strings.Contains(string(text), call[3]) {
 				t.Errorf("%v answers %d: %s", call, status, text)

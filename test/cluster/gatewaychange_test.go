@@ -68,7 +68,7 @@ func TestNodesJudgeTargets(t *testing.T) {
 				t.Errorf("%s answers %s", call, text)
 			}
 		}
-		c.refusedTarget("POST", "iscsi", diskBody, "exists")
+		c.refusedTarget("POST", "iscsi", strings.Replace(diskBody, "65536", "131072", 1), "exists")
 		c.tool("ss", "ESTAB 0 0 10.0.0.99:3260 10.0.0.7:40000\n")
 		c.refusedTarget("DELETE", "iscsi/"+diskTarget, "", "10.0.0.7")
 		c.mustTarget("DELETE", "iscsi/"+diskTarget+"?force=true", "")

@@ -1,6 +1,7 @@
 package keep
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -112,8 +113,17 @@ func (k *Keeper) Health(ctx context.Context) []v1.GatewayHealth {
 			if !answered {
 				found.Lacks = "the satellite does not answer; see 'node list'"
 			}
-			out = append(out, v1.GatewayHealth{Node: name, Server: server, Problem: found.Lacks})
+			out = append(out, v1.GatewayHealth{Node: name, Server: server, Problem: cmp.Or(found.Lacks, k.lacksDRBD(name))})
 		}
 	}
 	return out
+}
+
+// lacksDRBD says why a node cannot replicate, which every target needs; empty where it can.
+func (k *Keeper) lacksDRBD(node string) string {
+	st, ok := k.cfg.Engine.World().NodeStatus.Get(node)
+	if !ok || st.Host == nil {
+		return ""
+	}
+	return st.Host.UnsupportedWhy[string(v1.LayerTypeDrbd)]
 }

@@ -89,6 +89,9 @@ func (p protocol) fill(w *model.World, t *model.Target, in *v1.GatewayTarget) er
 		}
 		t.Addresses = append(t.Addresses, ip)
 	}
+	if err := ownPorts(w, t); err != nil {
+		return err
+	}
 	if err := p.clients(t, in); err != nil {
 		return err
 	}
@@ -98,8 +101,21 @@ func (p protocol) fill(w *model.World, t *model.Target, in *v1.GatewayTarget) er
 	return p.implementation(w, t, in.Implementation)
 }
 
-// Lengths in bytes that the kernel's targets take.
+// ownPorts refuses an NVMe target that could not follow its data to a node that serves a certain other target.
+func ownPorts(w *model.World, t *model.Target) error {
+	for _, id := range gateway.PortIDs(t) {
+		for _, o := range all(w) {
+			if o.ID != t.ID && slices.Contains(gateway.PortIDs(o.Target), id) {
+				return invalid("nqn", fmt.Sprintf("it leads to the NVMe port ID %s, which the %s has", id, Inline(o.Kind, o.ID)), "Choose a different NQN.")
+			}
+		}
+	}
+	return nil
+}
+
+// Lengths in bytes that the kernel takes.
 const (
+	longestPath   = 255
 	longestName   = 223
 	longestSecret = 255
 )
@@ -233,8 +249,21 @@ func nfsServer(w *model.World, t *model.Target, wanted string) error {
 	if wanted == gateway.Ganesha && len(t.Addresses) > 1 {
 		return invalid("service_ips", "NFS-Ganesha listens on a single address", "Make a target for each address.")
 	}
+	if wanted == gateway.Ganesha && opensOtherFamily(t) {
+		return invalid("allowed_ips", "NFS-Ganesha takes the prefix length 0 for all clients of both IPv4 and IPv6", "List networks of the service address's family, or none for all clients.")
+	}
 	t.Implementation = wanted
 	return nil
+}
+
+// opensOtherFamily tells whether a target allows all of the IP version that its address does not have,
+// and not all of its own.
+func opensOtherFamily(t *model.Target) bool {
+	own, other := "0.0.0.0/0", "::/0"
+	if strings.Contains(t.Addresses[0], ":") {
+		own, other = other, own
+	}
+	return slices.Contains(t.Allowed, other) && !slices.Contains(t.Allowed, own)
 }
 
 // exported checks what is special to a volume of the protocol.
@@ -256,6 +285,9 @@ func (p protocol) exported(t *model.Target, v *v1.GatewayVolume) error {
 	}
 	if !pathShape.MatchString(v.ExportPath) {
 		return invalid("export_path", fmt.Sprintf("'%s' is no usable path", v.ExportPath), "Use letters, digits, dots, dashes and underscores, such as /data.")
+	}
+	if len(v.ExportPath) > longestPath {
+		return invalid("export_path", "it is too long", "Use at most %d characters.", longestPath)
 	}
 	v.ExportPath = path.Clean("/" + v.ExportPath)
 	for _, o := range t.Volumes {

@@ -2,10 +2,13 @@ package target
 
 import (
 	"cmp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
+	"github.com/holdfast-storage/holdfast/internal/membership"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/model/prop"
 )
@@ -49,17 +52,44 @@ func unfenced(w *model.World, t *model.Target) string {
 	if !ok {
 		return ""
 	}
+	var nodes []string
+	disks := 0
 	for r := range w.Resources.Under(d.Name) {
 		if r.DRBD == nil {
 			return "no layer DRBD"
 		}
+		nodes = append(nodes, r.Node)
+		if !membership.Diskless(r) {
+			disks++
+		}
 	}
-	levels := w.Scope(d).DefinitionOptions()
-	if both, _ := prop.Get("DrbdOptions/Net/allow-two-primaries", levels...); strings.EqualFold(both, "yes") {
+	if twoPrimaries(w, d, nodes) {
 		return "allow-two-primaries yes"
 	}
-	if quorum, _ := prop.Get("DrbdOptions/Resource/quorum", levels...); quorum == "" || quorum == "off" || quorum == "1" {
+	quorum, _ := prop.Get("DrbdOptions/Resource/quorum", w.Scope(d).DefinitionOptions()...)
+	if n, err := strconv.Atoi(quorum); quorum == "" || quorum == "off" || err == nil && 2*n <= max(disks, 2) {
 		return "quorum " + cmp.Or(quorum, "unset")
 	}
 	return ""
+}
+
+// twoPrimaries tells whether a definition, or a connection between two of its nodes, allows two Primaries.
+func twoPrimaries(w *model.World, d *model.Definition, nodes []string) bool {
+	allowed := func(a, b string) bool {
+		scope := w.Scope(d)
+		if c, ok := w.NodeConns.Get(a, b); ok {
+			scope.NodeConnection.Props = c.Props
+		}
+		if c, ok := w.ResourceConns.Get(d.Name, a, b); ok {
+			scope.ResourceConnection.Props = c.Props
+		}
+		both, _ := prop.Get("DrbdOptions/Net/allow-two-primaries", scope.ConnectionOptions()...)
+		return strings.EqualFold(both, "yes")
+	}
+	for _, a := range nodes {
+		if slices.ContainsFunc(nodes, func(b string) bool { return allowed(a, b) }) {
+			return true
+		}
+	}
+	return allowed("", "")
 }
