@@ -12,14 +12,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
 )
 
-// ownDatabase stands for the file of SQLite or the members' folder, wherever their directory is mounted.
-const ownDatabase = "this host's own database"
+// Names for the file of SQLite and for the members' folder, wherever their directory is mounted.
+const (
+	ownDatabase     = "this host's own database"
+	membersDatabase = "the database of the members"
+)
 
 func lastUsedFile(c *conf.Controller) string { return c.DB.Path + ".last-used" }
 
 func databaseName(c *conf.Controller) string {
 	if c.DB.Remote() {
 		return c.DB.Shown()
+	}
+	if folderOf(c).Present() {
+		return membersDatabase
 	}
 	return ownDatabase
 }
@@ -32,9 +38,14 @@ func noteDatabase(c *conf.Controller) error {
 // sameDatabase refuses settings that lead away from the cluster, to a database that is empty or old.
 func sameDatabase(ctx context.Context, c *conf.Controller) error {
 	text, _ := os.ReadFile(lastUsedFile(c)) // without it nothing speaks against the settings
-	last := strings.TrimSpace(string(text))
-	if last == "" || last == databaseName(c) {
+	last, now := strings.TrimSpace(string(text)), databaseName(c)
+	if last == "" || last == now || last == ownDatabase && now == membersDatabase {
 		return nil
+	}
+	if last == membersDatabase && now == ownDatabase {
+		return fault.New(v1.FailSQL, "This host was one of several controllers, and is no member any more.").
+			Because("%s is gone, and %s is empty or old", folderOf(c), c.DB.Path).
+			Fix("Let it join again with 'holdfast-controller member join', or disable its unit. To run on that file all the same, remove %s.", lastUsedFile(c))
 	}
 	if last == ownDatabase && !folderOf(c).Present() {
 		if r, err := dbtool.Check(ctx, c.DB.Path); err == nil && r.Kinds["node"] == 0 {
@@ -42,7 +53,7 @@ func sameDatabase(ctx context.Context, c *conf.Controller) error {
 		}
 	}
 	return fault.New(v1.FailSQL, "The settings name another database than the controller has used last.").
-		Because("the cluster was in %s, and db.connection_url leads to %s", last, databaseName(c)).
+		Because("the cluster was in %s, and db.connection_url leads to %s", last, now).
 		Fix("Put the section [db] back, start the controller, change the section and run 'holdfast-controller db move'. "+
 			"If the new database has the cluster as it is now, remove %s.", lastUsedFile(c))
 }

@@ -133,7 +133,10 @@ func foundMembers(ctx context.Context, c *conf.Controller, address string) (stri
 	if err = errors.Join(err, db.Close()); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("The database is in %s from now on; 'holdfast-controller member add NAME' lets other hosts join.", folder), statefile.Rename(string(draft), folder)
+	if err := statefile.Rename(string(draft), folder); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("The database is in %s from now on; 'holdfast-controller member add NAME' lets other hosts join.", folder), noteDatabase(c)
 }
 
 func (m memberCommand) dissolve(ctx context.Context) error {
@@ -154,7 +157,10 @@ func dissolveMembers(ctx context.Context, c *conf.Controller) (string, error) {
 	}
 	folder := string(folderOf(c))
 	aside := folder + "-until-" + time.Now().UTC().Format("20060102T150405Z")
-	return fmt.Sprintf("The database is in %s from now on; %s can be removed.", c.DB.Path, aside), statefile.Rename(folder, aside)
+	if err := statefile.Rename(folder, aside); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("The database is in %s from now on; %s can be removed.", c.DB.Path, aside), noteDatabase(c)
 }
 
 func (m memberCommand) add(ctx context.Context) error {
@@ -181,7 +187,7 @@ func (m memberCommand) remove(ctx context.Context) error {
 	if err := m.folder.Remove(ctx, m.c.Rest[0]); err != nil {
 		return err
 	}
-	fmt.Fprintf(m.Out, "The others go on without %s. Its folder %s can be removed there.\n", m.c.Rest[0], m.folder)
+	fmt.Fprintf(m.Out, "The others go on without %s. Disable the controller there, and take it out of the clients' lists; then its folder %s can be removed.\n", m.c.Rest[0], m.folder)
 	return nil
 }
 

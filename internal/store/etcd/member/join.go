@@ -52,6 +52,9 @@ type invitation struct {
 
 // Invite adds a member that is still to join, and gives the invitation for it.
 func (f Folder) Invite(ctx context.Context, name, host string) (string, error) {
+	if !f.Present() {
+		return "", noMember()
+	}
 	a, err := f.authority()
 	if err != nil {
 		return "", err
@@ -132,6 +135,8 @@ func (f Folder) List(ctx context.Context) (out []Member, err error) {
 				x.State = "invited"
 			case m.IsLearner:
 				x.State = "copies the data"
+			case !f.answers(ctx, x.URL):
+				x.State = "does not answer"
 			}
 			out = append(out, x)
 		}
@@ -170,13 +175,17 @@ func (f Folder) Alone(ctx context.Context, log *slog.Logger) error {
 	return s.Close()
 }
 
+func noMember() error {
+	return fault.New(v1.FailNotFoundNode, "This host's controller is no member of several.").Fix("Begin with 'holdfast-controller member init'.")
+}
+
 // asking bounds how long a question to the running controller may take.
 const asking = 15 * time.Second
 
 // ask speaks to the member that runs on this host.
 func (f Folder) ask(ctx context.Context, do func(context.Context, *clientv3.Client) error) error {
 	if !f.Present() {
-		return fault.New(v1.FailNotFoundNode, "This host's controller is no member of several.").Fix("Begin with 'holdfast-controller member init'.")
+		return noMember()
 	}
 	if _, err := os.Stat(f.file(fileSocket)); err != nil {
 		return fault.New(v1.FailNotConnected, "The controller on this host does not run.").Because("%v", err).Fix("Start it and repeat the command.")

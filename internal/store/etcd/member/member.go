@@ -18,7 +18,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/server/v3/embed"
 
 	"github.com/holdfast-storage/holdfast/internal/store"
@@ -165,7 +164,12 @@ func (f Folder) ready(ctx context.Context, server *embed.Etcd, log *slog.Logger)
 		case <-ready:
 			ready = nil
 		case err := <-server.Err():
-			return fmt.Errorf("run this host's part of the database: %w", err)
+			select {
+			case <-server.Server.StoppingNotify():
+				return errRemoved
+			default:
+				return fmt.Errorf("run this host's part of the database: %w", err)
+			}
 		case <-server.Server.StopNotify():
 			return errRemoved
 		case <-t.C:
@@ -216,9 +220,8 @@ func (f Folder) config(ctx context.Context, log *slog.Logger) (*embed.Config, er
 	c.ListenPeerUrls = []url.URL{{Scheme: "https", Host: listenOn(at.Host)}}
 	socket := url.URL{Scheme: "unix", Path: f.file(fileSocket)}
 	c.ListenClientUrls, c.AdvertiseClientUrls = []url.URL{socket}, []url.URL{socket}
-	c.PeerTLSInfo = transport.TLSInfo{CertFile: f.file(fileCertificate), KeyFile: f.file(fileKey), TrustedCAFile: f.file(fileAuthority),
-		ClientCertAuth: true, SkipClientSANVerify: true}
-	others, err := f.present(ctx, id, c.PeerTLSInfo)
+	c.PeerTLSInfo = f.peerTLS()
+	others, err := f.present(ctx, id)
 	if err != nil {
 		return nil, err
 	}

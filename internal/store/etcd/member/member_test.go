@@ -1,8 +1,10 @@
 package member
 
 import (
+	"errors"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -74,7 +76,7 @@ func TestGrowAndShrink(t *testing.T) {
 		}
 	}
 	write(one)
-	open, invitations := map[string]*Store{}, map[string]string{}
+	open, folders, invitations := map[string]*Store{}, map[string]Folder{}, map[string]string{}
 	for _, name := range []string{"two", "three"} {
 		address := dbserver.FreeAddr(t)
 		for range 2 { // an invitation that got lost is asked for again
@@ -89,7 +91,7 @@ func TestGrowAndShrink(t *testing.T) {
 		if joined, err := f.Join(strings.NewReader(invitation + "\n")); err != nil || joined != name {
 			t.Fatalf("joined as %q, %v", joined, err)
 		}
-		open[name] = mustOpen(t, f)
+		open[name], folders[name] = mustOpen(t, f), f
 		write(open[name])
 	}
 	list, err := first.List(t.Context())
@@ -100,8 +102,14 @@ func TestGrowAndShrink(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(open["three"])
+	if list, err := first.List(t.Context()); err != nil || !slices.ContainsFunc(list, func(m Member) bool { return m.Name == "two" && m.State == "does not answer" }) {
+		t.Errorf("members are %+v, %v", list, err)
+	}
 	if err := first.Remove(t.Context(), "two"); err != nil {
 		t.Fatal(err)
+	}
+	if _, err := folders["two"].Open(t.Context(), slog.New(slog.DiscardHandler)); !errors.Is(err, errRemoved) {
+		t.Errorf("the start of a removed member gives %v", err)
 	}
 	if err := first.Remove(t.Context(), "three"); err != nil {
 		t.Fatal(err)

@@ -24,19 +24,18 @@ const asked = 5 * time.Second
 
 // present asks who the members are at present: more may have been invited since this one was.
 // A member must know all of them when it starts for the first time.
-func (f Folder) present(ctx context.Context, id identity, peers transport.TLSInfo) (map[string]string, error) {
+func (f Folder) present(ctx context.Context, id identity) (map[string]string, error) {
 	if len(id.Others) == 0 || f.began() {
 		return id.Others, nil
 	}
-	secured, err := peers.ClientConfig()
+	c, err := f.peerClient()
 	if err != nil {
-		return nil, fmt.Errorf("use the member's certificate: %w", err)
+		return nil, err
 	}
-	c := http.Client{Transport: &http.Transport{TLSClientConfig: secured, DisableKeepAlives: true}, Timeout: asked}
 	var errs []error
 	for _, url := range id.Others {
 		var all []known
-		if err := get(ctx, &c, url+"/members", &all); err != nil {
+		if err := get(ctx, c, url+"/members", &all); err != nil {
 			errs = append(errs, err)
 			continue
 		}
@@ -53,6 +52,25 @@ func (f Folder) present(ctx context.Context, id identity, peers transport.TLSInf
 		return out, nil
 	}
 	return nil, fmt.Errorf("none of the other controllers answers: %w", errors.Join(errs...))
+}
+
+func (f Folder) peerTLS() transport.TLSInfo {
+	return transport.TLSInfo{CertFile: f.file(fileCertificate), KeyFile: f.file(fileKey), TrustedCAFile: f.file(fileAuthority),
+		ClientCertAuth: true, SkipClientSANVerify: true}
+}
+
+func (f Folder) peerClient() (*http.Client, error) {
+	secured, err := f.peerTLS().ClientConfig()
+	if err != nil {
+		return nil, fmt.Errorf("use the member's certificate: %w", err)
+	}
+	return &http.Client{Transport: &http.Transport{TLSClientConfig: secured, DisableKeepAlives: true}, Timeout: asked}, nil
+}
+
+// answers tells whether this host reaches a member.
+func (f Folder) answers(ctx context.Context, url string) bool {
+	c, err := f.peerClient()
+	return err == nil && get(ctx, c, url+"/members", new([]known)) == nil
 }
 
 // began tells whether the member has taken part before.

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestFormerMemberDoesNotStart: clients that still list the host would see an old cluster.
+func TestFormerMemberDoesNotStart(t *testing.T) {
+	dir := t.TempDir()
+	c, err := load([]string{"-c", dir, "--set", "db.path=" + filepath.Join(dir, "holdfast.db")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := noteDatabase(c); err != nil {
+		t.Fatal(err)
+	}
+	if err := folderOf(c).Create("alpha", "127.0.0.1"); err != nil {
+		t.Fatal(err)
+	}
+	if err := sameDatabase(t.Context(), c); err != nil {
+		t.Errorf("a new member does not start: %v", err)
+	}
+	if err := noteDatabase(c); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.RemoveAll(string(folderOf(c))); err != nil {
+		t.Fatal(err)
+	}
+	if err := sameDatabase(t.Context(), c); err == nil || !strings.Contains(err.Error(), "no member any more") {
+		t.Errorf("without its folder the answer is %v", err)
+	}
+}
