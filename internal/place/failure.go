@@ -44,7 +44,9 @@ func (w *world) failure(r *Result, cands []cand, decided bool) *fault.Fault {
 	if len(cands) > most {
 		f.Because("%s would serve, but %s %d together under the constraints", plural(int64(len(cands)), "pool"), limit, most)
 	} else if len(reasons) > 0 {
-		f.Because("%s", reasons[0])
+		// Whoever names nodes wants to know what is wrong with these, not that the rest was not named.
+		first := slices.IndexFunc(reasons, func(g *reason) bool { return g.code != CodeNotListed })
+		f.Because("%s", reasons[max(first, 0)])
 	}
 	fix := w.advice(r, reasons, len(cands) > most, most)
 	if singleFamily(cands) == 0 {

@@ -90,6 +90,13 @@ func run(ctx context.Context, s settings, log *slog.Logger) error {
 			}
 		})
 	}
+	if api != nil { // the nodes' pods have no service account
+		go every(ctx, resync, func() {
+			if err := ctl.ForgetDeleted(ctx); err != nil {
+				log.Warn("the definitions of some deleted volumes are left", "error", err)
+			}
+		})
+	}
 	return g.Wait()
 }
 

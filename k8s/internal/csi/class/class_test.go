@@ -60,6 +60,7 @@ func TestBadParameters(t *testing.T) {
 		"encryption": "perhaps", "placementPolicy": "best", "allowRemoteVolumeAccess": "maybe", "doNotPlaceWithRegex": "(",
 		"xReplicasOnDifferent": "zone", "qos.linbit.com/speed": "1", "qos.linbit.com/rbps": "fast",
 		"nfsSquash": "no; Path = /", "nfsConfigTemplate": "/etc/../proc/1/environ", "nfsRecoveryVolumeSize": "1Mi",
+		"postMountXfsOpts": "extsize 2m; open -t /dev/sda", "postmountxfsopts": "extsize 2m\npwrite 0 1",
 	} {
 		if _, err := Parse(config(), map[string]string{key: value}); err == nil || !strings.Contains(err.Error(), key) {
 			t.Errorf("%s=%s answers %v; the error must name the parameter", key, value, err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/mount"
 )
 
 // Names are those of all parameters, in lower case and in order.
@@ -42,7 +43,7 @@ func parameters(cfg Config) map[string]setter {
 		"encryption":           yes(func(c *Class, v bool) { c.encrypted = v }),
 		"fsopts":               text(func(c *Class, v string) { c.FSOpts = v }),
 		"mountopts":            text(func(c *Class, v string) { c.MountOpts = v }),
-		"postmountxfsopts":     text(func(c *Class, v string) { c.XFSCommands = v }),
+		"postmountxfsopts":     xfsSettings,
 		"usepvcname":           yes(func(c *Class, v bool) { c.NameByClaim = v }),
 		"sizekib":              nowhere, // the claim says the size
 		"overprovision":        overProvision,
@@ -103,6 +104,12 @@ func placeCount(c *Class, v string) error {
 	}
 	c.Filter.PlaceCount = new(v1.FlexInt(n))
 	return nil
+}
+
+func xfsSettings(c *Class, v string) error {
+	c.XFSCommands = v
+	_, err := mount.XFSSettings(v)
+	return err
 }
 
 func overProvision(c *Class, v string) error {

@@ -50,7 +50,7 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 	var size int64
 	if o.member != "" {
 		size, err = s.ensureMember(ctx, &o)
-	} else {
+	} else if err = s.nameIsFree(ctx, o, r.GetName()); err == nil {
 		size, err = s.ensure(ctx, o)
 	}
 	if err != nil {
@@ -215,6 +215,9 @@ func (s *Server) begin(ctx context.Context, o order, define func(props map[strin
 	props := map[string]string{propBegun: "holdfast-csi/" + s.cfg.Version}
 	if o.origin != "" {
 		props[propOrigin] = o.origin
+	}
+	if o.class.ClaimName != "" {
+		props[propClaim], props[propClaimSpace] = o.class.ClaimName, o.class.ClaimNamespace
 	}
 	return define(props)
 }

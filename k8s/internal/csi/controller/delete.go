@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
@@ -63,6 +64,25 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 		return nil, err
 	}
 	return &csi.DeleteVolumeResponse{}, nil
+}
+
+// ForgetDeleted removes the definitions of deleted volumes whose last snapshot or replica has gone without a
+// call of Kubernetes: its node was away then, or somebody else has deleted it.
+func (s *Server) ForgetDeleted(ctx context.Context) error {
+	all, err := s.cfg.Client.ResourceDefinitions.List(ctx)
+	if err != nil {
+		return failed(err, "list the volumes")
+	}
+	for _, rd := range all {
+		if rd.Props[propDeleted] == "" {
+			continue
+		}
+		if release, busy := s.busy.Take(rd.Name); busy == nil {
+			err = errors.Join(err, s.forget(ctx, rd.Name))
+			release()
+		}
+	}
+	return err
 }
 
 func (s *Server) deleteDefinition(ctx context.Context, rd v1.ResourceDefinition) error {

@@ -135,8 +135,10 @@ func (s *Server) fromVolume(ctx context.Context, o order, there bool) error {
 	}
 	if !there {
 		err := s.begin(ctx, o, func(props map[string]string) error {
+			// What says whose the source is and how it is in use does not hold for the clone.
+			inherited := slices.DeleteFunc([]string{propDone, propClaim, propClaimSpace, propServed, twoPrimaries}, func(key string) bool { return props[key] != "" })
 			_, err := s.cfg.Client.ResourceDefinitions.Clone(ctx, source, v1.ResourceDefinitionCloneRequest{Name: o.id, ResourceGroup: o.class.Group,
-				LayerList: o.class.Layers, OverrideProps: props, DeleteProps: []string{propDone, propClaim, propClaimSpace}})
+				LayerList: o.class.Layers, OverrideProps: props, DeleteProps: inherited})
 			return err
 		})
 		if err != nil {

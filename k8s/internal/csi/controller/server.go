@@ -111,8 +111,10 @@ func failed(err error, doing string, args ...any) error {
 
 func code(e *client.APIError) codes.Code {
 	switch {
-	case e.Has(v1.FailNotEnoughNodes), e.Has(v1.FailNotEnoughFreeSpace), e.Has(v1.FailNotFoundStoragePool):
+	case e.Has(v1.FailNotEnoughNodes), e.Has(v1.FailNotEnoughFreeSpace), e.Has(v1.FailNotFoundStoragePool), e.Has(v1.FailSatelliteDoesNotSupportLayer):
 		return codes.ResourceExhausted
+	case e.Has(v1.FailInvalidProp), e.Has(v1.FailInvalidResourceGroupName), e.Has(v1.FailInvalidLayerStack):
+		return codes.InvalidArgument
 	case e.IsNotFound():
 		return codes.NotFound
 	case e.Has(v1.FailInUse):

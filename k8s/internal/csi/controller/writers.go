@@ -40,9 +40,9 @@ func (s *Server) oneMachine(ctx context.Context, id string) error {
 		return nil
 	}
 	var users []string
-	namespace, claim, err := s.cfg.Kube.Claim(ctx, id)
-	if err == nil && claim != "" {
-		users, err = s.cfg.Kube.Users(ctx, namespace, claim)
+	volumes, err := s.cfg.Kube.Volumes(ctx, id)
+	if len(volumes) > 0 && volumes[0].Claim != "" {
+		users, err = s.cfg.Kube.Users(ctx, volumes[0].Namespace, volumes[0].Claim)
 	}
 	if err != nil {
 		return status.Errorf(codes.Unavailable, "find out who uses volume %s: %v", id, err)

@@ -111,6 +111,33 @@ func TestSharedRawVolume(t *testing.T) {
 	c.refused(attach("db"), codes.FailedPrecondition, "pod a and pod b")
 }
 
+// TestNamesOfClaims: with usePvcName no claim gets the data of a different claim, or a volume that is about to be deleted.
+func TestNamesOfClaims(t *testing.T) {
+	c := call(t, kubernetes(t, map[string]string{"persistentvolumes": `items:
+- {metadata: {name: pvc-1}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: shop-db-data}, persistentVolumeReclaimPolicy: Delete}}
+- {metadata: {name: pvc-2}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: shop-kept}, persistentVolumeReclaimPolicy: Retain}}`}))
+	for _, tt := range []struct {
+		requested, namespace, claim string
+		want                        codes.Code
+		words                       string
+	}{
+		{"pvc-1", "shop", "db-data", codes.OK, ""},
+		{"pvc-1", "shop", "db-data", codes.OK, ""},
+		{"pvc-2", "shop", "kept", codes.OK, ""},
+		{"pvc-3", "shop", "kept", codes.OK, ""},
+		{"pvc-4", "shop-db", "data", codes.AlreadyExists, "not made for this claim"},
+		{"pvc-5", "shop", "db-data", codes.FailedPrecondition, "goes with persistent volume pvc-1"},
+	} {
+		r := wanted(tt.requested, "n1", map[string]string{"usePvcName": "true", "layerList": "storage", "csi.storage.k8s.io/pvc/name": tt.claim, "csi.storage.k8s.io/pvc/namespace": tt.namespace})
+		if tt.want == codes.OK {
+			c.create(r)
+			continue
+		}
+		_, err := c.CreateVolume(t.Context(), r)
+		c.refused(err, tt.want, tt.words)
+	}
+}
+
 func raw(mode csi.VolumeCapability_AccessMode_Mode) *csi.VolumeCapability {
 	return &csi.VolumeCapability{AccessType: &csi.VolumeCapability_Block{Block: &csi.VolumeCapability_BlockVolume{}}, AccessMode: &csi.VolumeCapability_AccessMode{Mode: mode}}
 }

@@ -49,6 +49,11 @@ func TestSharedVolume(t *testing.T) {
 	if err != nil || data == "" || state == "" || data == state {
 		t.Fatalf("the server's devices are %v, %v", devices, err)
 	}
+	clone := wanted("pvc-2", "n3", map[string]string{"autoPlace": "2"})
+	clone.VolumeContentSource = &csi.VolumeContentSource{Type: &csi.VolumeContentSource_Volume{Volume: &csi.VolumeContentSource_VolumeSource{VolumeId: "pvc-1"}}}
+	if _, err := c.DeleteVolume(t.Context(), &csi.DeleteVolumeRequest{VolumeId: c.create(clone).GetVolumeId()}); err != nil {
+		t.Errorf("a clone is taken to be served like its source: %v", err)
+	}
 	detach("pvc-1")
 	if got := c.replicas("pvc-1"); !strings.Contains(got, other+"*") {
 		t.Errorf("when its client has gone, the server on %s has lost the volume: %s", other, got)

@@ -2,6 +2,7 @@ package csitest
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -155,6 +156,47 @@ func TestSnapshotsOutliveTheirVolume(t *testing.T) {
 	all, err := c.storage.ResourceDefinitions.List(t.Context())
 	if err != nil || len(all) != 1 || all[0].Name != "pvc-2" {
 		t.Errorf("left are %v, %v", all, err)
+	}
+}
+
+// TestForgetDeleted: the definition of a deleted volume goes when its last snapshot has gone without the driver, and no other does.
+func TestForgetDeleted(t *testing.T) {
+	c, ctx := call(t), t.Context()
+	for _, name := range []string{"gone", "live", "snapped"} {
+		c.create(wanted(name, "n1", map[string]string{"layerList": "storage"}))
+	}
+	for _, name := range []string{"gone", "snapped"} {
+		must(c.CreateSnapshot(ctx, &csi.CreateSnapshotRequest{Name: "of-" + name, SourceVolumeId: name}))
+		must(c.DeleteVolume(ctx, &csi.DeleteVolumeRequest{VolumeId: name}))
+	}
+	must(c.storage.Snapshots.Delete(ctx, "gone", "of-gone"))
+	err := controller.New(controller.Config{Client: c.storage, Log: slog.New(slog.DiscardHandler)}).ForgetDeleted(ctx)
+	var left []string
+	for _, rd := range must(c.storage.ResourceDefinitions.List(ctx)) {
+		left = append(left, rd.Name)
+	}
+	if got := strings.Join(left, " "); got != "live snapped" || err != nil {
+		t.Errorf("left are %s, %v", got, err)
+	}
+}
+
+// TestRefusedByController: what only the controller finds wrong with a class is told with its cause, and leaves nothing behind.
+func TestRefusedByController(t *testing.T) {
+	c := call(t)
+	for _, tt := range []struct {
+		key, value string
+		want       codes.Code
+		words      string
+	}{
+		{"fsOpts", "-d /etc", codes.InvalidArgument, "may not be given here"},
+		{"resourceGroup", "../nodes", codes.InvalidArgument, "not a valid resource group name"},
+		{"storagePool", "missing", codes.ResourceExhausted, "Cause: the pool is not in the list"},
+	} {
+		_, err := c.CreateVolume(t.Context(), wanted("pvc-1", "n1", map[string]string{"layerList": "storage", tt.key: tt.value}))
+		c.refused(err, tt.want, tt.words)
+		if left := must(c.storage.ResourceDefinitions.List(t.Context())); len(left) > 0 {
+			t.Errorf("%s=%s leaves %v", tt.key, tt.value, left)
+		}
 	}
 }
 

@@ -58,23 +58,29 @@ func (c *Client) Users(ctx context.Context, namespace, claim string) ([]string, 
 	return slices.Sorted(maps.Keys(users)), nil
 }
 
-// Claim gives the claim that is bound to the persistent volume with a handle; empty for none.
-func (c *Client) Claim(ctx context.Context, volume string) (namespace, name string, err error) {
+// Volume is a persistent volume with its reclaim policy, and its claim if it has one.
+type Volume struct{ Name, Policy, Namespace, Claim string }
+
+// Volumes lists the persistent volumes that have a handle.
+func (c *Client) Volumes(ctx context.Context, volume string) ([]Volume, error) {
 	var all struct {
 		Items []struct {
-			Spec struct {
-				CSI      struct{ Driver, VolumeHandle string }
-				ClaimRef struct{ Namespace, Name string }
+			Metadata metadata
+			Spec     struct {
+				CSI                           struct{ Driver, VolumeHandle string }
+				ClaimRef                      struct{ Namespace, Name string }
+				PersistentVolumeReclaimPolicy string
 			}
 		}
 	}
-	err = c.get(ctx, &all, "api", "v1", "persistentvolumes")
+	err := c.get(ctx, &all, "api", "v1", "persistentvolumes")
+	var out []Volume
 	for _, pv := range all.Items {
-		if pv.Spec.CSI.Driver == handle.Driver && pv.Spec.CSI.VolumeHandle == volume {
-			return pv.Spec.ClaimRef.Namespace, pv.Spec.ClaimRef.Name, nil
+		if s := pv.Spec; s.CSI.Driver == handle.Driver && s.CSI.VolumeHandle == volume {
+			out = append(out, Volume{Name: pv.Metadata.Name, Policy: s.PersistentVolumeReclaimPolicy, Namespace: s.ClaimRef.Namespace, Claim: s.ClaimRef.Name})
 		}
 	}
-	return "", "", err
+	return out, err
 }
 
 // SnapshotClasses gives the parameters of the driver's volume snapshot classes by their names.

@@ -8,6 +8,7 @@ package mount
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -80,6 +81,25 @@ func mounting(r Request, inUse, larger bool) ([]command, error) {
 		}
 	}
 	return append(out, command{args: []string{"mount", access, "-t", r.FS, "-o", strings.Join(opts, ","), r.Device, r.Target}}), nil
+}
+
+// xfsSetting matches the commands of xfs_io that set an attribute of the mounted folder. Other commands
+// open and write any file or device of the node.
+var xfsSetting = regexp.MustCompile(`^(extsize|cowextsize|chattr|chproj)( +[-+]?[A-Za-z0-9]+)+$`)
+
+// XFSSettings splits commands for xfs_io at ';', and refuses those that are no settings.
+func XFSSettings(commands string) ([]string, error) {
+	var out []string
+	for c := range strings.SplitSeq(commands, ";") {
+		if c = strings.TrimSpace(c); c == "" {
+			continue
+		}
+		if !xfsSetting.MatchString(c) {
+			return nil, fmt.Errorf("%q is not run after a mount; use extsize, cowextsize, chattr or chproj, such as \"extsize 2m\"", c)
+		}
+		out = append(out, c)
+	}
+	return out, nil
 }
 
 // growing is the command that grows a mounted file system.

@@ -106,6 +106,10 @@ func (h Host) Mount(ctx context.Context, r Request) error {
 	if err != nil {
 		return err
 	}
+	settings, err := XFSSettings(r.XFSCommands)
+	if err != nil {
+		return fmt.Errorf("postMountXfsOpts: %w", err)
+	}
 	steps, err := mounting(r, len(used) > 0, larger)
 	if err != nil {
 		return err
@@ -118,18 +122,15 @@ func (h Host) Mount(ctx context.Context, r Request) error {
 	if r.FS != "xfs" || r.ReadOnly {
 		return nil
 	}
-	return h.afterXFS(ctx, r)
+	return h.afterXFS(ctx, r.Target, settings)
 }
 
-func (h Host) afterXFS(ctx context.Context, r Request) error {
-	if err := h.Grow(ctx, r.Target); err != nil {
+func (h Host) afterXFS(ctx context.Context, target string, settings []string) error {
+	if err := h.Grow(ctx, target); err != nil {
 		return err
 	}
-	for c := range strings.SplitSeq(r.XFSCommands, ";") {
-		if c = strings.TrimSpace(c); c == "" {
-			continue
-		}
-		if err := execute(ctx, command{args: []string{"xfs_io", "-c", c, r.Target}}); err != nil {
+	for _, c := range settings {
+		if err := execute(ctx, command{args: []string{"xfs_io", "-c", c, target}}); err != nil {
 			return err
 		}
 	}
