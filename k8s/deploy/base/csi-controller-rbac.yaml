@@ -43,10 +43,6 @@ rules:
 - apiGroups: [snapshot.storage.k8s.io]
   resources: [volumesnapshots]
   verbs: [get, list, watch, update, patch]
-# Snapshot classes name the secrets of their remotes, in any namespace.
-- apiGroups: [""]
-  resources: [secrets]
-  verbs: [get]
 - apiGroups: [groupsnapshot.storage.k8s.io]
   resources: [volumegroupsnapshotclasses]
   verbs: [get, list, watch]
@@ -79,8 +75,9 @@ rules:
 - apiGroups: [storage.k8s.io]
   resources: [csistoragecapacities]
   verbs: [get, list, watch, create, update, patch, delete]
+# Snapshot classes name the secrets of their remotes. For other namespaces the operator adds these names to the ClusterRole.
 - apiGroups: [""]
-  resources: [pods]
+  resources: [pods, secrets]
   verbs: [get]
 - apiGroups: [apps]
   resources: [replicasets]

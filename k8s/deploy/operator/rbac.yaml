@@ -31,7 +31,10 @@ rules:
 - apiGroups: [storage.k8s.io]
   resources: [storageclasses]
   verbs: [list, watch]
-# Roles of the CSI driver and the other parts; it cannot give them more than they name.
+- apiGroups: [snapshot.storage.k8s.io]
+  resources: [volumesnapshotclasses]
+  verbs: [list, watch]
+# Roles of the CSI driver and the other parts. With escalate and bind, whoever may change a LinstorCluster's patches is an administrator.
 - apiGroups: [rbac.authorization.k8s.io]
   resources: [clusterroles, clusterrolebindings]
   verbs: [get, list, watch, create, patch, delete, escalate, bind]

@@ -90,11 +90,11 @@ func Cluster(s Settings, c *v1.LinstorClusterSpec) ([]*unstructured.Unstructured
 			patches = append(patches, one)
 		}
 		if s.Snapshots && p.name == "linstor-csi-controller" {
-			one, err := fs.ReadFile(deploy.Files, "snapshots/snapshotter.yaml")
+			add, err := p.snapshots(s.SnapshotSecrets)
 			if err != nil {
-				return nil, fmt.Errorf("read the snapshots' manifest: %w", err)
+				return nil, err
 			}
-			patches = append(patches, v1.Patch{Patch: string(one), Target: &v1.Selector{Kind: p.kind, Name: p.name}})
+			patches = append(patches, add...)
 		}
 	}
 	if c.APITLS != nil && c.ExternalController == nil {
@@ -105,6 +105,24 @@ func Cluster(s Settings, c *v1.LinstorClusterSpec) ([]*unstructured.Unstructured
 		out = append(out, request(s, t.CertManager, cmp.Or(t.SecretName, controllerLinkSecret), []any{"client auth"}, "linstor-controller"))
 	}
 	return append(out, certificates(s, c)...), err
+}
+
+// snapshots adds the snapshotter to the CSI controller, and lets it read secrets of these names.
+func (p part) snapshots(secrets []string) ([]v1.Patch, error) {
+	sidecar, err := fs.ReadFile(deploy.Files, "snapshots/snapshotter.yaml")
+	if err != nil {
+		return nil, fmt.Errorf("read the snapshots' manifest: %w", err)
+	}
+	out := []v1.Patch{{Patch: string(sidecar), Target: &v1.Selector{Kind: p.kind, Name: p.name}}}
+	if len(secrets) == 0 {
+		return out, nil // a rule without names is for all secrets
+	}
+	rule := object{"apiGroups": []string{""}, "resources": []string{"secrets"}, "verbs": []string{"get"}, "resourceNames": secrets}
+	grant, err := json.Marshal([]object{{"op": "add", "path": "/rules/-", "value": rule}})
+	if err != nil {
+		return nil, fmt.Errorf("write the rule for the snapshots' secrets: %w", err)
+	}
+	return append(out, v1.Patch{Patch: string(grant), Target: &v1.Selector{Kind: "ClusterRole", Name: p.name}}), nil
 }
 
 // enabled tells whether a component is wanted; it is unless somebody says no.

@@ -30,6 +30,8 @@ type Settings struct {
 	Operator Operator
 	// Snapshots tells that the cluster has the definitions of volume snapshots.
 	Snapshots bool
+	// SnapshotSecrets are the names of the secrets that the CSI controller may read outside the namespace.
+	SnapshotSecrets []string
 	// LocalDatabase tells that the controller's database is on the disk of a node, as that of
 	// clusters is that were made before it could be in Kubernetes.
 	LocalDatabase bool

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -96,6 +97,30 @@ func TestSnapshots(t *testing.T) {
 	all, err := Cluster(s, spec(t, `{}`))
 	if got := text(t, all, err); !strings.Contains(got, "name: csi-snapshotter") || strings.Contains(got, "namespace: holdfast") {
 		t.Errorf("the objects are\n%s", got)
+	}
+}
+
+// TestSnapshotSecrets: outside its namespace the CSI controller reads no secret but those of the snapshot classes.
+func TestSnapshotSecrets(t *testing.T) {
+	for want, names := range map[string][]string{"[]": nil, "[[s3]]": {"s3"}} {
+		s := settings()
+		s.Snapshots, s.SnapshotSecrets = true, names
+		all, err := Cluster(s, spec(t, `{}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var granted []any
+		for _, u := range all {
+			rules, _ := u.Object["rules"].([]any)
+			for _, r := range rules {
+				if rule := r.(object); u.GetKind() == "ClusterRole" && strings.Contains(fmt.Sprint(rule["resources"]), "secrets") {
+					granted = append(granted, rule["resourceNames"])
+				}
+			}
+		}
+		if got := fmt.Sprint(granted); got != want {
+			t.Errorf("the rules for secrets name %s, want %s", got, want)
+		}
 	}
 }
 

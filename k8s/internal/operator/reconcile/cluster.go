@@ -122,11 +122,16 @@ func (r *Common) objects(ctx context.Context, c *v1.LinstorCluster) ([]*unstruct
 	if err := r.List(ctx, nodes, client.MatchingLabels{controllerNode: "true"}); err != nil {
 		return nil, fmt.Errorf("look for the node with the controller's database: %w", err)
 	}
-	snapshots, err := r.hasKind("snapshot.storage.k8s.io", "VolumeSnapshotClass")
+	snapshots, err := r.hasKind(snapshotClass().Group, snapshotClass().Kind)
 	if err != nil {
 		return nil, err
 	}
 	settings := manifest.Settings{Namespace: r.Namespace, Instance: c.Name, Images: r.Images, Operator: r.Operator, Snapshots: snapshots, LocalDatabase: len(nodes.Items) > 0}
+	if snapshots {
+		if settings.SnapshotSecrets, err = r.snapshotSecrets(ctx); err != nil {
+			return nil, err
+		}
+	}
 	return r.Rendered.Get("cluster "+c.Name, []any{settings, c.Spec}, func() ([]*unstructured.Unstructured, error) {
 		return manifest.Cluster(settings, &c.Spec)
 	})

@@ -256,3 +256,31 @@ func TestEvacuationCalledOff(t *testing.T) {
 		}
 	}
 }
+
+// TestDeletionKeepsLastCopy: a wrong label and the policy Delete do not give up the only copy of a volume.
+func TestDeletionKeepsLastCopy(t *testing.T) {
+	b := start(t, "n1")
+	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {topology.kubernetes.io/zone: zone-n1}}}`))
+	b.create(object[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {deletionPolicy: Delete, storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.pass()
+	b.machines.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", api.ResourceGroupSpawn{ResourceDefinitionName: "web", VolumeSizes: []int64{4096},
+		SelectFilter: &api.AutoSelectFilter{PlaceCount: new(api.FlexInt(1))}})
+	n := &corev1.Node{}
+	b.get("n1", n)
+	n.Labels["topology.kubernetes.io/zone"] = "typo"
+	if err := b.Update(t.Context(), n); err != nil {
+		t.Fatal(err)
+	}
+	waitsFor := func(want string) {
+		t.Helper()
+		b.pass()
+		s := &v1.LinstorSatellite{}
+		b.get("n1", s)
+		if c := meta.FindStatusCondition(s.Status.Conditions.Conditions, v1.SatelliteDeleted); c == nil || !strings.Contains(c.Message, want) {
+			t.Errorf("the condition is %+v, want %q", c, want)
+		}
+	}
+	waitsFor("the only copy of the newest data of volume web")
+	b.machines.Must("DELETE", "/v1/resource-definitions/web", nil)
+	waitsFor("the satellite is being stopped")
+}

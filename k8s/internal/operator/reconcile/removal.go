@@ -71,7 +71,7 @@ func (r *Satellite) leave(ctx context.Context, s *v1.LinstorSatellite) error {
 	case err != nil:
 		return fmt.Errorf("look for node %s: %w", s.Name, err)
 	case s.Spec.DeletionPolicy == "Delete":
-		return r.forget(ctx, c, s, n, "the deletion policy is Delete")
+		return r.forgetDeleted(ctx, c, s, n)
 	case slices.Contains(n.Flags, "EVICTED"):
 		return evacuated(s, r.forgetEvicted(ctx, c, s, n))
 	case !slices.Contains(n.Flags, "EVACUATE"):
@@ -100,6 +100,23 @@ func (r *Satellite) forget(ctx context.Context, c *storage.Client, s *v1.Linstor
 	}
 	return r.announced(ctx, s, "NodeRemovalPlanned", why,
 		func(o ...storage.Option) (*storage.Reply, error) { return c.Nodes.Lost(ctx, s.Name, o...) })
+}
+
+// forgetDeleted carries out the deletion policy Delete. A wrong label is enough to begin it, so it gives up
+// no volume in use and no last copy.
+func (r *Satellite) forgetDeleted(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, n api.Node) error {
+	replicas, err := replicasWith(ctx, c, s.Name)
+	if err != nil {
+		return err
+	}
+	snapshots, err := c.Snapshots.View(ctx)
+	if err != nil {
+		return fmt.Errorf("list the snapshots: %w", err)
+	}
+	if err := plan.Deletable(replicas, snapshots, s.Name); err != nil {
+		return waiting{"the node stays registered: " + err.Error()}
+	}
+	return r.forget(ctx, c, s, n, "the deletion policy is Delete")
 }
 
 // forgetEvicted ends the evacuation of a node that cannot delete its replicas any more.

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -32,14 +33,22 @@ func Setup(m ctrl.Manager, c Common) error {
 	c.applied = &sync.Map{}
 	// Status is what the reconcilers write themselves.
 	spec := builder.WithPredicates(predicate.GenerationChangedPredicate{})
-	err := newController(m).For(&v1.LinstorCluster{}, builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
+	cluster := newController(m).For(&v1.LinstorCluster{}, builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
 		Owns(&appsv1.Deployment{}, spec, builder.OnlyMetadata).Owns(&appsv1.DaemonSet{}, spec, builder.OnlyMetadata).
 		Owns(&v1.LinstorSatellite{}, spec).
 		Watches(&corev1.Node{}, clusters(c.Client), builder.WithPredicates(placement())).
 		Watches(&v1.LinstorSatelliteConfiguration{}, clusters(c.Client), spec).
-		Watches(&storagev1.StorageClass{}, clusters(c.Client)).
-		Complete(&Cluster{c})
+		Watches(&storagev1.StorageClass{}, clusters(c.Client))
+	snapshots, err := c.hasKind(snapshotClass().Group, snapshotClass().Kind)
 	if err != nil {
+		return err
+	}
+	if snapshots { // a kind that is defined later is seen by the pass of every minute
+		classes := &metav1.PartialObjectMetadata{}
+		classes.SetGroupVersionKind(snapshotClass())
+		cluster = cluster.WatchesMetadata(classes, clusters(c.Client))
+	}
+	if err := cluster.Complete(&Cluster{c}); err != nil {
 		return fmt.Errorf("watch clusters: %w", err)
 	}
 	node := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []reconcile.Request {
