@@ -2,9 +2,9 @@
 // and from tools of this machine with the libraries that they need.
 //
 //	go run ./image -bin ../bin -out ../dist/images -tag dev [IMAGE...]
-//	go run ./image -name localhost/app:1 -out ../dist/images PROGRAM
+//	go run ./image -name localhost/app:1 -out ../dist/images PROGRAM [FILE...]
 //
-// The second form takes any static program.
+// The second form takes any program, with files of this machine that it needs.
 //
 // The files can be read by 'ctr images import', 'podman load' and 'docker load', and are
 // the same for the same content.
@@ -60,18 +60,24 @@ func build(bin, out, tag, arch string, only []string) error {
 	return nil
 }
 
-// single makes an image of one program.
-func single(name, out, arch string, programs []string) error {
-	if len(programs) != 1 {
-		return fmt.Errorf("name one program for the image %s", name)
+// single makes an image of the first path, a program, and of the files at the other paths.
+func single(name, out, arch string, paths []string) error {
+	if len(paths) == 0 {
+		return fmt.Errorf("name a program for the image %s", name)
 	}
-	f, err := read(programs[0])
+	f, err := read(paths[0])
 	if err != nil {
 		return err
 	}
-	entry := "/" + filepath.Base(programs[0])
-	path := filepath.Join(out, filepath.Base(programs[0])+".tar")
-	if err := write(path, name, arch, entry, map[string]file{entry: f}); err != nil {
+	entry := "/usr/bin/" + filepath.Base(paths[0])
+	root := map[string]file{entry: f}
+	for _, p := range paths[1:] {
+		if root[p], err = read(p); err != nil {
+			return err
+		}
+	}
+	path := filepath.Join(out, filepath.Base(paths[0])+".tar")
+	if err := write(path, name, arch, entry, root); err != nil {
 		return err
 	}
 	fmt.Println(path)

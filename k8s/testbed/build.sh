@@ -44,6 +44,8 @@ for p in $sidecars; do
   name=${p##*/} module=${p%/cmd/*}
   [ "$BIN/images/$name.tar" -nt "$BIN/$name" ] || image -name "registry.k8s.io/sig-storage/$name:$(in_module sidecars list -m -f '{{.Version}}' "$module")" "$BIN/$name"
 done
+[ "$BIN/images/kube-scheduler.tar" -nt "$BIN/kube-scheduler" ] ||
+  image -name "registry.k8s.io/kube-scheduler:$(sed -n 's/^  newTag: //p' ../deploy/scheduler/kustomization.yaml)" "$BIN/kube-scheduler" "$(ldd /bin/sh | grep -o '/[^ ]*/ld-linux[^ ]*')"
 for p in pause app; do
   (cd .. && "$go" build -trimpath -ldflags "-s -w" -o "$BIN/$p" "./testbed/$p")
   image -name "localhost/$p:1" "$BIN/$p"

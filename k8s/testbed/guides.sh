@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The manifests of guides for LINSTOR on Kubernetes, in their order, on a cluster of bed.sh. Each file says in
-# its head what must be seen (kubectl's arguments => a pattern of the answer) and what is done before. Images and
-# disks that need a network or a cloud are replaced by what is here.
+# its head what must be seen (kubectl's arguments => a pattern of the answer), what is done before, and flags of apply.
+# Images and disks that need a network or a cloud are replaced by what is here.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
@@ -19,22 +19,27 @@ named() {
 }
 
 mkdir -p "$BED/s3/backups"
-ROOT_ACCESS_KEY=admin ROOT_SECRET_KEY=bed-of-tests setsid ./bed.sh in 1 "$BIN/versitygw" --port 10.77.0.1:7070 posix "$BED/s3" >"$BED/s3.log" 2>&1 </dev/null &
+ROOT_ACCESS_KEY=admin ROOT_SECRET_KEY=bed-of-tests setsid ./bed.sh in 1 "$BIN/versitygw" --region us-west-2 --port 10.77.0.1:7070 posix "$BED/s3" >"$BED/s3.log" 2>&1 </dev/null &
+scheduler=$(k kustomize ../deploy/scheduler | sed "s/piraeus-datastore/$ns/")
+k apply -f - <<<"$scheduler" >/dev/null
 for f in guides/[0-9]*.yaml; do
   text=$(named "$f")
   while read -r line; do
     read -ra words <<<"$line"
     k "${words[@]}" >/dev/null
   done < <(sed -n 's/^# do: //p' <<<"$text")
-  k apply -f - <<<"$text" >/dev/null
+  read -ra flags <<<"$(sed -n 's/^# with: //p' <<<"$text")"
+  k apply "${flags[@]}" -f - <<<"$text" >/dev/null
   while read -r line; do
     read -ra words <<<"${line% => *}"
     until_ok shows "${line##* => }" k "${words[@]}"
   done < <(sed -n 's/^# see: //p' <<<"$text")
 done
-k delete -f guides/40-satellites.yaml --wait >/dev/null
+k delete -f - <<<"$scheduler" >/dev/null
+k delete -f guides/05-classes.yaml -f guides/15-first-volume.yaml -f guides/40-satellites.yaml --wait >/dev/null
+k delete linstorsatelliteconfiguration storage-pool-ratio >/dev/null
 k delete statefulset,pod,volumesnapshot,pvc --all -n jenkins --wait --timeout=120s >/dev/null
-k delete storageclass linstor-csi-lvm-thin-r2 linstor-csi-lvm-thin-r3 >/dev/null
+k delete storageclass linstor-csi-lvm-thin-r{1,2,3} >/dev/null
 # Without their patch the satellites start anew.
 until_ok shows '^$' k get -n "$ns" pods -o jsonpath='{..env[?(@.name=="LB_HOW")].value}'
 k rollout status -n "$ns" daemonsets --timeout="${patience}s" >/dev/null

@@ -41,3 +41,5 @@ spec:
     env: [{name: HOLDFAST_DB_CONNECTION_URL, value: k8s}]
     stdin: true
     stdinOnce: true
+    volumeMounts: [{name: state, mountPath: /var/lib/holdfast}]
+  volumes: [{name: state, emptyDir: {}}]

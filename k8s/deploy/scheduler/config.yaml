@@ -4,6 +4,7 @@ leaderElection:
   leaderElect: false
 profiles:
 - schedulerName: linstor
+- schedulerName: linstor-scheduler # as in the user's guide
 extenders:
 - urlPrefix: http://127.0.0.1:8099
   filterVerb: filter

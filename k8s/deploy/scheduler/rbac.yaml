@@ -19,3 +19,22 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:volume-scheduler"}
 subjects:
 - {kind: ServiceAccount, name: linstor-scheduler}
+---
+# kube-scheduler reads from this ConfigMap in kube-system who may call it.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: linstor-scheduler-authentication
+rules:
+- apiGroups: [""]
+  resources: [configmaps]
+  resourceNames: [extension-apiserver-authentication]
+  verbs: [get, list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: linstor-scheduler-authentication
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: linstor-scheduler-authentication}
+subjects:
+- {kind: ServiceAccount, name: linstor-scheduler}

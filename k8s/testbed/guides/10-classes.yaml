@@ -1,6 +1,21 @@
 # Storage classes with all parameters that the guides set. Nobody has such a pool here, which the cluster says.
-# see: get storageclass linstor-csi-lvm-thin-r2 linstor-csi-lvm-thin-r3 -o name => r2
+# see: get storageclass linstor-csi-lvm-thin-r1 linstor-csi-lvm-thin-r2 linstor-csi-lvm-thin-r3 -o name => r2
 # see: describe linstorcluster => no node has the pool lvm-thin
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: linstor-csi-lvm-thin-r1}
+provisioner: linstor.csi.linbit.com
+parameters:
+  allowRemoteVolumeAccess: "false"
+  autoPlace: "1"
+  storagePool: "lvm-thin"
+  DrbdOptions/Disk/disk-flushes: "no"
+  DrbdOptions/Disk/md-flushes: "no"
+  DrbdOptions/Net/max-buffers: "10000"
+reclaimPolicy: Retain
+allowVolumeExpansion: true
+volumeBindingMode: WaitForFirstConsumer
+---
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: linstor-csi-lvm-thin-r2}

@@ -1,12 +1,18 @@
-# The claim that the Jenkins chart makes, and a class for snapshots in S3.
+# The claim that the Jenkins chart makes, and a class for snapshots in S3 whose secret is in another namespace.
+# see: auth can-i get secret/linstor-csi-s3-access -n storage --as system:serviceaccount:linbit-sds:linstor-csi-controller => yes
+# see: auth can-i get secret/other -n storage --as system:serviceaccount:linbit-sds:linstor-csi-controller => ^no
 # see: logs -n jenkins jenkins-0 => Z jenkins-0
 apiVersion: v1
 kind: Namespace
 metadata: {name: jenkins}
 ---
 apiVersion: v1
+kind: Namespace
+metadata: {name: storage}
+---
+apiVersion: v1
 kind: Secret
-metadata: {name: linstor-csi-s3-access, namespace: linbit-sds}
+metadata: {name: linstor-csi-s3-access, namespace: storage}
 type: linstor.csi.linbit.com/s3-credentials.v1
 immutable: true
 stringData: {access-key: admin, secret-key: bed-of-tests}
@@ -25,7 +31,7 @@ parameters:
   snap.linstor.csi.linbit.com/s3-signing-region: us-west-2
   snap.linstor.csi.linbit.com/s3-use-path-style: "true"
   csi.storage.k8s.io/snapshotter-secret-name: linstor-csi-s3-access
-  csi.storage.k8s.io/snapshotter-secret-namespace: linbit-sds
+  csi.storage.k8s.io/snapshotter-secret-namespace: storage
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

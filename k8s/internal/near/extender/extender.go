@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
 	"github.com/holdfast-storage/holdfast/k8s/internal/near"
 )
 
@@ -146,7 +147,7 @@ func (s *Server) look(ctx context.Context, pod *corev1.Pod) *near.Cluster {
 }
 
 // volumes lists the resources that a pod's claims are bound to. Claims without a volume yet
-// get one where the pod goes.
+// get one where the pod goes, and every node reaches a volume that is served by NFS.
 func (s *Server) volumes(ctx context.Context, pod *corev1.Pod) ([]string, error) {
 	var out []string
 	for _, v := range pod.Spec.Volumes {
@@ -170,7 +171,7 @@ func (s *Server) volumes(ctx context.Context, pod *corev1.Pod) ([]string, error)
 		if err := s.Kube.Get(ctx, client.ObjectKey{Name: claim.Spec.VolumeName}, pv); err != nil {
 			return nil, fmt.Errorf("look for volume %s: %w", claim.Spec.VolumeName, err)
 		}
-		if pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver {
+		if pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver && pv.Spec.CSI.VolumeAttributes[share.Export] == "" {
 			resource := handle.Resource(pv.Spec.CSI.VolumeHandle)
 			out = append(out, resource)
 		}

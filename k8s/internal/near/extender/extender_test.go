@@ -46,6 +46,8 @@ func TestScheduler(t *testing.T) {
 	kube := fake.NewClientBuilder().WithScheme(clientgo.Scheme).WithObjects([]client.Object{
 		object[corev1.PersistentVolumeClaim](t, `{metadata: {name: data, namespace: shop}, spec: {volumeName: pv}}`),
 		object[corev1.PersistentVolume](t, `{metadata: {name: pv}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: web}}}`),
+		object[corev1.PersistentVolumeClaim](t, `{metadata: {name: shared, namespace: shop}, spec: {volumeName: nfs}}`),
+		object[corev1.PersistentVolume](t, `{metadata: {name: nfs}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: web, volumeAttributes: {linstor.csi.linbit.com/nfs-export: "nfs://a.b/web"}}}}`),
 	}...).Build()
 	ask := func(path, pod, controller string) string {
 		s, err := storage.New(storage.Config{Controllers: []string{controller}})
@@ -73,6 +75,7 @@ func TestScheduler(t *testing.T) {
 		{"/filter", with, api.URL, `"n2":"volume web is not replicated and its data is on node n1"`},
 		{"/prioritize", with, api.URL, `[{"Host":"n1","Score":10},{"Host":"n2","Score":0}]`},
 		{"/filter", without, api.URL, `"NodeNames":["n1","n2"]`},
+		{"/filter", strings.Replace(with, `"data"`, `"shared"`, 1), api.URL, `"NodeNames":["n1","n2"]`},
 		{"/filter", with, away, `"NodeNames":["n1","n2"]`},
 		{"/prioritize", with, away, `[{"Host":"n1","Score":0},{"Host":"n2","Score":0}]`},
 	} {
