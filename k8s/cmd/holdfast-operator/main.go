@@ -26,7 +26,6 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/reconcile"
-	"github.com/holdfast-storage/holdfast/k8s/internal/resident"
 )
 
 var version = "dev"
@@ -50,7 +49,6 @@ func main() {
 	flag.Parse()
 	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
 	ctrl.SetLogger(logr.FromSlogHandler(log.Handler()))
-	go resident.Keep(context.Background(), log)
 	if err := run(*namespace, *health, *metricsAt, *leader, images); err != nil {
 		log.Error("the operator ends", "error", err)
 		os.Exit(1)
