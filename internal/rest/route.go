@@ -3,6 +3,7 @@ package rest
 import (
 	"net/http"
 	"strings"
+	"sync/atomic"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
@@ -109,6 +110,7 @@ func (s *Server) commit(r *http.Request, rt object.Route, req *object.Request) (
 	defer cancel()
 	var rcs []v1.ApiCallRc
 	var asked object.Request
+	var early atomic.Bool
 	change := func(tx *model.Tx) error {
 		fresh := *req
 		fresh.Placements, fresh.AwaitNodes, fresh.AwaitPools, fresh.AwaitReplicas = nil, nil, nil, nil
@@ -119,11 +121,16 @@ func (s *Server) commit(r *http.Request, rt object.Route, req *object.Request) (
 		fresh.Placements = nil
 		asked = fresh
 		if err != nil {
+			early.Store(tooEarly(tx.Base(), err))
 			return err
 		}
 		return mayChange(r, tx)
 	}
 	out, err := s.cfg.Engine.Do(r.Context(), actor(r), change)
+	if err != nil && early.Load() {
+		s.awaitConnected(ctx)
+		out, err = s.cfg.Engine.Do(r.Context(), actor(r), change)
+	}
 	if err != nil && s.justClosed(r, err) {
 		out, err = s.cfg.Engine.Do(r.Context(), actor(r), change)
 	}
