@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"database/sql/driver"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -76,7 +77,7 @@ func (c *content) scan(ctx context.Context, dc any) error {
 	if err != nil {
 		return err
 	}
-	// A second goroutine checks the rows meanwhile.
+	// Checking takes as long as reading, so another goroutine does it.
 	read := make(chan []row, 4)
 	checked := make(chan struct{})
 	go func() {
@@ -131,8 +132,7 @@ func (c *content) add(s *summer, row []driver.Value) {
 		where: [2]any{row[0], row[1]}})
 }
 
-// check says what is wrong with a row, "" if nothing is. Data whose checksum matches is JSON,
-// for nothing else is written.
+// check says what is wrong with a row, "" if nothing is.
 func check(s *summer, row []driver.Value) (store.Record, int64, string) {
 	kind, ok1 := row[0].(string)
 	key, ok2 := row[1].(string)
@@ -145,6 +145,8 @@ func check(s *summer, row []driver.Value) (store.Record, int64, string) {
 		return r, sum, "a column of the row has the wrong type"
 	case s.object(kind, key, r.Rev, data) != sum:
 		return r, sum, "the checksum of the row does not match its content"
+	case !json.Valid(data):
+		return r, sum, "the data of the row is not JSON"
 	}
 	return r, sum, ""
 }
