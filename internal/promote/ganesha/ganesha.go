@@ -54,6 +54,9 @@ func Start(ctx context.Context, h run.Host, a *promote.Agent, resource string) e
 	if err := h.WriteFile(ctx, run.File{Path: conf, Data: []byte(text)}); err != nil {
 		return fmt.Errorf("write %s: %w", conf, err)
 	}
+	if err := durable(ctx, h, a.Param("recovery_dir")); err != nil {
+		return err
+	}
 	argv := []string{Program, "-f", conf, "-p", runtimeFile(resource, ".pid"), "-L", log}
 	if systemd, _ := h.Glob(ctx, "/run/systemd/system"); len(systemd) > 0 {
 		// The restrictions of the satellite's unit would apply to what clients do.
@@ -74,6 +77,20 @@ func Start(ctx context.Context, h run.Host, a *promote.Agent, resource string) e
 	}
 	if err := checkExports(ctx, h, a, resource); err != nil {
 		return fmt.Errorf("%w; see %s", err, log)
+	}
+	return nil
+}
+
+// durable has the file system write changes of the recovery folder at once. The server notes its clients
+// there as folders, and syncs none: after a power failure the next server would wait its whole grace
+// period for former clients, or refuse present clients their locks.
+func durable(ctx context.Context, h run.Host, dir string) error {
+	if _, err := run.Must(ctx, h, run.Command("mkdir", "-p", "--", dir)); err != nil {
+		return err
+	}
+	// A file system without this attribute serves all the same.
+	if _, err := h.Run(ctx, run.Command("chattr", "-R", "+D", "--", dir)); err != nil && !run.NotInstalled(err) {
+		return err
 	}
 	return nil
 }
