@@ -279,6 +279,25 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
+// TestMigrationEndsWithItsTarget: once the target is to lose its disk, the source counts as a copy that
+// stays, so that no automatism adds another copy in its place.
+func TestMigrationEndsWithItsTarget(t *testing.T) {
+	c := newCluster(t, 3, 2)
+	c.setProps(map[string]string{replica.KeyTiebreaker: "False"})
+	c.addDisks("n0", "n1")
+	c.add("n2", model.DRBDDiskless)
+	c.settle()
+	c.must(c.giveDisk("n2", "n0"))
+	c.report("n0", "UpToDate")
+	c.report("n1", "UpToDate")
+	c.report("n2", "Inconsistent")
+	c.expect("n0=disk, n1=disk, n2=disk")
+	c.must(c.takeDisk("n2"))
+	if got := replica.Staying(c.w, "d"); got != 2 {
+		t.Errorf("%d copies count as staying, want those on n0 and n1", got)
+	}
+}
+
 // TestMigrateNothing: a resource whose last volume was deleted has nothing to wait for.
 func TestMigrateNothing(t *testing.T) {
 	c := newCluster(t, 3, 2)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/internal/desired"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/resource/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/resource/replica"
@@ -39,7 +40,7 @@ func (s *simulation) openReplica(w *model.World, r *model.Resource, st *model.Re
 		return fmt.Sprintf("toggle %s", r.Toggle)
 	case r.Props[replica.KeyMigrateFrom] != "" && !s.givenUp(d) && (!inactiveDisk(w, d.Name) || otherGood(w, r)):
 		return "it still takes over from " + r.Props[replica.KeyMigrateFrom]
-	case len(d.DRBD.Former) > 0 && !inactiveDisk(w, d.Name):
+	case len(d.DRBD.Former) > 0 && !inactiveDisk(w, d.Name) && !inactiveMetadata(w, d.Name):
 		return fmt.Sprintf("the nodes have yet to forget %v", d.DRBD.Former)
 	case d.Props[replica.KeyQuorum] == "majority" && len(st.Volumes) > 0 && !s.machines[r.Node].majority(d.Name):
 		return "it has yet to be told that a majority is needed"
@@ -181,6 +182,12 @@ func inactiveDisk(w *model.World, definition string) bool {
 		}
 	}
 	return false
+}
+
+// inactiveMetadata tells whether an inactive replica may have DRBD's metadata, as one that was about
+// to get a disk may. Its node forgets former peers only when it is active again.
+func inactiveMetadata(w *model.World, definition string) bool {
+	return slices.ContainsFunc(replica.Replicas(w, definition), func(r *model.Resource) bool { return r.Inactive && desired.HasMetadata(r) })
 }
 
 // checkReplicas checks what must hold of the replication of a settled state.

@@ -25,13 +25,21 @@ func waits(w *model.World, d *model.Definition) []flow.Wait {
 			wait := toHere(w, r, from)
 			wait.Node = r.Node
 			out = append(out, wait)
-		} else if n, ok := w.Nodes.Get(r.Node); ok && n.Evacuating && replica.MigratesTo(rs, r.Node) == nil {
-			out = append(out, flow.Wait{Node: r.Node, Missing: "to be moved off node '" + r.Node + "'",
-				Why: "the node is being evacuated, and no place was found or the replica is in use",
-				Fix: "Add a node or storage; it is tried again by itself. 'node restore " + n.Name + "' ends the evacuation."})
+		} else if n, ok := w.Nodes.Get(r.Node); ok && (n.Evacuating || n.Deleting != nil) && replica.MigratesTo(rs, r.Node) == nil {
+			out = append(out, offNode(n))
 		}
 	}
 	return out
+}
+
+// offNode says what a replica waits for whose node is to be emptied.
+func offNode(n *model.Node) flow.Wait {
+	const why, fix = ", and no place was found or the replica is in use", "Add a node or storage; it is tried again by itself."
+	wait := flow.Wait{Node: n.Name, Missing: "to be moved off node '" + n.Name + "'", Why: "the node is being deleted" + why, Fix: fix}
+	if n.Deleting == nil {
+		wait.Why, wait.Fix = "the node is being evacuated"+why, fix+" 'node restore "+n.Name+"' ends the evacuation."
+	}
+	return wait
 }
 
 // toHere says what a migration to a replica waits for.

@@ -104,11 +104,19 @@ func checkNode(n *model.Node, d *model.Definition) error {
 		return fault.New(v1.FailEvacuating, "Node '%s' is being evacuated and takes no new resource.", n.Name).
 			Because("it was marked with 'node evacuate'").
 			Fix("Choose another node, or 'node restore %s'.", n.Name).Ref("Node", n.Name)
-	case n.Evicted || n.Deleting != nil:
+	case n.Evicted:
 		return fault.New(v1.FailInUse, "Node '%s' takes no new resource.", n.Name).
-			Because("it is evicted or being deleted").Fix("Choose another node, or 'node restore %s'.", n.Name).Ref("Node", n.Name)
+			Because("it is evicted").Fix("Choose another node, or 'node restore %s'.", n.Name).Ref("Node", n.Name)
+	case n.Deleting != nil:
+		return beingDeleted(n)
 	}
 	return nil
+}
+
+func beingDeleted(n *model.Node) error {
+	return fault.New(v1.FailInUse, "Node '%s' takes no new resource.", n.Name).
+		Because("it is being deleted, which is not taken back").
+		Fix("Choose another node, or create this node anew once it is gone.").Ref("Node", n.Name)
 }
 
 func existing(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource) ([]v1.ApiCallRc, error) {
@@ -126,13 +134,27 @@ func existing(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resou
 }
 
 // TakeBack is a replica as it is when its deletion is taken back; storing it is up to the
-// caller.
+// caller. On a node that is being deleted only the last copy is taken back, so that its data can
+// move to another node.
 func TakeBack(tx *model.Tx, d *model.Definition, old *model.Resource) (*model.Resource, error) {
 	n, ok := tx.Nodes.Get(old.Node)
 	if !ok {
 		return nil, object.NotFound(v1.FailNotFoundNode, show.NodeName(old.Node), "Node", old.Node)
 	}
+	if n.Deleting != nil && !lastCopy(tx.World, old) {
+		return nil, beingDeleted(n)
+	}
 	return takenBack(tx, d, n, old)
+}
+
+// lastCopy tells whether a replica has a disk, and no other replica has a disk that is meant to stay.
+func lastCopy(w *model.World, r *model.Resource) bool {
+	for o := range w.Resources.Under(r.Definition) {
+		if model.Key(o.Node) != model.Key(r.Node) && HasDisk(o) {
+			return false
+		}
+	}
+	return r.Diskless == model.Diskful
 }
 
 func takenBack(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource) (*model.Resource, error) {

@@ -140,6 +140,8 @@ func checkStack(w *model.World, d *model.Definition, r *model.Resource, stack []
 // there at all.
 func BeginRemove(tx *model.Tx, r *model.Resource, to model.Disklessness) (*model.Resource, error) {
 	next := withVolumes(r)
+	// A migration to this replica ends here: its source counts as a copy that stays again.
+	next.Props = WithProp(next.Props, KeyMigrateFrom, "")
 	switch r.Toggle {
 	case model.ToggleRemoveRequested, model.ToggleRemoving:
 		next.ToggleTo = to
@@ -148,7 +150,6 @@ func BeginRemove(tx *model.Tx, r *model.Resource, to model.Disklessness) (*model
 		// half-way, has left.
 		next.Toggle, next.ToggleTo = model.ToggleRemoving, to
 		next.Removals++
-		next.Props = WithProp(next.Props, KeyMigrateFrom, "")
 	default:
 		if len(otherDisks(tx.World, r)) == 0 {
 			return nil, fault.New(v1.FailInsufficientReplicaCount, "The disk of resource '%s' on node '%s' is not taken away.", r.Definition, r.Node).
