@@ -87,11 +87,10 @@ func TestPartitions(t *testing.T) {
 		if p.goesOn {
 			w.await(p.name, began.Add(time.Second))
 		} else {
-			time.Sleep(2 * time.Second) // answers to what was stored before may still be on their way
-			settled := w.newest()
-			time.Sleep(2 * time.Second)
-			if now := w.newest(); now.After(settled) {
-				t.Errorf("%s: a change was acknowledged %s after the cut", p.name, now.Sub(began))
+			time.Sleep(4 * time.Second)
+			// Answers to what was stored before may be on their way for a while.
+			if at, ok := w.acknowledged.first(began.Add(2 * time.Second)); ok {
+				t.Errorf("%s: a change was acknowledged %s after the cut", p.name, at.Sub(began))
 			}
 		}
 		for _, pair := range p.cuts {
@@ -107,12 +106,11 @@ type writers struct {
 	c            *cluster
 	stop         chan struct{}
 	clients      sync.WaitGroup
-	mu           sync.Mutex
-	acknowledged map[string]time.Time
+	acknowledged acknowledgements
 }
 
 func (c *cluster) writers() *writers {
-	w := &writers{c: c, stop: make(chan struct{}), acknowledged: map[string]time.Time{}}
+	w := &writers{c: c, stop: make(chan struct{})}
 	for n := range 2 * controllers {
 		w.clients.Go(func() {
 			for i := 0; ; i++ {
@@ -123,9 +121,7 @@ func (c *cluster) writers() *writers {
 				}
 				name := fmt.Sprintf("r-%d-%d", n, i)
 				if c.call(n%controllers, "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name}}) {
-					w.mu.Lock()
-					w.acknowledged[name] = time.Now()
-					w.mu.Unlock()
+					w.acknowledged.note(name)
 				}
 			}
 		})
@@ -133,28 +129,10 @@ func (c *cluster) writers() *writers {
 	return w
 }
 
-func (w *writers) newest() (at time.Time) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, a := range w.acknowledged {
-		if a.After(at) {
-			at = a
-		}
-	}
-	return at
-}
-
 // await waits for a change that is acknowledged after a moment.
 func (w *writers) await(when string, after time.Time) {
 	w.c.t.Helper()
-	for !w.newest().After(after) {
-		if time.Since(after) > takeover {
-			w.c.logs()
-			w.c.t.Fatalf("%s: no change was acknowledged within %s", when, takeover)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	w.c.t.Logf("%s: changes go on after %s", when, w.newest().Sub(after).Round(time.Millisecond))
+	w.c.t.Logf("%s: changes go on after %s", when, w.c.next(&w.acknowledged, after, when).Sub(after).Round(time.Millisecond))
 }
 
 // verify ends the clients and looks for all that was acknowledged.
@@ -175,9 +153,5 @@ func (w *writers) verify() {
 	for _, d := range list {
 		have[d.Name] = true
 	}
-	for name := range w.acknowledged {
-		if !have[name] {
-			w.c.t.Errorf("%s was acknowledged and is lost", name)
-		}
-	}
+	w.acknowledged.check(w.c.t, have)
 }

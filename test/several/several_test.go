@@ -294,41 +294,34 @@ func TestLeadersDie(t *testing.T) {
 	c.satellites(3)
 	c.strangers()
 
-	var mu sync.Mutex
-	acknowledged := map[string]time.Time{}
-	newest := func() time.Time {
-		mu.Lock()
-		defer mu.Unlock()
-		var at time.Time
-		for _, a := range acknowledged {
-			if a.After(at) {
-				at = a
-			}
-		}
-		return at
-	}
 	stop := make(chan struct{})
 	var clients sync.WaitGroup
+	var spawns, properties acknowledgements
 	for n := range callers() {
 		clients.Go(func() {
-			for i := 0; ; i++ {
-				select {
-				case <-stop:
-					return
-				default:
-				}
+			repeat(stop, func(i int) bool {
 				name := fmt.Sprintf("r-%d-%d", n, i)
-				if c.call(n%controllers, "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: name, VolumeSizes: []int64{4096}}) {
-					mu.Lock()
-					acknowledged[name] = time.Now()
-					mu.Unlock()
-				} else {
-					time.Sleep(10 * time.Millisecond) // the controller at this address may be dead
+				ok := c.call(n%controllers, "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: name, VolumeSizes: []int64{4096}})
+				if ok {
+					spawns.note(name)
 				}
-			}
+				return ok
+			})
 		})
 	}
-	var gaps []time.Duration
+	// A change that no satellite has to carry out shows the controllers' own part of the delay.
+	for n := range controllers {
+		clients.Go(func() {
+			repeat(stop, func(i int) bool {
+				key := fmt.Sprintf("Aux/caller-%d", n)
+				if c.call(n, "/v1/controller/properties", v1.ControllerPropsModify{OverrideProps: map[string]string{key: strconv.Itoa(i)}}) {
+					properties.note(key)
+				}
+				return false
+			})
+		})
+	}
+	var toProperty, toSpawn []time.Duration
 	for round := range kills() {
 		i := c.leader()
 		time.Sleep(300 * time.Millisecond) // so that there is something to lose
@@ -340,14 +333,7 @@ func TestLeadersDie(t *testing.T) {
 		} else {
 			c.kill(i)
 		}
-		for !newest().After(died.Add(100 * time.Millisecond)) {
-			if time.Since(died) > takeover {
-				c.logs()
-				t.Fatalf("no change was acknowledged within %s", takeover)
-			}
-			time.Sleep(10 * time.Millisecond)
-		}
-		gaps = append(gaps, newest().Sub(died).Round(time.Millisecond))
+		toProperty, toSpawn = append(toProperty, c.sinceDeath(&properties, died)), append(toSpawn, c.sinceDeath(&spawns, died))
 		if hangs {
 			_ = c.run[i].Process.Signal(syscall.SIGCONT)
 		} else {
@@ -356,10 +342,8 @@ func TestLeadersDie(t *testing.T) {
 	}
 	close(stop)
 	clients.Wait()
-	slices.Sort(gaps)
-	inTime, _ := slices.BinarySearch(gaps, promised)
-	t.Logf("%d changes; from a leader's death to the next change: median %s, at most %s, %d of %d within %s",
-		len(acknowledged), gaps[len(gaps)/2], gaps[len(gaps)-1], inTime, len(gaps), promised)
+	t.Logf("from a leader's death to the next property: %s", spread(toProperty))
+	t.Logf("from a leader's death to the next spawn: %s", spread(toSpawn))
 
 	var all []string
 	for i := range controllers {
@@ -377,11 +361,8 @@ func TestLeadersDie(t *testing.T) {
 	for _, r := range list {
 		have[r.Name] = true
 	}
-	for name := range acknowledged {
-		if !have[name] {
-			t.Errorf("%s was acknowledged and is lost", name)
-		}
-	}
+	t.Logf("%d spawns were acknowledged; the satellites have %d volumes", len(spawns.all), len(list))
+	spawns.check(t, have)
 }
 
 func port(addr string) string {

@@ -54,6 +54,7 @@ func All() []Scenario {
 		{Name: "replicated/toggle-again-and-again", Modules: drbd, Binaries: true, Run: toggleAgainAndAgain},
 		{Name: "replicated/toggle-in-use", Modules: drbd, Binaries: true, Run: toggleInUse},
 		{Name: "replicated/volume-added-in-use", Modules: drbd, Binaries: true, Run: volumeAddedInUse},
+		{Name: "replicated/volume-added-while-cut-off", Modules: drbd, Binaries: true, Run: volumeAddedWhileCutOff},
 		{Name: "replicated/old-copy-alone", Modules: drbd, Binaries: true, Run: oldCopyAlone},
 		{Name: "replicated/good-copy-deleted", Modules: drbd, Binaries: true, Run: goodCopyDeleted},
 		{Name: "replicated/good-copy-lost", Modules: drbd, Binaries: true, Run: goodCopyLost},

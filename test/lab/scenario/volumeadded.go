@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
@@ -31,6 +32,38 @@ func volumeAddedInUse(ctx context.Context, t *testing.T, l *vm.Lab) {
 		if got := sum(ctx, t, l.Node(1), c.newest(ctx, t, l.Node(1), "vol")); got != want {
 			t.Errorf("node 1 reads %s, node %d wrote %s", got, user, want)
 		}
+	}
+}
+
+// volumeAddedWhileCutOff: a volume is added while the diskless node that uses the resource reaches no
+// disk. When that node is back, the new volume is up to date and can be used there.
+func volumeAddedWhileCutOff(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpReplicated(ctx, t, l)
+	c.client(ctx, t, "resource-definition", "create", "vol")
+	c.client(ctx, t, "volume-definition", "create", "vol", "40M")
+	c.client(ctx, t, "resource", "create", "n2", "vol", "--storage-pool", pool)
+	c.client(ctx, t, "resource", "create", "n3", "vol", "--drbd-diskless")
+	c.awaitDisks(ctx, t, "vol", "", upToDate, diskless)
+	user := l.Node(3)
+	script(ctx, t, user, "setsid sleep infinity <>"+c.device(ctx, t, user, "vol")+" >/dev/null 2>&1 & echo $! >/run/holder")
+	do(t, l.Part(ctx, 2, 3))
+	c.await(ctx, t, "the connection lost", func() (bool, string) {
+		out, _ := user.Shell(ctx, "drbdsetup status vol")
+		return strings.Contains(out, "n2 connection:Connecting"), out
+	})
+	c.client(ctx, t, "volume-definition", "create", "vol", "20M")
+	c.awaitAllDisks(ctx, t, "vol", 2, "", upToDate)
+	do(t, l.Heal(ctx))
+	c.awaitAllDisks(ctx, t, "vol", 2, "", upToDate, diskless)
+	c.await(ctx, t, "both volumes of the peer taken for good", func() (bool, string) {
+		out, _ := user.Shell(ctx, "drbdsetup status vol")
+		return strings.Count(out, "peer-disk:"+upToDate) == 2, out
+	})
+	want := overwrite(ctx, t, user, c.newest(ctx, t, user, "vol"))
+	script(ctx, t, user, "kill $(cat /run/holder)")
+	c.awaitUnused(ctx, t, "vol")
+	if got := sum(ctx, t, l.Node(2), c.newest(ctx, t, l.Node(2), "vol")); got != want {
+		t.Errorf("node 2 reads %s, node 3 wrote %s", got, want)
 	}
 }
 
