@@ -42,7 +42,8 @@ const (
 // Modelled: configuration by resource files, internal and external metadata,
 // generation identifiers, connections, resync with what is really out of sync,
 // quorum with tiebreakers, roles with auto-promote, sizes. Not modelled: time,
-// fencing, proxies, stacking, protocols other than C.
+// fencing, proxies, stacking, protocols other than C, and that nodes with different
+// volumes may fail to connect.
 type DRBD struct {
 	m   *Machine
 	net *Network

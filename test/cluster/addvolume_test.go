@@ -110,27 +110,27 @@ func TestVolumeAddedWhereDiskHasFailed(t *testing.T) {
 	})
 }
 
-// TestVolumeAddedBesideCutOffPrimary: a volume is added while the diskless node that uses the resource
-// reaches no disk. When it is back, the new volume is up to date and can be used there.
+// TestVolumeAddedBesideCutOffPrimary: no volume is added while the diskless node that uses the resource
+// reaches no disk, whether or not its satellite answers. When the node is back, a volume is added.
 func TestVolumeAddedBesideCutOffPrimary(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := threeBut(t, "n3")
-		defer c.Close()
-		c.hold(t, "n3")
-		c.Network.Isolate("n3")
-		time.Sleep(time.Minute) // simulated time
-		c.Must("POST", "/v1/resource-definitions/data/volume-definitions?wait=false",
-			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
-		time.Sleep(time.Minute) // simulated time
-		c.Network.HealAll()
-		time.Sleep(time.Minute) // simulated time
-		for _, node := range []string{"n1", "n2"} {
-			if disk := c.Node(node).DRBD.Look("data", 1).Disk; disk != up {
-				t.Errorf("the new volume is %s on %s", disk, node)
+	for _, satelliteCutOff := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			const volumes = "/v1/resource-definitions/data/volume-definitions"
+			volume := v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}}
+			c := threeBut(t, "n3")
+			defer c.Close()
+			c.hold(t, "n3")
+			c.Node("n3").Cut(satelliteCutOff)
+			c.Network.Isolate("n3")
+			time.Sleep(time.Minute) // simulated time
+			refused(c, "POST", volumes, volume, "node 'n3'", "connected to no node with a disk")
+			c.Node("n3").Cut(false)
+			c.Network.HealAll()
+			time.Sleep(time.Minute) // simulated time
+			c.Must("POST", volumes, volume)
+			if err := c.Node("n3").Machine.SetMark("/dev/drbd1001", "word", "written"); err != nil {
+				t.Errorf("write to the new volume on n3: %v", err)
 			}
-		}
-		if err := c.Node("n3").Machine.SetMark("/dev/drbd1001", "word", "written"); err != nil {
-			t.Errorf("write to the new volume on n3: %v", err)
-		}
-	})
+		})
+	}
 }

@@ -59,9 +59,6 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	for _, n := range w.Awaited {
 		out.Waiting = append(out.Waiting, fmt.Sprintf("Volume %d is added once its disk is made.", n))
 	}
-	for _, n := range w.OutOfReach {
-		out.Waiting = append(out.Waiting, fmt.Sprintf("Volume %d is added once a peer with an up-to-date disk is connected, or the resource is no longer in use here.", n))
-	}
 	for _, n := range slices.Sorted(maps.Keys(in.Goals)) {
 		out.Waiting = append(out.Waiting, keptDisk(n))
 	}

@@ -67,9 +67,9 @@ func wanted(in layer.Input, now *seen, found *probed, down bool) (Wanted, error)
 		return Wanted{}, notMember(r, now.uname)
 	}
 	w.Resource.Local = me.Name
-	w.Awaited, w.OutOfReach = awaited(in, me, now, found), outOfReach(r, me, now.states[r.Name])
+	w.Awaited = awaited(in, me, now, found)
 	for _, v := range staying(r) {
-		if slices.Contains(w.Awaited, v.Number) || slices.Contains(w.OutOfReach, v.Number) {
+		if slices.Contains(w.Awaited, v.Number) {
 			continue
 		}
 		w.Resource.Volumes = append(w.Resource.Volumes, volume(in, v, me, found))
@@ -104,28 +104,6 @@ func awaited(in layer.Input, me link.DRBDNode, now *seen, found *probed) []int {
 		return nil // nothing of it is up
 	}
 	return out
-}
-
-// outOfReach are the volumes, added to a resource, that a diskless Primary does without while it is
-// connected to no up-to-date disk. It would have seen no generation of their data when it connects
-// again, and DRBD would then call the disks of all its peers no more than Consistent.
-func outOfReach(r *link.Resource, me link.DRBDNode, s State) []int {
-	if !me.Diskless || s.Role != drbd.RolePrimary {
-		return nil
-	}
-	var added []int
-	stay := staying(r)
-	for _, v := range stay {
-		if _, runs := s.Devices[v.Number]; !runs {
-			added = append(added, v.Number)
-		} else if len(s.goodPeers(v.Number)) > 0 {
-			return nil
-		}
-	}
-	if len(added) == len(stay) {
-		return nil // no volume runs that could tell of a connection
-	}
-	return added
 }
 
 func notMember(r *link.Resource, uname string) error {

@@ -68,8 +68,6 @@ type Wanted struct {
 	Forget []int
 	// Awaited has the volumes that are left out until their disks are made.
 	Awaited []int
-	// OutOfReach has the volumes that are left out until a peer with a disk is connected.
-	OutOfReach []int
 	// Reconnect and Discard have the node ids of peers to which a connection that was
 	// cut off is to be made again; with Discard by giving up the own data.
 	Reconnect, Discard []int

@@ -168,6 +168,9 @@ func Volume(tx *model.Tx, definition string, in NewVolume) (*model.VolumeDefinit
 	if err := CheckSize(in.SizeKiB); err != nil {
 		return nil, err
 	}
+	if err := replica.CheckNewVolume(tx.World, d); err != nil {
+		return nil, err
+	}
 	given, plain := volumekey.Taken(in.Props)
 	in.Passphrase = cmp.Or(in.Passphrase, given)
 	props, _, err := object.ModifyProps(prop.VolumeDefinition, nil, plain, nil, nil)

@@ -35,8 +35,8 @@ func volumeAddedInUse(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 }
 
-// volumeAddedWhileCutOff: a volume is added while the diskless node that uses the resource reaches no
-// disk. When that node is back, the new volume is up to date and can be used there.
+// volumeAddedWhileCutOff: a volume is refused while the diskless node that uses the resource reaches no
+// disk, so that the node connects again. Then the volume is added, and can be used there.
 func volumeAddedWhileCutOff(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-definition", "create", "vol")
@@ -47,13 +47,21 @@ func volumeAddedWhileCutOff(ctx context.Context, t *testing.T, l *vm.Lab) {
 	user := l.Node(3)
 	script(ctx, t, user, "setsid sleep infinity <>"+c.device(ctx, t, user, "vol")+" >/dev/null 2>&1 & echo $! >/run/holder")
 	do(t, l.Part(ctx, 2, 3))
-	c.await(ctx, t, "the connection lost", func() (bool, string) {
-		out, _ := user.Shell(ctx, "drbdsetup status vol")
-		return strings.Contains(out, "n2 connection:Connecting"), out
+	c.await(ctx, t, "the connection reported as lost by both nodes", func() (bool, string) {
+		out := c.client(ctx, t, "--no-color", "volume", "list")
+		return strings.Contains(out, "n2: Off") && strings.Contains(out, "n3: Off"), out
 	})
-	c.client(ctx, t, "volume-definition", "create", "vol", "20M")
-	c.awaitAllDisks(ctx, t, "vol", 2, "", upToDate)
+	add := func() (string, error) {
+		return l.Node(1).Run(ctx, vm.BinaryClient, "volume-definition", "create", "vol", "20M")
+	}
+	if out, err := add(); err == nil {
+		t.Fatalf("the volume is added: %s", out)
+	}
 	do(t, l.Heal(ctx))
+	c.await(ctx, t, "a volume that may be added", func() (bool, string) {
+		out, err := add()
+		return err == nil, fmt.Sprint(out, err)
+	})
 	c.awaitAllDisks(ctx, t, "vol", 2, "", upToDate, diskless)
 	c.await(ctx, t, "both volumes of the peer taken for good", func() (bool, string) {
 		out, _ := user.Shell(ctx, "drbdsetup status vol")
