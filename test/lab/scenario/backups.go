@@ -80,7 +80,11 @@ func backupUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitOnline(ctx, t)
 	c.awaitBackups(ctx, t, 1)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
-	c.client(ctx, t, "backup", "create", "store", "vol", "--node", "n3")
+	c.await(ctx, t, "a second backup", func() (bool, string) {
+		// A disk is UpToDate before its resync with each further peer has ended.
+		out, err := l.Node(1).Run(ctx, vm.BinaryClient, "backup", "create", "store", "vol", "--node", "n3")
+		return err == nil, fmt.Sprint(out, err)
+	})
 	c.awaitBackups(ctx, t, 2)
 
 	script(ctx, t, l.Node(1), dirtyPool)
