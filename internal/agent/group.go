@@ -110,7 +110,7 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotCall) error {
 		if len(ahead) == 0 {
 			continue
 		}
-		err := a.copyAhead(ctx, g, resource, ahead)
+		err := a.owning(c.Group, resource, ahead, func() error { return a.copyAhead(ctx, g, resource, ahead) })
 		a.snapshotsChanged(resource)
 		if err != nil {
 			return err
@@ -284,51 +284,60 @@ func (a *Agent) takeGroup(ctx context.Context, group string) error {
 	if err := a.untouched(ctx, g); err != nil {
 		return err
 	}
-	defer a.taking(g)()
 	work, ctx := errgroup.WithContext(ctx)
 	for resource, steps := range g.steps {
 		work.Go(func() error {
-			for _, st := range steps {
-				if err := provider.Execute(ctx, a.cfg.Host, st.Step); err != nil {
-					return stepFault(resource, st, err)
+			return a.owning(group, resource, steps, func() error {
+				for _, st := range steps {
+					if err := provider.Execute(ctx, a.cfg.Host, st.Step); err != nil {
+						return stepFault(resource, st, err)
+					}
 				}
-			}
-			return nil
+				return nil
+			})
 		})
 	}
-	return work.Wait()
+	err := work.Wait()
+	if a.isLate(g) {
+		a.groupChanged(g)
+	}
+	return err
 }
 
-// taking notes that the snapshots of a group are being taken, until done is called. None of them
-// counts as gone meanwhile: a tool that is at work may yet make it, also when nobody waits for it
-// any more.
-func (a *Agent) taking(g *snapshotGroup) (done func()) {
-	count := func(n int) {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		for _, steps := range g.steps {
-			for _, st := range steps {
-				if a.taken[st.snapshot] += n; a.taken[st.snapshot] == 0 {
-					delete(a.taken, st.snapshot)
-				}
-			}
-		}
+// owning runs execute as the only owner of the snapshots that the steps create. The reconciler
+// does not remove them or report them as deleted meanwhile, because a running tool may still create
+// them. It fails if the controller has aborted the group, since nothing would remove them afterwards.
+func (a *Agent) owning(group, resource string, steps []plannedStep, execute func() error) error {
+	if len(steps) == 0 {
+		return nil
 	}
-	count(1)
-	return func() {
-		count(-1)
-		if a.isLate(g) {
-			a.groupChanged(g)
-			return
-		}
-		// Nobody looks while writes wait. Whoever does so later sees what has been taken, also
-		// where no word of the controller comes any more.
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		for resource := range g.steps {
-			if it, ok := a.items[link.SnapshotsOf(resource)]; ok {
-				it.need = a.bumpAll()
-			}
+	a.mu.Lock()
+	it, ok := a.items[link.SnapshotsOf(resource)]
+	if !ok || len(takes(steps, it.spec, group)) != len(steps) {
+		a.mu.Unlock()
+		return fault.New(v1.FailUnknownError, "The snapshot was not taken.").
+			Because("the controller has aborted it").Fix("Repeat the command.")
+	}
+	a.countTaken(steps, 1)
+	a.mu.Unlock()
+
+	err := execute()
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.countTaken(steps, -1)
+	// A pass that began before now has an outdated observation. No new pass is queued here,
+	// because writes may still be suspended.
+	it.seen++
+	it.need = a.bumpAll()
+	return err
+}
+
+// countTaken adjusts the number of running steps of each snapshot; the caller holds mu.
+func (a *Agent) countTaken(steps []plannedStep, n int) {
+	for _, st := range steps {
+		if a.taken[st.snapshot] += n; a.taken[st.snapshot] == 0 {
+			delete(a.taken, st.snapshot)
 		}
 	}
 }

@@ -153,10 +153,16 @@ func covers(have, want need) bool {
 	return true
 }
 
+// remember raises an item's demand for new observations. It never lowers the demand, which others
+// may have raised while the steps ran.
 func (a *Agent) remember(it *item, n need) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	it.need = n
+	merged := maps.Clone(n)
+	for s, age := range it.need {
+		merged[s] = max(merged[s], age)
+	}
+	it.need = merged
 }
 
 // scannersOf are those that look at what a resource is made of.

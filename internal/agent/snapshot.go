@@ -84,7 +84,9 @@ func (w *walk) snapshot(resource string, s link.Snapshot, v link.SnapshotVolume,
 	if have == nil && state.Err != nil {
 		return nil, state.Err
 	}
-	if have == nil && s.Group != "" && s.Group != w.group && !w.foresee {
+	// The group that takes a snapshot owns its steps: any other pass would repeat them later, on other data.
+	owner := s.Group == "" || s.Group == w.group || w.foresee
+	if have == nil && !owner {
 		rep.Made = false
 		return nil, nil
 	}
@@ -95,6 +97,16 @@ func (w *walk) snapshot(resource string, s link.Snapshot, v link.SnapshotVolume,
 			Fix("Bring the storage back; if the snapshot is really lost, delete it.")
 	}
 	steps, err := keeper.PlanSnapshot(pool, state, source, found(obs, pool.Name, source.Name), snap, have)
+	if !owner && (len(steps) > 0 || err != nil) {
+		rep.Made = false // the group is still working on it
+		return nil, nil
+	}
+	if len(steps) > 0 && !s.Create && !taken(snap, have) {
+		// The snapshot was reported as taken, and its source has changed since.
+		steps, err = nil, fault.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is incomplete.", s.Name, resource).
+			Because("'%s' in %s does not hold all its data, and the volume may have changed since", snap.Name, pool.Backing).
+			Fix("Delete the snapshot on this node and take a new one.")
+	}
 	if f, known := fault.As(err); known && f.Code == v1.FailNotFoundSnapshot {
 		rep.Lost = true
 	}

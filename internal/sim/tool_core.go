@@ -13,7 +13,7 @@ import (
 func coreTools() map[string]Tool {
 	return map[string]Tool{
 		"truncate": truncate, "fallocate": fallocate, "sync": syncFile, "df": df,
-		"cp": cp, "mkdir": mkdir, "stat": stat,
+		"cp": cp, "mv": mv, "mkdir": mkdir, "stat": stat,
 	}
 }
 
@@ -186,6 +186,32 @@ func cp(m *Machine, c run.Cmd) run.Result {
 		}
 	}
 	m.files.notSynced(dst, func() { dst.size, dst.alloc, dst.data, dst.content = old.size, old.alloc, old.data, old.content })
+	m.changed()
+	return ok("")
+}
+
+func mv(m *Machine, c run.Cmd) run.Result {
+	o, bad := parseArgs(c, "T|no-target-directory")
+	if bad != nil {
+		return *bad
+	}
+	if !o.has("no-target-directory") || len(o.rest) != 2 {
+		return usage(c, "anything but --no-target-directory SOURCE DEST")
+	}
+	from, to := o.rest[0], o.rest[1]
+	node := m.files.at(from)
+	if node == nil {
+		return fail(1, "mv: cannot stat '%s': No such file or directory", from)
+	}
+	if old := m.files.at(to); old != nil && old.kind == 'd' {
+		return fail(1, "mv: cannot overwrite directory '%s' with non-directory", to)
+	}
+	m.files.unlink(to)
+	if m.files.enter(to, node) != nil {
+		return fail(1, "mv: cannot move '%s' to '%s': No such file or directory", from, to)
+	}
+	node.nlink++
+	m.files.unlink(from)
 	m.changed()
 	return ok("")
 }

@@ -68,6 +68,9 @@ func (Provider) ForeseeDelete(pool provider.Pool, want provider.Volume, have *pr
 // removal takes the image of a detached volume away, and then its name.
 func removal(v volume, im image) []provider.Step {
 	var steps []provider.Step
+	if im.Phase == phaseAllocating {
+		steps = append(steps, v.removePartial())
+	}
 	if im.Kind != "" {
 		steps = append(steps, provider.Step{Remove: v.img, Why: "remove the image",
 			Effect: provider.EffectDestroy, Destructive: true})

@@ -5,6 +5,7 @@
 //
 //	DIR/NAME.img             the image
 //	DIR/.NAME.img.holdfast   its sidecar: whose it is and how far it has come
+//	DIR/.NAME.img.partial    a full copy (snapshot, clone) until it is complete
 //	/dev/loopN               attached to the image; gone after every reboot
 //
 // Invariant: an image is ours only by a sidecar that carries the volume's UUID.

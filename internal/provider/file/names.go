@@ -12,6 +12,7 @@ import (
 const (
 	imageSuffix   = ".img"
 	sidecarSuffix = ".img.holdfast"
+	partialSuffix = ".img.partial"
 	// maxName keeps the sidecar's name within the 255 bytes of a file name, with room
 	// for the temporary names that are used while a file is written.
 	maxName = 200
@@ -19,6 +20,7 @@ const (
 
 func imagePath(dir, name string) string   { return path.Join(dir, name+imageSuffix) }
 func sidecarPath(dir, name string) string { return path.Join(dir, "."+name+sidecarSuffix) }
+func partialPath(dir, name string) string { return path.Join(dir, "."+name+partialSuffix) }
 
 // volumeOfImage is the volume's name for an image's file name.
 func volumeOfImage(file string) (string, bool) {

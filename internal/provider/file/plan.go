@@ -78,6 +78,7 @@ type volume struct {
 	sizeKiB int64 // rounded up
 	img     string
 	side    string
+	partial string // where a full copy is written until it is complete
 }
 
 func newVolume(pool provider.Pool, want provider.Volume) (volume, error) {
@@ -94,7 +95,7 @@ func newVolume(pool provider.Pool, want provider.Volume) (volume, error) {
 		return volume{}, faultBadVolume(want, fmt.Sprintf("its size is %d KiB", want.SizeKiB))
 	}
 	return volume{Volume: want, pool: pool, sizeKiB: max(roundUpKiB(want.SizeKiB), granularityKiB),
-		img: imagePath(dir, want.Name), side: sidecarPath(dir, want.Name)}, nil
+		img: imagePath(dir, want.Name), side: sidecarPath(dir, want.Name), partial: partialPath(dir, want.Name)}, nil
 }
 
 // own makes sure that what is there is this volume.

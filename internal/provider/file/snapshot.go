@@ -108,17 +108,31 @@ func roomFor(pool provider.Pool, state provider.PoolState, source *provider.Obse
 // copyPace is what a disk is expected to copy at least, in KiB a second: reading and writing.
 const copyPace = 100 << 10
 
-// copying is the step that fills an image with the content of another one.
-func copying(state provider.PoolState, from string, source *provider.Observed, to string) provider.Step {
-	cmd := run.Command("cp", "--reflink=always", "--no-target-directory", from, to)
-	st := provider.Step{Cmd: &cmd, Why: "copy the image, sharing its blocks", Effect: provider.EffectModify}
-	if state.CopiesWhole != "" {
-		cmd.Argv[1] = "--sparse=always"
-		seconds := time.Duration(max(1, source.AllocatedKiB/copyPace)) * time.Second
-		st.Copies = source.Path
-		st.Why = fmt.Sprintf("copy all data of the image, %d MiB; that takes about %s, as %s", source.AllocatedKiB>>10, seconds, state.CopiesWhole)
+// copying returns the steps that fill the image with the content of another image.
+//
+// A full copy is written to a new temporary file and then replaces the empty image. The image
+// therefore never holds part of the data, and a cp that outlives a killed satellite writes to a
+// file that no longer has a name.
+func (v volume) copying(state provider.PoolState, from string, source *provider.Observed) []provider.Step {
+	if state.CopiesWhole == "" {
+		cmd := run.Command("cp", "--reflink=always", "--no-target-directory", from, v.img)
+		return []provider.Step{{Cmd: &cmd, Why: "copy the image, sharing its blocks", Effect: provider.EffectModify}}
 	}
-	return st
+	seconds := time.Duration(max(1, source.AllocatedKiB/copyPace)) * time.Second
+	why := fmt.Sprintf("copy all data of the image, %d MiB; that takes about %s, as %s",
+		source.AllocatedKiB>>10, seconds, state.CopiesWhole)
+	cp := run.Command("cp", "--sparse=always", "--no-target-directory", from, v.partial)
+	mv := run.Command("mv", "--no-target-directory", v.partial, v.img)
+	return []provider.Step{
+		v.removePartial(),
+		{Cmd: &cp, Why: why, Effect: provider.EffectModify, Copies: source.Path},
+		{Cmd: &mv, Why: "give the complete copy its name", Effect: provider.EffectModify},
+	}
+}
+
+// removePartial removes the temporary file of an interrupted copy.
+func (v volume) removePartial() provider.Step {
+	return provider.Step{Remove: v.partial, Why: "remove any interrupted copy", Effect: provider.EffectModify}
 }
 
 // copyOf makes an image as a copy of another one, from how far it has come.
@@ -141,8 +155,7 @@ func (v volume) copyOf(state provider.PoolState, img string, source *provider.Ob
 		steps = append(steps, v.mark(phaseAllocating, 0))
 	}
 	flush := run.Command("sync", v.img)
-	return append(steps,
-		copying(state, img, source, v.img),
+	return append(append(steps, v.copying(state, img, source)...),
 		provider.Step{Cmd: &flush, Why: "make the copy durable", Effect: provider.EffectModify},
 		v.mark(phaseReady, from.Bytes/1024))
 }

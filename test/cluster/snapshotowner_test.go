@@ -1,0 +1,109 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/run"
+	"github.com/holdfast-storage/holdfast/internal/sim"
+)
+
+// slowCopies is a host on which every cp starts after a minute.
+type slowCopies struct {
+	run.Host
+	started *atomic.Int32
+}
+
+func (h slowCopies) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
+	if c.Argv[0] == "cp" {
+		h.started.Add(1)
+		time.Sleep(time.Minute) // simulated time
+	}
+	return h.Host.Run(ctx, c)
+}
+
+// withoutReflinks returns a cluster whose resource aa has one replica, on ext4, that holds "before".
+// The satellite rescans several times during each copy.
+func withoutReflinks(t *testing.T) (c *Cluster, copies *atomic.Int32) {
+	t.Helper()
+	c, copies = New(t, testLog(t)), new(atomic.Int32)
+	c.Host = func(_ *Node, h run.Host) run.Host { return slowCopies{h, copies} }
+	c.Rescan = 20 * time.Second
+	fill(c, 1)
+	c.Node("n1").Machine.MountFS("/pool", sim.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
+	time.Sleep(time.Minute) // simulated time
+	defined(c, "aa", nil)
+	c.Must("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{onPool("n1", "pool")})
+	awaitDisks(t, c, "aa", map[string]string{"n1": up})
+	put(t, c, "n1", "before")
+	return c, copies
+}
+
+func poolFiles(t *testing.T, c *Cluster, part string) []string {
+	t.Helper()
+	files, err := c.Node("n1").Machine.Observer().Glob(t.Context(), "/pool/*")
+	hidden, hiddenErr := c.Node("n1").Machine.Observer().Glob(t.Context(), "/pool/.*")
+	if err != nil || hiddenErr != nil {
+		t.Fatal(err, hiddenErr)
+	}
+	return slices.DeleteFunc(append(files, hidden...), func(f string) bool { return !strings.Contains(f, part) })
+}
+
+func TestSnapshotIsCopiedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, copies := withoutReflinks(t)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/aa/snapshots?wait=false", v1.Snapshot{Name: "s1"})
+		put(t, c, "n1", "after")
+		time.Sleep(10 * time.Minute) // simulated time
+		if got := kept(c, "n1", "aa", "s1"); got != "before" || copies.Load() != 1 {
+			t.Errorf("the snapshot holds %q and was copied %d times", got, copies.Load())
+		}
+	})
+}
+
+func TestIncompleteSnapshotIsNotTakenAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := withoutReflinks(t)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+		put(t, c, "n1", "after")
+		s, _ := c.World().Snapshots.Get("aa", "s1")
+		sidecar := `{"uuid":"` + s.Nodes[0].Devices[0].UUID + `","phase":"allocating","size_kib":0}`
+		file := run.File{Path: "/pool/.aa_00000_s1.img.holdfast", Data: []byte(sidecar)}
+		if err := c.Node("n1").Machine.WriteFile(t.Context(), file); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Minute) // simulated time
+		if got := kept(c, "n1", "aa", "s1"); got != "before" {
+			t.Errorf("the snapshot holds %q", got)
+		}
+		if alerts := Get[v1.ClusterStatus](c, "/v1/status").Needs; !slices.ContainsFunc(alerts, func(n v1.Need) bool {
+			return strings.Contains(n.What, "Snapshot s1")
+		}) {
+			t.Errorf("no alert names the snapshot: %+v", alerts)
+		}
+	})
+}
+
+func TestSnapshotAbortedDuringItsCopyLeavesNoFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := withoutReflinks(t)
+		defer c.Close()
+		first := c.running()
+		go first.Call("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+		time.Sleep(10 * time.Second) // simulated time
+		c.StopController()
+		c.StartController()
+		time.Sleep(20 * time.Minute) // simulated time
+		if files := poolFiles(t, c, "_s1"); len(files) > 0 || c.World().Snapshots.Len() > 0 {
+			t.Errorf("%d snapshots and the files %v are left", c.World().Snapshots.Len(), files)
+		}
+	})
+}
