@@ -26,6 +26,11 @@ func Execute(ctx context.Context, h run.Host, s Step) error {
 	if kinds != 1 {
 		return fmt.Errorf("%s: %w", s.Why, ErrMalformedStep)
 	}
+	if s.Precondition != nil {
+		if err := s.Precondition(ctx, h); err != nil {
+			return fmt.Errorf("%s: %w", s.Why, err)
+		}
+	}
 	switch {
 	case s.Cmd != nil:
 		return execute(ctx, h, s)

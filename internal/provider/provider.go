@@ -164,6 +164,9 @@ type Step struct {
 	Cmd    *run.Cmd
 	Write  *run.File
 	Remove string
+	// Precondition is checked immediately before the step, for state that may have changed since the
+	// scan. An error prevents the step. It may be nil.
+	Precondition func(context.Context, run.Host) error
 	// Why tells the user what the step is for.
 	Why    string
 	Effect Effect

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/internal/provider"
 	"github.com/holdfast-storage/holdfast/internal/run"
 )
 
@@ -44,4 +46,24 @@ func mountOf(dir string, mounts []string) string {
 		}
 	}
 	return best
+}
+
+// whileMounted returns the precondition for creating a file in the volume's pool: its file system
+// may have been unmounted since the scan, and a file beneath the mount point would be hidden by the
+// next mount. It returns nil for a pool on the root file system.
+func (v volume) whileMounted() func(context.Context, run.Host) error {
+	if v.pool.Props[provider.KeyIdentity] == "" {
+		return nil
+	}
+	return func(ctx context.Context, h run.Host) error {
+		mounts, err := listMounts(ctx, h)
+		if err != nil || mounts == nil {
+			return err
+		}
+		dir := path.Dir(v.img)
+		if mount := mountOf(dir, mounts); v.pool.Strange(mount) {
+			return faultNotMounted(v.pool, dir, mount)
+		}
+		return nil
+	}
 }

@@ -48,6 +48,31 @@ func TestNothingIsMadeBeneathAMountPoint(t *testing.T) {
 	}
 }
 
+func TestUnmountAfterTheScanStopsCreation(t *testing.T) {
+	n := newNode(t, sim.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
+	n.pool.Props = map[string]string{provider.KeyIdentity: poolDir}
+	const root = "22 1 8:1 / / rw - ext4 /dev/sda1 rw\n"
+	before := mounted{n.m, root + "30 22 8:17 / " + poolDir + " rw - ext4 /dev/sdb1 rw\n"}
+	obs, err := New().Scan(t.Context(), before, []provider.Pool{n.pool})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := provider.Volume{UUID: ours, Name: "r_00000", SizeKiB: 1024}
+	steps, err := New().Plan(n.pool, obs.Pools[n.pool.Name], want, nil)
+	if err != nil || len(steps) == 0 {
+		t.Fatal(steps, err)
+	}
+	for _, st := range steps {
+		if st.Write == nil {
+			continue
+		}
+		err := provider.Execute(t.Context(), mounted{n.m, root}, st)
+		if _, created := n.m.File(st.Write.Path); created || err == nil || !strings.Contains(err.Error(), "not mounted") {
+			t.Errorf("%s: created %t, error %v", st, created, err)
+		}
+	}
+}
+
 func TestMountOf(t *testing.T) {
 	mounts := []string{"/", "/srv", "/srv/pool", "/srv/po"}
 	for dir, want := range map[string]string{"/srv/pool": "/srv/pool", "/srv/pool/a": "/srv/pool", "/srv/pools": "/srv", "/data": ""} {

@@ -1,9 +1,6 @@
 package file
 
-import (
-	"github.com/holdfast-storage/holdfast/internal/provider"
-	"github.com/holdfast-storage/holdfast/internal/run"
-)
+import "github.com/holdfast-storage/holdfast/internal/provider"
 
 var _ provider.Continuer = Provider{}
 
@@ -43,16 +40,13 @@ func (Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap p
 	}
 	a := provider.Access{Path: v.img}
 	if have == nil {
-		reserve := v.mark(phaseReserved, 0)
-		reserve.Write.Exclusive, reserve.Effect = true, provider.EffectCreate
-		a.Open = append(a.Open, reserve)
+		a.Open = append(a.Open, v.reserve())
 	} else if im.Kind == "" && im.Phase != phaseReserved {
 		im.Phase = phaseReserved
 		a.Open = append(a.Open, v.mark(phaseReserved, 0))
 	}
 	if im.Kind == "" {
-		a.Open = append(a.Open, provider.Step{Write: &run.File{Path: v.img, Exclusive: true},
-			Why: "create the empty image of the snapshot", Effect: provider.EffectCreate})
+		a.Open = append(a.Open, v.createEmpty("create the empty image of the snapshot"))
 	}
 	size := v.allocate(0)
 	flush := size[1]

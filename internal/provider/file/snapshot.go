@@ -140,16 +140,13 @@ func (v volume) copyOf(state provider.PoolState, img string, source *provider.Ob
 	var steps []provider.Step
 	switch {
 	case first:
-		reserve := v.mark(phaseReserved, 0)
-		reserve.Write.Exclusive, reserve.Effect = true, provider.EffectCreate
-		steps = append(steps, reserve)
+		steps = append(steps, v.reserve())
 	case im.Kind == "" && im.Phase == phaseAllocating:
 		im.Phase = phaseReserved
 		steps = append(steps, v.mark(phaseReserved, 0))
 	}
 	if im.Kind == "" {
-		steps = append(steps, provider.Step{Write: &run.File{Path: v.img, Exclusive: true},
-			Why: "create the empty image of the " + what, Effect: provider.EffectCreate})
+		steps = append(steps, v.createEmpty("create the empty image of the "+what))
 	}
 	if im.Phase == phaseReserved {
 		steps = append(steps, v.mark(phaseAllocating, 0))

@@ -50,18 +50,28 @@ func (v volume) fits(state provider.PoolState, moreKiB int64) error {
 
 // create is everything from nothing to an attached volume.
 func (v volume) create(state provider.PoolState) []provider.Step {
-	reserve := v.mark(phaseReserved, 0)
-	reserve.Write.Exclusive = true
-	reserve.Effect, reserve.Why = provider.EffectCreate, "reserve the name of the volume"
-	return append([]provider.Step{reserve}, v.complete(state, image{Phase: phaseReserved})...)
+	return append([]provider.Step{v.reserve()}, v.complete(state, image{Phase: phaseReserved})...)
+}
+
+// reserve creates the sidecar; it fails if the name is taken.
+func (v volume) reserve() provider.Step {
+	st := v.mark(phaseReserved, 0)
+	st.Write.Exclusive = true
+	st.Effect, st.Why = provider.EffectCreate, "reserve the name of the volume"
+	return st
+}
+
+// createEmpty creates the image; it fails if the name is taken.
+func (v volume) createEmpty(why string) provider.Step {
+	return provider.Step{Write: &run.File{Path: v.img, Exclusive: true}, Precondition: v.whileMounted(),
+		Why: why, Effect: provider.EffectCreate}
 }
 
 // complete is what is left to do for a volume that is not ready.
 func (v volume) complete(state provider.PoolState, im image) []provider.Step {
 	steps := make([]provider.Step, 0, 6)
 	if im.Kind == "" {
-		steps = append(steps, provider.Step{Write: &run.File{Path: v.img, Exclusive: true},
-			Why: "create the empty image", Effect: provider.EffectCreate})
+		steps = append(steps, v.createEmpty("create the empty image"))
 	}
 	if im.Phase == phaseReserved {
 		steps = append(steps, v.mark(phaseAllocating, 0))
@@ -72,7 +82,7 @@ func (v volume) complete(state provider.PoolState, im image) []provider.Step {
 
 // mark writes the sidecar.
 func (v volume) mark(p phase, sizeKiB int64) provider.Step {
-	return provider.Step{Write: sidecar{UUID: v.UUID, Phase: p, SizeKiB: sizeKiB}.file(v.side),
+	return provider.Step{Write: sidecar{UUID: v.UUID, Phase: p, SizeKiB: sizeKiB}.file(v.side), Precondition: v.whileMounted(),
 		Why: fmt.Sprintf("note that the volume is %s", p), Effect: provider.EffectModify}
 }
 
