@@ -42,6 +42,8 @@ type Rollback struct {
 	Safety string `json:",omitempty"`
 	// Lacking are the former replicas that have no successor yet.
 	Lacking []Resource `json:",omitempty"`
+	// Blocked is why the missing replicas cannot be created now; the controller retries. Empty if nothing blocks them.
+	Blocked string `json:",omitempty"`
 }
 
 // Clone is where a copy of a resource comes from.

@@ -49,6 +49,18 @@ type SnapshotDefinition struct {
 	// Same tells that all parts were taken at one moment at which the disks of all nodes held
 	// the same data.
 	Same bool `json:",omitempty"`
+	// Safety is set on the snapshot that preserves a resource's data during a rollback.
+	Safety *Safety `json:",omitempty"`
+}
+
+// Safety describes the rollback for which a safety snapshot was taken.
+type Safety struct {
+	// Target is the snapshot that the user asked to roll back to.
+	Target string
+	// Failure is why the rollback failed, and FailedAt when. The safety snapshot of a failed rollback
+	// is the record of the failure, and remains until the user deletes it.
+	Failure  string    `json:",omitempty"`
+	FailedAt time.Time `json:",omitzero"`
 }
 
 // SnapshotNode is the part of a snapshot that one node holds.

@@ -79,6 +79,12 @@ func (w *World) Begin(env Env) *Tx {
 		touched: Touched{Definitions: map[string]string{}, Nodes: map[string]string{}, Pools: map[string][2]string{}}}
 }
 
+// Trial starts a throwaway change on a copy of the transaction's current state. It shows whether a
+// function would fail, without leaving its partial writes in the transaction.
+func (tx *Tx) Trial() *Tx {
+	return tx.Begin(Env{Now: tx.Now, NewUUID: tx.NewUUID, Secret: tx.Secret, Random: tx.Random, Actor: tx.Actor})
+}
+
 // Base is the world the change started from.
 func (tx *Tx) Base() *World { return tx.base }
 

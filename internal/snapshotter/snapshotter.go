@@ -24,6 +24,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/engine"
 	"github.com/holdfast-storage/holdfast/internal/fault"
 	"github.com/holdfast-storage/holdfast/internal/flow/cloning"
+	"github.com/holdfast-storage/holdfast/internal/flow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/flow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/link"
 	"github.com/holdfast-storage/holdfast/internal/model"
@@ -71,6 +72,8 @@ func (t *Taker) Recover(ctx context.Context) error {
 		for _, s := range slices.Collect(tx.Snapshots.All) {
 			if s.Group != "" {
 				snapshotting.Abandon(tx, s)
+			} else {
+				rollback.DiscardUnused(tx, s)
 			}
 		}
 		for _, d := range slices.Collect(tx.Definitions.All) {

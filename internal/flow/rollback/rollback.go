@@ -7,6 +7,10 @@
 //
 // Replicas on nodes that are away get their successors when the nodes are back. Until then
 // nothing holds the rest up.
+//
+// Invariant: an accepted rollback takes effect, waits with a stored reason, or is recorded as failed.
+// It fails only if the snapshot is permanently unavailable, and the resource then gets the data of
+// the safety snapshot.
 package rollback
 
 import (
@@ -107,6 +111,7 @@ func Begin(tx *model.Tx, d *model.Definition, s, safety *model.SnapshotDefinitio
 			return refused(d, s, v1.FailInUse, "it has been used on node '"+n.Node+"' since the command began", "Unmount it or stop what uses it.").Ref("Node", n.Node)
 		}
 	}
+	clearFailures(tx, d.Name)
 	next, now := *d, tx.Now
 	next.Deleting, next.Rollback = &now, &model.Rollback{Snapshot: s.Name, Safety: safety.Name}
 	for _, r := range slices.Collect(tx.Resources.Under(d.Name)) {
@@ -141,9 +146,9 @@ func Cleared(w *model.World, definition string) bool {
 	return true
 }
 
-// Refill makes the replicas from the snapshot once the former ones are gone, and later the
+// refill makes the replicas from the snapshot once the former ones are gone, and later the
 // successors of those that were away. It is repeated until nothing is lacking.
-func Refill(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
+func refill(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 	d, ok := tx.Definitions.Get(definition)
 	switch {
 	case !ok || d.Rollback == nil:
@@ -159,6 +164,9 @@ func Refill(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 	}
 	parts, notes, err := restoring.Holders(tx.World, s, nil)
 	if err != nil {
+		return nil, err
+	}
+	if err := checkUnreplicated(tx.World, d, s); err != nil {
 		return nil, err
 	}
 	d = anew(tx, d)
@@ -184,25 +192,18 @@ func Refill(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 	return append(notes, rcs...), err
 }
 
-// Undo takes a resource back to what was there before, or gives that up where nothing
-// was removed yet.
-func Undo(tx *model.Tx, definition, safety string) error {
-	d, ok := tx.Definitions.Get(definition)
-	if !ok || d.Rollback == nil {
-		if s, taken := tx.Snapshots.Get(definition, safety); taken {
-			snapshotting.Abandon(tx, s)
+// checkUnreplicated makes a resource without DRBD wait for all its nodes: a disk that is not
+// restored from its own snapshot has no peer to synchronize from, and would be empty.
+func checkUnreplicated(w *model.World, d *model.Definition, s *model.SnapshotDefinition) error {
+	for _, r := range formerDisks(w, d) {
+		if r.DRBD != nil {
+			continue
 		}
-		return nil
+		if _, _, err := restoring.Holders(w, s, []string{r.Node}); err != nil {
+			return err
+		}
 	}
-	if d.Deleting == nil {
-		return nil
-	}
-	next, rollback := *d, *d.Rollback
-	rollback.Snapshot = rollback.Safety
-	next.Rollback = &rollback
-	tx.PutDefinition(&next)
-	_, err := Refill(tx, definition)
-	return err
+	return nil
 }
 
 // anew lets a definition begin like a new one: nobody has data, and what nodes that are away
@@ -275,7 +276,7 @@ func advance(tx *model.Tx, d *model.Definition) {
 		if !restored(tx.World, d) {
 			return
 		}
-		if s, ok := tx.Snapshots.Get(d.Name, rollback.Safety); ok {
+		if s, ok := tx.Snapshots.Get(d.Name, rollback.Safety); ok && !Failed(s) {
 			snapshotting.Abandon(tx, s)
 		}
 		rollback.Safety = ""

@@ -144,7 +144,7 @@ func Restored(tx *model.Tx) {
 			continue
 		}
 		if undone(tx.World, t) {
-			Fail(tx, t, "no replica could be made of the backup, and the resource has its old data again; the controller's log says why", false)
+			Fail(tx, t, "no replica could be made of the backup, and the resource has its old data again; 'holdfast status' shows why", false)
 			continue
 		}
 		s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)

@@ -29,7 +29,23 @@ func rollBack(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 				Because("field 'zfs_rollback_strategy' has an unknown value").Fix("Use rollback, clone or dynamic, or leave it out.")
 		}
 	}
+	if d, ok := tx.Definitions.Get(s.Definition); ok && rollback.Reversible(d) && s.Name == d.Rollback.Safety {
+		return cancelRollback(tx, d, r), nil
+	}
 	return RollBack(tx, s, r)
+}
+
+// cancelRollback serves a rollback to the safety snapshot of a rollback that is still waiting.
+func cancelRollback(tx *model.Tx, d *model.Definition, r *object.Request) []v1.ApiCallRc {
+	rollback.Cancel(tx, d)
+	refillWhenCleared(r, d.Name)
+	return []v1.ApiCallRc{{RetCode: v1.Modified, ObjRefs: map[string]string{"RscDfn": d.Name},
+		Message: "The rollback of resource '" + d.Name + "' is cancelled; it gets its previous data back."}}
+}
+
+func refillWhenCleared(r *object.Request, definition string) {
+	r.When = func(w *model.World) bool { return rollback.Cleared(w, definition) }
+	r.Last = func(tx *model.Tx) ([]v1.ApiCallRc, error) { return rollback.Continue(tx, definition) }
 }
 
 // RollBack takes a resource back to one of its snapshots. What is there is kept in a safety snapshot
@@ -48,12 +64,20 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, r *object.Request) ([]v
 	if err != nil {
 		return nil, err
 	}
+	ordered, _ := tx.Snapshots.Get(d.Name, safety)
+	marked := *ordered
+	marked.Safety = &model.Safety{Target: s.Name}
+	tx.PutSnapshot(&marked)
 	r.Then = func(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 		return nil, giveWay(tx, d.Name, s.Name, safety, r.Taken.InUse[model.Key(d.Name)])
 	}
-	r.Undo = func(tx *model.Tx) error { return rollback.Undo(tx, d.Name, safety) }
-	r.When = func(w *model.World) bool { return rollback.Cleared(w, d.Name) }
-	r.Last = func(tx *model.Tx) ([]v1.ApiCallRc, error) { return rollback.Refill(tx, d.Name) }
+	r.Undo = func(tx *model.Tx) error {
+		if unused, ok := tx.Snapshots.Get(d.Name, safety); ok {
+			rollback.DiscardUnused(tx, unused)
+		}
+		return nil
+	}
+	refillWhenCleared(r, d.Name)
 	rc := v1.ApiCallRc{RetCode: v1.Modified, Message: "Resource '" + d.Name + "' goes back to snapshot '" + s.Name + "'.",
 		Details: "What was written since is lost then; snapshot '" + safety + "' keeps it until all replicas are there.", ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name}}
 	return append([]v1.ApiCallRc{rc}, notes...), nil

@@ -76,24 +76,19 @@ func (c *Controller) tendOnce(ctx context.Context, all bool) {
 	}
 }
 
-// rollbacks goes on with those whose callers do not wait any more. One that cannot be carried
-// through leads back to what was there before.
+// rollbacks continues the rollbacks whose callers no longer wait. An error here concerns the
+// database, not the rollback, so the next round retries.
 func (c *Controller) rollbacks(ctx context.Context) {
 	for d := range c.eng.World().Definitions.All {
 		if d.Rollback == nil {
 			continue
 		}
-		refill := func(tx *model.Tx) error { _, err := rollback.Refill(tx, d.Name); return err }
-		if tx, err := c.eng.Preview("tend", refill); err == nil && !tx.Durable() {
+		next := func(tx *model.Tx) error { _, err := rollback.Continue(tx, d.Name); return err }
+		if tx, err := c.eng.Preview("tend", next); err == nil && !tx.Durable() {
 			continue
 		}
-		_, err := c.eng.Do(ctx, "tend", refill)
-		if err == nil || ctx.Err() != nil {
-			continue
-		}
-		c.cfg.Log.Error("take a resource back to a snapshot", "res", d.Name, "snapshot", d.Rollback.Snapshot, "err", err)
-		if _, err := c.eng.Do(ctx, "tend", func(tx *model.Tx) error { return rollback.Undo(tx, d.Name, d.Rollback.Safety) }); err != nil {
-			c.cfg.Log.Error("take a resource back to what it was before a rollback", "res", d.Name, "snapshot", d.Rollback.Safety, "err", err)
+		if _, err := c.eng.Do(ctx, "tend", next); err != nil && ctx.Err() == nil {
+			c.cfg.Log.Error("cannot continue a rollback", "res", d.Name, "snapshot", d.Rollback.Snapshot, "err", err)
 		}
 	}
 }

@@ -31,6 +31,7 @@ func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f := finder{w: w, groups: map[string]*v1.Need{}, lacking: map[string]int{}, healths: make(map[*model.Definition]Health, w.Definitions.Len())}
 	all := allMembers(w)
 	for d := range w.Definitions.All {
+		f.blockedRollback(d)
 		if d.Deleting != nil {
 			continue
 		}
@@ -42,6 +43,7 @@ func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 		f.unsnapped(d)
 	}
 	f.lostSnapshots()
+	f.failedRollbacks()
 	f.guard()
 	f.nodes()
 	f.pools()
