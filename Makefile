@@ -27,10 +27,12 @@ REPLICATED ?= true
 LOG      ?= false
 FUZZTIME ?= 30s
 BENCHTIME ?= 1s
+DURATION ?= 10m
+STORE    ?= etcd
 SIM      ?=
 
 .DEFAULT_GOAL := help
-.PHONY: help upgrade-test site build kubernetes generate images charts k8s-test test check lint bench microbench sim explore fuzz demo demo-down packages dist release components install clean
+.PHONY: help upgrade-test site build kubernetes generate images charts k8s-test test check lint bench microbench sim torture explore fuzz demo demo-down packages dist release components install clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-13s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -72,6 +74,9 @@ microbench: ## the benchmarks of single packages
 sim: ## simulated clusters with faults: make sim RUNS=1000 (SEED=n: the first one; REPLICATED=false: without DRBD; LOG=true)
 	$(GO) test ./test/sim/replay -run TestSeeds -v -count=1 -timeout 0 -args -runs=$(RUNS) -seed=$(SEED) -chance=$(CHANCE) -replicated=$(REPLICATED) -log=$(LOG)
 	$(GO) test ./test/cluster -run TestBackupsEndWhateverHappens -count=1 -timeout 0 -args -backup-runs=$(RUNS)
+
+torture: build ## operations under faults on real file pools, checked against a model (root; DURATION, SEED, STORE=sqlite)
+	$(GO) test ./test/torture -run TestFilePools -v -count=1 -timeout 0 -args -duration=$(DURATION) -seed=$(SEED) -store=$(STORE)
 
 explore: ## property tests with new random cases (the test suite repeats known ones)
 	HOLDFAST_EXPLORE=1 $(GO) test -count=1 $$(grep -rl --include=main_test.go 'fixed.Cases' internal | xargs -n1 dirname | sed 's,^,./,')

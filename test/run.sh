@@ -105,5 +105,10 @@ fi
 # The simulation where the seed decides everything; the race detector leaves it out.
 "$go" test -count=1 -vet=off -timeout 20m ./test/sim/replay
 
+# The binaries under faults, with their data checked. This needs root, and the machine for itself.
+if [ "$(id -u)" = 0 ]; then
+	make --no-print-directory torture GO="$go" DURATION=2m
+fi
+
 # go vet has just run on everything; the race detector needs cgo.
 CGO_ENABLED=1 exec "$go" test -race -vet=off -timeout 25m ./...

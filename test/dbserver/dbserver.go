@@ -78,6 +78,9 @@ func (s *Server) Kill() {
 	s.run = nil
 }
 
+// Signal sends a signal to the server's main process, such as SIGSTOP to stall it.
+func (s *Server) Signal(signal os.Signal) error { return s.run.Process.Signal(signal) }
+
 // Configure replaces one of the server's own files. All files in its folder then belong to
 // the server's user, who alone can read them.
 func (s *Server) Configure(name, text string) {

@@ -80,8 +80,11 @@ func play(ctx context.Context, t *testing.T, lab *vm.Lab, s scenario.Scenario, b
 	if ctx.Err() != nil {
 		t.Fatal("interrupted")
 	}
-	ctx, cancel := context.WithTimeout(ctx, scenarioPatience)
-	defer cancel()
+	if !s.Unbounded {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, scenarioPatience)
+		defer cancel()
+	}
 	if err := lab.Fresh(ctx, s.Machines()); err != nil {
 		t.Fatal(err)
 	}

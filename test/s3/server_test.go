@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"context"
 	"io"
 	"net"
 	"net/http"
@@ -37,14 +38,7 @@ var gateway = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	program := filepath.Join(dir, "versitygw")
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-o", program, "github.com/versity/versitygw/cmd/versitygw")
-	cmd.Dir, cmd.Env = "server", append(os.Environ(), "CGO_ENABLED=0")
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		return "", &exec.Error{Name: string(out), Err: err}
-	}
-	return program, nil
+	return BuildServer(context.Background(), dir)
 })
 
 func TestMain(m *testing.M) {

@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
+	"github.com/holdfast-storage/holdfast/test/s3"
 )
 
 // bucketAt is where the S3 server of a scenario listens on node 1.
@@ -18,12 +17,15 @@ const bucketAt = "http://10.77.0.1:7070"
 // startBucket runs an S3 server with the bucket "backups" on node 1, and makes it the remote "store".
 func (c cluster) startBucket(ctx context.Context, t *testing.T) {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "versitygw")
-	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", program, "github.com/versity/versitygw/cmd/versitygw")
-	build.Dir, build.Env = filepath.Join("..", "s3", "server"), append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the S3 server: %v\n%s", err, out)
-	}
+	c.startS3(ctx, t)
+	c.client(ctx, t, "encryption", "create-passphrase", "--passphrase", "hush")
+	c.createRemote(ctx, t, "store")
+}
+
+func (c cluster) startS3(ctx context.Context, t *testing.T) {
+	t.Helper()
+	program, err := s3.BuildServer(ctx, t.TempDir())
+	do(t, err)
 	f, err := os.Open(program)
 	do(t, err)
 	defer f.Close() // it was only read
@@ -34,8 +36,11 @@ func (c cluster) startBucket(ctx context.Context, t *testing.T) {
 		"/usr/local/bin/versitygw", "--port", strings.TrimPrefix(bucketAt, "http://"), "posix", "/srv/s3")
 	do(t, err)
 	script(ctx, t, n, `for i in $(seq 300); do [[ -n $(ss -Hltn 'sport = :7070') ]] && exit 0; sleep 0.2; done; cat /var/log/lab/versitygw.log >&2; exit 1`)
-	c.client(ctx, t, "encryption", "create-passphrase", "--passphrase", "hush")
-	c.client(ctx, t, "remote", "create", "s3", "store", bucketAt, "backups", "us-east-1", "access", "secret-key", "--use-path-style")
+}
+
+func (c cluster) createRemote(ctx context.Context, t *testing.T, name string) {
+	t.Helper()
+	c.client(ctx, t, "remote", "create", "s3", name, bucketAt, "backups", "us-east-1", "access", "secret-key", "--use-path-style")
 }
 
 // awaitBackups waits until so many backups of the volume are complete.

@@ -24,7 +24,9 @@ type Scenario struct {
 	Modules []string
 	// Binaries says that the product's binaries are needed.
 	Binaries bool
-	Run      func(ctx context.Context, t *testing.T, l *vm.Lab)
+	// Unbounded exempts a scenario from the lab's time limit, because it has timeouts of its own.
+	Unbounded bool
+	Run       func(ctx context.Context, t *testing.T, l *vm.Lab)
 }
 
 // All lists the scenarios in the order they are run in.
@@ -91,6 +93,7 @@ func All() []Scenario {
 		{Name: "doctor/all-outdated", Modules: drbd, Binaries: true, Run: allOutdated},
 		{Name: "doctor/connecting-in-vain", Modules: drbd, Binaries: true, Run: connectingInVain},
 		{Name: "doctor/lapsed-order", Modules: drbd, Binaries: true, Run: lapsedOrder},
+		{Name: "torture/drbd-on-lvm-thin", Nodes: vm.MaxNodes, Modules: drbd, Binaries: true, Unbounded: true, Run: tortureCluster},
 	}, gatewayScenarios(drbd)...)
 }
 

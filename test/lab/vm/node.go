@@ -38,9 +38,7 @@ type Node struct {
 func newNode(l *Lab, index int) *Node {
 	n := &Node{lab: l, index: index}
 	n.http = &http.Client{Transport: &http.Transport{
-		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			return l.ns.dial(ctx, network, address)
-		},
+		DialContext: l.Dial,
 		// A kept connection would outlive a power cut and swallow the next request.
 		MaxIdleConnsPerHost: -1,
 	}}
@@ -52,6 +50,25 @@ func (n *Node) Name() string { return fmt.Sprintf("n%d", n.index) }
 
 // Addr is the machine's address in a data network.
 func (n *Node) Addr(nw Network) string { return nw.Addr(n.index) }
+
+// ManagementAddr is the machine's address on the network that no partition affects; see Lab.Dial.
+func (n *Node) ManagementAddr() string { return netManagement.Addr(n.index) }
+
+// Dial connects from the host to an address of a machine.
+func (l *Lab) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return l.ns.dial(ctx, network, address)
+}
+
+// ThrottleDisk limits data disk 1 or 2 to a number of I/O operations per second; 0 removes the limit.
+func (n *Node) ThrottleDisk(ctx context.Context, disk, iops int) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.proc == nil {
+		return fmt.Errorf("%s: %w", n.Name(), ErrPowerOff)
+	}
+	return n.proc.qmp.call(ctx, "block_set_io_throttle", map[string]any{"device": fmt.Sprint("data", disk),
+		"iops": iops, "iops_rd": 0, "iops_wr": 0, "bps": 0, "bps_rd": 0, "bps_wr": 0}, nil)
+}
 
 // Disk is the stable path of a data disk, 1 or 2.
 func (n *Node) Disk(i int) string {

@@ -1,0 +1,173 @@
+package scenario
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/test/lab/vm"
+	"github.com/holdfast-storage/holdfast/test/torture"
+)
+
+// torturePool is small, so that it is quickly filled, and zeroes new chunks, so that unwritten blocks
+// have a defined content. Writes to the full pool wait for space instead of failing after a minute;
+// the recovery from failed writes has scenarios of its own.
+const torturePool = `
+modprobe dm_thin_pool; echo 0 >/sys/module/dm_thin_pool/parameters/no_space_timeout
+echo 'options dm_thin_pool no_space_timeout=0' >/etc/modprobe.d/thin.conf
+vgcreate -qq vg /dev/disk/by-id/virtio-$(hostname)-data1
+lvcreate -qq --type thin-pool --zero y -L 256M -n pool vg
+udevadm settle; sync`
+
+// databaseDisk gives the controller's database a file system that can be frozen.
+const databaseDisk = `mkfs.ext4 -q /dev/disk/by-id/virtio-n1-data2
+mkdir -p /srv/db /etc/linstor; mount /dev/disk/by-id/virtio-n1-data2 /srv/db
+printf '[db]\npath = "/srv/db/holdfast.db"\n[encrypt]\npassphrase = "hush"\n' >/etc/linstor/linstor.toml`
+
+// fillPool allocates all free space of the thin pool to a volume that Holdfast does not own.
+const fillPool = `lvcreate -qq --thin -V 1G -n filler vg/pool
+read -r _ _ _ _ _ chunks _ < <(dmsetup status vg-pool-tpool)
+dd if=/dev/zero of=/dev/vg/filler bs=64k count=$(( ${chunks#*/} - ${chunks%/*} )) oflag=direct status=none &>/dev/null &
+while kill -0 $! 2>/dev/null && ! dmsetup status vg-pool-tpool | grep -q out_of_data_space; do sleep 0.5; done`
+
+// emptyPool ends fillPool. The filler's last write may be waiting for space, which only an extension
+// of the pool can provide while the volume is open.
+const emptyPool = `pkill -KILL -f '^dd if=/dev/zero of=/dev/vg/filler' || true
+lvextend -qq -L +16M vg/pool
+for i in $(seq 30); do lvremove -qqy vg/filler && exit 0; sleep 1; done; exit 1`
+
+// tortureCluster runs package torture on DRBD with LVM thin pools. HOLDFAST_TORTURE_DURATION and
+// HOLDFAST_TORTURE_SEED override the duration and the seed.
+func tortureCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
+	duration, badDuration := time.ParseDuration(cmp.Or(os.Getenv("HOLDFAST_TORTURE_DURATION"), "10m"))
+	seed, badSeed := strconv.ParseUint(cmp.Or(os.Getenv("HOLDFAST_TORTURE_SEED"), "1"), 10, 64)
+	do(t, errors.Join(badDuration, badSeed))
+	c := cluster{lab: l}
+	everywhere(ctx, t, l, torturePool)
+	script(ctx, t, l.Node(1), databaseDisk)
+	c.startDaemons(ctx, t)
+	for _, n := range l.Nodes() {
+		c.client(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
+	}
+	c.awaitOnline(ctx, t)
+	for _, n := range l.Nodes() {
+		c.client(ctx, t, "storage-pool", "create", "lvmthin", n.Name(), torture.Pool, "vg/pool")
+	}
+	// Emulated machines need longer than real ones to take a snapshot.
+	c.client(ctx, t, "controller", "set-property", "Snapshot/MaxPause", "60")
+	c.startS3(ctx, t)
+	c.createRemote(ctx, t, torture.Remote)
+
+	options := torture.Options{Seed: seed, Duration: duration, Round: 5 * time.Minute, Workers: 3, Logf: t.Logf}
+	counts, err := torture.Run(ctx, c.testbed(ctx, t), options)
+	t.Logf("seed %d:\n%s", seed, counts)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, c.witness(context.WithoutCancel(ctx)))
+	}
+}
+
+func (c cluster) named(name string) *vm.Node {
+	nodes := c.lab.Nodes()
+	return nodes[slices.IndexFunc(nodes, func(n *vm.Node) bool { return n.Name() == name })]
+}
+
+func (c cluster) testbed(ctx context.Context, t *testing.T) torture.Testbed {
+	first := c.lab.Node(1)
+	token, err := first.Get(ctx, "/var/lib/linstor.d/auth.json")
+	do(t, err)
+	api, err := client.New(client.Config{Controllers: []string{first.ManagementAddr()}, Token: client.TokenIn(token),
+		Transport: &http.Transport{DialContext: c.lab.Dial}})
+	do(t, err)
+	var names []string
+	for _, n := range c.lab.Nodes() {
+		names = append(names, n.Name())
+	}
+	return torture.Testbed{API: api, Nodes: names, Replicated: true, Timeout: 5 * time.Minute,
+		Faults: c.tortureFaults(names), Leftovers: c.leftovers,
+		Shell: func(ctx context.Context, node, text string, stdin []byte) ([]byte, error) {
+			out, err := c.named(node).RunInput(ctx, string(stdin), "/bin/bash", "-euo", "pipefail", "-c", text)
+			return []byte(out), err
+		},
+		CLI: func(ctx context.Context, stdin string, args ...string) error {
+			_, err := first.RunInput(ctx, stdin, append([]string{vm.BinaryClient}, args...)...)
+			return err
+		}}
+}
+
+func (c cluster) leftovers(ctx context.Context) ([]string, error) {
+	var out []string
+	for _, n := range c.lab.Nodes() {
+		found, err := n.Shell(ctx, `lvs --noheadings -o lv_name -S pool_lv=pool vg
+drbdsetup status --json | jq -r '.[].name'
+find /var/lib/linstor.d -name '*.res'
+[ ! -d /srv/s3 ] || find /srv/s3/backups -type f`)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range strings.Fields(found) {
+			out = append(out, n.Name()+": "+name)
+		}
+	}
+	return out, nil
+}
+
+type heal = func(context.Context) error
+
+// tortureFaults lists the faults. Node 1 runs the controller and the S3 server, so its power and
+// its network stay on: anything else would be several faults at once.
+func (c cluster) tortureFaults(nodes []string) []torture.Fault {
+	fault := func(name string, effect torture.Effect, on []string, inject func(context.Context, *vm.Node) (heal, error)) torture.Fault {
+		return torture.Fault{Name: name, Effect: effect, Nodes: on, Inject: func(ctx context.Context, node string) (heal, error) {
+			return inject(ctx, c.named(cmp.Or(node, nodes[0])))
+		}}
+	}
+	return []torture.Fault{
+		fault("kill controller", torture.Unnoticed, nil, func(ctx context.Context, n *vm.Node) (heal, error) {
+			return c.lab.StartController, n.KillDaemon(ctx, vm.BinaryController)
+		}),
+		fault("freeze controller", torture.Unnoticed, nil, freezing(vm.BinaryController)),
+		fault("stalled database", torture.Unnoticed, nil, scripted("fsfreeze -f /srv/db", "fsfreeze -u /srv/db")),
+		fault("kill satellite", torture.SatelliteOffline, nodes, func(ctx context.Context, n *vm.Node) (heal, error) {
+			return n.StartSatellite, n.KillDaemon(ctx, vm.BinarySatellite)
+		}),
+		fault("freeze satellite", torture.SatelliteOffline, nodes, freezing(vm.BinarySatellite)),
+		fault("partition", torture.NodeOffline, nodes[1:], func(ctx context.Context, n *vm.Node) (heal, error) {
+			return c.lab.Heal, c.lab.Isolate(ctx, slices.Index(nodes, n.Name())+1)
+		}),
+		fault("power failure", torture.NodeOffline, nodes[1:], func(_ context.Context, n *vm.Node) (heal, error) {
+			n.PowerOff()
+			return func(ctx context.Context) error {
+				if err := n.PowerOn(ctx); err != nil {
+					return err
+				}
+				return n.StartSatellite(ctx)
+			}, nil
+		}),
+		fault("full pool", torture.PoolFull, nodes, scripted(fillPool, emptyPool)),
+		fault("slow disk", torture.Unnoticed, nodes, func(ctx context.Context, n *vm.Node) (heal, error) {
+			return func(ctx context.Context) error { return n.ThrottleDisk(ctx, 1, 0) }, n.ThrottleDisk(ctx, 1, 20)
+		}),
+	}
+}
+
+// scripted returns a fault that one script starts and another one ends.
+func scripted(start, end string) func(context.Context, *vm.Node) (heal, error) {
+	return func(ctx context.Context, n *vm.Node) (heal, error) {
+		_, err := n.Shell(ctx, start)
+		return func(ctx context.Context) error { _, err := n.Shell(ctx, end); return err }, err
+	}
+}
+
+func freezing(daemon string) func(context.Context, *vm.Node) (heal, error) {
+	const signal = "pkill -%s -f '^/usr/local/bin/%s'"
+	return scripted(fmt.Sprintf(signal, "STOP", daemon), fmt.Sprintf(signal, "CONT", daemon))
+}

@@ -1,0 +1,127 @@
+package torture
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
+)
+
+func (r *run) allResources() []*resource {
+	var out []*resource
+	for _, w := range r.workers {
+		out = append(out, w.resources...)
+	}
+	return out
+}
+
+// checkpoint runs without faults or operations: the cluster must become healthy, list exactly the
+// modelled objects, and have the modelled bytes on every replica.
+func (r *run) checkpoint(ctx context.Context) error {
+	r.logf("CHECKPOINT")
+	if err := r.await(ctx, "a settled, healthy cluster", r.settled); err != nil {
+		return err
+	}
+	r.count("check: healthy at a checkpoint", 1)
+	return r.eachWorker(ctx, func(ctx context.Context, w *worker) error {
+		for _, res := range w.resources {
+			if err := r.verify(ctx, res, exactly(res.data)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (r *run) eachWorker(ctx context.Context, f func(context.Context, *worker) error) error {
+	all, ctx := errgroup.WithContext(ctx)
+	for _, w := range r.workers {
+		all.Go(func() error { return f(ctx, w) })
+	}
+	return all.Wait()
+}
+
+func (r *run) settled(ctx context.Context) error {
+	var want, got []string
+	resources := r.allResources()
+	for _, res := range resources {
+		want = append(want, res.name)
+		for _, s := range res.snapshots {
+			want = append(want, res.name+"/"+s.name)
+		}
+	}
+	definitions, err := r.API.ResourceDefinitions.List(ctx)
+	if err != nil {
+		return err
+	}
+	for _, d := range definitions {
+		got = append(got, d.Name)
+	}
+	snapshots, err := r.API.Snapshots.View(ctx)
+	if err != nil {
+		return err
+	}
+	for _, s := range snapshots {
+		got = append(got, s.ResourceName+"/"+s.Name)
+	}
+	slices.Sort(want)
+	if slices.Sort(got); !slices.Equal(got, want) {
+		return fmt.Errorf("the resources and snapshots are %v, want %v", got, want)
+	}
+	status, err := r.API.Status(ctx)
+	if err != nil {
+		return err
+	}
+	healthy := v1.ResourceTally{Total: len(resources), Whole: len(resources)}
+	if len(status.Needs) > 0 || status.Resources != healthy || status.Nodes.Online != len(r.Nodes) {
+		return fmt.Errorf("the status is %+v, want %d healthy resources and no alert", status, len(resources))
+	}
+	return nil
+}
+
+func noSplitBrain(status v1.ClusterStatus) error {
+	for _, alert := range status.Needs {
+		if alert.Kind == v1.NeedSplit {
+			return violated("a split brain is reported: %+v", alert)
+		}
+	}
+	return nil
+}
+
+// finish verifies every remaining snapshot and backup, deletes everything, and looks for leftovers.
+func (r *run) finish(ctx context.Context) error {
+	r.logf("FINAL VERIFICATION")
+	err := r.eachWorker(ctx, func(ctx context.Context, w *worker) error {
+		for len(w.resources) > 0 {
+			if err := w.replace(ctx, w.resources[0]); err != nil {
+				return err
+			}
+		}
+		for len(w.backups) > 0 {
+			if err := w.retireBackup(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if _, err := r.API.Backups.Delete(ctx, Remote, client.Query("all", "true")); err != nil {
+		return fmt.Errorf("delete all backups: %s", explained(err))
+	}
+	return r.await(ctx, "an empty cluster", func(ctx context.Context) error {
+		left, err := r.Leftovers(ctx)
+		if err == nil && len(left) > 0 {
+			err = fmt.Errorf("left over: %q", left)
+		}
+		if err != nil {
+			return err
+		}
+		return r.settled(ctx)
+	})
+}

@@ -1,0 +1,207 @@
+package torture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
+)
+
+const (
+	// shortFault is the maximum duration of a fault that ends at a random moment.
+	shortFault = 4 * time.Second
+	// longFault outlasts the controller's periodic background work.
+	longFault = 15 * time.Second
+	// untargeted is the minimum number of faults between two targeted ones.
+	untargeted = 3
+)
+
+// injector injects one fault at a time. An evacuation takes its turn like a fault, because it
+// concerns the resources of all workers.
+type injector struct {
+	*run
+	random *rand.Rand
+	deck   deck[Fault]
+	// targets receives nodes on which an accepted operation is still in progress.
+	targets chan string
+	// sinceTargeted counts the faults since the last targeted one.
+	sinceTargeted int
+
+	stateMu sync.Mutex
+	// healed is closed when no fault is active.
+	healed chan struct{}
+}
+
+func newInjector(r *run, random *rand.Rand) *injector {
+	in := &injector{run: r, random: random, targets: make(chan string), sinceTargeted: untargeted, healed: make(chan struct{})}
+	close(in.healed)
+	return in
+}
+
+// disturb injects faults until a time, with pauses in which retried operations can succeed.
+func (in *injector) disturb(ctx context.Context, end time.Time) error {
+	all := append(slices.Clone(in.Faults), Fault{Name: "evacuation", Nodes: in.Nodes, Inject: in.evacuate})
+	for {
+		pause := in.Timeout/60 + time.Duration(in.random.Int64N(int64(in.Timeout/30)))
+		// Targeted faults are limited, so that they do not crowd out the others.
+		var target string
+		targets := in.targets
+		if in.sinceTargeted < untargeted {
+			targets = nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(pause):
+		case target = <-targets:
+			in.sinceTargeted = -1
+		}
+		if !time.Now().Before(end) {
+			return nil
+		}
+		in.sinceTargeted++
+		fault, node, duration := in.choose(all, target)
+		err := in.during(ctx, fault, node, func() error { return in.hold(ctx, fault, node, duration) })
+		if err != nil {
+			return fmt.Errorf("fault %q on %q: %w", fault.Name, node, err)
+		}
+	}
+}
+
+// choose selects the next fault. A targeted node is taken offline for long.
+func (in *injector) choose(all []Fault, target string) (Fault, string, time.Duration) {
+	aimed := slices.DeleteFunc(slices.Clone(all), func(f Fault) bool {
+		return f.Effect != SatelliteOffline || !slices.Contains(f.Nodes, target)
+	})
+	if len(aimed) > 0 {
+		return pick(in.random, aimed), target, longFault
+	}
+	fault, node := in.deck.deal(in.random, all), ""
+	if len(fault.Nodes) > 0 {
+		node = pick(in.random, fault.Nodes)
+	}
+	if in.random.IntN(4) == 0 {
+		return fault, node, longFault
+	}
+	return fault, node, time.Duration(in.random.Int64N(int64(shortFault)))
+}
+
+// aim asks for a fault on a node now. It has no effect while another fault is active.
+func (in *injector) aim(node string) {
+	select {
+	case in.targets <- node:
+	default:
+	}
+}
+
+// during runs body while a fault is active, and then waits until all satellites are online again.
+func (in *injector) during(ctx context.Context, f Fault, node string, body func() error) error {
+	healed := make(chan struct{})
+	in.stateMu.Lock()
+	in.healed = healed
+	in.stateMu.Unlock()
+	defer close(healed)
+
+	in.logf("FAULT %s %s", f.Name, node)
+	heal, err := f.Inject(ctx, node)
+	if err != nil {
+		return err
+	}
+	in.count("fault: "+f.Name, 1)
+	if err := body(); err != nil {
+		// The fault stays, so that the testbed can show the state in which the violation occurred.
+		return err
+	}
+	if err := heal(ctx); err != nil {
+		return fmt.Errorf("heal: %w", err)
+	}
+	err = in.await(ctx, "all nodes online after the fault", in.allOnline)
+	in.logf("HEALED %s %s", f.Name, node)
+	return err
+}
+
+// hold keeps a fault active. A long one must show in the status.
+func (in *injector) hold(ctx context.Context, f Fault, node string, duration time.Duration) error {
+	end := time.Now().Add(duration)
+	if f.Effect != Unnoticed && duration == longFault {
+		if err := in.awaitAlert(ctx, f.Effect, node); err != nil {
+			return err
+		}
+	}
+	return sleep(ctx, time.Until(end))
+}
+
+func (r *run) awaitAlert(ctx context.Context, effect Effect, node string) error {
+	kinds := []string{v1.NeedNode}
+	if effect == PoolFull {
+		kinds = []string{v1.NeedSpace, v1.NeedPool}
+	}
+	r.count("check: alert during a fault", 1)
+	return r.await(ctx, "an alert for the fault", func(ctx context.Context) error {
+		status, err := r.API.Status(ctx)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(status.Needs, func(n v1.Need) bool { return n.Node == node && slices.Contains(kinds, n.Kind) }) {
+			return fmt.Errorf("the alerts are %+v", status.Needs)
+		}
+		return nil
+	})
+}
+
+// awaitHealed waits for the end of the fault that is active now, if any. A request with an
+// unknown outcome can be read back only then, because a stalled component may still apply it.
+func (in *injector) awaitHealed(ctx context.Context) error {
+	in.stateMu.Lock()
+	healed := in.healed
+	in.stateMu.Unlock()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-healed:
+		return sleep(ctx, in.interval()*3)
+	}
+}
+
+func (r *run) allOnline(ctx context.Context) error {
+	status, err := r.API.Status(ctx)
+	if err == nil && status.Nodes.Online != len(r.Nodes) {
+		return fmt.Errorf("%d of %d nodes are online", status.Nodes.Online, len(r.Nodes))
+	}
+	return err
+}
+
+// evacuate moves the replicas off a node. Volumes without DRBD cannot move, and must be named
+// in an alert instead.
+func (in *injector) evacuate(ctx context.Context, node string) (func(context.Context) error, error) {
+	err := in.await(ctx, "start the evacuation", func(ctx context.Context) error {
+		_, err := in.API.Nodes.Evacuate(ctx, node, v1.NodeEvacuate{}, client.Wait(false))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	restore := func(ctx context.Context) error {
+		return in.await(ctx, "restore the evacuated node", func(ctx context.Context) error {
+			_, err := in.API.Nodes.Restore(ctx, node, v1.NodeRestore{}, client.Wait(false))
+			return err
+		})
+	}
+	return restore, in.await(ctx, "an empty node, or an alert", func(ctx context.Context) error {
+		left, err := in.API.Resources.View(ctx, client.Filter("nodes", node))
+		if err != nil || len(left) == 0 {
+			return err
+		}
+		status, err := in.API.Status(ctx)
+		if !in.Replicated && slices.ContainsFunc(status.Needs, func(n v1.Need) bool { return n.Node == node }) {
+			return nil
+		}
+		return errors.Join(err, fmt.Errorf("%s is still there, and the alerts are %+v", left[0].Name, status.Needs))
+	})
+}

@@ -1,0 +1,36 @@
+package torture
+
+import (
+	"flag"
+	"log"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+var (
+	duration = flag.Duration("duration", 0, "how long to run operations; 0 skips the test")
+	binaries = flag.String("bin", "../../bin", "the directory of the binaries under test")
+	seed     = flag.Uint64("seed", 1, "the seed of the operations and faults")
+	store    = flag.String("store", "etcd", "the controller's database: etcd, which can be stalled, or sqlite")
+)
+
+func TestFilePools(t *testing.T) {
+	if *duration == 0 {
+		t.Skip("this test needs the machine for itself; run it with 'make torture'")
+	}
+	bed, logs := startHost(t, *binaries, *store)
+	file, err := os.Create(filepath.Join(logs, "torture.log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	events := log.New(file, "", log.Ltime|log.Lmicroseconds)
+	options := Options{Seed: *seed, Duration: *duration, Round: time.Minute, Workers: 6, Logf: events.Printf}
+	counts, err := Run(t.Context(), bed, options)
+	t.Logf("seed %d, %s:\n%s", *seed, *duration, counts)
+	if err != nil {
+		t.Fatal(err)
+	}
+}
