@@ -174,18 +174,24 @@ func (e *Engine) apply(done []worked, changes []store.Change) error {
 		return nil
 	}
 	e.cfg.Log.Error("store a change", "rev", base+1, "err", err)
-	switch {
-	case errors.Is(err, store.ErrDeposed):
+	if errors.Is(err, store.ErrDeposed) {
 		e.depose()
+	}
+	switch {
+	case unknownOutcome(err):
+		e.unresolved.Store(true)
+		if !e.deposed.Load() && e.reload(ctx) {
+			return fault.New(v1.FailSQL, "The change was not made: the database did not respond in time.").
+				Because("%v", err).Fix("Repeat the command.").WithStatus(503)
+		}
+		return fault.New(v1.FailSQL, "It is not known whether the change was stored.").
+			Because("%v", err).Fix("Look at the object and repeat the command if it has not changed.").Wrap(err)
+	case errors.Is(err, store.ErrDeposed):
 		return deposedFault().Wrap(err)
 	case errors.Is(err, store.ErrFull):
 		return fault.New(v1.FailSQL, "The change was not made: there is no space left for the controller's database.").
 			Because("%v", err).
 			Fix("Free space on the file system of the database and repeat the command. Nothing was changed.").Wrap(err)
-	case unknownOutcome(err):
-		e.reload(ctx)
-		return fault.New(v1.FailSQL, "It is not known whether the change was stored.").
-			Because("%v", err).Fix("Look at the object and repeat the command if it has not changed.").Wrap(err)
 	default:
 		if f, ok := fault.As(err); ok {
 			return f // it says itself how to go on

@@ -72,9 +72,10 @@ type Engine struct {
 	ended chan struct{}
 	// lostLease is closed once another controller has taken over.
 	lostLease chan struct{}
-	// outdated tells that the lease was taken again in a new epoch, and that the state was not
-	// loaded since.
-	outdated atomic.Bool
+	// loaded is the epoch in which the state was loaded. In a later epoch it may be stale.
+	loaded atomic.Uint64
+	// unresolved is set while a write with an unknown outcome has not been read back.
+	unresolved atomic.Bool
 	// unwritten is why the lease could not be renewed last; nil if it was.
 	unwritten atomic.Pointer[error]
 }
@@ -107,6 +108,7 @@ func Open(ctx context.Context, cfg Config) (*Engine, error) {
 		return nil, err
 	}
 	e.world.Store(w)
+	e.loaded.Store(lease.Epoch)
 	return e, nil
 }
 
@@ -166,15 +168,45 @@ func heldBack(data []byte) string {
 
 // reload takes over what is stored where that may be another state than the one in
 // memory. Anything may have changed then, and everybody is told so.
-func (e *Engine) reload(ctx context.Context) {
+// If that fails, the engine stays outdated and keepLease asks again. notStored reports that the
+// unresolved write has not been applied and never will be.
+func (e *Engine) reload(ctx context.Context) (notStored bool) {
+	lease := e.Lease()
+	notStored, err := e.fenceUnresolved(ctx, lease)
+	if err != nil {
+		e.cfg.Log.Error("cannot determine the outcome of a write yet", "err", err)
+		return false
+	}
 	w, err := e.load(ctx)
 	if err != nil {
-		// The next change fails at its base revision and leads here again.
 		e.cfg.Log.Error("load the state again", "err", err)
-		return
+		return notStored
 	}
-	e.publish(w, model.Touched{All: true})
+	old := e.world.Swap(w)
+	e.loaded.Store(lease.Epoch)
+	e.unresolved.Store(false)
+	e.notify(old, w, model.Touched{All: true})
+	return notStored
 }
+
+// fenceUnresolved ensures that a write with an unknown outcome cannot be applied after it was read
+// back: an empty batch takes its revision, unless the write has taken it already.
+func (e *Engine) fenceUnresolved(ctx context.Context, lease store.Lease) (notStored bool, err error) {
+	if !e.unresolved.Load() || e.loaded.Load() != lease.Epoch {
+		return false, nil // a new epoch fences older writes
+	}
+	rev, err := e.cfg.Store.Apply(ctx, lease, e.World().Rev, nil)
+	if errors.Is(err, store.ErrStale) {
+		return false, nil
+	}
+	if err == nil && e.cfg.Stored != nil {
+		e.cfg.Stored(rev, nil)
+	}
+	return err == nil, err
+}
+
+// outdated reports whether the database may differ from the state in memory.
+func (e *Engine) outdated() bool { return e.unresolved.Load() || e.loaded.Load() != e.Epoch() }
 
 // Bad lists what could not be read when the state was loaded.
 func (e *Engine) Bad() []store.Bad { return *e.bad.Load() }
@@ -201,12 +233,20 @@ func (e *Engine) Lost() <-chan struct{} { return e.lostLease }
 // satellites must be told nothing otherwise. A lease that could not be renewed in time may
 // be another's.
 func (e *Engine) Leading() error {
+	if !e.deposed.Load() && e.World().Guard().HeldBack != "" {
+		return errLost
+	}
+	return e.Current()
+}
+
+// Current returns nil while no other controller can have changed the database: the lease is valid, and
+// the state was loaded under it. Otherwise the state must not be served.
+func (e *Engine) Current() error {
+	lease := e.lease.Load()
 	switch {
 	case e.deposed.Load():
 		return store.ErrDeposed
-	case e.World().Guard().HeldBack != "":
-		return errLost
-	case !e.cfg.Now().Before(e.lease.Load().Until):
+	case !e.cfg.Now().Before(lease.Until), e.loaded.Load() != lease.Epoch:
 		return ErrRanOut
 	}
 	return nil
@@ -221,7 +261,7 @@ var (
 
 // Ailing is nil while changes can be stored; else it says why they cannot.
 func (e *Engine) Ailing() error {
-	if err := e.Leading(); err != nil && !errors.Is(err, errLost) {
+	if err := e.Current(); err != nil {
 		return err
 	}
 	if err := e.unwritten.Load(); err != nil {
@@ -261,7 +301,7 @@ func (e *Engine) Agree(ctx context.Context, actor string) error {
 func (e *Engine) Listen(l Listener) { e.listeners = append(e.listeners, l) }
 
 // Do runs a change and answers once it is stored. An error means that nothing has
-// changed.
+// changed, unless MayBeStored reports otherwise.
 func (e *Engine) Do(ctx context.Context, actor string, fn func(*model.Tx) error) (Outcome, error) {
 	r := &request{ctx: ctx, actor: actor, fn: fn, done: make(chan result, 1)}
 	select {
@@ -283,9 +323,13 @@ func (e *Engine) Do(ctx context.Context, actor string, fn func(*model.Tx) error)
 		}
 	case <-ctx.Done():
 		// The change may still be made; the caller has gone.
-		return Outcome{}, ctx.Err()
+		return Outcome{}, store.Outcome(ctx.Err(), true)
 	}
 }
+
+// MayBeStored reports whether a change may have been stored although Do has returned err. The caller
+// must then not undo the steps that led up to it.
+func MayBeStored(err error) bool { return errors.Is(err, store.ErrUnknownOutcome) }
 
 // Preview runs a change on a copy and throws the copy away. The Tx can be read.
 func (e *Engine) Preview(actor string, fn func(*model.Tx) error) (*model.Tx, error) {
@@ -318,7 +362,10 @@ func (e *Engine) Await(ctx context.Context, cond func(*model.World) bool) error 
 }
 
 func (e *Engine) publish(w *model.World, touched model.Touched) {
-	old := e.world.Swap(w)
+	e.notify(e.world.Swap(w), w, touched)
+}
+
+func (e *Engine) notify(old, w *model.World, touched model.Touched) {
 	next := make(chan struct{})
 	close(*e.news.Swap(&next))
 	for _, l := range e.listeners {

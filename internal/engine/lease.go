@@ -24,7 +24,7 @@ func (e *Engine) keepLease(ctx context.Context, lapsed chan<- struct{}) {
 		if now.Before(e.lease.Load().Until) {
 			e.lead(ctx, now)
 		}
-		if now.Before(e.lease.Load().Until) && !e.outdated.Load() {
+		if now.Before(e.lease.Load().Until) && !e.outdated() {
 			continue
 		}
 		select {
@@ -39,8 +39,10 @@ func (e *Engine) retake(ctx context.Context) {
 	if now := e.cfg.Now(); !now.Before(e.lease.Load().Until) {
 		e.lead(ctx, now)
 	}
-	if e.outdated.Swap(false) {
+	if e.loaded.Load() != e.Epoch() {
 		e.cfg.Log.Warn("the lease had run out and was taken again", "epoch", e.Epoch())
+	}
+	if e.outdated() && !e.deposed.Load() {
 		e.reload(ctx)
 	}
 }
@@ -57,9 +59,7 @@ func (e *Engine) lead(ctx context.Context, now time.Time) {
 	e.unwritten.Store(nil)
 	switch {
 	case err == nil:
-		if old := e.lease.Swap(&lease); old.Epoch != lease.Epoch {
-			e.outdated.Store(true)
-		}
+		e.lease.Store(&lease)
 	case errors.Is(err, store.ErrHeld), errors.Is(err, store.ErrDeposed):
 		e.depose()
 		e.cfg.Log.Error("another controller has taken over this database; this one changes nothing any more")

@@ -22,6 +22,15 @@ func CheckChange(c Change) error {
 	return nil
 }
 
+// Outcome returns the final error of a retried write. If any attempt was unconfirmed, it adds
+// ErrUnknownOutcome: a later refusal or cancellation says nothing about the earlier attempt.
+func Outcome(err error, unconfirmed bool) error {
+	if err == nil || !unconfirmed {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
+}
+
 // Next is the lease after a holder asks for it at a time: renewed if the holder
 // has it, a new epoch if nobody alive has it, otherwise ErrHeld.
 func (l Lease) Next(holder string, now time.Time, ttl time.Duration) (Lease, error) {

@@ -3,7 +3,9 @@
 //
 // Invariant: Apply is atomic and durable. When it returns nil, all changes are
 // on stable storage; when it returns an error, none is, or (ErrUnknownOutcome)
-// the caller must load again. storetest is the definition of correct.
+// the write may have been applied or may still be. After an unknown outcome the
+// caller reads back; it never undoes or deletes anything. storetest is the
+// definition of correct.
 package store
 
 import (

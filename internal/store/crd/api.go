@@ -88,6 +88,9 @@ func connect(from store.Source) (*api, error) {
 	return a, nil
 }
 
+// errNoResponse marks a request that may have been applied although its response is missing or truncated.
+var errNoResponse = errors.New("no complete response from the API server")
+
 // refusal is an answer that says no.
 type refusal struct {
 	status  int
@@ -126,12 +129,12 @@ func (a *api) call(ctx context.Context, method, path, accept string, in, out any
 	}
 	r, err := a.http.Do(req)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errNoResponse, err)
 	}
 	defer r.Body.Close()
 	text, err := io.ReadAll(r.Body)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errNoResponse, err)
 	}
 	if r.StatusCode >= http.StatusBadRequest {
 		var said struct {
@@ -143,7 +146,10 @@ func (a *api) call(ctx context.Context, method, path, accept string, in, out any
 	if out == nil {
 		return nil
 	}
-	return json.Unmarshal(text, out)
+	if err := json.Unmarshal(text, out); err != nil {
+		return fmt.Errorf("%w: %w", errNoResponse, err)
+	}
+	return nil
 }
 
 const asJSON = "application/json"

@@ -3,6 +3,7 @@ package crd
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/store"
 )
@@ -58,10 +59,17 @@ func (d *DB) Load(ctx context.Context) (snap store.Snapshot, err error) {
 			return err
 		}
 		snap, err = d.content(ctx, h)
-		if is(err, notFound) {
-			return errAgain // what it was made of was merged meanwhile
+		if !is(err, notFound) {
+			return err
 		}
-		return err
+		now, readErr := d.readHead(ctx)
+		if readErr != nil {
+			return readErr
+		}
+		if !slices.Equal(now.chunks(), h.chunks()) {
+			return errAgain // the chunk may have been merged and collected meanwhile
+		}
+		return d.damaged("a chunk is missing: " + err.Error())
 	})
 	return snap, d.fault(err)
 }

@@ -68,26 +68,17 @@ func (d *DB) persist(ctx context.Context, f func(context.Context) error) error {
 	defer cancel()
 	sent := false
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		err := once(ctx, f)
-		if err == nil || !passing(err) && !errors.Is(err, errAgain) || errors.Is(ctx.Err(), context.Canceled) {
-			return err
-		}
+		err := f(ctx)
 		sent = sent || passing(err)
+		if err == nil || !passing(err) && !errors.Is(err, errAgain) {
+			return store.Outcome(err, sent)
+		}
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			if sent {
-				return fmt.Errorf("%w: %w", store.ErrUnknownOutcome, err)
-			}
-			return err
+			return store.Outcome(err, sent)
 		}
 	}
-}
-
-func once(ctx context.Context, f func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	return f(ctx)
 }
 
 // passing tells whether it may help to try again: nobody has answered, or not the API server's
@@ -96,8 +87,7 @@ func passing(err error) bool {
 	if r, ok := errors.AsType[*refusal](err); ok {
 		return r.status >= http.StatusInternalServerError || r.status == http.StatusTooManyRequests
 	}
-	var network interface{ Timeout() bool }
-	return errors.As(err, &network) || errors.Is(err, context.DeadlineExceeded)
+	return errors.Is(err, errNoResponse)
 }
 
 func denied(err error) bool { return is(err, http.StatusForbidden) || is(err, http.StatusUnauthorized) }
@@ -113,6 +103,13 @@ func (d *DB) openFault(err error) error {
 		return f.Fix("%s", rights)
 	}
 	return f.Fix("See whether the API server at %s can be reached from here.", d.api.base)
+}
+
+// damaged reports objects that are missing from the database.
+func (d *DB) damaged(cause string) error {
+	return fault.New(v1.FailSQL, "The controller's database in Kubernetes is damaged.").Because("%s", cause).
+		Fix("Restore the objects of kind %s in namespace %s from a backup of Kubernetes. Or delete all of them "+
+			"and run 'holdfast-controller db import' with a database backup.", kind, d.api.namespace)
 }
 
 // fault turns an error of a call into the port's errors and into what a user can act on.

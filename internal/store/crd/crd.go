@@ -6,8 +6,8 @@
 //     pieces are merged into one from time to time.
 //
 // Invariant: only the head says what is valid. It is written with the version that was read, so
-// that of two writers one is refused; a chunk that it does not name means nothing. This package
-// must not know what the records mean.
+// that of two writers one is refused; a chunk that it does not name means nothing. Only the garbage
+// collector (collect.go) deletes objects. This package must not know what the records mean.
 package crd
 
 import (
@@ -15,8 +15,10 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/holdfast-storage/holdfast/internal/store"
 )
@@ -36,6 +38,13 @@ type DB struct {
 	mu   sync.Mutex
 	head *head
 
+	// lease is the lease that Lead returned last; nil if this process has never led.
+	lease atomic.Pointer[store.Lease]
+	// maintenance keeps merges and the garbage collector apart, and guards orphans.
+	maintenance sync.Mutex
+	orphans     map[string]orphan
+	collecting  sync.WaitGroup
+
 	merging  sync.WaitGroup
 	end      context.CancelFunc
 	life     context.Context //nolint:containedctx // merging goes on between calls
@@ -51,11 +60,16 @@ func Open(ctx context.Context, from store.Source, log *slog.Logger) (*DB, error)
 	if err != nil {
 		return nil, err
 	}
-	d := &DB{api: a, name: strings.ToLower(strings.Trim(from.Prefix, "/")) + "holdfast", log: log}
-	d.life, d.end = context.WithCancel(context.Background())
+	return openAt(ctx, a, from.Prefix, log)
+}
+
+func openAt(ctx context.Context, a *api, prefix string, log *slog.Logger) (*DB, error) {
+	d := &DB{api: a, name: strings.ToLower(strings.Trim(prefix, "/")) + "holdfast", log: log}
 	if err := d.persist(ctx, d.prepare); err != nil {
 		return nil, d.openFault(err)
 	}
+	d.life, d.end = context.WithCancel(context.Background())
+	d.collecting.Go(func() { d.runCollector(d.life) })
 	return d, nil
 }
 
@@ -64,6 +78,14 @@ func (d *DB) prepare(ctx context.Context) error {
 	_, err := d.readHead(ctx)
 	if !is(err, notFound) {
 		return err
+	}
+	// An empty head would turn the chunks of a database that has lost its head into garbage.
+	names, err := d.api.names(ctx)
+	if err != nil && !is(err, notFound) {
+		return err
+	}
+	if !slices.Contains(names, d.name) && slices.ContainsFunc(names, d.isChunk) {
+		return d.damaged("the object " + d.name + " is missing, but its chunks exist")
 	}
 	_, err = d.api.write(ctx, http.MethodPost, d.name, object{Head: (&head{Format: format}).text()})
 	if is(err, notFound) {
@@ -82,6 +104,7 @@ func (d *DB) prepare(ctx context.Context) error {
 func (d *DB) Close() error {
 	d.end()
 	d.merging.Wait()
+	d.collecting.Wait()
 	d.api.http.CloseIdleConnections()
 	return nil
 }

@@ -74,6 +74,15 @@ func (h *head) clone() *head {
 	return &next
 }
 
+// chunks lists the objects that the head references.
+func (h *head) chunks() []string {
+	var names []string
+	for _, p := range h.Pieces {
+		names = append(names, p.Chunks...)
+	}
+	return names
+}
+
 func (h *head) text() string {
 	text, _ := json.Marshal(h) // it has nothing that cannot be written
 	return string(text)

@@ -9,21 +9,16 @@ import (
 
 // Lead implements store.Store.
 func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
-	var before, next store.Lease
+	var next store.Lease
 	err := d.change(ctx, func(_ context.Context, h *head) (err error) {
-		before = store.Lease(h.Lease)
-		next, err = before.Next(holder, now, ttl)
+		next, err = store.Lease(h.Lease).Next(holder, now, ttl)
 		h.Lease = stored(next)
 		return err
 	})
 	if err != nil {
 		return store.Lease{}, err
 	}
-	if before.Epoch != next.Epoch {
-		if err := d.tidy(ctx); err != nil {
-			d.log.WarnContext(ctx, "objects that nobody needs may be left in Kubernetes", "err", err)
-		}
-	}
+	d.lease.Store(&next)
 	return next, nil
 }
 

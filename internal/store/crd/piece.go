@@ -137,6 +137,8 @@ func mature(pieces []piece) (at int, ok bool) {
 
 // merge makes one piece of several; more tells that others may be left.
 func (d *DB) merge(ctx context.Context, l store.Lease) (more bool, err error) {
+	d.maintenance.Lock()
+	defer d.maintenance.Unlock()
 	h, err := d.readHead(ctx)
 	if err != nil {
 		return false, err
@@ -169,43 +171,6 @@ func (d *DB) merge(ctx context.Context, l store.Lease) (more bool, err error) {
 			return nil
 		})
 	}
-	if err != nil {
-		return false, errors.Join(err, d.drop(ctx, merged))
-	}
-	return true, d.drop(ctx, old...)
-}
-
-// drop removes chunks that the head does not name.
-func (d *DB) drop(ctx context.Context, pieces ...piece) error {
-	var errs []error
-	for _, p := range pieces {
-		for _, name := range p.Chunks {
-			errs = append(errs, d.api.remove(ctx, name))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// tidy removes what earlier leaders have written and never made valid.
-func (d *DB) tidy(ctx context.Context) error {
-	names, err := d.api.names(ctx)
-	if err != nil {
-		return err
-	}
-	h, err := d.readHead(ctx)
-	if err != nil {
-		return err
-	}
-	named := map[string]bool{}
-	for _, p := range h.Pieces {
-		for _, c := range p.Chunks {
-			named[c] = true
-		}
-	}
-	for _, n := range names {
-		if strings.HasPrefix(n, d.name+"-") && !named[n] {
-			err = errors.Join(err, d.api.remove(ctx, n))
-		}
-	}
-	return err
+	// The head may name either set of chunks after an error, so deleting is left to the collector.
+	return err == nil, err
 }

@@ -67,8 +67,14 @@ func fewObjects(t *testing.T, from store.Source) {
 	}
 	_ = d.Close()
 	d = mustOpen(t, from)
-	if _, err := d.Lead(t.Context(), "a", time.Now().Add(2*time.Hour), time.Hour); err != nil {
-		t.Fatal(err)
+	for _, later := range []time.Duration{0, gracePeriod} {
+		now := time.Now().Add(2*time.Hour + later)
+		if _, err := d.Lead(t.Context(), "a", now, time.Hour); err != nil {
+			t.Fatal(err)
+		}
+		if err := d.collect(t.Context(), now); err != nil {
+			t.Fatal(err)
+		}
 	}
 	names, err := d.api.names(t.Context())
 	own := 0

@@ -24,10 +24,12 @@ func (d *DB) Apply(ctx context.Context, lease store.Lease, base uint64, changes 
 	if lease.Holder == "" {
 		return 0, lease.Fence(lease) // without a name it would look like the owner of a free lease
 	}
-	b := batch{lease: lease, base: base, mark: rand.Text(), groups: d.plan(base+1, changes)}
+	groups, parts := d.plan(base+1, changes)
+	b := batch{lease: lease, base: base, mark: rand.Text(), groups: groups}
 	if err := d.persist(ctx, len(b.groups), func(ctx context.Context) error { return d.write(ctx, b) }); err != nil {
 		return 0, d.fault(err)
 	}
+	d.setParts(parts)
 	d.compact(ctx)
 	return base + 1, nil
 }

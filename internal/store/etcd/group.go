@@ -37,8 +37,9 @@ func recordKey(kind, key string) string {
 	return dirObject + url.PathEscape(kind) + "/" + url.PathEscape(key)
 }
 
-// plan turns changes into writes of keys; the last change of a record decides.
-func (d *DB) plan(rev uint64, changes []store.Change) []group {
+// plan turns changes into writes of keys; the last change of a record decides. It also returns the new
+// parts of the changed records, which are valid only once the batch is confirmed.
+func (d *DB) plan(rev uint64, changes []store.Change) ([]group, map[string][]string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	last := make(map[string]int, len(changes))
@@ -46,6 +47,7 @@ func (d *DB) plan(rev uint64, changes []store.Change) []group {
 		last[recordKey(c.Kind, c.Key)] = i
 	}
 	var out []group
+	parts := map[string][]string{}
 	size := 0
 	add := func(o op) {
 		n := len(o.Key) + len(o.Value) + 16
@@ -63,21 +65,34 @@ func (d *DB) plan(rev uint64, changes []store.Change) []group {
 		for _, part := range d.parts[key] {
 			add(op{Key: part})
 		}
-		delete(d.parts, key)
+		parts[key] = nil
 		if c.Data == nil {
 			add(op{Key: key})
 			continue
 		}
 		for rest := c.Data; len(rest) > 0 && len(c.Data) > maxValue; {
 			n := min(len(rest), maxValue)
-			part := fmt.Sprintf("%s%d/%s/%04d", dirPart, rev, strings.TrimPrefix(key, dirObject), len(d.parts[key]))
+			part := fmt.Sprintf("%s%d/%s/%04d", dirPart, rev, strings.TrimPrefix(key, dirObject), len(parts[key]))
 			add(op{Key: part, Value: rest[:n]})
-			d.parts[key] = append(d.parts[key], part)
+			parts[key] = append(parts[key], part)
 			rest = rest[n:]
 		}
-		add(op{Key: key, Value: header(rev, len(d.parts[key]), c.Data)})
+		add(op{Key: key, Value: header(rev, len(parts[key]), c.Data)})
 	}
-	return out
+	return out, parts
+}
+
+// setParts records the parts of a confirmed batch.
+func (d *DB) setParts(parts map[string][]string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for key, names := range parts {
+		if len(names) == 0 {
+			delete(d.parts, key)
+		} else {
+			d.parts[key] = names
+		}
+	}
 }
 
 // header is the value of a record: its revision and data, or the number of its parts.

@@ -39,7 +39,7 @@ func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Du
 		return store.Lease{}, err
 	}
 	if before.Epoch != next.Epoch {
-		d.tidy(ctx)
+		d.tidy(ctx, next)
 	}
 	d.compact(ctx)
 	return next, nil
@@ -137,10 +137,14 @@ func (d *DB) Announce(ctx context.Context, lease store.Lease, notice []byte) err
 // Advance implements store.Shared.
 func (d *DB) Advance(ctx context.Context, lease store.Lease, rev, epoch uint64) (store.Lease, uint64, error) {
 	var next store.Lease
+	var nextRev uint64
 	err := d.persist(ctx, 1, func(ctx context.Context) error {
 		have, at, err := d.readLease(ctx)
 		if err != nil {
 			return err
+		}
+		if next.Holder != "" && have.Fence(next) == nil {
+			return nil // an earlier attempt was applied
 		}
 		if err := have.Fence(lease); err != nil {
 			return err
@@ -153,18 +157,18 @@ func (d *DB) Advance(ctx context.Context, lease store.Lease, rev, epoch uint64) 
 		if err != nil {
 			return fmt.Errorf("read the database's revision: %w", err)
 		}
-		next, rev = have, max(now, rev)+1
+		next, nextRev = have, max(now, rev)+1
 		next.Epoch = max(have.Epoch, epoch) + 1
 		text, err := json.Marshal(leaseValue(next))
 		if err != nil {
 			return fmt.Errorf("encode the lease: %w", err)
 		}
 		t, err := d.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(d.prefix+keyLease), "=", at), d.is(keyRev, string(r.Kvs[0].Value))).
-			Then(d.put(keyLease, string(text)), d.put(keyOwner, owner(next)), d.put(keyRev, strconv.FormatUint(rev, 10))).Commit()
+			Then(d.put(keyLease, string(text)), d.put(keyOwner, owner(next)), d.put(keyRev, strconv.FormatUint(nextRev, 10))).Commit()
 		if err == nil && !t.Succeeded {
 			return errAgain
 		}
 		return err
 	})
-	return next, rev, d.fault(err)
+	return next, nextRev, d.fault(err)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -35,23 +36,30 @@ func (d *DB) persist(ctx context.Context, requests int, f func(context.Context) 
 			if err = once(ctx, attempt+more, f); err == nil {
 				return nil
 			}
-			sent = sent || passing(err)
+			sent = sent || unconfirmed(err)
 		}
 		if errors.Is(err, errAgain) {
 			continue
 		}
-		if !passing(err) || errors.Is(ctx.Err(), context.Canceled) {
-			return err
+		if !passing(err) {
+			return store.Outcome(err, sent)
 		}
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			if sent {
-				return fmt.Errorf("%w: %w", store.ErrUnknownOutcome, err)
-			}
-			return err
+			return store.Outcome(err, sent)
 		}
 	}
+}
+
+// unconfirmed reports whether a request may have been applied despite its error. That includes
+// ErrNoSpace, because etcd applies the write that exceeds its quota.
+func unconfirmed(err error) bool {
+	if passing(err) || errors.Is(err, context.Canceled) || errors.Is(err, rpctypes.ErrNoSpace) {
+		return true
+	}
+	s, fromGRPC := status.FromError(err)
+	return fromGRPC && slices.Contains([]codes.Code{codes.Canceled, codes.Internal, codes.Unknown}, s.Code())
 }
 
 // reach makes sure of a connection, so that an error after it can be told from one that has

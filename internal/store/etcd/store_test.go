@@ -65,7 +65,8 @@ func TestUnfinishedBatch(t *testing.T) {
 	for i := range 2 * maxOps {
 		changes = append(changes, store.Change{Kind: "k", Key: strconv.Itoa(i), Data: []byte(`"new"`)})
 	}
-	b := batch{lease: l, base: 1, mark: "m", groups: d.plan(2, changes)}
+	groups, _ := d.plan(2, changes)
+	b := batch{lease: l, base: 1, mark: "m", groups: groups}
 	if err := d.stage(t.Context(), b); err != nil {
 		t.Fatal(err)
 	}

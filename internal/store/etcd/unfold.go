@@ -5,6 +5,8 @@ import (
 	"errors"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-storage/holdfast/internal/store"
 )
 
 // unfold writes the records of a pending batch. Any controller may do it, also several at
@@ -47,13 +49,18 @@ func (d *DB) unfoldLater(ctx context.Context, p pending) {
 
 // tidy removes what former controllers have staged and did not finish. They cannot write any
 // more; what they made valid is unfolded.
-func (d *DB) tidy(ctx context.Context) {
+//
+// The request may be applied arbitrarily late, so it holds only while nothing has been staged since.
+func (d *DB) tidy(ctx context.Context, lease store.Lease) {
 	r, err := d.client.Get(ctx, d.prefix+keyPending)
 	if err == nil && len(r.Kvs) > 0 {
 		err = d.unfold(ctx, string(r.Kvs[0].Value))
 	}
 	if err == nil {
-		_, err = d.client.Txn(ctx).If(d.missing(keyPending)).Then(clientv3.OpDelete(d.prefix+dirStaged, clientv3.WithPrefix())).Commit()
+		staged := d.prefix + dirStaged
+		unchanged := clientv3.Compare(clientv3.ModRevision(staged), "<", r.Header.Revision+1).WithPrefix()
+		_, err = d.client.Txn(ctx).If(d.is(keyOwner, owner(lease)), d.missing(keyPending), unchanged).
+			Then(clientv3.OpDelete(staged, clientv3.WithPrefix())).Commit()
 	}
 	if err != nil {
 		d.log.WarnContext(ctx, "what a former controller has left in etcd stays", "err", err)

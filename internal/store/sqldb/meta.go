@@ -2,6 +2,7 @@ package sqldb
 
 import (
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"encoding/json"
 	"fmt"
@@ -120,17 +121,22 @@ func (d *DB) Announce(ctx context.Context, lease store.Lease, notice []byte) err
 func (d *DB) Advance(ctx context.Context, lease store.Lease, rev, epoch uint64) (store.Lease, uint64, error) {
 	var st state
 	var l leaseRow
+	mark := rand.Text()
 	err := d.transact(ctx, func(ctx context.Context, tx *sql.Tx) error {
+		st, l = state{}, leaseRow{}
 		if err := d.readMeta(ctx, tx, metaState, forWriting, &st); err != nil {
 			return err
 		}
 		if err := d.readMeta(ctx, tx, metaLease, forWriting, &l); err != nil {
 			return err
 		}
+		if st.Mark == mark && l.Holder == lease.Holder {
+			return nil // an earlier attempt was applied
+		}
 		if err := store.Lease(l).Fence(lease); err != nil {
 			return err
 		}
-		st.Rev, l.Epoch = max(st.Rev, rev)+1, max(l.Epoch, epoch)+1
+		st, l.Epoch = state{Rev: max(st.Rev, rev) + 1, Mark: mark}, max(l.Epoch, epoch)+1
 		if err := d.writeMeta(ctx, tx, metaState, st); err != nil {
 			return err
 		}

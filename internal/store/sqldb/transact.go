@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"time"
@@ -29,19 +28,17 @@ func (d *DB) transact(ctx context.Context, f func(context.Context, *sql.Tx) erro
 		if err == nil {
 			return nil
 		}
-		if _, ok := errors.AsType[commitError](err); ok && d.judge(err) == unclear {
+		// Even an error from the server, such as a shutdown, can follow a durable commit.
+		if _, ok := errors.AsType[commitError](err); ok {
 			doubt = true
 		}
 		if !d.passing(err) {
-			return err
+			return store.Outcome(err, doubt)
 		}
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			if doubt {
-				return fmt.Errorf("%w: %w", store.ErrUnknownOutcome, err)
-			}
-			return err
+			return store.Outcome(err, doubt)
 		}
 	}
 }

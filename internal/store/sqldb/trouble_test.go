@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/certs"
 	"github.com/holdfast-storage/holdfast/internal/fault"
 	"github.com/holdfast-storage/holdfast/internal/store"
+	"github.com/holdfast-storage/holdfast/internal/store/storetest"
 	"github.com/holdfast-storage/holdfast/test/dbserver"
 )
 
@@ -38,6 +39,7 @@ func trouble(t *testing.T, s *dbserver.Server, from store.Source) {
 			return bytes.HasSuffix(bytes.TrimRight(bytes.ToLower(request), "\x00"), []byte("commit"))
 		},
 	}.Run(t)
+	t.Run("a fault at every request", func(t *testing.T) { sweep(t, s, from) })
 	for name, tc := range map[string]struct {
 		change func(*store.Source)
 		fix    string
@@ -56,6 +58,23 @@ func trouble(t *testing.T, s *dbserver.Server, from store.Source) {
 			}
 		})
 	}
+}
+
+func sweep(t *testing.T, s *dbserver.Server, from store.Source) {
+	direct := empty(t, from)
+	storetest.Sweep{
+		Open: func(t *testing.T, f *storetest.Faults) (store.Shared, store.Shared) {
+			by := from
+			by.URL = strings.Replace(from.URL, s.Addr, dbserver.Faulty(t, s.Addr, f), 1)
+			reset := "DELETE FROM holdfast_object"
+			if _, err := direct.sql.ExecContext(t.Context(), reset); err != nil {
+				t.Fatal(err)
+			}
+			return mustOpen(t, by), direct
+		},
+		Batches: [][]store.Change{{{Kind: "k", Key: "a", Data: []byte("1")}, {Kind: "k", Key: "b"}}},
+		Locks:   true,
+	}.Run(t)
 }
 
 // certificates makes an authority and certificates of it for a server at 127.0.0.1 and for

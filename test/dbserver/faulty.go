@@ -1,0 +1,66 @@
+package dbserver
+
+import (
+	"io"
+	"net"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/internal/store/storetest"
+)
+
+// Faulty returns the address of a proxy that treats every write of a client as a request for f.
+func Faulty(t testing.TB, server string, f *storetest.Faults) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	go func() {
+		for {
+			client, err := l.Accept()
+			if err != nil {
+				return
+			}
+			go proxy(client, server, f)
+		}
+	}()
+	return l.Addr().String()
+}
+
+func proxy(client net.Conn, addr string, f *storetest.Faults) {
+	defer client.Close()
+	server, err := net.Dial("tcp", addr)
+	if err != nil {
+		return
+	}
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_, _ = io.Copy(client, server)
+		_, _ = io.Copy(io.Discard, server)
+		_ = client.Close()
+	}()
+	buf := make([]byte, 1<<16)
+	for {
+		n, err := client.Read(buf)
+		if err != nil {
+			_ = server.Close()
+			return
+		}
+		// The server ends the session after the last request, so finish returns when that has taken effect.
+		finish := func(apply bool) {
+			_ = client.Close()
+			if apply {
+				_, _ = server.Write(buf[:n])
+			}
+			_ = server.(*net.TCPConn).CloseWrite()
+			<-ended
+			_ = server.Close()
+		}
+		if !f.Pass(finish) {
+			return
+		}
+		_, _ = server.Write(buf[:n])
+	}
+}
