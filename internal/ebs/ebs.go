@@ -128,14 +128,13 @@ func (m Machine) Create(ctx context.Context, w Wish) error {
 		}
 		tags[tagName], tags[tagUUID], tags[tagHost] = w.Pool+"/"+w.Name, w.UUID, m.Host
 		params := url.Values{"AvailabilityZone": {m.Zone}, "Size": {strconv.FormatInt(w.GiB, 10)}, "VolumeType": {w.Type},
-			// A call that is repeated at once makes no second volume.
-			"ClientToken": {w.UUID + time.Now().UTC().Format("-021504")}, "TagSpecification.1.ResourceType": {"volume"}}
+			"TagSpecification.1.ResourceType": {"volume"}}
 		for i, key := range slices.Sorted(maps.Keys(tags)) {
 			n := "TagSpecification.1.Tag." + strconv.Itoa(i+1)
 			params.Set(n+".Key", key)
 			params.Set(n+".Value", tags[key])
 		}
-		if err := m.call(ctx, "CreateVolume", params, nil); err != nil {
+		if err := m.createOnce(ctx, w.UUID, params); err != nil {
 			return err
 		}
 	}
@@ -143,6 +142,26 @@ func (m Machine) Create(ctx context.Context, w Wish) error {
 		return nil
 	}
 	return m.Attach(ctx, w.Pool, w.Name, w.UUID)
+}
+
+// maxTokens bounds how often a volume with one identity can be created again after it was deleted.
+const maxTokens = 32
+
+// createOnce creates a volume with an idempotency token that does not depend on the time, so that a retry
+// after a lost response never creates a second volume. A token is spent only when its volume was deleted.
+func (m Machine) createOnce(ctx context.Context, uuid string, params url.Values) error {
+	for n := range maxTokens {
+		params.Set("ClientToken", uuid+"-"+strconv.Itoa(n))
+		var v cloudVolume
+		err := m.call(ctx, "CreateVolume", params, &v)
+		if r, ok := errors.AsType[*Refusal](err); ok && r.Code == "IdempotentParameterMismatch" {
+			continue
+		}
+		if err != nil || v.Status != "deleting" && v.Status != "deleted" {
+			return err
+		}
+	}
+	return fmt.Errorf("the volume %s was deleted %d times; delete the replica and create it again", uuid, maxTokens)
 }
 
 // Attach attaches a volume, and waits for its device.

@@ -29,14 +29,14 @@ func (s *Server) takeSnapshots(r *http.Request, asked *object.Request) (rcs []v1
 	if err == nil {
 		return append(append([]v1.ApiCallRc{snapshotsTaken(asked.Taken)}, rcs...), out.Notes...), out, nil
 	}
-	s.undo(ctx, r, asked)
+	s.undo(ctx, r, asked, err)
 	return nil, out, err
 }
 
 // undo takes back what an earlier part of a change has done. Where that fails, too, the
-// controller goes on with it.
-func (s *Server) undo(ctx context.Context, r *http.Request, asked *object.Request) {
-	if asked.Undo == nil {
+// controller goes on with it. A later part that may have been stored is never undone.
+func (s *Server) undo(ctx context.Context, r *http.Request, asked *object.Request, cause error) {
+	if asked.Undo == nil || engine.MayBeStored(cause) {
 		return
 	}
 	if _, err := s.cfg.Engine.Do(ctx, actor(r), asked.Undo); err != nil {
@@ -59,7 +59,7 @@ func (s *Server) finish(ctx context.Context, r *http.Request, asked *object.Requ
 		return mayChange(r, tx)
 	})
 	if err != nil {
-		s.undo(context.WithoutCancel(ctx), r, asked)
+		s.undo(context.WithoutCancel(ctx), r, asked, err)
 	}
 	return append(rcs, out.Notes...), out, err
 }

@@ -45,6 +45,12 @@ func (s *Shipper) clean(ctx context.Context, t *model.Transfer) {
 func (s *Shipper) wipe(ctx context.Context, t *model.Transfer) bool {
 	w := s.cfg.Engine.World()
 	store, err := s.open(w, t.Remote)
+	if err == nil && backup.OwnsName(t) && !t.Aborted {
+		var complete bool
+		if complete, err = s.keepComplete(ctx, store, t); complete {
+			return false
+		}
+	}
 	for _, key := range t.Objects {
 		if err == nil {
 			err = ship.Abandon(ctx, store, quick(), key)
@@ -61,6 +67,20 @@ func (s *Shipper) wipe(ctx context.Context, t *model.Transfer) bool {
 	}
 	s.cfg.Log.Warn("objects of a backup that has failed may be left at its remote", "res", t.Definition, "remote", t.Remote, "objects", t.Objects, "err", err)
 	return true
+}
+
+// keepComplete reads back the manifest of a failed backup, because its upload may have been applied
+// without a response. A backup that has its manifest is complete and is recorded as successful.
+func (s *Shipper) keepComplete(ctx context.Context, store ship.Store, t *model.Transfer) (bool, error) {
+	m, exists, err := describedAt(ctx, store, t.Backup+".meta")
+	if err != nil || !exists || m.SnapshotUUID != t.SnapshotUUID {
+		return false, err
+	}
+	if err := quick().Try(ctx, func() error { return store.Delete(ctx, backup.Claim(t)) }); err != nil {
+		s.cfg.Log.Warn("the claim of a complete backup was not deleted", "object", backup.Claim(t), "err", err)
+	}
+	s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Stored(tx, t, m.Bytes()); return nil })
+	return true, nil
 }
 
 // remove deletes backups; their descriptions go first, so that none is left without its data.

@@ -37,7 +37,7 @@ func (l localCluster) EndReceive(ctx context.Context, id string) error {
 
 // refusal marks a fault as a decision that asking again does not change.
 func refusal(err error) error {
-	if _, ok := fault.As(err); ok {
+	if _, ok := fault.As(err); ok && !engine.MayBeStored(err) {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	return err

@@ -3,6 +3,7 @@ package shipper
 import (
 	"context"
 
+	"github.com/holdfast-storage/holdfast/internal/engine"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/object"
 	"github.com/holdfast-storage/holdfast/internal/object/backup"
@@ -18,7 +19,7 @@ func (s *Shipper) withSnapshot(ctx context.Context, actor string, order func(*mo
 	if r.Taken, err = s.cfg.Take(ctx, r.TakeSnapshots); err == nil {
 		_, err = s.cfg.Engine.Do(ctx, actor, func(tx *model.Tx) error { _, err := r.Then(tx, &r); return err })
 	}
-	if err != nil {
+	if err != nil && !engine.MayBeStored(err) {
 		// What the controller cannot take back now it gives up at its next start.
 		if _, undone := s.cfg.Engine.Do(context.WithoutCancel(ctx), actor, r.Undo); undone != nil {
 			s.cfg.Log.Error("take back what a snapshot was ordered for", "op", actor, "err", undone)
@@ -32,7 +33,8 @@ func (s *Shipper) replace(ctx context.Context, t *model.Transfer) {
 	if now, ok := s.cfg.Engine.World().Transfers.Get(t.Definition, t.ID); !ok || now.Phase != t.Phase {
 		return // the look before has done it
 	}
-	if err := s.withSnapshot(ctx, "backup", func(tx *model.Tx, r *object.Request) error { return backup.Replace(tx, t, r) }); err != nil {
+	order := func(tx *model.Tx, r *object.Request) error { return backup.Replace(tx, t, r) }
+	if err := s.withSnapshot(ctx, "backup", order); err != nil && !engine.MayBeStored(err) {
 		s.fail(ctx, t, err)
 	}
 }

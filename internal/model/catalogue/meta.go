@@ -217,3 +217,16 @@ func (m *Meta) volume(kind v1.LayerType, number int) (LayerVolume, bool) {
 	}
 	return LayerVolume{}, false
 }
+
+// Bytes returns the size of the data objects; it is 0 for backups made by LINSTOR.
+func (m *Meta) Bytes() (total int64) {
+	if m.Holdfast == nil {
+		return 0
+	}
+	for _, parts := range m.Holdfast.Parts {
+		for _, p := range parts {
+			total += p.Bytes
+		}
+	}
+	return total
+}

@@ -89,7 +89,7 @@ func Deleted(tx *model.Tx, t *model.Transfer, why string) {
 // Stored notes that a backup is complete at its remote.
 func Stored(tx *model.Tx, t *model.Transfer, bytes int64) {
 	next := *t
-	next.Bytes = bytes
+	next.Bytes, next.Problem = bytes, ""
 	mark(tx, &next, "Success")
 	end(tx, &next)
 }

@@ -172,5 +172,10 @@ func refused(err error) error {
 	if !errors.As(err, &said) || said.Status >= http.StatusInternalServerError && len(said.RCs) == 0 {
 		return err
 	}
+	// During a failover or a database outage the request may have been applied, so it is repeated.
+	failover := said.Status == http.StatusBadGateway || said.Status == http.StatusServiceUnavailable
+	if failover || client.HasCode(err, v1.FailSQL) {
+		return err
+	}
 	return fmt.Errorf("%w: %s", shipper.ErrRefused, said.Explained())
 }
