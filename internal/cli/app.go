@@ -57,7 +57,11 @@ func (a *App) Run(ctx context.Context, words []string) int {
 // presets are the option words of configuration and environment.
 func (a *App) presets(words []string) ([]string, config, error) {
 	env := envWords(a.Env.Environ)
-	if slices.Contains(append(env, words...), "--disable-config") {
+	// The last list wins and lists are never merged, because they may name different clusters.
+	if list := strings.TrimSpace(a.Env.Getenv("LS_CONTROLLERS")); list != "" {
+		env = append([]string{"--controllers", list}, env...)
+	}
+	if slices.ContainsFunc(slices.Concat(env, words), disablesConfig) {
 		return env, config{}, nil
 	}
 	conf, err := a.readConfig()
@@ -65,6 +69,11 @@ func (a *App) presets(words []string) ([]string, config, error) {
 		return nil, nil, err
 	}
 	return append(conf.globalWords(), env...), conf, nil
+}
+
+// disablesConfig reports whether a word is --disable-config, which may be abbreviated like any option.
+func disablesConfig(word string) bool {
+	return strings.HasPrefix(word, "--disa") && strings.HasPrefix("--disable-config", word)
 }
 
 // execute runs one command with the globals that have been read.

@@ -90,6 +90,10 @@ func (c *Call) close() {
 }
 
 func (c *Call) connect() (*client.Client, error) {
+	// An unset shell variable must not send the command to the default controller.
+	if len(c.G.Controllers) == 0 && c.values != nil && c.values.Given("controllers") {
+		return nil, Exitf(ExitArgs, "Error: --controllers is empty; name a controller or leave the option out")
+	}
 	cfg := client.Config{
 		Controllers: c.G.Controllers, Timeout: c.G.Timeout, UserAgent: "holdfast/" + shortVersion(c.App.Version),
 		User: c.G.User, Password: c.G.Password, AllowInsecureAuth: c.G.AllowInsecureAuth, Transport: c.Env.Transport,

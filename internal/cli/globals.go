@@ -39,7 +39,7 @@ func globalSpec(prog string, stop bool) *args.Spec {
 	s.Flag("--no-utf8", "draw tables with ASCII characters")
 	s.Flag("--warn-as-error", "exit with an error code if there is a warning")
 	s.Flag("--curl", "print the equivalent curl commands and do nothing")
-	s.Opt("--controllers", "comma separated controllers, such as linstor://host1:port,host2; put before those of LS_CONTROLLERS")
+	s.Opt("--controllers", "comma separated controllers, such as linstor://host1:port,host2; replaces LS_CONTROLLERS")
 	s.Flag("-m,--machine-readable", "print JSON")
 	s.Opt("--output-version", "shape of the JSON; LS_OUTPUT_VERSION sets it too").Choose("v0", "v1")
 	s.Flag("--verbose,-V", "tell which controller is used")
@@ -80,11 +80,9 @@ func (a *App) globals(v *args.Values) Globals {
 	if v.Given("timeout") {
 		g.Timeout = time.Duration(v.Int("timeout")) * time.Second
 	}
-	for _, list := range []string{v.Str("controllers"), a.Env.Getenv("LS_CONTROLLERS")} {
-		for c := range strings.SplitSeq(list, ",") {
-			if c = strings.TrimSpace(c); c != "" {
-				g.Controllers = append(g.Controllers, c)
-			}
+	for c := range strings.SplitSeq(v.Str("controllers"), ",") {
+		if c = strings.TrimSpace(c); c != "" {
+			g.Controllers = append(g.Controllers, c)
 		}
 	}
 	return g
