@@ -48,6 +48,9 @@ func run(ctx context.Context, c *cli.Call) error {
 		return err
 	}
 	d := compare(want, have)
+	if d.err != nil {
+		return d.err
+	}
 	show(c, d)
 	if c.G.DryRun {
 		c.Printf("%s\n", c.Paint("DRY RUN: nothing was changed", table.Yellow))
@@ -109,7 +112,9 @@ func export(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	now.keepSettable(known)
+	if lines := append(omitted(ctx, api, now), now.keepSettable(known)...); len(lines) > 0 {
+		fmt.Fprintf(c.Env.Err, "Not exported:\n    %s\n", strings.Join(lines, "\n    "))
+	}
 	if c.G.Machine {
 		return c.PrintJSON(now)
 	}

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -18,12 +19,26 @@ type difference struct {
 	steps []step
 	// drift is what differs and stays: it would take a deletion, or somebody's decision.
 	drift []string
+	// err is why the file cannot be applied at all.
+	err error
+	// groups are the resource groups as they will be, by their upper-case names.
+	groups map[string]groupPlan
+}
+
+// groupPlan is what a resource group means for its resources.
+type groupPlan struct {
+	volumes []Slot
+	// places reports whether the group says how many replicas a resource gets.
+	places bool
 }
 
 // compare says what has to be done so that the cluster is as the document wants it. What the
 // document does not mention stays.
 func compare(want, have Cluster) difference {
-	var d difference
+	d := difference{groups: map[string]groupPlan{}}
+	for _, g := range have.ResourceGroups {
+		d.groups[strings.ToUpper(g.Name)] = groupPlan{slotsOf(g.VolumeGroups), filter(g).PlaceCount != nil}
+	}
 	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
 		d.add("change", "controller", "", propLines(changed, have.Props), setController(changed))
 	}
@@ -129,9 +144,7 @@ func (d *difference) schedule(want, have v1.Schedule) {
 
 func (d *difference) newGroup(g Group) {
 	d.add("create", "resource group", g.Name, nil, createGroup(g))
-	for _, v := range g.VolumeGroups {
-		d.add("create", "volume group of", g.Name, nil, createVolumeGroup(g.Name, v))
-	}
+	d.volumeGroups(g, Group{Name: g.Name})
 }
 
 func (d *difference) group(want, have Group) {
@@ -142,18 +155,36 @@ func (d *difference) group(want, have Group) {
 	if want.Description != "" && want.Description != have.Description {
 		lines = append(lines, "description: "+want.Description)
 	}
+	if want.PeerSlots != nil && !reflect.DeepEqual(want.PeerSlots, have.PeerSlots) {
+		lines = append(lines, fmt.Sprintf("peer_slots: %d", *want.PeerSlots))
+	}
 	if len(lines) > 0 {
 		d.add("change", "resource group", have.Name, lines, setGroup(have.Name, want))
 	}
-	for i, v := range want.VolumeGroups {
-		if i >= len(have.VolumeGroups) {
+	d.volumeGroups(want, have)
+}
+
+func (d *difference) volumeGroups(want, have Group) {
+	existing := slotsOf(have.VolumeGroups)
+	slots, err := numbered("resource group '"+have.Name+"'", slotsOf(want.VolumeGroups), existing, nil)
+	d.err = cmp.Or(d.err, err)
+	for _, v := range slots {
+		at := indexOf(existing, *v.Number)
+		if at < 0 {
 			d.add("create", "volume group of", have.Name, nil, createVolumeGroup(have.Name, v))
+			existing = append(existing, v)
 			continue
 		}
-		if changed := changedProps(v.Props, have.VolumeGroups[i].Props); len(changed) > 0 {
-			d.add("change", fmt.Sprintf("volume group %d of", i), have.Name, propLines(changed, have.VolumeGroups[i].Props), setVolumeGroup(have.Name, i, changed))
+		what := fmt.Sprintf("volume group %d of", *v.Number)
+		d.flagsStay(what+" '"+have.Name+"'", v, existing[at])
+		if changed := changedProps(v.Props, existing[at].Props); len(changed) > 0 {
+			lines := propLines(changed, existing[at].Props)
+			d.add("change", what, have.Name, lines, setVolumeGroup(have.Name, *v.Number, changed))
 		}
 	}
+	slices.SortFunc(existing, func(a, b Slot) int { return cmp.Compare(*a.Number, *b.Number) })
+	places := filter(want).PlaceCount != nil || filter(have).PlaceCount != nil
+	d.groups[strings.ToUpper(have.Name)] = groupPlan{existing, places}
 }
 
 func filter(g Group) v1.AutoSelectFilter {
@@ -161,47 +192,6 @@ func filter(g Group) v1.AutoSelectFilter {
 		return v1.AutoSelectFilter{}
 	}
 	return *g.SelectFilter
-}
-
-func (d *difference) newResource(r Resource) {
-	var sizes []string
-	for _, v := range r.Volumes {
-		sizes = append(sizes, cli.FormatSize(int64(v.Size)))
-	}
-	d.add("create", "resource", r.Name, []string{"volumes: " + strings.Join(sizes, ", ")}, createResource(r))
-	for i, v := range r.Volumes {
-		if len(v.Props) > 0 {
-			d.add("change", "volume", fmt.Sprintf("%s/%d", r.Name, i), propLines(v.Props, nil), setVolume(r.Name, i, v.Props))
-		}
-	}
-}
-
-func (d *difference) resource(want, have Resource) {
-	if want.ResourceGroup != "" && !cli.SameName(want.ResourceGroup, have.ResourceGroup) {
-		d.stays("resource '%s' is in the resource group '%s', and not in '%s'", have.Name, have.ResourceGroup, want.ResourceGroup)
-	}
-	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
-		d.add("change", "resource", have.Name, propLines(changed, have.Props), setResource(have.Name, changed))
-	}
-	for i, v := range want.Volumes {
-		name := fmt.Sprintf("%s/%d", have.Name, i)
-		if i >= len(have.Volumes) {
-			d.add("create", "volume", name, []string{"size: " + cli.FormatSize(int64(v.Size))}, createVolume(have.Name, v))
-			continue
-		}
-		if changed := changedProps(v.Props, have.Volumes[i].Props); len(changed) > 0 {
-			d.add("change", "volume", name, propLines(changed, have.Volumes[i].Props), setVolume(have.Name, i, changed))
-		}
-		switch has := have.Volumes[i].Size; {
-		case v.Size > has:
-			d.add("grow", "volume", name, []string{"size: " + cli.FormatSize(int64(has)) + " -> " + cli.FormatSize(int64(v.Size))}, growVolume(have.Name, i, v.Size))
-		case v.Size < has:
-			d.stays("volume '%s' has %s, more than the %s of the file; it does not shrink", name, cli.FormatSize(int64(has)), cli.FormatSize(int64(v.Size)))
-		}
-	}
-	for i := len(want.Volumes); want.Volumes != nil && i < len(have.Volumes); i++ {
-		d.stays("volume '%s/%d' is not in the file", have.Name, i)
-	}
 }
 
 // changedProps are the properties that have another value, or none.

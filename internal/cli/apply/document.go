@@ -6,6 +6,7 @@
 package apply
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -70,27 +71,41 @@ type Group struct {
 	Description  string               `json:"description,omitempty"`
 	SelectFilter *v1.AutoSelectFilter `json:"select_filter,omitempty"`
 	Props        map[string]string    `json:"props,omitempty"`
+	PeerSlots    *v1.FlexInt          `json:"peer_slots,omitempty"`
 	// VolumeGroups has one for each volume that its resources are to have.
 	VolumeGroups []VolumeGroup `json:"volume_groups,omitempty"`
 }
 
 // VolumeGroup is what the volumes of one number have in common.
 type VolumeGroup struct {
-	Props map[string]string `json:"props,omitempty"`
+	Slot
+}
+
+// Slot is what a volume and a volume group have in common.
+type Slot struct {
+	// Number may be left out of all entries of a list, which are then numbered in their order.
+	Number *int32            `json:"volume_number,omitempty"`
+	Flags  []string          `json:"flags,omitempty"`
+	Props  map[string]string `json:"props,omitempty"`
 }
 
 // Resource is a resource definition. Where its replicas go is its group's matter.
 type Resource struct {
 	Name          string            `json:"name"`
+	ExternalName  string            `json:"external_name,omitempty"`
 	ResourceGroup string            `json:"resource_group,omitempty"`
+	LayerStack    []string          `json:"layer_stack,omitempty"`
+	PeerSlots     *v1.FlexInt       `json:"peer_slots,omitempty"`
 	Props         map[string]string `json:"props,omitempty"`
 	Volumes       []Volume          `json:"volumes,omitempty"`
+	// DefinitionsOnly is set for a resource without replicas.
+	DefinitionsOnly bool `json:"definitions_only,omitempty"`
 }
 
-// Volume is a volume definition; its number is its place in the list.
+// Volume is a volume definition.
 type Volume struct {
-	Size  Size              `json:"size"`
-	Props map[string]string `json:"props,omitempty"`
+	Slot
+	Size Size `json:"size"`
 }
 
 // Size is a size in KiB, written as the command line takes it, such as 20G.
@@ -163,9 +178,11 @@ func (c *Cluster) check() error {
 	}
 	for _, g := range c.ResourceGroups {
 		one("resource group", g.Name)
+		err = cmp.Or(err, checkSlots("resource group '"+g.Name+"'", slotsOf(g.VolumeGroups), flagGross))
 	}
 	for _, r := range c.Resources {
 		one("resource", r.Name)
+		err = cmp.Or(err, checkSlots("resource '"+r.Name+"'", slotsOf(r.Volumes), flagGross, flagEncrypted))
 	}
 	return err
 }

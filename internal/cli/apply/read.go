@@ -8,7 +8,11 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/internal/cli"
 )
+
+// defaultDisklessPool is created with every node.
+const defaultDisklessPool = "DfltDisklessStorPool"
 
 // read is the cluster as it is.
 func read(ctx context.Context, api *client.Client) (Cluster, error) {
@@ -41,7 +45,7 @@ func readNodes(ctx context.Context, api *client.Client, c *Cluster) error {
 			out.NetInterfaces = append(out.NetInterfaces, i)
 		}
 		for _, p := range pools {
-			if p.NodeName == n.Name && p.ProviderKind != v1.ProviderKindDiskless {
+			if p.NodeName == n.Name && !cli.SameName(p.StoragePoolName, defaultDisklessPool) {
 				out.StoragePools = append(out.StoragePools, Pool{Name: p.StoragePoolName, ProviderKind: p.ProviderKind, Props: p.Props,
 					SharedSpace: p.SharedSpace, ExternalLocking: p.ExternalLocking})
 			}
@@ -75,9 +79,10 @@ func readGroups(ctx context.Context, api *client.Client, c *Cluster) error {
 		if err != nil {
 			return err
 		}
-		out := Group{Name: g.Name, Description: g.Description, SelectFilter: g.SelectFilter, Props: g.Props}
+		out := Group{Name: g.Name, Description: g.Description, SelectFilter: g.SelectFilter, Props: g.Props,
+			PeerSlots: g.PeerSlots}
 		for _, v := range volumes {
-			out.VolumeGroups = append(out.VolumeGroups, VolumeGroup{Props: v.Props})
+			out.VolumeGroups = append(out.VolumeGroups, VolumeGroup{slotOf(v.VolumeNumber, v.Flags, v.Props)})
 		}
 		c.ResourceGroups = append(c.ResourceGroups, out)
 	}
@@ -89,20 +94,37 @@ func readResources(ctx context.Context, api *client.Client, c *Cluster) error {
 	if err != nil {
 		return err
 	}
+	replicas, err := api.Resources.View(ctx)
+	if err != nil {
+		return err
+	}
+	placed := map[string]bool{}
+	for _, r := range replicas {
+		placed[strings.ToUpper(r.Name)] = true
+	}
 	for _, d := range definitions {
-		out := Resource{Name: d.Name, ResourceGroup: d.ResourceGroupName, Props: d.Props}
-		slices.SortFunc(d.VolumeDefinitions, func(a, b v1.VolumeDefinition) int { return int(number(a) - number(b)) })
-		for _, v := range d.VolumeDefinitions {
-			out.Volumes = append(out.Volumes, Volume{Size: Size(v.SizeKiB), Props: v.Props})
-		}
+		out := resourceOf(d)
+		out.DefinitionsOnly = !placed[strings.ToUpper(d.Name)]
 		c.Resources = append(c.Resources, out)
 	}
 	return nil
 }
 
-func number(v v1.VolumeDefinition) int32 {
-	if v.VolumeNumber == nil {
-		return 0
+func resourceOf(d v1.ResourceDefinition) Resource {
+	out := Resource{Name: d.Name, ExternalName: d.ExternalName, ResourceGroup: d.ResourceGroupName, Props: d.Props}
+	for _, l := range d.LayerData {
+		out.LayerStack = append(out.LayerStack, string(l.Type))
+		if slots, ok := fields(l.Data)["peer_slots"].(float64); ok {
+			out.PeerSlots = new(v1.FlexInt(slots))
+		}
 	}
-	return *v.VolumeNumber
+	for _, v := range d.VolumeDefinitions {
+		out.Volumes = append(out.Volumes, Volume{slotOf(v.VolumeNumber, v.Flags, v.Props), Size(v.SizeKiB)})
+	}
+	slices.SortFunc(out.Volumes, func(a, b Volume) int { return cmp.Compare(*a.Number, *b.Number) })
+	return out
+}
+
+func slotOf(number *int32, flags []string, props map[string]string) Slot {
+	return Slot{Number: cmp.Or(number, new(int32)), Flags: settings(flags), Props: props}
 }

@@ -2,44 +2,70 @@ package apply
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// generation is the data generation that a volume began with: another cluster's volume begins
-// with its own.
-const generation = "DrbdCurrentGi"
+// isDerived reports whether every cluster determines a property for itself, so that nothing is lost without it.
+func isDerived(key string) bool {
+	keys := []string{"DrbdCurrentGi", "DrbdPrimarySetOn", "NodeUname", "CurStltConnName", "Cluster/LocalID",
+		"Linstor/Drbd/InitialUptoDateOn", "DrbdOptions/auto-verify-alg", "DrbdOptions/auto-verify-algo-allowed-list"}
+	return slices.Contains(keys, key) || inNamespace(key, "Internal/", "StorDriver/internal/", "Satellite/")
+}
 
-// keepSettable leaves out the properties that Holdfast sets by itself: what no user can set is
-// refused when the file is applied.
-func (c *Cluster) keepSettable(known map[string]map[string]v1.PropsInfo) {
+// isFree reports whether a key is in a namespace whose keys the user chooses.
+func isFree(key string) bool {
+	return inNamespace(key, "Aux/", "Autoplacer/Weights/", "Cache/Features/", "Cache/Policy/", "EBS/Tags/")
+}
+
+func inNamespace(key string, namespaces ...string) bool {
+	return slices.ContainsFunc(namespaces, func(n string) bool { return strings.HasPrefix(key, n) })
+}
+
+// keepSettable leaves out the properties that no user can set, because they are refused when the file is
+// applied. It returns those of them that another cluster would lack.
+func (c *Cluster) keepSettable(known map[string]map[string]v1.PropsInfo) (omitted []string) {
 	settable := map[string]bool{}
 	for _, class := range known {
 		for k := range class {
 			settable[k] = true
 		}
 	}
-	clean := func(props map[string]string) {
-		maps.DeleteFunc(props, func(k, _ string) bool { return k == generation || !settable[k] && !strings.HasPrefix(k, "Aux/") })
+	clean := func(owner string, props map[string]string) {
+		for _, k := range slices.Sorted(maps.Keys(props)) {
+			switch {
+			case isDerived(k):
+				delete(props, k)
+			case !settable[k] && !isFree(k):
+				delete(props, k)
+				omitted = append(omitted, "property "+k+" of "+owner)
+			}
+		}
 	}
-	clean(c.Props)
+	clean("the controller", c.Props)
 	for _, n := range c.Nodes {
-		clean(n.Props)
+		clean("node "+n.Name, n.Props)
 		for _, p := range n.StoragePools {
-			clean(p.Props)
+			clean("storage pool "+p.Name+" on "+n.Name, p.Props)
 		}
 	}
 	for _, g := range c.ResourceGroups {
-		clean(g.Props)
+		clean("resource group "+g.Name, g.Props)
 		for _, v := range g.VolumeGroups {
-			clean(v.Props)
+			clean("volume group "+volumeName(g.Name, v.Slot), v.Props)
 		}
 	}
 	for _, r := range c.Resources {
-		clean(r.Props)
+		// A quorum that the controller has chosen would become a fixed setting of the user.
+		if !strings.EqualFold(r.Props["Internal/Drbd/QuorumSetBy"], "user") {
+			delete(r.Props, "DrbdOptions/Resource/quorum")
+		}
+		clean("resource "+r.Name, r.Props)
 		for _, v := range r.Volumes {
-			clean(v.Props)
+			clean("volume "+volumeName(r.Name, v.Slot), v.Props)
 		}
 	}
+	return omitted
 }

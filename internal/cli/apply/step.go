@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
@@ -105,12 +106,13 @@ func setSchedule(name string, s v1.Schedule) action {
 
 func createGroup(g Group) action {
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
-		return api.ResourceGroups.Create(ctx, v1.ResourceGroup{Name: g.Name, Description: g.Description, SelectFilter: g.SelectFilter, Props: g.Props})
+		return api.ResourceGroups.Create(ctx, v1.ResourceGroup{Name: g.Name, Description: g.Description, SelectFilter: g.SelectFilter,
+			Props: g.Props, PeerSlots: g.PeerSlots})
 	}
 }
 
 func setGroup(name string, g Group) action {
-	change := v1.ResourceGroupModify{OverrideProps: g.Props, SelectFilter: g.SelectFilter}
+	change := v1.ResourceGroupModify{OverrideProps: g.Props, SelectFilter: g.SelectFilter, PeerSlots: g.PeerSlots}
 	if g.Description != "" {
 		change.Description = &g.Description
 	}
@@ -119,15 +121,16 @@ func setGroup(name string, g Group) action {
 	}
 }
 
-func createVolumeGroup(group string, v VolumeGroup) action {
+func createVolumeGroup(group string, v Slot) action {
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
-		return api.ResourceGroups.CreateVolumeGroup(ctx, group, v1.VolumeGroup{Props: v.Props})
+		return api.ResourceGroups.CreateVolumeGroup(ctx, group,
+			v1.VolumeGroup{VolumeNumber: v.Number, Flags: v.Flags, Props: v.Props})
 	}
 }
 
-func setVolumeGroup(group string, number int, props map[string]string) action {
+func setVolumeGroup(group string, number int32, props map[string]string) action {
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
-		return api.ResourceGroups.ModifyVolumeGroup(ctx, group, int32(number), v1.VolumeGroupModify{OverrideProps: props})
+		return api.ResourceGroups.ModifyVolumeGroup(ctx, group, number, v1.VolumeGroupModify{OverrideProps: props})
 	}
 }
 
@@ -137,12 +140,35 @@ func createResource(r Resource) action {
 	if group == "" {
 		group = defaultGroup
 	}
-	out := v1.ResourceGroupSpawn{ResourceDefinitionName: r.Name, ResourceDefinitionProps: r.Props, Partial: true}
+	out := v1.ResourceGroupSpawn{ResourceDefinitionName: r.Name, ResourceDefinitionProps: r.Props, Partial: true,
+		ResourceDefinitionExternalName: r.ExternalName, PeerSlots: r.PeerSlots}
+	if r.LayerStack != nil {
+		out.SelectFilter = &v1.AutoSelectFilter{LayerStack: r.LayerStack}
+	}
 	for _, v := range r.Volumes {
 		out.VolumeSizes = append(out.VolumeSizes, int64(v.Size))
 	}
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
 		return api.ResourceGroups.Spawn(ctx, group, out)
+	}
+}
+
+func createDefinition(r Resource) action {
+	d := v1.ResourceDefinition{Name: r.Name, ExternalName: r.ExternalName, ResourceGroupName: r.ResourceGroup,
+		Props: r.Props}
+	for _, l := range r.LayerStack {
+		d.LayerData = append(d.LayerData, v1.ResourceDefinitionLayer{Type: v1.LayerType(strings.ToUpper(l))})
+	}
+	out := v1.ResourceDefinitionCreate{ResourceDefinition: &d, DRBDPeerSlots: r.PeerSlots}
+	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
+		return api.ResourceDefinitions.Create(ctx, out)
+	}
+}
+
+// placeResource creates the replicas that the resource's group asks for.
+func placeResource(name string) action {
+	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
+		return api.Resources.Autoplace(ctx, name, v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{}})
 	}
 }
 
@@ -153,20 +179,21 @@ func setResource(name string, props map[string]string) action {
 }
 
 func createVolume(resource string, v Volume) action {
+	out := v1.VolumeDefinition{VolumeNumber: v.Number, SizeKiB: int64(v.Size), Flags: v.Flags, Props: v.Props}
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
-		return api.VolumeDefinitions.Create(ctx, resource, v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: int64(v.Size), Props: v.Props}})
+		return api.VolumeDefinitions.Create(ctx, resource, v1.VolumeDefinitionCreate{VolumeDefinition: &out})
 	}
 }
 
-func growVolume(resource string, number int, size Size) action {
+func growVolume(resource string, number int32, size Size) action {
 	kib := int64(size)
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
-		return api.VolumeDefinitions.Modify(ctx, resource, int32(number), v1.VolumeDefinitionModify{SizeKiB: &kib})
+		return api.VolumeDefinitions.Modify(ctx, resource, number, v1.VolumeDefinitionModify{SizeKiB: &kib})
 	}
 }
 
-func setVolume(resource string, number int, props map[string]string) action {
+func setVolume(resource string, number int32, props map[string]string) action {
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
-		return api.VolumeDefinitions.Modify(ctx, resource, int32(number), v1.VolumeDefinitionModify{OverrideProps: props})
+		return api.VolumeDefinitions.Modify(ctx, resource, number, v1.VolumeDefinitionModify{OverrideProps: props})
 	}
 }

@@ -57,6 +57,8 @@ func show(c *cli.Call, l v1.BackupList) error {
 		switch {
 		case b.Shipping:
 			st = table.Colored("Shipping"+progress(b.Progress), table.Yellow)
+		case b.Restorable && b.FailMessages != "":
+			st = table.Colored("Damaged: "+b.FailMessages, table.Red)
 		case b.Restorable:
 			st = proven(b)
 		case b.FailMessages != "":

@@ -1,0 +1,109 @@
+package apply
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/cli"
+)
+
+func (d *difference) groupOf(r Resource) groupPlan {
+	return d.groups[strings.ToUpper(cmp.Or(r.ResourceGroup, defaultGroup))]
+}
+
+// newResource spawns a resource in one step if that gives exactly its volumes. Otherwise it creates the
+// definition first, so that numbers, flags and properties are there before the replicas are placed.
+func (d *difference) newResource(r Resource) {
+	if !d.spawnable(r) {
+		d.add("create", "resource", r.Name, nil, createDefinition(r))
+		d.volumes(r, Resource{Name: r.Name, ResourceGroup: r.ResourceGroup, DefinitionsOnly: true})
+		return
+	}
+	var sizes []string
+	for _, v := range r.Volumes {
+		sizes = append(sizes, cli.FormatSize(int64(v.Size)))
+	}
+	d.add("create", "resource", r.Name, []string{"volumes: " + strings.Join(sizes, ", ")}, createResource(r))
+}
+
+func (d *difference) spawnable(r Resource) bool {
+	if r.DefinitionsOnly {
+		return false
+	}
+	spawned := defaultSlots(len(r.Volumes), d.groupOf(r).volumes)
+	return slices.EqualFunc(r.Volumes, spawned, func(v Volume, s Slot) bool {
+		if v.Number == nil {
+			return len(v.Props)+len(v.Flags) == 0
+		}
+		return len(v.Props) == 0 && *v.Number == *s.Number && slices.Equal(v.Flags, s.Flags)
+	})
+}
+
+func (d *difference) resource(want, have Resource) {
+	if want.ResourceGroup != "" && !cli.SameName(want.ResourceGroup, have.ResourceGroup) {
+		d.stays("resource '%s' is in the resource group '%s', and not in '%s'",
+			have.Name, have.ResourceGroup, want.ResourceGroup)
+	}
+	if want.ExternalName != "" && want.ExternalName != have.ExternalName {
+		d.stays("resource '%s' does not have the external name '%s'", have.Name, want.ExternalName)
+	}
+	if want.LayerStack != nil && !slices.EqualFunc(want.LayerStack, have.LayerStack, strings.EqualFold) {
+		d.stays("resource '%s' has the layers %v, and not %v", have.Name, have.LayerStack, want.LayerStack)
+	}
+	if want.PeerSlots != nil && !reflect.DeepEqual(want.PeerSlots, have.PeerSlots) {
+		d.stays("resource '%s' does not have %d peer slots", have.Name, *want.PeerSlots)
+	}
+	if want.DefinitionsOnly && !have.DefinitionsOnly {
+		d.stays("resource '%s' has replicas", have.Name)
+	}
+	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
+		d.add("change", "resource", have.Name, propLines(changed, have.Props), setResource(have.Name, changed))
+	}
+	d.volumes(want, have)
+}
+
+// volumes pairs volumes by their numbers, and places a resource that has no replicas yet.
+func (d *difference) volumes(want, have Resource) {
+	existing, group := slotsOf(have.Volumes), d.groupOf(have)
+	slots, err := numbered("resource '"+have.Name+"'", slotsOf(want.Volumes), existing, group.volumes)
+	d.err = cmp.Or(d.err, err)
+	for i, s := range slots {
+		v := Volume{s, want.Volumes[i].Size}
+		if at := indexOf(existing, *s.Number); at >= 0 {
+			d.volume(have.Name, v, have.Volumes[at])
+			continue
+		}
+		size := []string{"size: " + cli.FormatSize(int64(v.Size))}
+		d.add("create", "volume", volumeName(have.Name, s), size, createVolume(have.Name, v))
+	}
+	for _, s := range existing {
+		if want.Volumes != nil && indexOf(slots, *s.Number) < 0 {
+			d.stays("volume '%s' is not in the file", volumeName(have.Name, s))
+		}
+	}
+	unplaced := have.DefinitionsOnly && !want.DefinitionsOnly
+	if unplaced && group.places && len(slots) > 0 {
+		d.add("place", "resource", have.Name, nil, placeResource(have.Name))
+	}
+}
+
+func (d *difference) volume(resource string, want, have Volume) {
+	name := volumeName(resource, have.Slot)
+	d.flagsStay("volume '"+name+"'", want.Slot, have.Slot)
+	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
+		d.add("change", "volume", name, propLines(changed, have.Props), setVolume(resource, *have.Number, changed))
+	}
+	from, to := cli.FormatSize(int64(have.Size)), cli.FormatSize(int64(want.Size))
+	switch {
+	case want.Size > have.Size:
+		d.add("grow", "volume", name, []string{"size: " + from + " -> " + to},
+			growVolume(resource, *have.Number, want.Size))
+	case want.Size < have.Size:
+		d.stays("volume '%s' has %s, more than the %s of the file; it does not shrink", name, from, to)
+	}
+}
+
+func volumeName(resource string, s Slot) string { return fmt.Sprintf("%s/%d", resource, *s.Number) }
