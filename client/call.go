@@ -212,7 +212,7 @@ func (c *Client) final(ctx context.Context, e Endpoint, method, path string, err
 			return &ConnectError{Attempts: []Attempt{{Controller: e.String(), Err: cause(err)}}}
 		}
 		return &TimeoutError{Controller: e.String(), Method: method, Path: path, Err: err}
-	case isDial(err), method == http.MethodGet, method == http.MethodOptions:
+	case isDial(err), errors.Is(err, errNoLeader), method == http.MethodGet, method == http.MethodOptions:
 		return nil
 	default:
 		return fmt.Errorf("%s %s at %s: the connection was lost, it is not known whether the change was made: %w",

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io"
 	"net/http"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // ErrStop may be wrapped by the error of a custom Transport to end a call at
@@ -73,8 +75,15 @@ func (c *Client) exchange(req *http.Request, e Endpoint) (*http.Response, error)
 		}
 		return nil, redirect{to}
 	}
+	if res.Header.Get(v1.HeaderStandby) != "" && len(c.endpoints) > 1 {
+		res.Body.Close()
+		return nil, errNoLeader
+	}
 	return res, nil
 }
+
+// errNoLeader means that a controller has not executed a request, so that the next one may be asked.
+var errNoLeader = errors.New("this controller is not the leader and cannot reach one")
 
 func isRedirect(status int) bool {
 	switch status {

@@ -56,6 +56,8 @@ const (
 	NeedLocked = "locked"
 	// NeedNode: a node is not heard from, or was given up.
 	NeedNode = "node"
+	// NeedController: one of several controllers is unreachable, or cannot reach the leader.
+	NeedController = "controller"
 	// NeedFailed: a satellite could not do what is wanted of a resource.
 	NeedFailed = "failed"
 	// NeedPool: a storage pool reports a problem.
@@ -94,5 +96,10 @@ type Need struct {
 
 // NeedKinds are all kinds of needs, the worst first.
 func NeedKinds() []string {
-	return []string{NeedSplit, NeedUnreachable, NeedSuspended, NeedHeldBack, NeedLocked, NeedNode, NeedFailed, NeedPool, NeedSpace, NeedBackup, NeedCopies, NeedOpen}
+	return []string{NeedSplit, NeedUnreachable, NeedSuspended, NeedHeldBack, NeedLocked, NeedNode, NeedController,
+		NeedFailed, NeedPool, NeedSpace, NeedBackup, NeedCopies, NeedOpen}
 }
+
+// HeaderStandby marks a 503 response of a controller that has not executed the request, because it is not
+// the leader. The request can safely be sent to another controller.
+const HeaderStandby = "Holdfast-Standby"

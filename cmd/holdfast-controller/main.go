@@ -106,6 +106,7 @@ func configure(c *conf.Controller, log *slog.Logger, level *slog.LevelVar) (cont
 	}
 	cfg.TokenFile, cfg.Several = c.Access.TokenFile, c.DB.Remote() || folderOf(c).Present()
 	cfg.InKubernetes = strings.HasPrefix(c.DB.URL, "k8s")
+	cfg.InPod = os.Getenv("KUBERNETES_SERVICE_HOST") != ""
 	if cfg.Open, err = openerOf(c, log); err != nil {
 		return cfg, fmt.Errorf("[db]: %w", err)
 	}

@@ -12,6 +12,33 @@ type Guard struct {
 	Open bool
 	// HeldBack is why nodes get no orders until an operator agrees; empty if they do.
 	HeldBack string
+	// Controllers is what the leader knows about controller high availability.
+	Controllers Controllers
+}
+
+// Controllers describes the faults of a cluster with several controllers.
+type Controllers struct {
+	// Unreachable are the controllers that have stopped sending heartbeats, in the order of their names.
+	Unreachable []string
+	// Members reports whether the controllers hold the database themselves.
+	Members bool
+	// Unannounced is why the leader cannot publish its address; empty if it can.
+	Unannounced string
+}
+
+// ControllerRegistry is the key-value store that lists the controllers that share a database server.
+const ControllerRegistry = "holdfast-controllers"
+
+// Equal reports whether two observations are the same.
+func (c Controllers) Equal(o Controllers) bool {
+	return slices.Equal(c.Unreachable, o.Unreachable) && c.Members == o.Members && c.Unannounced == o.Unannounced
+}
+
+// SetControllers records what the leader has observed.
+func (tx *Tx) SetControllers(c Controllers) {
+	if !tx.guard.Controllers.Equal(c) {
+		tx.guard.Controllers, tx.touched.Status = c, true
+	}
 }
 
 // KeyTokens is the cluster's property that asks for tokens where the settings let everybody in.

@@ -221,7 +221,7 @@ func (w *World) AdoptStatus(from *World) {
 	if w.Crypt() != nil {
 		w.master = from.master
 	}
-	w.guard.Open = from.guard.Open
+	w.guard.Open, w.guard.Controllers = from.guard.Open, from.guard.Controllers
 	for s := range from.NodeStatus.All {
 		if _, ok := w.Nodes.Get(s.Node); ok {
 			w.NodeStatus.m.Set(Key(s.Node), s)

@@ -92,6 +92,8 @@ type Config struct {
 	Several bool
 	// InKubernetes tells that the store is the API server of Kubernetes.
 	InKubernetes bool
+	// InPod reports that Kubernetes supervises this controller and replaces it under another name.
+	InPod bool
 	// LogDir is where error reports are kept; empty keeps them in memory.
 	LogDir string
 	// CopyDir is where copies of the database go; empty makes none.

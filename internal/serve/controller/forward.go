@@ -9,9 +9,11 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"strings"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/engine"
 	"github.com/holdfast-storage/holdfast/internal/fault"
 )
 
@@ -22,16 +24,23 @@ const waitForLeader = 15 * time.Second
 func (m *member) entrance(secure bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c, from := m.leads(), r.Header.Get(headerFrom)
+		if c != nil && isStream(r) {
+			ctx, cancel := whileCurrent(r.Context(), c.eng)
+			defer cancel()
+			r = r.WithContext(ctx)
+		}
 		switch {
 		case from != "" && (c == nil || m.own.Load() == nil):
 			// Who passed it on looks for the leader again.
-			w.Header().Set(headerStandby, "true")
+			w.Header().Set(v1.HeaderStandby, "true")
 			w.WriteHeader(http.StatusServiceUnavailable)
 		case from != "":
 			m.behalf(c, w, r)
 		case c != nil:
 			c.entrance(secure).ServeHTTP(w, r)
 		case m.standingBy(w, r):
+		case m.lapsed():
+			unavailable(w, engine.ErrRanOut)
 		case m.secure && !secure:
 			sendTo(w, r, securePort(m.listeners))
 		default:
@@ -40,12 +49,42 @@ func (m *member) entrance(secure bool) http.Handler {
 	})
 }
 
-// leads is this process's controller if it leads.
+// leads is this process's controller if it holds a valid lease. Without a valid lease its state may be
+// stale, revoked tokens included.
 func (m *member) leads() *Controller {
-	if c := m.leading.Load(); c != nil && !c.eng.Deposed() {
+	if c := m.leading.Load(); c != nil && c.eng.Current() == nil {
 		return c
 	}
 	return nil
+}
+
+// lapsed reports whether this controller has led, and does not know yet who leads now.
+func (m *member) lapsed() bool {
+	c := m.leading.Load()
+	return c != nil && errors.Is(c.eng.Current(), engine.ErrRanOut)
+}
+
+func isStream(r *http.Request) bool {
+	return strings.Contains(r.Header.Get("Accept"), "text/event-stream") || strings.Contains(r.URL.Path, "/events/")
+}
+
+// whileCurrent returns a context that ends with the lease, so that an open stream does not look live.
+func whileCurrent(ctx context.Context, eng *engine.Engine) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		for eng.Current() == nil && pause(ctx, lookEvery, nil) {
+		}
+	}()
+	return ctx, cancel
+}
+
+// unavailable refuses a request that was not executed because no leader is known.
+func unavailable(w http.ResponseWriter, cause error) {
+	w.Header().Set(v1.HeaderStandby, "true")
+	answer(w, fault.New(v1.FailUnknownError, "This controller cannot reach a leader. Nothing was changed.").
+		Because("%v", cause).WithStatus(http.StatusServiceUnavailable).
+		Fix("Use another controller, or check that the controllers reach their database and each other."))
 }
 
 // behalf serves what another controller passes on.
@@ -63,6 +102,7 @@ func (m *member) behalf(c *Controller, w http.ResponseWriter, r *http.Request) {
 	}
 	switch r.URL.Path {
 	case pathLeader:
+		m.heartbeats.note(r.URL.Query().Get(queryStandby), time.Now())
 		// The caller has to know that it speaks to the leader before it sends what is secret.
 		_, _ = io.WriteString(w, own.sign(r.URL.RawQuery))
 	case pathToken:
@@ -113,8 +153,7 @@ func (m *member) forward(w http.ResponseWriter, r *http.Request, secure bool) {
 		case <-news:
 		case <-time.After(lookEvery):
 		case <-limit.C:
-			answer(w, fault.New(v1.FailUnknownError, "No controller leads this cluster at present. Nothing was changed.").Because("%v", err).
-				Fix("See whether the controllers reach their database and each other, and repeat the command.").WithStatus(http.StatusServiceUnavailable))
+			unavailable(w, err)
 			return
 		}
 	}
@@ -166,7 +205,7 @@ func (m *member) pass(w http.ResponseWriter, r *http.Request, n *notice, news <-
 			n.vouch(p.Out, p.In)
 		},
 		ModifyResponse: func(resp *http.Response) error {
-			if resp.Header.Get(headerStandby) != "" {
+			if resp.Header.Get(v1.HeaderStandby) != "" {
 				return errStandby
 			}
 			return nil

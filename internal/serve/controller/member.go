@@ -44,6 +44,12 @@ type member struct {
 	// own is what this controller has announced while it leads.
 	own atomic.Pointer[notice]
 
+	// unannounced is why this leader could not announce itself last; nil if it could.
+	unannounced atomic.Pointer[error]
+	// leaseSeen is when this standby last read a live lease, leaderSeen when the leader last responded.
+	leaseSeen, leaderSeen atomic.Pointer[time.Time]
+	heartbeats            heartbeats
+
 	intake rest.Intake
 	// served is closed when the listeners have ended.
 	served chan struct{}
@@ -71,6 +77,7 @@ func runMember(ctx context.Context, cfg Config, db store.Shared, listeners map[n
 		close(m.served)
 	}()
 	go m.introduceSoon(gctx)
+	go m.sendHeartbeats(gctx)
 	err := m.run(gctx)
 	stop()
 	<-m.served
@@ -97,6 +104,7 @@ func (m *member) run(ctx context.Context) error {
 			g.Go(func() error { return replaced(ctx, c.eng) })
 			g.Go(func() error { m.untilServed(ctx, process); return nil })
 			g.Go(func() error { m.announce(ctx, c.eng); return nil })
+			g.Go(func() error { m.watchControllers(ctx, c.eng); return nil })
 			meet(ctx, c.eng)
 			m.tell(c, nil)
 		})
@@ -178,6 +186,7 @@ func (m *member) standBy(ctx context.Context, holder string) error {
 			if first {
 				m.cfg.Log.Info("another controller leads; this one stands by and passes calls on", "leader", lease.Holder)
 			}
+			m.leaseSeen.Store(&now)
 			m.learn(lease, text)
 		}
 		failing = err != nil
@@ -265,8 +274,11 @@ func (m *member) announce(ctx context.Context, eng *engine.Engine) {
 				told = lease.Epoch
 			}
 		}
-		if err != nil && ctx.Err() == nil {
+		if err == nil {
+			m.unannounced.Store(nil)
+		} else if ctx.Err() == nil {
 			told = 0
+			m.unannounced.Store(&err)
 			m.cfg.Log.Error("tell the other controllers how to reach this one", "err", err)
 		}
 		select {
@@ -284,6 +296,10 @@ const announceEvery = 2 * time.Second
 func (m *member) standingBy(w http.ResponseWriter, r *http.Request) (answered bool) {
 	switch r.URL.Path {
 	case "/health":
+		if err := m.standbyHealth(time.Now()); err != nil {
+			http.Error(w, "Services not running: "+err.Error(), http.StatusServiceUnavailable)
+			return true
+		}
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		if r.URL.Query().Has("verbose") {
 			fmt.Fprintln(w, "This controller stands by: another one leads.")

@@ -152,8 +152,6 @@ const (
 	pathToken  = "/holdfast/root-token"
 	// headerFrom says on whose behalf a controller calls, with a proof.
 	headerFrom = "Holdfast-From"
-	// headerStandby marks answers of controllers that do not lead.
-	headerStandby = "Holdfast-Standby"
 )
 
 // itself stands for the address of the caller where a controller calls on its own behalf. No

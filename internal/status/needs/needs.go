@@ -43,6 +43,7 @@ func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	}
 	f.lostSnapshots()
 	f.guard()
+	f.controllers()
 	f.nodes()
 	f.pools()
 	f.locked()

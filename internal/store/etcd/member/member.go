@@ -197,6 +197,16 @@ func (s *Store) watch(ctx context.Context, log *slog.Logger) {
 	}
 }
 
+// Members returns the name of this member and the names of all members that have ever started.
+func (s *Store) Members() (self string, all []string) {
+	for _, m := range s.server.Server.Cluster().Members() {
+		if m.Name != "" {
+			all = append(all, m.Name)
+		}
+	}
+	return s.server.Config().Name, all
+}
+
 // Close closes the database and stops the server.
 func (s *Store) Close() error {
 	s.end()
