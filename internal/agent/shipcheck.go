@@ -3,8 +3,10 @@ package agent
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
 	"github.com/holdfast-storage/holdfast/internal/run"
@@ -50,7 +52,8 @@ func (w *shipWork) checkFileSystem(ctx context.Context, volume int, path string)
 		return "", ctx.Err()
 	case r.ExitCode > healthy:
 		return "", fault.New(v1.FailUnknownError, "The file system of volume %d is damaged in the backup.", volume).
-			Because("%s exited with %d: %.500s", argv[0], r.ExitCode, said).Fix("Check the volume itself, and make a new backup.")
+			Because("%s exited with %d: %.500s", argv[0], r.ExitCode, said).Fix("Check the volume itself, and make a new backup.").
+			Ref(link.RefDamagedFileSystem, strconv.Itoa(volume))
 	}
 	return kind, nil
 }

@@ -261,13 +261,16 @@ func (w *shipWork) receive(ctx context.Context, v link.ShipVolume, to ship.Targe
 
 // explainShip says what to do about a backup that cannot be read.
 func explainShip(key string, err error) error {
-	if f, ok := fault.As(err); ok {
+	if f, ok := fault.As(err); ok && !errors.Is(err, ship.ErrNotFound) {
 		return f
 	}
 	f := fault.New(v1.FailNotFoundBackup, "The backup cannot be read.").Because("%v", err).Wrap(err)
 	switch {
 	case errors.Is(err, ship.ErrDamaged):
-		return f.Fix("Use another backup, and delete this one: object %s is not as it was written.", key)
+		return f.Ref(link.RefDamagedObject, key).
+			Fix("Use another backup, and delete this one: object %s is not as it was written.", key)
+	case errors.Is(err, ship.ErrNotFound):
+		return f.Ref(link.RefDamagedObject, key).Fix("Use another backup: object %s is missing.", key)
 	case errors.Is(err, ship.ErrForeign):
 		return f.Fix("Unpack object %s with zstd, and restore it with the tool that made it.", key)
 	case errors.Is(err, ship.ErrTooSmall):

@@ -47,6 +47,29 @@ type Remote struct {
 	Passphrase string `json:",omitempty"`
 	// Created is when it was first stored.
 	Created time.Time
+	// Damage lists the backups in the bucket that are known to be damaged.
+	Damage []Damage `json:",omitempty"`
+}
+
+// DamageKind is how damage was found, which decides what can refute it.
+type DamageKind string
+
+// Kinds of damage.
+const (
+	// DamageIncomplete means that the listing of the bucket lacks an object or a base of the backup.
+	DamageIncomplete DamageKind = "incomplete"
+	// DamageData means that an object was not read back as it was written.
+	DamageData DamageKind = "data"
+	// DamageFileSystem means that a restore test found errors in the file system. A restore still works.
+	DamageFileSystem DamageKind = "file-system"
+)
+
+// Damage is evidence against one backup, and so against all incrementals that are based on it.
+type Damage struct {
+	Backup, Resource string
+	Kind             DamageKind
+	Why              string
+	Since            time.Time
 }
 
 func (w *World) putRemote(r *Remote) { w.Remotes.m.Set(Key(r.Name), r) }

@@ -81,6 +81,8 @@ type Transfer struct {
 	// Problem is why it has failed, Aborted tells that a user wanted it to end.
 	Problem string `json:",omitempty"`
 	Aborted bool   `json:",omitempty"`
+	// FoundDamage reports that Problem is recorded as Damage of the remote.
+	FoundDamage bool `json:",omitempty"`
 	// FileSystem is what a drill has found on the volumes and checked; empty for none.
 	FileSystem string `json:",omitempty"`
 	// Bytes is the size at the remote.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/model/catalogue"
+	"github.com/holdfast-storage/holdfast/internal/object/backup"
 	"github.com/holdfast-storage/holdfast/internal/object/remote"
 	"github.com/holdfast-storage/holdfast/internal/ship"
 )
@@ -86,6 +87,7 @@ func (s *Shipper) read(ctx context.Context, name string, store ship.Store, prefi
 	}
 	c := catalogue.New(objects, read)
 	c.Listed = listed
+	s.change(ctx, "note damage", func(tx *model.Tx) error { backup.NoteListing(tx, name, prefix, &c); return nil })
 	return &c, nil
 }
 

@@ -183,10 +183,10 @@ func (s *Shipper) free(ctx context.Context, store ship.Store, t *model.Transfer)
 	if err != nil {
 		return err
 	}
-	if base, there := c.Find(t.BaseBackup); there && c.Restorable(base) == "" {
+	if base, there := c.Find(t.BaseBackup); there && backup.Sound(s.cfg.Engine.World(), t.Remote, c, base) {
 		return nil
 	}
-	s.cfg.Log.Warn("the last backup is not complete at its remote any more; a full backup is made", "res", t.Definition, "remote", t.Remote)
+	s.cfg.Log.Warn("the last backup is incomplete or damaged; a full backup is made", "res", t.Definition, "remote", t.Remote)
 	s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
 		next := *t
 		next.Base, next.BaseBackup, next.BaseSnapshot = "", "", ""
@@ -210,9 +210,19 @@ func (s *Shipper) open(w *model.World, name string) (ship.Store, error) {
 
 // take takes over what a node says of a transfer.
 func (s *Shipper) take(ctx context.Context, t *model.Transfer, r wire.ShipReport) {
+	if r.Done && t.Kind != model.TransferBackup {
+		s.mu.Lock()
+		job := s.jobs[t.ID]
+		s.mu.Unlock()
+		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.NoteRead(tx, t, job); return nil })
+	}
 	switch {
 	case r.Problem != nil:
-		s.fail(ctx, t, &fault.Fault{Message: r.Problem.Message, Cause: r.Problem.Cause, Correction: r.Problem.Correction})
+		why := words(&fault.Fault{Message: r.Problem.Message, Cause: r.Problem.Cause, Correction: r.Problem.Correction})
+		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+			backup.FailOnNode(tx, t, why, r.Problem)
+			return nil
+		})
 	case !r.Done || t.To != nil:
 	case t.Kind == model.TransferVerify || t.Kind == model.TransferDrill:
 		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Proven(tx, t, r); return nil })

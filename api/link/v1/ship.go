@@ -163,3 +163,11 @@ type ShipVolumeReport struct {
 	Bytes      int64      `json:"bytes,omitempty"`
 	Parts      []ShipPart `json:"parts,omitempty"`
 }
+
+// Keys in the ObjRefs of a ShipReport's Problem that is evidence of a damaged backup.
+const (
+	// RefDamagedObject names an object that is missing or is not as it was written.
+	RefDamagedObject = "DamagedObject"
+	// RefDamagedFileSystem names a volume whose file system has failed its check.
+	RefDamagedFileSystem = "DamagedFileSystem"
+)

@@ -191,6 +191,14 @@ func (c *Catalogue) Restorable(b *Backup) string {
 	return ""
 }
 
+// Defect says what a backup itself lacks, its direct base included; empty for nothing.
+func (c *Catalogue) Defect(b *Backup) string {
+	if _, ok := c.Find(b.Meta.BasedOn); b.Meta.BasedOn != "" && !ok {
+		return c.Restorable(b)
+	}
+	return b.incomplete()
+}
+
 // Resting are the backups that rest on one directly.
 func (c *Catalogue) Resting(b *Backup) []*Backup {
 	var out []*Backup

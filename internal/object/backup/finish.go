@@ -78,6 +78,7 @@ func end(tx *model.Tx, t *model.Transfer) {
 // Deleted ends a deletion; why tells what is left, empty for nothing.
 func Deleted(tx *model.Tx, t *model.Transfer, why string) {
 	if why == "" {
+		editDamage(tx, t.Remote, func(d model.Damage) bool { return slices.Contains(t.Objects, d.Backup+".meta") })
 		tx.DeleteTransfer(t)
 		return
 	}

@@ -19,7 +19,7 @@ func list(w *model.World, r *object.Request) (any, error) {
 	for i := range r.Catalogue.Backups {
 		b := &r.Catalogue.Backups[i]
 		if names.Has(b.Resource) && snaps.Has(b.SnapshotName()) {
-			one := shown(r.Catalogue, b)
+			one := shown(r.Catalogue, b, damageOf(w, r.Param("remote"), r.Catalogue, b))
 			one.Proof = proof(w, r.Param("remote"), b)
 			out.Linstor[b.ID()] = one
 		}
@@ -62,7 +62,7 @@ func withReader(b v1.Backup, t *model.Transfer, c *catalogue.Catalogue) v1.Backu
 	return b
 }
 
-func shown(c *catalogue.Catalogue, b *catalogue.Backup) v1.Backup {
+func shown(c *catalogue.Catalogue, b *catalogue.Backup, damage *model.Damage) v1.Backup {
 	out := v1.Backup{ID: b.ID(), StartTime: milli(b.Meta.Begun), StartTimestamp: b.Meta.Begun, FinishedTime: milli(b.Meta.Finished), FinishedTimestamp: b.Meta.Finished,
 		OriginRsc: b.Meta.Resource, OriginSnap: b.SnapshotName(), OriginNode: b.Meta.Node, BasedOnID: b.Meta.BasedOn, S3: &v1.BackupS3{MetaName: b.Name.Meta()}, Vlms: []v1.BackupVolumes{}}
 	for _, nr := range b.Numbers() {
@@ -71,7 +71,12 @@ func shown(c *catalogue.Catalogue, b *catalogue.Backup) v1.Backup {
 		}
 	}
 	out.FailMessages = c.Restorable(b)
-	out.Success, out.Restorable = true, out.FailMessages == ""
+	out.Restorable = out.FailMessages == ""
+	if out.Restorable && damage != nil {
+		out.FailMessages = "backup '" + damage.Backup + "' is damaged: " + damage.Why
+		out.Restorable = damage.Kind == model.DamageFileSystem
+	}
+	out.Success = out.FailMessages == ""
 	return out
 }
 
@@ -114,7 +119,7 @@ func noteAges(w *model.World, r *object.Request, listed map[string]v1.Backup) {
 	seen := map[string]bool{}
 	for _, b := range slices.Backward(r.Catalogue.Backups) {
 		row, ok := listed[b.ID()]
-		bad := ok && (!row.Restorable || row.Proof != nil && row.Proof.Problem != "")
+		bad := ok && (!row.Success || row.Proof != nil && row.Proof.Problem != "")
 		if bad || seen[model.Key(b.Resource)] || b.Meta.Cluster != w.Props()["Cluster/LocalID"] {
 			continue
 		}

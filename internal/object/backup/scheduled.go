@@ -94,7 +94,7 @@ func oldBackups(w *model.World, t *model.Transfer, c *catalogue.Catalogue, keep 
 	})
 	full := 0
 	for i, b := range slices.Backward(mine) {
-		if b.Meta.BasedOn != "" || c.Restorable(b) != "" {
+		if b.Meta.BasedOn != "" || !Sound(w, t.Remote, c, b) {
 			continue
 		}
 		if full++; full == keep {

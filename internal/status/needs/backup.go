@@ -50,7 +50,7 @@ func (f *finder) backups() {
 		}
 	}
 	for key, t := range newest {
-		if t.Problem == "" {
+		if t.Problem == "" || t.FoundDamage {
 			continue
 		}
 		need := v1.Need{Kind: v1.NeedBackup, Severity: v1.NeedWarning, What: "The last backup of " + t.Definition + " to " + t.Remote + " has failed.", Why: t.Problem,

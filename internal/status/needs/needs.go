@@ -48,6 +48,7 @@ func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f.pools()
 	f.locked()
 	f.backups()
+	f.damagedBackups()
 	f.out.Needs = make([]v1.Need, 0, len(f.groups))
 	for _, n := range f.groups {
 		f.out.Needs = append(f.out.Needs, *n)

@@ -156,6 +156,13 @@ func protectedRow(w *model.World, d *model.Definition, next time.Time) Protected
 	if failed.Before(row.Backup) {
 		row.Problem = ""
 	}
+	for r := range w.Remotes.All {
+		for _, damage := range r.Damage {
+			if model.Key(damage.Resource) == model.Key(d.Name) {
+				row.Problem = "Backup " + damage.Backup + " is damaged: " + damage.Why
+			}
+		}
+	}
 	switch {
 	case row.Problem != "":
 		row.Tone = ToneBad
