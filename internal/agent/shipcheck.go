@@ -52,8 +52,8 @@ func (w *shipWork) checkFileSystem(ctx context.Context, volume int, path string)
 		return "", ctx.Err()
 	case r.ExitCode > healthy:
 		return "", fault.New(v1.FailUnknownError, "The file system of volume %d is damaged in the backup.", volume).
-			Because("%s exited with %d: %.500s", argv[0], r.ExitCode, said).Fix("Check the volume itself, and make a new backup.").
-			Ref(link.RefDamagedFileSystem, strconv.Itoa(volume))
+			Because("%s exited with %d: %.500s", argv[0], r.ExitCode, said).
+			Fix("Check the volume itself, and make a new backup.").Ref(link.RefDamagedFileSystem, strconv.Itoa(volume))
 	}
 	return kind, nil
 }

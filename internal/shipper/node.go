@@ -186,7 +186,8 @@ func (s *Shipper) free(ctx context.Context, store ship.Store, t *model.Transfer)
 	if base, there := c.Find(t.BaseBackup); there && backup.Sound(s.cfg.Engine.World(), t.Remote, c, base) {
 		return nil
 	}
-	s.cfg.Log.Warn("the last backup is incomplete or damaged; a full backup is made", "res", t.Definition, "remote", t.Remote)
+	s.cfg.Log.Warn("the last backup is incomplete or damaged; a full backup is made",
+		"res", t.Definition, "remote", t.Remote)
 	s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
 		next := *t
 		next.Base, next.BaseBackup, next.BaseSnapshot = "", "", ""

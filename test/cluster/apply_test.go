@@ -159,7 +159,8 @@ func TestExportThenApplyGivesAnEqualCluster(t *testing.T) {
 				if code, out, errs := runApply(t, to, file, "apply", "-f", "-"); code != 0 {
 					t.Fatalf("apply: %s%s\nfile:\n%s", out, errs, file)
 				}
-				if diff := cmp.Diff(configuration(from.World()), configuration(to.World()), identities()...); diff != "" {
+				diff := cmp.Diff(configuration(from.World()), configuration(to.World()), identities()...)
+				if diff != "" {
 					t.Errorf("(-exported +applied):\n%s", diff)
 				}
 				_, out, _ := runApply(t, to, file, "apply", "-f", "-")
@@ -201,7 +202,8 @@ func TestExportNamesWhatItOmits(t *testing.T) {
 		defer c.Close()
 		backUp(t, c, v1.BackupCreate{RscName: "aa", SnapName: "kept"})
 		c.Must("PUT", "/v1/key-value-store/notes", v1.KeyValueStoreModify{OverrideProps: map[string]string{"a": "b"}})
-		c.Must("PUT", "/v1/node-connections/n1/n2", v1.NodeConnectionModify{OverrideProps: map[string]string{"Aux/a": "b"}})
+		c.Must("PUT", "/v1/node-connections/n1/n2",
+			v1.NodeConnectionModify{OverrideProps: map[string]string{"Aux/a": "b"}})
 		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "daily", FullCron: "0 2 * * *"})
 		c.Must("PUT", backups+"/schedule/daily/enable", v1.BackupSchedule{RscName: "aa"})
 		_, _, omitted := runApply(t, c, "", "export")

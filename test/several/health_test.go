@@ -40,8 +40,12 @@ func TestIsolatedLeader(t *testing.T) {
 	}
 	const fresh = "/v1/resource-definitions/fresh"
 	c.eventually("a new leader stores a change", func() bool {
-		body := map[string]any{"resource_definition": map[string]string{"name": "fresh"}}
-		return c.status(others[0], fresh) == http.StatusOK || c.call(others[0], "/v1/resource-definitions", body)
+		body := strings.NewReader(`{"resource_definition":{"name":"fresh"}}`)
+		resp, err := c.calls.Post(c.url(others[0])+"/v1/resource-definitions", "application/json", body)
+		if err == nil {
+			_ = resp.Body.Close()
+		}
+		return c.status(others[0], fresh) == http.StatusOK
 	})
 	for _, path := range []string{fresh, "/health"} {
 		if got := c.status(old, path); got != http.StatusServiceUnavailable {
@@ -56,7 +60,10 @@ func TestIsolatedLeader(t *testing.T) {
 	c.eventually("recovery", func() bool { return c.status(old, "/health") == http.StatusOK && alerts() == 0 })
 
 	const removed = 2
-	c.command(0, "", "member", "remove", fmt.Sprintf("host-%d", removed))
+	// etcd refuses to remove a member for a few seconds after a partition.
+	c.eventually("the removal", func() bool {
+		return c.program(0, "member", "remove", fmt.Sprintf("host-%d", removed)).Run() == nil
+	})
 	c.eventually("the removed controller is unhealthy", func() bool {
 		return c.status(removed, "/health") != http.StatusOK
 	})

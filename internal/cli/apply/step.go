@@ -106,8 +106,8 @@ func setSchedule(name string, s v1.Schedule) action {
 
 func createGroup(g Group) action {
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
-		return api.ResourceGroups.Create(ctx, v1.ResourceGroup{Name: g.Name, Description: g.Description, SelectFilter: g.SelectFilter,
-			Props: g.Props, PeerSlots: g.PeerSlots})
+		return api.ResourceGroups.Create(ctx, v1.ResourceGroup{Name: g.Name, Description: g.Description,
+			SelectFilter: g.SelectFilter, Props: g.Props, PeerSlots: g.PeerSlots})
 	}
 }
 

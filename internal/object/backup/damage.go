@@ -87,7 +87,8 @@ func NoteListing(tx *model.Tx, remote, prefix string, c *catalogue.Catalogue) {
 
 // FailOnNode ends a transfer that has failed on its node, and records the damage that the node has found.
 func FailOnNode(tx *model.Tx, t *model.Transfer, why string, problem *v1.ApiCallRc) {
-	d := model.Damage{Kind: model.DamageData, Why: strings.TrimSpace(problem.Message + " " + problem.Cause), Since: tx.Now}
+	cause := strings.TrimSpace(problem.Message + " " + problem.Cause)
+	d := model.Damage{Kind: model.DamageData, Why: cause, Since: tx.Now}
 	name, _, _, found := catalogue.ParseVolume(problem.ObjRefs[link.RefDamagedObject])
 	if problem.ObjRefs[link.RefDamagedFileSystem] != "" {
 		d.Kind = model.DamageFileSystem

@@ -164,7 +164,8 @@ func (d *DB) Advance(ctx context.Context, lease store.Lease, rev, epoch uint64) 
 			return fmt.Errorf("encode the lease: %w", err)
 		}
 		t, err := d.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(d.prefix+keyLease), "=", at), d.is(keyRev, string(r.Kvs[0].Value))).
-			Then(d.put(keyLease, string(text)), d.put(keyOwner, owner(next)), d.put(keyRev, strconv.FormatUint(nextRev, 10))).Commit()
+			Then(d.put(keyLease, string(text)), d.put(keyOwner, owner(next)),
+				d.put(keyRev, strconv.FormatUint(nextRev, 10))).Commit()
 		if err == nil && !t.Succeeded {
 			return errAgain
 		}

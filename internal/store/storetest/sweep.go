@@ -45,7 +45,7 @@ func (s Sweep) Run(t *testing.T) {
 
 func (s Sweep) everyRequest(t *testing.T, mode Mode, stall bool) {
 	for n, hit := 1, true; hit && !t.Failed(); n++ {
-		f := &Faults{mode: mode, stall: stall}
+		f := &Faults{mode: mode, stall: stall, abort: func() {}}
 		t.Run(fmt.Sprint(n), func(t *testing.T) { s.Wrap(t, func(t *testing.T) { s.workload(t, f, n) }) })
 		f.locked(func() { hit = f.hit })
 		if !hit && n <= len(s.Batches) {
@@ -88,7 +88,12 @@ func (s Sweep) workload(t *testing.T, f *Faults, request int) {
 func (r *sweepRun) step(name string, op func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(r.t.Context())
 	defer cancel()
-	r.faults.locked(func() { r.faults.abort = cancel })
+	r.faults.locked(func() {
+		r.faults.abort = cancel
+		if r.faults.stalled {
+			cancel() // the fault has hit a request that a driver sent between two operations
+		}
+	})
 	err := op(ctx)
 	if err != nil && ctx.Err() == nil {
 		r.t.Fatalf("%s failed although the server responds: %v", name, err)
