@@ -78,6 +78,7 @@ func end(tx *model.Tx, t *model.Transfer) {
 // Deleted ends a deletion; why tells what is left, empty for nothing.
 func Deleted(tx *model.Tx, t *model.Transfer, why string) {
 	if why == "" {
+		editDamage(tx, t.Remote, func(d model.Damage) bool { return slices.Contains(t.Objects, d.Backup+".meta") })
 		tx.DeleteTransfer(t)
 		return
 	}
@@ -89,7 +90,7 @@ func Deleted(tx *model.Tx, t *model.Transfer, why string) {
 // Stored notes that a backup is complete at its remote.
 func Stored(tx *model.Tx, t *model.Transfer, bytes int64) {
 	next := *t
-	next.Bytes = bytes
+	next.Bytes, next.Problem = bytes, ""
 	mark(tx, &next, "Success")
 	end(tx, &next)
 }

@@ -45,10 +45,12 @@ func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f.lostSnapshots()
 	f.failedRollbacks()
 	f.guard()
+	f.controllers()
 	f.nodes()
 	f.pools()
 	f.locked()
 	f.backups()
+	f.damagedBackups()
 	f.out.Needs = make([]v1.Need, 0, len(f.groups))
 	for _, n := range f.groups {
 		f.out.Needs = append(f.out.Needs, *n)
