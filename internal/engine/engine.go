@@ -208,6 +208,15 @@ func (e *Engine) fenceUnresolved(ctx context.Context, lease store.Lease) (notSto
 // outdated reports whether the database may differ from the state in memory.
 func (e *Engine) outdated() bool { return e.unresolved.Load() || e.loaded.Load() != e.Epoch() }
 
+// Resolved returns an error while the outcome of a write has not been read back, so that the state in
+// memory may be missing a stored change.
+func (e *Engine) Resolved() error {
+	if e.outdated() {
+		return store.ErrUnknownOutcome
+	}
+	return nil
+}
+
 // Bad lists what could not be read when the state was loaded.
 func (e *Engine) Bad() []store.Bad { return *e.bad.Load() }
 

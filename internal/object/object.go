@@ -8,6 +8,7 @@
 package object
 
 import (
+	"context"
 	"iter"
 	"net/url"
 	"strings"
@@ -113,7 +114,8 @@ type Request struct {
 	// stored; see package snapshotter.
 	TakeSnapshots string
 	// Then is the second half of the change, once the snapshots have been taken; nil for none.
-	// Undo takes back what was done where a later part fails.
+	// Undo takes back the first half if the second one fails. It may run late, and must do nothing
+	// if the second half was stored after all.
 	Then func(tx *model.Tx, r *Request) ([]v1.ApiCallRc, error)
 	Undo func(tx *model.Tx) error
 	// Last is what remains to be done once the state is as When says. It is done by the
@@ -295,3 +297,11 @@ func HasProps(r *Request, props map[string]string) bool {
 
 // New makes an empty body of a type.
 func New[T any]() any { return new(T) }
+
+// Snapshotter takes the snapshots that a request has ordered; see package snapshotter.
+type Snapshotter interface {
+	// Take takes the snapshots of a group that has been stored.
+	Take(ctx context.Context, group string) (Taken, error)
+	// Abort deletes the incomplete snapshots of a group and runs undo, as soon as that can be stored.
+	Abort(ctx context.Context, group string, undo func(*model.Tx) error)
+}

@@ -55,8 +55,8 @@ type Config struct {
 	// Invite makes a join token for a node; JoinToken tells that new satellites need one.
 	Invite    func(node string) (string, error)
 	JoinToken bool
-	// TakeSnapshots takes the snapshots of a group, and says how long writes have waited.
-	TakeSnapshots func(ctx context.Context, group string) (object.Taken, error)
+	// Snapshots takes the snapshots that requests order.
+	Snapshots object.Snapshotter
 	// Compare asks all satellites what they would do by the definitions as they are.
 	Compare func(ctx context.Context) []ctrl.Compared
 	// Reach finds out whether a remote can be reached and written.

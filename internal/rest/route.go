@@ -1,11 +1,13 @@
 package rest
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"sync/atomic"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/engine"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/object"
 )
@@ -112,6 +114,9 @@ func (s *Server) commit(r *http.Request, rt object.Route, req *object.Request) (
 	var asked object.Request
 	var early atomic.Bool
 	change := func(tx *model.Tx) error {
+		if err := r.Context().Err(); err != nil {
+			return err
+		}
 		fresh := *req
 		fresh.Placements, fresh.AwaitNodes, fresh.AwaitPools, fresh.AwaitReplicas = nil, nil, nil, nil
 		fresh.Then, fresh.Undo, fresh.When, fresh.Last = nil, nil, nil, nil
@@ -126,13 +131,19 @@ func (s *Server) commit(r *http.Request, rt object.Route, req *object.Request) (
 		}
 		return mayChange(r, tx)
 	}
-	out, err := s.cfg.Engine.Do(r.Context(), actor(r), change)
+	// Once a change has run, its result is awaited even if the client has disconnected: snapshots that
+	// it has ordered must be taken or aborted.
+	detached := context.WithoutCancel(r.Context())
+	out, err := s.cfg.Engine.Do(detached, actor(r), change)
 	if err != nil && early.Load() {
 		s.awaitConnected(ctx)
-		out, err = s.cfg.Engine.Do(r.Context(), actor(r), change)
+		out, err = s.cfg.Engine.Do(detached, actor(r), change)
 	}
 	if err != nil && s.justClosed(r, err) {
-		out, err = s.cfg.Engine.Do(r.Context(), actor(r), change)
+		out, err = s.cfg.Engine.Do(detached, actor(r), change)
+	}
+	if engine.MayBeStored(err) && asked.TakeSnapshots != "" {
+		s.cfg.Snapshots.Abort(detached, asked.TakeSnapshots, asked.Undo)
 	}
 	if err != nil {
 		return nil, err

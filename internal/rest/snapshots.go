@@ -16,7 +16,7 @@ import (
 // Once begun it goes on when the client has gone.
 func (s *Server) takeSnapshots(r *http.Request, asked *object.Request) (rcs []v1.ApiCallRc, out engine.Outcome, err error) {
 	ctx := context.WithoutCancel(r.Context())
-	asked.Taken, err = s.cfg.TakeSnapshots(ctx, asked.TakeSnapshots)
+	asked.Taken, err = s.cfg.Snapshots.Take(ctx, asked.TakeSnapshots)
 	if err == nil && asked.Then != nil {
 		out, err = s.cfg.Engine.Do(ctx, actor(r), func(tx *model.Tx) error {
 			var err error
@@ -29,19 +29,8 @@ func (s *Server) takeSnapshots(r *http.Request, asked *object.Request) (rcs []v1
 	if err == nil {
 		return append(append([]v1.ApiCallRc{snapshotsTaken(asked.Taken)}, rcs...), out.Notes...), out, nil
 	}
-	s.undo(ctx, r, asked, err)
+	s.cfg.Snapshots.Abort(ctx, asked.TakeSnapshots, asked.Undo)
 	return nil, out, err
-}
-
-// undo takes back what an earlier part of a change has done. Where that fails, too, the
-// controller goes on with it. A later part that may have been stored is never undone.
-func (s *Server) undo(ctx context.Context, r *http.Request, asked *object.Request, cause error) {
-	if asked.Undo == nil || engine.MayBeStored(cause) {
-		return
-	}
-	if _, err := s.cfg.Engine.Do(ctx, actor(r), asked.Undo); err != nil {
-		s.cfg.Log.Error("take back a change that has failed", "op", r.Method+" "+r.URL.Path, "err", err)
-	}
 }
 
 // finish makes the last part of a change once its time has come. Where that takes longer than
@@ -58,9 +47,6 @@ func (s *Server) finish(ctx context.Context, r *http.Request, asked *object.Requ
 		}
 		return mayChange(r, tx)
 	})
-	if err != nil {
-		s.undo(context.WithoutCancel(ctx), r, asked, err)
-	}
 	return append(rcs, out.Notes...), out, err
 }
 

@@ -35,8 +35,8 @@ type Config struct {
 	// Peer finds the connection to an online node.
 	Peer  func(node string) (link.Peer, bool)
 	Fence func() wire.Fence
-	// Take takes the snapshots of a group that has been stored.
-	Take func(ctx context.Context, group string) (object.Taken, error)
+	// Snapshots takes the snapshots of backups.
+	Snapshots object.Snapshotter
 	// Open opens a remote.
 	Open func(wire.Remote) (ship.Store, error)
 	// Cluster reaches the controller of another cluster.

@@ -12,18 +12,19 @@ import (
 // withSnapshot stores a change that orders a snapshot, takes the snapshot, and stores what follows.
 func (s *Shipper) withSnapshot(ctx context.Context, actor string, order func(*model.Tx, *object.Request) error) error {
 	var r object.Request
+	ctx = context.WithoutCancel(ctx)
 	_, err := s.cfg.Engine.Do(ctx, actor, func(tx *model.Tx) error { r = object.Request{}; return order(tx, &r) })
-	if err != nil {
+	if err != nil && !engine.MayBeStored(err) {
 		return err
 	}
-	if r.Taken, err = s.cfg.Take(ctx, r.TakeSnapshots); err == nil {
+	if err == nil {
+		r.Taken, err = s.cfg.Snapshots.Take(ctx, r.TakeSnapshots)
+	}
+	if err == nil {
 		_, err = s.cfg.Engine.Do(ctx, actor, func(tx *model.Tx) error { _, err := r.Then(tx, &r); return err })
 	}
-	if err != nil && !engine.MayBeStored(err) {
-		// What the controller cannot take back now it gives up at its next start.
-		if _, undone := s.cfg.Engine.Do(context.WithoutCancel(ctx), actor, r.Undo); undone != nil {
-			s.cfg.Log.Error("take back what a snapshot was ordered for", "op", actor, "err", undone)
-		}
+	if err != nil && r.TakeSnapshots != "" {
+		s.cfg.Snapshots.Abort(ctx, r.TakeSnapshots, r.Undo)
 	}
 	return err
 }

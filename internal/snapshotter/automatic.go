@@ -29,6 +29,7 @@ func (t *Taker) Run(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
+		t.retryAborts(ctx)
 		for _, name := range snapshot.Due(t.cfg.Engine.World(), time.Now()) {
 			if time.Since(failed[name]) < againAfter || ctx.Err() != nil {
 				continue
@@ -44,14 +45,17 @@ func (t *Taker) Run(ctx context.Context) {
 
 func (t *Taker) automatic(ctx context.Context, name string) error {
 	group := ""
-	_, err := t.cfg.Engine.Do(ctx, "automatic snapshot", func(tx *model.Tx) error {
+	_, err := t.cfg.Engine.Do(context.WithoutCancel(ctx), "automatic snapshot", func(tx *model.Tx) error {
 		group = tx.NewUUID()
 		return snapshot.Automatic(tx, name, group)
 	})
-	if err != nil {
-		return err
+	if err == nil {
+		_, err = t.Take(ctx, group)
 	}
-	if _, err := t.Take(ctx, group); err != nil {
+	if err != nil {
+		if group != "" {
+			t.Abort(ctx, group, nil)
+		}
 		return err
 	}
 	var deleted []string

@@ -60,10 +60,16 @@ type Config struct {
 }
 
 // Taker takes snapshots.
-type Taker struct{ cfg Config }
+type Taker struct {
+	cfg Config
+
+	mu sync.Mutex
+	// aborts are those that could not be stored yet.
+	aborts []func(*model.Tx) error
+}
 
 // New makes a Taker.
-func New(cfg Config) *Taker { return &Taker{cfg} }
+func New(cfg Config) *Taker { return &Taker{cfg: cfg} }
 
 // Recover gives up the snapshots that an earlier run of the controller was taking when it
 // ended: what there is of them is not of one moment.
@@ -85,27 +91,20 @@ func (t *Taker) Recover(ctx context.Context) error {
 }
 
 // Take takes the snapshots of a group that has been stored, and answers what is known of them.
-// Where it fails, all that was taken is removed again. It goes on if the context of the caller ends.
+// It goes on if the context of the caller ends. After an error the caller must call Abort.
 func (t *Taker) Take(ctx context.Context, group string) (object.Taken, error) {
 	ctx = context.WithoutCancel(ctx)
 	taken, err := t.take(ctx, group)
-	// What has become of the snapshots is written down also when the time was up.
-	store, done := context.WithTimeout(context.WithoutCancel(ctx), whole)
-	defer done()
-	_, stored := t.cfg.Engine.Do(store, "controller", func(tx *model.Tx) error {
-		for _, s := range snapshotting.Grouped(tx.World, group) {
-			if err != nil {
-				snapshotting.Abandon(tx, s)
-			} else {
-				snapshotting.Complete(tx, s)
-			}
-		}
-		return nil
-	})
 	if err != nil {
 		return taken, err
 	}
-	return taken, stored
+	_, err = t.cfg.Engine.Do(ctx, "controller", func(tx *model.Tx) error {
+		for _, s := range snapshotting.Grouped(tx.World, group) {
+			snapshotting.Complete(tx, s)
+		}
+		return nil
+	})
+	return taken, err
 }
 
 func (t *Taker) take(ctx context.Context, group string) (out object.Taken, err error) {

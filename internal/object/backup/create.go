@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
+	"github.com/holdfast-storage/holdfast/internal/flow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/kind"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/model/catalogue"
@@ -91,9 +92,14 @@ func taken(tx *model.Tx, r *object.Request, t *model.Transfer) (*model.SnapshotD
 		return nil, nil
 	}
 	r.Undo = func(tx *model.Tx) error {
-		if t, ok := tx.Transfers.Get(definition, id); ok {
-			tx.DeleteTransfer(t)
+		t, ok := tx.Transfers.Get(definition, id)
+		if !ok || t.Phase != model.TransferPreparing {
+			return nil
 		}
+		if s, ok := tx.Snapshots.Get(definition, t.Snapshot); ok && s.UUID == t.SnapshotUUID {
+			snapshotting.Abandon(tx, s)
+		}
+		tx.DeleteTransfer(t)
 		return nil
 	}
 	s, _ := tx.Snapshots.Get(t.Definition, n)

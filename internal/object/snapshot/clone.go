@@ -35,7 +35,12 @@ func clone(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	r.Then = func(tx *model.Tx, _ *object.Request) ([]v1.ApiCallRc, error) { return fill(tx, d.Name, in) }
-	r.Undo = func(tx *model.Tx) error { cloning.Abandon(tx, d.Name); return nil }
+	r.Undo = func(tx *model.Tx) error {
+		if now, ok := tx.Definitions.Get(d.Name); ok && now.UUID == d.UUID {
+			cloning.Abandon(tx, d.Name)
+		}
+		return nil
+	}
 	out := []v1.ApiCallRc{object.Created(show.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", d.Group)}
 	return append(append(out, warnings...), notes...), nil
 }

@@ -248,10 +248,10 @@ func assemble(ctx context.Context, cfg Config, db store.Store, holder string) (*
 	if cfg.Remote == nil {
 		cfg.Remote = func(r wire.Remote) (ship.Store, error) { return s3.New(r) }
 	}
-	backups := shipper.New(shipper.Config{Engine: eng, Peer: links.Peer, Fence: links.Fence, Take: taker.Take, Open: cfg.Remote, Cluster: clusters{cfg.Clusters}.open, Log: cfg.Log})
+	backups := shipper.New(shipper.Config{Engine: eng, Peer: links.Peer, Fence: links.Fence, Snapshots: taker, Open: cfg.Remote, Cluster: clusters{cfg.Clusters}.open, Log: cfg.Log})
 	api := rest.New(rest.Config{Engine: eng, Door: entrance, Audit: note, Satellites: links, Routes: all.Routes(), Reports: book, Log: cfg.Log, Now: time.Now,
 		Version: cfg.Version, Settings: cfg.Settings, SetLogLevel: func(l v1.LogLevel) { setLevel(cfg.Level, l) }, LogLevel: levelOf(cfg.Level),
-		Invite: network.Invite, Compare: links.Compare, JoinToken: cfg.JoinToken, Wait: cfg.Wait, TakeSnapshots: taker.Take, Reach: reachWith(cfg.Remote), Meet: clusters{cfg.Clusters}.meet, Catalogue: backups.Catalogue,
+		Invite: network.Invite, Compare: links.Compare, JoinToken: cfg.JoinToken, Wait: cfg.Wait, Snapshots: taker, Reach: reachWith(cfg.Remote), Meet: clusters{cfg.Clusters}.meet, Catalogue: backups.Catalogue,
 		Files: files, Export: exporter(cfg, db, eng),
 		CopyDir: cfg.CopyDir, LogDir: cfg.LogDir, RecentLog: recent(cfg.Recent), Targets: targets, TargetRoutes: target.Routes(), Metrics: collector.Handler(), Observe: collector.Observe})
 	site, err := web.New(web.Config{GUI: guiIn(cfg.GUI), State: eng, API: api, Progress: backups.Progress, Passwords: cfg.Access.Directory != nil, Reader: readersOf(entrance), Version: cfg.Version, Log: cfg.Log, Now: time.Now})
