@@ -141,7 +141,8 @@ func paths(a, b *replica, props map[string]string) []link.DRBDPath {
 // keptApart is a connection that leads nowhere. The peer stays configured: DRBD notes for it what it
 // misses, and on a new disk it does so only for configured peers.
 func keptApart(c link.DRBDConnection, me, peer *replica) link.DRBDConnection {
-	p := link.DRBDPath{Name: drbd.PathNowhere, AddressA: drbd.NearNowhere, PortA: me.port(), AddressB: drbd.FarNowhere(peer.r.DRBD.NodeID), PortB: drbd.PortNowhere}
+	p := link.DRBDPath{Name: drbd.PathNowhere, AddressA: drbd.NearNowhere, PortA: me.port(),
+		AddressB: drbd.FarNowhere(peer.r.DRBD.NodeID, me.port()), PortB: drbd.PortNowhere}
 	if c.A != me.name() {
 		p.AddressA, p.PortA, p.AddressB, p.PortB = p.AddressB, p.PortB, p.AddressA, p.PortA
 	}

@@ -10,5 +10,8 @@ const (
 	PortNowhere = 1
 )
 
-// FarNowhere is the address at which nobody is instead of a peer.
-func FarNowhere(nodeID int) string { return fmt.Sprintf("127.0.0.%d", nodeID+2) }
+// FarNowhere is the placeholder address of a peer. The kernel refuses an address that another
+// resource uses, so it contains the resource's local port, which is unique on the node.
+func FarNowhere(nodeID, localPort int) string {
+	return fmt.Sprintf("127.%d.%d.%d", nodeID+1, localPort>>8, localPort&0xff)
+}

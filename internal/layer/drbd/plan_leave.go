@@ -1,9 +1,9 @@
 package drbd
 
 import (
-	"bytes"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 
@@ -50,8 +50,10 @@ func (p *planner) left(n Node) bool {
 	if err != "" || slices.ContainsFunc(p.w.Resource.Volumes, func(v Volume) bool { return !p.hasLetGo(v.Number) }) {
 		return false
 	}
-	e := farNowhere(n.NodeID)
-	return bytes.Contains(p.o.File, fmt.Appendf(nil, "host %s address %s;", host, family(e.Addr, e.Port)))
+	// Any loopback address counts: an earlier version has written other placeholders.
+	placeholder := fmt.Sprintf(`host %s address ipv4 127\.[0-9.]+:%d;`, regexp.QuoteMeta(host), drbd.PortNowhere)
+	found, _ := regexp.Match(placeholder, p.o.File)
+	return found
 }
 
 // hasLetGo tells whether the disk of a volume was let go of by an order of ours.
@@ -62,13 +64,11 @@ func (p *planner) hasLetGo(volume int) bool {
 
 // apart replaces the connection of a pair by one that leads nowhere.
 func apart(all []Connection, me, peer Node, c Connection) []Connection {
-	c.Proxy, c.Paths = false, []Path{{Name: drbd.PathNowhere, A: Endpoint{Addr: netip.MustParseAddr(drbd.NearNowhere), Port: me.Endpoint.Port}, B: farNowhere(peer.NodeID)}}
+	near := Endpoint{Addr: netip.MustParseAddr(drbd.NearNowhere), Port: me.Endpoint.Port}
+	far := Endpoint{Addr: netip.MustParseAddr(drbd.FarNowhere(peer.NodeID, int(near.Port))), Port: drbd.PortNowhere}
+	c.Proxy, c.Paths = false, []Path{{Name: drbd.PathNowhere, A: near, B: far}}
 	others := slices.DeleteFunc(slices.Clone(all), func(o Connection) bool {
 		return o.A == me.Name && o.B == peer.Name || o.B == me.Name && o.A == peer.Name
 	})
 	return append(others, c)
-}
-
-func farNowhere(nodeID int) Endpoint {
-	return Endpoint{Addr: netip.MustParseAddr(drbd.FarNowhere(nodeID)), Port: drbd.PortNowhere}
 }
