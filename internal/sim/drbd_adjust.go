@@ -46,7 +46,7 @@ func (d *DRBD) adjustSteps(conf *drbdConf, skipDisk bool) (steps []admStep) {
 	}
 	for _, id := range connects {
 		add(func() *run.Result {
-			if l := r.links[id]; l != nil && l.state == linkStandAlone {
+			if l := r.links[id]; l != nil && l.state == linkStandAlone && len(l.paths) > 0 {
 				l.state = linkConnecting
 				d.m.changed()
 			}
@@ -92,9 +92,11 @@ func (d *DRBD) linkSteps(conf *drbdConf, r *drbdRes, add func(func() *run.Result
 	for _, id := range slices.Sorted(maps.Keys(want)) {
 		w, old := want[id], r.links[id]
 		if old == nil || old.name != w.name {
+			paths := w.paths
+			w.paths = nil
 			add(func() *run.Result { return r.newPeer(w) }, "drbdsetup new-peer %s %d --_name=%s%s", r.name, id, w.name, optionWords(w.opts))
-			for _, p := range w.paths {
-				add(func() *run.Result { return nil }, "drbdsetup new-path %s %d %s %s", r.name, id, p.local, p.remote)
+			for _, p := range paths {
+				add(func() *run.Result { return w.addPaths(p) }, "drbdsetup new-path %s %d %s %s", r.name, id, p.local, p.remote)
 			}
 			connects = append(connects, id)
 			continue
@@ -103,7 +105,7 @@ func (d *DRBD) linkSteps(conf *drbdConf, r *drbdRes, add func(func() *run.Result
 			add(func() *run.Result { old.opts = w.opts; d.m.changed(); return nil }, "drbdsetup net-options %s %d --set-defaults%s", r.name, id, optionWords(w.opts))
 		}
 		if !slices.Equal(old.paths, w.paths) {
-			add(func() *run.Result { old.paths = w.paths; d.m.changed(); return nil }, "drbdsetup new-path %s %d", r.name, id)
+			add(func() *run.Result { old.paths = nil; return old.addPaths(w.paths...) }, "drbdsetup new-path %s %d", r.name, id)
 		}
 		for nr, p := range w.vols {
 			if q := old.vols[nr]; q == nil || q.bitmap != p.bitmap {

@@ -82,8 +82,9 @@ func key(parts ...string) string {
 	return parts[0] + "/" + strings.ToUpper(strings.Join(parts[1:], "/"))
 }
 
-func (s *simulation) spawn() op {
-	n := s.name()
+func (s *simulation) spawn() op { return s.spawnNamed(s.name()) }
+
+func (s *simulation) spawnNamed(n string) op {
 	sizes := []int64{s.sizeKiB()}
 	if s.rnd.IntN(3) == 0 {
 		sizes = append(sizes, s.sizeKiB())

@@ -131,8 +131,9 @@ func (s *simulation) build() {
 			s.call(s.poolOn(s.machines[n], i))
 		}
 	}
-	for range 1 + s.rnd.IntN(names) {
-		s.call(s.spawn())
+	// Resources can get in each other's way, so every run starts with several.
+	for i := range 2 + s.rnd.IntN(names-1) {
+		s.call(s.spawnNamed(fmt.Sprintf("a%d", i)))
 	}
 	s.write()
 }
