@@ -187,6 +187,9 @@ type DRBDReport struct {
 	// Follows tells that DRBD has the peers and options of the instruction, whatever else is
 	// still waited for. A satellite that does not know the field tells nothing by it.
 	Follows bool `json:"follows,omitempty"`
+	// Adjusting reports that the configuration is still being applied, which connects all peers: a
+	// connection that is StandAlone meanwhile is no sign of a split brain.
+	Adjusting bool `json:"adjusting,omitempty"`
 	// Forgotten has those orders of Forget that are carried out.
 	Forgotten map[int]int64 `json:"forgotten,omitempty"`
 }

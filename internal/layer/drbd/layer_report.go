@@ -109,7 +109,8 @@ func (v view) layerReport(vol Volume, d Device, running bool) link.LayerReport {
 
 // report is the state of the resource as a whole.
 func (v view) report(plan Outcome) *link.DRBDReport {
-	rep := &link.DRBDReport{Warnings: plan.Warnings, Follows: plan.Follows, Forgotten: forgotten(v.in.Resource, v.o, v.w)}
+	rep := &link.DRBDReport{Warnings: plan.Warnings, Follows: plan.Follows, Adjusting: plan.Adjusts,
+		Forgotten: forgotten(v.in.Resource, v.o, v.w)}
 	s := v.o.State
 	if s == nil {
 		return rep
@@ -133,7 +134,7 @@ func (v view) link(id int, l Link) link.DRBDLink {
 	for _, n := range slices.Sorted(maps.Keys(l.Volumes)) {
 		p := l.Volumes[n]
 		out.Volumes = append(out.Volumes, link.DRBDPeerVolume{Number: n, Replication: p.Replication, Disk: p.Disk,
-			DonePercent: p.DonePercent, OutOfSyncKiB: p.OutOfSyncKiB})
+			DonePercent: p.DonePercent, OutOfSyncKiB: max(0, p.OutOfSyncKiB)})
 	}
 	return out
 }

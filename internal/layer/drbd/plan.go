@@ -173,6 +173,8 @@ type Outcome struct {
 	Unstalls *Stall
 	// Follows tells that the kernel has the wanted configuration.
 	Follows bool
+	// Adjusts reports that the steps apply the configuration.
+	Adjusts bool
 	// Grown has by volume number the steps of growing that are done here.
 	Grown map[int]link.GrowStep
 }
@@ -286,7 +288,7 @@ func (p *planner) remarks() {
 		return
 	}
 	for _, n := range p.w.Resource.linked() {
-		if l, ok := s.Connections[n.NodeID]; ok && l.Connection == drbd.StandAlone {
+		if l, ok := s.Connections[n.NodeID]; ok && l.Connection == drbd.StandAlone && !p.out.Adjusts {
 			p.out.Warnings = append(p.out.Warnings, fmt.Sprintf(
 				"The connection to %s is cut off on purpose (StandAlone): an administrator has disconnected it, or DRBD found a split brain.", n.Name))
 		}

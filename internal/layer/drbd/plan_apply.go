@@ -108,6 +108,7 @@ func (p *planner) apply() error {
 	if !p.anew {
 		p.forgetApplied()
 	}
+	p.out.Adjusts = true
 	if vols := p.joinsInUse(); len(vols) > 0 {
 		p.joinInUse(vols)
 		return nil

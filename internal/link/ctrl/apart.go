@@ -13,20 +13,25 @@ func apart(old *model.ResourceStatus, now *wire.DRBDReport, at time.Time) map[st
 	if now == nil {
 		return nil
 	}
-	var out map[string]time.Time
+	var before, out map[string]time.Time
+	if old != nil {
+		before = old.Apart
+	}
 	for _, l := range now.Links {
 		if l.State != drbd.StandAlone {
 			continue
 		}
+		since, known := before[l.Peer]
+		if !known && now.Adjusting {
+			continue
+		}
+		if !known {
+			since = at
+		}
 		if out == nil {
 			out = map[string]time.Time{}
 		}
-		out[l.Peer] = at
-		if old != nil {
-			if since, ok := old.Apart[l.Peer]; ok {
-				out[l.Peer] = since
-			}
-		}
+		out[l.Peer] = since
 	}
 	return out
 }
