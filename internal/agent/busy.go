@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
@@ -11,18 +13,43 @@ import (
 // and what watches a machine open devices for a moment, at any time.
 const busyPatience = 5 * time.Second
 
-// bear has a failure be reported as work that goes on while what is in use may be let go
-// of in a moment.
+// transientTimeout is how long a transient error is retried before it is reported as a failure.
+const transientTimeout = 30 * time.Second
+
+// transientErrors are the messages of errors that end without intervention. Opening a DRBD device
+// fails with EAGAIN during a cluster-wide state change, and such changes can collide.
+func transientErrors() []string {
+	return []string{"Resource temporarily unavailable", "Interrupted system call",
+		"Concurrent state changes detected", "In transient state, retry", "Interrupted state change"}
+}
+
+// gracePeriod is how long a problem is retried before it is reported as a failure.
+func gracePeriod(p *v1.ApiCallRc) time.Duration {
+	if p == nil {
+		return 0
+	}
+	text := p.Message + " " + p.Cause
+	if slices.ContainsFunc(transientErrors(), func(e string) bool { return strings.Contains(text, e) }) {
+		return transientTimeout
+	}
+	if p.RetCode.Number() == v1.FailInUse.Number() {
+		return busyPatience
+	}
+	return 0
+}
+
+// bear reports a failure as work in progress during its grace period.
 func (it *item) bear(rep *link.ResourceReport, now time.Time) {
 	p := rep.Problem
-	if rep.Progress != progressFailed || p == nil || p.RetCode.Number() != v1.FailInUse.Number() {
+	grace := gracePeriod(p)
+	if rep.Progress != progressFailed || grace == 0 {
 		it.busySince = time.Time{}
 		return
 	}
 	if it.busySince.IsZero() {
 		it.busySince = now
 	}
-	if now.Sub(it.busySince) >= busyPatience {
+	if now.Sub(it.busySince) >= grace {
 		return
 	}
 	rep.Progress, rep.Doing, rep.Problem = progressWorking, p.Message, nil

@@ -1,6 +1,8 @@
 package drbd
 
 import (
+	"cmp"
+	"regexp"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
@@ -45,8 +47,42 @@ func Explain(c run.Cmd, r run.Result) error {
 			return fault.New(k.code, "%s", k.message).Because("%s said: %s", c.Argv[0], lineWith(said, k.words)).Fix("%s", k.fix).Detail("%s", said)
 		}
 	}
-	return fault.New(v1.FailUnknownError, "%s failed.", c.Argv[0]).Because("exit code %d: %s", r.ExitCode, brief(lastLine(said))).
-		Fix("Look at the details and at the kernel's log (dmesg); the node tries again.").Detail("%s", said)
+	f := fault.New(v1.FailUnknownError, "%s failed.", c.Argv[0]).Because("exit code %d: %s", r.ExitCode, toolReason(said))
+	if m := refusal.FindStringSubmatch(said); m != nil {
+		f = fault.New(v1.FailUnknownError, "DRBD refused the change: %s.", strings.TrimSuffix(brief(m[2]), ".")).
+			Because("kernel error %s in %s%s", m[1], failedCommand(c, said), kernelInfo(said))
+	}
+	return f.Fix("Look at the details and at the kernel's log (dmesg); the node tries again.").Detail("%s", said)
+}
+
+var (
+	// refusal matches the kernel's error code and its text.
+	refusal = regexp.MustCompile(`(?:Failure|State change failed): \((-?[0-9]+)\) (.+)`)
+	// terminated matches the line in which drbdadm names the command that failed, but not the reason.
+	terminated = regexp.MustCompile(`(?m)^Command '(\S+(?: \S+)?).*' terminated with exit code.*$`)
+)
+
+// failedCommand names the command that the kernel has refused, without its arguments.
+func failedCommand(c run.Cmd, said string) string {
+	if m := terminated.FindStringSubmatch(said); m != nil {
+		return m[1]
+	}
+	return c.Argv[0]
+}
+
+// kernelInfo is the explanation that the kernel adds to some errors; empty for none.
+func kernelInfo(said string) string {
+	_, info, found := strings.Cut(said, "additional info from kernel:\n")
+	if !found {
+		return ""
+	}
+	line, _, _ := strings.Cut(info, "\n")
+	return ": " + brief(line)
+}
+
+// toolReason is the last line of a tool's output that gives a reason.
+func toolReason(said string) string {
+	return brief(lastLine(cmp.Or(strings.TrimSpace(terminated.ReplaceAllString(said, "")), said)))
 }
 
 func lineWith(text, words string) string {
