@@ -75,6 +75,9 @@ func (w *walk) snapshot(resource string, s link.Snapshot, v link.SnapshotVolume,
 	source := provider.Volume{UUID: v.Source, Name: StorageName(resource, v.Suffix, v.Number), SizeKiB: 1, Props: v.Props}
 	snap := provider.Volume{UUID: v.UUID, Name: keeper.SnapshotName(source.Name, s.Name), SizeKiB: 1, TakeOver: s.TakeOver && !w.made[v.UUID]}
 	have := found(obs, pool.Name, snap.Name)
+	if have != nil && have.Err != nil {
+		return nil, have.Err
+	}
 	if have != nil && have.UUID == snap.UUID {
 		rep.Volumes = append(rep.Volumes, link.SnapshotVolumeReport{Number: v.Number, Suffix: v.Suffix, Device: have.Name, AllocatedKiB: have.AllocatedKiB})
 	}

@@ -111,6 +111,9 @@ func (w *walk) planPiece(pc piece) (layer.Device, *provider.Observed, []plannedS
 	if state.Err != nil && (have == nil || pc.remove) {
 		return layer.Device{}, have, nil, state.Err
 	}
+	if have != nil && have.Err != nil {
+		return layer.Device{}, have, nil, have.Err
+	}
 	steps, err := w.pieceSteps(pc, pool, prov, state, want, have)
 	if err != nil {
 		return layer.Device{}, have, nil, err

@@ -61,7 +61,7 @@ func Scan(ctx context.Context, h run.Host, target string) (map[string]Device, er
 		}
 		open, err := strconv.Atoi(strings.TrimSpace(f[2]))
 		if err != nil {
-			return nil, fmt.Errorf("list devices of the device mapper: open count of %s: %w", f[0], err)
+			open = 1 // A device whose users are unknown counts as in use.
 		}
 		out[f[0]] = Device{Name: f[0], UUID: f[1], Open: open, Suspended: strings.EqualFold(f[3], "Suspended")}
 	}
@@ -89,7 +89,7 @@ func details(ctx context.Context, h run.Host, out map[string]Device, target stri
 		}
 		sectors, err := strconv.ParseInt(f[1], 10, 64)
 		if err != nil {
-			return fmt.Errorf("look at %s device %s: size: %w", target, name, err)
+			continue // Without a table the device is not changed.
 		}
 		put(&d, sectors, f[3:])
 		out[name] = d

@@ -97,7 +97,10 @@ func (m metric) value(f fields) uint64 {
 		// Field suspended has the reason in place of yes.
 		return bit(!slices.Contains([]string{"", "no", "unknown"}, f[m.field]))
 	}
-	n, _ := strconv.ParseUint(f[m.field], 10, 64)
+	n, err := strconv.ParseUint(f[m.field], 10, 63)
+	if err != nil {
+		return 0 // DRBD prints a counter that has dropped below zero as a huge number.
+	}
 	return n * m.factor
 }
 

@@ -89,6 +89,8 @@ type Observed struct {
 	// Doubtful tells that the identity could not be found out: a device without
 	// UUID may still be the wanted one.
 	Doubtful bool `json:",omitempty"`
+	// Err is why the tool's description of this device is unusable. Nothing is planned for such a device.
+	Err error `json:"-"`
 	// Remnant tells that no data is there: it is what the making or the removal of a
 	// volume has left that was cut short.
 	Remnant bool `json:",omitempty"`

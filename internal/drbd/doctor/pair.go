@@ -160,7 +160,7 @@ func marked(n, peer *NodeFacts) *int64 {
 	}
 	var sum int64
 	for _, v := range l.Volumes {
-		sum += v.OutOfSyncKiB
+		sum += max(0, v.OutOfSyncKiB)
 	}
 	return &sum
 }

@@ -32,6 +32,9 @@ type Tree struct {
 	// Complete is set once the stream has told all that is there; before, what is
 	// missing from the tree may still come.
 	Complete bool
+	// Unreadable has the resources that ReadEvents has left out of Resources, with the reason. Their
+	// state is unknown, which is not the same as absent.
+	Unreadable map[string]error
 }
 
 // NewTree is a tree before the first line.
@@ -129,6 +132,20 @@ func (f *fields) truth(key string, to *drbd.Truth) {
 	}
 }
 
+// statistic reads a counter. An unusable value is ignored: DRBD prints counters that have dropped
+// below zero as huge unsigned numbers.
+func (f *fields) statistic(key string, to *int64) {
+	if n, ok := parseCounter(f.m[key]); ok {
+		*to = n
+	}
+}
+
+func parseCounter(text string) (int64, bool) {
+	n, err := strconv.ParseInt(text, 10, 64)
+	return n, err == nil && n >= 0
+}
+
+// number reads a value that decisions depend on.
 func (f *fields) number(key string, to *int64) {
 	v, ok := f.m[key]
 	if !ok {

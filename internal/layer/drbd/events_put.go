@@ -18,7 +18,7 @@ func putResource(f *fields, s *State) {
 		s.ForceIOFailure = v == "yes"
 	}
 	score := int64(s.PromotionScore)
-	f.number("promotion_score", &score)
+	f.statistic("promotion_score", &score)
 	s.PromotionScore = int(score)
 }
 
@@ -51,9 +51,10 @@ func putDevice(f *fields, s *State) {
 	if d.Backing == "none" {
 		d.Backing = ""
 	}
-	for key, to := range map[string]*int64{"size": &d.SizeKiB, "read": &d.Read, "written": &d.Written, "al-writes": &d.ALWrites,
+	f.number("size", &d.SizeKiB)
+	for key, to := range map[string]*int64{"read": &d.Read, "written": &d.Written, "al-writes": &d.ALWrites,
 		"bm-writes": &d.BMWrites, "upper-pending": &d.UpperPend, "lower-pending": &d.LowerPend} {
-		f.number(key, to)
+		f.statistic(key, to)
 	}
 	s.Devices[n] = d
 }
@@ -71,8 +72,8 @@ func putLink(f *fields, s *State, object string) {
 		f.text("connection", &l.Connection)
 		f.text("role", &l.PeerRole)
 		f.truth("congested", &l.Congested)
-		f.number("ap-in-flight", &l.APInFlight)
-		f.number("rs-in-flight", &l.RSInFlight)
+		f.statistic("ap-in-flight", &l.APInFlight)
+		f.statistic("rs-in-flight", &l.RSInFlight)
 	case "peer-device":
 		putPeerDevice(f, &l)
 	case "path":
@@ -94,14 +95,32 @@ func putPeerDevice(f *fields, l *Link) {
 	f.text("peer-disk", &d.Disk)
 	f.truth("peer-client", &d.Client)
 	f.text("resync-suspended", &d.ResyncSuspended)
-	for key, to := range map[string]*int64{"received": &d.ReceivedKiB, "sent": &d.SentKiB, "out-of-sync": &d.OutOfSyncKiB,
+	for key, to := range map[string]*int64{"received": &d.ReceivedKiB, "sent": &d.SentKiB,
 		"pending": &d.Pending, "unacked": &d.Unacked} {
-		f.number(key, to)
+		f.statistic(key, to)
+	}
+	if text, ok := f.m["out-of-sync"]; ok {
+		d.OutOfSyncKiB = parseOutOfSync(text)
 	}
 	if !drbd.HasProgress(d.Replication) {
 		d.DonePercent = -1
-	} else if p, err := strconv.ParseFloat(f.m["done"], 64); err == nil && p >= 0 && p <= 100 {
-		d.DonePercent = p
+	} else {
+		d.DonePercent = parsePercent(f.m["done"], d.DonePercent)
 	}
 	l.Volumes[n] = d
+}
+
+// parseOutOfSync returns −1 for an unusable value, which must not pass for "in sync".
+func parseOutOfSync(text string) int64 {
+	if n, ok := parseCounter(text); ok {
+		return n
+	}
+	return -1
+}
+
+func parsePercent(text string, fallback float64) float64 {
+	if p, err := strconv.ParseFloat(text, 64); err == nil && p >= 0 && p <= 100 {
+		return p
+	}
+	return fallback
 }

@@ -26,11 +26,14 @@ func Inspect(ctx context.Context, h run.Host, r *link.Resource) (link.InspectAns
 		return out, fmt.Errorf("find out the host name: %w", err)
 	}
 	me, _ := memberOf(r, strings.TrimSpace(string(host)))
-	states, err := kernel(ctx, h)
+	tree, err := kernel(ctx, h)
 	if err != nil {
 		return out, err
 	}
-	s, running := states[r.Name]
+	s, running, err := tree.State(r.Name)
+	if err != nil {
+		return out, err
+	}
 	if running {
 		out = link.InspectAnswer{Running: true, Role: s.Role, Open: s.Used(), Suspended: s.Suspended.words(), Links: linksOf(r, s)}
 	}
@@ -56,7 +59,7 @@ func Inspect(ctx context.Context, h run.Host, r *link.Resource) (link.InspectAns
 }
 
 // kernel are all resources in the kernel.
-func kernel(ctx context.Context, h run.Host) (map[string]State, error) {
+func kernel(ctx context.Context, h run.Host) (*Tree, error) {
 	r, err := h.Run(ctx, run.Command("drbdsetup", "events2", "--now", "--statistics"))
 	if err != nil {
 		return nil, fmt.Errorf("look at DRBD's resources: %w", err)
@@ -64,16 +67,11 @@ func kernel(ctx context.Context, h run.Host) (map[string]State, error) {
 	if r.ExitCode != 0 {
 		return nil, fmt.Errorf("look at DRBD's resources: drbdsetup events2: exit code %d: %s", r.ExitCode, brief(strings.TrimSpace(string(r.Stderr))))
 	}
-	tree := NewTree()
-	for line := range strings.Lines(string(r.Stdout)) {
-		if _, err := tree.Apply(line); err != nil {
-			return nil, fmt.Errorf("look at DRBD's resources: %w", err)
-		}
-	}
+	tree := ReadEvents(string(r.Stdout))
 	if !tree.Complete {
 		return nil, fmt.Errorf("look at DRBD's resources: the output of drbdsetup events2 ends before it is complete")
 	}
-	return tree.Resources, nil
+	return tree, nil
 }
 
 // linksOf are the connections, with the peers by their names in the cluster.

@@ -78,8 +78,8 @@ func (l *Layer) Support(ctx context.Context, h run.Host) layer.Support {
 	if l.host.note != "" {
 		out.Warnings = append(out.Warnings, l.host.note)
 	}
-	if states, err := kernel(ctx, h); len(out.Reasons) == 0 && err == nil {
-		out.Running = runningOf(states)
+	if tree, err := kernel(ctx, h); len(out.Reasons) == 0 && err == nil && len(tree.Unreadable) == 0 {
+		out.Running = runningOf(tree.Resources)
 	}
 	return out
 }

@@ -116,7 +116,6 @@ func TestSupportLaysOutTheNode(t *testing.T) {
 func TestScanIsSureOrNothing(t *testing.T) {
 	for name, r := range map[string]run.Result{
 		"cut off": {Stdout: []byte("exists resource name:web role:Secondary\n")},
-		"broken":  {Stdout: []byte("exists device name:web\nexists -\n")},
 		"failed":  {ExitCode: 20, Stderr: []byte("could not connect to 'drbd' generic netlink family\n")},
 	} {
 		m, _ := drbdMachine()

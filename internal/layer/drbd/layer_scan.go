@@ -21,8 +21,10 @@ import (
 // seen is what a scan has found: all resources in the kernel, and the node.
 type seen struct {
 	states map[string]State
-	tools  drbd.Tools
-	uname  string
+	// unreadable has the resources whose state is unknown.
+	unreadable map[string]error
+	tools      drbd.Tools
+	uname      string
 	// handlers are the programs that DRBD may run on this node.
 	handlers []string
 	// scan is its number, counted from when it began.
@@ -38,21 +40,9 @@ func (l *Layer) Scan(ctx context.Context, h run.Host) (any, error) {
 		return nil, err
 	}
 	scan := l.beginScan()
-	r, err := h.Run(ctx, run.Command("drbdsetup", "events2", "--now", "--statistics"))
+	tree, err := kernel(ctx, h)
 	if err != nil {
-		return nil, fmt.Errorf("look at DRBD's resources: %w", err)
-	}
-	if r.ExitCode != 0 {
-		return nil, fmt.Errorf("look at DRBD's resources: drbdsetup events2: exit code %d: %s", r.ExitCode, brief(strings.TrimSpace(string(r.Stderr))))
-	}
-	tree := NewTree()
-	for line := range strings.Lines(string(r.Stdout)) {
-		if _, err := tree.Apply(line); err != nil {
-			return nil, fmt.Errorf("look at DRBD's resources: %w", err)
-		}
-	}
-	if !tree.Complete {
-		return nil, errors.New("look at DRBD's resources: the output of drbdsetup events2 ends before it is complete")
+		return nil, err
 	}
 	for name, s := range tree.Resources {
 		for n, d := range s.Devices {
@@ -62,7 +52,8 @@ func (l *Layer) Scan(ctx context.Context, h run.Host) (any, error) {
 		}
 	}
 	l.noteStalls(tree.Resources)
-	return &seen{states: tree.Resources, tools: node.tools, uname: node.uname, handlers: l.handlers, scan: scan}, nil
+	return &seen{states: tree.Resources, unreadable: tree.Unreadable, tools: node.tools, uname: node.uname,
+		handlers: l.handlers, scan: scan}, nil
 }
 
 func (l *Layer) beginScan() int {
@@ -224,6 +215,8 @@ func signature(ctx context.Context, h run.Host, path string) (found string, know
 		return "", true, nil
 	case r.ExitCode == 8:
 		return "several signatures that contradict each other", true, nil
+	case bytes.Contains(r.Stderr, []byte("Resource temporarily unavailable")):
+		return "", false, fmt.Errorf("look for data on %s: %s", path, bytes.TrimSpace(r.Stderr))
 	case r.ExitCode != 0:
 		return "", false, nil
 	}
@@ -272,6 +265,10 @@ func observedOf(in layer.Input) (*seen, error) {
 	now, ok := in.Observed.(*seen)
 	if !ok || now == nil {
 		return nil, fault.New(v1.FailImplError, "DRBD was asked about resource '%s' without having been looked at.", in.Resource.Name)
+	}
+	if err := now.unreadable[in.Resource.Name]; err != nil {
+		return nil, fault.New(v1.FailUnknownError, "The DRBD state of resource '%s' is unknown.", in.Resource.Name).
+			Because("%v", err).Fix("Check that drbd-utils matches the kernel module; the satellite retries.")
 	}
 	return now, nil
 }

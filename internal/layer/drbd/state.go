@@ -71,9 +71,10 @@ type PeerDevice struct {
 	Client          drbd.Truth
 	ResyncSuspended string
 	// DonePercent is the progress of a resync or verification; −1 while none runs.
-	DonePercent  float64
-	ReceivedKiB  int64
-	SentKiB      int64
+	DonePercent float64
+	ReceivedKiB int64
+	SentKiB     int64
+	// OutOfSyncKiB is −1 where it is unknown.
 	OutOfSyncKiB int64
 	Pending      int64
 	Unacked      int64

@@ -1,8 +1,10 @@
 package drbd
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 
 	"github.com/holdfast-storage/holdfast/internal/drbd"
 )
@@ -23,19 +25,19 @@ type statusResource struct {
 }
 
 type statusDevice struct {
-	Volume    int    `json:"volume"`
-	Minor     int    `json:"minor"`
-	Disk      string `json:"disk-state"`
-	Client    *bool  `json:"client"`
-	Open      *bool  `json:"open"`
-	Quorum    *bool  `json:"quorum"`
-	Size      int64  `json:"size"`
-	Read      int64  `json:"read"`
-	Written   int64  `json:"written"`
-	ALWrites  int64  `json:"al-writes"`
-	BMWrites  int64  `json:"bm-writes"`
-	UpperPend int64  `json:"upper-pending"`
-	LowerPend int64  `json:"lower-pending"`
+	Volume    int       `json:"volume"`
+	Minor     int       `json:"minor"`
+	Disk      string    `json:"disk-state"`
+	Client    *bool     `json:"client"`
+	Open      *bool     `json:"open"`
+	Quorum    *bool     `json:"quorum"`
+	Size      int64     `json:"size"`
+	Read      statistic `json:"read"`
+	Written   statistic `json:"written"`
+	ALWrites  statistic `json:"al-writes"`
+	BMWrites  statistic `json:"bm-writes"`
+	UpperPend statistic `json:"upper-pending"`
+	LowerPend statistic `json:"lower-pending"`
 }
 
 type statusLink struct {
@@ -44,8 +46,8 @@ type statusLink struct {
 	Connection string             `json:"connection-state"`
 	Congested  *bool              `json:"congested"`
 	PeerRole   string             `json:"peer-role"`
-	APInFlight int64              `json:"ap-in-flight"`
-	RSInFlight int64              `json:"rs-in-flight"`
+	APInFlight statistic          `json:"ap-in-flight"`
+	RSInFlight statistic          `json:"rs-in-flight"`
 	Devices    []statusPeerDevice `json:"peer_devices"`
 	Paths      []statusPath       `json:"paths"`
 }
@@ -63,24 +65,43 @@ type statusHost struct {
 }
 
 type statusPeerDevice struct {
-	Volume          int      `json:"volume"`
-	Replication     string   `json:"replication-state"`
-	Disk            string   `json:"peer-disk-state"`
-	Client          *bool    `json:"peer-client"`
-	ResyncSuspended string   `json:"resync-suspended"`
-	Received        int64    `json:"received"`
-	Sent            int64    `json:"sent"`
-	OutOfSync       int64    `json:"out-of-sync"`
-	Pending         int64    `json:"pending"`
-	Unacked         int64    `json:"unacked"`
-	ResyncDone      *float64 `json:"percent-resync-done"`
+	Volume          int       `json:"volume"`
+	Replication     string    `json:"replication-state"`
+	Disk            string    `json:"peer-disk-state"`
+	Client          *bool     `json:"peer-client"`
+	ResyncSuspended string    `json:"resync-suspended"`
+	Received        statistic `json:"received"`
+	Sent            statistic `json:"sent"`
+	OutOfSync       statistic `json:"out-of-sync"`
+	Pending         statistic `json:"pending"`
+	Unacked         statistic `json:"unacked"`
+	ResyncDone      statistic `json:"percent-resync-done"`
 }
+
+// statistic is the text of a counter, which may be unusable; see fields.statistic.
+type statistic string
+
+// UnmarshalJSON accepts any value.
+func (s *statistic) UnmarshalJSON(data []byte) error {
+	*s = statistic(data)
+	return nil
+}
+
+func (s statistic) value() int64 {
+	if n, ok := parseCounter(string(s)); ok {
+		return n
+	}
+	return 0
+}
+
+// notFinite matches what drbdsetup prints for a rate after a division by zero; it is not valid JSON.
+var notFinite = regexp.MustCompile(`": *-?(nan|inf)\b`)
 
 // ParseStatus reads drbdsetup status --json --verbose --statistics. Unknown keys
 // are passed over; a resource without a name is an error.
 func ParseStatus(data []byte) (map[string]State, error) {
 	var in []statusResource
-	if err := json.Unmarshal(data, &in); err != nil {
+	if err := json.Unmarshal(notFinite.ReplaceAll(data, []byte(`": null`)), &in); err != nil {
 		return nil, fmt.Errorf("drbdsetup status: %w", err)
 	}
 	out := map[string]State{}
@@ -102,13 +123,14 @@ func (in *statusResource) state() State {
 	s.Suspended = Suspended{User: in.SuspendedUser, NoData: in.SuspendedNoData, Fencing: in.SuspendedFencing, Quorum: in.SuspendedQuorum}
 	for _, d := range in.Devices {
 		s.Devices[d.Volume] = Device{Minor: d.Minor, Disk: d.Disk, Client: drbd.TruthOf(d.Client), Open: drbd.TruthOf(d.Open), Quorum: drbd.TruthOf(d.Quorum),
-			SizeKiB: d.Size, Read: d.Read, Written: d.Written, ALWrites: d.ALWrites, BMWrites: d.BMWrites, UpperPend: d.UpperPend, LowerPend: d.LowerPend}
+			SizeKiB: d.Size, Read: d.Read.value(), Written: d.Written.value(), ALWrites: d.ALWrites.value(),
+			BMWrites: d.BMWrites.value(), UpperPend: d.UpperPend.value(), LowerPend: d.LowerPend.value()}
 	}
 	for i := range in.Connections {
 		c := &in.Connections[i]
 		l := newLink()
 		l.Name, l.Connection, l.PeerRole, l.Congested = c.Name, c.Connection, c.PeerRole, drbd.TruthOf(c.Congested)
-		l.APInFlight, l.RSInFlight = c.APInFlight, c.RSInFlight
+		l.APInFlight, l.RSInFlight = c.APInFlight.value(), c.RSInFlight.value()
 		for j := range c.Devices {
 			l.Volumes[c.Devices[j].Volume] = c.Devices[j].peerDevice()
 		}
@@ -122,9 +144,11 @@ func (in *statusResource) state() State {
 
 func (in *statusPeerDevice) peerDevice() PeerDevice {
 	d := PeerDevice{Replication: in.Replication, Disk: in.Disk, Client: drbd.TruthOf(in.Client), ResyncSuspended: in.ResyncSuspended, DonePercent: -1,
-		ReceivedKiB: in.Received, SentKiB: in.Sent, OutOfSyncKiB: in.OutOfSync, Pending: in.Pending, Unacked: in.Unacked}
-	if in.ResyncDone != nil && drbd.HasProgress(in.Replication) {
-		d.DonePercent = *in.ResyncDone
+		ReceivedKiB: in.Received.value(), SentKiB: in.Sent.value(),
+		OutOfSyncKiB: parseOutOfSync(cmp.Or(string(in.OutOfSync), "0")),
+		Pending:      in.Pending.value(), Unacked: in.Unacked.value()}
+	if drbd.HasProgress(in.Replication) {
+		d.DonePercent = parsePercent(string(in.ResyncDone), -1)
 	}
 	return d
 }

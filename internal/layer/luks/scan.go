@@ -41,7 +41,7 @@ func (Layer) Scan(ctx context.Context, h run.Host) (any, error) {
 		}
 		open, err := strconv.Atoi(strings.TrimSpace(f[0]))
 		if err != nil {
-			return nil, fmt.Errorf("list the open devices: open count %q of %s", f[0], f[2])
+			open = 1 // A device whose users are unknown counts as in use.
 		}
 		out[f[2]] = mapping{open: open, uuid: cryptUUID(f[1])}
 	}
@@ -57,7 +57,9 @@ func (Layer) Scan(ctx context.Context, h run.Host) (any, error) {
 		}
 		sectors, err := strconv.ParseInt(f[1], 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("list the tables of the open devices: size %q of %s", f[1], name)
+			m.uuid = "" // A mapping without an identity is not changed.
+			out[name] = m
+			continue
 		}
 		m.sizeKiB += sectors / 2
 		m.discards = strings.Contains(" "+strings.Join(f[8:], " ")+" ", " allow_discards ")

@@ -203,9 +203,7 @@ func (s *seen) initiators(ctx context.Context, h run.Host) error {
 				c.paths = append(c.paths, via{path.Base(dir), v[dir+"/transport"], a["traddr"], a["trsvcid"], v[dir+"/state"]})
 			}
 		case path.Base(f) == "nsid" && block.MatchString(path.Base(dir)):
-			if err := s.namespace(dir, v); err != nil {
-				return err
-			}
+			s.namespace(dir, v)
 		}
 	}
 	return nil
@@ -218,17 +216,14 @@ func (s *seen) connection(name string) *connection {
 	return s.connected[name]
 }
 
-func (s *seen) namespace(dir string, v map[string]string) error {
-	n, err := strconv.Atoi(v[dir+"/nsid"])
-	if err != nil {
-		return fmt.Errorf("number of %s: %w", dir, err)
-	}
-	sectors, err := strconv.ParseInt(v[dir+"/size"], 10, 64)
-	if err != nil {
-		return fmt.Errorf("size of %s: %w", dir, err)
+// namespace records the device of a namespace. It skips an unreadable one, whose volume then waits.
+func (s *seen) namespace(dir string, v map[string]string) {
+	n, badID := strconv.Atoi(v[dir+"/nsid"])
+	sectors, badSize := strconv.ParseInt(v[dir+"/size"], 10, 64)
+	if badID != nil || badSize != nil {
+		return
 	}
 	s.connection(v[path.Dir(dir)+"/subsysnqn"]).namespaces[n] = remote{device: path.Base(dir), uuid: strings.ToLower(v[dir+"/uuid"]), sizeKiB: sectors / 2}
-	return nil
 }
 
 // fields reads traddr=10.0.0.1,trsvcid=4420.

@@ -38,14 +38,7 @@ func state(ctx context.Context, h run.Host, resource string) (s drbdlayer.State,
 	if r.ExitCode != 0 {
 		return s, false, fmt.Errorf("look at resource %s: %w", resource, &run.ExitError{Cmd: c, Result: r})
 	}
-	tree := drbdlayer.NewTree()
-	for line := range lines(r.Stdout) {
-		if _, err := tree.Apply(line); err != nil {
-			return s, false, fmt.Errorf("look at resource %s: %w", resource, err)
-		}
-	}
-	s, known = tree.Resources[resource]
-	return s, known, nil
+	return drbdlayer.ReadEvents(string(r.Stdout)).State(resource)
 }
 
 // worst orders the states of disks as drbd-reactor does, the best first; others are worse.

@@ -89,10 +89,13 @@ func parseEntry(rec string) (dir, depth string, e entry, err error) {
 		}
 	}
 	size, badSize := strconv.ParseInt(f[3], 10, 64)
-	blocks, badBlocks := strconv.ParseInt(f[4], 10, 64)
+	blocks, err := strconv.ParseInt(f[4], 10, 54)
+	if err != nil || blocks < 0 {
+		blocks = 0 // The allocation is only a statistic.
+	}
 	dev, badDev := strconv.ParseUint(f[5], 10, 64)
 	ino, badIno := strconv.ParseUint(f[6], 10, 64)
-	if err := cmp.Or(badSize, badBlocks, badDev, badIno); err != nil {
+	if err := cmp.Or(badSize, badDev, badIno); err != nil {
 		return "", "", e, fmt.Errorf("parse find output %q: %w", rec, err)
 	}
 	return f[0], f[1], entry{name: name, kind: f[2], bytes: size, allocated: blocks * 512, dev: dev, ino: ino}, nil

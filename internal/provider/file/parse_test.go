@@ -104,10 +104,7 @@ func TestComplaintsBelongToTheirDirectory(t *testing.T) {
 }
 
 func TestParseSpace(t *testing.T) {
-	got, err := parseSpace("Type 1K-blocks    Avail File\next4 264212084 82637468 /srv/a b \nxfs         5       -1 /srv/c\n")
-	if err != nil {
-		t.Fatal(err)
-	}
+	got := parseSpace("Type 1K-blocks    Avail File\next4 264212084 82637468 /srv/a b \nxfs         5       -1 /srv/c\n")
 	space := func(total, free int64) provider.Space {
 		return provider.Space{TotalKiB: total, FreeKiB: free, DataPercent: -1, MetaPercent: -1, GranularityKiB: 4, MinIOSizeBytes: 512}
 	}
@@ -116,8 +113,8 @@ func TestParseSpace(t *testing.T) {
 		t.Error(d)
 	}
 	for _, bad := range []string{"h\next4 5", "h\next4 x 5 /a", "h\next4 5 - /a"} {
-		if _, err := parseSpace(bad); err == nil {
-			t.Errorf("%q is no error", bad)
+		if got := parseSpace(bad + "\nxfs 5 5 /good"); len(got) != 1 || got["/good"].kind != "xfs" {
+			t.Errorf("with the line %q: %+v", bad, got)
 		}
 	}
 }
@@ -160,11 +157,9 @@ func FuzzParsers(f *testing.F) {
 				}
 			}
 		}
-		if fs, err := parseSpace(string(data)); err == nil {
-			for _, s := range fs {
-				if s.space.FreeKiB < 0 {
-					t.Errorf("negative space: %+v", s)
-				}
+		for _, s := range parseSpace(string(data)) {
+			if s.space.FreeKiB < 0 {
+				t.Errorf("negative space: %+v", s)
 			}
 		}
 		var plain sidecar

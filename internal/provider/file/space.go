@@ -27,36 +27,29 @@ func measure(ctx context.Context, h run.Host, dirs []string) (map[string]fileSys
 	if res.ExitCode > 1 {
 		return nil, fmt.Errorf("measure pool directories: %w", &run.ExitError{Cmd: c, Result: res})
 	}
-	return parseSpace(string(res.Stdout))
+	return parseSpace(string(res.Stdout)), nil
 }
 
-func parseSpace(out string) (map[string]fileSystem, error) {
+// parseSpace skips a bad line, so that only the pool of that directory has no measurement.
+func parseSpace(out string) map[string]fileSystem {
 	found := map[string]fileSystem{}
 	lines := strings.Split(strings.TrimRight(out, "\n"), "\n")
 	for _, line := range lines[1:] { // the first one is the header
 		var words [3]string
 		rest := line
 		for i := range words {
-			rest = strings.TrimLeft(rest, " ")
-			word, after, cut := strings.Cut(rest, " ")
-			if !cut {
-				return nil, fmt.Errorf("parse df output: too few fields in %q", line)
-			}
-			words[i], rest = word, after
+			words[i], rest, _ = strings.Cut(strings.TrimLeft(rest, " "), " ")
 		}
-		total, err := strconv.ParseInt(words[1], 10, 64)
-		if err != nil {
-			return nil, fmt.Errorf("parse df output %q: %w", line, err)
-		}
-		free, err := strconv.ParseInt(words[2], 10, 64)
-		if err != nil {
-			return nil, fmt.Errorf("parse df output %q: %w", line, err)
+		total, badTotal := strconv.ParseInt(words[1], 10, 64)
+		free, badFree := strconv.ParseInt(words[2], 10, 64)
+		if badTotal != nil || badFree != nil {
+			continue
 		}
 		dir := strings.TrimLeft(rest, " ")
 		found[dir] = fileSystem{kind: words[0], space: provider.Space{TotalKiB: total, FreeKiB: max(free, 0),
 			DataPercent: -1, MetaPercent: -1, GranularityKiB: granularityKiB, MinIOSizeBytes: 512}}
 	}
-	return found, nil
+	return found
 }
 
 // canAllocate tells whether a type of file system can allocate space ahead. The

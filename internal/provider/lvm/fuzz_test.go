@@ -2,6 +2,7 @@ package lvm_test
 
 import (
 	"context"
+	"encoding/json"
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/internal/provider"
@@ -38,6 +39,37 @@ func FuzzReports(f *testing.F) {
 					t.Fatalf("%s touches foreign %+v: %v", what, d, steps)
 				}
 			}
+		}
+	})
+}
+
+// FuzzBadValueAffectsItsOwnVolume gives one numeric field of one of two volumes any value.
+func FuzzBadValueAffectsItsOwnVolume(f *testing.F) {
+	const tooLarge = "18446744073709551608"
+	fields := []string{"lv_size", "data_percent", "metadata_percent", "chunk_size"}
+	for i := range fields {
+		f.Add(uint8(i), tooLarge)
+	}
+	vgs := file(f, "vgs.json")
+	f.Fuzz(func(t *testing.T, field uint8, value string) {
+		row := func(name string) map[string]string {
+			return map[string]string{"vg_name": "lab", "lv_name": name, "lv_size": "4096"}
+		}
+		key, bad := fields[int(field)%len(fields)], row("bad")
+		bad[key] = value
+		lvs, _ := json.Marshal(map[string]any{"report": []any{map[string]any{"lv": []any{bad, row("good")}}}})
+		h := &plantest.Host{T: t, Answers: []plantest.Answer{{Tool: "vgs", Stdout: vgs}, {Tool: "lvs", Stdout: string(lvs)}}}
+		obs, err := lvm.New().Scan(t.Context(), h, []provider.Pool{thick()})
+		devices := obs.Devices[thick().Name]
+		if err != nil || obs.Pools[thick().Name].Err != nil || devices["good"].SizeKiB != 4 || devices["good"].Err != nil {
+			t.Fatalf("others are affected: %+v, %v", obs, err)
+		}
+		d, listed := devices["bad"]
+		if key == "lv_size" && value == tooLarge && d.Err == nil {
+			t.Error("an unusable size is accepted")
+		}
+		if !listed || key != "lv_size" && d.Err != nil {
+			t.Errorf("the volume is %+v, listed %v", d, listed)
 		}
 	})
 }

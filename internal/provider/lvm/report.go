@@ -78,32 +78,31 @@ type bytes int64
 
 // UnmarshalJSON reads the size.
 func (b *bytes) UnmarshalJSON(data []byte) error {
-	n, err := number(data)
-	*b = bytes(n)
-	return err
+	*b = bytes(number(data))
+	return nil
 }
 
-func (b bytes) kib() int64 { return int64(b) / 1024 }
+func (b bytes) kib() int64 { return max(0, int64(b)) / 1024 }
 
 type count int64
 
 // UnmarshalJSON reads the number.
 func (c *count) UnmarshalJSON(data []byte) error {
-	n, err := number(data)
-	*c = count(n)
-	return err
+	*c = count(number(data))
+	return nil
 }
 
-func number(data []byte) (int64, error) {
+// number is −1 for an unusable value, which concerns only the object of its row.
+func number(data []byte) int64 {
 	s := strings.Trim(string(data), `"`)
 	if s == "" || s == "null" {
-		return 0, nil
+		return 0
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || n < 0 {
-		return 0, fmt.Errorf("%q is no size in bytes", s)
+		return -1
 	}
-	return n, nil
+	return n
 }
 
 // percent is a fill; −1 where lvm does not know it, as for inactive volumes.
@@ -111,14 +110,9 @@ type percent float64
 
 // UnmarshalJSON reads the fill.
 func (p *percent) UnmarshalJSON(data []byte) error {
-	s := strings.Trim(string(data), `"`)
-	if s == "" || s == "null" {
-		*p = -1
-		return nil
-	}
-	f, err := strconv.ParseFloat(s, 64)
+	f, err := strconv.ParseFloat(strings.Trim(string(data), `"`), 64)
 	if err != nil || !(f >= 0 && f <= 100) {
-		return fmt.Errorf("%q is no percentage", s)
+		f = -1
 	}
 	*p = percent(f)
 	return nil

@@ -218,6 +218,9 @@ func observed(p provider.Pool, b backing, l lvRow) provider.Observed {
 		o.UUID = uuid
 	}
 	o.Doubtful = several
+	if l.Size < 0 {
+		o.Err = provider.Unreadable("lvs", b.lv(l.Name))
+	}
 	return o
 }
 

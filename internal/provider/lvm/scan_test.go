@@ -106,9 +106,6 @@ func TestScanUnknown(t *testing.T) {
 		"lvs failed":    func(h *plantest.Host) { h.Answers[1].Exit = 5 },
 		"lvs cut off":   func(h *plantest.Host) { h.Answers[1].Stdout = h.Answers[1].Stdout[:300] },
 		"lvs empty":     func(h *plantest.Host) { h.Answers[1].Stdout = `{"report":[]}` },
-		"lvs strange size": func(h *plantest.Host) {
-			h.Answers[1].Stdout = strings.ReplaceAll(h.Answers[1].Stdout, `"268435456"`, `"256.00m"`)
-		},
 	} {
 		h := lab(t)
 		change(h)

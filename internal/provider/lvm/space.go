@@ -19,6 +19,9 @@ func poolState(p provider.Pool, b backing, f facts) provider.PoolState {
 	if p.Strange(g.UUID) {
 		return provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: otherVG(p, b, g)}
 	}
+	if min(g.Size, g.Free, g.Extent) < 0 || g.MissingPV < 0 {
+		return provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: provider.Unreadable("vgs", b.vg)}
+	}
 	if b.thin != "" {
 		return thinState(p, b, g, f)
 	}
@@ -39,6 +42,9 @@ func thinState(p provider.Pool, b backing, g volumeGroup, f facts) provider.Pool
 	l, ok := f.lvs[b.vg][b.thin]
 	if !ok || !l.thinPool() {
 		return provider.PoolState{Space: unknownSpace(), Err: missingThin(p, b, ok)}
+	}
+	if l.Size < 0 || l.Chunk < 0 {
+		return provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: provider.Unreadable("lvs", b.lv(b.thin))}
 	}
 	s := provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: groupFault(p, g)}
 	s.Space.TotalKiB = l.Size.kib()

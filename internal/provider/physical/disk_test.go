@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -65,7 +66,6 @@ func TestListUnknown(t *testing.T) {
 	good := file(t, "lsblk.json")
 	for name, answer := range map[string]string{
 		"empty": "", "cut off": good[:400], "no list": "{}", "no name": `{"blockdevices":[{"path":"/dev/sda"}]}`,
-		"strange size": strings.Replace(good, "8589934592", `"8G"`, 1),
 		"strange flag": strings.Replace(good, `"rota":true`, `"rota":"maybe"`, 1),
 	} {
 		if disks, err := list(t, answer); err == nil {
@@ -88,4 +88,13 @@ func FuzzList(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestBadSizeAffectsItsOwnDisk(t *testing.T) {
+	good := file(t, "lsblk.json")
+	want, _ := list(t, good)
+	got, err := list(t, strings.Replace(good, "8589934592", `"8G"`, 1))
+	if err != nil || len(got) < len(want)-1 || slices.ContainsFunc(got, func(d physical.Disk) bool { return d.SizeBytes == 0 }) {
+		t.Errorf("disks %+v, error %v", got, err)
+	}
 }

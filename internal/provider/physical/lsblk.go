@@ -104,7 +104,7 @@ func (n *number) UnmarshalJSON(data []byte) error {
 	}
 	v, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || v < 0 {
-		return fmt.Errorf("%q is no size in bytes", s)
+		v = 0 // A device without a size is not offered.
 	}
 	*n = number(v)
 	return nil

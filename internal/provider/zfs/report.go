@@ -1,7 +1,7 @@
 package zfs
 
 import (
-	"fmt"
+	"errors"
 	"strconv"
 	"strings"
 )
@@ -30,47 +30,40 @@ type row struct {
 	aside     string
 }
 
-// parsePools reads zpool list -H -p -o poolFields.
+// parsePools reads zpool list -H -p -o poolFields. A pool with a malformed line counts as not found.
 func parsePools(out []byte) ([]poolRow, error) {
 	var rows []poolRow
-	err := lines(out, 6, func(f []string) error {
+	_, err := lines(out, 6, func(f []string) {
 		rows = append(rows, poolRow{name: f[0], health: f[4], readOnly: f[5] == "on"})
-		return nil
 	})
 	return rows, err
 }
 
-// parseList reads zfs list -H -p -o listFields.
-func parseList(out []byte) ([]row, error) {
-	var rows []row
-	err := lines(out, 10, func(f []string) (err error) {
-		r := row{name: f[0], kind: f[1], origin: dash(f[6]), locked: f[7] == "unavailable", uuid: dash(f[8]), aside: dash(f[9])}
-		for i, to := range []*int64{&r.used, &r.available, &r.volsize, &r.blockSize} {
-			if *to, err = number(f[2+i]); err != nil {
-				return err
-			}
-		}
-		rows = append(rows, r)
-		return nil
+// parseList reads zfs list -H -p -o listFields; malformed has the names of the lines that it skips.
+func parseList(out []byte) (rows []row, malformed []string, err error) {
+	malformed, err = lines(out, 10, func(f []string) {
+		rows = append(rows, row{name: f[0], kind: f[1],
+			used: number(f[2]), available: number(f[3]), volsize: number(f[4]), blockSize: number(f[5]),
+			origin: dash(f[6]), locked: f[7] == "unavailable", uuid: dash(f[8]), aside: dash(f[9])})
 	})
-	return rows, err
+	return rows, malformed, err
 }
 
-// lines splits scripted output, in which one tab separates the fields.
-func lines(out []byte, fields int, each func(f []string) error) error {
+// lines splits scripted output, in which one tab separates the fields. It returns the first field of
+// each line with another number of fields.
+func lines(out []byte, fields int, each func(f []string)) (malformed []string, err error) {
 	if len(out) > 0 && out[len(out)-1] != '\n' {
-		return fmt.Errorf("the output of zfs is cut off")
+		return nil, errors.New("the output of zfs is cut off")
 	}
 	for line := range strings.Lines(string(out)) {
 		f := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		if len(f) != fields || f[0] == "" {
-			return fmt.Errorf("%q does not have %d fields", line, fields)
+			malformed = append(malformed, f[0])
+			continue
 		}
-		if err := each(f); err != nil {
-			return fmt.Errorf("line of %s: %w", f[0], err)
-		}
+		each(f)
 	}
-	return nil
+	return malformed, nil
 }
 
 func dash(s string) string {
@@ -80,13 +73,14 @@ func dash(s string) string {
 	return s
 }
 
-func number(s string) (int64, error) {
+// number is −1 for an unusable value, which concerns only the dataset of its line.
+func number(s string) int64 {
 	if s == "-" || s == "none" || s == "" {
-		return 0, nil
+		return 0
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || n < 0 {
-		return 0, fmt.Errorf("%q is no size in bytes", s)
+		return -1
 	}
-	return n, nil
+	return n
 }

@@ -27,6 +27,8 @@ type facts struct {
 	// clonesOf are the same by snapshot.
 	clonesOf  map[string][]string
 	complaint string
+	// malformed has the names of the datasets whose lines could not be split into fields.
+	malformed []string
 }
 
 // Scan observes the pools with one zpool list and one zfs list. The latter is not
@@ -104,10 +106,11 @@ func (f *facts) readDatasets(ctx context.Context, h run.Host, names []string) er
 		// A list that may be incomplete must not look like volumes that are gone.
 		return fmt.Errorf("list ZFS datasets: %w", &run.ExitError{Cmd: c, Result: r})
 	}
-	rows, err := parseList(r.Stdout)
+	rows, malformed, err := parseList(r.Stdout)
 	if err != nil {
 		return fmt.Errorf("list ZFS datasets: %w", err)
 	}
+	f.malformed = malformed
 	for _, row := range rows {
 		f.add(row)
 	}
@@ -191,8 +194,8 @@ func devices(p provider.Pool, f facts) map[string]provider.Observed {
 }
 
 func observed(p provider.Pool, name string, r row, f facts) provider.Observed {
-	o := provider.Observed{Pool: p.Name, Name: name, SizeKiB: r.volsize / 1024, AllocatedKiB: r.used / 1024,
-		Notes: map[string]string{}}
+	o := provider.Observed{Pool: p.Name, Name: name, SizeKiB: max(0, r.volsize) / 1024, AllocatedKiB: max(0, r.used) / 1024,
+		Notes: map[string]string{}, Err: r.unreadable()}
 	if r.blockSize > 0 {
 		o.Notes[noteBlockSize] = strconv.FormatInt(r.blockSize, 10)
 	}
@@ -224,6 +227,14 @@ func observed(p provider.Pool, name string, r row, f facts) provider.Observed {
 	return o
 }
 
+// unreadable returns why nothing can be planned for a dataset; nil if its line is usable.
+func (r row) unreadable() error {
+	if r.volsize < 0 || r.blockSize < 0 {
+		return provider.Unreadable("zfs list", r.name)
+	}
+	return nil
+}
+
 // works tells whether the pool does I/O.
 func (z poolRow) works() bool { return z.health == "ONLINE" || z.health == "DEGRADED" }
 
@@ -234,7 +245,15 @@ func unknownSpace() provider.Space { return provider.Space{DataPercent: -1, Meta
 func poolState(p provider.Pool, f facts) provider.PoolState {
 	s := provider.PoolState{Space: unknownSpace(), Err: poolFault(p, f)}
 	r, found := f.rows[p.Backing]
+	if name := f.malformedIn(p); name != "" {
+		// The line may describe any volume or snapshot, so nothing in this pool is known to be absent.
+		s.Err = provider.Unreadable("zfs list", name)
+	}
 	if !found {
+		return s
+	}
+	if r.used < 0 || r.available < 0 {
+		s.Err = provider.Unreadable("zfs list", r.name)
 		return s
 	}
 	s.Space.TotalKiB, s.Space.FreeKiB = (r.used+r.available)/1024, r.available/1024
@@ -247,6 +266,16 @@ func poolState(p provider.Pool, f facts) provider.PoolState {
 		s.Err = err
 	}
 	return s
+}
+
+// malformedIn returns a dataset of a pool whose line is malformed; empty for none.
+func (f facts) malformedIn(p provider.Pool) string {
+	for _, name := range f.malformed {
+		if name == p.Backing || strings.HasPrefix(name, p.Backing+"/") {
+			return name
+		}
+	}
+	return ""
 }
 
 func poolFault(p provider.Pool, f facts) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -43,9 +44,6 @@ func TestScanUnknown(t *testing.T) {
 			h.Answers[1].Exit, h.Answers[1].Stderr = 1, "cannot iterate filesystems: I/O error\n"
 		},
 		"zfs cut off": func(h *plantest.Host) { h.Answers[1].Stdout = h.Answers[1].Stdout[:140] },
-		"zfs strange size": func(h *plantest.Host) {
-			h.Answers[1].Stdout = strings.ReplaceAll(h.Answers[1].Stdout, "134217728", "128M")
-		},
 	} {
 		h := lab(t)
 		change(h)
@@ -53,6 +51,39 @@ func TestScanUnknown(t *testing.T) {
 			t.Errorf("%s: error %v, devices %v", name, err, obs.Devices)
 		}
 	}
+}
+
+// FuzzBadValueAffectsItsOwnVolume gives one numeric column of an added volume any value.
+func FuzzBadValueAffectsItsOwnVolume(f *testing.F) {
+	for column := range uint8(4) {
+		f.Add(column, "128M")
+	}
+	f.Add(uint8(0), "a\tb")
+	f.Fuzz(func(t *testing.T, column uint8, value string) {
+		if strings.Contains(value, "\n") {
+			return
+		}
+		want, h := scan(t, lab(t), thick()), lab(t)
+		line := []string{"tank/bad", "volume", "1", "1", "4096", "512", "-", "-", uuidC, "-"}
+		line[2+column%4] = value
+		h.Answers[1].Stdout += strings.Join(line, "\t") + "\n"
+		got := scan(t, h, thick(), thin())
+		if err := got.Pools["slim"].Err; err != nil {
+			t.Errorf("another pool is affected: %v", err)
+		}
+		for name, d := range want.Devices["fat"] {
+			if !reflect.DeepEqual(d, got.Devices["fat"][name]) {
+				t.Errorf("volume %s has changed", name)
+			}
+		}
+		bad, listed := got.Devices["fat"]["bad"]
+		if !listed && got.Pools["fat"].Err == nil {
+			t.Error("the volume counts as absent")
+		}
+		if isStatistic := column%4 < 2; value == "128M" && isStatistic != (bad.Err == nil) {
+			t.Errorf("column %d: %v", column%4, bad.Err)
+		}
+	})
 }
 
 func TestScanFaults(t *testing.T) {

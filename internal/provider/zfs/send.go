@@ -30,8 +30,8 @@ func (*Provider) SendCommand(ctx context.Context, h run.Host, pool provider.Pool
 		return nil, 0, fmt.Errorf("estimate the stream of snapshot %s: %w", snap.Name, err)
 	}
 	_, size, _ := strings.Cut(string(r.Stdout), "\nsize\t")
-	bytes, err := number(strings.TrimSpace(size))
-	if err != nil {
+	bytes := number(strings.TrimSpace(size))
+	if bytes < 0 {
 		bytes = snap.SizeKiB << 10
 	}
 	send := run.Command(slices.Concat([]string{"zfs", "send"}, args)...)

@@ -41,7 +41,8 @@ func carried(p provider.Pool, name string, r row, f facts) (provider.Observed, b
 	}
 	o, complete := snapshotsOf(p, r, f)[name+"@"+snap]
 	if !complete {
-		o = provider.Observed{Pool: p.Name, Name: name, UUID: uuid, SizeKiB: r.volsize / 1024, AllocatedKiB: r.used / 1024, Notes: map[string]string{}}
+		o = provider.Observed{Pool: p.Name, Name: name, UUID: uuid, SizeKiB: max(0, r.volsize) / 1024,
+			AllocatedKiB: max(0, r.used) / 1024, Notes: map[string]string{}, Err: r.unreadable()}
 	}
 	o.Notes[noteWas], o.Notes[noteCarrier] = r.aside, name
 	return o, true

@@ -147,7 +147,8 @@ func snapshotsOf(p provider.Pool, r row, f facts) map[string]provider.Observed {
 	for _, full := range f.snapshots[r.name] {
 		s := f.rows[full]
 		name := full[len(p.Backing)+1:]
-		o := provider.Observed{Pool: p.Name, Name: name, SizeKiB: s.volsize / 1024, AllocatedKiB: s.used / 1024, Notes: map[string]string{}}
+		o := provider.Observed{Pool: p.Name, Name: name, SizeKiB: max(0, s.volsize) / 1024,
+			AllocatedKiB: max(0, s.used) / 1024, Notes: map[string]string{}, Err: s.unreadable()}
 		if clones := f.clonesOf[full]; len(clones) > 0 {
 			o.Notes[noteDependents] = strings.Join(clones, ", ")
 		}
