@@ -31,6 +31,10 @@ const (
 	DoctorNoCopy = "no-copy"
 	// DoctorError: a satellite cannot bring its replica to what is wanted.
 	DoctorError = "error"
+	// DoctorOutOfSync is a pair of connected, UpToDate replicas with blocks that are marked out of sync.
+	DoctorOutOfSync = "out-of-sync"
+	// DoctorStoragePool is a storage pool of a replica that is full or cannot be used.
+	DoctorStoragePool = "storage-pool"
 )
 
 // DoctorReconnect is the kind of action that joins two nodes again without giving
@@ -99,6 +103,15 @@ type DoctorFinding struct {
 	// OutOfSyncKiB is how much differs as far as the nodes know; missing where none
 	// of them tells.
 	OutOfSyncKiB *int64 `json:"out_of_sync_kib,omitempty"`
+	// Advice lists what the user can do about it.
+	Advice []DoctorAdvice `json:"advice,omitempty"`
+}
+
+// DoctorAdvice is an instruction for the user.
+type DoctorAdvice struct {
+	Text string `json:"text"`
+	// Command carries the instruction out; it is empty where no single command does.
+	Command string `json:"command,omitempty"`
 }
 
 // DoctorAction is what may be done without loss of data.

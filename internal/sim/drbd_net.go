@@ -345,6 +345,8 @@ func (l *drbdLink) startSync(o *drbdLink, nr int, full bool) {
 	if full {
 		v.md.Full[o.res.nodeID] = true
 	}
+	l.logf(nr, "Began resync as SyncSource")
+	o.logf(nr, "Began resync as SyncTarget")
 	w.setDisk(diskInconsistent)
 	w.expose(v.md.Current)
 	l.vols[nr].repl, o.vols[nr].repl = replSyncSource, replSyncTarget

@@ -53,6 +53,9 @@ type DRBD struct {
 	shown  map[string]string
 	// stall makes the next attaching stall.
 	stall bool
+	// log is the kernel log, and logged the number of lines ever written to it.
+	log    []byte
+	logged int
 }
 
 // drbdRes is a resource in the kernel.

@@ -30,6 +30,7 @@ func NewDRBD(m *Machine, net *Network) *DRBD {
 		m.Register("dd", dd)
 	}
 	m.Register("flock", flock)
+	m.Register("dmesg", func(*Machine, run.Cmd) run.Result { return ok("%s", d.log) })
 	m.do(func() {
 		m.zeroed = d.zeroes
 		m.files.mkdirAll("/etc/drbd.d")
@@ -57,7 +58,7 @@ func (d *DRBD) powerLoss() {
 	}
 	clear(d.res)
 	clear(d.shown)
-	d.events = nil
+	d.events, d.log = nil, nil
 	d.net.settle()
 }
 

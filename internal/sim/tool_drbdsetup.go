@@ -11,7 +11,7 @@ import (
 func (d *DRBD) drbdsetup(c run.Cmd) run.Result {
 	o, bad := parseArgs(run.Cmd{Argv: plainFlags(c.Argv)}, "json", "verbose", "statistics", "now", "timestamps", "full", "force",
 		"discard-my-data", "clear-bitmap", "force-resync", "assume-clean", "size:", "diskless",
-		"on-no-data-accessible:", "on-no-quorum:")
+		"on-no-data-accessible:", "on-no-quorum:", "start:", "reset-bitmap:", "sync-from-peer-node-id:")
 	if bad != nil {
 		return *bad
 	}
@@ -27,7 +27,7 @@ func (d *DRBD) drbdsetup(c run.Cmd) run.Result {
 		return d.resourceOptions(c, o)
 	case "detach", "resize", "new-current-uuid", "suspend-io", "resume-io", "invalidate", "outdate", "check-resize":
 		return d.minorCommand(c, o)
-	case "connect", "disconnect", "del-peer", "forget-peer", "get-gi", "show-gi":
+	case "connect", "disconnect", "del-peer", "forget-peer", "get-gi", "show-gi", "verify", "invalidate-remote":
 		return d.peerCommand(c, o)
 	}
 	return usage(c, "the command")
@@ -135,7 +135,7 @@ func (d *DRBD) minorCommand(c run.Cmd, o options) run.Result {
 			d.m.changed()
 		}
 	case "invalidate":
-		return v.invalidate()
+		return v.invalidate(o)
 	case "outdate":
 		if v.md == nil || v.res.role() == rolePrimary {
 			return v.res.stateError(-7, "Refusing to be Outdated while Primary")
@@ -220,12 +220,15 @@ func (v *drbdVol) newCurrent(clear, resync bool) run.Result {
 }
 
 // invalidate throws the local data away and gets it from a peer.
-func (v *drbdVol) invalidate() run.Result {
+func (v *drbdVol) invalidate(o options) run.Result {
 	l := v.peerUpToDate()
-	if v.md == nil || l == nil {
+	if id, err := strconv.Atoi(o.set["sync-from-peer-node-id"]); err == nil {
+		l = v.res.links[id]
+	}
+	if v.md == nil || l == nil || l.peer() == nil {
 		return v.res.stateError(-2, "Need access to UpToDate data")
 	}
-	l.other().startSync(l, v.nr, true)
+	l.other().startSync(l, v.nr, o.set["reset-bitmap"] != "no")
 	v.res.d.m.changed()
 	return ok("")
 }
@@ -264,6 +267,8 @@ func (d *DRBD) peerCommand(c run.Cmd, o options) run.Result {
 			delete(r.links, id)
 			d.m.changed()
 		}
+	case "verify", "invalidate-remote":
+		return l.verifyCommand(c, o)
 	default:
 		return r.giCommand(c, o, l)
 	}

@@ -213,7 +213,22 @@ type DRBDPeerVolume struct {
 	// DonePercent is the progress of a resync or verification; −1 while none runs.
 	DonePercent  float64 `json:"done_percent"`
 	OutOfSyncKiB int64   `json:"out_of_sync_kib"`
+	// Marks is set where blocks are marked out of sync although both replicas are connected and UpToDate.
+	Marks Marks `json:"marks,omitempty"`
 }
+
+// Marks is what is known of the out-of-sync blocks of two connected, UpToDate replicas.
+type Marks string
+
+// Kinds of marks.
+const (
+	// MarksVerifying marks may be stale: the replicas are being compared, and the marks are cleared if they are equal.
+	MarksVerifying Marks = "verifying"
+	// MarksUnresolved marks could not be verified or cleared automatically.
+	MarksUnresolved Marks = "unresolved"
+	// MarksDiffer marks are real: an online verification has found different data.
+	MarksDiffer Marks = "differ"
+)
 
 // DRBDVolumeReport is the observed state of a volume at the DRBD layer.
 type DRBDVolumeReport struct {

@@ -102,6 +102,12 @@ func show(c *cli.Call, d v1.Diagnosis) {
 			text += fmt.Sprintf(" Out of sync: %d KiB.", *f.OutOfSyncKiB)
 		}
 		para(c, "  ", text)
+		for _, a := range f.Advice {
+			para(c, "    ", a.Text)
+			if a.Command != "" {
+				c.Printf("      %s\n", a.Command)
+			}
+		}
 	}
 	if len(d.SafeActions) > 0 {
 		head := "What can be done without loss (holdfast doctor " + d.ResourceName + " --reconnect):"

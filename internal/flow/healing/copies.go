@@ -27,7 +27,7 @@ func withoutCopy(w *model.World, d *model.Definition) bool {
 // reported are the findings that need no question to the nodes: no copy is left, a node with
 // a copy of its own is away, or a satellite cannot bring its replica to what is wanted.
 func reported(w *model.World, d *model.Definition) []v1.DoctorFinding {
-	var out []v1.DoctorFinding
+	out := outOfSync(w, d)
 	if d.Deleting == nil && withoutCopy(w, d) {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorNoCopy, Nodes: []string{},
 			Words: "No node has a copy of the data: the last one is gone, or none was made yet. 'resource create " + d.Name + " --auto-place' makes new, empty ones."})

@@ -29,6 +29,7 @@ type Layer struct {
 	restarts map[string]int64
 	rejoins  rejoins
 	forgets  forgets
+	marks    map[markedVolume]*marksHistory
 	handlers []string
 }
 

@@ -62,6 +62,7 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	for _, n := range slices.Sorted(maps.Keys(in.Goals)) {
 		out.Waiting = append(out.Waiting, keptDisk(n))
 	}
+	l.planMarks(&w, o.State, found.verifyLogs, &out)
 	res := v.output(out)
 	res.DRBD.Kept = len(in.Goals) > 0 && len(res.Steps) == 0
 	return res, nil

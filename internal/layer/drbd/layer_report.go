@@ -118,12 +118,12 @@ func (v view) report(plan Outcome) *link.DRBDReport {
 	rep.Role, rep.MayPromote, rep.PromotionScore = s.Role, s.MayPromote.Pointer(), s.PromotionScore
 	rep.Suspended = s.Suspended.words()
 	for _, id := range slices.Sorted(maps.Keys(s.Connections)) {
-		rep.Links = append(rep.Links, v.link(id, s.Connections[id]))
+		rep.Links = append(rep.Links, v.link(id, s.Connections[id], plan.Marks))
 	}
 	return rep
 }
 
-func (v view) link(id int, l Link) link.DRBDLink {
+func (v view) link(id int, l Link, marks map[peerVolume]link.Marks) link.DRBDLink {
 	out := link.DRBDLink{Peer: l.Name, NodeID: id, State: l.Connection, Role: l.PeerRole}
 	if i := slices.IndexFunc(v.w.Resource.Nodes, func(n Node) bool { return n.NodeID == id }); i >= 0 {
 		out.Peer = v.w.Resource.Nodes[i].Name
@@ -134,7 +134,7 @@ func (v view) link(id int, l Link) link.DRBDLink {
 	for _, n := range slices.Sorted(maps.Keys(l.Volumes)) {
 		p := l.Volumes[n]
 		out.Volumes = append(out.Volumes, link.DRBDPeerVolume{Number: n, Replication: p.Replication, Disk: p.Disk,
-			DonePercent: p.DonePercent, OutOfSyncKiB: max(0, p.OutOfSyncKiB)})
+			DonePercent: p.DonePercent, OutOfSyncKiB: max(0, p.OutOfSyncKiB), Marks: marks[peerVolume{id, n}]})
 	}
 	return out
 }

@@ -52,6 +52,7 @@ func (l *Layer) Scan(ctx context.Context, h run.Host) (any, error) {
 		}
 	}
 	l.noteStalls(tree.Resources)
+	l.forgetMarks(tree.Resources)
 	return &seen{states: tree.Resources, unreadable: tree.Unreadable, tools: node.tools, uname: node.uname,
 		handlers: l.handlers, scan: scan}, nil
 }
@@ -80,6 +81,8 @@ type probed struct {
 	stalled []Stall
 	// zeroed has the notes of which new parts of volumes were zeroed.
 	zeroed map[int][]byte
+	// verifyLogs has what the kernel log says about volumes with out-of-sync marks.
+	verifyLogs map[peerVolume]verifyLog
 }
 
 // Probe reads the resource's files, and the metadata of devices that are to be
@@ -109,6 +112,7 @@ func (l *Layer) Probe(ctx context.Context, h run.Host, in layer.Input) (any, err
 	idle := in.Down || !member || me.Diskless && !in.Resource.DRBD.MayKeep || in.Resource.DRBD.SkipDisk
 	p.failed = l.failedOf(in, now, idle)
 	p.stalled = l.stalled(in.Resource.Name, state)
+	p.verifyLogs = verifyLogs(ctx, h, &state)
 	if len(in.Goals) == 0 && (idle || len(p.failed) > 0 || me.Diskless) {
 		return p, nil
 	}

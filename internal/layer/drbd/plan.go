@@ -173,6 +173,8 @@ type Outcome struct {
 	Unstalls *Stall
 	// Follows tells that the kernel has the wanted configuration.
 	Follows bool
+	// Marks classifies the out-of-sync blocks of connected, UpToDate peers.
+	Marks map[peerVolume]link.Marks
 	// Adjusts reports that the steps apply the configuration.
 	Adjusts bool
 	// Grown has by volume number the steps of growing that are done here.

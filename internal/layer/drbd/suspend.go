@@ -48,12 +48,12 @@ func (l *Layer) Quiet(ctx context.Context, h run.Host, r *link.Resource) (quiet 
 			return false, nil, nil
 		}
 	}
-	return true, alike(r.DRBD, &s), nil
+	return true, alike(r.DRBD, &s, verifyLogs(ctx, h, &s)), nil
 }
 
 // alike has the nodes whose disks are known to hold the same data, the own node included;
 // none where the own data is not up to date.
-func alike(d *link.DRBD, s *State) []string {
+func alike(d *link.DRBD, s *State, logs map[peerVolume]verifyLog) []string {
 	for _, v := range d.Volumes {
 		if s.Devices[v.Number].Disk != drbd.DiskUpToDate {
 			return nil
@@ -61,17 +61,21 @@ func alike(d *link.DRBD, s *State) []string {
 	}
 	var out []string
 	for _, n := range d.Nodes {
-		if n.NodeID == s.NodeID || inSync(s.Connections[n.NodeID], d.Volumes) {
+		if n.NodeID == s.NodeID || inSync(s, n.NodeID, d.Volumes, logs) {
 			out = append(out, n.Name)
 		}
 	}
 	return out
 }
 
-// inSync tells whether a peer has all data of all volumes.
-func inSync(l Link, volumes []link.DRBDVolume) bool {
+// inSync reports whether a peer has all data of all volumes. Out-of-sync marks count as stale unless a
+// verification has found differences, or the kernel log cannot be read.
+func inSync(s *State, peer int, volumes []link.DRBDVolume, logs map[peerVolume]verifyLog) bool {
+	l := s.Connections[peer]
 	return l.Connection == drbd.Connected && !slices.ContainsFunc(volumes, func(v link.DRBDVolume) bool {
 		p := l.Volumes[v.Number]
-		return p.Disk != drbd.DiskUpToDate || p.Replication != drbd.Established || p.OutOfSyncKiB != 0
+		log, readable := logs[peerVolume{peer, v.Number}]
+		mayDiffer := p.OutOfSyncKiB != 0 && (!readable || log.differs)
+		return p.Disk != drbd.DiskUpToDate || !isEstablished(p) || mayDiffer
 	})
 }

@@ -1,6 +1,7 @@
 package needs
 
 import (
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/drbd"
 	"github.com/holdfast-storage/holdfast/internal/model"
@@ -49,9 +50,11 @@ const (
 // Health is how the data of one resource is.
 type Health struct {
 	// failed tells that a satellite has reported a failure of a replica; it saves a second walk over all replicas.
-	failed  bool
-	members []member
-	State   State
+	failed bool
+	// marked reports out-of-sync blocks between connected replicas, and differs that they are real.
+	marked, differs bool
+	members         []member
+	State           State
 	// Want is how many copies there shall be, Good how many can be used now.
 	Want, Good int
 	// Copies has the state of the copy on each node with a disk, by display name.
@@ -77,6 +80,8 @@ func judge(w *model.World, d *model.Definition, members []member) Health {
 		}
 		if st != nil && m.online {
 			h.Apart = h.Apart || len(st.Apart) > 0
+			h.differs = h.differs || replica.HasMarks(st, link.MarksDiffer)
+			h.marked = h.marked || h.differs || replica.HasMarks(st, link.MarksVerifying, link.MarksUnresolved)
 			if st.DRBD != nil && len(st.DRBD.Suspended) > 0 {
 				h.Suspended = append(h.Suspended, r.Node)
 			}
@@ -112,7 +117,7 @@ func state(h Health, moving, awaited int) State {
 		return StateMaking
 	case h.Good == 0:
 		return StateUnreachable
-	case h.Good+moving < h.Want, h.Apart, len(h.Suspended) > 0:
+	case h.Good+moving < h.Want, h.Apart, h.differs, len(h.Suspended) > 0:
 		return StateDegraded
 	case moving > 0:
 		return StateSyncing

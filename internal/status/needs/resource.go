@@ -18,6 +18,9 @@ func (f *finder) resource(d *model.Definition, h Health) {
 	if h.failed {
 		f.failed(d)
 	}
+	if h.marked {
+		f.outOfSync(d)
+	}
 	if h.Apart {
 		f.split(d)
 	}
