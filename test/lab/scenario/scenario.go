@@ -63,6 +63,7 @@ func All() []Scenario {
 		{Name: "replicated/new-copy-not-told", Modules: drbd, Binaries: true, Run: newCopyNotTold},
 		{Name: "replicated/new-copy-while-one-is-away", Modules: drbd, Binaries: true, Run: newCopyWhileAway},
 		{Name: "replicated/spare-under-quorum", Modules: drbd, Binaries: true, Run: spareUnderQuorum},
+		{Name: "replicated/replacements-while-offline", Nodes: 4, Modules: drbd, Binaries: true, Run: replacementsWhileOffline},
 		{Name: "replicated/failed-disk", Modules: drbd, Binaries: true, Run: failedDisk},
 		{Name: "replicated/isolated-primary", Modules: drbd, Binaries: true, Run: isolatedPrimary},
 		{Name: "replicated/grow-under-load", Modules: drbd, Binaries: true, Run: growUnderLoad},
@@ -91,6 +92,7 @@ func All() []Scenario {
 		{Name: "doctor/all-outdated", Modules: drbd, Binaries: true, Run: allOutdated},
 		{Name: "doctor/connecting-in-vain", Modules: drbd, Binaries: true, Run: connectingInVain},
 		{Name: "doctor/lapsed-order", Modules: drbd, Binaries: true, Run: lapsedOrder},
+		{Name: "doctor/out-of-sync-blocks", Modules: drbd, Binaries: true, Run: outOfSyncBlocks},
 	}, gatewayScenarios(drbd)...)
 }
 

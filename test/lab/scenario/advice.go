@@ -1,0 +1,48 @@
+package scenario
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/lab/vm"
+)
+
+// report is the output of a command whose exit code tells the state of the cluster.
+func (c cluster) report(ctx context.Context, args ...string) string {
+	out, err := c.lab.Node(1).Run(ctx, append([]string{vm.BinaryClient, "--no-color"}, args...)...)
+	if err != nil && out == "" {
+		return err.Error()
+	}
+	return out
+}
+
+// awaitOutput waits until a command prints some words, wherever it wraps its lines.
+func (c cluster) awaitOutput(ctx context.Context, t *testing.T, words string, args ...string) {
+	t.Helper()
+	c.await(ctx, t, "the words '"+words+"'", func() (bool, string) {
+		out := c.report(ctx, args...)
+		return strings.Contains(strings.Join(strings.Fields(out), " "), words), out
+	})
+}
+
+type advice struct{ Text, Command string }
+
+// advice lists the instructions that the doctor gives for a resource.
+func (c cluster) advice(ctx context.Context, t *testing.T, resource string) []advice {
+	t.Helper()
+	var diagnosis struct{ Findings []struct{ Advice []advice } }
+	do(t, json.Unmarshal([]byte(c.client(ctx, t, "-m", "doctor", resource)), &diagnosis))
+	var out []advice
+	for _, f := range diagnosis.Findings {
+		out = append(out, f.Advice...)
+	}
+	return out
+}
+
+// allowSlowSnapshots gives emulated machines the time that they need for a snapshot.
+func (c cluster) allowSlowSnapshots(ctx context.Context, t *testing.T) {
+	t.Helper()
+	c.client(ctx, t, "controller", "set-property", "Snapshot/MaxPause", "60")
+}
