@@ -39,7 +39,7 @@ func Externals(w *model.World) (out []External) {
 // TakeOver stores a target in place of the external file that it was read from.
 func TakeOver(tx *model.Tx, t *model.Target) {
 	tx.DeleteFile(Path(t))
-	attach(tx, t, false)
+	attach(tx, t, false, SuspendIO)
 	tx.PutTarget(t)
 }
 
@@ -51,7 +51,7 @@ func HandBack(tx *model.Tx, t *model.Target) {
 		return
 	}
 	tx.PutFile(&model.ExternalFile{Path: Path(t), UUID: t.UUID, Content: []byte(File(t, d, Ready(t, d)))})
-	attach(tx, t, t.Serves())
+	attach(tx, t, t.Serves(), failIO)
 	tx.DeleteTarget(t.Kind, t.ID)
 }
 
@@ -65,7 +65,19 @@ func Ready(t *model.Target, d *model.Definition) (numbers []int) {
 	return numbers
 }
 
-func attach(tx *model.Tx, t *model.Target, attached bool) {
+// SuspendIO sets the properties with which a node that loses its quorum or its data suspends I/O.
+// The satellite then disconnects the clients before it fails the I/O, so that they see no error.
+func SuspendIO(props map[string]string) { setIOPolicy(props, "suspend-io") }
+
+// failIO sets the properties that drbd-reactor needs: it cannot stop services whose I/O is suspended.
+func failIO(props map[string]string) { setIOPolicy(props, "io-error") }
+
+func setIOPolicy(props map[string]string, policy string) {
+	props["DrbdOptions/Resource/on-no-quorum"] = policy
+	props["DrbdOptions/Resource/on-no-data-accessible"] = policy
+}
+
+func attach(tx *model.Tx, t *model.Target, attached bool, ioPolicy func(props map[string]string)) {
 	d, ok := tx.Definitions.Get(t.Definition)
 	if !ok {
 		return
@@ -73,6 +85,7 @@ func attach(tx *model.Tx, t *model.Target, attached bool) {
 	next := *d
 	next.Props = map[string]string{}
 	maps.Copy(next.Props, d.Props)
+	ioPolicy(next.Props)
 	delete(next.Props, attachment(t))
 	if attached {
 		next.Props[attachment(t)] = "True"

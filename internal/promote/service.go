@@ -19,6 +19,8 @@ type Service struct {
 	Resource string
 	// Path is the file that it was read from.
 	Path string
+	// Target reports whether the file is that of a gateway target.
+	Target bool
 	// Start is started in this order and stopped in reverse.
 	Start []Entry
 	// Stop replaces the reverse order where it is given (only with scripts).

@@ -34,6 +34,8 @@ type Seen struct {
 	Primary, MayPromote bool
 	// Quorum is also true where the resource needs none.
 	Quorum bool
+	// Suspended reports whether DRBD suspends I/O because it has no quorum or no up-to-date data.
+	Suspended bool
 	// Disk is the worst state of the own disks, as DRBD writes it.
 	Disk string
 	// DiskLost tells that the node should have a disk but works without.
@@ -232,6 +234,15 @@ func (seen Seen) mustStop() string {
 		return "the quorum is lost"
 	}
 	return ""
+}
+
+// MustFence reports whether the services have to be cut off from their clients and their I/O failed.
+// They cannot stop while their I/O is suspended, and their address would be in the way of the next
+// Primary. Services other than targets wait for missing data as long as they have quorum.
+func (cfg *Service) MustFence(seen Seen) bool {
+	stuck := seen.Primary && seen.Suspended
+	allowed := cfg.ForceSecondary && !cfg.Freeze
+	return stuck && allowed && (cfg.Target || !seen.Quorum)
 }
 
 func (s State) stop(why string) (State, Do) {

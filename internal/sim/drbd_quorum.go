@@ -21,6 +21,16 @@ func (r *drbdRes) suspendedQuorum() bool {
 	return false
 }
 
+// WriteError returns the result that a write to the open volume 0 of a resource would have now.
+func (d *DRBD) WriteError(resource string) (err error) {
+	d.m.do(func() {
+		if r := d.res[resource]; r != nil && r.vols[0] != nil {
+			err = r.vols[0].writable()
+		}
+	})
+	return err
+}
+
 // hasQuorum counts votes as the kernel does: those of disks, and where exactly half of
 // them are there and were enough before, those of diskless nodes. A connected peer that
 // is to have a disk is there, whatever has become of that disk. A node without a disk

@@ -71,7 +71,7 @@ func (r *drbdRes) status() object {
 	}
 	quorum := r.suspendedQuorum()
 	return object{"name": r.name, "node-id": r.nodeID, "role": r.role(), "suspended": quorum || r.user, "suspended-user": r.user,
-		"suspended-no-data": false, "suspended-fencing": false, "suspended-quorum": quorum, "force-io-failures": false,
+		"suspended-no-data": false, "suspended-fencing": false, "suspended-quorum": quorum, "force-io-failures": r.failIO,
 		"write-ordering": ordering, "devices": devices, "connections": conns}
 }
 
@@ -187,7 +187,8 @@ func (r *drbdRes) lines() (out []line) {
 	}
 	score := r.score()
 	promotable := score > 0 && why == "" && r.role() == roleSecondary
-	out = append(out, line{"resource", name, fmt.Sprintf("role:%s suspended:%s force-io-failures:no", r.role(), strings.Join(suspended, ",")),
+	out = append(out, line{"resource", name, fmt.Sprintf("role:%s suspended:%s force-io-failures:%s",
+		r.role(), strings.Join(suspended, ","), yes(r.failIO)),
 		fmt.Sprintf("write-ordering:%s may_promote:%s promotion_score:%d", ordering, yes(promotable), score)})
 	for _, v := range r.sortedVols() {
 		lower := v.lower

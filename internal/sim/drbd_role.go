@@ -18,6 +18,9 @@ func (r *drbdRes) stateError(code int, why string) run.Result {
 
 // mayPromote says what is against becoming primary; no text for nothing.
 func (r *drbdRes) mayPromote(force bool) (code int, why string) {
+	if r.failIO {
+		return -12, "Device is held open by someone"
+	}
 	for _, other := range r.cluster() {
 		if other != r && other.role() == rolePrimary && !r.twoPrimaries() {
 			return -1, "Multiple primaries not allowed by config"
@@ -84,14 +87,14 @@ func (r *drbdRes) become(force bool) {
 }
 
 // demote makes the node secondary.
-func (r *drbdRes) demote() run.Result {
+func (r *drbdRes) demote(force bool) run.Result {
 	for _, v := range r.sortedVols() {
-		if v.dev.open() {
+		if v.dev.open() && !force {
 			return r.stateError(-12, "Device is held open by someone")
 		}
 	}
-	if r.promo {
-		r.promo = false
+	if r.role() == rolePrimary {
+		r.promo, r.auto, r.failIO = false, false, r.opens > 0
 		r.d.m.changed()
 	}
 	return ok("")

@@ -65,6 +65,7 @@ type drbdRes struct {
 	auto    bool // made primary by being opened
 	opens   int
 	user    bool // I/O was suspended by command
+	failIO  bool // demoted by force: I/O fails until the last opener closes its device
 	vols    map[int]*drbdVol
 	links   map[int]*drbdLink
 }
@@ -439,6 +440,8 @@ func (v *drbdVol) enter() error {
 
 func (v *drbdVol) writable() error {
 	switch {
+	case v.res.failIO:
+		return fmt.Errorf("%w (forced demotion)", syscall.EIO)
 	case v.res.user || v.res.suspendedQuorum():
 		return ErrSuspended
 	case v.res.quorumMatters() && !v.quorum:
@@ -451,7 +454,7 @@ func (v *drbdVol) writable() error {
 
 func (v *drbdVol) leave() {
 	if v.res.opens = max(v.res.opens-1, 0); v.res.opens == 0 {
-		v.res.auto = false
+		v.res.auto, v.res.failIO = false, false
 	}
 	v.res.d.net.settle()
 }

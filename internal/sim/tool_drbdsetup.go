@@ -65,7 +65,7 @@ func (d *DRBD) roleCommand(c run.Cmd, o options) run.Result {
 	case "down":
 		return d.down(r)
 	case "secondary":
-		return r.demote()
+		return r.demote(o.has("force"))
 	}
 	if r.promo {
 		return ok("")

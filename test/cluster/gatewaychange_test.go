@@ -139,6 +139,13 @@ func TestTargetTakenOver(t *testing.T) {
 		}
 		node := c.mustTarget("POST", "iscsi", diskBody).Status.Primary
 		c.mustTarget("POST", call+"/hand-back", "")
+		policy := func() string {
+			d, _ := c.World().Definitions.Get("disk1")
+			return d.Props["DrbdOptions/Resource/on-no-quorum"]
+		}
+		if policy() != "io-error" {
+			t.Errorf("drbd-reactor gets a target with on-no-quorum %s", policy())
+		}
 		stored, _ := c.World().File(file)
 		_, text, _ := strings.Cut(string(stored.Content), "\n")
 		put(file, text+"preferred-nodes = [\""+node+"\"]\n")
@@ -156,6 +163,9 @@ func TestTargetTakenOver(t *testing.T) {
 		time.Sleep(2 * time.Minute) // simulated time
 		if got := c.stopped(node)[before:]; len(got) > 0 || c.services[node].Params("lu1_disk1")["scsi_sn"] != "0ldser1a1" {
 			t.Errorf("taking over has stopped %v, and the unit is %v", got, c.services[node].Params("lu1_disk1"))
+		}
+		if policy() != "suspend-io" {
+			t.Errorf("the target was taken over with on-no-quorum %s", policy())
 		}
 		c.mustTarget("DELETE", call, "")
 		if _, left := c.World().File(file); left || len(c.services[node].Running()) > 0 {

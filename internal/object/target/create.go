@@ -41,8 +41,9 @@ func (p protocol) create(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error
 	// The names of properties are those of DRBD's options: one node alone uses the
 	// resource, and a node without quorum lets go of it.
 	props := map[string]string{
-		"DrbdOptions/Resource/auto-promote": "no", "DrbdOptions/Resource/quorum": "majority", "DrbdOptions/Resource/on-no-quorum": "io-error",
-		"DrbdOptions/Resource/on-no-data-accessible": "io-error", "DrbdOptions/Resource/on-suspended-primary-outdated": "force-secondary"}
+		"DrbdOptions/Resource/auto-promote": "no", "DrbdOptions/Resource/quorum": "majority",
+		"DrbdOptions/Resource/on-suspended-primary-outdated": "force-secondary"}
+	gateway.SuspendIO(props)
 	if !set(tx.World, group, pingInterval) {
 		props[pingInterval] = pingSeconds
 	}

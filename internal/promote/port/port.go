@@ -117,8 +117,11 @@ func rule(ctx context.Context, h run.Host, a *promote.Agent, want bool) error {
 		return err
 	}
 	verb := map[bool]string{true: "-I", false: "-D"}[want]
-	_, err = run.Must(ctx, h, filter(a, verb))
-	return err
+	if _, err = run.Must(ctx, h, filter(a, verb)); err != nil || want {
+		return err
+	}
+	// A stop and a concurrent fence may each have inserted the rule.
+	return rule(ctx, h, a, false)
 }
 
 // connections is the file with the connections of a service, on its own storage.
@@ -194,7 +197,7 @@ func wake(ctx context.Context, h run.Host, a *promote.Agent) error {
 // Clients lists address and port of the clients that are connected to the port that an agent opens;
 // nothing for other agents, and where the host cannot tell.
 func Clients(ctx context.Context, h run.Host, a *promote.Agent) (out []string) {
-	if a == nil || a.Type != "portblock" || a.Param("action") != unblock {
+	if !Opens(a) {
 		return nil
 	}
 	ip, err := netip.ParseAddr(a.Param("ip"))

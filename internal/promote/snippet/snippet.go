@@ -116,7 +116,7 @@ func Parse(path string, data []byte) (File, error) {
 			}
 			if _, target := p.Metadata[GatewayKey]; target {
 				// Its clients go on while the satellite is restarted.
-				s.StopOnExit = false
+				s.StopOnExit, s.Target = false, true
 			}
 			out.Services = append(out.Services, s)
 		}

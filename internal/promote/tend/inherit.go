@@ -41,7 +41,9 @@ func (k *keeper) inherit(ctx context.Context, seen promote.Seen) (resume bool) {
 	if first >= 0 {
 		stale := slices.Clone(former.cfg.Start[first:])
 		slices.Reverse(stale)
-		former.stopEntries(ctx, stale)
+		if former.fenceDuring(ctx, func() { former.stopEntries(ctx, stale) }) {
+			return false
+		}
 	}
 	if ctx.Err() != nil {
 		return false
@@ -62,7 +64,7 @@ func (k *keeper) leave(ctx context.Context, why string) {
 		if former.cfg.Freeze {
 			former.hold(ctx, promote.Thaw) // systemd does not stop what is frozen
 		}
-		former.stop(ctx)
+		former.fenceDuring(ctx, func() { former.stop(ctx) })
 	}
 	if ctx.Err() == nil {
 		k.inherited, k.state = nil, k.state.Stopped()

@@ -1,6 +1,7 @@
 package tend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -78,6 +79,9 @@ func (k *keeper) turn(ctx context.Context) time.Duration {
 			k.log.Warn("the state of the resource is not known", "err", err)
 		}
 		return retry
+	}
+	if k.fenceIfSuspended(ctx, seen) {
+		seen.Barred = cmp.Or(seen.Barred, "the quorum or the access to up-to-date data is lost")
 	}
 	inherits := k.inherited != nil
 	if inherits && !k.inherit(ctx, seen) {

@@ -56,6 +56,7 @@ func worst() []string {
 // view is what the promoter needs to know of a resource's state.
 func view(s drbdlayer.State) promote.Seen {
 	seen := promote.Seen{Primary: s.Role == drbd.RolePrimary, MayPromote: s.MayPromote == drbd.Yes, Quorum: true}
+	seen.Suspended = s.Suspended.Quorum || s.Suspended.NoData
 	order, rank := worst(), -1
 	for _, d := range s.Devices {
 		seen.Quorum = seen.Quorum && d.Quorum != drbd.No

@@ -58,8 +58,10 @@ func nvmeAccess() access {
 }
 
 // gatewayNFS: a client mounts an export by NFS 4 from the kernel's server.
-func gatewayNFS(ctx context.Context, t *testing.T, l *vm.Lab) {
-	survives(ctx, t, l, access{protocol: "nfs", id: "share", resource: "share", port: 2049,
+func gatewayNFS(ctx context.Context, t *testing.T, l *vm.Lab) { survives(ctx, t, l, nfsAccess()) }
+
+func nfsAccess() access {
+	return access{protocol: "nfs", id: "share", resource: "share", port: 2049,
 		options: []string{"--export-path", "/data"},
 		edit:    []string{"--allowed-ips", "10.77.0.0/16", "--service-ips", serviceIP + "/24,10.77.1.99/24"},
 		// Without systemd the server's script wants an export of its own before it starts anything.
@@ -69,5 +71,5 @@ func gatewayNFS(ctx context.Context, t *testing.T, l *vm.Lab) {
 		identity: "stat -f -c %i /mnt",
 		size:     "df -BM --output=size /mnt | tail -1 | tr -dc 0-9",
 		detach:   "umount /mnt",
-	})
+	}
 }

@@ -100,6 +100,7 @@ func gatewayScenarios(drbd []string) []Scenario {
 		{Name: "gateway/nvme", Modules: drbd, Binaries: true, Run: gatewayNVMe},
 		{Name: "gateway/nfs", Modules: drbd, Binaries: true, Run: gatewayNFS},
 		{Name: "gateway/isolated", Modules: drbd, Binaries: true, Run: gatewayIsolated},
+		{Name: "gateway/replication-lost", Modules: drbd, Binaries: true, Run: gatewayReplicationLost},
 		{Name: "gateway/neighbours", Modules: drbd, Binaries: true, Run: gatewayNeighbours},
 		{Name: "gateway/several-nfs-targets", Modules: drbd, Binaries: true, Run: gatewaySeveralNFS},
 		{Name: "gateway/controller", Modules: drbd, Binaries: true, Run: availableController},

@@ -1,0 +1,79 @@
+package tend
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/promote"
+	"github.com/holdfast-storage/holdfast/internal/promote/port"
+	"github.com/holdfast-storage/holdfast/internal/run"
+)
+
+// fencePoll is how often DRBD is polled during a stop that blocks the keeper.
+const fencePoll = time.Second
+
+// fenceIfSuspended fences the services if their I/O is suspended, and reports whether it did. A target
+// is fenced even if drbd-reactor has started it, because drbd-reactor's stop would wait for the I/O.
+func (k *keeper) fenceIfSuspended(ctx context.Context, seen promote.Seen) bool {
+	started := k.started()
+	if started == nil && !k.cfg.Target {
+		return false
+	}
+	w := worker{cfg: cmp.Or(started, k.cfg), host: k.host, log: k.log}
+	if !w.cfg.MustFence(seen) {
+		return false
+	}
+	if k.state.Phase == promote.Starting {
+		k.cancel() // The start must not open the ports again.
+	}
+	w.fence(ctx)
+	return true
+}
+
+// fenceDuring runs stop, and fences the services if their I/O is suspended before it returns. It
+// reports whether they were fenced.
+func (w worker) fenceDuring(ctx context.Context, stop func()) (fenced bool) {
+	polling, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for rest(polling, fencePoll); polling.Err() == nil; rest(polling, fencePoll) {
+			if seen, _, err := look(polling, w.host, w.cfg.Resource); err == nil && w.cfg.MustFence(seen) {
+				w.fence(ctx)
+				fenced = true
+			}
+		}
+	})
+	stop()
+	cancel()
+	wg.Wait()
+	return fenced
+}
+
+// fence disconnects the clients and only then fails the suspended I/O. A client that loses its
+// connection retries on the next node, whereas an I/O error makes its file system read-only.
+//
+// The I/O is failed even if a client could not be disconnected: otherwise the services could never
+// stop, and on-drbd-demote-failure would never apply.
+func (w worker) fence(ctx context.Context) {
+	w.log.Warn("I/O is suspended; disconnecting the clients before it is failed")
+	for _, e := range slices.Backward(w.cfg.Start) {
+		if !admitsClients(e.Agent) {
+			continue
+		}
+		w.stopEntries(ctx, []promote.Entry{{Agent: port.WithoutTickle(e.Agent)}})
+		if err := port.Abort(ctx, w.host, e.Agent); err != nil {
+			w.log.Warn("client connections were not aborted", "err", err)
+		}
+	}
+	if _, err := run.Must(ctx, w.host, run.Command("drbdsetup", "secondary", "--force", w.cfg.Resource)); err != nil {
+		w.log.Error("forced demotion failed; I/O stays suspended", "err", err)
+	}
+}
+
+// admitsClients reports whether an agent adds a service address or opens a port.
+func admitsClients(a *promote.Agent) bool {
+	return a != nil && (a.Type == "IPaddr2" || port.Opens(a))
+}

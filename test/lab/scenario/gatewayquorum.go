@@ -1,0 +1,121 @@
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/lab/vm"
+)
+
+// dropReplication drops DRBD's packets on a machine, whose clients still reach it.
+const dropReplication = `
+iptables -w -A INPUT -p tcp -m multiport --ports 7000:7999 -j DROP
+iptables -w -A OUTPUT -p tcp -m multiport --ports 7000:7999 -j DROP`
+
+// appendRecords appends numbered records to a file in /mnt/$name, and counts the acknowledged records.
+const appendRecords = `
+cat >/run/append-$name.sh <<'END'
+i=0
+while [ -e /run/append ]; do
+	printf '%4095d\n' $((i+1)) | dd of=/mnt/$1/records oflag=append conv=notrunc,fsync status=none || exit
+	i=$((i+1)); echo $i >>/run/acked-$1; sleep 0.2
+done
+echo done >/run/ended-$1
+END
+touch /run/append /run/acked-$name
+setsid bash /run/append-$name.sh $name >/run/errors-$name 2>&1 </dev/null &`
+
+// awaitRecords waits for three more acknowledged records, and fails on a write error.
+const awaitRecords = `
+from=$(wc -l </run/acked-$name); end=$((SECONDS+180))
+while [ $SECONDS -lt $end ] && [ ! -s /run/errors-$name ]; do
+	[ $(wc -l </run/acked-$name) -ge $((from+3)) ] && exit 0
+	sleep 0.5
+done
+echo "$name: no more writes after $from"; cat /run/errors-$name; dmesg | grep -av drbd | tail -40; exit 1`
+
+// verifyRecords compares the file, read from the target, with the acknowledged records.
+const verifyRecords = `
+timeout 60 bash -c "until [ -e /run/ended-$name ]; do sleep 0.2; done" || { cat /run/errors-$name; exit 1; }
+echo 3 >/proc/sys/vm/drop_caches
+seq -f %4095.0f $(wc -l </run/acked-$name) | cmp - /mnt/$name/records
+echo "$name: $(wc -l </run/acked-$name) acknowledged records verified"`
+
+// gatewayReplicationLost: the node that serves an iSCSI, an NVMe and an NFS target loses its replication
+// links while the client still reaches it. The client sees no I/O error and loses no acknowledged
+// write, whether another node takes over or the same node serves again.
+func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := bringUpReplicated(ctx, t, l)
+	client := l.Node(3)
+	names := []string{"iscsi", "nvme", "share"}
+	evicted := " /run/holdfast-evicted.{" + strings.Join(names, ",") + "}"
+	each := func(text string) {
+		for _, name := range names {
+			if out := script(ctx, t, client, "name="+name+text); out != "" {
+				t.Log(out)
+			}
+		}
+	}
+	servedBy := func(node int) {
+		for _, name := range names {
+			c.await(ctx, t, fmt.Sprintf("%s on machine %d", name, node), func() (bool, string) {
+				now := c.active(ctx, t, name)
+				return now == node, fmt.Sprint(now)
+			})
+		}
+	}
+	heal := func(node int) {
+		script(ctx, t, l.Node(node), strings.ReplaceAll(dropReplication, " -A ", " -D "))
+		for _, name := range names {
+			c.awaitDisks(ctx, t, name, upToDate, upToDate, diskless)
+		}
+		each(awaitRecords)
+	}
+	script(ctx, t, l.Node(1), "touch"+evicted)
+	script(ctx, t, client, "touch"+evicted)
+	c.mountTargets(ctx, t, names, []access{iscsiAccess(), nvmeAccess(), nfsAccess()})
+	each(appendRecords)
+	each(awaitRecords)
+	servedBy(2)
+
+	t.Log("another node takes over")
+	script(ctx, t, l.Node(1), "rm"+evicted)
+	script(ctx, t, l.Node(2), dropReplication)
+	servedBy(1)
+	each(awaitRecords)
+	script(ctx, t, l.Node(2), "touch"+evicted)
+	heal(2)
+
+	t.Log("the same node serves again")
+	script(ctx, t, l.Node(1), dropReplication)
+	servedBy(0)
+	heal(1)
+	servedBy(1)
+
+	script(ctx, t, client, "rm /run/append")
+	each(verifyRecords)
+	script(ctx, t, client, "if dmesg | grep -aE 'I/O error|EXT4-fs error|read-only'; then exit 1; fi")
+	t.Log(c.onEach(ctx, t, "dmesg | grep -aE 'Failing IOs|quorum\\( yes|-> Primary' || true"))
+}
+
+// mountTargets creates targets with replicas on n1 and n2, and mounts them at /mnt/NAME on n3.
+func (c cluster) mountTargets(ctx context.Context, t *testing.T, names []string, targets []access) {
+	t.Helper()
+	address := func(i int) string { return fmt.Sprintf("10.77.0.%d", 99-i) }
+	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
+	for i, a := range targets {
+		everywhere(ctx, t, c.lab, a.servers)
+		args := append([]string{"gateway", a.protocol, "create", "-r", pair, "--resource-timeout", "180s"}, a.options...)
+		id := strings.Replace(a.id, a.resource, names[i], 1)
+		c.client(ctx, t, append(args, id, address(i)+"/24", "64M")...)
+	}
+	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "true")
+	for i, a := range targets {
+		c.awaitDisks(ctx, t, names[i], upToDate, upToDate, diskless)
+		dir := "/mnt/" + names[i]
+		own := strings.NewReplacer(serviceIP, address(i), "/mnt", dir, ":"+a.resource, ":"+names[i])
+		script(ctx, t, c.lab.Node(3), awaitPort(address(i), a.port)+"mkdir "+dir+"\n"+own.Replace(a.attach))
+	}
+}
