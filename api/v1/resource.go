@@ -92,3 +92,6 @@ type ToggleDiskDiskful struct {
 type ResourceStats struct {
 	Count int64 `json:"count"`
 }
+
+// DiskStateRestoring is the disk state of a volume without DRBD that is still being filled from a snapshot.
+const DiskStateRestoring = "Restoring"

@@ -15,6 +15,8 @@ type copies struct {
 	// diskful have the data or are to get it; syncing are those of them that still
 	// have to; leaving have it and go once others have it.
 	diskful, syncing, leaving, diskless int
+	// unreplicated reports whether the disks have different data.
+	unreplicated bool
 }
 
 // redundancy compares how many copies of the data there are and would be.
@@ -31,6 +33,10 @@ func redundancy(tx *model.Tx) []v1.RedundancyChange {
 			c.Warning = "the replicas would be made anew from snapshot '" + now.Rollback.Snapshot + "'; what was written since would be lost"
 		case after.diskful == 0 && before.diskful > 0:
 			c.Warning = "the last copy of the data would be destroyed"
+		case before.unreplicated && after.diskful < before.diskful:
+			c.Warning = "the data on the deleted disk would be destroyed: the resource is not replicated"
+		case after.unreplicated:
+			c.Warning = "the disks are not replicated: the loss of one disk would lose its data"
 		case after.diskful < before.diskful && after.diskful == 1:
 			c.Warning = "one copy would be left: the loss of one disk would lose the data"
 		}
@@ -41,7 +47,7 @@ func redundancy(tx *model.Tx) []v1.RedundancyChange {
 }
 
 func count(w *model.World, d string) copies {
-	var n copies
+	n := copies{unreplicated: replica.Unreplicated(w, d) != nil}
 	leaving := map[string]bool{}
 	for r := range w.Resources.Under(d) {
 		if from := r.Props[replica.KeyMigrateFrom]; from != "" && r.Deleting == nil {
@@ -67,6 +73,9 @@ func count(w *model.World, d string) copies {
 // String is how users read it, such as "3 diskful (1 after its sync), 1 diskless".
 func (n copies) String() string {
 	parts := []string{fmt.Sprintf("%d diskful", n.diskful)}
+	if n.unreplicated {
+		parts[0] += " (not replicated)"
+	}
 	if n.syncing > 0 {
 		parts[0] += fmt.Sprintf(" (%d after its sync)", n.syncing)
 	}

@@ -69,6 +69,10 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt object.Route)
 		s.preview(w, r, rt, req)
 		return
 	}
+	if err := s.checkUnused(r, rt, *req); err != nil {
+		s.failed(w, r, rt, err)
+		return
+	}
 	rcs, err := s.commit(r, rt, req)
 	if err != nil {
 		s.failed(w, r, rt, err)

@@ -156,8 +156,8 @@ up() {
   fi
   # The pools share this machine's file system, however full it is already.
   cli controller set-property Autoplacer/MinThinFreeSpace 1GiB >"$dir/last.out" || { cat "$dir/last.out"; die "the limit of free space could not be set"; }
-  say "Make a resource group and spawn volumes from it"
-  show resource-group create web --place-count 2 --layer-list storage --storage-pool pool
+  say "Make a resource group without replication (one disk per volume) and spawn volumes from it"
+  show resource-group create web --place-count 1 --layer-list storage --storage-pool pool
   show volume-group create web
   for r in alpha beta; do show resource-group spawn-resources web "$r" 400M; done
   if [ $real = 1 ]; then use_volume alpha; else

@@ -2,6 +2,7 @@ package advise
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
@@ -54,6 +55,8 @@ func resourceIssues(prog string, s state) []issue {
 		diskful, diskless := s.replicas(d.Name)
 		goal := s.goal(d)
 		switch {
+		case unreplicated(diskful):
+			// Deleting a disk would destroy its data, and another disk would be empty.
 		case goal > 0 && len(diskful) < goal:
 			out = append(out, issue{tooFew, d.Name, fmt.Sprintf("Resource expected to have %d replicas, got only %d.", goal, len(diskful)),
 				fmt.Sprintf("%s rd ap --place-count %d %s", prog, goal, d.Name)})
@@ -68,6 +71,13 @@ func resourceIssues(prog string, s state) []issue {
 		out = append(out, s.disklessIssues(prog, d, diskless)...)
 	}
 	return out
+}
+
+// unreplicated reports whether the disks of a resource have no DRBD layer.
+func unreplicated(diskful []v1.ResourceWithVolumes) bool {
+	return slices.ContainsFunc(diskful, func(r v1.ResourceWithVolumes) bool {
+		return r.LayerObject != nil && r.LayerObject.Type != v1.LayerTypeDrbd
+	})
 }
 
 // unused names a node whose replica is not in use.
@@ -122,6 +132,9 @@ func maintenanceIssues(prog string, s state, node string) []issue {
 		}
 		switch {
 		case !here:
+		case unreplicated(diskful):
+			out = append(out, issue{singleReplica, d.Name, fmt.Sprintf("Resource is not replicated, its data on node '%s' is on no other node.", node),
+				fmt.Sprintf("%s rd clone %s NEW --node %s --layer-list drbd,storage", prog, d.Name, node)})
 		case len(diskful) == 1 && cli.SameName(diskful[0].NodeName, node):
 			out = append(out, issue{singleReplica, d.Name, fmt.Sprintf("Resource has only one replica, on node '%s'.", node),
 				fmt.Sprintf("%s rd ap --place-count 2 %s", prog, d.Name)})

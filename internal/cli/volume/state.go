@@ -18,6 +18,9 @@ func State(r v1.ResourceWithVolumes, v v1.Volume) (string, table.Color) {
 	if cli.HasFlag(v.Flags, "RESIZE") {
 		prefix = "Resizing, "
 	}
+	if v.State != nil && v.State.DiskState == v1.DiskStateRestoring {
+		return prefix + v1.DiskStateRestoring, table.Yellow
+	}
 	if len(v.LayerDataList) > 0 && v.LayerDataList[0].Type != v1.LayerTypeDrbd && (r.State != nil || v.State != nil) {
 		return prefix + "Created", table.Green
 	}

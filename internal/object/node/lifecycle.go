@@ -159,7 +159,7 @@ func lost(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if len(forgotten) > 0 {
 		rc.Correction = "The volumes on the host were not touched; wipe them by hand before the host joins a cluster again."
 	}
-	return append([]v1.ApiCallRc{rc}, withoutCopy(tx.World, forgotten)...), nil
+	return append([]v1.ApiCallRc{rc}, withoutCopy(tx.Base(), forgotten)...), nil
 }
 
 // lastSeenGood tells whether a node said last that its copy has all data.
@@ -172,9 +172,11 @@ func lastSeenGood(w *model.World, r *model.Resource) bool {
 func withoutCopy(w *model.World, forgotten []*model.Resource) []v1.ApiCallRc {
 	var names []string
 	for _, res := range forgotten {
-		left := res.Diskless != model.Diskful
+		left := res.Diskless != model.Diskful || res.EBSInitiator
 		for o := range w.Resources.Under(res.Definition) {
-			left = left || o.Diskless == model.Diskful && o.Deleting == nil && (o.DRBD == nil || lastSeenGood(w, o))
+			stays := o.Node != res.Node && o.Diskless == model.Diskful && o.Deleting == nil
+			good := o.DRBD == nil || lastSeenGood(w, o)
+			left = left || stays && good && replica.SameData(w, res, o)
 		}
 		if !left {
 			names = append(names, "'"+res.Definition+"'")
@@ -262,7 +264,8 @@ func deleteAll(tx *model.Tx, node string) {
 	for _, res := range slices.Collect(tx.ResourcesOn(node)) {
 		others := 0
 		for o := range tx.Resources.Under(res.Definition) {
-			if o.Node != res.Node && o.Diskless == model.Diskful && o.Deleting == nil && !replica.Removing(o) {
+			stays := o.Diskless == model.Diskful && o.Deleting == nil && !replica.Removing(o)
+			if o.Node != res.Node && stays && replica.SameData(tx.World, res, o) {
 				others++
 			}
 		}

@@ -46,6 +46,7 @@ func intPorts(in []int32) []int {
 // the last one with good data while others wait for that.
 func checkLast(tx *model.Tx, d *model.Definition, res *model.Resource) error {
 	if res.DRBD == nil || res.Diskless != model.Diskful || res.Deleting != nil {
+		warnUnreplicatedLoss(tx, res)
 		return nil
 	}
 	var users []string

@@ -123,3 +123,15 @@ func diskState(w *model.World, r *model.Resource, volume int) string {
 	vs, _ := st.Volume(volume)
 	return vs.DiskState
 }
+
+// warnUnreplicatedLoss warns that the other disks of an unreplicated resource do not have the data
+// of the disk that is deleted.
+func warnUnreplicatedLoss(tx *model.Tx, res *model.Resource) {
+	if len(res.Volumes) == 0 || !slices.Contains(replica.Unreplicated(tx.World, res.Definition), res.Node) {
+		return
+	}
+	tx.Note(v1.ApiCallRc{RetCode: v1.WarnNotFound | v1.MaskResource | v1.MaskDelete,
+		Message: fmt.Sprintf("The data of resource '%s' on node '%s' is destroyed.", res.Definition, res.Node),
+		Cause:   "The resource is not replicated: its disks on other nodes have different data.",
+		ObjRefs: map[string]string{"RscDfn": res.Definition, "Node": res.Node}})
+}

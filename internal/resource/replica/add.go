@@ -83,6 +83,7 @@ func Add(tx *model.Tx, in New) ([]v1.ApiCallRc, error) {
 		tx.PutDefinition(&next)
 	}
 	tx.PutResource(r)
+	warnUnreplicated(tx, r)
 	out := []v1.ApiCallRc{object.Created(show.ResourceName(d.Name, n.Name), r.UUID, "RscDfn", d.Name, "Node", n.Name)}
 	out = append(out, layerneeds.Warnings(r)...)
 	if len(d.Volumes) == 0 {

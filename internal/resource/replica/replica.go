@@ -41,7 +41,7 @@ const (
 )
 
 // Replicated tells whether a definition's replicas are joined by DRBD.
-func Replicated(d *model.Definition) bool { return model.HasLayer(d.Stack, v1.LayerTypeDrbd) }
+func Replicated(d *model.Definition) bool { return replicates(d.Stack) }
 
 // Replicas lists the DRBD replicas of a definition; the state may change while the
 // caller walks over the list.

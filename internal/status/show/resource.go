@@ -128,6 +128,14 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	vs, known := st.Volume(v.Number)
 	out.LayerDataList = volumeLayers(d, r, v, vs)
 	out.Flags = volumeFlags(d, r, v, vs)
+	if v.From != nil && r.DRBD == nil && Online(w, r.Node) {
+		// The device may exist before all data of the snapshot is on it.
+		out.State = &v1.VolumeState{DiskState: v1.DiskStateRestoring}
+		if st != nil && st.Problem != nil {
+			out.Reports = []v1.ApiCallRc{*st.Problem}
+		}
+		return out
+	}
 	if !known {
 		return out
 	}
