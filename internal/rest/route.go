@@ -52,6 +52,16 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, rt object.Route, s
 	seen.saw(s.write(w, rt.Success, body))
 }
 
+// warningOfUnsupported returns a route that also warns of the request's fields that have no effect.
+func warningOfUnsupported(rt object.Route) object.Route {
+	write := rt.Write
+	rt.Write = func(tx *model.Tx, req *object.Request) ([]v1.ApiCallRc, error) {
+		rcs, err := write(tx, req)
+		return append(rcs, object.Unsupported(req.Body)...), err
+	}
+	return rt
+}
+
 func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt object.Route) {
 	req := request(r, rt.Path)
 	if rt.Body != nil {
@@ -61,6 +71,7 @@ func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt object.Route)
 			return
 		}
 	}
+	rt = warningOfUnsupported(rt)
 	if err := s.reach(r, rt, req); err != nil {
 		s.failed(w, r, rt, err)
 		return

@@ -51,7 +51,7 @@ func targetArgs(s *args.Spec) {
 	s.Flag("--download-only", "fetch the data, but make no resource").Exclusive("mode")
 	s.Flag("--force-restore", "restore even if the resource exists").Exclusive("mode")
 	s.Opt("--target-resource-group", "resource group of the target")
-	s.Flag("--force-move-resource-group,--force-mv-rg", "move an existing target to the resource group")
+	s.Flag("--force-move-resource-group,--force-mv-rg", "has no effect; an existing target stays in its group")
 }
 
 func restore() *cli.Command {
@@ -99,7 +99,7 @@ func ship() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Opt("--source-node", "node to send from")
 			s.Opt("--target-node", "node to send to")
-			s.Opt("--target-net-if", "network interface to send to")
+			s.Opt("--target-net-if", "has no effect")
 			s.Opt("--target-storage-pool", "storage pool to send to")
 			targetArgs(s)
 			s.Flag("--force-full,--full", "send everything, not only what changed")

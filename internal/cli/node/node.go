@@ -200,7 +200,7 @@ func restore() *cli.Command {
 		Name: "restore", Aliases: []string{"rst"}, Short: "Takes an evicted or evacuating node back.",
 		Args: func(s *args.Spec) {
 			s.Flag("--delete-resources", "delete the resources that are still on it")
-			s.Flag("--delete-snapshots", "delete the snapshots that are still on it")
+			s.Flag("--delete-snapshots", "has no effect; use 'snapshot delete -n'")
 			s.Pos("node_name", "name of the node")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {

@@ -68,6 +68,13 @@ func Replicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 		}
 		out = append(out, rcs...)
 	}
+	if source, ok := tx.Definitions.Get(s.Definition); ok && model.Key(source.Group) != model.Key(d.Group) {
+		for r := range tx.Resources.Under(d.Name) {
+			for _, v := range r.Volumes {
+				WarnGroup(tx, d, v.Pool, r.Stack)
+			}
+		}
+	}
 	return append(out, notes...), nil
 }
 

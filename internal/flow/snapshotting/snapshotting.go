@@ -222,6 +222,14 @@ func On(w *model.World, node string, definition ...string) []*model.SnapshotDefi
 	return out
 }
 
+// KeptOn lists the snapshots that a node holds and is not deleting.
+func KeptOn(w *model.World, node string) []*model.SnapshotDefinition {
+	return slices.DeleteFunc(On(w, node), func(s *model.SnapshotDefinition) bool {
+		n, _ := s.On(node)
+		return n.Deleting != nil
+	})
+}
+
 // refusesDeletion tells whether ZFS volumes of a definition with snapshots must stay.
 func refusesDeletion(w *model.World, definition string) bool {
 	d, ok := w.Definitions.Get(definition)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
+	"github.com/holdfast-storage/holdfast/internal/flow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/flow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/kind"
 	"github.com/holdfast-storage/holdfast/internal/model"
@@ -72,6 +73,7 @@ func fetch(tx *model.Tx, in *v1.BackupRestore, b *catalogue.Backup, t *model.Tra
 			return nil, err
 		}
 	}
+	warnGroup(tx, d, s.Nodes[0], in.DstRscGrp)
 	snapshotting.Expect(tx, s)
 	t.Kind, t.Definition, t.Snapshot, t.SnapshotUUID, t.Own = model.TransferRestore, d.Name, s.Name, s.UUID, true
 	t.Backup, t.Node, t.DownloadOnly, t.Phase, t.Begun, t.Started = b.ID(), node.Name, in.DownloadOnly, model.TransferMoving, tx.Now, &tx.Now
@@ -91,6 +93,21 @@ func fetch(tx *model.Tx, in *v1.BackupRestore, b *catalogue.Backup, t *model.Tra
 			Correction: "Use 'snapshot resource restore' when it is there."})
 	}
 	return out, nil
+}
+
+// warnGroup warns if a restore cannot follow the resource group that the request names.
+func warnGroup(tx *model.Tx, d *model.Definition, n model.SnapshotNode, group string) {
+	if group == "" {
+		return
+	}
+	if model.Key(group) != model.Key(d.Group) {
+		tx.Note(object.NoEffect("dst_rsc_grp", "resource '"+d.Name+"' exists and stays in resource group '"+d.Group+"'",
+			"Move it with 'resource-definition modify "+d.Name+" --resource-group "+group+"'."))
+		return
+	}
+	for _, dev := range n.Devices {
+		restoring.WarnGroup(tx, d, dev.Pool, n.Stack)
+	}
 }
 
 func onlineNode(w *model.World, n string) (*model.Node, error) {

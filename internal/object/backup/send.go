@@ -27,6 +27,10 @@ func send(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if _, err := remote.Cluster(tx.World, rem); err != nil {
 		return nil, err
 	}
+	if in.ForceRestore && !rem.Holdfast && !remote.IsLocal(tx.World, rem) {
+		tx.Note(object.NoEffect("force_restore", "it is not passed on to a LINSTOR cluster",
+			"Ship to a resource name that the other cluster does not have."))
+	}
 	// What another cluster makes a resource of, it keeps no snapshot of that more could rest on.
 	incremental := in.DownloadOnly && (in.AllowIncremental == nil || *in.AllowIncremental)
 	to := &model.Destination{Definition: cmp.Or(in.DstRscName, in.SrcRscName), Node: in.DstNodeName, Pool: in.DstStorPool, Group: in.DstRscGrp,

@@ -152,6 +152,7 @@ func lost(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	for _, res := range forgotten {
 		tx.DeleteResource(res.Definition, res.Node)
 	}
+	warnLostSnapshots(tx, n.Name)
 	snapshotting.ForgetNode(tx, n.Name)
 	uuid := n.UUID
 	tx.DeleteNode(n.Name)
@@ -216,6 +217,7 @@ func evacuate(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 			Fix("Use 'node restore %s' first, or 'node lost %s'.", n.Name, n.Name).Ref("Node", n.Name)
 	}
 	out := []v1.ApiCallRc{object.Modified(show.NodeName(n.Name), n.UUID, "Node", n.Name)}
+	warnStayingSnapshots(tx, n.Name)
 	return append(out, upkeep.BeginEvacuation(tx, n, targets, others)...), nil
 }
 

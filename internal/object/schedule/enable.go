@@ -110,6 +110,13 @@ func enable(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if _, known := tx.Nodes.Get(in.NodeName); in.NodeName != "" && !known {
 		return nil, object.NotFound(v1.FailNotFoundNode, show.NodeName(in.NodeName), "Node", in.NodeName)
 	}
+	destination := in.DstRscGrp + in.DstRscName + in.DstStorPool
+	if rem, ok := tx.Remotes.Get(r.Param("remote")); ok && rem.Kind == model.RemoteS3 {
+		if destination != "" || len(in.StorPoolRename) > 0 {
+			tx.Note(object.NoEffect("dst_rsc_name, dst_rsc_grp, dst_stor_pool, stor_pool_rename",
+				"a bucket has no resources or storage pools", "Give these options to 'backup restore'."))
+		}
+	}
 	return switched(tx, r, in, more, "enabled")
 }
 
