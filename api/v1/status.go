@@ -22,6 +22,8 @@ type ResourceTally struct {
 	Degraded int `json:"degraded"`
 	// Unreachable resources have no copy that can be used now.
 	Unreachable int `json:"unreachable"`
+	// Unknown resources may or may not be usable: the satellites that could tell are offline.
+	Unknown int `json:"unknown"`
 }
 
 // NodeTally counts nodes with a satellite.
@@ -44,6 +46,12 @@ const (
 const (
 	// NeedUnreachable: no copy of a resource's data can be used.
 	NeedUnreachable = "unreachable"
+	// NeedUnknown: the satellites of all replicas that may be good are offline.
+	NeedUnknown = "unknown"
+	// NeedService: a service or gateway target runs nowhere, or a node cannot run it as configured.
+	NeedService = "service"
+	// NeedConfig: a setting refers to an object that does not exist, or is not in effect.
+	NeedConfig = "config"
 	// NeedSplit: nodes have stopped replicating to each other.
 	NeedSplit = "split"
 	// NeedSuspended: writes are held or refused.
@@ -94,5 +102,6 @@ type Need struct {
 
 // NeedKinds are all kinds of needs, the worst first.
 func NeedKinds() []string {
-	return []string{NeedSplit, NeedUnreachable, NeedSuspended, NeedHeldBack, NeedLocked, NeedNode, NeedFailed, NeedPool, NeedSpace, NeedBackup, NeedCopies, NeedOpen}
+	return []string{NeedSplit, NeedUnreachable, NeedSuspended, NeedHeldBack, NeedLocked, NeedService, NeedUnknown,
+		NeedNode, NeedFailed, NeedPool, NeedSpace, NeedBackup, NeedCopies, NeedConfig, NeedOpen}
 }

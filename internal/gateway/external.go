@@ -72,9 +72,21 @@ func SuspendIO(props map[string]string) { setIOPolicy(props, "suspend-io") }
 // failIO sets the properties that drbd-reactor needs: it cannot stop services whose I/O is suspended.
 func failIO(props map[string]string) { setIOPolicy(props, "io-error") }
 
+// SuspendsIO reports whether the properties of SuspendIO are in effect for a definition.
+func SuspendsIO(w *model.World, d *model.Definition) bool {
+	quorum, _ := w.Prop(d, keyNoQuorum)
+	data, _ := w.Prop(d, keyNoData)
+	// DRBD's defaults are suspend-io without quorum, and io-error without data.
+	return quorum != "io-error" && data == "suspend-io"
+}
+
+const (
+	keyNoQuorum = "DrbdOptions/Resource/on-no-quorum"
+	keyNoData   = "DrbdOptions/Resource/on-no-data-accessible"
+)
+
 func setIOPolicy(props map[string]string, policy string) {
-	props["DrbdOptions/Resource/on-no-quorum"] = policy
-	props["DrbdOptions/Resource/on-no-data-accessible"] = policy
+	props[keyNoQuorum], props[keyNoData] = policy, policy
 }
 
 func attach(tx *model.Tx, t *model.Target, attached bool, ioPolicy func(props map[string]string)) {

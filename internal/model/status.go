@@ -37,6 +37,11 @@ type NodeStatus struct {
 	Attempts int
 	// Host is what the satellite told about its host; nil before the first contact.
 	Host *HostInfo
+	// Services are the resources for which the node has a promoter configuration.
+	Services []string
+	// TargetProblems and FileProblems say by path why the node cannot apply the file of a gateway
+	// target, or an external file.
+	TargetProblems, FileProblems map[string]string
 }
 
 // HostInfo is what a satellite tells about its host.
@@ -79,6 +84,8 @@ type PoolStatus struct {
 	MinIOSizeBytes int64
 	// CopiesWhole is why a snapshot in the pool is a copy of all data; empty where it is not.
 	CopiesWhole string
+	// Degraded is set if the pool works but has lost redundancy; it says what to do.
+	Degraded string
 	// Leftovers are the names of resources of which the pool has volumes that the node was not
 	// told of, such as after it was given up.
 	Leftovers []string
@@ -115,6 +122,10 @@ type ResourceStatus struct {
 	DRBD *link.DRBDReport
 	// Apart has, by peer, when its connection was first seen StandAlone.
 	Apart map[string]time.Time
+	// LinkDownSince is since when at least one DRBD connection has been down; zero if all are up.
+	// LinkDownOverdue is set once that has lasted longer than connecting normally takes.
+	LinkDownSince   time.Time
+	LinkDownOverdue bool
 }
 
 // SnapshotStatus is what a satellite reported last of its part of a definition's snapshots.

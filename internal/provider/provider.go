@@ -132,6 +132,8 @@ type PoolState struct {
 	// CopiesWhole is why a snapshot in the pool is a copy of all data, which takes long; empty
 	// where it shares its blocks with the volume.
 	CopiesWhole string `json:",omitempty"`
+	// Degraded is set if the pool works but has lost redundancy; it says what to do.
+	Degraded string `json:",omitempty"`
 	// Notes are what the provider needs to know about the pool in its own plan
 	// functions, such as the physical volumes to allocate from.
 	Notes map[string]string

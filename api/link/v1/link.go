@@ -272,6 +272,8 @@ type PoolReport struct {
 	// CopiesWhole is why a snapshot in the pool is a copy of all data, which takes long; empty
 	// where it shares its blocks with the volume.
 	CopiesWhole string `json:"copies_whole,omitempty"`
+	// Degraded is set if the pool works but has lost redundancy; it says what to do.
+	Degraded string `json:"degraded,omitempty"`
 	// Leftovers are the names of resources of which the pool has volumes although the node was
 	// not told of any.
 	Leftovers []string      `json:"leftovers,omitempty"`

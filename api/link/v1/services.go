@@ -49,4 +49,6 @@ type ServicesAnswer struct {
 	// that does not run; empty where all run.
 	Here     map[string]string          `json:"here,omitempty"`
 	Findings map[string]ServiceFindings `json:"findings,omitempty"`
+	// Services are the resources for which the node has a promoter configuration, sorted.
+	Services []string `json:"services,omitempty"`
 }

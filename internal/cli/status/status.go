@@ -28,7 +28,8 @@ func run(ctx context.Context, c *cli.Call) error {
 		for _, part := range []struct {
 			count int
 			words string
-		}{{r.Unreachable, "cannot be used"}, {r.Degraded, "lack copies"}, {r.Syncing, "are being brought up to date"}, {r.Awaited, "are not heard of yet"}} {
+		}{{r.Unreachable, "cannot be used"}, {r.Unknown, "are in an unknown state"}, {r.Degraded, "lack copies"},
+			{r.Syncing, "are being brought up to date"}, {r.Awaited, "are not heard of yet"}} {
 			if part.count > 0 {
 				c.Printf(", %d %s", part.count, part.words)
 			}

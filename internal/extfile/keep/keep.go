@@ -142,6 +142,7 @@ func (k *Keeper) tell(ctx context.Context, name, session string, peer link.Peer,
 			wrong[f.Path] = "its satellite did not take the file: " + err.Error()
 		}
 	}
+	k.publish(ctx, name, wrong)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for path, why := range wrong {
@@ -150,6 +151,19 @@ func (k *Keeper) tell(ctx context.Context, name, session string, peer link.Peer,
 		}
 	}
 	n.session, n.told, n.at, n.wrong = session, sum, time.Now(), wrong
+}
+
+// publish stores a node's problems in its status, where alerts are derived from.
+func (k *Keeper) publish(ctx context.Context, node string, problems map[string]string) {
+	if len(problems) == 0 {
+		problems = nil
+	}
+	// The context may have expired while the satellite did not answer.
+	ctx = context.WithoutCancel(ctx)
+	err := k.cfg.Engine.UpdateNodeStatus(ctx, node, func(st *model.NodeStatus) { st.FileProblems = problems })
+	if err != nil {
+		k.cfg.Log.Debug("the state of external files was not published", "node", node, "err", err)
+	}
 }
 
 // ceded are the files of targets: removing the external file that a target was made from would stop the target.

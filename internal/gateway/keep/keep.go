@@ -56,9 +56,10 @@ type Keeper struct {
 // node is what one satellite was told last, and what it said.
 type node struct {
 	busy bool
-	peer link.Peer
-	told [32]byte
-	at   time.Time
+	// connection identifies the connection over which the satellite was told.
+	connection string
+	told       [32]byte
+	at         time.Time
 	// failed is why the satellite could not be told; nil once it was.
 	failed error
 	wire.ServicesAnswer
@@ -73,15 +74,18 @@ func (k *Keeper) Run(ctx context.Context) {
 	defer wg.Wait()
 	t := time.NewTicker(lookEvery)
 	defer t.Stop()
+	var polled time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-t.C:
 		}
-		if k.cfg.Engine.World().Targets.Len() == 0 {
+		// Without targets the nodes are only asked which services they are configured for.
+		if k.cfg.Engine.World().Targets.Len() == 0 && time.Since(polled) < seldomEvery/4 {
 			continue
 		}
+		polled = time.Now()
 		k.store(ctx)
 		w := k.cfg.Engine.World()
 		for n := range w.Nodes.All {
@@ -149,7 +153,7 @@ func hash(req wire.ServicesRequest) [32]byte {
 func (k *Keeper) due(w *model.World, name string) func(context.Context) {
 	peer, online := k.cfg.Peer(name)
 	req := request(w, name)
-	sum := hash(req)
+	sum, connection := hash(req), connectionOf(w, name)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !online {
@@ -165,11 +169,23 @@ func (k *Keeper) due(w *model.World, name string) func(context.Context) {
 	if len(n.Problems) > 0 || !k.settled(w) {
 		pause = soonEvery
 	}
-	if n.busy || n.peer == peer && n.told == sum && time.Since(n.at) < pause {
+	if n.busy || n.connection == connection && n.told == sum && time.Since(n.at) < pause {
 		return nil
+	}
+	if n.connection != connection {
+		n.connection, n.told = connection, [32]byte{}
 	}
 	n.busy = true
 	return func(ctx context.Context) { k.tell(ctx, n, name, peer, req, sum) }
+}
+
+// connectionOf returns a value that changes when a satellite restarts or reconnects.
+func connectionOf(w *model.World, node string) string {
+	st, ok := w.NodeStatus.Get(node)
+	if !ok || st.Host == nil {
+		return ""
+	}
+	return st.Host.Session + " " + st.Since.String()
 }
 
 func (k *Keeper) tell(ctx context.Context, n *node, name string, peer link.Peer, req wire.ServicesRequest, sum [32]byte) {
@@ -177,11 +193,19 @@ func (k *Keeper) tell(ctx context.Context, n *node, name string, peer link.Peer,
 	defer cancel()
 	req.Fence = k.cfg.Fence()
 	answer, err := peer.Services(ctx, req)
+	if err == nil {
+		err = k.cfg.Engine.UpdateNodeStatus(ctx, name, func(st *model.NodeStatus) {
+			st.Services, st.TargetProblems = answer.Services, nil
+			if len(answer.Problems) > 0 {
+				st.TargetProblems = answer.Problems
+			}
+		})
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	n.busy, n.at, n.failed = false, time.Now(), err
 	if err != nil {
-		n.peer, n.told = nil, [32]byte{}
+		n.told = [32]byte{}
 		k.cfg.Log.Debug("a node was not told of the gateway's targets", "node", name, "err", err)
 		return
 	}
@@ -190,7 +214,7 @@ func (k *Keeper) tell(ctx context.Context, n *node, name string, peer link.Peer,
 			k.cfg.Log.Warn("a node cannot serve a target", "node", name, "file", path, "why", why)
 		}
 	}
-	n.peer, n.told, n.ServicesAnswer = peer, sum, answer
+	n.told, n.ServicesAnswer = sum, answer
 }
 
 // settled tells whether every target is served, or by nobody where it is stopped; the caller

@@ -1,6 +1,7 @@
 package ctrl
 
 import (
+	"slices"
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
@@ -29,4 +30,15 @@ func apart(old *model.ResourceStatus, now *wire.DRBDReport, at time.Time) map[st
 		}
 	}
 	return out
+}
+
+// linkDown returns the fields LinkDownSince and LinkDownOverdue of a new status.
+func linkDown(old *model.ResourceStatus, now *wire.DRBDReport, at time.Time) (since time.Time, overdue bool) {
+	if now == nil || !slices.ContainsFunc(now.Links, func(l wire.DRBDLink) bool { return l.State != drbd.Connected }) {
+		return time.Time{}, false
+	}
+	if old == nil || old.LinkDownSince.IsZero() {
+		return at, false
+	}
+	return old.LinkDownSince, old.LinkDownOverdue
 }

@@ -179,7 +179,8 @@ func takePool(tx *model.Tx, node string, p wire.PoolReport) {
 	}
 	next := model.PoolStatus{Node: node, Pool: p.Name, Known: p.Problem == nil, FreeKiB: p.FreeKiB, TotalKiB: p.TotalKiB,
 		DataPercent: p.DataPercent, MetaPercent: p.MetaPercent, GranularityKiB: p.GranularityKiB,
-		MinIOSizeBytes: p.MinIOSizeBytes, CopiesWhole: p.CopiesWhole, Leftovers: p.Leftovers, Problem: p.Problem}
+		MinIOSizeBytes: p.MinIOSizeBytes, CopiesWhole: p.CopiesWhole, Leftovers: p.Leftovers, Problem: p.Problem,
+		Degraded: p.Degraded}
 	if old, ok := tx.PoolStatus.Get(node, p.Name); !ok || !reflect.DeepEqual(*old, next) {
 		tx.SetPoolStatus(&next)
 	}
@@ -212,6 +213,7 @@ func takeResource(tx *model.Tx, node string, r wire.ResourceReport) {
 	}
 	old, known := tx.ResourceStatus.Get(r.Name, node)
 	next.Apart = apart(old, r.DRBD, tx.Now)
+	next.LinkDownSince, next.LinkDownOverdue = linkDown(old, r.DRBD, tx.Now)
 	if known {
 		if old.Progress == next.Progress {
 			next.Since = old.Since

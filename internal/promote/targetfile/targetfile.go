@@ -47,6 +47,9 @@ func (p Placer) Place(ctx context.Context, req link.ServicesRequest) link.Servic
 	for name, c := range req.Checks {
 		out.Findings[name] = p.check(ctx, c)
 	}
+	var err error
+	out.Services, err = tend.Configured(ctx, p.host)
+	note(tend.MainFile, err)
 	return out
 }
 

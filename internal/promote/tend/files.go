@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -81,6 +82,13 @@ func (f *files) services(ctx context.Context) (map[string]promote.Service, error
 		}
 	}
 	return out, nil
+}
+
+// Configured returns the sorted names of the resources for which the node's files ask for services.
+func Configured(ctx context.Context, h run.Host) ([]string, error) {
+	f := files{host: h, log: slog.New(slog.DiscardHandler)}
+	services, err := f.services(ctx)
+	return slices.Sorted(maps.Keys(services)), err
 }
 
 // exporters are the prometheus sections of the files that were read last.

@@ -233,6 +233,9 @@ func unknownSpace() provider.Space { return provider.Space{DataPercent: -1, Meta
 // smaller than the pool's.
 func poolState(p provider.Pool, f facts) provider.PoolState {
 	s := provider.PoolState{Space: unknownSpace(), Err: poolFault(p, f)}
+	if z := f.pools[zpoolOf(p)]; z.health == "DEGRADED" {
+		s.Degraded = "Run 'zpool status " + z.name + "' on the node, and replace the failed disk with 'zpool replace'."
+	}
 	r, found := f.rows[p.Backing]
 	if !found {
 		return s

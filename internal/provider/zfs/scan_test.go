@@ -97,3 +97,15 @@ func TestScanFaults(t *testing.T) {
 	}
 	plantest.Golden(t, "scan-faults", b.String())
 }
+
+func TestDegradedPoolIsReported(t *testing.T) {
+	h := lab(t)
+	if got := scan(t, h, thin()).Pools["slim"].Degraded; got != "" {
+		t.Errorf("a healthy pool is degraded: %s", got)
+	}
+	h = lab(t)
+	h.Answers[0].Stdout = strings.Replace(h.Answers[0].Stdout, "ONLINE", "DEGRADED", 1)
+	if got := scan(t, h, thin()).Pools["slim"].Degraded; !strings.Contains(got, "zpool status tank") {
+		t.Errorf("the advice for a degraded pool is %q", got)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/resource/upkeep"
 	"github.com/holdfast-storage/holdfast/internal/rules"
+	"github.com/holdfast-storage/holdfast/internal/status/needs"
 	"github.com/holdfast-storage/holdfast/internal/status/space"
 )
 
@@ -36,6 +37,17 @@ func (c *Controller) tend(ctx context.Context) {
 			c.copyDatabase(ctx)
 		}
 		c.noteSpace(ctx)
+		c.markOverdueLinks(ctx)
+	}
+}
+
+// markOverdueLinks turns replication links that stay down into alerts.
+func (c *Controller) markOverdueLinks(ctx context.Context) {
+	if len(needs.OverdueLinks(c.eng.World(), time.Now())) == 0 {
+		return
+	}
+	if _, err := c.eng.Do(ctx, "", needs.MarkOverdueLinks); err != nil && ctx.Err() == nil {
+		c.cfg.Log.Error("replication links were not marked as down", "err", err)
 	}
 }
 

@@ -1,6 +1,9 @@
 package needs
 
 import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
@@ -63,5 +66,22 @@ func (f *finder) backups() {
 			need.Command = "linstor backup list " + t.Remote
 		}
 		f.add("backup "+key, t.Definition, func() v1.Need { return need })
+	}
+}
+
+// failedSnapshots reports snapshots that a satellite cannot create or delete.
+func (f *finder) failedSnapshots() {
+	for st := range f.w.SnapshotStatus.All {
+		p := st.Problem
+		if st.Progress != model.ProgressFailed || p == nil || !show.Online(f.w, st.Node) {
+			continue
+		}
+		if slices.ContainsFunc(st.Snapshots, func(r link.SnapshotReport) bool { return r.Lost }) {
+			continue // See lostSnapshots.
+		}
+		f.add("failed snapshot "+st.Node+" "+p.Cause, st.Definition, func() v1.Need {
+			return v1.Need{Kind: v1.NeedFailed, Severity: v1.NeedWarning, Node: st.Node, What: sentence(p.Message),
+				Why: p.Cause, Correction: p.Correction, Command: "linstor snapshot list -r " + st.Definition}
+		})
 	}
 }

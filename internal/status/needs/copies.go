@@ -1,6 +1,8 @@
 package needs
 
 import (
+	"slices"
+
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/drbd"
 	"github.com/holdfast-storage/holdfast/internal/model"
@@ -42,6 +44,8 @@ const (
 	StateSyncing     State = "syncing"
 	StateDegraded    State = "degraded"
 	StateUnreachable State = "unreachable"
+	// StateUnknown resources may be usable: the satellites that could tell are offline.
+	StateUnknown State = "unknown"
 	// StateEmpty resources have no replica with a disk.
 	StateEmpty State = "empty"
 )
@@ -60,6 +64,8 @@ type Health struct {
 	// writes are held or refused, and where.
 	Apart     bool
 	Suspended []string
+	// Disconnected are the online nodes that have no DRBD connection to another online node.
+	Disconnected []string
 }
 
 // Judge says how the data of a resource is.
@@ -77,14 +83,11 @@ func judge(w *model.World, d *model.Definition, members []member) Health {
 		}
 		if st != nil && m.online {
 			h.Apart = h.Apart || len(st.Apart) > 0
-			if st.DRBD != nil && len(st.DRBD.Suspended) > 0 {
-				h.Suspended = append(h.Suspended, r.Node)
-			}
 		}
 		if !replica.HasDisk(r) && !replica.Adding(r) {
 			continue
 		}
-		c := judgeCopy(w, m, replicated)
+		c := judgeCopy(w, d, m, replicated)
 		h.Copies[r.Node] = c
 		h.Want++
 		switch c {
@@ -98,7 +101,11 @@ func judge(w *model.World, d *model.Definition, members []member) Health {
 		}
 	}
 	h.Want = max(h.Want, asked(w, d, h.Want))
+	h.Suspended, h.Disconnected = blocked(w, d, h), disconnected(h)
 	h.State = state(h, moving, awaited)
+	if h.State == StateUnreachable {
+		h.State = withoutGoodCopy(h)
+	}
 	return h
 }
 
@@ -112,7 +119,7 @@ func state(h Health, moving, awaited int) State {
 		return StateMaking
 	case h.Good == 0:
 		return StateUnreachable
-	case h.Good+moving < h.Want, h.Apart, len(h.Suspended) > 0:
+	case h.Good+moving < h.Want, h.Apart, len(h.Suspended) > 0, len(h.Disconnected) > 0:
 		return StateDegraded
 	case moving > 0:
 		return StateSyncing
@@ -130,7 +137,7 @@ func asked(w *model.World, d *model.Definition, placed int) int {
 	return replica.Wanted(w, d)
 }
 
-func judgeCopy(w *model.World, m member, replicated bool) Copy {
+func judgeCopy(w *model.World, d *model.Definition, m member, replicated bool) Copy {
 	r, st := m.Resource, m.status
 	switch {
 	case !m.online:
@@ -147,12 +154,14 @@ func judgeCopy(w *model.World, m member, replicated bool) Copy {
 	case st.Progress == model.ProgressFailed:
 		return CopyFailed
 	case replicated:
-		return judgeDisks(r, st)
-	case len(st.Volumes) < len(r.Volumes):
+		return judgeDisks(d, r, st)
+	case len(st.Volumes) < len(r.Volumes), slices.ContainsFunc(r.Volumes, restoring):
 		return CopyMaking
 	}
 	return CopyGood
 }
+
+func restoring(v model.Volume) bool { return v.From != nil }
 
 // Awaited tells whether it is too early to say that a node is not heard from. While nodes get no orders
 // the controller speaks to none of them.
@@ -162,16 +171,22 @@ func Awaited(w *model.World, node string) bool {
 }
 
 // judgeDisks takes DRBD's word for how a copy is.
-func judgeDisks(r *model.Resource, st *model.ResourceStatus) Copy {
-	good := true
+func judgeDisks(d *model.Definition, r *model.Resource, st *model.ResourceStatus) Copy {
+	good, onlyNew := true, true
 	for i := range r.Volumes {
-		vs, ok := st.Volume(r.Volumes[i].Number)
-		good = good && ok && vs.DiskState == drbd.DiskUpToDate
+		vs, reported := st.Volume(r.Volumes[i].Number)
+		if vs.DiskState == drbd.DiskUpToDate {
+			continue
+		}
+		// A volume that has never had data cannot have lost any.
+		vd, _ := d.Volume(r.Volumes[i].Number)
+		isNew := !vd.Initialized || !reported && !r.Volumes[i].Created
+		good, onlyNew = false, onlyNew && (isNew || vd.Deleting != nil)
 	}
 	switch {
 	case good:
 		return CopyGood
-	case r.Created == nil:
+	case r.Created == nil, onlyNew:
 		return CopyMaking
 	case syncs(st):
 		return CopySyncing
@@ -235,6 +250,8 @@ func tally(t *v1.ResourceTally, s State) {
 		t.Degraded++
 	case StateUnreachable:
 		t.Unreachable++
+	case StateUnknown:
+		t.Unknown++
 	}
 	t.Total++
 }

@@ -2,6 +2,7 @@ package needs
 
 import (
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/flow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 )
@@ -10,6 +11,7 @@ import (
 // again by itself, but may do so for ever: what is missing is space, a node, or that somebody
 // lets go of a volume.
 func (f *finder) evacuation(n *model.Node) {
+	f.stayingSnapshots(n)
 	for r := range f.w.ResourcesOn(n.Name) {
 		if d, ok := f.w.Definitions.Get(r.Definition); !ok || d.Deleting != nil || r.Deleting != nil || leaving(f.w, r) {
 			continue
@@ -25,4 +27,37 @@ func (f *finder) evacuation(n *model.Node) {
 // leaving tells whether a replica is on its way from its node.
 func leaving(w *model.World, r *model.Resource) bool {
 	return r.Toggle != model.ToggleNone || replica.MigratesTo(replica.Replicas(w, r.Definition), r.Node) != nil
+}
+
+// stayingSnapshots reports the snapshots on a node that is evacuated: they are not moved.
+func (f *finder) stayingSnapshots(n *model.Node) {
+	for _, s := range snapshotting.KeptOn(f.w, n.Name) {
+		f.add("evacuation snapshots "+n.Name, "", func() v1.Need {
+			return v1.Need{Kind: v1.NeedNode, Severity: v1.NeedWarning, Node: n.Name,
+				What:       "Node " + n.Name + " is being evacuated, and still has snapshots.",
+				Why:        "snapshots such as " + s.Name + " of " + s.Definition + " are not moved",
+				Correction: "Back up those that you need, then delete them with 'snapshot delete RESOURCE SNAPSHOT -n " + n.Name + "'.",
+				Command:    "linstor snapshot list -n " + n.Name}
+		})
+	}
+}
+
+// migrations reports a migration, such as that of an evacuation, that has copied all data and cannot
+// finish because the source is in use.
+func (f *finder) migrations(d *model.Definition, h Health) {
+	for _, m := range h.members {
+		from := m.Props[replica.KeyMigrateFrom]
+		if from == "" || h.Copies[m.Node] != CopyGood {
+			continue
+		}
+		if source, ok := f.w.Resources.Get(d.Name, from); !ok || !replica.InUse(f.w, source) {
+			continue
+		}
+		f.add("migration "+model.Key(from), d.Name, func() v1.Need {
+			return v1.Need{Kind: v1.NeedNode, Severity: v1.NeedWarning, Node: from,
+				What: "A replica cannot be moved off node " + from + ".", Why: "it is in use there",
+				Correction: "Stop using the volume on " + from + "; the replica is then removed automatically.",
+				Command:    "holdfast explain resource " + d.Name}
+		})
+	}
 }

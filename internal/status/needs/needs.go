@@ -32,6 +32,7 @@ func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	all := allMembers(w)
 	for d := range w.Definitions.All {
 		if d.Deleting != nil {
+			f.failed(d)
 			continue
 		}
 		members, ok := all[d.Name]
@@ -41,6 +42,9 @@ func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 		f.resource(d, judge(w, d, members))
 		f.unsnapped(d)
 	}
+	f.services()
+	f.references()
+	f.failedSnapshots()
 	f.lostSnapshots()
 	f.guard()
 	f.nodes()
@@ -103,6 +107,7 @@ func (f *finder) nodes() {
 		if n.Evacuating {
 			f.evacuation(n)
 		}
+		f.files(n)
 		switch {
 		case n.Evicted:
 			f.add("node "+n.Name, "", func() v1.Need {

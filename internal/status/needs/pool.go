@@ -31,6 +31,13 @@ func (f *finder) pools() {
 			})
 			continue
 		}
+		if st.Degraded != "" {
+			f.add("degraded pool "+model.Key(p.Node, p.Name), "", func() v1.Need {
+				return v1.Need{Kind: v1.NeedPool, Severity: v1.NeedWarning, Node: p.Node, StoragePool: p.Name,
+					What: "Storage pool " + p.Name + " on " + p.Node + " is degraded.",
+					Why:  "it works, but one of its disks has failed", Correction: st.Degraded}
+			})
+		}
 		if p.Thin() {
 			f.space(p, st)
 		}

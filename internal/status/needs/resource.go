@@ -22,8 +22,9 @@ func (f *finder) resource(d *model.Definition, h Health) {
 		f.split(d)
 	}
 	if len(h.Suspended) > 0 {
-		f.suspended(d, h.Suspended)
+		f.suspended(d, h)
 	}
+	f.migrations(d, h)
 	if h.State == StateEmpty {
 		f.empty(d)
 	}
@@ -31,13 +32,15 @@ func (f *finder) resource(d *model.Definition, h Health) {
 		return
 	}
 	for node, c := range h.Copies {
-		if c == CopySilent {
+		if c == CopySilent && h.State != StateUnknown {
 			f.lacking[model.Key(node)]++
 		}
 	}
 	switch h.State {
 	case StateUnreachable:
 		f.unreachable(d, h)
+	case StateUnknown:
+		f.unknown(d, h)
 	case StateDegraded:
 		f.degraded(d, h)
 	case StateWhole, StateAwaited, StateMaking, StateSyncing, StateEmpty:
@@ -85,6 +88,17 @@ func (f *finder) unreachable(d *model.Definition, h Health) {
 	f.add("unreachable "+need.Why, d.Name, func() v1.Need { return need })
 }
 
+// unknown reports a resource whose replicas are all on nodes with an offline satellite.
+func (f *finder) unknown(d *model.Definition, h Health) {
+	offline := slices.Concat(h.on(CopySilent), h.on(CopyAwaited))
+	f.add("unknown "+and(offline), d.Name, func() v1.Need {
+		return v1.Need{Kind: v1.NeedUnknown, Severity: v1.NeedWarning, Since: f.silentSince(offline),
+			What:       "It is not known whether the data can be used.",
+			Why:        "no satellite answers on " + and(offline) + "; I/O continues if only the satellite has stopped",
+			Correction: "Start the satellite, or the host, of " + and(offline) + ".", Command: "linstor node list"}
+	})
+}
+
 func (f *finder) silentSince(nodes []string) int64 {
 	var first int64
 	for _, n := range nodes {
@@ -101,6 +115,13 @@ func (f *finder) degraded(d *model.Definition, h Health) {
 		f.add("stale "+and(stale), d.Name, func() v1.Need {
 			return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning, What: "A copy on " + and(stale) + " is not up to date.",
 				Why: "nothing brings it up to date now", Correction: "Ask the doctor what holds it up.", Command: "holdfast doctor " + d.Name}
+		})
+	}
+	if nodes := and(h.Disconnected); nodes != "" {
+		f.add("disconnected "+nodes, d.Name, func() v1.Need {
+			return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning,
+				What: "Replication links are down on " + nodes + ".", Why: "the nodes are online, but DRBD cannot connect them",
+				Correction: "Check the replication network and the firewalls.", Command: "holdfast doctor " + d.Name}
 		})
 	}
 	if missing := h.Want - len(h.Copies); missing > 0 {
@@ -136,11 +157,13 @@ func (f *finder) split(d *model.Definition) {
 	})
 }
 
-func (f *finder) suspended(d *model.Definition, nodes []string) {
-	reasons := map[string]bool{}
-	for _, n := range nodes {
-		st, _ := f.w.ResourceStatus.Get(d.Name, n)
-		for _, why := range st.DRBD.Suspended {
+func (f *finder) suspended(d *model.Definition, h Health) {
+	nodes, reasons := h.Suspended, map[string]bool{}
+	for _, m := range h.members {
+		if !slices.Contains(nodes, m.Node) {
+			continue
+		}
+		for _, why := range m.blockedBy() {
 			reasons[why] = true
 		}
 	}

@@ -20,7 +20,12 @@ func volumeLabel(d *model.Definition, h needs.Health) Label {
 	switch h.State {
 	case needs.StateUnreachable:
 		return Label{ToneBad, "bad", "No access"}
+	case needs.StateUnknown:
+		return Label{ToneAttention, "unknown", "Unknown"}
 	case needs.StateDegraded:
+		if len(h.Disconnected) > 0 && h.Good == h.Want {
+			return Label{ToneAttention, "attention", "Disconnected"}
+		}
 		return Label{ToneAttention, "attention", fmt.Sprintf("%d of %d copies", h.Good, h.Want)}
 	case needs.StateSyncing:
 		return Label{ToneWorking, "working", "Syncing"}

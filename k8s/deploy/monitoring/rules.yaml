@@ -91,6 +91,13 @@ spec:
       annotations:
         summary: The data of {{ $value }} volumes cannot be reached.
         description: "'holdfast status' lists them."
+    - alert: holdfastResourceUnknown
+      expr: holdfast_resources{state="unknown"} > 0
+      for: 5m
+      labels: {severity: critical}
+      annotations:
+        summary: The state of {{ $value }} volumes is unknown, because their satellites are offline.
+        description: "'holdfast status' lists them."
     - alert: drbdResourceDegraded
       expr: holdfast_resources{state="degraded"} > 0
       for: 15m
