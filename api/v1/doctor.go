@@ -29,6 +29,8 @@ const (
 	DoctorResync = "resync"
 	// DoctorNoCopy: no node has a disk of the resource.
 	DoctorNoCopy = "no-copy"
+	// DoctorUnreplicated: the resource has disks on several nodes, and nothing replicates between them.
+	DoctorUnreplicated = "unreplicated"
 	// DoctorError: a satellite cannot bring its replica to what is wanted.
 	DoctorError = "error"
 )

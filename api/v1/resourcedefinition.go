@@ -49,6 +49,9 @@ type ResourceDefinitionCloneRequest struct {
 	OverrideProps     map[string]string `json:"override_props,omitempty"`
 	DeleteProps       []string          `json:"delete_props,omitempty"`
 	DeleteNamespaces  []string          `json:"delete_namespaces,omitempty"`
+	// Node restricts the clone to the disk of one node. It is required if the source has unreplicated
+	// disks on several nodes. LINSTOR does not have this field.
+	Node string `json:"node,omitempty"`
 }
 
 // ResourceDefinitionCloneStarted tells where to look how a copy gets on.

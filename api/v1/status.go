@@ -13,6 +13,8 @@ type ResourceTally struct {
 	Total int `json:"total"`
 	// Whole resources have all copies of their data that they shall have.
 	Whole int `json:"whole"`
+	// Unreplicated resources have disks on several nodes, and no DRBD that gives them the same data.
+	Unreplicated int `json:"unreplicated"`
 	// Awaited resources have copies on nodes that the controller has yet to hear from since
 	// it was started; nothing is known to be wrong.
 	Awaited int `json:"awaited"`
