@@ -13,7 +13,9 @@ func (s *snapshot) needs(out chan<- prometheus.Metric) {
 	st := needs.Status(s.world)
 	data := prometheus.NewDesc("holdfast_resources", "Number of resources by how their data is.", []string{"state"}, nil)
 	for state, n := range map[string]int{"whole": st.Resources.Whole, "awaited": st.Resources.Awaited, "syncing": st.Resources.Syncing,
-		"degraded": st.Resources.Degraded, "unreachable": st.Resources.Unreachable, "unknown": st.Resources.Unknown} {
+		"unreplicated": st.Resources.Unreplicated,
+		"degraded":     st.Resources.Degraded, "unreachable": st.Resources.Unreachable,
+		"unknown": st.Resources.Unknown} {
 		gauge(out, data, float64(n), state)
 	}
 	count := map[[2]string]int{}

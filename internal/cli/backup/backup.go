@@ -21,7 +21,7 @@ func create() *cli.Command {
 		Name: "create", Aliases: []string{"c"}, Short: "Starts a backup.",
 		Args: func(s *args.Spec) {
 			s.Flag("-f,--full", "a full backup, not an incremental one")
-			s.Opt("-n,--node", "node to send from")
+			s.Opt("-n,--node", "node to send from; required if the resource has unreplicated disks on several nodes")
 			s.Opt("-s,--snapshot,--source-snapshot", "name of the snapshot to make")
 			s.Pos("remote", "name of the remote")
 			s.Pos("resource", "resource to back up")

@@ -19,6 +19,7 @@ func clone() *cli.Command {
 			s.Opt("--volume-passphrase", "new passphrases of the volumes").Any().Secret()
 			s.Opt("-l,--layer-list", "layers of the copy, from top to bottom")
 			s.Opt("--resource-group,--rsc-grp", "resource group of the copy")
+			s.Opt("--node", "node whose disk is cloned; required if the source has unreplicated disks on several nodes")
 			s.Pos("source_resource", "resource to copy")
 			s.Pos("clone_name", "name of the copy").Maybe()
 		},
@@ -37,6 +38,7 @@ func runClone(ctx context.Context, c *cli.Call) error {
 	req := v1.ResourceDefinitionCloneRequest{
 		Name: c.V.Str("clone_name"), ExternalName: c.V.Str("external-name"), UseZfsClone: c.V.Bool("use-zfs-clone"),
 		LayerList: layers, VolumePassphrases: c.V.List("volume-passphrase"), ResourceGroup: c.V.Str("resource-group"),
+		Node: c.V.Str("node"),
 	}
 	source := c.V.Str("source_resource")
 	api, err := c.API()

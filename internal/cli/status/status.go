@@ -29,6 +29,7 @@ func run(ctx context.Context, c *cli.Call) error {
 			count int
 			words string
 		}{{r.Unreachable, "cannot be used"}, {r.Unknown, "are in an unknown state"}, {r.Degraded, "lack copies"},
+			{r.Unreplicated, "have disks that are not replicated"},
 			{r.Syncing, "are being brought up to date"}, {r.Awaited, "are not heard of yet"}} {
 			if part.count > 0 {
 				c.Printf(", %d %s", part.count, part.words)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
@@ -31,6 +32,11 @@ func reported(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	if d.Deleting == nil && withoutCopy(w, d) {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorNoCopy, Nodes: []string{},
 			Words: "No node has a copy of the data: the last one is gone, or none was made yet. 'resource create " + d.Name + " --auto-place' makes new, empty ones."})
+	}
+	if nodes := replica.Unreplicated(w, d.Name); nodes != nil {
+		out = append(out, v1.DoctorFinding{Kind: v1.DoctorUnreplicated, Nodes: nodes,
+			Words: "The layer list has no DRBD: " + show.NodeNames(nodes) +
+				" each have different data, and none of it is redundant."})
 	}
 	for r := range w.Resources.Under(d.Name) {
 		if r.Diskless == model.Diskful && !model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !show.Online(w, r.Node) {

@@ -38,6 +38,9 @@ func Replicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 	if err := checkEmpty(tx.World, in.To); err != nil {
 		return nil, err
 	}
+	if err := checkUnreplicated(in); err != nil {
+		return nil, err
+	}
 	keys, err := newKeys(tx, s, in.Passphrases)
 	if err != nil {
 		return nil, err
@@ -76,6 +79,17 @@ func Replicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	return append(out, notes...), nil
+}
+
+// checkUnreplicated refuses to guess which disk of an unreplicated snapshot is meant. DRBD cannot join
+// several of them: it would overwrite all but one.
+func checkUnreplicated(in Request) error {
+	nodes := replica.UnreplicatedSnapshot(in.Snapshot)
+	ambiguous := len(in.Nodes) == 0 || len(in.Nodes) > 1 && replica.Replicated(in.To)
+	if nodes == nil || !ambiguous {
+		return nil
+	}
+	return replica.NodeRequired(in.Snapshot.Definition, nodes, "'snapshot resource restore … NODE' (one node)")
 }
 
 // Nodes are the nodes of some parts of a snapshot.

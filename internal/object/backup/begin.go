@@ -46,13 +46,13 @@ func place(w *model.World, t *model.Transfer) (node, why string) {
 	if why := remoteBusy(w, t.Remote); why != "" {
 		return "", why
 	}
-	best, only := -1, own(w, t, s)
+	best, only := -1, own(t, s)
 	if only == "" {
 		only = chainNode(w, t, s)
 	}
 	why = "no node has its snapshot"
 	for _, n := range s.Nodes {
-		if n.Created == nil || n.Deleting != nil || only != "" && n.Node != only {
+		if n.Created == nil || n.Deleting != nil || only != "" && model.Key(n.Node) != model.Key(only) {
 			continue
 		}
 		if not := busy(w, n.Node); not != "" {
@@ -97,32 +97,14 @@ func chainNode(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) s
 	return last.Node
 }
 
-// own is the one node whose data is meant, where nothing replicates it: each node has other
-// data then. It is the wanted one, or the one that uses the resource, or the one with the most in it.
-// Empty is any node.
-func own(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) string {
-	best, node := int64(-1), ""
-	for _, n := range s.Nodes {
-		if model.HasLayer(n.Stack, v1.LayerTypeDrbd) {
-			return ""
-		}
-		data := int64(0)
-		if st, ok := w.ResourceStatus.Get(t.Definition, n.Node); ok {
-			for _, v := range st.Volumes {
-				data += v.AllocatedKiB
-			}
-			if st.InUse != nil && *st.InUse {
-				data += 1 << 50
-			}
-		}
-		if model.Key(n.Node) == model.Key(t.Wanted) {
-			data += 1 << 60
-		}
-		if data > best {
-			best, node = data, n.Node
-		}
+// own returns the node that has to send a snapshot; it is empty if any node may. Without DRBD the
+// wanted node is not just a preference, because the other nodes have different data.
+func own(t *model.Transfer, s *model.SnapshotDefinition) string {
+	unreplicated := func(n model.SnapshotNode) bool { return !model.HasLayer(n.Stack, v1.LayerTypeDrbd) }
+	if slices.ContainsFunc(s.Nodes, unreplicated) {
+		return t.Wanted
 	}
-	return node
+	return ""
 }
 
 // base lets a backup rest on the last one, if its snapshot is still there and has the same

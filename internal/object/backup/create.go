@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/object"
 	"github.com/holdfast-storage/holdfast/internal/object/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/object/snapshot"
+	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
@@ -42,6 +43,9 @@ func order(tx *model.Tx, r *object.Request, rem *model.Remote, in *v1.BackupCrea
 	}
 	var out []v1.ApiCallRc
 	s, there := tx.Snapshots.Get(d.Name, in.SnapName)
+	if err := checkSource(tx.World, t, s); err != nil {
+		return nil, err
+	}
 	if in.SnapName == "" || !there {
 		if s, out, err = taken(tx, r, t); err != nil {
 			return nil, err
@@ -62,6 +66,32 @@ func order(tx *model.Tx, r *object.Request, rem *model.Remote, in *v1.BackupCrea
 	return append([]v1.ApiCallRc{began}, out...), nil
 }
 
+// checkSource refuses a backup of unreplicated disks that does not say which disk is meant, or whose
+// snapshot is not of that disk. s is nil if the snapshot is yet to be taken.
+func checkSource(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) error {
+	nodes := replica.Unreplicated(w, t.Definition)
+	if s != nil {
+		nodes = replica.UnreplicatedSnapshot(s)
+	}
+	if t.Wanted == "" && nodes != nil {
+		option := "--node"
+		if t.To != nil && t.Schedule == "" {
+			option = "--source-node"
+		}
+		return replica.NodeRequired(t.Definition, nodes, option)
+	}
+	if s == nil || own(t, s) == "" {
+		return nil
+	}
+	if n, ok := s.On(t.Wanted); ok && n.Deleting == nil {
+		return nil
+	}
+	return fault.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is not on node '%s'.", s.Name,
+		s.Definition, t.Wanted).
+		Because("the resource is not replicated, so the snapshot on another node has different data").
+		Fix("Name a node that 'snapshot list -r %s' shows for it.", s.Definition).Ref("RscDfn", s.Definition)
+}
+
 // taken has a new snapshot taken for a backup.
 func taken(tx *model.Tx, r *object.Request, t *model.Transfer) (*model.SnapshotDefinition, []v1.ApiCallRc, error) {
 	n := t.Snapshot
@@ -73,7 +103,7 @@ func taken(tx *model.Tx, r *object.Request, t *model.Transfer) (*model.SnapshotD
 	}
 	r.TakeSnapshots = tx.NewUUID()
 	want := v1.Snapshot{ResourceName: t.Definition, Name: n}
-	if t.Schedule == periodic {
+	if t.Schedule == periodic || replica.Unreplicated(tx.World, t.Definition) != nil {
 		want.Nodes = []string{t.Wanted}
 	}
 	_, notes, err := snapshot.Order(tx, want, r.TakeSnapshots)

@@ -52,6 +52,11 @@ func shipPeriodic(tx *model.Tx, run schedule.Run, r *object.Request) error {
 	if _, ok := tx.Nodes.Get(run.To.Node); !ok {
 		return bad(v1.FailInvalidSnapshotShippingTarget).Because("there is no node '%s'", run.To.Node).Fix("Correct property %s.", keyTargetNode)
 	}
+	isTarget := func(node string) bool { return model.Key(node) == model.Key(run.To.Node) }
+	if nodes := slices.DeleteFunc(replica.Unreplicated(tx.World, run.Definition), isTarget); len(nodes) > 1 &&
+		run.Node == "" {
+		return replica.NodeRequired(run.Definition, nodes, "property "+keySourceNode)
+	}
 	source := periodicSource(tx.World, run)
 	if source == nil {
 		return bad(v1.FailInvalidSnapshotShippingSource).Because("the source must be an active, up to date replica on an online node other than '%s'", run.To.Node).
@@ -69,14 +74,13 @@ func shipPeriodic(tx *model.Tx, run schedule.Run, r *object.Request) error {
 	return err
 }
 
-// periodicSource is the replica whose snapshot is shipped; nil for none. Without DRBD replicas differ,
-// and the replica in use counts.
+// periodicSource is the replica whose snapshot is shipped; nil for none.
 func periodicSource(w *model.World, run schedule.Run) (source *model.Resource) {
 	for r := range w.Resources.Under(run.Definition) {
 		switch {
 		case run.Node != "" && model.Key(r.Node) != model.Key(run.Node), model.Key(r.Node) == model.Key(run.To.Node):
 		case r.Diskless != model.Diskful, r.Inactive, r.Deleting != nil, !show.Online(w, r.Node), r.DRBD != nil && !replica.UpToDate(w, r):
-		case source == nil, r.DRBD == nil && replica.InUse(w, r):
+		case source == nil:
 			source = r
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/object"
 	"github.com/holdfast-storage/holdfast/internal/object/remote"
 	"github.com/holdfast-storage/holdfast/internal/object/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
@@ -106,6 +107,9 @@ func enable(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	}
 	if in.ForceMvRscGrp {
 		more["ForceResourceGroup"] = "True"
+	}
+	if nodes := replica.Unreplicated(tx.World, in.RscName); in.RscName != "" && in.NodeName == "" && nodes != nil {
+		return nil, replica.NodeRequired(in.RscName, nodes, "--node")
 	}
 	if _, known := tx.Nodes.Get(in.NodeName); in.NodeName != "" && !known {
 		return nil, object.NotFound(v1.FailNotFoundNode, show.NodeName(in.NodeName), "Node", in.NodeName)

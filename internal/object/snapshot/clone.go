@@ -22,6 +22,12 @@ func clone(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
+	var nodes []string
+	if in.Node != "" {
+		nodes = []string{in.Node}
+	} else if all := replica.Unreplicated(tx.World, source.Name); all != nil {
+		return nil, replica.NodeRequired(source.Name, all, "--node")
+	}
 	d, warnings, err := cloneDefinition(tx, source, in)
 	if err != nil {
 		return nil, err
@@ -30,7 +36,8 @@ func clone(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	next.Clone = &model.Clone{Source: source.Name, Snapshot: snapshotting.FreeName(tx.World, source.Name, "CF_"+d.Name)}
 	tx.PutDefinition(&next)
 	r.TakeSnapshots = tx.NewUUID()
-	_, notes, err := Order(tx, v1.Snapshot{ResourceName: source.Name, Name: next.Clone.Snapshot}, r.TakeSnapshots)
+	_, notes, err := Order(tx, v1.Snapshot{ResourceName: source.Name, Name: next.Clone.Snapshot, Nodes: nodes},
+		r.TakeSnapshots)
 	if err != nil {
 		return nil, err
 	}

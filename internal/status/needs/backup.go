@@ -1,11 +1,13 @@
 package needs
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
@@ -58,6 +60,9 @@ func (f *finder) backups() {
 		}
 		need := v1.Need{Kind: v1.NeedBackup, Severity: v1.NeedWarning, What: "The last backup of " + t.Definition + " to " + t.Remote + " has failed.", Why: t.Problem,
 			Correction: "Mend the cause and make a new backup.", Command: "linstor backup create " + t.Remote + " " + t.Definition, Since: t.Begun.UnixMilli()}
+		if replica.Unreplicated(f.w, t.Definition) != nil {
+			need.Command += " --node " + cmp.Or(t.Wanted, "NODE")
+		}
 		if t.To != nil || t.Remote == model.LocalRemote {
 			need.Command = "linstor backup list " + t.Remote
 		}

@@ -17,6 +17,8 @@ type Copy string
 const (
 	// CopyGood copies are up to date and can be used.
 	CopyGood Copy = "good"
+	// CopyUnreplicated disks can be used, but have data that no other node has.
+	CopyUnreplicated Copy = "unreplicated"
 	// CopyMaking copies are made for the first time.
 	CopyMaking Copy = "making"
 	// CopySyncing copies are being brought up to date.
@@ -38,6 +40,8 @@ type State string
 // States of a resource, from the best to the worst.
 const (
 	StateWhole State = "whole"
+	// StateUnreplicated resources have usable disks on several nodes, each with different data.
+	StateUnreplicated State = "unreplicated"
 	// StateAwaited resources may be whole: not all of their nodes were heard yet.
 	StateAwaited     State = "awaited"
 	StateMaking      State = "making"
@@ -60,6 +64,8 @@ type Health struct {
 	Want, Good int
 	// Copies has the state of the copy on each node with a disk, by display name.
 	Copies map[string]Copy
+	// Unreplicated are the nodes whose disks have different data; see replica.Unreplicated.
+	Unreplicated []string
 	// Apart tells that nodes have stopped replicating to each other, Suspended that
 	// writes are held or refused, and where.
 	Apart     bool
@@ -97,7 +103,7 @@ func judge(w *model.World, d *model.Definition, members []member) Health {
 			moving++
 		case CopyAwaited:
 			awaited++
-		case CopySilent, CopyFailed, CopyStale:
+		case CopySilent, CopyFailed, CopyStale, CopyUnreplicated:
 		}
 	}
 	h.Want = max(h.Want, asked(w, d, h.Want))
@@ -106,6 +112,7 @@ func judge(w *model.World, d *model.Definition, members []member) Health {
 	if h.State == StateUnreachable {
 		h.State = withoutGoodCopy(h)
 	}
+	h.discountUnreplicated()
 	return h
 }
 
@@ -242,6 +249,8 @@ func tally(t *v1.ResourceTally, s State) {
 		return
 	case StateWhole:
 		t.Whole++
+	case StateUnreplicated:
+		t.Unreplicated++
 	case StateAwaited:
 		t.Awaited++
 	case StateMaking, StateSyncing:

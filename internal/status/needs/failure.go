@@ -1,6 +1,8 @@
 package needs
 
 import (
+	"slices"
+
 	"github.com/holdfast-storage/holdfast/internal/drbd"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/resource/replica"
@@ -90,6 +92,8 @@ func lossOf(w *model.World, d *model.Definition, h Health, r *model.Resource) lo
 		left--
 	}
 	switch {
+	case slices.Contains(h.Unreplicated, r.Node):
+		return lossData
 	case h.Good == 0 && r.Diskless == model.Diskful:
 		// It cannot be used now, and this disk may be its only way back.
 		return lossData

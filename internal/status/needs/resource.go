@@ -18,6 +18,9 @@ func (f *finder) resource(d *model.Definition, h Health) {
 	if h.failed {
 		f.failed(d)
 	}
+	if h.Unreplicated != nil {
+		f.unreplicated(d)
+	}
 	if h.Apart {
 		f.split(d)
 	}
@@ -43,7 +46,7 @@ func (f *finder) resource(d *model.Definition, h Health) {
 		f.unknown(d, h)
 	case StateDegraded:
 		f.degraded(d, h)
-	case StateWhole, StateAwaited, StateMaking, StateSyncing, StateEmpty:
+	case StateWhole, StateUnreplicated, StateAwaited, StateMaking, StateSyncing, StateEmpty:
 	}
 }
 
@@ -72,6 +75,9 @@ func (h Health) on(c Copy) []string {
 func (f *finder) unreachable(d *model.Definition, h Health) {
 	silent := h.on(CopySilent)
 	need := v1.Need{Kind: v1.NeedUnreachable, Severity: v1.NeedCritical, What: "No copy of the data can be used.", Command: "holdfast explain resource " + d.Name}
+	if h.Unreplicated != nil {
+		need.What = "An unreplicated disk cannot be used."
+	}
 	switch {
 	case len(silent) > 0:
 		need.Why = "copies are on " + and(silent) + ", not heard from"

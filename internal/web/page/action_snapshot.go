@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 )
 
 func snapshotActions() []Action {
@@ -70,25 +71,30 @@ func clone() Action {
 	return Action{Name: "clone", Verb: "Clone it", Title: func(v url.Values) string { return "Clone " + v.Get("volume") },
 		Text: "A new volume with the same data. This one stays in use.",
 		Back: toNew,
-		Fields: func(Facts, url.Values) []Field {
-			return []Field{hidden("volume"), {Name: "name", Label: "Name of the new volume", Kind: "text"}}
+		Fields: func(f Facts, v url.Values) []Field {
+			return withSourceNode(f, v, hidden("volume"),
+				Field{Name: "name", Label: "Name of the new volume", Kind: "text"})
 		},
 		Call: func(v url.Values) (Call, []Wrong) {
 			n := strings.TrimSpace(v.Get("name"))
-			return Call{Method: "POST", Path: at("resource-definitions", v.Get("volume"), "clone"), Body: v1.ResourceDefinitionCloneRequest{Name: n},
-				Command: command("linstor", "resource-definition", "clone", v.Get("volume"), n)}, needed(v, "name")
+			return Call{Method: "POST", Path: at("resource-definitions", v.Get("volume"), "clone"),
+					Body:    v1.ResourceDefinitionCloneRequest{Name: n, Node: v.Get("node")},
+					Command: command("linstor", "resource-definition", "clone", v.Get("volume"), n) + nodeOption(v)},
+				needed(v, "name")
 		}}
 }
 
 func backUp() Action {
 	return Action{Name: "back-up", Verb: "Back it up", Title: func(v url.Values) string { return "Back up " + volumes(v) }, Back: toProtection, Each: eachOf("volume"),
 		Text: "A snapshot is taken, and sent. Only what has changed since the last backup goes over the network.",
-		Fields: func(f Facts, _ url.Values) []Field {
-			return []Field{hidden("volume"), remoteField(f)}
+		Fields: func(f Facts, v url.Values) []Field {
+			return withSourceNode(f, v, hidden("volume"), remoteField(f))
 		},
 		Call: func(v url.Values) (Call, []Wrong) {
-			return Call{Method: "POST", Path: at("remotes", v.Get("remote"), "backups"), Body: v1.BackupCreate{RscName: v.Get("volume")},
-				Command: command("linstor", "backup", "create", v.Get("remote"), v.Get("volume"))}, needed(v, "remote")
+			return Call{Method: "POST", Path: at("remotes", v.Get("remote"), "backups"),
+					Body:    v1.BackupCreate{RscName: v.Get("volume"), NodeName: v.Get("node")},
+					Command: command("linstor", "backup", "create", v.Get("remote"), v.Get("volume")) + nodeOption(v)},
+				needed(v, "remote")
 		}}
 }
 
@@ -101,4 +107,28 @@ func remoteField(f Facts) Field {
 		}
 	}
 	return out
+}
+
+// withSourceNode adds the choice of a node to a form about one volume that has unreplicated disks.
+func withSourceNode(f Facts, v url.Values, fields ...Field) []Field {
+	if len(v["volume"]) != 1 {
+		return fields
+	}
+	nodes := replica.Unreplicated(f.World, v.Get("volume"))
+	if nodes == nil {
+		return fields
+	}
+	choice := Field{Name: "node", Label: "From node", Kind: "select", Options: []Option{{"", "choose a node"}},
+		Help: "The volume is not replicated: each node has different data."}
+	for _, n := range nodes {
+		choice.Options = append(choice.Options, Option{n, n})
+	}
+	return append(fields, choice)
+}
+
+func nodeOption(v url.Values) string {
+	if v.Get("node") == "" {
+		return ""
+	}
+	return " " + command("--node", v.Get("node"))
 }

@@ -53,6 +53,8 @@ func headline(f Facts) (Label, string) {
 		return Label{ToneAttention, "attention", some(w.bare, "has no copy on any node", "have no copy on any node")}, heard
 	case r.Degraded > 0:
 		return Label{ToneAttention, "attention", some(r.Degraded, "lacks a copy", "lack a copy")}, "No data is out of reach. " + heard
+	case r.Unreplicated > 0:
+		return Label{ToneAttention, "attention", some(r.Unreplicated, "is not replicated", "are not replicated")}, heard
 	case r.Awaited > 0 && f.World.Guard().HeldBack != "":
 		return Label{ToneUnknown, "unknown", "How the volumes are is not known."}, "The controller does not speak to the nodes while they get no orders."
 	case r.Awaited > 0:

@@ -27,6 +27,8 @@ func volumeLabel(d *model.Definition, h needs.Health) Label {
 			return Label{ToneAttention, "attention", "Disconnected"}
 		}
 		return Label{ToneAttention, "attention", fmt.Sprintf("%d of %d copies", h.Good, h.Want)}
+	case needs.StateUnreplicated:
+		return Label{ToneAttention, "attention", "Not replicated"}
 	case needs.StateSyncing:
 		return Label{ToneWorking, "working", "Syncing"}
 	case needs.StateMaking:
@@ -46,6 +48,8 @@ func volumeLabel(d *model.Definition, h needs.Health) Label {
 // copyLabel is the state of one copy in words.
 func copyLabel(c needs.Copy) Label {
 	switch c {
+	case needs.CopyUnreplicated:
+		return Label{ToneAttention, "attention", "separate data"}
 	case needs.CopyMaking:
 		return Label{ToneWorking, "working", "being made"}
 	case needs.CopySyncing:
