@@ -14,6 +14,11 @@ const dropReplication = `
 iptables -w -A INPUT -p tcp -m multiport --ports 7000:7999 -j DROP
 iptables -w -A OUTPUT -p tcp -m multiport --ports 7000:7999 -j DROP`
 
+// watchStatus collects the output of 'holdfast status' until /run/watch is removed.
+const watchStatus = `
+touch /run/watch /run/alerts
+setsid bash -c 'while [ -e /run/watch ]; do holdfast status >>/run/alerts; sleep 1; done' >/dev/null 2>&1 </dev/null &`
+
 // appendRecords appends numbered records to a file in /mnt/$name, and counts the acknowledged records.
 const appendRecords = `
 cat >/run/append-$name.sh <<'END'
@@ -75,7 +80,12 @@ func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	script(ctx, t, l.Node(1), "touch"+evicted)
 	script(ctx, t, client, "touch"+evicted)
+	script(ctx, t, l.Node(1), watchStatus)
 	c.mountTargets(ctx, t, names, []access{iscsiAccess(), nvmeAccess(), nfsAccess()})
+	// A new target is unserved until its services have started; nothing else may be critical.
+	if got := script(ctx, t, l.Node(1), "rm /run/watch; grep -F '[critical]' /run/alerts | grep -v 'runs on' || true"); got != "" {
+		t.Errorf("creating the targets raised critical alerts:\n%s", got)
+	}
 	each(appendRecords)
 	each(awaitRecords)
 	servedBy(2)
