@@ -81,7 +81,7 @@ func TestDryRunOfBackups(t *testing.T) {
 		e.ok("POST", "/v1/schedules", `{"schedule_name":"daily","full_cron":"0 3 * * *"}`)
 		e.ok("PUT", "/v1/remotes/s3r/backups/schedule/daily/enable", `{}`)
 		e.spawn("data", 64*mib)
-		e.ok("POST", "/v1/remotes/s3r/backups", `{"rsc_name":"data"}`)
+		e.ok("POST", "/v1/remotes/s3r/backups", `{"rsc_name":"data","node_name":"n1"}`)
 		time.Sleep(10 * time.Second) // simulated time
 		calls := `
 POST /v1/remotes/s3 {"remote_name":"s3b","endpoint":"http://s3","bucket":"b","region":"r","access_key":"a","secret_key":"s"}
@@ -91,17 +91,17 @@ PUT /v1/remotes/linstor/other {"cluster_id":"x"}
 POST /v1/remotes/ebs {"remote_name":"cloud2","availability_zone":"eu-central-1a","access_key":"a","secret_key":"s"}
 PUT /v1/remotes/ebs/cloud {"region":"x"}
 DELETE /v1/remotes?remote_name=other
-POST /v1/remotes/s3r/backups {"rsc_name":"data"}
+POST /v1/remotes/s3r/backups {"rsc_name":"data","node_name":"n1"}
 POST /v1/remotes/s3r/backups/restore {"src_rsc_name":"data","target_rsc_name":"copy","node_name":"n2"}
 POST /v1/remotes/s3r/backups/verify {"rsc_name":"data","restore":true}
-POST /v1/remotes/other/backups/ship {"src_rsc_name":"data","dst_rsc_name":"copy"}
+POST /v1/remotes/other/backups/ship {"src_rsc_name":"data","src_node_name":"n1","dst_rsc_name":"copy"}
 POST /v1/internal/backups/receive {"id":"x","cluster_id":"far","addresses":["10.0.0.9"],"port":12000,"fingerprint":"f","token":"t","restore":{"target_rsc_name":"fetched"},"meta":{"rscName":"data","rscDfn":{"vlmDfns":{"0":{"size":65536}}},"layerData":{"kind":"storage","volumeList":[{"vlmNr":0,"storPoolApi":{"storPoolName":"pool"}}]},"backups":{"0":[{"name":"data_00000_back_20261223_000000"}]}}}
 DELETE /v1/internal/backups/receive/x
 POST /v1/remotes/s3r/backups/abort {"rsc_name":"data"}
 POST /v1/schedules {"schedule_name":"weekly","full_cron":"0 3 * * 0"}
 PUT /v1/schedules/daily {"keep_local":3}
 DELETE /v1/schedules/daily
-PUT /v1/remotes/s3r/backups/schedule/daily/enable {"rsc_name":"data"}
+PUT /v1/remotes/s3r/backups/schedule/daily/enable {"rsc_name":"data","node_name":"n1"}
 PUT /v1/remotes/s3r/backups/schedule/daily/disable {"grp_name":"grp"}
 DELETE /v1/remotes/s3r/backups/schedule/daily/delete
 DELETE /v1/remotes/s3r/backups?all=true`

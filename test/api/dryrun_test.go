@@ -101,8 +101,8 @@ PUT /v1/resource-definitions/data/resource-connections/n1/n2 {"override_props":{
 POST /v1/resource-definitions/kept/snapshots {"name":"s2"}
 POST /v1/actions/snapshot/multi {"snapshots":[{"name":"s3","resource_name":"kept"}]}
 POST /v1/resource-definitions/kept/snapshot-restore-volume-definition/s1 {"to_resource":"copy"}
-POST /v1/resource-definitions/kept/snapshot-restore-resource/s1 {"to_resource":"copy"}
-POST /v1/resource-definitions/kept/clone {"name":"twin"}
+POST /v1/resource-definitions/kept/snapshot-restore-resource/s1 {"to_resource":"copy","nodes":["n1"]}
+POST /v1/resource-definitions/kept/clone {"name":"twin","node":"n1"}
 POST /v1/resource-definitions/kept/snapshot-rollback/s1 {}
 PUT /v1/resource-definitions/kept/snapshots/s1 {"override_props":{"Aux/x":"1"}}
 POST /v1/controller/properties {"override_props":{"Aux/x":"1"}}
@@ -266,12 +266,12 @@ func compareCommands(e *env, call, node string, want []string) {
 func TestPlanSaysWhatItMeans(t *testing.T) {
 	run(t, 3, func(e *env) {
 		p := e.plan("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536]}`)
-		if len(p.Redundancy) != 1 || p.Redundancy[0].Before != "0 diskful" || p.Redundancy[0].After != "2 diskful" || p.Redundancy[0].Warning != "" {
+		if len(p.Redundancy) != 1 || p.Redundancy[0].Before != "0 diskful" || p.Redundancy[0].After != "2 diskful (not replicated)" || p.Redundancy[0].Warning == "" {
 			t.Errorf("spawning: %+v", p.Redundancy)
 		}
 		e.ok("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
 		p = e.plan("DELETE", "/v1/resource-definitions/data/resources/n1", "")
-		if len(p.Redundancy) != 1 || p.Redundancy[0].After != "1 diskful" || !strings.Contains(p.Redundancy[0].Warning, "one copy") {
+		if len(p.Redundancy) != 1 || p.Redundancy[0].After != "1 diskful" || !strings.Contains(p.Redundancy[0].Warning, "would be destroyed") {
 			t.Errorf("deleting a replica: %+v", p.Redundancy)
 		}
 		destructive := 0

@@ -16,7 +16,7 @@ GET /v1/nodes/n1/storage-pools                                                  
 GET /v1/storage-pool-definitions/pool                                             "storage_pool_name":"pool"
 GET /v1/resource-groups/grp/query-max-volume-size                                 "candidates":
 GET /v1/resource-definitions/data/clone/copy                                      "status":"COMPLETE"
-GET /v1/resource-definitions/data/doctor                                          "healthy":true
+GET /v1/resource-definitions/data/doctor                                          "kind":"unreplicated"
 GET /v1/nodes/n1/storage-pools/properties/info                                    StorDriver/StorPoolName
 GET /v1/resource-definitions/data/resources/properties/info                       StorPoolName
 GET /v1/resource-definitions/data/volume-definitions/properties/info              DrbdOptions/Disk/resync-after
@@ -34,7 +34,7 @@ func TestSingleThingsAreRead(t *testing.T) {
 		e.spawn("data", 64*mib)
 		e.ok("PUT", "/v1/key-value-store/csi", `{"override_props":{"pvc":"data"}}`)
 		e.ok("PUT", "/v1/files/%2Fetc%2Fx", `{"content":"b25l"}`)
-		e.ok("POST", "/v1/resource-definitions/data/clone", `{"name":"copy"}`)
+		e.ok("POST", "/v1/resource-definitions/data/clone", `{"name":"copy","node":"n1"}`)
 		for line := range strings.Lines(strings.TrimSpace(reading)) {
 			words := strings.Fields(line)
 			if got := e.ok(words[0], words[1], ""); !strings.Contains(strings.ReplaceAll(string(got.body), `": `, `":`), words[2]) {

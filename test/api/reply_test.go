@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -156,7 +157,8 @@ func TestSpawnedResourceAsClientsReadIt(t *testing.T) {
 		before := time.Now()
 		r := e.ok("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536]}`)
 		for _, rc := range r.rcs() {
-			if rc.RetCode.IsError() || rc.RetCode.IsWarning() || rc.CreatedAt == nil {
+			unexpected := rc.RetCode.IsWarning() && !strings.Contains(rc.Message, "is not replicated")
+			if rc.RetCode.IsError() || unexpected || rc.CreatedAt == nil {
 				t.Errorf("spawning answered %+v", rc)
 			}
 		}

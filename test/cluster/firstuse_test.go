@@ -205,7 +205,8 @@ func TestMountableWhenDone(t *testing.T) {
 					t.Errorf("%d file systems are made when the call answers, want %d", got, c.want)
 				}
 				for _, rc := range answer {
-					if rc.RetCode.IsWarning() || rc.RetCode.IsError() {
+					unreplicated := c.want > 1 && strings.Contains(rc.Message, "is not replicated")
+					if rc.RetCode.IsWarning() && !unreplicated || rc.RetCode.IsError() {
 						t.Errorf("the answer has %+v", rc)
 					}
 				}

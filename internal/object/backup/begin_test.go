@@ -10,20 +10,18 @@ import (
 )
 
 // TestWhoseDataIsBackedUp: where nothing replicates a resource, each node has other data, and the
-// backup has that of the node that uses it; else a node that has less to do is taken.
+// backup has that of the node that was named; else a node that has less to do is taken.
 func TestWhoseDataIsBackedUp(t *testing.T) {
-	yes, no, now := true, false, time.Unix(1, 0)
+	yes, now := true, time.Unix(1, 0)
 	plain, replicated := []v1.LayerType{v1.LayerTypeStorage}, []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
 	for name, c := range map[string]struct {
-		stack     []v1.LayerType
-		inUse     *bool
-		allocated int64
-		wanted    string
-		want      string
+		stack  []v1.LayerType
+		inUse  *bool
+		wanted string
+		want   string
 	}{
-		"in use":              {stack: plain, inUse: &yes, want: "n2"},
-		"most data":           {stack: plain, inUse: &no, allocated: 10, want: "n2"},
 		"wanted":              {stack: plain, inUse: &yes, wanted: "n1", want: "n1"},
+		"wanted is missing":   {stack: plain, inUse: &yes, wanted: "n3", want: ""},
 		"replicated":          {stack: replicated, inUse: &yes, want: "n1"},
 		"replicated, but one": {stack: replicated, inUse: &yes, wanted: "n2", want: "n2"},
 	} {
@@ -37,7 +35,7 @@ func TestWhoseDataIsBackedUp(t *testing.T) {
 				snap.Nodes = append(snap.Nodes, model.SnapshotNode{Node: n, Stack: c.stack, Created: &now})
 			}
 			tx.PutSnapshot(snap)
-			tx.SetResourceStatus(&model.ResourceStatus{Definition: "db", Node: "n2", InUse: c.inUse, Volumes: []model.VolumeStatus{{AllocatedKiB: c.allocated}}})
+			tx.SetResourceStatus(&model.ResourceStatus{Definition: "db", Node: "n2", InUse: c.inUse})
 			tx.PutTransfer(&model.Transfer{ID: "t", Definition: "db", Snapshot: "s", SnapshotUUID: "u", Kind: model.TransferBackup, Phase: model.TransferQueued, Wanted: c.wanted})
 			backup.Begin(tx)
 			if got, _ := tx.Transfers.Get("db", "t"); got.Node != c.want {
