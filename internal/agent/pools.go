@@ -93,8 +93,9 @@ func (a *Agent) reportPool(rep *link.PoolReport, failure string) string {
 func poolReport(p provider.Pool, st provider.PoolState, err error) link.PoolReport {
 	rep := link.PoolReport{Name: p.Name, FreeKiB: st.Space.FreeKiB, TotalKiB: st.Space.TotalKiB,
 		DataPercent: st.Space.DataPercent, MetaPercent: st.Space.MetaPercent,
-		Identity: st.Identity, GranularityKiB: st.Space.GranularityKiB, MinIOSizeBytes: st.Space.MinIOSizeBytes, CopiesWhole: st.CopiesWhole,
-		Degraded: st.Degraded}
+		Identity: st.Identity, GranularityKiB: st.Space.GranularityKiB, MinIOSizeBytes: st.Space.MinIOSizeBytes,
+		CopiesWhole: st.CopiesWhole,
+		Degraded:    st.Degraded}
 	if err == nil {
 		err = st.Err
 	}

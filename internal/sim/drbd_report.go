@@ -71,8 +71,9 @@ func (r *drbdRes) status() object {
 	}
 	quorum := r.suspendedQuorum()
 	return object{"name": r.name, "node-id": r.nodeID, "role": r.role(), "suspended": quorum || r.user, "suspended-user": r.user,
-		"suspended-no-data": false, "suspended-fencing": false, "suspended-quorum": quorum, "force-io-failures": r.failIO,
-		"write-ordering": ordering, "devices": devices, "connections": conns}
+		"suspended-no-data": false, "suspended-fencing": false, "suspended-quorum": quorum,
+		"force-io-failures": r.failIO,
+		"write-ordering":    ordering, "devices": devices, "connections": conns}
 }
 
 // syncing tells whether a replication state is one of a resync.

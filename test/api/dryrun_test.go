@@ -266,12 +266,14 @@ func compareCommands(e *env, call, node string, want []string) {
 func TestPlanSaysWhatItMeans(t *testing.T) {
 	run(t, 3, func(e *env) {
 		p := e.plan("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536]}`)
-		if len(p.Redundancy) != 1 || p.Redundancy[0].Before != "0 diskful" || p.Redundancy[0].After != "2 diskful (not replicated)" || p.Redundancy[0].Warning == "" {
+		if len(p.Redundancy) != 1 || p.Redundancy[0].Before != "0 diskful" ||
+			p.Redundancy[0].After != "2 diskful (not replicated)" || p.Redundancy[0].Warning == "" {
 			t.Errorf("spawning: %+v", p.Redundancy)
 		}
 		e.ok("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
 		p = e.plan("DELETE", "/v1/resource-definitions/data/resources/n1", "")
-		if len(p.Redundancy) != 1 || p.Redundancy[0].After != "1 diskful" || !strings.Contains(p.Redundancy[0].Warning, "would be destroyed") {
+		if len(p.Redundancy) != 1 || p.Redundancy[0].After != "1 diskful" ||
+			!strings.Contains(p.Redundancy[0].Warning, "would be destroyed") {
 			t.Errorf("deleting a replica: %+v", p.Redundancy)
 		}
 		destructive := 0

@@ -124,9 +124,10 @@ func TestAutomaticSnapshots(t *testing.T) {
 		e.startSatellite("n1")
 		e.startSatellite("n2")
 		time.Sleep(2 * time.Minute)
-		if status := into[v1.ClusterStatus](e.ok("GET", "/v1/status", "")); slices.ContainsFunc(status.Needs, func(n v1.Need) bool {
-			return n.Kind != v1.NeedOpen && !strings.Contains(n.What, "not replicated")
-		}) {
+		if status := into[v1.ClusterStatus](e.ok("GET", "/v1/status", "")); slices.ContainsFunc(status.Needs,
+			func(n v1.Need) bool {
+				return n.Kind != v1.NeedOpen && !strings.Contains(n.What, "not replicated")
+			}) {
 			t.Errorf("it is still said: %+v", status.Needs)
 		}
 		if got := names(); !slices.Contains(got, "autoSnap00005") {

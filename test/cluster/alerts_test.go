@@ -43,7 +43,8 @@ func TestOrdinaryWorkRaisesNoAlert(t *testing.T) {
 			spawn(c, group, group)
 			time.Sleep(time.Minute) // simulated time
 			path := "/v1/resource-definitions/" + group
-			c.Must("POST", path+"/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 1 << 16}})
+			c.Must("POST", path+"/volume-definitions",
+				v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 1 << 16}})
 			time.Sleep(time.Minute) // simulated time
 			c.Must("POST", path+"/snapshots", v1.Snapshot{Name: "snap"})
 			c.Call("POST", path+"/clone", v1.ResourceDefinitionCloneRequest{Name: group + "-clone"})

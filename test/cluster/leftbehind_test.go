@@ -28,7 +28,8 @@ func TestSnapshotsOfEvacuatedAndLostNodes(t *testing.T) {
 		time.Sleep(time.Minute) // simulated time
 		for _, query := range []string{"?dry_run=true", ""} {
 			_, body := c.Call("DELETE", "/v1/nodes/n1/lost"+query, nil)
-			if !strings.Contains(string(body), "'only' of resource 'aa' is lost") || strings.Contains(string(body), "'both' of resource 'aa' is lost") {
+			if !strings.Contains(string(body), "'only' of resource 'aa' is lost") ||
+				strings.Contains(string(body), "'both' of resource 'aa' is lost") {
 				t.Errorf("node lost%s answers %s", query, body)
 			}
 		}
@@ -39,7 +40,8 @@ func TestParametersWithoutEffectAreNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := withRemote(t)
 		defer c.Close()
-		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "fast", SelectFilter: &v1.AutoSelectFilter{StoragePoolList: []string{"ssd"}}})
+		c.Must("POST", "/v1/resource-groups",
+			v1.ResourceGroup{Name: "fast", SelectFilter: &v1.AutoSelectFilter{StoragePoolList: []string{"ssd"}}})
 		b := backUp(t, c, v1.BackupCreate{RscName: "aa"})
 		const otherPool = "although resource group 'fast' asks for 'ssd'"
 		for _, call := range []struct {
@@ -47,11 +49,17 @@ func TestParametersWithoutEffectAreNamed(t *testing.T) {
 			body any
 			want string
 		}{
-			{"/v1/resource-definitions/aa/clone", v1.ResourceDefinitionCloneRequest{Name: "cc", ResourceGroup: "fast"}, otherPool},
-			{backups + "/restore", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "dd", NodeName: "n3", DstRscGrp: "fast"}, otherPool},
-			{backups + "/restore", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "bb", NodeName: "n3", DstRscGrp: "fast", DownloadOnly: true}, "'dst_rsc_grp' has no effect"},
-			{backups + "/restore?dry_run=true", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "ee", NodeName: "n3", ForceMvRscGrp: true}, "'force_mv_rsc_grp' has no effect"},
-			{"/v1/resource-definitions/aa/resources/n3/make-available", v1.ResourceMakeAvailable{CopyAllSnaps: true}, "'copy_all_snaps' has no effect"},
+			{"/v1/resource-definitions/aa/clone",
+				v1.ResourceDefinitionCloneRequest{Name: "cc", ResourceGroup: "fast"}, otherPool},
+			{backups + "/restore", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "dd", NodeName: "n3",
+				DstRscGrp: "fast"}, otherPool},
+			{backups + "/restore", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "bb", NodeName: "n3",
+				DstRscGrp: "fast", DownloadOnly: true}, "'dst_rsc_grp' has no effect"},
+			{backups + "/restore?dry_run=true",
+				v1.BackupRestore{LastBackup: b.ID, TargetRscName: "ee", NodeName: "n3", ForceMvRscGrp: true},
+				"'force_mv_rsc_grp' has no effect"},
+			{"/v1/resource-definitions/aa/resources/n3/make-available",
+				v1.ResourceMakeAvailable{CopyAllSnaps: true}, "'copy_all_snaps' has no effect"},
 		} {
 			if _, body := c.Call("POST", call.path, call.body); !strings.Contains(string(body), call.want) {
 				t.Errorf("%s answers %s, want %q", call.path, body, call.want)

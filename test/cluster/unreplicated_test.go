@@ -18,7 +18,8 @@ func unreplicatedCluster(t *testing.T) *Cluster {
 	bucket(c)
 	two := v1.FlexInt(2)
 	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "plain",
-		SelectFilter: &v1.AutoSelectFilter{PlaceCount: &two, LayerStack: []string{"storage"}, NodeNameList: []string{"n1", "n2"}}})
+		SelectFilter: &v1.AutoSelectFilter{PlaceCount: &two, LayerStack: []string{"storage"},
+			NodeNameList: []string{"n1", "n2"}}})
 	warns(t, spawn(c, "plain", "data"), "is not replicated")
 	if err := c.Node("n2").Machine.SetMark(device(c, "data", "n2"), sim.MarkData, "precious"); err != nil {
 		t.Fatal(err)
@@ -49,7 +50,8 @@ func TestUnreplicatedDisksAreNotReportedAsReplicas(t *testing.T) {
 			t.Errorf("the doctor says %+v", d)
 		}
 		const call = "/v1/resource-definitions/data/resources/n2"
-		if _, plan := c.Call("DELETE", call+"?dry_run=true", nil); !strings.Contains(string(plan), "would be destroyed") {
+		if _, plan := c.Call("DELETE", call+"?dry_run=true", nil); !strings.Contains(string(plan),
+			"would be destroyed") {
 			t.Errorf("the plan is %s", plan)
 		}
 		warns(t, c.Must("DELETE", call, nil), "is destroyed")
@@ -66,13 +68,15 @@ func TestUnreplicatedBackupNeedsNode(t *testing.T) {
 		backupRefused(t, c, "PUT", backups+"/schedule/often/enable", v1.BackupSchedule{RscName: "data"}, "--node")
 
 		b := backUp(t, c, v1.BackupCreate{RscName: "data", NodeName: "n2"})
-		c.Must("POST", backups+"/restore", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "restored", NodeName: "n3"})
+		c.Must("POST", backups+"/restore",
+			v1.BackupRestore{LastBackup: b.ID, TargetRscName: "restored", NodeName: "n3"})
 		time.Sleep(time.Minute) // simulated time
 		reading(t, c, "restored", "precious", "n3")
 
 		// The disk of another node is no substitute, whether it is in an existing snapshot or n2 is offline.
 		c.Must("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "blank", Nodes: []string{"n1"}})
-		backupRefused(t, c, "POST", backups, v1.BackupCreate{RscName: "data", NodeName: "n2", SnapName: "blank"}, "is not on node")
+		backupRefused(t, c, "POST", backups, v1.BackupCreate{RscName: "data", NodeName: "n2", SnapName: "blank"},
+			"is not on node")
 		c.Node("n2").Stop()
 		time.Sleep(time.Minute) // simulated time
 		backupRefused(t, c, "POST", backups, v1.BackupCreate{RscName: "data", NodeName: "n2"}, "not online")
@@ -92,7 +96,8 @@ func TestUnreplicatedCloneAndRestoreNeedNode(t *testing.T) {
 		c := unreplicatedCluster(t)
 		defer c.Close()
 		const source = "/v1/resource-definitions/data"
-		clone := v1.ResourceDefinitionCloneRequest{Name: "clone", LayerList: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}}
+		clone := v1.ResourceDefinitionCloneRequest{Name: "clone",
+			LayerList: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}}
 		backupRefused(t, c, "POST", source+"/clone", clone, "--node")
 		clone.Node = "n2"
 		if status, body := c.Call("POST", source+"/clone", clone); status >= http.StatusBadRequest {

@@ -133,7 +133,8 @@ func maintenanceIssues(prog string, s state, node string) []issue {
 		switch {
 		case !here:
 		case unreplicated(diskful):
-			out = append(out, issue{singleReplica, d.Name, fmt.Sprintf("Resource is not replicated, its data on node '%s' is on no other node.", node),
+			out = append(out, issue{singleReplica, d.Name,
+				fmt.Sprintf("Resource is not replicated, its data on node '%s' is on no other node.", node),
 				fmt.Sprintf("%s rd clone %s NEW --node %s --layer-list drbd,storage", prog, d.Name, node)})
 		case len(diskful) == 1 && cli.SameName(diskful[0].NodeName, node):
 			out = append(out, issue{singleReplica, d.Name, fmt.Sprintf("Resource has only one replica, on node '%s'.", node),

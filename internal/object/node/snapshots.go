@@ -15,13 +15,15 @@ import (
 func warnStayingSnapshots(tx *model.Tx, node string) {
 	for _, s := range snapshotting.KeptOn(tx.World, node) {
 		rc := v1.ApiCallRc{RetCode: v1.WarnNotEvacuating, ObjRefs: snapshotRefs(s, node),
-			Message:    fmt.Sprintf("Snapshot '%s' of resource '%s' stays on node '%s'.", s.Name, s.Definition, node),
-			Cause:      "An evacuation does not move snapshots. Another node has this snapshot too.",
-			Correction: fmt.Sprintf("Delete it on this node with 'snapshot delete %s %s -n %s'.", s.Definition, s.Name, node)}
+			Message: fmt.Sprintf("Snapshot '%s' of resource '%s' stays on node '%s'.", s.Name, s.Definition, node),
+			Cause:   "An evacuation does not move snapshots. Another node has this snapshot too.",
+			Correction: fmt.Sprintf("Delete it on this node with 'snapshot delete %s %s -n %s'.", s.Definition,
+				s.Name, node)}
 		if onlyOn(tx.World, s, node) {
 			rc.Cause = "An evacuation does not move snapshots, and no other node has the data of this snapshot."
 			rc.Correction = fmt.Sprintf("To keep the data, back it up with 'backup create REMOTE %s --snapshot %s', "+
-				"or run 'node restore %s' and restore it into a new resource. ", s.Definition, s.Name, node) + rc.Correction
+				"or run 'node restore %s' and restore it into a new resource. ", s.Definition, s.Name, node) +
+				rc.Correction
 		}
 		tx.Note(rc)
 	}

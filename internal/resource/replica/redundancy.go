@@ -70,10 +70,11 @@ func warnUnreplicated(tx *model.Tx, r *model.Resource) {
 		return
 	}
 	tx.Note(v1.ApiCallRc{RetCode: v1.WarnInvalidConfig,
-		Message:    "Resource '" + r.Definition + "' has disks on several nodes, but is not replicated.",
-		Cause:      "Its layer list has no DRBD. Data that is written on one node does not reach the other nodes.",
-		Correction: "For redundancy, create the resource with --layer-list drbd,storage. Otherwise use --place-count 1.",
-		ObjRefs:    map[string]string{"RscDfn": r.Definition}})
+		Message: "Resource '" + r.Definition + "' has disks on several nodes, but is not replicated.",
+		Cause:   "Its layer list has no DRBD. Data that is written on one node does not reach the other nodes.",
+		Correction: "For redundancy, create the resource with --layer-list drbd,storage. Otherwise use --place-count " +
+			"1.",
+		ObjRefs: map[string]string{"RscDfn": r.Definition}})
 }
 
 func replicates(stack []v1.LayerType) bool { return model.HasLayer(stack, v1.LayerTypeDrbd) }

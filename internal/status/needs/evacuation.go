@@ -34,10 +34,11 @@ func (f *finder) stayingSnapshots(n *model.Node) {
 	for _, s := range snapshotting.KeptOn(f.w, n.Name) {
 		f.add("evacuation snapshots "+n.Name, "", func() v1.Need {
 			return v1.Need{Kind: v1.NeedNode, Severity: v1.NeedWarning, Node: n.Name,
-				What:       "Node " + n.Name + " is being evacuated, and still has snapshots.",
-				Why:        "snapshots such as " + s.Name + " of " + s.Definition + " are not moved",
-				Correction: "Back up those that you need, then delete them with 'snapshot delete RESOURCE SNAPSHOT -n " + n.Name + "'.",
-				Command:    "linstor snapshot list -n " + n.Name}
+				What: "Node " + n.Name + " is being evacuated, and still has snapshots.",
+				Why:  "snapshots such as " + s.Name + " of " + s.Definition + " are not moved",
+				Correction: "Back up those that you need, then delete them with 'snapshot delete RESOURCE SNAPSHOT " +
+					"-n " + n.Name + "'.",
+				Command: "linstor snapshot list -n " + n.Name}
 		})
 	}
 }

@@ -100,8 +100,13 @@ func TestStatus(t *testing.T) {
 		}, v1.ResourceTally{Whole: 1}, []string{"warning node: Node n2 is not heard from. (OFFLINE: no route to host)"}},
 		"the controller was just started": {func(c *tx) { c.state("n1", model.ConnConnected); c.state("n2", model.ConnConnected) },
 			v1.ResourceTally{Awaited: 1}, nil},
-		"both satellites are offline": {func(c *tx) { c.state("n1", model.ConnOffline); c.state("n2", model.ConnOffline) }, v1.ResourceTally{Unknown: 1},
-			[]string{"warning unknown: It is not known whether the data can be used. (no satellite answers on n1 and n2; I/O continues if only the satellite has stopped)",
+		"both satellites are offline": {func(c *tx) {
+			c.state("n1", model.ConnOffline)
+			c.state("n2",
+				model.ConnOffline)
+		}, v1.ResourceTally{Unknown: 1},
+			[]string{"warning unknown: It is not known whether the data can be used. (no satellite answers on n1 and " +
+				"n2; I/O continues if only the satellite has stopped)",
 				"warning node: Node n1 is not heard from. (OFFLINE: no route to host)",
 				"warning node: Node n2 is not heard from. (OFFLINE: no route to host)"}},
 		"a diskless node reaches no disk": {func(c *tx) {
@@ -118,7 +123,10 @@ func TestStatus(t *testing.T) {
 		"a new volume has no data or quorum yet": {func(c *tx) {
 			c.change(func(d *model.Definition) { d.Volumes = []model.VolumeDefinition{{SizeKiB: 1024}} })
 			for _, n := range []string{"n1", "n2"} {
-				c.replica(n, "Inconsistent", func(_ *model.Resource, st *model.ResourceStatus) { st.DRBD.Suspended = []string{"quorum"} })
+				c.replica(n, "Inconsistent", func(_ *model.Resource,
+					st *model.ResourceStatus) {
+					st.DRBD.Suspended = []string{"quorum"}
+				})
 			}
 		}, v1.ResourceTally{Syncing: 1}, nil},
 		"no node has quorum": {func(c *tx) {
@@ -128,24 +136,32 @@ func TestStatus(t *testing.T) {
 					st.LinkDownOverdue = true
 				})
 			}
-		}, v1.ResourceTally{Degraded: 1}, []string{"critical suspended: Writes are held on n1 and n2. (DRBD gives as reason: quorum)"}},
-		"a change fails on all nodes": {func(c *tx) { c.replica("n1", "UpToDate", fails); c.replica("n2", "UpToDate", fails) }, v1.ResourceTally{Degraded: 1},
+		}, v1.ResourceTally{Degraded: 1}, []string{"critical suspended: Writes are held on n1 and n2. (DRBD gives as " +
+			"reason: quorum)"}},
+		"a change fails on all nodes": {func(c *tx) {
+			c.replica("n1", "UpToDate", fails)
+			c.replica("n2",
+				"UpToDate", fails)
+		}, v1.ResourceTally{Degraded: 1},
 			[]string{"warning failed: It failed on n1. (no space)", "warning failed: It failed on n2. (no space)"}},
 		"a deletion fails": {func(c *tx) {
 			c.change(func(d *model.Definition) { d.Deleting = &noon })
 			c.replica("n1", "UpToDate", fails)
 		}, v1.ResourceTally{}, []string{"warning failed: It failed on n1. (no space)"}},
 		"a snapshot fails": {func(c *tx) {
-			c.PutSnapshot(&model.SnapshotDefinition{Definition: "web", Name: "s", Nodes: []model.SnapshotNode{{Node: "n1"}}})
+			c.PutSnapshot(&model.SnapshotDefinition{Definition: "web", Name: "s",
+				Nodes: []model.SnapshotNode{{Node: "n1"}}})
 			c.SetSnapshotStatus(&model.SnapshotStatus{Definition: "web", Node: "n1", Progress: model.ProgressFailed,
 				Problem: &v1.ApiCallRc{Message: "It was not deleted", Cause: "busy"}})
 		}, v1.ResourceTally{Whole: 1}, []string{"warning failed: It was not deleted. (busy)"}},
 		"a pool is degraded": {func(c *tx) {
 			c.SetPoolStatus(&model.PoolStatus{Node: "n1", Pool: "pool", Degraded: "Replace the disk."})
 		},
-			v1.ResourceTally{Whole: 1}, []string{"warning pool: Storage pool pool on n1 is degraded. (it works, but one of its disks has failed)"}},
+			v1.ResourceTally{Whole: 1}, []string{"warning pool: Storage pool pool on n1 is degraded. (it works, but " +
+				"one of its disks has failed)"}},
 		"a file cannot be written": {func(c *tx) {
-			c.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOnline, FileProblems: map[string]string{"/etc/x": "not allowed"}})
+			c.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOnline,
+				FileProblems: map[string]string{"/etc/x": "not allowed"}})
 		}, v1.ResourceTally{Whole: 1}, []string{"warning config: Node n1 cannot apply /etc/x. (not allowed)"}},
 		"settings name deleted objects": {func(c *tx) {
 			c.PutGroup(&model.Group{Name: "old", Filter: v1.AutoSelectFilter{StoragePoolList: []string{"POOL", "ssd"}}})
@@ -153,8 +169,10 @@ func TestStatus(t *testing.T) {
 				d.Props = map[string]string{"Schedule/s3/daily/PrefNode": "n9", model.KeyPool: "pool"}
 			})
 		}, v1.ResourceTally{Whole: 1},
-			[]string{"warning config: Resource definition web refers to node n9, which does not exist. (it was deleted, or not created yet)",
-				"warning config: Resource group old refers to storage pool ssd, which does not exist. (it was deleted, or not created yet)"}},
+			[]string{"warning config: Resource definition web refers to node n9, which does not exist. (it was " +
+				"deleted, or not created yet)",
+				"warning config: Resource group old refers to storage pool ssd, which does not exist. (it was " +
+					"deleted, or not created yet)"}},
 		"a copy is brought up to date": {func(c *tx) {
 			c.replica("n2", "Inconsistent", func(_ *model.Resource, st *model.ResourceStatus) {
 				st.DRBD.Links = []link.DRBDLink{{Peer: "n1", State: "Connected", Volumes: []link.DRBDPeerVolume{{Replication: "SyncTarget"}}}}
@@ -200,7 +218,8 @@ func TestStatus(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			got := needs.Status(cluster(tt.change))
-			tt.tally.Total = tt.tally.Whole + tt.tally.Awaited + tt.tally.Syncing + tt.tally.Degraded + tt.tally.Unreachable + tt.tally.Unknown
+			tt.tally.Total = tt.tally.Whole + tt.tally.Awaited + tt.tally.Syncing + tt.tally.Degraded +
+				tt.tally.Unreachable + tt.tally.Unknown
 			if d := cmp.Diff(tt.tally, got.Resources); d != "" {
 				t.Errorf("tally (-want +got):\n%s", d)
 			}
@@ -231,7 +250,8 @@ func TestOneCause(t *testing.T) {
 		c.state("n1", model.ConnOffline)
 	})
 	got := needs.Status(w).Needs
-	if len(got) != 2 || got[0].Kind != v1.NeedUnknown || got[0].Count != 3 || got[0].Resource != "" || len(got[0].Resources) != 3 || got[0].Since != noon.UnixMilli() {
+	if len(got) != 2 || got[0].Kind != v1.NeedUnknown || got[0].Count != 3 || got[0].Resource != "" ||
+		len(got[0].Resources) != 3 || got[0].Since != noon.UnixMilli() {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -35,7 +35,8 @@ func (f *finder) references() {
 	for t := range f.w.Tokens.All {
 		for _, group := range t.Groups {
 			if _, ok := f.w.Groups.Get(group); !ok && t.Revoked == nil {
-				f.dangling("Token '"+t.Description+"'", "resource group "+group, "Create the group, or revoke the token.")
+				f.dangling("Token '"+t.Description+"'", "resource group "+group,
+					"Create the group, or revoke the token.")
 			}
 		}
 	}
@@ -72,6 +73,7 @@ func namesNode(key string) bool {
 func (f *finder) dangling(owner, missing, fix string) {
 	f.add("reference "+owner+" "+missing, "", func() v1.Need {
 		return v1.Need{Kind: v1.NeedConfig, Severity: v1.NeedWarning, Correction: fix,
-			What: owner + " refers to " + missing + ", which does not exist.", Why: "it was deleted, or not created yet"}
+			What: owner + " refers to " + missing + ", which does not exist.",
+			Why:  "it was deleted, or not created yet"}
 	})
 }

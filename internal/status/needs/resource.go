@@ -126,7 +126,8 @@ func (f *finder) degraded(d *model.Definition, h Health) {
 	if nodes := and(h.Disconnected); nodes != "" {
 		f.add("disconnected "+nodes, d.Name, func() v1.Need {
 			return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning,
-				What: "Replication links are down on " + nodes + ".", Why: "the nodes are online, but DRBD cannot connect them",
+				What:       "Replication links are down on " + nodes + ".",
+				Why:        "the nodes are online, but DRBD cannot connect them",
 				Correction: "Check the replication network and the firewalls.", Command: "holdfast doctor " + d.Name}
 		})
 	}

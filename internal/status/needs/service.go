@@ -32,9 +32,10 @@ func (f *finder) services() {
 		}
 		f.add("service", d.Name, func() v1.Need {
 			return v1.Need{Kind: v1.NeedService, Severity: v1.NeedCritical, What: "The service runs on no node.",
-				Why:        "a node needs quorum, up-to-date data and services that start",
-				Correction: "See 'journalctl -u holdfast-satellite' on its nodes, and 'holdfast doctor " + d.Name + "'.",
-				Command:    "holdfast explain resource " + d.Name}
+				Why: "a node needs quorum, up-to-date data and services that start",
+				Correction: "See 'journalctl -u holdfast-satellite' on its nodes, and 'holdfast doctor " + d.Name +
+					"'.",
+				Command: "holdfast explain resource " + d.Name}
 		})
 	}
 }

@@ -48,7 +48,8 @@ func headline(f Facts) (Label, string) {
 	case w.split > 0:
 		return Label{ToneBad, "bad", some(w.split, "is split", "are split")}, heard
 	case r.Unknown > 0:
-		return Label{ToneAttention, "unknown", some(r.Unknown, "is in an unknown state", "are in an unknown state")}, heard
+		return Label{ToneAttention, "unknown",
+			some(r.Unknown, "is in an unknown state", "are in an unknown state")}, heard
 	case w.bare > 0:
 		return Label{ToneAttention, "attention", some(w.bare, "has no copy on any node", "have no copy on any node")}, heard
 	case r.Degraded > 0:

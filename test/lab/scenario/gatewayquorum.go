@@ -83,7 +83,8 @@ func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	script(ctx, t, l.Node(1), watchStatus)
 	c.mountTargets(ctx, t, names, []access{iscsiAccess(), nvmeAccess(), nfsAccess()})
 	// A new target is unserved until its services have started; nothing else may be critical.
-	if got := script(ctx, t, l.Node(1), "rm /run/watch; grep -F '[critical]' /run/alerts | grep -v 'runs on' || true"); got != "" {
+	if got := script(ctx, t, l.Node(1),
+		"rm /run/watch; grep -F '[critical]' /run/alerts | grep -v 'runs on' || true"); got != "" {
 		t.Errorf("creating the targets raised critical alerts:\n%s", got)
 	}
 	each(appendRecords)
@@ -117,7 +118,8 @@ func (c cluster) mountTargets(ctx context.Context, t *testing.T, names []string,
 	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
 	for i, a := range targets {
 		everywhere(ctx, t, c.lab, a.servers)
-		args := append([]string{"gateway", a.protocol, "create", "-r", pair, "--resource-timeout", "180s"}, a.options...)
+		args := append([]string{"gateway", a.protocol, "create", "-r", pair, "--resource-timeout", "180s"},
+			a.options...)
 		id := strings.Replace(a.id, a.resource, names[i], 1)
 		c.client(ctx, t, append(args, id, address(i)+"/24", "64M")...)
 	}
