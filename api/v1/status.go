@@ -13,6 +13,8 @@ type ResourceTally struct {
 	Total int `json:"total"`
 	// Whole resources have all copies of their data that they shall have.
 	Whole int `json:"whole"`
+	// Unreplicated resources have disks on several nodes, and no DRBD that gives them the same data.
+	Unreplicated int `json:"unreplicated"`
 	// Awaited resources have copies on nodes that the controller has yet to hear from since
 	// it was started; nothing is known to be wrong.
 	Awaited int `json:"awaited"`
@@ -22,6 +24,8 @@ type ResourceTally struct {
 	Degraded int `json:"degraded"`
 	// Unreachable resources have no copy that can be used now.
 	Unreachable int `json:"unreachable"`
+	// Unknown resources may or may not be usable: the satellites that could tell are offline.
+	Unknown int `json:"unknown"`
 }
 
 // NodeTally counts nodes with a satellite.
@@ -44,6 +48,12 @@ const (
 const (
 	// NeedUnreachable: no copy of a resource's data can be used.
 	NeedUnreachable = "unreachable"
+	// NeedUnknown: the satellites of all replicas that may be good are offline.
+	NeedUnknown = "unknown"
+	// NeedService: a service or gateway target runs nowhere, or a node cannot run it as configured.
+	NeedService = "service"
+	// NeedConfig: a setting refers to an object that does not exist, or is not in effect.
+	NeedConfig = "config"
 	// NeedSplit: nodes have stopped replicating to each other.
 	NeedSplit = "split"
 	// NeedSuspended: writes are held or refused.
@@ -96,8 +106,8 @@ type Need struct {
 
 // NeedKinds are all kinds of needs, the worst first.
 func NeedKinds() []string {
-	return []string{NeedSplit, NeedUnreachable, NeedSuspended, NeedHeldBack, NeedLocked, NeedNode, NeedController,
-		NeedFailed, NeedPool, NeedSpace, NeedBackup, NeedCopies, NeedOpen}
+	return []string{NeedSplit, NeedUnreachable, NeedSuspended, NeedHeldBack, NeedLocked, NeedService, NeedUnknown,
+		NeedNode, NeedController, NeedFailed, NeedPool, NeedSpace, NeedBackup, NeedCopies, NeedConfig, NeedOpen}
 }
 
 // HeaderStandby marks a 503 response of a controller that has not executed the request, because it is not

@@ -152,6 +152,7 @@ func lost(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	for _, res := range forgotten {
 		tx.DeleteResource(res.Definition, res.Node)
 	}
+	warnLostSnapshots(tx, n.Name)
 	snapshotting.ForgetNode(tx, n.Name)
 	uuid := n.UUID
 	tx.DeleteNode(n.Name)
@@ -159,7 +160,7 @@ func lost(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if len(forgotten) > 0 {
 		rc.Correction = "The volumes on the host were not touched; wipe them by hand before the host joins a cluster again."
 	}
-	return append([]v1.ApiCallRc{rc}, withoutCopy(tx.World, forgotten)...), nil
+	return append([]v1.ApiCallRc{rc}, withoutCopy(tx.Base(), forgotten)...), nil
 }
 
 // lastSeenGood tells whether a node said last that its copy has all data.
@@ -172,9 +173,11 @@ func lastSeenGood(w *model.World, r *model.Resource) bool {
 func withoutCopy(w *model.World, forgotten []*model.Resource) []v1.ApiCallRc {
 	var names []string
 	for _, res := range forgotten {
-		left := res.Diskless != model.Diskful
+		left := res.Diskless != model.Diskful || res.EBSInitiator
 		for o := range w.Resources.Under(res.Definition) {
-			left = left || o.Diskless == model.Diskful && o.Deleting == nil && (o.DRBD == nil || lastSeenGood(w, o))
+			stays := o.Node != res.Node && o.Diskless == model.Diskful && o.Deleting == nil
+			good := o.DRBD == nil || lastSeenGood(w, o)
+			left = left || stays && good && replica.SameData(w, res, o)
 		}
 		if !left {
 			names = append(names, "'"+res.Definition+"'")
@@ -214,6 +217,7 @@ func evacuate(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 			Fix("Use 'node restore %s' first, or 'node lost %s'.", n.Name, n.Name).Ref("Node", n.Name)
 	}
 	out := []v1.ApiCallRc{object.Modified(show.NodeName(n.Name), n.UUID, "Node", n.Name)}
+	warnStayingSnapshots(tx, n.Name)
 	return append(out, upkeep.BeginEvacuation(tx, n, targets, others)...), nil
 }
 
@@ -262,7 +266,8 @@ func deleteAll(tx *model.Tx, node string) {
 	for _, res := range slices.Collect(tx.ResourcesOn(node)) {
 		others := 0
 		for o := range tx.Resources.Under(res.Definition) {
-			if o.Node != res.Node && o.Diskless == model.Diskful && o.Deleting == nil && !replica.Removing(o) {
+			stays := o.Diskless == model.Diskful && o.Deleting == nil && !replica.Removing(o)
+			if o.Node != res.Node && stays && replica.SameData(tx.World, res, o) {
 				others++
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/object"
 	"github.com/holdfast-storage/holdfast/internal/object/remote"
 	"github.com/holdfast-storage/holdfast/internal/object/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
@@ -107,8 +108,18 @@ func enable(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if in.ForceMvRscGrp {
 		more["ForceResourceGroup"] = "True"
 	}
+	if nodes := replica.Unreplicated(tx.World, in.RscName); in.RscName != "" && in.NodeName == "" && nodes != nil {
+		return nil, replica.NodeRequired(in.RscName, nodes, "--node")
+	}
 	if _, known := tx.Nodes.Get(in.NodeName); in.NodeName != "" && !known {
 		return nil, object.NotFound(v1.FailNotFoundNode, show.NodeName(in.NodeName), "Node", in.NodeName)
+	}
+	destination := in.DstRscGrp + in.DstRscName + in.DstStorPool
+	if rem, ok := tx.Remotes.Get(r.Param("remote")); ok && rem.Kind == model.RemoteS3 {
+		if destination != "" || len(in.StorPoolRename) > 0 {
+			tx.Note(object.NoEffect("dst_rsc_name, dst_rsc_grp, dst_stor_pool, stor_pool_rename",
+				"a bucket has no resources or storage pools", "Give these options to 'backup restore'."))
+		}
 	}
 	return switched(tx, r, in, more, "enabled")
 }

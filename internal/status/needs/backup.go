@@ -1,8 +1,13 @@
 package needs
 
 import (
+	"cmp"
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
@@ -55,6 +60,9 @@ func (f *finder) backups() {
 		}
 		need := v1.Need{Kind: v1.NeedBackup, Severity: v1.NeedWarning, What: "The last backup of " + t.Definition + " to " + t.Remote + " has failed.", Why: t.Problem,
 			Correction: "Mend the cause and make a new backup.", Command: "linstor backup create " + t.Remote + " " + t.Definition, Since: t.Begun.UnixMilli()}
+		if replica.Unreplicated(f.w, t.Definition) != nil {
+			need.Command += " --node " + cmp.Or(t.Wanted, "NODE")
+		}
 		if t.To != nil || t.Remote == model.LocalRemote {
 			need.Command = "linstor backup list " + t.Remote
 		}
@@ -63,5 +71,22 @@ func (f *finder) backups() {
 			need.Command = "linstor backup list " + t.Remote
 		}
 		f.add("backup "+key, t.Definition, func() v1.Need { return need })
+	}
+}
+
+// failedSnapshots reports snapshots that a satellite cannot create or delete.
+func (f *finder) failedSnapshots() {
+	for st := range f.w.SnapshotStatus.All {
+		p := st.Problem
+		if st.Progress != model.ProgressFailed || p == nil || !show.Online(f.w, st.Node) {
+			continue
+		}
+		if slices.ContainsFunc(st.Snapshots, func(r link.SnapshotReport) bool { return r.Lost }) {
+			continue // See lostSnapshots.
+		}
+		f.add("failed snapshot "+st.Node+" "+p.Cause, st.Definition, func() v1.Need {
+			return v1.Need{Kind: v1.NeedFailed, Severity: v1.NeedWarning, Node: st.Node, What: sentence(p.Message),
+				Why: p.Cause, Correction: p.Correction, Command: "linstor snapshot list -r " + st.Definition}
+		})
 	}
 }

@@ -1,6 +1,8 @@
 package needs
 
 import (
+	"slices"
+
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/drbd"
@@ -16,6 +18,8 @@ type Copy string
 const (
 	// CopyGood copies are up to date and can be used.
 	CopyGood Copy = "good"
+	// CopyUnreplicated disks can be used, but have data that no other node has.
+	CopyUnreplicated Copy = "unreplicated"
 	// CopyMaking copies are made for the first time.
 	CopyMaking Copy = "making"
 	// CopySyncing copies are being brought up to date.
@@ -37,12 +41,16 @@ type State string
 // States of a resource, from the best to the worst.
 const (
 	StateWhole State = "whole"
+	// StateUnreplicated resources have usable disks on several nodes, each with different data.
+	StateUnreplicated State = "unreplicated"
 	// StateAwaited resources may be whole: not all of their nodes were heard yet.
 	StateAwaited     State = "awaited"
 	StateMaking      State = "making"
 	StateSyncing     State = "syncing"
 	StateDegraded    State = "degraded"
 	StateUnreachable State = "unreachable"
+	// StateUnknown resources may be usable: the satellites that could tell are offline.
+	StateUnknown State = "unknown"
 	// StateEmpty resources have no replica with a disk.
 	StateEmpty State = "empty"
 )
@@ -59,10 +67,14 @@ type Health struct {
 	Want, Good int
 	// Copies has the state of the copy on each node with a disk, by display name.
 	Copies map[string]Copy
+	// Unreplicated are the nodes whose disks have different data; see replica.Unreplicated.
+	Unreplicated []string
 	// Apart tells that nodes have stopped replicating to each other, Suspended that
 	// writes are held or refused, and where.
 	Apart     bool
 	Suspended []string
+	// Disconnected are the online nodes that have no DRBD connection to another online node.
+	Disconnected []string
 }
 
 // Judge says how the data of a resource is.
@@ -82,14 +94,11 @@ func judge(w *model.World, d *model.Definition, members []member) Health {
 			h.Apart = h.Apart || len(st.Apart) > 0
 			h.differs = h.differs || replica.HasMarks(st, link.MarksDiffer)
 			h.marked = h.marked || h.differs || replica.HasMarks(st, link.MarksVerifying, link.MarksUnresolved)
-			if st.DRBD != nil && len(st.DRBD.Suspended) > 0 {
-				h.Suspended = append(h.Suspended, r.Node)
-			}
 		}
 		if !replica.HasDisk(r) && !replica.Adding(r) {
 			continue
 		}
-		c := judgeCopy(w, m, replicated)
+		c := judgeCopy(w, d, m, replicated)
 		h.Copies[r.Node] = c
 		h.Want++
 		switch c {
@@ -99,11 +108,16 @@ func judge(w *model.World, d *model.Definition, members []member) Health {
 			moving++
 		case CopyAwaited:
 			awaited++
-		case CopySilent, CopyFailed, CopyStale:
+		case CopySilent, CopyFailed, CopyStale, CopyUnreplicated:
 		}
 	}
 	h.Want = max(h.Want, asked(w, d, h.Want))
+	h.Suspended, h.Disconnected = blocked(w, d, h), disconnected(h)
 	h.State = state(h, moving, awaited)
+	if h.State == StateUnreachable {
+		h.State = withoutGoodCopy(h)
+	}
+	h.discountUnreplicated()
 	return h
 }
 
@@ -117,7 +131,7 @@ func state(h Health, moving, awaited int) State {
 		return StateMaking
 	case h.Good == 0:
 		return StateUnreachable
-	case h.Good+moving < h.Want, h.Apart, h.differs, len(h.Suspended) > 0:
+	case h.Good+moving < h.Want, h.Apart, h.differs, len(h.Suspended) > 0, len(h.Disconnected) > 0:
 		return StateDegraded
 	case moving > 0:
 		return StateSyncing
@@ -135,7 +149,7 @@ func asked(w *model.World, d *model.Definition, placed int) int {
 	return replica.Wanted(w, d)
 }
 
-func judgeCopy(w *model.World, m member, replicated bool) Copy {
+func judgeCopy(w *model.World, d *model.Definition, m member, replicated bool) Copy {
 	r, st := m.Resource, m.status
 	switch {
 	case !m.online:
@@ -152,12 +166,14 @@ func judgeCopy(w *model.World, m member, replicated bool) Copy {
 	case st.Progress == model.ProgressFailed:
 		return CopyFailed
 	case replicated:
-		return judgeDisks(r, st)
-	case len(st.Volumes) < len(r.Volumes):
+		return judgeDisks(d, r, st)
+	case len(st.Volumes) < len(r.Volumes), slices.ContainsFunc(r.Volumes, restoring):
 		return CopyMaking
 	}
 	return CopyGood
 }
+
+func restoring(v model.Volume) bool { return v.From != nil }
 
 // Awaited tells whether it is too early to say that a node is not heard from. While nodes get no orders
 // the controller speaks to none of them.
@@ -167,16 +183,22 @@ func Awaited(w *model.World, node string) bool {
 }
 
 // judgeDisks takes DRBD's word for how a copy is.
-func judgeDisks(r *model.Resource, st *model.ResourceStatus) Copy {
-	good := true
+func judgeDisks(d *model.Definition, r *model.Resource, st *model.ResourceStatus) Copy {
+	good, onlyNew := true, true
 	for i := range r.Volumes {
-		vs, ok := st.Volume(r.Volumes[i].Number)
-		good = good && ok && vs.DiskState == drbd.DiskUpToDate
+		vs, reported := st.Volume(r.Volumes[i].Number)
+		if vs.DiskState == drbd.DiskUpToDate {
+			continue
+		}
+		// A volume that has never had data cannot have lost any.
+		vd, _ := d.Volume(r.Volumes[i].Number)
+		isNew := !vd.Initialized || !reported && !r.Volumes[i].Created
+		good, onlyNew = false, onlyNew && (isNew || vd.Deleting != nil)
 	}
 	switch {
 	case good:
 		return CopyGood
-	case r.Created == nil:
+	case r.Created == nil, onlyNew:
 		return CopyMaking
 	case syncs(st):
 		return CopySyncing
@@ -232,6 +254,8 @@ func tally(t *v1.ResourceTally, s State) {
 		return
 	case StateWhole:
 		t.Whole++
+	case StateUnreplicated:
+		t.Unreplicated++
 	case StateAwaited:
 		t.Awaited++
 	case StateMaking, StateSyncing:
@@ -240,6 +264,8 @@ func tally(t *v1.ResourceTally, s State) {
 		t.Degraded++
 	case StateUnreachable:
 		t.Unreachable++
+	case StateUnknown:
+		t.Unknown++
 	}
 	t.Total++
 }

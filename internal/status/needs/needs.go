@@ -33,6 +33,7 @@ func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	for d := range w.Definitions.All {
 		f.blockedRollback(d)
 		if d.Deleting != nil {
+			f.failed(d)
 			continue
 		}
 		members, ok := all[d.Name]
@@ -42,6 +43,9 @@ func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 		f.resource(d, judge(w, d, members))
 		f.unsnapped(d)
 	}
+	f.services()
+	f.references()
+	f.failedSnapshots()
 	f.lostSnapshots()
 	f.failedRollbacks()
 	f.guard()
@@ -107,6 +111,7 @@ func (f *finder) nodes() {
 		if n.Evacuating {
 			f.evacuation(n)
 		}
+		f.files(n)
 		switch {
 		case n.Evicted:
 			f.add("node "+n.Name, "", func() v1.Need {

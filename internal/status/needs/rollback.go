@@ -7,14 +7,7 @@ import (
 
 // blockedRollback raises an alert for a rollback that cannot create its replicas.
 func (f *finder) blockedRollback(d *model.Definition) {
-	if d.Rollback == nil {
-		return
-	}
-	if d.Deleting != nil {
-		// The resource is otherwise not evaluated while its previous replicas are being deleted.
-		f.failed(d)
-	}
-	if d.Rollback.Blocked == "" {
+	if d.Rollback == nil || d.Rollback.Blocked == "" {
 		return
 	}
 	alert := v1.Need{Kind: v1.NeedFailed, Severity: v1.NeedWarning, Why: d.Rollback.Blocked,
