@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -76,9 +77,29 @@ func (r *run) settled(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	healthy := v1.ResourceTally{Total: len(resources), Whole: len(resources)}
-	if len(status.Needs) > 0 || status.Resources != healthy || status.Nodes.Online != len(r.Nodes) {
-		return fmt.Errorf("the status is %+v, want %d healthy resources and no alert", status, len(resources))
+	return r.checkStatus(status, resources)
+}
+
+// checkStatus requires a healthy status, except that unrelated disks must not pass for replicas.
+func (r *run) checkStatus(status v1.ClusterStatus, resources []*resource) error {
+	var unreplicated, alerted []string
+	for _, res := range resources {
+		if !r.Replicated && res.disks > 1 {
+			unreplicated = append(unreplicated, res.name)
+		}
+	}
+	alerts := slices.DeleteFunc(slices.Clone(status.Needs), func(alert v1.Need) bool {
+		expected := strings.Contains(alert.What, "not replicated")
+		if expected {
+			alerted = append(alerted, alert.Resources...)
+		}
+		return expected
+	})
+	slices.Sort(unreplicated)
+	slices.Sort(alerted)
+	want := v1.ResourceTally{Total: len(resources), Whole: len(resources) - len(unreplicated), Unreplicated: len(unreplicated)}
+	if len(alerts) > 0 || !slices.Equal(alerted, unreplicated) || status.Resources != want {
+		return fmt.Errorf("the status is %+v, want %+v and no alert except for %v", status, want, unreplicated)
 	}
 	return nil
 }

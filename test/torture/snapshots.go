@@ -172,7 +172,7 @@ func (w *worker) clone(ctx context.Context, res *resource) error {
 	like := w.like(res)
 	clone, err := w.derive(ctx, "clone", res.name, like, exactly(res.data),
 		func(ctx context.Context, to *resource, wait client.Option) error {
-			order := v1.ResourceDefinitionCloneRequest{Name: to.name, ResourceGroup: groupName(like.disks)}
+			order := v1.ResourceDefinitionCloneRequest{Name: to.name, ResourceGroup: groupName(like.disks), Node: res.home}
 			return errorOf(w.API.ResourceDefinitions.Clone(ctx, res.name, order, wait))
 		})
 	if err != nil {
@@ -228,6 +228,9 @@ func (w *worker) holders(ctx context.Context, res *resource, s *snapshot) (nodes
 			return err
 		}
 		got, err := w.API.Snapshots.Get(ctx, res.name, s.name)
+		if !w.Replicated && len(got.Nodes) < res.disks {
+			return err // unrelated disks can be rolled back only together
+		}
 		nodes = slices.DeleteFunc(got.Nodes, func(node string) bool {
 			return !slices.ContainsFunc(devices, func(d device) bool { return d.node == node })
 		})
