@@ -1,6 +1,8 @@
 package metrics
 
 import (
+	"math"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -29,6 +31,11 @@ func (s *snapshot) backups(out chan<- prometheus.Metric) {
 		case t.Kind != model.TransferBackup:
 			continue
 		}
+		if t.Kind == model.TransferBackup && mayBeDamaged(s.world, t) {
+			// No good backup is known. A missing series would silence alerts about the age.
+			gauge(out, age, math.Inf(1), key[0], key[1])
+			continue
+		}
 		if t.Begun.After(newest[key]) {
 			newest[key] = t.Begun
 		}
@@ -39,4 +46,14 @@ func (s *snapshot) backups(out chan<- prometheus.Metric) {
 			gauge(out, d, time.Since(at).Seconds(), key[0], key[1])
 		}
 	}
+}
+
+// mayBeDamaged reports whether a backup is damaged, or may be an incremental of a damaged backup.
+// A backup that began after the damage was found is never based on it.
+func mayBeDamaged(w *model.World, t *model.Transfer) bool {
+	remote, ok := w.Remotes.Get(t.Remote)
+	return ok && slices.ContainsFunc(remote.Damage, func(d model.Damage) bool {
+		inChain := t.BaseBackup != "" && model.Key(d.Resource) == model.Key(t.Definition) && t.Begun.Before(d.Since)
+		return d.Backup == t.Backup || inChain
+	})
 }
