@@ -51,13 +51,14 @@ func startHost(t *testing.T, binaries, store string) (bed Testbed, logs string) 
 	tools.Need(t, "losetup", "mkfs.ext4", "mkfs.xfs", "fallocate", "etcd")
 	h := &host{t: t, dir: t.TempDir(), address: fmt.Sprintf("127.77.%d.1", os.Getpid()%250), nodes: map[string]*hostNode{}}
 	h.must(`mkdir $1/bin; cp "$2"/holdfast{,-controller,-satellite} $1/bin`, h.dir, binaries)
+	t.Cleanup(h.keepLogs)
 	h.startController(store)
 	h.startBucket()
 	names := []string{"n1", "n2", "n3"}
 	for i, fileSystem := range []string{"ext4", "xfs", "ext4"} {
 		h.startNode(names[i], i, fileSystem)
 	}
-	t.Cleanup(h.showFailure)
+	t.Cleanup(h.showCluster)
 	return Testbed{API: h.api, Nodes: names, Leftovers: h.leftovers, Faults: h.faults(names), Timeout: 2 * time.Minute,
 		Shell: func(ctx context.Context, _, script string, stdin []byte) ([]byte, error) {
 			return shell(ctx, script, stdin)
@@ -112,8 +113,9 @@ func (h *host) startController(store string) {
 		h.database = dbserver.Etcd(h.t)
 		database = fmt.Sprintf("connection_url = %q", "etcd://"+h.database.Addr)
 	}
-	config := fmt.Sprintf("[http]\nlisten_addr = %q\nport = %d\n[db]\n%s\n[access]\ntoken_file = %q\n",
-		h.address, apiPort, database, h.dir+"/auth.json")
+	listen := func(port int) string { return fmt.Sprintf("listen_addr = %q\nport = %d", h.address, port) }
+	config := fmt.Sprintf("[http]\n%s\n[https]\n%s\n[db]\n%s\n[access]\ntoken_file = %q\n",
+		listen(apiPort), listen(apiPort+1), database, h.dir+"/auth.json")
 	h.check(os.WriteFile(h.dir+"/linstor.toml", []byte(config), 0o600))
 	h.controller = startDaemon(h.t, h.dir+"/controller.log", []string{"MASTER_PASSPHRASE=torture"},
 		h.dir+"/bin/holdfast-controller", "-c", h.dir, "--logs", h.dir+"/log")
@@ -204,8 +206,8 @@ func (h *host) leftovers(ctx context.Context) ([]string, error) {
 	return out, err
 }
 
-// showFailure prints the cluster's view of a failed run, and keeps the daemons' logs.
-func (h *host) showFailure() {
+// showCluster prints the cluster's view of a failed run.
+func (h *host) showCluster() {
 	if !h.t.Failed() {
 		return
 	}
@@ -215,8 +217,14 @@ func (h *host) showFailure() {
 		out, err := h.cli(ctx, "", strings.Fields(command)...)
 		h.t.Logf("holdfast %s: %v\n%s", command, err, out)
 	}
-	last, err := shell(ctx, "tail -n 100 $1/torture.log", nil, h.dir)
-	h.t.Logf("the last operations and faults: %v\n%s", err, last)
-	kept, err := shell(ctx, `kept=$(mktemp -d -t holdfast-torture.XXXXXX); cp $1/*.log $kept; echo $kept`, nil, h.dir)
-	h.t.Logf("the logs are in %s (%v)", bytes.TrimSpace(kept), err)
+}
+
+// keepLogs prints the end of each log of a failed run, and keeps the complete logs.
+func (h *host) keepLogs() {
+	if !h.t.Failed() {
+		return
+	}
+	out, err := shell(context.Background(), `cd $1; kept=$(mktemp -d -t holdfast-torture.XXXXXX); cp *.log $kept
+tail -n 40 *.log; echo "The complete logs are in $kept"`, nil, h.dir)
+	h.t.Logf("%s (%v)", out, err)
 }
