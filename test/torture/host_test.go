@@ -111,7 +111,7 @@ func (h *host) startController(store string) {
 	database := fmt.Sprintf("path = %q", h.dir+"/holdfast.db")
 	if store == "etcd" {
 		h.database = dbserver.Etcd(h.t)
-		database = fmt.Sprintf("connection_url = %q", "etcd://"+h.database.Addr)
+		database += fmt.Sprintf("\nconnection_url = %q", "etcd://"+h.database.Addr)
 	}
 	listen := func(port int) string { return fmt.Sprintf("listen_addr = %q\nport = %d", h.address, port) }
 	config := fmt.Sprintf("[http]\n%s\n[https]\n%s\n[db]\n%s\n[access]\ntoken_file = %q\n",
