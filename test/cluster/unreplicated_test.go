@@ -143,3 +143,14 @@ func TestUnreplicatedDiskOfNode(t *testing.T) {
 		warns(t, c.Must("DELETE", "/v1/nodes/n2/lost", nil), "No good copy")
 	})
 }
+
+func TestUnreplicatedSnapshotLeavesOutNoDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := unreplicatedCluster(t)
+		defer c.Close()
+		c.Node("n2").Cut(true)
+		time.Sleep(time.Minute) // simulated time
+		refused(c, "POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"}, "'n2' is not online")
+		c.Must("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1", Nodes: []string{"n1"}})
+	})
+}

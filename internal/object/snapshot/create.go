@@ -112,6 +112,10 @@ func sources(w *model.World, d *model.Definition, nodes []string) ([]*model.Reso
 			out = append(out, r)
 			continue
 		}
+		if replica.Unreplicated(w, d.Name) != nil {
+			// No other disk has this data, so a snapshot without it would not protect the resource.
+			return nil, nil, f
+		}
 		if first == nil {
 			first = f
 		}
