@@ -110,6 +110,8 @@ type DoctorFinding struct {
 // DoctorAdvice is an instruction for the user.
 type DoctorAdvice struct {
 	Text string `json:"text"`
+	// Node is where it is carried out; empty for any client of the controller.
+	Node string `json:"node,omitempty"`
 	// Command carries the instruction out; it is empty where no single command does.
 	Command string `json:"command,omitempty"`
 }

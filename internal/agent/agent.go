@@ -140,6 +140,7 @@ func (a *Agent) Run(ctx context.Context) {
 	}
 	if a.cfg.Rescan > 0 {
 		wg.Go(func() { a.rescan(ctx) })
+		wg.Go(func() { a.pollHealth(ctx) })
 	}
 	for _, l := range a.layers {
 		if w, ok := l.layer.(layer.Watcher); ok {

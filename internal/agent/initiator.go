@@ -41,7 +41,7 @@ func (w *walk) asItIs(pc piece) (layer.Device, bool) {
 		return layer.Device{}, false
 	}
 	have := found(obs, pool.Name, StorageName(w.spec.Name, pc.suffix, pc.volume))
-	if state, looked := obs.Pools[pool.Name]; w.initiator() && have == nil && (!looked || state.Err != nil) {
+	if state, looked := obs.Pools[pool.Name]; w.initiator() && have == nil && (!looked || state.DeleteErr() != nil) {
 		return layer.Device{}, false
 	}
 	return w.device(pc, pool, have, false), true

@@ -109,7 +109,7 @@ func (w *walk) snapshot(resource string, s link.Snapshot, v link.SnapshotVolume,
 
 // forgoSnapshot plans the removal of one device of a snapshot.
 func (w *walk) forgoSnapshot(pc piece, prov provider.Provider, keeper provider.Snapshotter, pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed) ([]plannedStep, error) {
-	if state.Err != nil {
+	if state.DeleteErr() != nil {
 		return nil, state.Err
 	}
 	if w.a.beingTaken(snap.UUID) {

@@ -108,7 +108,10 @@ func (w *walk) planPiece(pc piece) (layer.Device, *provider.Observed, []plannedS
 		want.Export = &provider.Export{NVMe: w.spec.NVMe, Volume: pc.volume}
 	}
 	have := cmp.Or(found(obs, pool.Name, want.UUID), found(obs, pool.Name, want.Name))
-	if state.Err != nil && (have == nil || pc.remove) {
+	if pc.remove && state.DeleteErr() != nil {
+		return layer.Device{}, have, nil, state.Err
+	}
+	if !pc.remove && have == nil && state.Err != nil {
 		return layer.Device{}, have, nil, state.Err
 	}
 	if have != nil && have.Err != nil {

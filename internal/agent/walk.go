@@ -255,7 +255,7 @@ func (w *walk) storageUp(stay []link.Volume) map[int]layer.Device {
 func (w *walk) absent(pc piece, have *provider.Observed) bool {
 	pool, _, obs, err := w.poolOf(pc)
 	state, looked := obs.Pools[pool.Name]
-	if err != nil || !looked || state.Err != nil {
+	if err != nil || !looked || state.DeleteErr() != nil {
 		return false
 	}
 	return have == nil || have.Remnant || have.UUID != pc.uuid && !have.Doubtful

@@ -128,6 +128,9 @@ type PoolState struct {
 	Space Space
 	// Err is why the pool cannot be used (VG missing, no such directory …); a fault.
 	Err error
+	// Full reports that Err is only a lack of space for data: the list of devices is reliable, and
+	// deleting them works.
+	Full bool `json:",omitempty"`
 	// Identity is what the pool lies on, where that can be told: the mount point of its
 	// file system, or the UUID of its volume group.
 	Identity string `json:",omitempty"`
@@ -139,6 +142,14 @@ type PoolState struct {
 	Notes map[string]string
 	// UnzeroedChunkKiB is the size of the chunks of a thin pool that does not zero them; 0 for other pools.
 	UnzeroedChunkKiB int64 `json:",omitempty"`
+}
+
+// DeleteErr returns why nothing can be deleted in the pool, or be known to be absent from it.
+func (s PoolState) DeleteErr() error {
+	if s.Full {
+		return nil
+	}
+	return s.Err
 }
 
 // Observation is the outcome of one scan over all pools of a provider.
@@ -209,6 +220,12 @@ type Sweeper interface {
 	// when it carried out the deletion is removed, by a command that fails where anything
 	// depends on it after all. Pure.
 	PlanSweep(pools []Pool, obs Observation) [][]Step
+}
+
+// HealthPoller is a provider whose pools can fail suddenly, and that can detect it more cheaply than by a scan.
+type HealthPoller interface {
+	// PollHealth returns a text that changes when the health of a pool does; empty while all are healthy.
+	PollHealth(ctx context.Context, h run.Host, pools []Pool) (string, error)
 }
 
 // Provider drives all pools of one family of kinds on a node.

@@ -64,12 +64,12 @@ func (d *doctor) node(n *NodeFacts) {
 		return
 	}
 	for _, why := range n.Suspended {
-		tell(v1.DoctorSuspended, "Writes on %s are held: %s.", n.Node, suspendedWords(why))
+		tell(v1.DoctorSuspended, "Writes on %s are held: %s.", n.Node, d.suspendedWords(why))
 	}
 	for _, nr := range slices.Sorted(maps.Keys(n.Volumes)) {
 		v := n.Volumes[nr]
 		if v.Quorum == drbd.No && !slices.Contains(n.Suspended, "quorum") {
-			tell(v1.DoctorSuspended, "%s has no quorum for volume %d: too few nodes see each other, so it may not be used there.", n.Node, nr)
+			tell(v1.DoctorSuspended, "%s has no quorum for volume %d: %s, so it may not be used there.", n.Node, nr, d.quorumCause())
 		}
 		if n.Diskless || v.Disk == drbd.DiskUpToDate || n.syncing(nr) || d.alike(nr) || d.lone() == n {
 			continue
@@ -142,10 +142,20 @@ func unusedWords(nodes []string) string {
 	return fmt.Sprintf("The newest data may be on the unused disk of %s alone: do not delete that replica; mend the disk and delete property DrbdOptions/SkipDisk there, so that it is tried again. ", and(nodes))
 }
 
-func suspendedWords(why string) string {
+// quorumCause says why votes are missing: a node without its disk does not count, although it is connected.
+func (d *doctor) quorumCause() string {
+	for i := range d.facts.Nodes {
+		if n := &d.facts.Nodes[i]; n.Running && !n.Diskless && !n.attached() {
+			return "too few reachable replicas have a working disk"
+		}
+	}
+	return "too few nodes see each other"
+}
+
+func (d *doctor) suspendedWords(why string) string {
 	switch why {
 	case "quorum":
-		return "too few nodes see each other (quorum). They go on once enough nodes are back"
+		return d.quorumCause() + " (quorum). They go on once enough nodes are back"
 	case "no-data":
 		return "no up to date copy can be reached. They go on once one is back"
 	case "fencing":

@@ -2,6 +2,7 @@ package healing
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
@@ -42,7 +43,7 @@ func reported(w *model.World, d *model.Definition) []v1.DoctorFinding {
 				Words: fmt.Sprintf("Node '%s' cannot do its part: %s %s %s", r.Node, why.Message, why.Cause, why.Correction)})
 		}
 	}
-	return out
+	return slices.Concat(out, poolProblems(w, d), detachedDisks(w, d))
 }
 
 // failed is what keeps an online satellite from its part; nil for nothing.

@@ -28,6 +28,9 @@ var complaints = []struct {
 		"Unmount it there or stop what uses it, or give another node the data first; the node tries again."},
 	{"Need access to UpToDate data", v1.FailInvalidResourceState, "No replica with up-to-date data can be reached.",
 		"Bring a node with up-to-date data back."},
+	{"Failure: (150)", v1.FailInvalidResourceState, "DRBD does not attach a disk that may be older than the data seen on this node.",
+		"Close the device: stop its users and unmount it, after 'drbdsetup secondary RESOURCE --force=yes' if writes hang. " +
+			"Attach the disks of the other replicas too; the satellite retries."},
 	{"not defined in your config", v1.FailInvalidConfig, "The resource file does not fit this host.",
 		"Compare the host name that the file has with that of uname -n; it must not change while resources exist."},
 	{"Parse error", v1.FailInvalidConfig, "DRBD's tools cannot read the resource file.", "Look at the details: a property may have a value that they do not know."},

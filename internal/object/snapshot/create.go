@@ -165,7 +165,11 @@ func unfit(w *model.World, r *model.Resource) *fault.Fault {
 		}
 	}
 	for _, v := range r.Volumes {
-		if st, ok := w.PoolStatus.Get(r.Node, v.Pool); ok && filled(st) > fullPercent {
+		st, ok := w.PoolStatus.Get(r.Node, v.Pool)
+		if ok && st.Problem != nil {
+			return bad(st.Problem.RetCode, st.Problem.Message+": "+st.Problem.Cause, st.Problem.Correction)
+		}
+		if ok && filled(st) > fullPercent {
 			return bad(v1.FailNotEnoughFreeSpace, fmt.Sprintf("storage pool '%s' is %.0f %% full, and what is written after a snapshot needs new space",
 				v.Pool, filled(st)), "Extend the pool, or delete old snapshots.")
 		}

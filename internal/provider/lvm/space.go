@@ -2,6 +2,7 @@ package lvm
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
@@ -54,7 +55,7 @@ func thinState(p provider.Pool, b backing, g volumeGroup, f facts) provider.Pool
 		s.Space.FreeKiB = int64(float64(l.Size.kib()) * (100 - float64(l.Data)) / 100)
 	}
 	if s.Err == nil {
-		if s.Err = thinFault(p, b, l); s.Err == nil && (l.Data < 0 || l.Meta < 0) {
+		if s.Full, s.Err = thinFault(p, b, l); s.Err == nil && (l.Data < 0 || l.Meta < 0) {
 			s.Err = inactiveThin(p, b)
 			s.Notes = map[string]string{noteInactive: "true"}
 		}
@@ -130,33 +131,45 @@ func groupFault(p provider.Pool, g volumeGroup) error {
 }
 
 // thinFault is why a thin pool takes no new volumes or data; see "Data space
-// exhaustion", "Metadata check and repair" in lvmthin(7).
-func thinFault(p provider.Pool, b backing, l lvRow) error {
+// exhaustion", "Metadata check and repair" in lvmthin(7). dataFull reports that only the data space
+// is exhausted; deleting a volume needs writable metadata.
+func thinFault(p provider.Pool, b backing, l lvRow) (dataFull bool, err error) {
 	name := b.lv(b.thin)
 	f := fault.New(v1.FailStoragePoolConfigurationError, "thin pool %s of storage pool %s cannot be used", name, p.Name).
 		Ref("StorPool", p.Name)
+	full := fault.New(v1.FailNotEnoughFreeSpace, "thin pool %s of storage pool %s is full", name, p.Name).
+		Ref("StorPool", p.Name)
+	const (
+		minGrowthMiB = 64
+		needsSpace   = "If the volume group has no free space, add a disk with vgextend first."
+	)
+	sizeMiB := l.Size.kib() >> 10
+	extendMeta := fmt.Sprintf("'lvextend --poolmetadatasize +%dm %s'", max(minGrowthMiB, sizeMiB/1000), name)
 	health := attr(l.Attr, 8)
 	switch {
 	case l.CheckNeeded == "check needed":
-		return f.Because("its metadata needs a check").
-			Fix("Deactivate all of its volumes and run lvconvert --repair %s.", name)
+		return false, f.Because("its metadata needs a check, as it does after the metadata space was used up").
+			Fix("Stop the satellite and all users of the pool's volumes. Run 'drbdadm down' for their resources, "+
+				"then 'lvchange -an --select pool_lv=%s %s', 'lvchange -an %s', 'lvconvert --yes --repair %[3]s' and %s. "+
+				"Start the satellite again.", b.thin, b.vg, name, extendMeta)
 	case health == 'F' || l.Health == "failed":
-		return f.Because("it has failed and does no I/O").
+		return false, f.Because("it has failed and does no I/O").
 			Fix("Look for disk errors in the kernel log, deactivate its volumes and run lvconvert --repair %s.", name)
-	case health == 'D' || l.Health == "out_of_data":
-		return f.Because("its data space is used up, writes wait or fail").
-			Fix("Extend it with lvextend -L +SIZE %s, or free space in it.", name)
 	case health == 'M' || l.Health == "metadata_read_only":
-		return f.Because("its metadata is read-only, which happens when the metadata space is used up").
-			Fix("Extend the metadata with lvextend --poolmetadatasize +SIZE %s, then run lvchange --refresh %s.", name, name)
+		return false, full.Because("its metadata is read-only, which happens when the metadata space is used up").
+			Fix("Extend the metadata with %s; nothing can be deleted before that. %s", extendMeta, needsSpace)
 	case health == 'p' || l.Health == "partial":
-		return f.Because("some of its physical volumes are missing").
+		return false, f.Because("some of its physical volumes are missing").
 			Fix("Attach the missing disks, then run lvchange --refresh %s.", name)
 	case l.Meta >= 100:
-		return f.Because("its metadata space is used up").
-			Fix("Extend it with lvextend --poolmetadatasize +SIZE %s.", name)
+		return false, full.Because("its metadata space is used up").
+			Fix("Extend the metadata with %s; nothing can be deleted before that. %s", extendMeta, needsSpace)
+	case health == 'D' || l.Health == "out_of_data":
+		return true, full.Because("its data space is used up, writes wait or fail").
+			Fix("Delete snapshots or resources in it, or extend it with 'lvextend --size +%dm %s'. %s",
+				max(minGrowthMiB, sizeMiB/5), name, needsSpace)
 	}
-	return nil
+	return false, nil
 }
 
 func inactiveThin(p provider.Pool, b backing) error {

@@ -25,16 +25,25 @@ func (f *finder) pools() {
 			continue
 		}
 		if st.Problem != nil {
-			f.add("pool "+model.Key(p.Node, p.Name), "", func() v1.Need {
-				return v1.Need{Kind: v1.NeedPool, Severity: v1.NeedWarning, Node: p.Node, StoragePool: p.Name, What: sentence(st.Problem.Message),
-					Why: st.Problem.Cause, Correction: st.Problem.Correction, Command: "linstor storage-pool list -n " + p.Node}
-			})
+			f.add("pool "+model.Key(p.Node, p.Name), "", func() v1.Need { return poolAlert(p, st.Problem) })
 			continue
 		}
 		if p.Thin() {
 			f.space(p, st)
 		}
 	}
+}
+
+// poolAlert reports a pool that cannot be used. A full pool is critical: it stops writes to its volumes.
+func poolAlert(p *model.Pool, problem *v1.ApiCallRc) v1.Need {
+	need := v1.Need{Kind: v1.NeedPool, Severity: v1.NeedWarning, Node: p.Node, StoragePool: p.Name,
+		What: sentence(problem.Message), Why: problem.Cause, Correction: problem.Correction,
+		Command: "linstor storage-pool list -n " + p.Node}
+	if problem.RetCode.Number() == v1.FailNotEnoughFreeSpace.Number() {
+		need.Severity, need.What = v1.NeedCritical, fmt.Sprintf("Storage pool %s on %s is full.", p.Name, p.Node)
+		need.Correction += " Then follow 'holdfast doctor' for replicas that have lost their disks."
+	}
+	return need
 }
 
 // Fill is how full a pool is, in percent: its data, or its metadata where that is fuller.

@@ -27,7 +27,7 @@ func (c cluster) awaitOutput(ctx context.Context, t *testing.T, words string, ar
 	})
 }
 
-type advice struct{ Text, Command string }
+type advice struct{ Text, Node, Command string }
 
 // advice lists the instructions that the doctor gives for a resource.
 func (c cluster) advice(ctx context.Context, t *testing.T, resource string) []advice {

@@ -92,6 +92,8 @@ func All() []Scenario {
 		{Name: "doctor/all-outdated", Modules: drbd, Binaries: true, Run: allOutdated},
 		{Name: "doctor/connecting-in-vain", Modules: drbd, Binaries: true, Run: connectingInVain},
 		{Name: "doctor/lapsed-order", Modules: drbd, Binaries: true, Run: lapsedOrder},
+		{Name: "doctor/full-pool-data", Modules: drbd, Binaries: true, Run: fullData},
+		{Name: "doctor/full-pool-metadata", Modules: drbd, Binaries: true, Run: fullMetadata},
 		{Name: "doctor/out-of-sync-blocks", Modules: drbd, Binaries: true, Run: outOfSyncBlocks},
 	}, gatewayScenarios(drbd)...)
 }

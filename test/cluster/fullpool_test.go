@@ -1,0 +1,101 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/run"
+	"github.com/holdfast-storage/holdfast/internal/sim"
+)
+
+// thinStatus is a host whose device mapper reports the mode of a thin pool.
+type thinStatus struct {
+	run.Host
+	mode *atomic.Value
+}
+
+func (h thinStatus) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
+	if c.Argv[0] != "dmsetup" || !slices.Contains(c.Argv, "thin-pool") {
+		return h.Host.Run(ctx, c)
+	}
+	mode, _ := h.mode.Load().(string)
+	return run.Result{Stdout: []byte("vg-thin-tpool: 0 8 thin-pool 1 1/2 2/2 - " + mode + " discard_passdown\n")}, nil
+}
+
+// withFullPool is a cluster with the resource data and its snapshot snap in thin pools on n1 and n2. The
+// pool of n2 got the given health ten seconds ago, long before the next periodic scan.
+func withFullPool(t *testing.T, health, mode string) *Cluster {
+	t.Helper()
+	c := New(t, testLog(t))
+	var modes atomic.Value
+	c.Host, c.Rescan = func(_ *Node, h run.Host) run.Host { return thinStatus{h, &modes} }, time.Hour
+	fill(c, 2)
+	bucket(c)
+	var lvm *sim.LVM
+	for _, n := range []string{"n1", "n2"} {
+		c.Node(n).Machine.AddDisk("/dev/vdb", "b", 20<<30)
+		lvm = sim.NewLVM(c.Node(n).Machine)
+		if err := errors.Join(lvm.AddVG("vg", "/dev/vdb"), lvm.AddThinPool("vg", "thin")); err != nil {
+			t.Fatal(err)
+		}
+		c.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{StoragePoolName: "thin",
+			ProviderKind: v1.ProviderKindLvmThin, Props: map[string]string{model.KeyPoolBacking: "vg/thin"}})
+	}
+	defined(c, "data", nil)
+	c.Must("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{onPool("n1", "thin"), onPool("n2", "thin")})
+	awaitDisks(t, c, "data", map[string]string{"n1": up, "n2": up})
+	put(t, c, "n1", "written")
+	c.Must("POST", dataSnapshots, v1.Snapshot{Name: "snap"})
+	time.Sleep(time.Minute) // simulated time
+	lvm.SetHealth("vg", "thin", health)
+	modes.Store(mode)
+	time.Sleep(10 * time.Second) // simulated time
+	return c
+}
+
+func logicalVolumes(t *testing.T, c *Cluster, node string) string {
+	t.Helper()
+	return runOn(t, c, node, "lvs --reportformat json --units b --nosuffix -o lv_name vg")
+}
+
+func TestDeletionInFullPool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withFullPool(t, "out_of_data", "out_of_data_space")
+		defer c.Close()
+		c.Must("DELETE", dataSnapshots+"/snap", nil)
+		c.Must("DELETE", "/v1/resource-definitions/data", nil)
+		if left := logicalVolumes(t, c, "n2"); strings.Contains(left, "data_00000") {
+			t.Errorf("the full pool still has %s", left)
+		}
+	})
+}
+
+// TestFullPoolIsNamed: status and doctor name the pool, and the healthy node still makes backups.
+func TestFullPoolIsNamed(t *testing.T) {
+	for health, mode := range map[string]string{"out_of_data": "out_of_data_space", "metadata_read_only": "ro"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := withFullPool(t, health, mode)
+			defer c.Close()
+			got := alerts(c, v1.NeedPool)
+			if len(got) != 1 || got[0].Severity != v1.NeedCritical || got[0].What != "Storage pool thin on n2 is full." {
+				t.Errorf("%s: alerts %+v", health, got)
+			}
+			found := Get[[]v1.Diagnosis](c, "/v1/doctor")[0].Findings
+			if len(found) != 1 || found[0].Nodes[0] != "n2" || !strings.Contains(found[0].Advice[0].Text, "lvextend") {
+				t.Errorf("%s: findings %+v", health, found)
+			}
+			b := backUp(t, c, v1.BackupCreate{RscName: "data"})
+			c.Must("POST", backups+"/restore", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "back", NodeName: "n1"})
+			awaitDisks(t, c, "back", map[string]string{"n1": up})
+			reading(t, c, "back", "written", "n1")
+		})
+	}
+}
