@@ -41,7 +41,7 @@ func images() []image {
 			tools: slices.Concat(fileSystems, []string{
 				"awk", "basename", "cat", "chmod", "chown", "cp", "cut", "date", "dd", "df", "dirname", "env", "find", "grep", "head", "hostname", "id", "ip", "kill", "ln",
 				"ls", "mkdir", "mktemp", "mv", "ps", "readlink", "rm", "rmdir", "sed", "seq", "sleep", "sort", "stat", "sync", "tail", "test", "touch", "tr", "truncate", "uname", "wc",
-				"losetup", "blkid", "lsblk", "blockdev", "wipefs", "findmnt", "fallocate", "modprobe", "udevadm", "dmsetup",
+				"losetup", "blkid", "lsblk", "blockdev", "wipefs", "findmnt", "fallocate", "modprobe", "udevadm", "dmsetup", "dmesg",
 				"mkfs.ext4", "mke2fs", "dumpe2fs", "tune2fs", "mkfs.xfs", "xfs_admin", "xfs_repair", "xfs_info", "mkfs.btrfs", "btrfs",
 				"lvm", "vgs", "lvs", "pvs", "vgcreate", "lvcreate", "lvchange", "lvremove", "lvresize", "lvconvert", "lvrename", "pvcreate", "vgchange",
 				"thin_check", "thin_dump", "thin_delta", "zfs", "zpool", "cryptsetup",

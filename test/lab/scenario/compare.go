@@ -65,7 +65,7 @@ func Compare(ctx context.Context, t *testing.T, l *vm.Lab) {
 }
 
 // compare lets DRBD compare two copies. A paused resync may leave blocks marked as out of sync
-// that are the same on both nodes (docs/known-limits.md), so the count of marks proves nothing:
+// that are the same on both nodes, so the count of marks proves nothing:
 // the kernel's log names each range that the comparison found to differ.
 func (c cluster) compare(ctx context.Context, t *testing.T, n *vm.Node, p pairOfCopies) {
 	t.Helper()

@@ -30,8 +30,24 @@ func bringUpReplicated(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	return c
 }
 
-// threeCopies makes a volume with a copy on each machine.
+// addNeighbours adds resources that go through a scenario's faults beside its own resource, so that
+// conflicts between resources show. Compare checks them at the end.
+func (c cluster) addNeighbours(ctx context.Context, t *testing.T) {
+	t.Helper()
+	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "neighbour1", "8M")
+	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "neighbour2", "8M")
+}
+
+// threeCopies makes a volume with a replica on each machine, and its neighbours.
 func threeCopies(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
+	t.Helper()
+	c := threeReplicasAlone(ctx, t, l)
+	c.addNeighbours(ctx, t)
+	return c
+}
+
+// threeReplicasAlone is threeCopies without neighbours.
+func threeReplicasAlone(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "40M")
@@ -68,6 +84,7 @@ func twoCopiesAndClient(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	c.client(ctx, t, "resource", "create", "n1", "vol", "--drbd-diskless")
 	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
 	c.awaitListed(ctx, t, "vol", 2)
+	c.addNeighbours(ctx, t)
 	return c
 }
 

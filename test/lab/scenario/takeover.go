@@ -35,7 +35,7 @@ const links = `drbdsetup status vol --verbose | grep -c connection:Connected; dm
 // takenOver: 'holdfast adopt' takes a volume of LINSTOR's while it is written to, gives it back, and
 // takes it once more. No connection is lost, nothing is resynced, and the device keeps all that is on it.
 func takenOver(ctx context.Context, t *testing.T, l *vm.Lab) {
-	c := threeCopies(ctx, t, l)
+	c := threeReplicasAlone(ctx, t, l)
 	c.underLinstor(ctx, t)
 	script(ctx, t, l.Node(2), "mkfs.ext4 -q /dev/drbd1000 && mount /dev/drbd1000 /mnt"+load)
 	before := c.onEach(ctx, t, links)
