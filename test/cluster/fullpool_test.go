@@ -63,7 +63,12 @@ func withFullPool(t *testing.T, health, mode string) *Cluster {
 
 func logicalVolumes(t *testing.T, c *Cluster, node string) string {
 	t.Helper()
-	return runOn(t, c, node, "lvs --reportformat json --units b --nosuffix -o lv_name vg")
+	r, err := run.Must(t.Context(), c.Node(node).Machine.Process(), run.Command("lvs", "--config",
+		`devices { filter=["r|^/dev/drbd.*|"] }`, "--reportformat", "json", "--units", "b", "--nosuffix", "-o", "lv_name", "vg"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(r.Stdout)
 }
 
 func TestDeletionInFullPool(t *testing.T) {
