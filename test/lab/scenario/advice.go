@@ -40,9 +40,3 @@ func (c cluster) advice(ctx context.Context, t *testing.T, resource string) []ad
 	}
 	return out
 }
-
-// allowSlowSnapshots gives emulated machines the time that they need for a snapshot.
-func (c cluster) allowSlowSnapshots(ctx context.Context, t *testing.T) {
-	t.Helper()
-	c.client(ctx, t, "controller", "set-property", "Snapshot/MaxPause", "60")
-}

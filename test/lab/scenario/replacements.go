@@ -32,7 +32,7 @@ func replacementsWhileOffline(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitOutput(ctx, t, "OFFLINE", "node", "list")
 
 	for _, name := range names {
-		c.client(ctx, t, "resource", "create", "n4", name, "--storage-pool", pool)
+		c.client(ctx, t, "resource", "create", "n4", name, "--storage-pool", pool, "--async")
 	}
 	for _, name := range names {
 		c.await(ctx, t, "the replacement replica of "+name, func() (bool, string) {
@@ -49,6 +49,7 @@ func replacementsWhileOffline(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	t.Logf("counters of the isolated Primary:\n%s", script(ctx, t, l.Node(2),
 		"rm /run/write; drbdsetup events2 --now --statistics vol | grep -o 'ap-in-flight:[0-9]*'"))
+	must(ctx, t, l.Node(2), "drbdsetup", "secondary", "vol", "--force=yes")
 
 	do(t, l.Heal(ctx))
 	c.awaitOnline(ctx, t)

@@ -79,7 +79,7 @@ cat /run/rounds.log >&2; cat /run/rounds-count`)
 func (c cluster) allowSlowSnapshots(ctx context.Context, t *testing.T) {
 	t.Helper()
 	if c.lab.Emulated() {
-		c.client(ctx, t, "resource-definition", "set-property", "vol", "Snapshot/MaxPause", "60")
+		c.client(ctx, t, "controller", "set-property", "Snapshot/MaxPause", "60")
 	}
 }
 
