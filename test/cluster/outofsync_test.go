@@ -63,7 +63,8 @@ func TestStaleMarksAreCleared(t *testing.T) {
 			}
 			time.Sleep(3 * time.Minute) // simulated time
 			assertInSync(t, c)
-			if log := runOn(t, c, primary, "dmesg"); strings.Contains(log[strings.Index(log, "Online verify"):], "SyncTarget") {
+			_, log, _ := strings.Cut(runOn(t, c, primary, "dmesg"), "Online verify")
+			if strings.Contains(log, "SyncTarget") {
 				t.Errorf("the Primary was invalidated:\n%s", log)
 			}
 		})
