@@ -27,7 +27,7 @@ func (c cluster) awaitOutput(ctx context.Context, t *testing.T, words string, ar
 	})
 }
 
-type advice struct{ Text, Command string }
+type advice struct{ Text, Node, Command string }
 
 // advice lists the instructions that the doctor gives for a resource.
 func (c cluster) advice(ctx context.Context, t *testing.T, resource string) []advice {
@@ -39,10 +39,4 @@ func (c cluster) advice(ctx context.Context, t *testing.T, resource string) []ad
 		out = append(out, f.Advice...)
 	}
 	return out
-}
-
-// allowSlowSnapshots gives emulated machines the time that they need for a snapshot.
-func (c cluster) allowSlowSnapshots(ctx context.Context, t *testing.T) {
-	t.Helper()
-	c.client(ctx, t, "controller", "set-property", "Snapshot/MaxPause", "60")
 }
