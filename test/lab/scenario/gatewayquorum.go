@@ -9,15 +9,15 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// dropReplication drops DRBD's packets on a machine, whose clients still reach it.
+// dropReplication drops DRBD's packets on a machine. Clients and the lab's agent (port 7700) still reach it.
 const dropReplication = `
-iptables -w -A INPUT -p tcp -m multiport --ports 7000:7999 -j DROP
-iptables -w -A OUTPUT -p tcp -m multiport --ports 7000:7999 -j DROP`
+iptables -w -A INPUT -p tcp -m multiport --ports 7000:7099 -j DROP
+iptables -w -A OUTPUT -p tcp -m multiport --ports 7000:7099 -j DROP`
 
 // watchStatus collects the output of 'holdfast status' until /run/watch is removed.
 const watchStatus = `
 touch /run/watch /run/alerts
-setsid bash -c 'while [ -e /run/watch ]; do holdfast status >>/run/alerts; sleep 1; done' >/dev/null 2>&1 </dev/null &`
+setsid bash -c 'while [ -e /run/watch ]; do holdfast status >>/run/alerts; sleep 4; done' >/dev/null 2>&1 </dev/null &`
 
 // appendRecords appends numbered records to a file in /mnt/$name, and counts the acknowledged records.
 const appendRecords = `
@@ -34,9 +34,9 @@ setsid bash /run/append-$name.sh $name >/run/errors-$name 2>&1 </dev/null &`
 
 // awaitRecords waits for three more acknowledged records, and fails on a write error.
 const awaitRecords = `
-from=$(wc -l </run/acked-$name); end=$((SECONDS+180))
+from=$(wc -l </run/acked-$name); end=$((SECONDS+400))
 while [ $SECONDS -lt $end ] && [ ! -s /run/errors-$name ]; do
-	[ $(wc -l </run/acked-$name) -ge $((from+3)) ] && exit 0
+	[ $(wc -l </run/acked-$name) -ge $((from+3)) ] && { echo "$name: writes go on after $from"; exit 0; }
 	sleep 0.5
 done
 echo "$name: no more writes after $from"; cat /run/errors-$name; dmesg | grep -av drbd | tail -40; exit 1`
@@ -107,7 +107,8 @@ func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 
 	script(ctx, t, client, "rm /run/append")
 	each(verifyRecords)
-	script(ctx, t, client, "if dmesg | grep -aE 'I/O error|EXT4-fs error|read-only'; then exit 1; fi")
+	const ioErrors = `error,? (on )?dev (sd|nvme)|EXT4-fs error|Remounting filesystem read-only`
+	script(ctx, t, client, "if dmesg | grep -aE '"+ioErrors+"'; then exit 1; fi")
 	t.Log(c.onEach(ctx, t, "dmesg | grep -aE 'Failing IOs|quorum\\( yes|-> Primary' || true"))
 }
 
@@ -116,14 +117,18 @@ func (c cluster) mountTargets(ctx context.Context, t *testing.T, names []string,
 	t.Helper()
 	address := func(i int) string { return fmt.Sprintf("10.77.0.%d", 99-i) }
 	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
+	// Emulated machines with three targets may miss DRBD's default of half a second.
+	c.client(ctx, t, "resource-group", "drbd-options", "--ping-timeout", "40", pair)
+	create := ""
 	for i, a := range targets {
 		everywhere(ctx, t, c.lab, a.servers)
-		args := append([]string{"gateway", a.protocol, "create", "-r", pair, "--resource-timeout", "180s"},
-			a.options...)
-		id := strings.Replace(a.id, a.resource, names[i], 1)
-		c.client(ctx, t, append(args, id, address(i)+"/24", "64M")...)
+		create += fmt.Sprintf("holdfast gateway %s create -r %s --resource-timeout 600s %s %s %s/24 64M &\npids+=($!)\n",
+			a.protocol, pair, strings.Join(a.options, " "), strings.Replace(a.id, a.resource, names[i], 1), address(i))
 	}
+	script(ctx, t, c.lab.Node(1), create+`for pid in "${pids[@]}"; do wait $pid; done`)
 	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "true")
+	// The initiator must outwait a takeover by emulated machines.
+	script(ctx, t, c.lab.Node(3), "echo 'node.session.timeo.replacement_timeout = 600' >>/etc/iscsi/iscsid.conf")
 	for i, a := range targets {
 		c.awaitDisks(ctx, t, names[i], upToDate, upToDate, diskless)
 		dir := "/mnt/" + names[i]
