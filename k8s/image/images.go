@@ -39,7 +39,7 @@ func images() []image {
 		{name: "holdfast-csi", programs: []string{"holdfast-csi"}, tools: fileSystems},
 		{name: "holdfast-satellite", programs: []string{"holdfast-satellite", "holdfast"}, links: map[string]string{"/usr/bin/linstor": "holdfast"},
 			tools: slices.Concat(fileSystems, []string{
-				"awk", "basename", "cat", "chmod", "chown", "cp", "cut", "date", "dd", "df", "dirname", "dmesg", "env", "find", "grep", "head", "hostname", "id", "ip", "kill", "ln",
+				"awk", "basename", "cat", "chmod", "chown", "cp", "cut", "date", "dd", "df", "dirname", "env", "find", "grep", "head", "hostname", "id", "ip", "kill", "ln",
 				"ls", "mkdir", "mktemp", "mv", "ps", "readlink", "rm", "rmdir", "sed", "seq", "sleep", "sort", "stat", "sync", "tail", "test", "touch", "tr", "truncate", "uname", "wc",
 				"losetup", "blkid", "lsblk", "blockdev", "wipefs", "findmnt", "fallocate", "modprobe", "udevadm", "dmsetup", "dmesg",
 				"mkfs.ext4", "mke2fs", "dumpe2fs", "tune2fs", "mkfs.xfs", "xfs_admin", "xfs_repair", "xfs_info", "mkfs.btrfs", "btrfs",

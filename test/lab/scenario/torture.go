@@ -62,8 +62,11 @@ func tortureCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
 	for _, n := range l.Nodes() {
 		c.client(ctx, t, "storage-pool", "create", "lvmthin", n.Name(), torture.Pool, "vg/pool")
 	}
-	// Emulated machines need longer than real ones to take a snapshot.
-	c.client(ctx, t, "controller", "set-property", "Snapshot/MaxPause", "60")
+	c.allowSlowSnapshots(ctx, t)
+	if l.Emulated() {
+		// Busy emulated machines miss DRBD's default of half a second, which would be a second fault.
+		c.client(ctx, t, "controller", "drbd-options", "--ping-timeout", "50")
+	}
 	c.startS3(ctx, t)
 	c.createRemote(ctx, t, torture.Remote)
 
