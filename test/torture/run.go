@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
 )
 
 // Options are the parameters of a run.
@@ -23,6 +24,8 @@ type Options struct {
 	// Round is the time between two checkpoints, at which the cluster must settle.
 	Round   time.Duration
 	Workers int
+	// Reconfigure is the time between two changes of a setting of all storage pools.
+	Reconfigure time.Duration
 	// Logf receives every operation and fault.
 	Logf func(format string, args ...any)
 }
@@ -118,17 +121,27 @@ func (r *run) round(ctx context.Context, end time.Time) error {
 		start(func() error { return w.work(ctx, end) })
 	}
 	all.Go(func() error { return r.monitor(monitoring) })
+	all.Go(func() error { r.reconfigure(monitoring); return nil })
 	busy.Wait()
 	stopMonitor()
 	return all.Wait()
 }
 
-// monitor polls the cluster as a monitoring system does, which also makes the satellites rescan
-// at arbitrary moments. No single fault may cause a split brain.
+// reconfigure changes a harmless setting again and again. Each change makes the satellites rescan
+// and reconcile everything in the middle of other work, which they otherwise do only once a minute.
+func (r *run) reconfigure(ctx context.Context) {
+	for i := 0; sleep(ctx, r.opts.Reconfigure) == nil; i++ {
+		props := map[string]string{"StorDriver/WaitTimeoutAfterCreate": fmt.Sprint(5000 + i)}
+		if _, err := r.API.Controller.Modify(ctx, v1.ControllerPropsModify{OverrideProps: props}, client.Wait(false)); err == nil {
+			r.count("operation: reconfigure", 1)
+		}
+	}
+}
+
+// monitor polls the cluster as a monitoring system does. No single fault may cause a split brain.
 func (r *run) monitor(ctx context.Context) error {
 	for sleep(ctx, r.interval()*3) == nil {
 		// The API is unavailable during some faults.
-		_, _ = r.API.StoragePools.View(ctx)
 		if status, err := r.API.Status(ctx); err == nil {
 			if err := noSplitBrain(status); err != nil {
 				return err

@@ -27,7 +27,8 @@ func TestFilePools(t *testing.T) {
 	}
 	defer file.Close()
 	events := log.New(file, "", log.Ltime|log.Lmicroseconds)
-	options := Options{Seed: *seed, Duration: *duration, Round: time.Minute, Workers: 6, Logf: events.Printf}
+	options := Options{Seed: *seed, Duration: *duration, Round: time.Minute, Workers: 6,
+		Reconfigure: 700 * time.Millisecond, Logf: events.Printf}
 	counts, err := Run(t.Context(), bed, options)
 	t.Logf("seed %d, %s:\n%s", *seed, *duration, counts)
 	if err != nil {

@@ -70,7 +70,8 @@ func tortureCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.startS3(ctx, t)
 	c.createRemote(ctx, t, torture.Remote)
 
-	options := torture.Options{Seed: seed, Duration: duration, Round: 5 * time.Minute, Workers: 3, Logf: t.Logf}
+	options := torture.Options{Seed: seed, Duration: duration, Round: 5 * time.Minute, Workers: 3,
+		Reconfigure: 30 * time.Second, Logf: t.Logf}
 	counts, err := torture.Run(ctx, c.testbed(ctx, t), options)
 	t.Logf("seed %d:\n%s", seed, counts)
 	if err != nil {
