@@ -293,7 +293,8 @@ func alike(w *model.World, group string, same map[string][]string) error {
 				}
 				return fault.New(v1.FailSnapshotNotUptodate, "The snapshot of resource '%s' was not made.", s.Definition).
 					Because("node '%s' cannot vouch for it that the data on '%s' is up to date: "+
-						"they are not connected, are in the middle of a resync, or have blocks that are out of sync", n.Node, o.Node).
+						"they are not connected, are in the middle of a resync, or have blocks that are out of sync",
+						n.Node, o.Node).
 					Fix("Follow the advice of 'holdfast doctor %s', or name the nodes that the snapshot is taken on.", s.Definition).
 					Ref("RscDfn", s.Definition).Ref("Node", o.Node)
 			}

@@ -50,7 +50,8 @@ func withFullPool(t *testing.T, health, mode string) *Cluster {
 			ProviderKind: v1.ProviderKindLvmThin, Props: map[string]string{model.KeyPoolBacking: "vg/thin"}})
 	}
 	defined(c, "data", nil)
-	c.Must("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{onPool("n1", "thin"), onPool("n2", "thin")})
+	c.Must("POST", "/v1/resource-definitions/data/resources",
+		[]v1.ResourceCreate{onPool("n1", "thin"), onPool("n2", "thin")})
 	awaitDisks(t, c, "data", map[string]string{"n1": up, "n2": up})
 	put(t, c, "n1", "written")
 	c.Must("POST", dataSnapshots, v1.Snapshot{Name: "snap"})
@@ -64,7 +65,8 @@ func withFullPool(t *testing.T, health, mode string) *Cluster {
 func logicalVolumes(t *testing.T, c *Cluster, node string) string {
 	t.Helper()
 	r, err := run.Must(t.Context(), c.Node(node).Machine.Process(), run.Command("lvs", "--config",
-		`devices { filter=["r|^/dev/drbd.*|"] }`, "--reportformat", "json", "--units", "b", "--nosuffix", "-o", "lv_name", "vg"))
+		`devices { filter=["r|^/dev/drbd.*|"] }`, "--reportformat", "json",
+		"--units", "b", "--nosuffix", "-o", "lv_name", "vg"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +100,8 @@ func TestFullPoolIsNamed(t *testing.T) {
 				t.Errorf("%s: findings %+v", health, found)
 			}
 			b := backUp(t, c, v1.BackupCreate{RscName: "data"})
-			c.Must("POST", backups+"/restore", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "back", NodeName: "n1"})
+			c.Must("POST", backups+"/restore",
+				v1.BackupRestore{LastBackup: b.ID, TargetRscName: "back", NodeName: "n1"})
 			awaitDisks(t, c, "back", map[string]string{"n1": up})
 			reading(t, c, "back", "written", "n1")
 		})

@@ -85,7 +85,8 @@ func TestDifferencesAreLeftToTheUser(t *testing.T) {
 				c.Node("n1").DRBD.MarkStale("data", 0, peer)
 			}
 			time.Sleep(7 * time.Hour) // simulated time
-			if a, b := c.Node("n1").DRBD.Look("data", 0), c.Node("n2").DRBD.Look("data", 0); a.Data != "bad" || b.Data != "good" {
+			a, b := c.Node("n1").DRBD.Look("data", 0), c.Node("n2").DRBD.Look("data", 0)
+			if a.Data != "bad" || b.Data != "good" {
 				t.Fatalf("a replica was overwritten: %+v, %+v", a, b)
 			}
 			if got := alerts(c, v1.NeedCopies); len(got) != 1 || got[0].Severity != v1.NeedCritical {

@@ -106,7 +106,8 @@ func TestBadDRBDOutput(t *testing.T) {
 				r.Stdout = bytes.ReplaceAll(r.Stdout, []byte(key+"0"), []byte(key+"18446744073709551608"))
 			}
 			if damaged.Load() {
-				r.Stdout = bytes.ReplaceAll(r.Stdout, []byte("device name:bad volume:0"), []byte("device name:bad volume:?"))
+				r.Stdout = bytes.ReplaceAll(r.Stdout, []byte("device name:bad volume:0"),
+					[]byte("device name:bad volume:?"))
 			}
 		})
 		defer c.Close()
@@ -132,7 +133,8 @@ func TestTransientErrorIsRetried(t *testing.T) {
 		var calls atomic.Int32
 		c := withEditedResults(t, 3, func(cmd run.Cmd, r *run.Result) {
 			if cmd.Argv[0] == "blkid" && slices.Contains(cmd.Argv, drbdDevice) && calls.Add(1) <= 4 {
-				*r = run.Result{ExitCode: 2, Stderr: []byte("blkid: error: /dev/drbd1000: Resource temporarily unavailable\n")}
+				*r = run.Result{ExitCode: 2,
+					Stderr: []byte("blkid: error: /dev/drbd1000: Resource temporarily unavailable\n")}
 			}
 		})
 		defer c.Close()
@@ -143,7 +145,8 @@ func TestTransientErrorIsRetried(t *testing.T) {
 				t.Errorf("%+v", rc)
 			}
 		}
-		r, err := run.Must(t.Context(), c.Node("n2").Machine.Process(), run.Command("blkid", "-p", "-o", "export", drbdDevice))
+		r, err := run.Must(t.Context(), c.Node("n2").Machine.Process(),
+			run.Command("blkid", "-p", "-o", "export", drbdDevice))
 		if err != nil || !bytes.Contains(r.Stdout, []byte("TYPE=ext4")) || calls.Load() <= 4 {
 			t.Errorf("after %d calls the device has %q, %v", calls.Load(), r.Stdout, err)
 		}

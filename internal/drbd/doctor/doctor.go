@@ -69,7 +69,8 @@ func (d *doctor) node(n *NodeFacts) {
 	for _, nr := range slices.Sorted(maps.Keys(n.Volumes)) {
 		v := n.Volumes[nr]
 		if v.Quorum == drbd.No && !slices.Contains(n.Suspended, "quorum") {
-			tell(v1.DoctorSuspended, "%s has no quorum for volume %d: %s, so it may not be used there.", n.Node, nr, d.quorumCause())
+			tell(v1.DoctorSuspended, "%s has no quorum for volume %d: %s, so it may not be used there.",
+				n.Node, nr, d.quorumCause())
 		}
 		if n.Diskless || v.Disk == drbd.DiskUpToDate || n.syncing(nr) || d.alike(nr) || d.lone() == n {
 			continue

@@ -31,8 +31,9 @@ func outOfSync(w *model.World, d *model.Definition) []v1.DoctorFinding {
 			f.Words = volume + " has blocks that are marked out of sync, and Holdfast could not verify or clear them."
 			f.Advice = append([]v1.DoctorAdvice{{
 				Node: m.A.Node,
-				Text: "Compare the replicas on " + m.A.Node + "; this needs DrbdOptions/Net/verify-alg. If dmesg then " +
-					"has no line 'Out of sync: start=', the data is equal and either of the next commands is safe.",
+				Text: "Compare the replicas on " + m.A.Node + "; this needs DrbdOptions/Net/verify-alg. " +
+					"If dmesg then has no line 'Out of sync: start=', the data is equal, and either of the " +
+					"next commands is safe.",
 				Command: fmt.Sprintf("drbdsetup verify %s %d %d --start=0", d.Name, m.B.DRBD.NodeID, m.Volume),
 			}}, choices...)
 		}
@@ -44,8 +45,10 @@ func outOfSync(w *model.World, d *model.Definition) []v1.DoctorFinding {
 // keepData is the advice to overwrite the marked blocks of target with those of source.
 func keepData(d *model.Definition, source, target *model.Resource, volume int) v1.DoctorAdvice {
 	return v1.DoctorAdvice{
-		Node:    source.Node,
-		Text:    fmt.Sprintf("To keep the data of %s, stop using the volume on %s and run on %[1]s:", source.Node, target.Node),
-		Command: fmt.Sprintf("drbdsetup invalidate-remote %s %d %d --reset-bitmap=no", d.Name, target.DRBD.NodeID, volume),
+		Node: source.Node,
+		Text: fmt.Sprintf("To keep the data of %s, stop using the volume on %s and run on %[1]s:",
+			source.Node, target.Node),
+		Command: fmt.Sprintf("drbdsetup invalidate-remote %s %d %d --reset-bitmap=no",
+			d.Name, target.DRBD.NodeID, volume),
 	}
 }

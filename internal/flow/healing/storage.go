@@ -57,7 +57,8 @@ func detachedDisks(w *model.World, d *model.Definition) []v1.DoctorFinding {
 		return nil
 	}
 	return []v1.DoctorFinding{{Kind: v1.DoctorDisk, Nodes: nodes, Advice: append(closeDevices(w, d), attach...),
-		Words: fmt.Sprintf("Property %s is set on %s, as it is after I/O errors from a failed disk or a full pool.",
+		Words: fmt.Sprintf("Property %s is set on %s, as it is after I/O errors from a failed disk or a full pool. "+
+			"If no replica is UpToDate, attach all disks before you use the volume: any may have the newest data.",
 			replica.KeySkipDisk, show.NodeNames(nodes))}}
 }
 

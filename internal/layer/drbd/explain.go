@@ -28,8 +28,10 @@ var complaints = []struct {
 		"Unmount it there or stop what uses it, or give another node the data first; the node tries again."},
 	{"Need access to UpToDate data", v1.FailInvalidResourceState, "No replica with up-to-date data can be reached.",
 		"Bring a node with up-to-date data back."},
-	{"Failure: (150)", v1.FailInvalidResourceState, "DRBD does not attach a disk that may be older than the data seen on this node.",
-		"Close the device: stop its users and unmount it, after 'drbdsetup secondary RESOURCE --force=yes' if writes hang. " +
+	{"Failure: (150)", v1.FailInvalidResourceState,
+		"DRBD does not attach a disk that may be older than the data seen on this node.",
+		"Close the device: stop its users and unmount it, " +
+			"after 'drbdsetup secondary RESOURCE --force=yes' if writes hang. " +
 			"Attach the disks of the other replicas too; the satellite retries."},
 	{"not defined in your config", v1.FailInvalidConfig, "The resource file does not fit this host.",
 		"Compare the host name that the file has with that of uname -n; it must not change while resources exist."},
@@ -50,7 +52,8 @@ func Explain(c run.Cmd, r run.Result) error {
 			return fault.New(k.code, "%s", k.message).Because("%s said: %s", c.Argv[0], lineWith(said, k.words)).Fix("%s", k.fix).Detail("%s", said)
 		}
 	}
-	f := fault.New(v1.FailUnknownError, "%s failed.", c.Argv[0]).Because("exit code %d: %s", r.ExitCode, toolReason(said))
+	f := fault.New(v1.FailUnknownError, "%s failed.", c.Argv[0]).
+		Because("exit code %d: %s", r.ExitCode, toolReason(said))
 	if m := refusal.FindStringSubmatch(said); m != nil {
 		f = fault.New(v1.FailUnknownError, "DRBD refused the change: %s.", strings.TrimSuffix(brief(m[2]), ".")).
 			Because("kernel error %s in %s%s", m[1], failedCommand(c, said), kernelInfo(said))

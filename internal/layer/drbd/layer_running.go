@@ -19,9 +19,11 @@ func runningOf(states map[string]State) []link.DRBDRunning {
 		}
 		for _, c := range states[name].Connections {
 			for path := range c.Paths {
-				_, address, _ := strings.Cut(path.Local, ":")
-				if a, err := netip.ParseAddrPort(address); err == nil {
-					r.Ports = append(r.Ports, int(a.Port()))
+				for _, end := range []string{path.Local, path.Peer} {
+					_, address, _ := strings.Cut(end, ":")
+					if a, err := netip.ParseAddrPort(address); err == nil {
+						r.Ports = append(r.Ports, int(a.Port()))
+					}
 				}
 			}
 		}

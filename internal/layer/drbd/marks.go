@@ -85,7 +85,8 @@ func (h *marksHistory) provenEqual(log verifyLog) bool {
 }
 
 // decide returns the state of the marks and the next action. The state is empty during the grace period.
-func (h *marksHistory) decide(log verifyLog, verifying bool, grace time.Duration, now time.Time) (link.Marks, marksAction) {
+func (h *marksHistory) decide(log verifyLog, verifying bool, grace time.Duration,
+	now time.Time) (link.Marks, marksAction) {
 	pause := marksRetry
 	if h.ran {
 		pause = reverifyPause

@@ -45,7 +45,8 @@ func thinState(p provider.Pool, b backing, g volumeGroup, f facts) provider.Pool
 		return provider.PoolState{Space: unknownSpace(), Err: missingThin(p, b, ok)}
 	}
 	if l.Size < 0 || l.Chunk < 0 {
-		return provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: provider.Unreadable("lvs", b.lv(b.thin))}
+		return provider.PoolState{Space: unknownSpace(), Identity: g.UUID,
+			Err: provider.Unreadable("lvs", b.lv(b.thin))}
 	}
 	s := provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: groupFault(p, g)}
 	s.Space.TotalKiB = l.Size.kib()
@@ -150,8 +151,8 @@ func thinFault(p provider.Pool, b backing, l lvRow) (dataFull bool, err error) {
 	case l.CheckNeeded == "check needed":
 		return false, f.Because("its metadata needs a check, as it does after the metadata space was used up").
 			Fix("Stop the satellite and all users of the pool's volumes. Run 'drbdadm down' for their resources, "+
-				"then 'lvchange -an --select pool_lv=%s %s', 'lvchange -an %s', 'lvconvert --yes --repair %[3]s' and %s. "+
-				"Start the satellite again.", b.thin, b.vg, name, extendMeta)
+				"then 'lvchange -an --select pool_lv=%s %s', 'lvchange -an %s', 'lvconvert --yes --repair %[3]s' "+
+				"and %s. Start the satellite again.", b.thin, b.vg, name, extendMeta)
 	case health == 'F' || l.Health == "failed":
 		return false, f.Because("it has failed and does no I/O").
 			Fix("Look for disk errors in the kernel log, deactivate its volumes and run lvconvert --repair %s.", name)

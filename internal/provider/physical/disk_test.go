@@ -94,7 +94,8 @@ func TestBadSizeAffectsItsOwnDisk(t *testing.T) {
 	good := file(t, "lsblk.json")
 	want, _ := list(t, good)
 	got, err := list(t, strings.Replace(good, "8589934592", `"8G"`, 1))
-	if err != nil || len(got) < len(want)-1 || slices.ContainsFunc(got, func(d physical.Disk) bool { return d.SizeBytes == 0 }) {
+	offered := slices.ContainsFunc(got, func(d physical.Disk) bool { return d.SizeBytes == 0 })
+	if err != nil || len(got) < len(want)-1 || offered {
 		t.Errorf("disks %+v, error %v", got, err)
 	}
 }

@@ -2,6 +2,7 @@ package zfs
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 )
@@ -30,12 +31,15 @@ type row struct {
 	aside     string
 }
 
-// parsePools reads zpool list -H -p -o poolFields. A pool with a malformed line counts as not found.
+// parsePools reads zpool list -H -p -o poolFields. A malformed line hides only its own pool.
 func parsePools(out []byte) ([]poolRow, error) {
 	var rows []poolRow
-	_, err := lines(out, 6, func(f []string) {
+	malformed, err := lines(out, 6, func(f []string) {
 		rows = append(rows, poolRow{name: f[0], health: f[4], readOnly: f[5] == "on"})
 	})
+	if len(rows) == 0 && len(malformed) > 0 {
+		return nil, fmt.Errorf("the line of %q does not have 6 fields", malformed[0])
+	}
 	return rows, err
 }
 

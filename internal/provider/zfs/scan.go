@@ -194,8 +194,8 @@ func devices(p provider.Pool, f facts) map[string]provider.Observed {
 }
 
 func observed(p provider.Pool, name string, r row, f facts) provider.Observed {
-	o := provider.Observed{Pool: p.Name, Name: name, SizeKiB: max(0, r.volsize) / 1024, AllocatedKiB: max(0, r.used) / 1024,
-		Notes: map[string]string{}, Err: r.unreadable()}
+	o := provider.Observed{Pool: p.Name, Name: name, SizeKiB: max(0, r.volsize) / 1024,
+		AllocatedKiB: max(0, r.used) / 1024, Notes: map[string]string{}, Err: r.unreadable()}
 	if r.blockSize > 0 {
 		o.Notes[noteBlockSize] = strconv.FormatInt(r.blockSize, 10)
 	}

@@ -20,15 +20,17 @@ func leftoverMinors(w *model.World) name.Ranges {
 	return out
 }
 
-// leftoverPorts are the TCP ports that such resources have on a node.
-func leftoverPorts(w *model.World, node string) name.Ranges {
-	st, ok := w.NodeStatus.Get(node)
-	if !ok || st.Host == nil {
-		return nil
-	}
+// leftoverPorts are the TCP ports that such resources use on any node, for themselves or for a peer. The
+// kernel also refuses a peer's address that another resource uses.
+func leftoverPorts(w *model.World) name.Ranges {
 	var out name.Ranges
-	for _, r := range st.Host.Leftovers {
-		out = append(out, single(r.Ports)...)
+	for st := range w.NodeStatus.All {
+		if st.Host == nil {
+			continue
+		}
+		for _, r := range st.Host.Leftovers {
+			out = append(out, single(r.Ports)...)
+		}
 	}
 	return out
 }

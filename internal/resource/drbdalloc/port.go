@@ -113,7 +113,7 @@ func blockedPorts(w *model.World, node string) name.Ranges {
 	if !ok {
 		return nil
 	}
-	return append(slices.Clone(rangesOf(n.Props[keyBlocked], nil, 1, name.MaxPort)), leftoverPorts(w, node)...)
+	return append(slices.Clone(rangesOf(n.Props[keyBlocked], nil, 1, name.MaxPort)), leftoverPorts(w)...)
 }
 
 // SetPort gives all replicas of a definition another TCP port. The definition itself

@@ -150,7 +150,9 @@ func (f *finder) suspended(d *model.Definition, nodes []string) {
 	why := strings.Join(slices.Sorted(maps.Keys(reasons)), ", ")
 	f.add("suspended "+and(nodes)+why, d.Name, func() v1.Need {
 		return v1.Need{Kind: v1.NeedSuspended, Severity: v1.NeedCritical, What: "Writes are held on " + and(nodes) + ".",
-			Why: "DRBD gives as reason: " + why, Correction: "Ask the doctor: the cause can be offline nodes, failed disks or a full pool.", Command: "holdfast doctor " + d.Name}
+			Why:        "DRBD gives as reason: " + why,
+			Correction: "Ask the doctor: the cause can be offline nodes, failed disks or a full pool.",
+			Command:    "holdfast doctor " + d.Name}
 	})
 }
 

@@ -43,7 +43,8 @@ func outOfSyncBlocks(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 
 	c.awaitNoMarks(ctx, t, "stale")
-	if a, b := backingSum(ctx, t, one, "rotten"), backingSum(ctx, t, l.Node(2), "rotten"); a != rotten || b != want["rotten"] {
+	a, b := backingSum(ctx, t, one, "rotten"), backingSum(ctx, t, l.Node(2), "rotten")
+	if a != rotten || b != want["rotten"] {
 		t.Fatal("a real difference was resolved automatically")
 	}
 	t.Logf("%s\n%s", c.report(ctx, "status"), c.report(ctx, "doctor", "rotten"))
