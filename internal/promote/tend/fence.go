@@ -70,6 +70,13 @@ func (w worker) fence(ctx context.Context) {
 	}
 	if _, err := run.Must(ctx, w.host, run.Command("drbdsetup", "secondary", "--force", w.cfg.Resource)); err != nil {
 		w.log.Error("forced demotion failed; I/O stays suspended", "err", err)
+		return
+	}
+	if !slices.ContainsFunc(w.cfg.Start, isNFSServer) {
+		return
+	}
+	if err := detachNFSState(ctx, w.host); err != nil {
+		w.log.Warn("the state of the NFS server was not unmounted", "err", err)
 	}
 }
 
@@ -77,3 +84,5 @@ func (w worker) fence(ctx context.Context) {
 func admitsClients(a *promote.Agent) bool {
 	return a != nil && (a.Type == "IPaddr2" || port.Opens(a))
 }
+
+func isNFSServer(e promote.Entry) bool { return e.Agent != nil && e.Agent.Type == "nfsserver" }

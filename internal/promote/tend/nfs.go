@@ -52,6 +52,26 @@ func endThreads(ctx context.Context, h run.Host) error {
 	return err
 }
 
+// nfsStateDir is the directory over which the agent nfsserver mounts the server's replicated state.
+const nfsStateDir = "/var/lib/nfs"
+
+// detachNFSState unmounts the NFS server's state after its volume has been made to fail. exportfs
+// cannot remove an export without writing there, so the agents could never stop. The unmount is lazy
+// because the server's daemons have files open.
+func detachNFSState(ctx context.Context, h run.Host) error {
+	table, err := h.ReadFile(ctx, "/proc/mounts")
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for line := range lines(table) {
+		if f := strings.Fields(line); len(f) > 1 && f[1] == nfsStateDir && strings.HasPrefix(f[0], "/dev/drbd") {
+			_, err = run.Must(ctx, h, run.Command("umount", "--lazy", nfsStateDir))
+			break
+		}
+	}
+	return err
+}
+
 // unlessMissing leaves it to an agent to say what the host lacks.
 func unlessMissing(err error) error {
 	if run.NotInstalled(err) {

@@ -14,6 +14,16 @@ const dropReplication = `
 iptables -w -A INPUT -p tcp -m multiport --ports 7000:7099 -j DROP
 iptables -w -A OUTPUT -p tcp -m multiport --ports 7000:7099 -j DROP`
 
+// awaitStopped waits until a machine has no service address and no volume of a target mounted.
+const awaitStopped = `
+for i in $(seq 90); do
+	{ ip -o address; cat /proc/mounts; } | grep -E '10.77.0.9[789]/|/srv/' >/run/left || break
+	sleep 2
+done
+grep -av msg=step /var/log/lab/*satellite*.log | tail -25 || true
+[ ! -s /run/left ] || { cat /run/left
+	ps -eo pid,ppid,stat,etime,wchan:20,args | grep -v '\[kworker' | tail -40; exit 1; }`
+
 // watchStatus collects the output of 'holdfast status' until /run/watch is removed.
 const watchStatus = `
 touch /run/watch /run/alerts
@@ -72,6 +82,7 @@ func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 		}
 	}
 	heal := func(node int) {
+		t.Log(script(ctx, t, l.Node(node), awaitStopped))
 		script(ctx, t, l.Node(node), strings.ReplaceAll(dropReplication, " -A ", " -D "))
 		for _, name := range names {
 			c.awaitDisks(ctx, t, name, upToDate, upToDate, diskless)
