@@ -91,7 +91,7 @@ func TestFullPoolIsNamed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := withFullPool(t, health, mode)
 			defer c.Close()
-			got := alerts(c, v1.NeedPool)
+			got := alertsOfKind(c, v1.NeedPool)
 			if len(got) != 1 || got[0].Severity != v1.NeedCritical || got[0].What != "Storage pool thin on n2 is full." {
 				t.Errorf("%s: alerts %+v", health, got)
 			}

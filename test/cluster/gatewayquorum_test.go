@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -91,6 +92,31 @@ func TestClientsSeeNoErrorWhenQuorumIsLost(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestFenceRenewsConnectionsThatMissWrites covers the commands. That DRBD then resynchronizes the
+// failed writes is checked by the lab scenario gateway/replication-lost.
+func TestFenceRenewsConnectionsThatMissWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := gatewayCluster(t)
+		defer c.end()
+		node := c.mustTarget("POST", "iscsi", diskBody).Status.Primary
+		var commands []string
+		c.serveOn(node, func(command string) {
+			if strings.Contains(command, "--force") || strings.Contains(command, "del-peer") || strings.Contains(command, "adjust") {
+				commands = append(commands, command)
+			}
+		})
+		peer, _ := c.World().Resources.Get("disk1", others(node)[0])
+		c.isolate(node)
+		c.Node(node).DRBD.MarkStale("disk1", 1, peer.DRBD.NodeID)
+		time.Sleep(20 * time.Second) // simulated time
+		want := []string{"drbdsetup secondary --force disk1", fmt.Sprint("drbdsetup del-peer disk1 ", peer.DRBD.NodeID),
+			"drbdadm adjust --skip-disk disk1"}
+		if !slices.Equal(commands, want) {
+			t.Errorf("the commands were %q, want %q", commands, want)
+		}
+	})
 }
 
 func TestQuorumLostWhileTargetStops(t *testing.T) {

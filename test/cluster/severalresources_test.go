@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/sim"
 )
 
-func alerts(c *Cluster, kind string) []v1.Need {
+func alertsOfKind(c *Cluster, kind string) []v1.Need {
 	all := Get[v1.ClusterStatus](c, "/v1/status").Needs
 	return slices.DeleteFunc(all, func(n v1.Need) bool { return n.Kind != kind })
 }
@@ -47,7 +47,7 @@ func TestReplacementsWhileNodeIsOffline(t *testing.T) {
 				t.Errorf("the replacement of %s is %+v", name, got)
 			}
 		}
-		if got := append(alerts(c, v1.NeedSplit), alerts(c, v1.NeedFailed)...); len(got) > 0 {
+		if got := append(alertsOfKind(c, v1.NeedSplit), alerts(c, v1.NeedFailed)...); len(got) > 0 {
 			t.Errorf("alerts: %+v", got)
 		}
 	})
@@ -68,10 +68,10 @@ func TestRefusedPathIsNoSplitBrain(t *testing.T) {
 		c.Call("POST", "/v1/resource-groups/two/spawn",
 			v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})
 		time.Sleep(time.Minute) // simulated time
-		if got := alerts(c, v1.NeedSplit); len(got) > 0 {
+		if got := alertsOfKind(c, v1.NeedSplit); len(got) > 0 {
 			t.Errorf("a split brain is reported: %+v", got)
 		}
-		if got := alerts(c, v1.NeedFailed); len(got) != 1 || !strings.Contains(got[0].What, "already in use") {
+		if got := alertsOfKind(c, v1.NeedFailed); len(got) != 1 || !strings.Contains(got[0].What, "already in use") {
 			t.Errorf("the kernel's reason is not shown: %+v", got)
 		}
 	})
@@ -120,7 +120,7 @@ func TestBadDRBDOutput(t *testing.T) {
 		if got := kept(c, "n2", "data", "snap"); got != "written" {
 			t.Errorf("the snapshot has %q", got)
 		}
-		failed := alerts(c, v1.NeedFailed)
+		failed := alertsOfKind(c, v1.NeedFailed)
 		if len(failed) == 0 || slices.ContainsFunc(failed, func(n v1.Need) bool { return n.Resource != "bad" }) {
 			t.Errorf("alerts: %+v", failed)
 		}

@@ -3,10 +3,15 @@ package tend
 import (
 	"cmp"
 	"context"
+	"errors"
+	"maps"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/drbd"
+	drbdlayer "github.com/holdfast-storage/holdfast/internal/layer/drbd"
 	"github.com/holdfast-storage/holdfast/internal/promote"
 	"github.com/holdfast-storage/holdfast/internal/promote/port"
 	"github.com/holdfast-storage/holdfast/internal/run"
@@ -72,12 +77,55 @@ func (w worker) fence(ctx context.Context) {
 		w.log.Error("forced demotion failed; I/O stays suspended", "err", err)
 		return
 	}
+	if err := w.renewConnections(ctx); err != nil {
+		w.log.Error("replicas may differ in unacknowledged writes; run 'drbdadm verify' when they are connected", "err", err)
+	}
 	if !slices.ContainsFunc(w.cfg.Start, isNFSServer) {
 		return
 	}
 	if err := detachNFSState(ctx, w.host); err != nil {
 		w.log.Warn("the state of the NFS server was not unmounted", "err", err)
 	}
+}
+
+// renewConnections recreates the connections to peers that miss writes which have just been failed.
+//
+// These writes are on the local disk. If no other node becomes Primary, the data generation stays the
+// same, and DRBD 9.3.3 clears the out-of-sync marks when an old connection returns ("no-sync by
+// rule=reconnected"), because it expects the Primary to resend the writes. On a new connection it
+// resynchronizes them instead ("rule=lost-quorum").
+func (w worker) renewConnections(ctx context.Context) error {
+	s, _, err := state(ctx, w.host, w.cfg.Resource)
+	if err != nil {
+		return err
+	}
+	var commands []run.Cmd
+	for _, id := range slices.Sorted(maps.Keys(s.Connections)) {
+		if missesWrites(s.Connections[id]) {
+			commands = append(commands, run.Command("drbdsetup", "del-peer", w.cfg.Resource, strconv.Itoa(id)))
+		}
+	}
+	if len(commands) == 0 {
+		return nil
+	}
+	for _, c := range append(commands, run.Command("drbdadm", "adjust", "--skip-disk", w.cfg.Resource)) {
+		_, failed := run.Must(ctx, w.host, c)
+		err = errors.Join(err, failed)
+	}
+	return err
+}
+
+// missesWrites reports whether DRBD is trying to reach a peer that may be out of sync.
+func missesWrites(l drbdlayer.Link) bool {
+	if l.Connection == drbd.Connected || l.Connection == drbd.StandAlone {
+		return false
+	}
+	for _, v := range l.Volumes {
+		if v.OutOfSyncKiB != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // admitsClients reports whether an agent adds a service address or opens a port.
