@@ -56,6 +56,10 @@ func (w *shipWork) open(ctx context.Context, d shipDevice, way provider.Access, 
 		return nil, nil, err
 	}
 	disk, err := disks.OpenDisk(ctx, way.Path, write)
+	if err == nil && !write && disk.Size() < d.have.SizeKiB<<10 {
+		// The missing part would be restored as zeros, and no checksum would show it.
+		err = errors.Join(fmt.Errorf("%s has %d KiB instead of %d KiB", way.Path, disk.Size()>>10, d.have.SizeKiB), disk.Close())
+	}
 	if err != nil {
 		return nil, nil, errors.Join(err, w.steps(context.WithoutCancel(ctx), d, way.Close))
 	}
