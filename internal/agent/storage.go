@@ -278,5 +278,9 @@ func storageReport(pc piece, have *provider.Observed) (link.LayerReport, bool) {
 	if have.Path != "" {
 		rep.DiskState = "Created"
 	}
+	if pc.remove {
+		// A detached loop device goes with its last user, and its path is then given to another volume.
+		rep.DevicePath = ""
+	}
 	return rep, true
 }

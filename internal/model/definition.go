@@ -42,6 +42,9 @@ type Rollback struct {
 	Safety string `json:",omitempty"`
 	// Lacking are the former replicas that have no successor yet.
 	Lacking []Resource `json:",omitempty"`
+	// Restored has the UUIDs of the replicas that are created from the snapshot. Only they prove that the
+	// rollback has taken effect.
+	Restored []string `json:",omitempty"`
 	// Blocked is why the missing replicas cannot be created now; the controller retries. Empty if nothing blocks them.
 	Blocked string `json:",omitempty"`
 }

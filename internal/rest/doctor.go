@@ -32,7 +32,10 @@ func Diagnose(ctx context.Context, s Satellites, w *model.World, d *model.Defini
 
 // looksAfter tells whether the doctor has something to say about a definition: one that
 // nobody has placed yet and that has no layers is only a name.
-func looksAfter(d *model.Definition) bool { return d.Deleting == nil && len(d.Stack) > 0 }
+func looksAfter(d *model.Definition) bool {
+	exists := d.Deleting == nil || d.Rollback != nil
+	return exists && len(d.Stack) > 0
+}
 
 // doctorAll asks only about the resources of which something is reported: with many
 // of them, asking about each would take long.

@@ -117,3 +117,72 @@ func TestUnreplicatedRollbackWaitsForEveryDisk(t *testing.T) {
 		}
 	})
 }
+
+// stuckRollback returns a cluster in which the old disk of aa is deleted and the new one cannot be filled.
+func stuckRollback(t *testing.T) (c *Cluster, safety string) {
+	t.Helper()
+	c = snapshotted(t, nil)
+	c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+	put(t, c, "n3", "after")
+	for _, n := range []string{"n1", "n2"} {
+		c.Node(n).Machine.SetFaults(sim.FaultFunc(func(p sim.Point) sim.Fault {
+			if !p.After && p.Op == sim.OpRun && slices.Contains(p.Cmd.Argv, "/pool/aa_00000_s1.img") {
+				return sim.Fault{Kind: sim.Fail, Exit: 1}
+			}
+			return sim.Fault{}
+		}))
+	}
+	c.Call("POST", rollbackAA+"s1", nil)
+	time.Sleep(time.Minute) // simulated time
+	alert, ok := alertAbout(c, "rollback of aa to snapshot s1 is waiting")
+	if !ok {
+		c.Close()
+		t.Fatalf("the alerts are %+v", Get[v1.ClusterStatus](c, "/v1/status").Needs)
+	}
+	return c, strings.TrimPrefix(alert.Command, "linstor snapshot rollback aa ")
+}
+
+func TestRollbackWithStuckReplicasCanBeCancelled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, safety := stuckRollback(t)
+		defer c.Close()
+		c.Must("POST", rollbackAA+safety, nil)
+		awaitDisks(t, c, "aa", allUp)
+		reading(t, c, "aa", "after", "n1", "n2", "n3")
+		if got := keptSnapshots(t, c, "aa"); got != "s1" {
+			t.Errorf("the snapshots are %s", got)
+		}
+	})
+}
+
+func TestBlankReplicaDoesNotCompleteARollback(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, safety := stuckRollback(t)
+		defer c.Close()
+		for _, n := range []string{"n1", "n2"} {
+			c.Call("DELETE", "/v1/resource-definitions/aa/resources/"+n, nil)
+		}
+		time.Sleep(time.Minute) // simulated time
+		c.Call("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{onPool("n1", "pool")})
+		time.Sleep(time.Minute) // simulated time
+		if _, ok := alertAbout(c, "rollback of aa to snapshot s1 failed"); !ok || kept(c, "n1", "aa", safety) != "after" {
+			t.Errorf("alert: %t; the safety snapshot holds %q", ok, kept(c, "n1", "aa", safety))
+		}
+	})
+}
+
+func TestReplicaThatIsBeingDeletedHasNoDevicePath(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := unreplicatedCluster(t)
+		defer c.Close()
+		if err := c.Node("n2").Machine.Hold(device(c, "data", "n2")); err != nil {
+			t.Fatal(err)
+		}
+		c.Call("DELETE", "/v1/resource-definitions/data/resources/n2", nil)
+		time.Sleep(time.Minute) // simulated time
+		volumes := Get[[]v1.Volume](c, "/v1/resource-definitions/data/resources/n2/volumes")
+		if len(volumes) != 1 || volumes[0].DevicePath != "" {
+			t.Errorf("the volumes are %+v", volumes)
+		}
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
@@ -18,8 +19,6 @@ const (
 	shortFault = 4 * time.Second
 	// longFault outlasts the controller's periodic background work.
 	longFault = 15 * time.Second
-	// untargeted is the minimum number of faults between two targeted ones.
-	untargeted = 3
 )
 
 // injector injects one fault at a time. An evacuation takes its turn like a fault, because it
@@ -28,10 +27,10 @@ type injector struct {
 	*run
 	random *rand.Rand
 	deck   deck[Fault]
-	// targets receives nodes on which an accepted operation is still in progress.
-	targets chan string
-	// sinceTargeted counts the faults since the last targeted one.
-	sinceTargeted int
+	// turn is held while a fault is active or about to be injected.
+	turn sync.Mutex
+	// interrupted is set once an operation has been interrupted in this round.
+	interrupted atomic.Bool
 
 	stateMu sync.Mutex
 	// healed is closed when no fault is active.
@@ -39,7 +38,7 @@ type injector struct {
 }
 
 func newInjector(r *run, random *rand.Rand) *injector {
-	in := &injector{run: r, random: random, targets: make(chan string), sinceTargeted: untargeted, healed: make(chan struct{})}
+	in := &injector{run: r, random: random, healed: make(chan struct{})}
 	close(in.healed)
 	return in
 }
@@ -47,57 +46,46 @@ func newInjector(r *run, random *rand.Rand) *injector {
 // disturb injects faults until a time, with pauses in which retried operations can succeed.
 func (in *injector) disturb(ctx context.Context, end time.Time) error {
 	all := append(slices.Clone(in.Faults), Fault{Name: "evacuation", Nodes: in.Nodes, Inject: in.evacuate})
+	in.interrupted.Store(false)
 	for {
 		pause := in.Timeout/60 + time.Duration(in.random.Int64N(int64(in.Timeout/30)))
-		// Targeted faults are limited, so that they do not crowd out the others.
-		var target string
-		targets := in.targets
-		if in.sinceTargeted < untargeted {
-			targets = nil
+		if err := sleep(ctx, pause); err != nil || !time.Now().Before(end) {
+			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pause):
-		case target = <-targets:
-			in.sinceTargeted = -1
+		fault, node, duration := in.deck.deal(in.random, all), "", longFault
+		if len(fault.Nodes) > 0 {
+			node = pick(in.random, fault.Nodes)
 		}
-		if !time.Now().Before(end) {
-			return nil
+		if in.random.IntN(4) > 0 {
+			duration = time.Duration(in.random.Int64N(int64(shortFault)))
 		}
-		in.sinceTargeted++
-		fault, node, duration := in.choose(all, target)
-		err := in.during(ctx, fault, node, func() error { return in.hold(ctx, fault, node, duration) })
+		in.turn.Lock()
+		err := in.inject(ctx, fault, node, duration)
+		in.turn.Unlock()
 		if err != nil {
-			return fmt.Errorf("fault %q on %q: %w", fault.Name, node, err)
+			return err
 		}
 	}
 }
 
-// choose selects the next fault. A targeted node is taken offline for long.
-func (in *injector) choose(all []Fault, target string) (Fault, string, time.Duration) {
-	aimed := slices.DeleteFunc(slices.Clone(all), func(f Fault) bool {
-		return f.Effect != SatelliteOffline || !slices.Contains(f.Nodes, target)
-	})
-	if len(aimed) > 0 {
-		return pick(in.random, aimed), target, longFault
+// interrupt starts an operation while no fault is active, and takes a node's satellite offline as soon
+// as the operation is accepted. Random faults rarely hit that moment and last that long.
+func (in *injector) interrupt(ctx context.Context, random *rand.Rand, node string, start func() error) (refused, err error) {
+	in.turn.Lock()
+	defer in.turn.Unlock()
+	if refused = start(); refused != nil {
+		return refused, nil
 	}
-	fault, node := in.deck.deal(in.random, all), ""
-	if len(fault.Nodes) > 0 {
-		node = pick(in.random, fault.Nodes)
-	}
-	if in.random.IntN(4) == 0 {
-		return fault, node, longFault
-	}
-	return fault, node, time.Duration(in.random.Int64N(int64(shortFault)))
+	faults := slices.DeleteFunc(slices.Clone(in.Faults), func(f Fault) bool { return f.Effect != SatelliteOffline })
+	in.count("interrupted rollbacks", 1)
+	return nil, in.inject(ctx, pick(random, faults), node, longFault)
 }
 
-// aim asks for a fault on a node now. It has no effect while another fault is active.
-func (in *injector) aim(node string) {
-	select {
-	case in.targets <- node:
-	default:
+func (in *injector) inject(ctx context.Context, f Fault, node string, duration time.Duration) error {
+	if err := in.during(ctx, f, node, func() error { return in.hold(ctx, f, node, duration) }); err != nil {
+		return violated("fault %q on %q: %w", f.Name, node, err)
 	}
+	return nil
 }
 
 // during runs body while a fault is active, and then waits until all satellites are online again.

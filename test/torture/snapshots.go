@@ -182,7 +182,13 @@ func (w *worker) clone(ctx context.Context, res *resource) error {
 }
 
 func (w *worker) rollBack(ctx context.Context, res *resource) error {
+	// Once per round, a rollback loses a node while others could continue without it.
+	interrupt := res.disks > 1 && w.faults.interrupted.CompareAndSwap(false, true)
 	s, err := w.anySnapshot(ctx, res)
+	if err == nil && interrupt {
+		err = w.snapshot(ctx, res)
+		s = res.snapshots[len(res.snapshots)-1]
+	}
 	if err != nil {
 		return err
 	}
@@ -192,12 +198,19 @@ func (w *worker) rollBack(ctx context.Context, res *resource) error {
 			return err
 		}
 		previous := res.data
-		refused := request(func(ctx context.Context, wait client.Option) error {
-			return errorOf(w.API.Snapshots.Rollback(ctx, res.name, s.name, v1.SnapshotRollback{}, wait))
-		})
-		if refused == nil && res.disks > 1 && errorOf(w.devices(ctx, res, true)) != nil {
-			// The rollback is in progress, and another node could continue without this one.
-			w.faults.aim(cmp.Or(res.home, pick(w.random, holders)))
+		start := func(options ...client.Option) error {
+			return request(func(ctx context.Context, wait client.Option) error {
+				options = append([]client.Option{wait}, options...)
+				return errorOf(w.API.Snapshots.Rollback(ctx, res.name, s.name, v1.SnapshotRollback{}, options...))
+			})
+		}
+		var refused error
+		if !interrupt {
+			refused = start()
+		} else if refused, err = w.faults.interrupt(ctx, w.random, cmp.Or(res.home, holders[0]), func() error {
+			return start(client.Wait(false))
+		}); err != nil {
+			return err
 		}
 		either := &expectation{append([]content{previous}, s.want.candidates...)}
 		if err := w.verify(ctx, res, either); err != nil {

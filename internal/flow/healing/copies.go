@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/flow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
@@ -33,6 +34,10 @@ func reported(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	if d.Deleting == nil && withoutCopy(w, d) {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorNoCopy, Nodes: []string{},
 			Words: "No node has a copy of the data: the last one is gone, or none was made yet. 'resource create " + d.Name + " --auto-place' makes new, empty ones."})
+	}
+	if why := rollback.Blocked(w, d); why != "" {
+		out = append(out, v1.DoctorFinding{Kind: v1.DoctorError, Nodes: []string{},
+			Words: "The rollback to snapshot '" + d.Rollback.Snapshot + "' is waiting: " + why})
 	}
 	if nodes := replica.Unreplicated(w, d.Name); nodes != nil {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorUnreplicated, Nodes: nodes,

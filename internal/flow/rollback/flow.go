@@ -16,9 +16,9 @@ func waits(w *model.World, d *model.Definition) []flow.Wait {
 		return nil
 	}
 	wait := flow.Wait{Object: show.DefinitionName(d.Name), Wanted: "the data of snapshot '" + d.Rollback.Snapshot + "'"}
-	switch {
-	case d.Rollback.Blocked != "":
-		wait.Missing, wait.Why = "the new replicas", d.Rollback.Blocked
+	switch blocked := Blocked(w, d); {
+	case blocked != "":
+		wait.Missing, wait.Why = "the new replicas", blocked
 		wait.Fix = "Fix the cause; the rollback then continues automatically."
 	case d.Deleting != nil:
 		wait.Missing, wait.Why = "the end of the former replicas", "they are removed first; snapshot '"+d.Rollback.Safety+"' keeps their data"

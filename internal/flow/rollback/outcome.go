@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/flow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/flow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
@@ -25,7 +26,7 @@ func Continue(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		setBlocked(tx, d, "")
 		return refill(tx, definition)
 	}
-	if Reversible(d) && !recoverable(tx.World, d) {
+	if Reversible(d) && d.Deleting != nil && !recoverable(tx.World, d) {
 		failure := fail(tx, d, reason(err))
 		more, err := Continue(tx, definition)
 		return append([]v1.ApiCallRc{failure}, more...), err
@@ -35,18 +36,56 @@ func Continue(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		Cause: reason(err), Correction: "It continues automatically once the cause is fixed; see 'holdfast status'."}}, nil
 }
 
-// Reversible reports whether a rollback can still return to its safety snapshot: it has not
-// created any replica yet.
+// Reversible reports whether a rollback is in progress that can still return to its safety snapshot.
 func Reversible(d *model.Definition) bool {
-	return d.Rollback != nil && d.Deleting != nil && d.Rollback.Snapshot != d.Rollback.Safety
+	return d.Rollback != nil && d.Rollback.Safety != "" && d.Rollback.Snapshot != d.Rollback.Safety
 }
 
-// Cancel makes a reversible rollback restore its safety snapshot instead of its target.
-func Cancel(tx *model.Tx, d *model.Definition) {
-	next, rollback := *d, *d.Rollback
-	rollback.Snapshot, rollback.Blocked = rollback.Safety, ""
-	next.Rollback = &rollback
-	tx.PutDefinition(&next)
+// Cancel makes a reversible rollback start again from its safety snapshot. It fails if a replica that
+// already has the target's data is in use.
+func Cancel(tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition) error {
+	for r := range tx.Resources.Under(d.Name) {
+		if r.Deleting == nil && replica.InUse(tx.World, r) {
+			return refused(d, safety, v1.FailInUse, "it is in use on node '"+r.Node+"'", "Unmount it or stop what uses it.")
+		}
+	}
+	reverse(tx, d)
+	return nil
+}
+
+func reverse(tx *model.Tx, d *model.Definition) {
+	deleteReplicas(tx, d, model.Rollback{Snapshot: d.Rollback.Safety, Safety: d.Rollback.Safety, Lacking: d.Rollback.Lacking})
+}
+
+// Blocked returns why a rollback does not proceed; it is empty if nothing is known to block it.
+func Blocked(w *model.World, d *model.Definition) string {
+	if d.Rollback == nil {
+		return ""
+	}
+	if d.Rollback.Blocked != "" || d.Rollback.Safety == "" {
+		return d.Rollback.Blocked
+	}
+	for r := range w.Resources.Under(d.Name) {
+		restoring := slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil })
+		st, reported := w.ResourceStatus.Get(d.Name, r.Node)
+		switch online := show.Online(w, r.Node); {
+		case restoring && !online && r.Deleting == nil:
+			return "node '" + r.Node + "' is not online"
+		case online && reported && st.Progress == model.ProgressFailed && st.Problem != nil:
+			return "on node '" + r.Node + "': " + strings.TrimSuffix(st.Problem.Message, ".") + ": " + st.Problem.Cause
+		}
+	}
+	return ""
+}
+
+// hasRestoredReplica reports whether a replica that is created from the rollback's snapshot still exists.
+func hasRestoredReplica(w *model.World, d *model.Definition) bool {
+	for r := range w.Resources.Under(d.Name) {
+		if r.Deleting == nil && slices.Contains(d.Rollback.Restored, r.UUID) {
+			return true
+		}
+	}
+	return false
 }
 
 // Failed reports whether a snapshot is the record of a failed rollback.
@@ -72,14 +111,21 @@ func clearFailures(tx *model.Tx, definition string) {
 	}
 }
 
-// fail cancels a rollback and records the cause.
-func fail(tx *model.Tx, d *model.Definition, why string) v1.ApiCallRc {
-	if s, ok := tx.Snapshots.Get(d.Name, d.Rollback.Safety); ok {
-		next := *s
-		next.Safety = &model.Safety{Target: d.Rollback.Snapshot, Failure: why, FailedAt: tx.Now}
-		tx.PutSnapshot(&next)
+// recordFailure stores why a rollback has failed in its safety snapshot, which is then kept.
+func recordFailure(tx *model.Tx, d *model.Definition, why string) {
+	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.Safety)
+	if !ok || Failed(s) {
+		return
 	}
-	Cancel(tx, d)
+	next := *s
+	next.Safety = &model.Safety{Target: d.Rollback.Snapshot, Failure: why, FailedAt: tx.Now}
+	tx.PutSnapshot(&next)
+}
+
+// fail records the failure of a rollback and returns to its safety snapshot.
+func fail(tx *model.Tx, d *model.Definition, why string) v1.ApiCallRc {
+	recordFailure(tx, d, why)
+	reverse(tx, d)
 	return fault.New(v1.FailNotFoundSnapshot, "The rollback of resource '%s' to snapshot '%s' failed.", d.Name, d.Rollback.Snapshot).
 		Because("%s", why).Fix("The resource gets its previous data back. Roll back to another snapshot, or restore a backup.").
 		Ref("RscDfn", d.Name).Ref("Snapshot", d.Rollback.Snapshot).RC()

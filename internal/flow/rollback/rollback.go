@@ -9,11 +9,11 @@
 // nothing holds the rest up.
 //
 // Invariant: an accepted rollback takes effect, waits with a stored reason, or is recorded as failed.
-// It fails only if the snapshot is permanently unavailable, and the resource then gets the data of
-// the safety snapshot.
+// The safety snapshot is deleted only when a replica that was created from a snapshot is complete.
 package rollback
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
@@ -85,8 +85,11 @@ func checkReplica(w *model.World, d *model.Definition, s *model.SnapshotDefiniti
 		return refused(d, s, v1.FailInUse, "its replica on node '"+r.Node+"' is inactive, or about to change", "Activate it, or wait until 'resource list -r "+d.Name+"' shows no change.").Ref("Node", r.Node)
 	case slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil }):
 		return refused(d, s, v1.FailInUse, "its replica on node '"+r.Node+"' is still being made from a snapshot", "Repeat the command in a moment.").Ref("Node", r.Node)
-	case r.DRBD == nil && (!kept || !show.Online(w, r.Node)):
-		return refused(d, s, v1.FailNotConnected, "without DRBD each node has data of its own, and the snapshot is not on node '"+r.Node+"', or the node is not online",
+	case r.DRBD == nil && !kept:
+		return refused(d, s, v1.FailNotFoundSnapshot, "without DRBD each node has data of its own, and the snapshot is not on node '"+r.Node+"'",
+			"Restore the snapshot into a new resource; or delete the disk on that node if its data is not needed.").Ref("Node", r.Node)
+	case r.DRBD == nil && !show.Online(w, r.Node):
+		return refused(d, s, v1.FailNotConnected, "without DRBD each node has data of its own, and node '"+r.Node+"' is not online",
 			"Bring the node back; or restore the snapshot into a new resource.").Ref("Node", r.Node)
 	}
 	if held := snapshotting.Holding(w, r); held != nil {
@@ -112,18 +115,27 @@ func Begin(tx *model.Tx, d *model.Definition, s, safety *model.SnapshotDefinitio
 		}
 	}
 	clearFailures(tx, d.Name)
+	deleteReplicas(tx, d, model.Rollback{Snapshot: s.Name, Safety: safety.Name})
+	return nil
+}
+
+// deleteReplicas starts a rollback's first phase, and notes the replicas that are to be recreated.
+func deleteReplicas(tx *model.Tx, d *model.Definition, rollback model.Rollback) {
 	next, now := *d, tx.Now
-	next.Deleting, next.Rollback = &now, &model.Rollback{Snapshot: s.Name, Safety: safety.Name}
+	rollback.Lacking = slices.Clone(rollback.Lacking)
 	for _, r := range slices.Collect(tx.Resources.Under(d.Name)) {
+		if r.Deleting != nil {
+			continue
+		}
 		if r.Diskless != model.Tiebreaker {
-			next.Rollback.Lacking = append(next.Rollback.Lacking, *r)
+			rollback.Lacking = append(rollback.Lacking, *r)
 		}
 		going := *r
 		going.Deleting = &now
 		tx.PutResource(&going)
 	}
+	next.Deleting, next.Rollback = cmp.Or(d.Deleting, &now), &rollback
 	tx.PutDefinition(&next)
-	return nil
 }
 
 // Needed tells whether a rollback that is under way takes its data from a snapshot, or may yet.
@@ -170,7 +182,7 @@ func refill(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	d = anew(tx, d)
-	made := false
+	var restored []string
 	for _, n := range parts {
 		i := slices.IndexFunc(d.Rollback.Lacking, func(r model.Resource) bool {
 			return model.Key(r.Node) == model.Key(n.Node) && r.Diskless == model.Diskful
@@ -182,13 +194,17 @@ func refill(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		if err != nil {
 			return nil, err
 		}
-		notes, made = append(notes, rcs...), true
+		r, _ := tx.Resources.Get(d.Name, n.Node)
+		notes, restored = append(notes, rcs...), append(restored, r.UUID)
 	}
-	if !made {
+	if len(restored) == 0 {
 		return nil, withoutDisk(d, s, parts)
 	}
 	d, _ = tx.Definitions.Get(definition)
-	rcs, err := succeed(tx, d)
+	next, rollback := *d, *d.Rollback
+	rollback.Restored, next.Rollback = restored, &rollback
+	tx.PutDefinition(&next)
+	rcs, err := succeed(tx, &next)
 	return append(notes, rcs...), err
 }
 
@@ -272,6 +288,12 @@ func advance(tx *model.Tx, d *model.Definition) {
 		return
 	}
 	next, rollback := *d, *d.Rollback
+	if rollback.Safety != "" && !hasRestoredReplica(tx.World, d) {
+		recordFailure(tx, d, "the replicas that were being created from the snapshot were deleted")
+		next.Rollback = nil
+		tx.PutDefinition(&next)
+		return
+	}
 	if rollback.Safety != "" {
 		if !restored(tx.World, d) {
 			return

@@ -30,17 +30,19 @@ func rollBack(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	if d, ok := tx.Definitions.Get(s.Definition); ok && rollback.Reversible(d) && s.Name == d.Rollback.Safety {
-		return cancelRollback(tx, d, r), nil
+		return cancelRollback(tx, d, s, r)
 	}
 	return RollBack(tx, s, r)
 }
 
 // cancelRollback serves a rollback to the safety snapshot of a rollback that is still waiting.
-func cancelRollback(tx *model.Tx, d *model.Definition, r *object.Request) []v1.ApiCallRc {
-	rollback.Cancel(tx, d)
+func cancelRollback(tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition, r *object.Request) ([]v1.ApiCallRc, error) {
+	if err := rollback.Cancel(tx, d, safety); err != nil {
+		return nil, err
+	}
 	refillWhenCleared(r, d.Name)
 	return []v1.ApiCallRc{{RetCode: v1.Modified, ObjRefs: map[string]string{"RscDfn": d.Name},
-		Message: "The rollback of resource '" + d.Name + "' is cancelled; it gets its previous data back."}}
+		Message: "The rollback of resource '" + d.Name + "' is cancelled; it gets its previous data back."}}, nil
 }
 
 func refillWhenCleared(r *object.Request, definition string) {

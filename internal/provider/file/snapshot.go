@@ -86,8 +86,13 @@ func (Provider) PlanRestore(pool provider.Pool, state provider.PoolState, want p
 	return dst.copyOf(state, src.img, haveSnap, from, im, have == nil, "volume"), nil
 }
 
-// lost says of a snapshot that was complete that its image is gone.
+// lost says of a snapshot that was complete that its image is gone or truncated.
 func (v volume) lost(im image) error {
+	if im.Kind != "" && im.Bytes/1024 < im.SizeKiB {
+		return fault.New(v1.FailNotFoundSnapshot, "The image %s of a snapshot is truncated.", v.img).
+			Because("it has %d KiB instead of %d KiB", im.Bytes/1024, im.SizeKiB).
+			Fix("Restore the file from a backup, or delete the snapshot on this node.")
+	}
 	if im.Kind != "" {
 		return nil
 	}
@@ -181,8 +186,13 @@ func (v volume) whole(have *provider.Observed) (image, error) {
 	if err != nil {
 		return im, err
 	}
-	if im.Phase != phaseReady || im.Kind == "" || im.Bytes/1024 < im.SizeKiB {
+	if im.Phase != phaseReady {
 		return im, faultNotWhole(v, "it is not complete")
+	}
+	if im.Kind == "" || im.Bytes/1024 < im.SizeKiB {
+		return im, fault.New(v1.FailInvalidResourceState, "No copy can be made of %s.", v.img).
+			Because("something other than Holdfast has removed or truncated it").
+			Fix("Restore the file from a backup, or use another snapshot.")
 	}
 	return im, nil
 }
