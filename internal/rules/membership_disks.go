@@ -27,8 +27,11 @@ func withholdDisk(tx *model.Tx, r *model.Resource) {
 	begins := !known || !begun(was)
 	withDisk := membership.Joining(r)
 	withheld := begun(r) && replica.Empty(r) && (begins || withDisk || !membership.Announced(r)) && outvotes(tx.World, r)
+	// A quorum that only the tiebreaker keeps does not come back once it is lost, so the announcement
+	// also waits until it is known whether an offline node still replicates.
+	undecided := begun(r) && replica.Empty(r) && (begins || !membership.Announced(r)) && len(replica.MayBeOutvoted(tx.World, r)) > 0
 	next, m := *r, r.DRBD.Membership
-	m.Unannounced = unannounced(withheld, m.Unannounced)
+	m.Unannounced = unannounced(withheld || undecided, m.Unannounced)
 	if withheld && withDisk && !replica.Divided(tx.World, r.Definition, r.Node) {
 		m.Stage = model.StageMember
 		next.Toggle, next.ToggleTo, next.Diskless = model.ToggleAddRequested, model.Diskful, model.DRBDDiskless

@@ -58,3 +58,26 @@ func TestSpare(t *testing.T) {
 		})
 	}
 }
+
+// TestSpareBeforeDRBDNoticesTheFailure adds a replica when the controller knows that a node is
+// offline, but DRBD still reports it as connected. The remaining replica must keep its quorum.
+func TestSpareBeforeDRBDNoticesTheFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := replicated(t, 4)
+		defer c.Close()
+		spawn(c, "two", "data")
+		time.Sleep(time.Minute) // simulated time
+		c.Node("n2").Cut(true)
+		time.Sleep(time.Minute) // simulated time
+		c.Call("POST", "/v1/resource-definitions/data/resources/n4", v1.ResourceCreate{Resource: &v1.Resource{Props: map[string]string{"StorPoolName": "pool"}}})
+		c.Network.Isolate("n2")
+		time.Sleep(2 * time.Minute) // simulated time
+		got := disks(c, "data")
+		for _, node := range []string{"n1", "n4"} {
+			if disk := c.Node(node).DRBD.Look("data", 0); got[node] != up || !disk.Quorum {
+				t.Fatalf("%s is %s, quorum %v", node, got[node], disk.Quorum)
+			}
+		}
+		put(t, c, "n1", "written")
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/drbd"
 	"github.com/holdfast-storage/holdfast/internal/membership"
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
 // quorumAll asks for the votes of all disks.
@@ -13,6 +14,16 @@ const quorumAll = "all"
 // replica now: they have no connection with it, and DRBD counts a disk that it is told of
 // whether it is there or not. Of nodes that say nothing, nothing is known.
 func Outvoted(w *model.World, r *model.Resource) []string {
+	return outvoted(w, r, false)
+}
+
+// MayBeOutvoted is Outvoted on the assumption that every offline node has failed. DRBD notices a
+// failed peer only after its ping timeout, and reports the connection as established until then.
+func MayBeOutvoted(w *model.World, r *model.Resource) []string {
+	return outvoted(w, r, true)
+}
+
+func outvoted(w *model.World, r *model.Resource, offlineFailed bool) []string {
 	d, ok := w.Definitions.Get(r.Definition)
 	if !ok {
 		return nil
@@ -27,7 +38,7 @@ func Outvoted(w *model.World, r *model.Resource) []string {
 		if o.Node == r.Node || !HasDisk(o) || membership.Joining(o) || !Unmet(w, o.Definition, o.Node, r.Node) {
 			continue
 		}
-		if quorum == quorumAll || losesMajority(w, rs, o, r) {
+		if quorum == quorumAll || losesMajority(w, rs, o, r, offlineFailed) {
 			out = append(out, o.Node)
 		}
 	}
@@ -37,7 +48,7 @@ func Outvoted(w *model.World, r *model.Resource) []string {
 // losesMajority tells whether a node has no majority if a disk counts that is not there. With
 // exactly half of the votes a tiebreaker may keep the quorum, but never gives it back. Where
 // the node has yet to tell of a peer, it is not known.
-func losesMajority(w *model.World, rs []*model.Resource, o, absent *model.Resource) bool {
+func losesMajority(w *model.World, rs []*model.Resource, o, absent *model.Resource, offlineFailed bool) bool {
 	voters, present := 2, 1
 	for _, p := range rs {
 		if p == o || p == absent || !membership.Votes(p) {
@@ -45,6 +56,7 @@ func losesMajority(w *model.World, rs []*model.Resource, o, absent *model.Resour
 		}
 		voters++
 		switch {
+		case offlineFailed && !show.Online(w, p.Node):
 		case Linked(w, o.Definition, o.Node, p.Node):
 			present++
 		case !p.Inactive && !Apart(w, o.Definition, o.Node, p.Node):
