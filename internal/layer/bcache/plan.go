@@ -144,6 +144,9 @@ func (p *planner) make(v *link.Volume, head heads, registered bool, lower layer.
 // running looks after a device that is there.
 func (p *planner) running(v *link.Volume, s *slow, lower layer.Device) error {
 	p.out.Made[v.Number] = true
+	if s.err != nil {
+		return s.err
+	}
 	dev := "/dev/" + s.device
 	rep := link.LayerReport{Layer: v1.LayerTypeBcache, DevicePath: dev, BackingPath: lower.Path, AllocatedKiB: lower.AllocatedKiB,
 		UsableKiB: s.sectors / 2, DiskState: "Created"}
@@ -221,6 +224,9 @@ func (p *planner) down(v *link.Volume) error {
 
 // drain writes the cache back, and tells whether that is done.
 func (p *planner) drain(v *link.Volume, s *slow) (bool, error) {
+	if s.err != nil {
+		return false, s.err
+	}
 	if s.busy != "" && !p.in.Foresee {
 		return false, fault.New(v1.FailInUse, "Volume %d of resource '%s' is in use on this node and is not taken down.", v.Number, p.in.Resource.Name).
 			Because("/dev/%s: %s", s.device, s.busy).Fix("Unmount it or stop what uses it; the work then goes on by itself.").Ref("RscDfn", p.in.Resource.Name)

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/devmapper"
 	"github.com/holdfast-storage/holdfast/internal/layer"
+	"github.com/holdfast-storage/holdfast/internal/provider"
 	"github.com/holdfast-storage/holdfast/internal/run"
 )
 
@@ -46,6 +47,8 @@ type slow struct {
 	sectors              int64
 	// busy says who uses the device; empty for nobody.
 	busy string
+	// err is why the state of the device is unknown; nothing is planned for it.
+	err error
 }
 
 // Scan reads the kernel's files with one command.
@@ -121,8 +124,8 @@ func read(ctx context.Context, h run.Host, dir string, values map[string][]strin
 	get := func(file string) string { return strings.Join(values[dir+"/"+file], "\n") }
 	out := &slow{dir: dir, state: get("state"), mode: chosen(get("cache_mode")), percent: get("writeback_percent"), dirty: get("dirty_data")}
 	var err error
-	if out.sectors, err = strconv.ParseInt(get("dev/size"), 10, 64); err != nil {
-		return nil, fmt.Errorf("size of %s: %w", dir, err)
+	if out.sectors, err = strconv.ParseInt(get("dev/size"), 10, 64); err != nil || out.sectors < 0 {
+		out.err = provider.Unreadable("cat "+dir+"/dev/size", "the bcache device")
 	}
 	for _, l := range values[dir+"/dev/uevent"] {
 		if name, is := strings.CutPrefix(l, "DEVNAME="); is {
@@ -130,7 +133,9 @@ func read(ctx context.Context, h run.Host, dir string, values map[string][]strin
 		}
 	}
 	if out.device == "" {
-		return nil, errors.New("name of " + dir + ": the kernel does not tell")
+		// Without its name, a mount of the device cannot be ruled out.
+		out.busy, out.err = "it may be mounted", provider.Unreadable("cat "+dir+"/dev/uevent", "the bcache device")
+		return out, nil
 	}
 	holders, err := h.Glob(ctx, dir+"/dev/holders/*")
 	if err != nil {

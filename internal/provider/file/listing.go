@@ -18,6 +18,8 @@ type entry struct {
 	bytes     int64
 	allocated int64
 	dev, ino  uint64
+	// unreadable reports that the type, size or identity is unusable.
+	unreadable bool
 }
 
 // listing is what find says about the pool directories.
@@ -88,6 +90,9 @@ func parseEntry(rec string) (dir, depth string, e entry, err error) {
 			return "", "", e, fmt.Errorf("parse find output: %d fields in %q", i+1, rec)
 		}
 	}
+	if f[1] != "0" && f[1] != "1" {
+		return "", "", e, fmt.Errorf("parse find output: unknown depth in %q", rec)
+	}
 	size, badSize := strconv.ParseInt(f[3], 10, 64)
 	blocks, err := strconv.ParseInt(f[4], 10, 54)
 	if err != nil || blocks < 0 {
@@ -95,8 +100,8 @@ func parseEntry(rec string) (dir, depth string, e entry, err error) {
 	}
 	dev, badDev := strconv.ParseUint(f[5], 10, 64)
 	ino, badIno := strconv.ParseUint(f[6], 10, 64)
-	if err := cmp.Or(badSize, badDev, badIno); err != nil {
-		return "", "", e, fmt.Errorf("parse find output %q: %w", rec, err)
+	if cmp.Or(badSize, badDev, badIno) != nil || size < 0 || len(f[2]) != 1 {
+		return f[0], f[1], entry{name: name, kind: f[2], unreadable: true}, nil
 	}
 	return f[0], f[1], entry{name: name, kind: f[2], bytes: size, allocated: blocks * 512, dev: dev, ino: ino}, nil
 }

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/internal/provider"
 	"github.com/holdfast-storage/holdfast/internal/run"
 )
 
@@ -24,6 +25,9 @@ type loopDevice struct {
 	SizeLimit number    `json:"sizelimit"`
 	AutoClear truth     `json:"autoclear"`
 	ReadOnly  truth     `json:"ro"`
+	// Unreadable reports that a value is unusable. NoInode reports that it is BackIno or BackDev, so
+	// that only the path identifies the file.
+	Unreadable, NoInode bool `json:"-"`
 }
 
 // number and truth are printed with or without quotes, by the version of losetup.
@@ -102,12 +106,39 @@ func parseLoops(out []byte) ([]loopDevice, error) {
 		return nil, nil
 	}
 	var report struct {
-		LoopDevices []loopDevice `json:"loopdevices"`
+		LoopDevices []json.RawMessage `json:"loopdevices"`
 	}
 	if err := json.Unmarshal(out, &report); err != nil {
 		return nil, fmt.Errorf("parse losetup output: %w", err)
 	}
-	return report.LoopDevices, nil
+	loops := make([]loopDevice, len(report.LoopDevices))
+	for i, line := range report.LoopDevices {
+		var err error
+		if loops[i], err = parseLoop(line); err != nil {
+			return nil, fmt.Errorf("parse losetup output: %w", err)
+		}
+	}
+	return loops, nil
+}
+
+// parseLoop keeps what identifies a loop device with an unusable value, so that only its image is affected.
+func parseLoop(line []byte) (loopDevice, error) {
+	var l loopDevice
+	if json.Unmarshal(line, &l) == nil {
+		return l, nil
+	}
+	var id struct {
+		Name     string          `json:"name"`
+		BackFile string          `json:"back-file"`
+		BackIno  json.RawMessage `json:"back-ino"`
+		BackDev  json.RawMessage `json:"back-maj:min"`
+	}
+	if err := json.Unmarshal(line, &id); err != nil {
+		return loopDevice{}, err
+	}
+	l = loopDevice{Name: id.Name, BackFile: id.BackFile, Unreadable: true}
+	l.NoInode = l.BackIno.UnmarshalJSON(id.BackIno) != nil || l.BackDev.UnmarshalJSON(id.BackDev) != nil
+	return l, nil
 }
 
 const deletedMark = " (deleted)"
@@ -120,7 +151,11 @@ func (l loopDevice) backing() (file string, deleted bool) {
 // attached looks at a loop device that is on one of our images. A device that is
 // gone by now gives nil.
 func attached(ctx context.Context, h run.Host, l loopDevice, users map[string]bool) (*attachment, error) {
-	data, err := h.ReadFile(ctx, "/sys/class/block/"+path.Base(l.Name)+"/size")
+	if l.Unreadable {
+		return &attachment{Device: l.Name, Err: provider.Unreadable("losetup --list", l.Name)}, nil
+	}
+	file := "/sys/class/block/" + path.Base(l.Name) + "/size"
+	data, err := h.ReadFile(ctx, file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -128,8 +163,8 @@ func attached(ctx context.Context, h run.Host, l loopDevice, users map[string]bo
 		return nil, fmt.Errorf("read the size of %s: %w", l.Name, err)
 	}
 	sectors, err := strconv.ParseInt(strings.TrimSpace(string(data)), 10, 64)
-	if err != nil {
-		return nil, fmt.Errorf("read the size of %s: %w", l.Name, err)
+	if err != nil || sectors < 0 {
+		return &attachment{Device: l.Name, Err: provider.Unreadable("cat "+file, l.Name)}, nil
 	}
 	_, deleted := l.backing()
 	return &attachment{Device: l.Name, SizeKiB: sectors / 2, Deleted: deleted, Leaving: bool(l.AutoClear),

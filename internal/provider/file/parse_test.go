@@ -61,7 +61,7 @@ func TestParseLoops(t *testing.T) {
 			t.Errorf("%q: %v, %v", none, got, err)
 		}
 	}
-	for _, bad := range []string{"{", `{"loopdevices":[{"offset":"x"}]}`, `{"loopdevices":[{"ro":"maybe"}]}`, `{"loopdevices":[{"back-maj:min":"7"}]}`} {
+	for _, bad := range []string{"{", `{"loopdevices":[7]}`, `{"loopdevices":[{"name":7}]}`, `{"loopdevices":[{"back-file":7}]}`} {
 		if _, err := parseLoops([]byte(bad)); err == nil {
 			t.Errorf("%q is no error", bad)
 		}
@@ -87,7 +87,7 @@ func TestParseListing(t *testing.T) {
 	if d := cmp.Diff(want, got.entries, cmp.AllowUnexported(entry{})); d != "" {
 		t.Error(d)
 	}
-	for _, bad := range []string{"x", "/d\t1\tf\tx\t8\t1\t1\tn", "/d\t1\tf\t1\t8\t-1\t1\tn", "/d\t1\tf\t1\t8\t1\tx\tn"} {
+	for _, bad := range []string{"x", "/d\t1\tf\t1\t8\t1\tn", "/d\tx\tf\t1\t8\t1\t1\tn"} {
 		if _, err := parseListing([]byte(bad)); err == nil {
 			t.Errorf("%q is no error", bad)
 		}

@@ -1,8 +1,10 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
 	"slices"
@@ -51,6 +53,8 @@ type found struct {
 	uuid      string
 	allocated int64
 	dev, ino  uint64
+	// err is why the state of the image or of one of its loop devices is unknown.
+	err error
 }
 
 type scan struct {
@@ -112,6 +116,9 @@ func (s *scan) addEntries(ctx context.Context, h run.Host, dir string, entries [
 		if name, is := volumeOfImage(e.name); is {
 			f := s.at(dir, name)
 			f.Kind, f.Bytes, f.allocated, f.dev, f.ino = e.kind, e.bytes, e.allocated, e.dev, e.ino
+			if e.unreadable {
+				f.err = provider.Unreadable("find", path.Join(dir, e.name))
+			}
 		}
 	}
 	return nil
@@ -146,7 +153,7 @@ func (s *scan) addLoops(ctx context.Context, h run.Host, loops []loopDevice, use
 	byInode := map[key][]*found{}
 	for _, images := range s.images {
 		for _, f := range images {
-			if f.Kind == "f" {
+			if f.Kind == "f" && f.err == nil {
 				byInode[key{f.dev, f.ino}] = append(byInode[key{f.dev, f.ino}], f)
 			}
 		}
@@ -154,8 +161,12 @@ func (s *scan) addLoops(ctx context.Context, h run.Host, loops []loopDevice, use
 	for _, l := range loops {
 		owners := byInode[key{uint64(l.BackDev), uint64(l.BackIno)}]
 		replaced := false
-		if len(owners) == 0 {
+		if len(owners) == 0 || l.NoInode {
 			owners, replaced = s.byPath(l)
+		}
+		if len(owners) == 0 && l.NoInode {
+			// It may be attached to any image under another path.
+			return fmt.Errorf("parse losetup output: the backing file of %s cannot be identified", l.Name)
 		}
 		if len(owners) == 0 {
 			continue
@@ -169,7 +180,7 @@ func (s *scan) addLoops(ctx context.Context, h run.Host, loops []loopDevice, use
 		}
 		a.Deleted = replaced
 		for _, f := range owners {
-			f.Loops = append(f.Loops, *a)
+			f.Loops, f.err = append(f.Loops, *a), cmp.Or(f.err, a.Err)
 		}
 	}
 	return nil
@@ -221,6 +232,10 @@ func (s *scan) poolState(p provider.Pool, dir string) provider.PoolState {
 func (s *scan) devices(pool, dir string) map[string]provider.Observed {
 	out := make(map[string]provider.Observed, len(s.images[dir]))
 	for name, f := range s.images[dir] {
+		if f.err != nil {
+			out[name] = provider.Observed{Pool: pool, Name: name, UUID: f.uuid, Doubtful: f.uuid == "", Err: f.err}
+			continue
+		}
 		if f.Kind == "" && f.uuid == "" && f.BadSidecar == "" && len(f.Loops) == 0 {
 			continue
 		}

@@ -26,9 +26,14 @@ type attachment struct {
 	// path now, if anything, is another file.
 	Deleted bool
 	Open    bool
+	// Err is why the state of the loop device is unknown.
+	Err error
 }
 
 func imageOf(o *provider.Observed) (image, error) {
+	if o.Err != nil {
+		return image{}, o.Err
+	}
 	im, ok := o.Found.(*image)
 	if !ok {
 		return image{}, faultNoNotes(o)
