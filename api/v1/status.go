@@ -54,7 +54,7 @@ const (
 	NeedService = "service"
 	// NeedConfig: a setting refers to an object that does not exist, or is not in effect.
 	NeedConfig = "config"
-	// NeedSplit: nodes have stopped replicating to each other.
+	// NeedSplit: a DRBD connection is StandAlone, with or without a split brain.
 	NeedSplit = "split"
 	// NeedSuspended: writes are held or refused.
 	NeedSuspended = "suspended"

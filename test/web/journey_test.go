@@ -78,7 +78,7 @@ func TestJourneys(t *testing.T) {
 		s.Spawn("pair", 1<<20, "web")
 		s.Split("web", "n1", "n2")
 		p := open(t, b, s, "/")
-		p.click("Compare and choose")
+		p.click("See the diagnosis")
 		p.click("Keep the data of n2")
 		p.choose("keep", "no")
 		p.click("Show the plan")

@@ -183,7 +183,8 @@ func TestStatus(t *testing.T) {
 		"nodes were cut off from each other": {func(c *tx) {
 			c.replica("n1", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) { st.Apart = map[string]time.Time{"n2": noon} })
 		}, v1.ResourceTally{Degraded: 1},
-			[]string{"critical split: n1 and n2 no longer replicate to each other. (DRBD has cut the connection; each of them may have data of its own)"}},
+			[]string{"critical split: n1 and n2 no longer replicate to each other. " +
+				"(DRBD is disconnected (StandAlone); this may be a split brain)"}},
 		"writes are held": {func(c *tx) {
 			inUse := true
 			c.replica("n1", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {

@@ -143,7 +143,8 @@ func (f *finder) degraded(d *model.Definition, h Health) {
 	}
 }
 
-// split tells of nodes that DRBD has cut off from each other.
+// split reports StandAlone connections. The wording leaves open whether the data has diverged,
+// because only the doctor, which queries the nodes, can determine that.
 func (f *finder) split(d *model.Definition) {
 	var first time.Time
 	nodes := map[string]bool{}
@@ -162,8 +163,9 @@ func (f *finder) split(d *model.Definition) {
 	names := and(slices.Sorted(maps.Keys(nodes)))
 	f.add("split "+d.Name, d.Name, func() v1.Need {
 		return v1.Need{Kind: v1.NeedSplit, Severity: v1.NeedCritical, What: fmt.Sprintf("%s no longer replicate to each other.", names),
-			Why: "DRBD has cut the connection; each of them may have data of its own", Since: first.UnixMilli(),
-			Correction: "Compare them, and choose whose data is kept. A snapshot keeps the rest.", Command: "holdfast doctor " + d.Name}
+			Why: "DRBD is disconnected (StandAlone); this may be a split brain", Since: first.UnixMilli(),
+			Correction: "Run the doctor: it shows whether the data has diverged, and how to reconnect.",
+			Command:    "holdfast doctor " + d.Name}
 	})
 }
 

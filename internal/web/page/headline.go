@@ -46,7 +46,7 @@ func headline(f Facts) (Label, string) {
 	case w.held > 0:
 		return Label{ToneBad, "bad", some(w.held, "has its writes held", "have their writes held")}, heard
 	case w.split > 0:
-		return Label{ToneBad, "bad", some(w.split, "is split", "are split")}, heard
+		return Label{ToneBad, "bad", some(w.split, "is disconnected", "are disconnected")}, heard
 	case r.Unknown > 0:
 		return Label{ToneAttention, "unknown",
 			some(r.Unknown, "is in an unknown state", "are in an unknown state")}, heard

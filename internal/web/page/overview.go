@@ -88,7 +88,7 @@ const backupCommand = "linstor backup create "
 func remedy(n v1.Need, subject Link) Link {
 	switch {
 	case n.Kind == v1.NeedSplit:
-		return Link{"Compare and choose", subject.Href}
+		return Link{"See the diagnosis", subject.Href}
 	case n.Kind == v1.NeedLocked:
 		return Link{"Enter the passphrase", "/settings"}
 	case strings.HasPrefix(n.Command, backupCommand) && n.Resource != "":
@@ -109,7 +109,8 @@ func remedy(n v1.Need, subject Link) Link {
 }
 
 func needLabel(n v1.Need) Label {
-	words := map[string]string{v1.NeedSplit: "Split", v1.NeedUnreachable: "No access", v1.NeedSuspended: "Writes held", v1.NeedLocked: "Locked", v1.NeedHeldBack: "No orders", v1.NeedOpen: "Unguarded",
+	words := map[string]string{v1.NeedSplit: "Disconnected", v1.NeedUnreachable: "No access",
+		v1.NeedSuspended: "Writes held", v1.NeedLocked: "Locked", v1.NeedHeldBack: "No orders", v1.NeedOpen: "Unguarded",
 		v1.NeedNode: "Node away", v1.NeedFailed: "Failed", v1.NeedPool: "Pool", v1.NeedSpace: "Nearly full",
 		v1.NeedCopies: "Copy missing", v1.NeedBackup: "No backup", v1.NeedController: "Controller",
 		v1.NeedUnknown: "Unknown", v1.NeedService: "Service", v1.NeedConfig: "Configuration"}

@@ -13,7 +13,7 @@ func volumeLabel(d *model.Definition, h needs.Health) Label {
 	case d.Deleting != nil:
 		return Label{ToneWorking, "working", "Being deleted"}
 	case h.Apart:
-		return Label{ToneBad, "bad", "Split"}
+		return Label{ToneBad, "bad", "Disconnected"}
 	case len(h.Suspended) > 0:
 		return Label{ToneBad, "bad", "Writes held"}
 	}
