@@ -2,6 +2,7 @@ package object
 
 import (
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/model/prop"
 )
 
 // NoEffect is the warning for a field of a request that is accepted but not acted on.
@@ -13,7 +14,7 @@ func NoEffect(field, why, fix string) v1.ApiCallRc {
 // Unsupported returns a warning for each field of LINSTOR's API that is set in a request body and
 // that Holdfast does not implement. They are not refused because existing clients send them.
 func Unsupported(body any) []v1.ApiCallRc {
-	var u unsupported
+	u := unsupported(prop.Warnings(initialProps(body)))
 	switch in := body.(type) {
 	case *[]v1.ResourceCreate:
 		for i := range *in {
@@ -42,6 +43,9 @@ func Unsupported(body any) []v1.ApiCallRc {
 	case *v1.NodeRestore:
 		u.add(in.DeleteSnapshots, "delete_snapshots", "the snapshots stay on the node",
 			"Delete them with 'snapshot delete RESOURCE SNAPSHOT -n NODE'.")
+	case *v1.SnapshotRollback:
+		u.add(in.ZfsRollbackStrategy != "", "zfs_rollback_strategy", "the rollback method cannot be chosen",
+			"Leave out --zfs-rollback-strategy.")
 	case *v1.BackupCreate:
 		u.snapshotName(in.DstSnapName)
 	case *v1.BackupRestore:
@@ -57,6 +61,39 @@ func Unsupported(body any) []v1.ApiCallRc {
 			"Use 'backup ship --force-restore', or roll the target back to a shipped snapshot.")
 	}
 	return u
+}
+
+// initialProps returns the properties that a request gives to the object that it creates.
+func initialProps(body any) (prop.Class, map[string]string) {
+	switch in := body.(type) {
+	case *v1.Node:
+		return prop.Node, in.Props
+	case *v1.StoragePool:
+		return prop.StoragePool, in.Props
+	case *v1.StoragePoolDefinition:
+		return prop.StoragePoolDefinition, in.Props
+	case *v1.ResourceGroup:
+		return prop.ResourceGroup, in.Props
+	case *v1.VolumeGroup:
+		return prop.VolumeGroup, in.Props
+	case *v1.ResourceGroupSpawn:
+		return prop.ResourceDefinition, in.ResourceDefinitionProps
+	case *v1.ResourceDefinitionCloneRequest:
+		return prop.ResourceDefinition, in.OverrideProps
+	case *v1.ResourceDefinitionCreate:
+		if in.ResourceDefinition != nil {
+			return prop.ResourceDefinition, in.ResourceDefinition.Props
+		}
+	case *v1.VolumeDefinitionCreate:
+		if in.VolumeDefinition != nil {
+			return prop.VolumeDefinition, in.VolumeDefinition.Props
+		}
+	case *v1.ResourceCreate:
+		if in.Resource != nil {
+			return prop.Resource, in.Resource.Props
+		}
+	}
+	return "", nil
 }
 
 type unsupported []v1.ApiCallRc

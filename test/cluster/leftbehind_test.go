@@ -44,6 +44,8 @@ func TestParametersWithoutEffectAreNamed(t *testing.T) {
 			v1.ResourceGroup{Name: "fast", SelectFilter: &v1.AutoSelectFilter{StoragePoolList: []string{"ssd"}}})
 		b := backUp(t, c, v1.BackupCreate{RscName: "aa"})
 		const otherPool = "although resource group 'fast' asks for 'ssd'"
+		const noEffect = "It has no effect"
+		ignored := map[string]string{"Cache/FlushTimeout": "1000"}
 		for _, call := range []struct {
 			path string
 			body any
@@ -60,6 +62,17 @@ func TestParametersWithoutEffectAreNamed(t *testing.T) {
 				"'force_mv_rsc_grp' has no effect"},
 			{"/v1/resource-definitions/aa/resources/n3/make-available",
 				v1.ResourceMakeAvailable{CopyAllSnaps: true}, "'copy_all_snaps' has no effect"},
+			{"/v1/controller/properties", v1.ControllerPropsModify{OverrideProps: ignored}, noEffect},
+			{"/v1/resource-groups", v1.ResourceGroup{Name: "gg", Props: ignored}, noEffect},
+			{"/v1/resource-definitions", v1.ResourceDefinitionCreate{
+				ResourceDefinition: &v1.ResourceDefinition{Name: "ff", Props: ignored}}, noEffect},
+			{"/v1/resource-definitions/ff/volume-definitions", v1.VolumeDefinitionCreate{
+				VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096, Props: ignored}}, noEffect},
+			{"/v1/resource-definitions/aa/clone",
+				v1.ResourceDefinitionCloneRequest{Name: "hh", OverrideProps: ignored}, noEffect},
+			{"/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"}, "s1"},
+			{rollbackAA + "s1", v1.SnapshotRollback{ZfsRollbackStrategy: "clone"},
+				"'zfs_rollback_strategy' has no effect"},
 		} {
 			if _, body := c.Call("POST", call.path, call.body); !strings.Contains(string(body), call.want) {
 				t.Errorf("%s answers %s, want %q", call.path, body, call.want)

@@ -93,7 +93,7 @@ func rollback() *cli.Command {
 	return &cli.Command{
 		Name: "rollback", Aliases: []string{"rb"}, Short: "Takes a resource back to a snapshot; what was written since is lost.",
 		Args: func(s *args.Spec) {
-			s.Opt("--zfs-rollback-strategy", "how to do it with ZFS").Choose("rollback", "clone", "dynamic")
+			s.Opt("--zfs-rollback-strategy", "has no effect").Choose("rollback", "clone", "dynamic")
 			s.Pos("resource_definition_name", "name of the resource")
 			s.Pos("snapshot_name", "name of the snapshot")
 		},

@@ -23,7 +23,8 @@ type Property struct {
 	ReadOnly string
 	// Secret values are never shown.
 	Secret bool
-	// Deprecated says what to do instead of setting the property.
+	// Deprecated marks a property that is stored but has no effect, and says why or what to do
+	// instead. Setting the property returns it as a warning.
 	Deprecated string
 	// Refused says what to do instead where no value is taken, though the key is known: a
 	// property without effect must not look as if it had one.

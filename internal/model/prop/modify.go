@@ -92,14 +92,31 @@ func checkOne(class Class, current map[string]string, raw, value string) (string
 	if value, f = Check(class, key, value); f != nil {
 		return "", "", nil, f
 	}
-	if p.Deprecated == "" {
-		return key, value, nil, nil
-	}
-	warning := &Change{Op: Deprecated, Key: key, advice: p.Deprecated}
+	warning := p.warning(key)
 	if p.ReplacedBy != "" {
 		key = p.ReplacedBy
 	}
 	return key, value, warning, nil
+}
+
+// warning returns the warning for setting key, or nil if the property has an effect.
+func (p *Property) warning(key string) *Change {
+	if p.Deprecated == "" {
+		return nil
+	}
+	return &Change{Op: Deprecated, Key: key, advice: p.Deprecated}
+}
+
+// Warnings returns the warnings of Modify for the properties of a new object, whose response does
+// not list the changes.
+func Warnings(class Class, props map[string]string) []v1.ApiCallRc {
+	var out []v1.ApiCallRc
+	for _, raw := range slices.Sorted(maps.Keys(props)) {
+		if _, _, warning, _ := checkOne(class, nil, raw, props[raw]); warning != nil {
+			out = append(out, warning.RC())
+		}
+	}
+	return out
 }
 
 // checkDeletions gives the keys to delete, with replaced ones under both names.

@@ -11,13 +11,15 @@ import (
 func namespaceTable() []Property {
 	return []Property{
 		{Key: "Aux/", Rule: Rule{Kind: KindText, words: "text, also of several lines", free: true}, in: objects, Help: "Data of users and other software"},
-		{Key: "Autoplacer/Weights/", Rule: weight(), in: ctrl, Help: "How much a placement strategy counts: Autoplacer/Weights/<strategy>", shape: oneLevel},
+		{Key: "Autoplacer/Weights/", Rule: weight(), in: ctrl, Help: "How much a placement strategy counts: Autoplacer/Weights/<strategy>", shape: oneLevel,
+			Deprecated: "It has no effect: the strategies are MaxFreeSpace, MinReservedSpace and MinRscCount."},
 		{Key: "Paths/", Rule: netInterface(), in: conn, Help: "A network path is two keys, one per node: Paths/<path>/<node>", shape: pathShape},
 		{Key: "files/", Rule: trueFalse(), in: def, Help: "A file that goes with the resource: files/<path>", shape: fileShape},
 		{Key: "Cache/Features/", in: cached, Help: "A feature argument of dm-cache: Cache/Features/<name>", shape: cacheWord},
 		{Key: "Cache/Policy/", Rule: whole(), in: cached, Help: "A policy argument of dm-cache: Cache/Policy/<name>", shape: cacheWord},
 		{Key: "EBS/Tags/", Rule: text(), in: onDisk, Help: "A tag of new EBS volumes: EBS/Tags/<name>"},
-		{Key: "NetCom/", Rule: text(), in: ctrl, Help: "Connectors of former releases, without effect"},
+		{Key: "NetCom/", Rule: text(), in: ctrl, Help: "Connectors of former releases, without effect",
+			Deprecated: "It has no effect: listeners are set up in the controller's configuration file."},
 	}
 }
 

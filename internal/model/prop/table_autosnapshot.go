@@ -27,6 +27,7 @@ func autoSnapshotTable() []Property {
 		{Key: "Snapshot/MaxPause", Rule: between(1, 60), Default: "10", Unit: "seconds", in: ctrl | def,
 			Help: "How long writes may stand still while snapshots are taken; what takes longer fails"},
 		{Key: "Snapshot/BalanceAfterRestore", Rule: trueFalse(), in: ctrl | def,
-			Help: "Whether a restored resource gets an extra replica, so that balancing can move it off full nodes"},
+			Help:       "Whether a restored resource gets an extra replica, so that balancing can move it off full nodes",
+			Deprecated: "It has no effect: a restore adds no extra replica."},
 	}
 }

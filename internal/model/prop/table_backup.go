@@ -4,7 +4,8 @@ package prop
 func backupTable() []Property {
 	return []Property{
 		{Key: "BackupShipping/BackupTimeout", Rule: whole(), Default: "5", Unit: "seconds", in: ctrl,
-			Help: "How long listing and deleting backups may wait for the remote"},
+			Help:       "How long listing and deleting backups may wait for the remote",
+			Deprecated: "It has no effect: the timeouts for remotes are not configurable."},
 		{Key: "BackupShipping/S3KeySuffix", in: ctrl,
 			Help: "Text after backup names that tells clusters in one bucket apart"},
 		{Key: "BackupShipping/AllowForceRestore", Rule: trueFalse(), Default: "false", in: ctrl | def,
@@ -12,9 +13,11 @@ func backupTable() []Property {
 		{Key: "BackupShipping/MasterKeyForLinstor", Rule: trueFalse(), Default: "false", in: ctrl,
 			Help: "Whether LINSTOR can restore backups of encrypted volumes, too; who can read them guesses the master passphrase more easily then"},
 		{Key: "BackupShipping/L2LReceiveStartedTimeout", Rule: whole(), Default: "300000", Unit: "milliseconds", in: ctrl | node | def,
-			Help: "How long the receiving cluster waits for the first connection; -1 waits for ever"},
+			Help:       "How long the receiving cluster waits for the first connection; -1 waits for ever",
+			Deprecated: "It has no effect: the timeouts for shipping are not configurable."},
 		{Key: "BackupShipping/L2LSkipWaitForStart", Rule: trueFalse(), Default: "false", in: ctrl | node | def,
-			Help: "Whether the call returns as soon as the snapshot is made, before it is shipped"},
+			Help:       "Whether the call returns as soon as the snapshot is made, before it is shipped",
+			Deprecated: "It has no effect: it does not change when the request returns."},
 		{Key: "BackupShipping/MaxConcurrentBackupsPerNode", Rule: whole(), Default: "3", in: ctrl | node,
 			Help: "How many backups a node ships at the same time; a negative number sets no limit"},
 		{Key: "BackupShipping/MaxRate", Rule: whole(), Default: "0", Unit: "KiB/s", in: ctrl | node,

@@ -21,9 +21,11 @@ func cacheTable() []Property {
 		{Key: "Cache/Policy", Rule: oneOf("mq", "smq", "cleaner"), Default: "smq", in: cached,
 			Help: "How the cache chooses what it keeps"},
 		{Key: "Cache/FlushTimeout", Rule: whole(), Default: "180000", Unit: "milliseconds", in: cached,
-			Help: "How long a suspension waits until the cache is written back"},
+			Help:       "How long a suspension waits until the cache is written back",
+			Deprecated: "It has no effect: the time for writing a cache back is not configurable."},
 		{Key: "UpdateCacheInterval", Rule: whole(), Default: "180", Unit: "seconds", in: ctrl,
-			Help: "Time between two reads of the free space of all pools"},
+			Help:       "Time between two reads of the free space of all pools",
+			Deprecated: "It has no effect: satellites report the free space of their pools."},
 	}
 }
 
