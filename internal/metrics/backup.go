@@ -17,7 +17,7 @@ func (s *snapshot) backups(out chan<- prometheus.Metric) {
 	age := prometheus.NewDesc("holdfast_backup_age_seconds", "Age of the newest good backup that was made here.", labels, nil)
 	proof := prometheus.NewDesc("holdfast_backup_proof_age_seconds", "Time since a backup was last read back or restored on trial with success.", labels, nil)
 	active := prometheus.NewDesc("holdfast_backup_transfers", "Number of backups, restores and checks that have not ended.", nil, nil)
-	good, proven, n := map[[2]string]time.Time{}, map[[2]string]time.Time{}, 0
+	good, proven, n := map[[2]string]*model.Transfer{}, map[[2]string]*model.Transfer{}, 0
 	for t := range s.world.Transfers.All {
 		key, newest := [2]string{t.Definition, t.Remote}, good
 		switch {
@@ -31,20 +31,21 @@ func (s *snapshot) backups(out chan<- prometheus.Metric) {
 		case t.Kind != model.TransferBackup:
 			continue
 		}
-		if t.Kind == model.TransferBackup && mayBeDamaged(s.world, t) {
-			// No good backup is known. A missing series would silence alerts about the age.
-			gauge(out, age, math.Inf(1), key[0], key[1])
-			continue
-		}
-		if t.Begun.After(newest[key]) {
-			newest[key] = t.Begun
+		if old := newest[key]; old == nil || t.DataTime().After(old.DataTime()) {
+			newest[key] = t
 		}
 	}
 	gauge(out, active, float64(n))
-	for d, times := range map[*prometheus.Desc]map[[2]string]time.Time{age: good, proof: proven} {
-		for key, at := range times {
-			gauge(out, d, time.Since(at).Seconds(), key[0], key[1])
+	for key, t := range good {
+		seconds := time.Since(t.DataTime()).Seconds()
+		if mayBeDamaged(s.world, t) {
+			// No good backup is known. A missing series would silence alerts about the age.
+			seconds = math.Inf(1)
 		}
+		gauge(out, age, seconds, key[0], key[1])
+	}
+	for key, t := range proven {
+		gauge(out, proof, time.Since(t.Begun).Seconds(), key[0], key[1])
 	}
 }
 

@@ -49,8 +49,21 @@ type SnapshotDefinition struct {
 	// Same tells that all parts were taken at one moment at which the disks of all nodes held
 	// the same data.
 	Same bool `json:",omitempty"`
+	// Taken is the time of the data in a snapshot that was fetched from a backup; nil for other snapshots.
+	Taken *time.Time `json:",omitempty"`
 	// Safety is set on the snapshot that preserves a resource's data during a rollback.
 	Safety *Safety `json:",omitempty"`
+}
+
+// DataTime returns the point in time whose data the snapshot contains; nil until it has been taken.
+func (s *SnapshotDefinition) DataTime() *time.Time {
+	oldest := s.Taken
+	for _, n := range s.Nodes {
+		if n.Created != nil && (oldest == nil || n.Created.Before(*oldest)) {
+			oldest = n.Created
+		}
+	}
+	return oldest
 }
 
 // Safety describes the rollback for which a safety snapshot was taken.

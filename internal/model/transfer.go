@@ -78,6 +78,8 @@ type Transfer struct {
 	Begun   time.Time
 	Started *time.Time `json:",omitempty"`
 	Ended   *time.Time `json:",omitempty"`
+	// Taken is the time of the data in a backup of an existing snapshot; nil if the snapshot was taken for it.
+	Taken *time.Time `json:",omitempty"`
 	// Problem is why it has failed, Aborted tells that a user wanted it to end.
 	Problem string `json:",omitempty"`
 	Aborted bool   `json:",omitempty"`
@@ -91,6 +93,14 @@ type Transfer struct {
 	To *Destination `json:",omitempty"`
 	// From is another cluster's node that a restore reads from; nil for a bucket.
 	From *Sender `json:",omitempty"`
+}
+
+// DataTime returns the point in time whose data a backup contains.
+func (t *Transfer) DataTime() time.Time {
+	if t.Taken != nil {
+		return *t.Taken
+	}
+	return t.Begun
 }
 
 // Destination is what another cluster makes of a snapshot that it is sent.

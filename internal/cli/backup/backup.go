@@ -22,7 +22,7 @@ func create() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Flag("-f,--full", "a full backup, not an incremental one")
 			s.Opt("-n,--node", "node to send from; required if the resource has unreplicated disks on several nodes")
-			s.Opt("-s,--snapshot,--source-snapshot", "name of the snapshot to make")
+			s.Opt("-s,--snapshot,--source-snapshot", "snapshot to send: an existing snapshot is used, otherwise it is created")
 			s.Pos("remote", "name of the remote")
 			s.Pos("resource", "resource to back up")
 		},
@@ -103,7 +103,7 @@ func ship() *cli.Command {
 			s.Opt("--target-storage-pool", "storage pool to send to")
 			targetArgs(s)
 			s.Flag("--force-full,--full", "send everything, not only what changed")
-			s.Opt("--source-snapshot", "name of the snapshot to make")
+			s.Opt("--source-snapshot", "snapshot to send: an existing snapshot is used, otherwise it is created")
 			s.Pos("remote", "name of the remote")
 			s.Pos("source_resource", "resource to send")
 			s.Pos("target_resource", "name of the resource there")

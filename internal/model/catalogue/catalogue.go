@@ -14,7 +14,7 @@ import (
 
 // Catalogue is all that is in a bucket.
 type Catalogue struct {
-	// Backups are in the order of their time.
+	// Backups are ordered by the time of their data, the newest last.
 	Backups []Backup
 	// Others are the names of objects that belong to no backup.
 	Others []string
@@ -52,7 +52,8 @@ func New(objects map[string]int64, metas map[string]Meta) Catalogue {
 		out.Backups = append(out.Backups, b)
 	}
 	slices.SortFunc(out.Backups, func(a, b Backup) int {
-		return cmp.Or(cmp.Compare(a.Meta.Begun, b.Meta.Begun), cmp.Compare(a.ID(), b.ID()))
+		return cmp.Or(cmp.Compare(a.Meta.DataTime(), b.Meta.DataTime()), cmp.Compare(a.Meta.Begun, b.Meta.Begun),
+			cmp.Compare(a.ID(), b.ID()))
 	})
 	for _, key := range slices.Sorted(maps.Keys(objects)) {
 		if !used[key] {

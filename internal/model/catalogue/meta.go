@@ -144,6 +144,8 @@ type Extra struct {
 	Sources map[string]string `json:"sources,omitempty"`
 	// Schedule is the one by which the backup was made.
 	Schedule string `json:"schedule,omitempty"`
+	// Taken is the time of the data in milliseconds, if the snapshot existed before the backup began.
+	Taken int64 `json:"taken,omitempty"`
 	// Parts are the pieces of each object with their checksums.
 	Parts map[string][]Part `json:"parts,omitempty"`
 }
@@ -169,6 +171,14 @@ func Parse(data []byte) (Meta, error) {
 		}
 	}
 	return m, nil
+}
+
+// DataTime returns the point in time whose data the backup contains, in milliseconds.
+func (m *Meta) DataTime() int64 {
+	if m.Holdfast != nil && m.Holdfast.Taken != 0 {
+		return m.Holdfast.Taken
+	}
+	return m.Begun
 }
 
 // Stack are the layers of the replica, from top to bottom.

@@ -152,11 +152,11 @@ func sameDestination(a, b *model.Destination) bool {
 	return a.Linstor == nil && model.Key(a.Node) == model.Key(b.Node) && a.DownloadOnly && b.DownloadOnly && model.Key(a.Definition) == model.Key(b.Definition)
 }
 
-// Last is the newest good backup that was made of a resource at a remote; nil for none.
+// Last returns the good backup with the newest data of a resource at a remote; nil for none.
 func Last(w *model.World, definition, rem string) *model.Transfer {
 	var out *model.Transfer
 	for _, t := range of(w, definition, rem, model.TransferBackup) {
-		if t.Phase == model.TransferDone && t.Problem == "" && (out == nil || t.Begun.After(out.Begun)) {
+		if t.Phase == model.TransferDone && t.Problem == "" && (out == nil || t.DataTime().After(out.DataTime())) {
 			out = t
 		}
 	}

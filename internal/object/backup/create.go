@@ -53,6 +53,8 @@ func order(tx *model.Tx, r *object.Request, rem *model.Remote, in *v1.BackupCrea
 		}
 	} else if f := whole(s); f != nil {
 		return nil, f
+	} else {
+		t.Taken = s.DataTime()
 	}
 	t.Snapshot, t.SnapshotUUID = s.Name, s.UUID
 	n := backupName(tx, t)

@@ -22,6 +22,9 @@ func Describe(w *model.World, t *model.Transfer, rep link.ShipReport, now time.T
 	n, _ := s.On(t.Node)
 	m = catalogue.Meta{Resource: t.Definition, Node: t.Node, Begun: t.Begun.UnixMilli(), Finished: now.UnixMilli(), Cluster: w.Props()["Cluster/LocalID"],
 		SnapshotUUID: s.UUID, Volumes: map[string][]catalogue.Data{}, Holdfast: &catalogue.Extra{Schedule: t.Schedule, Sources: map[string]string{}, Parts: map[string][]catalogue.Part{}}}
+	if t.Taken != nil {
+		m.Holdfast.Taken = t.Taken.UnixMilli()
+	}
 	if t.BaseBackup != "" {
 		m.BasedOn = t.BaseBackup + ".meta"
 	}

@@ -65,11 +65,15 @@ func dropDefinition(tx *model.Tx, t *model.Transfer) {
 // end notes that a transfer is over, and forgets older ones of the same kind: the last good one
 // is what the next backup rests on, and the last failure is worth to be seen.
 func end(tx *model.Tx, t *model.Transfer) {
+	// A backup of an old snapshot replaces a newer backup neither as the base nor as the measure of age.
+	last := Last(tx.World, t.Definition, t.Remote)
+	outdated := t.Taken != nil && last != nil && last.DataTime().After(*t.Taken)
 	next := *t
 	next.Phase, next.Ended, next.From = model.TransferDone, &tx.Now, nil
 	tx.PutTransfer(&next)
 	for _, o := range of(tx.World, t.Definition, t.Remote, t.Kind) {
-		if keeps := o.Problem == "" && t.Problem != ""; o.ID != t.ID && !o.Active() && !keeps {
+		keeps := o.Problem == "" && t.Problem != "" || outdated && o.ID == last.ID
+		if o.ID != t.ID && !o.Active() && !keeps {
 			tx.DeleteTransfer(o)
 		}
 	}

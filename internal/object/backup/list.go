@@ -125,7 +125,7 @@ func noteAges(w *model.World, r *object.Request, listed map[string]v1.Backup) {
 		}
 		seen[model.Key(b.Resource)] = true
 		if ok {
-			row.AgeMS = r.Now.UnixMilli() - b.Meta.Begun
+			row.AgeMS = r.Now.UnixMilli() - b.Meta.DataTime()
 			listed[b.ID()] = row
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
@@ -55,6 +56,9 @@ func fetch(tx *model.Tx, in *v1.BackupRestore, b *catalogue.Backup, t *model.Tra
 		return nil, err
 	}
 	s := &model.SnapshotDefinition{Definition: d.Name, Name: localName(b), UUID: tx.NewUUID()}
+	if at := b.Meta.DataTime(); at > 0 && at < tx.Now.UnixMilli() {
+		s.Taken = new(time.UnixMilli(at).UTC())
+	}
 	if source, ok := tx.Snapshots.Get(d.Name, s.Name); ok && t.From != nil && source.UUID == b.Meta.SnapshotUUID {
 		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name+"-shipped") // to a node of the same resource
 	}

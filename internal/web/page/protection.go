@@ -137,7 +137,7 @@ func protectedRow(w *model.World, d *model.Definition, next time.Time) Protected
 			}
 		}
 	}
-	var failed time.Time
+	var failed, succeeded time.Time
 	for t := range w.Transfers.Under(d.Name) {
 		switch {
 		case t.Active() || t.Aborted || t.Kind == model.TransferRestore || t.Kind == model.TransferDelete:
@@ -146,14 +146,17 @@ func protectedRow(w *model.World, d *model.Definition, next time.Time) Protected
 				failed, row.Problem = t.Begun, t.Problem
 			}
 		case t.Kind == model.TransferBackup:
-			if t.Begun.After(row.Backup) {
-				row.Backup, row.Remote, row.InBucket = t.Begun, t.Remote, t.To == nil
+			if t.Begun.After(succeeded) {
+				succeeded = t.Begun
+			}
+			if t.DataTime().After(row.Backup) {
+				row.Backup, row.Remote, row.InBucket = t.DataTime(), t.Remote, t.To == nil
 			}
 		case t.Begun.After(row.Proven):
 			row.Proven = t.Begun
 		}
 	}
-	if failed.Before(row.Backup) {
+	if failed.Before(succeeded) {
 		row.Problem = ""
 	}
 	for r := range w.Remotes.All {

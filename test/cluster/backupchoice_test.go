@@ -1,0 +1,34 @@
+package cluster
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+)
+
+func TestBackupOfOldSnapshotIsNotTheNewest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withRemote(t)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s2"})
+		time.Sleep(10 * time.Minute) // simulated time
+		if b := backUp(t, c, v1.BackupCreate{RscName: "aa", SnapName: "s1"}); b.AgeMS < 600_000 {
+			t.Errorf("the backup of an old snapshot is %d ms old", b.AgeMS)
+		}
+		put(t, c, "n3", "later")
+		fresh := backUp(t, c, v1.BackupCreate{RscName: "aa"})
+		time.Sleep(time.Minute) // simulated time
+		if b := backUp(t, c, v1.BackupCreate{RscName: "aa", SnapName: "s2"}); !b.Success || b.AgeMS != 0 {
+			t.Errorf("the backup of an old snapshot is listed as %+v", b)
+		}
+		c.Must("POST", backups+"/restore", v1.BackupRestore{SrcRscName: "aa", TargetRscName: "new", NodeName: "n3"})
+		awaitDisks(t, c, "new", map[string]string{"n3": up})
+		reading(t, c, "new", "later", "n3")
+		if next := backUp(t, c, v1.BackupCreate{RscName: "aa"}); next.BasedOnID != fresh.ID+".meta" {
+			t.Errorf("the next backup is based on %q, want %q", next.BasedOnID, fresh.ID)
+		}
+	})
+}
