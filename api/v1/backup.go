@@ -30,6 +30,8 @@ type Backup struct {
 	// AgeMS is set for this cluster's newest good backup of each resource: the changes of so many
 	// milliseconds would be lost with the resource.
 	AgeMS int64 `json:"age_ms,omitempty"`
+	// Unreplicated is set if the resource had no DRBD layer: the data is that of OriginNode only.
+	Unreplicated bool `json:"unreplicated,omitempty"`
 	// FailedRestores tell into which resources the backup could not be restored, and why.
 	FailedRestores []string `json:"failed_restores,omitempty"`
 }

@@ -32,3 +32,22 @@ func TestBackupOfOldSnapshotIsNotTheNewest(t *testing.T) {
 		}
 	})
 }
+
+func TestUnreplicatedRestoreNeedsID(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := unreplicatedCluster(t)
+		defer c.Close()
+		b := backUp(t, c, v1.BackupCreate{RscName: "data", NodeName: "n2"})
+		if !b.Unreplicated || b.OriginNode != "n2" {
+			t.Errorf("the backup is listed as %+v", b)
+		}
+		c.Must("POST", backups+"/restore", v1.BackupRestore{SrcRscName: "data", TargetRscName: "one", NodeName: "n3"})
+		backUp(t, c, v1.BackupCreate{RscName: "data", NodeName: "n1"})
+		restore := v1.BackupRestore{SrcRscName: "data", TargetRscName: "two", NodeName: "n3"}
+		backupRefused(t, c, "POST", backups+"/restore", restore, "'"+b.ID+"' of node 'n2'")
+		restore.LastBackup = b.ID
+		c.Must("POST", backups+"/restore", restore)
+		time.Sleep(time.Minute) // simulated time
+		reading(t, c, "two", "precious", "n3")
+	})
+}

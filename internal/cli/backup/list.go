@@ -105,6 +105,9 @@ func proven(b v1.Backup) table.Cell {
 	if b.Progress != nil {
 		text += ", " + b.Progress.Kind + progress(b.Progress)
 	}
+	if b.Unreplicated {
+		text += ", disk of " + b.OriginNode
+	}
 	if len(b.FailedRestores) > 0 {
 		return table.Colored(text+"; restore failed "+strings.Join(b.FailedRestores, "; "), table.Yellow)
 	}

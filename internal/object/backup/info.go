@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
@@ -28,10 +30,41 @@ func chosen(r *object.Request, id, resource, snapshot string) (*catalogue.Backup
 		Because("nothing there fits to id '%s', resource '%s' and snapshot '%s'", id, resource, snapshot).Fix("See 'backup list %s'.", rem).Ref("Remote", rem)
 }
 
+// chosenToRestore is chosen for a restore. Without DRBD each node has different data, so the newest
+// backup is not necessarily of the disk that the user means.
+func chosenToRestore(r *object.Request, id, resource, snapshot string) (*catalogue.Backup, error) {
+	b, err := chosen(r, id, resource, snapshot)
+	if err != nil || id != "" || diskOf(b) == "" {
+		return b, err
+	}
+	newest := map[string]string{}
+	for _, o := range r.Catalogue.Of(b.Resource, snapshot) {
+		if disk := diskOf(o); disk != "" {
+			newest[disk] = "'" + o.ID() + "' of node '" + o.Meta.Node + "'"
+		}
+	}
+	if len(newest) < 2 {
+		return b, nil
+	}
+	return nil, fault.New(v1.FailInvalidRequest, "Resource '%s' has backups of different disks.", b.Resource).
+		Because("it is not replicated, so each node has different data; the newest backups are %s",
+			strings.Join(slices.Sorted(maps.Values(newest)), ", ")).
+		Fix("Choose a backup with --id; 'backup list %s --show-id' shows all of them.", r.Param("remote")).
+		Ref("Remote", r.Param("remote"))
+}
+
+// diskOf returns the key of the node whose unreplicated disk a backup contains; empty with DRBD.
+func diskOf(b *catalogue.Backup) string {
+	if b.Meta.Find(v1.LayerTypeDrbd) != nil {
+		return ""
+	}
+	return model.Key(b.Meta.Node)
+}
+
 // info tells what restoring a backup would fetch, and whether there is room for it.
 func info(w *model.World, r *object.Request) (any, error) {
 	in := r.Body.(*v1.BackupInfoRequest)
-	b, err := chosen(r, in.LastBackup, in.SrcRscName, in.SrcSnapName)
+	b, err := chosenToRestore(r, in.LastBackup, in.SrcRscName, in.SrcSnapName)
 	if err != nil {
 		return nil, err
 	}

@@ -70,6 +70,7 @@ func shown(c *catalogue.Catalogue, b *catalogue.Backup, damage *model.Damage) v1
 			out.Vlms = append(out.Vlms, v1.BackupVolumes{VlmNr: int64(nr), FinishedTime: milli(d.Finished), FinishedTimestamp: d.Finished, S3: &v1.BackupVolumesS3{Key: d.Name}})
 		}
 	}
+	out.Unreplicated = diskOf(b) != ""
 	out.FailMessages = c.Restorable(b)
 	out.Restorable = out.FailMessages == ""
 	if out.Restorable && damage != nil {
@@ -114,16 +115,17 @@ func progress(t *model.Transfer, c *catalogue.Catalogue) *v1.BackupProgress {
 	return &p
 }
 
-// noteAges marks this cluster's newest good backup of each resource with its age.
+// noteAges marks this cluster's newest good backup of each resource, or unreplicated disk, with its age.
 func noteAges(w *model.World, r *object.Request, listed map[string]v1.Backup) {
 	seen := map[string]bool{}
 	for _, b := range slices.Backward(r.Catalogue.Backups) {
 		row, ok := listed[b.ID()]
 		bad := ok && (!row.Success || row.Proof != nil && row.Proof.Problem != "")
-		if bad || seen[model.Key(b.Resource)] || b.Meta.Cluster != w.Props()["Cluster/LocalID"] {
+		source := model.Key(b.Resource, diskOf(&b))
+		if bad || seen[source] || b.Meta.Cluster != w.Props()["Cluster/LocalID"] {
 			continue
 		}
-		seen[model.Key(b.Resource)] = true
+		seen[source] = true
 		if ok {
 			row.AgeMS = r.Now.UnixMilli() - b.Meta.DataTime()
 			listed[b.ID()] = row

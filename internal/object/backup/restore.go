@@ -26,7 +26,7 @@ func restore(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := chosen(r, in.LastBackup, in.SrcRscName, in.SrcSnapName)
+	b, err := chosenToRestore(r, in.LastBackup, in.SrcRscName, in.SrcSnapName)
 	if err != nil {
 		return nil, err
 	}
