@@ -51,3 +51,20 @@ func TestUnreplicatedRestoreNeedsID(t *testing.T) {
 		reading(t, c, "two", "precious", "n3")
 	})
 }
+
+func TestBackupIsFullAfterItsBaseIsLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withRemote(t)
+		defer c.Close()
+		base := backUp(t, c, v1.BackupCreate{RscName: "aa"})
+		c.Node(base.OriginNode).Machine.Unlink("/pool/aa_00000_" + base.OriginSnap + ".img")
+		time.Sleep(5 * time.Minute) // simulated time
+		put(t, c, "n3", "later")
+		if b := backUp(t, c, v1.BackupCreate{RscName: "aa"}); !b.Success || b.BasedOnID != "" {
+			t.Fatalf("the next backup is %+v", b)
+		}
+		c.Must("POST", backups+"/restore", v1.BackupRestore{SrcRscName: "aa", TargetRscName: "new", NodeName: "n3"})
+		awaitDisks(t, c, "new", map[string]string{"n3": up})
+		reading(t, c, "new", "later", "n3")
+	})
+}

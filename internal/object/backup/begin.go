@@ -129,7 +129,7 @@ func base(w *model.World, t *model.Transfer) {
 		slices.EqualFunc(n.Devices, now.Devices, func(a, b model.SnapshotDevice) bool {
 			return a.Number == b.Number && a.Source == b.Source && a.Pool == b.Pool
 		})
-	if !here || n.Created == nil || n.Deleting != nil || !same {
+	if !here || n.Created == nil || n.Deleting != nil || !same || show.SnapshotLost(w, old, n) {
 		return
 	}
 	t.Base, t.BaseBackup, t.BaseSnapshot = last.ID, last.Backup, old.Name

@@ -78,6 +78,9 @@ func beside(w *model.World, theirs string, b *catalogue.Backup, want *v1.BackupR
 	if !here || n.Created == nil || n.Deleting != nil || !show.Online(w, last.Node) {
 		return "", gone.Because("node '%s', which has snapshot '%s', is not online", last.Node, s.Name)
 	}
+	if show.SnapshotLost(w, s, n) {
+		return "", gone.Because("snapshot '%s' is lost on node '%s'", s.Name, last.Node)
+	}
 	want.NodeName, want.StorPoolMap = last.Node, map[string]string{}
 	for _, nr := range b.Numbers() {
 		i := slices.IndexFunc(n.Devices, func(d model.SnapshotDevice) bool { return d.Number == nr })
