@@ -68,3 +68,16 @@ func TestBackupIsFullAfterItsBaseIsLost(t *testing.T) {
 		reading(t, c, "new", "later", "n3")
 	})
 }
+
+func TestRestoreRefusesRenameOfUnknownPool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withRemote(t)
+		defer c.Close()
+		backUp(t, c, v1.BackupCreate{RscName: "aa"})
+		pools := map[string]string{"nosuch": "pool"}
+		backupRefused(t, c, "POST", backups+"/restore", v1.BackupRestore{SrcRscName: "aa", TargetRscName: "new",
+			NodeName: "n3", StorPoolMap: pools}, "cannot be renamed")
+		backupRefused(t, c, "POST", backups+"/info", v1.BackupInfoRequest{SrcRscName: "aa", StorPoolMap: pools},
+			"cannot be renamed")
+	})
+}

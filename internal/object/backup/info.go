@@ -68,6 +68,9 @@ func info(w *model.World, r *object.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkRenamed(b, in.StorPoolMap); err != nil {
+		return nil, err
+	}
 	chain, missing := r.Catalogue.Chain(b)
 	if missing != "" {
 		return nil, broken(r.Param("remote"), b, "backup '"+missing+"', on which it rests, is not there")

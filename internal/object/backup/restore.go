@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
@@ -32,6 +33,9 @@ func restore(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	}
 	if why := r.Catalogue.Restorable(b); why != "" {
 		return nil, broken(rem.Name, b, why)
+	}
+	if err := checkRenamed(b, in.StorPoolMap); err != nil {
+		return nil, err
 	}
 	out, err := fetch(tx, in, b, &model.Transfer{ID: tx.NewUUID(), Remote: rem.Name})
 	if err != nil {
@@ -194,6 +198,26 @@ func enough(w *model.World, node string, need map[string]int64) error {
 			return fault.New(v1.FailNotEnoughFreeSpace, "Storage pool '%s' on node '%s' is too small for the backup.", pool, node).
 				Because("%d KiB are free, and %d KiB are needed", st.FreeKiB, need[pool]).Fix("Choose another pool with --storpool-rename, or another node.").Ref("Node", node).Ref("StorPoolDfn", pool)
 		}
+	}
+	return nil
+}
+
+// checkRenamed refuses new names for storage pools that the backup was not made from.
+func checkRenamed(b *catalogue.Backup, renamed map[string]string) error {
+	pools := map[string]string{}
+	for _, nr := range b.Numbers() {
+		if v, ok := b.Meta.Storage(nr); ok && v.Pool != nil {
+			pools[model.Key(v.Pool.Name)] = v.Pool.Name
+		}
+	}
+	for _, old := range slices.Sorted(maps.Keys(renamed)) {
+		if _, used := pools[model.Key(old)]; used || old == "*" {
+			continue
+		}
+		return fault.New(v1.FailInvalidStoragePoolName, "Storage pool '%s' cannot be renamed.", old).
+			Because("field 'stor_pool_map': backup '%s' has no volume from a storage pool of that name", b.ID()).
+			Fix("Omit it, or use one of these as the old name: %s.",
+				strings.Join(slices.Sorted(maps.Values(pools)), ", ")).Ref("StorPoolDfn", old)
 	}
 	return nil
 }
