@@ -26,6 +26,8 @@ type Definition struct {
 	Rollback *Rollback `json:",omitempty"`
 	// Unsnapped says why no automatic snapshot could be taken lately; nil where none failed.
 	Unsnapped *Unsnapped `json:",omitempty"`
+	// DataLost is when the last disk was removed; nil if there is a disk, or if there never was one.
+	DataLost *time.Time `json:",omitempty"`
 }
 
 // Unsnapped is a series of automatic snapshots that were not taken.

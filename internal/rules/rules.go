@@ -33,6 +33,7 @@ func All() []engine.Rule {
 		each("remove replicas that are gone", touched, reapResources),
 		each("forget former peers", touched, forgetPeers),
 		each("forget data that is gone", staying, beginning.Forget),
+		each("record the loss of the last disk", staying, recordDataLoss),
 		each("remove volumes that are gone", touched, reapVolumes),
 		each("remove definitions that are gone", touched, reapDefinition),
 		{Name: "remove nodes that are empty", Apply: reapNodes},

@@ -51,7 +51,7 @@ const (
 	StateUnreachable State = "unreachable"
 	// StateUnknown resources may be usable: the satellites that could tell are offline.
 	StateUnknown State = "unknown"
-	// StateEmpty resources have no replica with a disk.
+	// StateEmpty resources have no replica with a disk, and have not lost data.
 	StateEmpty State = "empty"
 )
 
@@ -118,6 +118,9 @@ func judge(w *model.World, d *model.Definition, members []member) Health {
 		h.State = withoutGoodCopy(h)
 	}
 	h.discountUnreplicated()
+	if d.DataLost != nil && d.Rollback == nil {
+		h.State = StateUnreachable
+	}
 	return h
 }
 

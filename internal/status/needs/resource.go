@@ -82,6 +82,10 @@ func (f *finder) unreachable(d *model.Definition, h Health) {
 		need.What = "An unreplicated disk cannot be used."
 	}
 	switch {
+	case d.DataLost != nil:
+		need.What, need.Why = "The data is lost: no node has a disk any more.", "the last disk was deleted or lost"
+		need.Correction = "Restore a backup or a snapshot, or delete the resource definition."
+		need.Command, need.Since = "linstor snapshot list -r "+d.Name, d.DataLost.UnixMilli()
 	case len(silent) > 0:
 		need.Why = "copies are on " + and(silent) + ", not heard from"
 		need.Correction = "Bring back " + and(silent) + ". The data is there unless the disks are lost."
