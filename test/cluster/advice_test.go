@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,10 +30,43 @@ func TestLossOfLastDiskIsCritical(t *testing.T) {
 			if got.Resources != (v1.ResourceTally{Total: 1, Unreachable: 1}) || got.Needs[0].Severity != v1.NeedCritical {
 				t.Errorf("%v: the status is %+v", layers, got)
 			}
+			warns(t, c.Must("POST", "/v1/resource-groups/single/adjust", nil), "No disk is added")
 			alerts(t, c, "data is lost")
 			c.Must("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{onPool("n2", "pool")})
 			time.Sleep(time.Minute) // simulated time
 			alerts(t, c)
 		})
 	}
+}
+
+func TestUnplacedDefinitionIsWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := replicated(t, 2)
+		defer c.Close()
+		defined(c, "data", nil)
+		alerts(t, c, "No node has a copy")
+		if got := alertsOfKind(c, v1.NeedCopies); len(got) != 1 || got[0].Severity != v1.NeedWarning {
+			t.Errorf("the alerts are %+v", got)
+		}
+	})
+}
+
+func TestAdviceForSingleUnreplicatedDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := replicated(t, 2)
+		defer c.Close()
+		singleDisk(c, "storage")
+		warns(t, c.Must("PUT", "/v1/resource-groups/single", v1.ResourceGroupModify{
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(2))}}), "No disk is added")
+		warns(t, c.Must("POST", "/v1/resource-groups/single/adjust", nil), "No disk is added")
+		if got := Get[[]v1.Resource](c, "/v1/resource-definitions/data/resources"); len(got) != 1 {
+			t.Errorf("the resources are %+v", got)
+		}
+		if status, body := c.Call("GET", "/v1/explain/resources/data", nil); status != 200 ||
+			strings.Contains(string(body), "adjust") {
+			t.Errorf("explain responds %d %s", status, body)
+		}
+		c.Must("PUT", "/v1/nodes/n1/evacuate", nil)
+		alerts(t, c, "cannot be moved")
+	})
 }

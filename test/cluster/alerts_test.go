@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/cli"
+	"github.com/holdfast-storage/holdfast/internal/cli/all"
 	"github.com/holdfast-storage/holdfast/internal/model"
 	"github.com/holdfast-storage/holdfast/internal/status/needs"
 )
@@ -19,6 +21,25 @@ func alerts(t *testing.T, c *Cluster, wanted ...string) {
 	got = slices.DeleteFunc(got, func(n v1.Need) bool { return n.Kind == v1.NeedOpen })
 	if !slices.EqualFunc(got, wanted, func(n v1.Need, text string) bool { return strings.Contains(n.What, text) }) {
 		t.Errorf("the alerts are %+v, want %q", got, wanted)
+	}
+	for _, n := range got {
+		checkUsage(t, n.Command)
+	}
+}
+
+// checkUsage fails the test if the CLI rejects the arguments of a command. --curl keeps it from being sent.
+func checkUsage(t *testing.T, command string) {
+	t.Helper()
+	words := strings.Fields(command)
+	if len(words) == 0 || words[0] != "linstor" && words[0] != "holdfast" {
+		return
+	}
+	var out strings.Builder
+	app := &cli.App{Prog: words[0], Commands: all.Commands(), Env: cli.Env{Out: &out, Err: &out,
+		In: strings.NewReader(""), Getenv: func(string) string { return "" }, Now: time.Now,
+		Files: cli.Files{Root: t.TempDir()}}}
+	if app.Run(t.Context(), append([]string{"--curl"}, words[1:]...)) == cli.ExitUsage {
+		t.Errorf("%s: %s", command, &out)
 	}
 }
 

@@ -32,7 +32,8 @@ func reported(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	out := outOfSync(w, d)
 	if d.Deleting == nil && withoutCopy(w, d) {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorNoCopy, Nodes: []string{},
-			Words: "No node has a copy of the data: the last one is gone, or none was made yet. 'resource create " + d.Name + " --auto-place' makes new, empty ones."})
+			Words: "No node has a copy of the data: the last one is gone, or none was made yet. '" +
+				replica.PlaceCommand(w, d) + "' makes new, empty ones."})
 	}
 	if nodes := replica.Unreplicated(w, d.Name); nodes != nil {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorUnreplicated, Nodes: nodes,

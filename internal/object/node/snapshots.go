@@ -21,9 +21,9 @@ func warnStayingSnapshots(tx *model.Tx, node string) {
 				s.Name, node)}
 		if onlyOn(tx.World, s, node) {
 			rc.Cause = "An evacuation does not move snapshots, and no other node has the data of this snapshot."
-			rc.Correction = fmt.Sprintf("To keep the data, back it up with 'backup create REMOTE %s --snapshot %s', "+
-				"or run 'node restore %s' and restore it into a new resource. ", s.Definition, s.Name, node) +
-				rc.Correction
+			rc.Correction = fmt.Sprintf("To keep the data, back it up with 'backup create REMOTE %s --snapshot %s "+
+				"--node %s', or run 'node restore %s' and restore it into a new resource. ",
+				s.Definition, s.Name, node, node) + rc.Correction
 		}
 		tx.Note(rc)
 	}

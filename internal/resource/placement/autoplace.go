@@ -154,6 +154,11 @@ func placeAndAdd(tx *model.Tx, r *object.Request, d *model.Definition, q place.Q
 // Adjust adds the replicas that a definition lacks. That there is no place for them is a
 // warning: it does not undo the change that asks for them.
 func Adjust(tx *model.Tx, r *object.Request, definition string, over *v1.AutoSelectFilter) []v1.ApiCallRc {
+	if d, ok := tx.Definitions.Get(definition); ok {
+		if rcs, skip := skipAdjust(tx.World, d, over); skip {
+			return rcs
+		}
+	}
 	out, err := Autoplace(tx, r, definition, over, nil)
 	if err == nil {
 		return out

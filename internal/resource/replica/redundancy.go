@@ -2,6 +2,7 @@ package replica
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
@@ -62,6 +63,18 @@ func NodeRequired(definition string, nodes []string, option string) *fault.Fault
 	return fault.New(v1.FailInvalidRequest, "Resource '%s' is not replicated, so a node has to be named.", definition).
 		Because("its layer list has no DRBD: %s each have different data", show.NodeNames(nodes)).
 		Fix("Name the node that has the data with %s.", option).Ref("RscDfn", definition)
+}
+
+// CanReplicate reports whether a further disk of a resource would be a replica of its other disks.
+func CanReplicate(w *model.World, d *model.Definition) bool { return replicates(Stack(w, d, nil)) }
+
+// PlaceCommand returns the command that creates empty disks for a resource that has none.
+func PlaceCommand(w *model.World, d *model.Definition) string {
+	count := 1
+	if g, ok := w.Groups.Get(d.Group); ok && CanReplicate(w, d) {
+		count = max(g.PlaceCount(), 1)
+	}
+	return "resource create " + d.Name + " --auto-place " + strconv.Itoa(count)
 }
 
 // warnUnreplicated warns when a new disk is no replica of the resource's other disks.

@@ -173,7 +173,8 @@ func count(w *model.World, d *model.Definition) []v1.Explanation {
 			have++
 		}
 	}
-	if have == g.PlaceCount() {
+	// Without DRBD a further disk would be empty; after data loss, every new disk would.
+	if have == g.PlaceCount() || !replica.CanReplicate(w, d) || d.DataLost != nil {
 		return nil
 	}
 	e := v1.Explanation{Object: show.DefinitionName(d.Name), Wanted: plural(g.PlaceCount()), Have: plural(have)}

@@ -16,12 +16,28 @@ func (f *finder) evacuation(n *model.Node) {
 		if d, ok := f.w.Definitions.Get(r.Definition); !ok || d.Deleting != nil || r.Deleting != nil || leaving(f.w, r) {
 			continue
 		}
+		if !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
+			f.immovable(n, r)
+			continue
+		}
 		f.add("evacuation "+n.Name, r.Definition, func() v1.Need {
 			return v1.Need{Kind: v1.NeedNode, Severity: v1.NeedWarning, Node: n.Name, What: "Node " + n.Name + " is being evacuated, and does not get empty.",
 				Why:        "there is no place for what is left on it, or it is in use there",
 				Correction: "Add storage or a node, or use the volumes elsewhere; the evacuation then goes on by itself.", Command: "holdfast explain resource " + r.Definition}
 		})
 	}
+}
+
+// immovable reports a resource without DRBD on a node that is evacuated: it is never moved.
+func (f *finder) immovable(n *model.Node, r *model.Resource) {
+	f.add("evacuation unreplicated "+n.Name, r.Definition, func() v1.Need {
+		return v1.Need{Kind: v1.NeedNode, Severity: v1.NeedWarning, Node: n.Name,
+			What: "Node " + n.Name + " is being evacuated, and has volumes that cannot be moved.",
+			Why:  "their layer list has no DRBD, so an evacuation cannot copy their data",
+			Correction: "Copy the data to another node, for example with 'backup ship @local RESOURCE NEW " +
+				"--source-node " + n.Name + " --target-node NODE', then delete the resource on " + n.Name + ".",
+			Command: "linstor resource list -n " + n.Name}
+	})
 }
 
 // leaving tells whether a replica is on its way from its node.

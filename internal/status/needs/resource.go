@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
@@ -60,7 +61,8 @@ func (f *finder) empty(d *model.Definition) {
 	}
 	f.add("empty", d.Name, func() v1.Need {
 		return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning, What: "No node has a copy of the data.", Why: "the last copy is gone, or none was made yet",
-			Correction: "Restore a backup or a snapshot, or have new, empty copies made; or delete the resource.", Command: "linstor resource create " + d.Name + " --auto-place"}
+			Correction: "Restore a backup or a snapshot, or have new, empty copies made; or delete the resource.",
+			Command:    "linstor " + replica.PlaceCommand(f.w, d)}
 	})
 }
 
