@@ -78,6 +78,8 @@ const (
 	NeedBackup = "backup"
 	// NeedCopies: resources have fewer copies than they shall have.
 	NeedCopies = "copies"
+	// NeedUnreplicated: a resource has disks on several nodes, and no DRBD.
+	NeedUnreplicated = "unreplicated"
 )
 
 // Need is one thing that needs somebody. It comes and goes with its cause.
@@ -107,7 +109,8 @@ type Need struct {
 // NeedKinds are all kinds of needs, the worst first.
 func NeedKinds() []string {
 	return []string{NeedSplit, NeedUnreachable, NeedSuspended, NeedHeldBack, NeedLocked, NeedService, NeedUnknown,
-		NeedNode, NeedController, NeedFailed, NeedPool, NeedSpace, NeedBackup, NeedCopies, NeedConfig, NeedOpen}
+		NeedNode, NeedController, NeedFailed, NeedPool, NeedSpace, NeedBackup, NeedCopies, NeedUnreplicated,
+		NeedConfig, NeedOpen}
 }
 
 // HeaderStandby marks a 503 response of a controller that has not executed the request, because it is not

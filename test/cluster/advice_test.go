@@ -70,3 +70,15 @@ func TestAdviceForSingleUnreplicatedDisk(t *testing.T) {
 		alerts(t, c, "cannot be moved")
 	})
 }
+
+func TestGroupWithoutDRBDWarnsOfSeveralDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := replicated(t, 2)
+		defer c.Close()
+		filter := &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(2)), LayerStack: []string{"storage"}}
+		warns(t, c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "plain", SelectFilter: filter}),
+			"not replicated")
+		warns(t, c.Must("PUT", "/v1/resource-groups/two", v1.ResourceGroupModify{SelectFilter: filter}),
+			"not replicated")
+	})
+}

@@ -94,7 +94,11 @@ func action(a v1.DoctorAction) string {
 func show(c *cli.Call, d v1.Diagnosis) {
 	c.Printf("%s:\n", d.ResourceName)
 	for _, f := range d.Findings {
-		text := "[" + f.Kind + "] " + f.Words
+		label := f.Kind
+		if label == v1.DoctorUnreachable {
+			label = v1.NeedUnknown // Only the satellite is known to be unreachable; status uses the same word.
+		}
+		text := "[" + label + "] " + f.Words
 		if f.Since > 0 {
 			text += " Seen since " + time.UnixMilli(f.Since).Local().Format(time.DateTime) + "."
 		}

@@ -3,6 +3,9 @@
 package resourcegroup
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
 	"github.com/holdfast-storage/holdfast/internal/model"
@@ -93,7 +96,19 @@ func create(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	out := []v1.ApiCallRc{object.Created(show.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}
-	return append(out, placement.UnknownPools(tx.World, &g.Filter)...), nil
+	return slices.Concat(out, placement.UnknownPools(tx.World, &g.Filter), warnUnreplicated(g)), nil
+}
+
+// warnUnreplicated warns if a group places several disks that are not replicas of each other.
+func warnUnreplicated(g *model.Group) []v1.ApiCallRc {
+	isDRBD := func(layer string) bool { return strings.EqualFold(layer, string(v1.LayerTypeDrbd)) }
+	if g.PlaceCount() < 2 || len(g.Filter.LayerStack) == 0 || slices.ContainsFunc(g.Filter.LayerStack, isDRBD) {
+		return nil
+	}
+	return []v1.ApiCallRc{{RetCode: v1.WarnInvalidConfig, ObjRefs: map[string]string{"RscGrp": g.Name},
+		Message:    "Resources of group '" + g.Name + "' get disks on several nodes, but are not replicated.",
+		Cause:      "The layer list has no DRBD. Data that is written on one node does not reach the other nodes.",
+		Correction: "For redundancy, use --layer-list drbd,storage. Otherwise use --place-count 1."}}
 }
 
 // checkGoal checks what a group's filter names: a number of replicas, and nodes that there
@@ -158,6 +173,7 @@ func modify(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	out := append([]v1.ApiCallRc{object.Modified(show.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}, msgs...)
 	if in.SelectFilter != nil {
 		out = append(out, placement.UnknownPools(tx.World, in.SelectFilter)...)
+		out = append(out, warnUnreplicated(&next)...)
 	}
 	if in.SelectFilter != nil && in.SelectFilter.PlaceCount != nil && next.PlaceCount() > 0 {
 		out = append(out, adjustGroup(tx, r, &next, nil)...)

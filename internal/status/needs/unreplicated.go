@@ -34,7 +34,7 @@ func (h *Health) discountUnreplicated() {
 
 func (f *finder) unreplicated(d *model.Definition) {
 	f.add("unreplicated", d.Name, func() v1.Need {
-		return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning,
+		return v1.Need{Kind: v1.NeedUnreplicated, Severity: v1.NeedWarning,
 			What: "The disks on different nodes are not replicated.",
 			Why:  "the layer list has no DRBD, so each node has different data and none of it is redundant",
 			Correction: "Delete the disks that you do not use. For redundancy, clone the disk with the data: " +

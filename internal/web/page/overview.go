@@ -112,7 +112,8 @@ func needLabel(n v1.Need) Label {
 	words := map[string]string{v1.NeedSplit: "Split", v1.NeedUnreachable: "No access", v1.NeedSuspended: "Writes held", v1.NeedLocked: "Locked", v1.NeedHeldBack: "No orders", v1.NeedOpen: "Unguarded",
 		v1.NeedNode: "Node away", v1.NeedFailed: "Failed", v1.NeedPool: "Pool", v1.NeedSpace: "Nearly full",
 		v1.NeedCopies: "Copy missing", v1.NeedBackup: "No backup", v1.NeedController: "Controller",
-		v1.NeedUnknown: "Unknown", v1.NeedService: "Service", v1.NeedConfig: "Configuration"}
+		v1.NeedUnknown: "Unknown", v1.NeedService: "Service", v1.NeedConfig: "Configuration",
+		v1.NeedUnreplicated: "Not replicated"}
 	if n.Severity == v1.NeedCritical {
 		return Label{ToneBad, "bad", words[n.Kind]}
 	}

@@ -37,6 +37,8 @@ type Volume struct {
 	Ails     bool
 	Drawing  *Drawing
 	Deleting bool
+	// Replicable reports that a new disk would be a replica, or the first disk.
+	Replicable bool
 	// Astray says which copies the group would place elsewhere.
 	Astray []string
 	// Links are the connections in DRBD's own words.
@@ -89,6 +91,7 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 	for r := range w.Resources.Under(d.Name) {
 		out.Replicas = append(out.Replicas, replicaOf(w, d, r, h))
 	}
+	out.Replicable = len(out.Replicas) == 0 || replica.CanReplicate(w, d)
 	if h.Apart {
 		out.Unheard = replica.DisksAway(w, d.Name)
 	}
