@@ -91,7 +91,7 @@ var otherShape = []string{"GET /v1/encryption/passphrase", "GET /v1/remotes",
 
 // ours are the fields that the document does not know.
 var ours = []string{"cluster", "connection_reason", "connection_since", "warnings", "role", "resource_groups", "reason", "proof", "progress", "drill_cron", "open_api", "versions", "fingerprint",
-	"age_ms", "failed_restores", "ca_certificate", "max_rate_kib", "max_concurrent"}
+	"age_ms", "unreplicated", "failed_restores", "ca_certificate", "max_rate_kib", "max_concurrent"}
 
 // check compares an answer with the document and with what every client relies on.
 func check(t *testing.T, r *http.Request, w *httptest.ResponseRecorder) {

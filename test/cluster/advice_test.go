@@ -82,3 +82,19 @@ func TestGroupWithoutDRBDWarnsOfSeveralDisks(t *testing.T) {
 			"not replicated")
 	})
 }
+
+func TestEvacuationAdviceNamesNodeOfUnreplicatedSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := unreplicatedCluster(t)
+		defer c.Close()
+		c.Must("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"})
+		_, body := c.Call("PUT", "/v1/nodes/n2/evacuate", nil)
+		if !strings.Contains(string(body), "--snapshot s1 --node n2") {
+			t.Errorf("the response is %s", body)
+		}
+		b := backUp(t, c, v1.BackupCreate{RscName: "data", SnapName: "s1", NodeName: "n2"})
+		if !b.Success || b.OriginNode != "n2" {
+			t.Errorf("the backup is %+v", b)
+		}
+	})
+}

@@ -38,7 +38,7 @@ func checkUsage(t *testing.T, command string) {
 	app := &cli.App{Prog: words[0], Commands: all.Commands(), Env: cli.Env{Out: &out, Err: &out,
 		In: strings.NewReader(""), Getenv: func(string) string { return "" }, Now: time.Now,
 		Files: cli.Files{Root: t.TempDir()}}}
-	if app.Run(t.Context(), append([]string{"--curl"}, words[1:]...)) == cli.ExitUsage {
+	if app.Run(t.Context(), append([]string{"--curl"}, words[1:]...)) == cli.ExitArgs {
 		t.Errorf("%s: %s", command, &out)
 	}
 }

@@ -49,7 +49,8 @@ func TestLossIsTyped(t *testing.T) {
 		s.Await(c.path+" is done", c.gone)
 	}
 	page := visit(s, "GET", "/", nil).Body.String()
-	for _, want := range []string{"1 of 1 volume has no copy on any node.", "volume <b>web</b> created", "snapshot <b>kept of web</b> deleted", "replica <b>web on n1</b> deleted"} {
+	for _, want := range []string{"1 of 1 volume cannot be used.", "The data is lost",
+		"volume <b>web</b> created", "snapshot <b>kept of web</b> deleted", "replica <b>web on n1</b> deleted"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the overview does not say %q: %s", want, page)
 		}

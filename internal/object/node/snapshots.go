@@ -21,9 +21,13 @@ func warnStayingSnapshots(tx *model.Tx, node string) {
 				s.Name, node)}
 		if onlyOn(tx.World, s, node) {
 			rc.Cause = "An evacuation does not move snapshots, and no other node has the data of this snapshot."
-			rc.Correction = fmt.Sprintf("To keep the data, back it up with 'backup create REMOTE %s --snapshot %s "+
-				"--node %s', or run 'node restore %s' and restore it into a new resource. ",
-				s.Definition, s.Name, node, node) + rc.Correction
+			options := "--snapshot " + s.Name
+			if replica.UnreplicatedSnapshot(s) != nil {
+				options += " --node " + node
+			}
+			rc.Correction = fmt.Sprintf("To keep the data, back it up with 'backup create REMOTE %s %s', "+
+				"or run 'node restore %s' and restore it into a new resource. ", s.Definition, options, node) +
+				rc.Correction
 		}
 		tx.Note(rc)
 	}
