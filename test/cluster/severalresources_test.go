@@ -47,7 +47,7 @@ func TestReplacementsWhileNodeIsOffline(t *testing.T) {
 				t.Errorf("the replacement of %s is %+v", name, got)
 			}
 		}
-		if got := append(alertsOfKind(c, v1.NeedSplit), alerts(c, v1.NeedFailed)...); len(got) > 0 {
+		if got := append(alertsOfKind(c, v1.NeedSplit), alertsOfKind(c, v1.NeedFailed)...); len(got) > 0 {
 			t.Errorf("alerts: %+v", got)
 		}
 	})
