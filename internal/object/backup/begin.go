@@ -129,7 +129,7 @@ func base(w *model.World, t *model.Transfer) {
 		slices.EqualFunc(n.Devices, now.Devices, func(a, b model.SnapshotDevice) bool {
 			return a.Number == b.Number && a.Source == b.Source && a.Pool == b.Pool
 		})
-	if !here || n.Created == nil || n.Deleting != nil || !same {
+	if !here || n.Created == nil || n.Deleting != nil || !same || show.SnapshotLost(w, old, n) {
 		return
 	}
 	t.Base, t.BaseBackup, t.BaseSnapshot = last.ID, last.Backup, old.Name
@@ -152,11 +152,11 @@ func sameDestination(a, b *model.Destination) bool {
 	return a.Linstor == nil && model.Key(a.Node) == model.Key(b.Node) && a.DownloadOnly && b.DownloadOnly && model.Key(a.Definition) == model.Key(b.Definition)
 }
 
-// Last is the newest good backup that was made of a resource at a remote; nil for none.
+// Last returns the good backup with the newest data of a resource at a remote; nil for none.
 func Last(w *model.World, definition, rem string) *model.Transfer {
 	var out *model.Transfer
 	for _, t := range of(w, definition, rem, model.TransferBackup) {
-		if t.Phase == model.TransferDone && t.Problem == "" && (out == nil || t.Begun.After(out.Begun)) {
+		if t.Phase == model.TransferDone && t.Problem == "" && (out == nil || t.DataTime().After(out.DataTime())) {
 			out = t
 		}
 	}

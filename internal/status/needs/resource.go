@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/resource/replica"
 	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
@@ -60,7 +61,8 @@ func (f *finder) empty(d *model.Definition) {
 	}
 	f.add("empty", d.Name, func() v1.Need {
 		return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning, What: "No node has a copy of the data.", Why: "the last copy is gone, or none was made yet",
-			Correction: "Restore a backup or a snapshot, or have new, empty copies made; or delete the resource.", Command: "linstor resource create " + d.Name + " --auto-place"}
+			Correction: "Restore a backup or a snapshot, or have new, empty copies made; or delete the resource.",
+			Command:    "linstor " + replica.PlaceCommand(f.w, d)}
 	})
 }
 
@@ -82,6 +84,10 @@ func (f *finder) unreachable(d *model.Definition, h Health) {
 		need.What = "An unreplicated disk cannot be used."
 	}
 	switch {
+	case d.DataLost != nil:
+		need.What, need.Why = "The data is lost: no node has a disk any more.", "the last disk was deleted or lost"
+		need.Correction = "Restore a backup or a snapshot, or delete the resource definition."
+		need.Command, need.Since = "linstor snapshot list -r "+d.Name, d.DataLost.UnixMilli()
 	case len(silent) > 0:
 		need.Why = "copies are on " + and(silent) + ", not heard from"
 		need.Correction = "Bring back " + and(silent) + ". The data is there unless the disks are lost."
