@@ -29,7 +29,8 @@ func hadData(before *model.World, d *model.Definition) bool {
 	for r := range before.Resources.Under(d.Name) {
 		if r.Diskless == model.Diskful && slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
 			vd, ok := d.Volume(v.Number)
-			return v.Created && ok && vd.Deleting == nil
+			// Volume.Created is cleared when a deletion begins; Resource.Created is not.
+			return (v.Created || r.Created != nil) && ok && vd.Deleting == nil
 		}) {
 			return true
 		}

@@ -27,7 +27,8 @@ func TestLossOfLastDiskIsCritical(t *testing.T) {
 			time.Sleep(time.Minute) // simulated time
 			c.Must("DELETE", "/v1/nodes/n1/lost", nil)
 			got := Get[v1.ClusterStatus](c, "/v1/status")
-			if got.Resources != (v1.ResourceTally{Total: 1, Unreachable: 1}) || got.Needs[0].Severity != v1.NeedCritical {
+			want := v1.ResourceTally{Total: 1, Unreachable: 1}
+			if got.Resources != want || got.Needs[0].Severity != v1.NeedCritical {
 				t.Errorf("%v: the status is %+v", layers, got)
 			}
 			warns(t, c.Must("POST", "/v1/resource-groups/single/adjust", nil), "No disk is added")

@@ -22,7 +22,8 @@ func create() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Flag("-f,--full", "a full backup, not an incremental one")
 			s.Opt("-n,--node", "node to send from; required if the resource has unreplicated disks on several nodes")
-			s.Opt("-s,--snapshot,--source-snapshot", "snapshot to send: an existing snapshot is used, otherwise it is created")
+			s.Opt("-s,--snapshot,--source-snapshot",
+				"snapshot to send: an existing snapshot is used, otherwise it is created")
 			s.Pos("remote", "name of the remote")
 			s.Pos("resource", "resource to back up")
 		},

@@ -13,7 +13,8 @@ func skipAdjust(w *model.World, d *model.Definition, over *v1.AutoSelectFilter) 
 		ObjRefs: map[string]string{"RscDfn": d.Name}}
 	if d.DataLost != nil {
 		rc.Cause = "Its last disk was deleted or lost, so a new disk would be empty."
-		rc.Correction = "Restore a backup or a snapshot, or create empty disks with '" + replica.PlaceCommand(w, d) + "'."
+		rc.Correction = "Restore a backup or a snapshot, or create empty disks with '" +
+			replica.PlaceCommand(w, d) + "'."
 		return []v1.ApiCallRc{rc}, true
 	}
 	disks := 0
