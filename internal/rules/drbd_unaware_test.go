@@ -41,6 +41,7 @@ func TestUnawareNodeGivenUp(t *testing.T) {
 	for what, end := range map[string]func(c *cluster){
 		"deleted": func(c *cluster) { c.delete("n2") },
 		"a disk again": func(c *cluster) {
+			c.linked("n0", "n1", "Connected")
 			c.must(c.giveDisk("n1", ""))
 			c.report("n0", "UpToDate")
 			c.report("n1", "UpToDate")

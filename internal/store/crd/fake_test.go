@@ -28,6 +28,12 @@ type fakeServer struct {
 
 func newFakeServer() *fakeServer { return &fakeServer{objects: map[string]object{}} }
 
+func (s *fakeServer) count() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.objects)
+}
+
 func (s *fakeServer) serve(method, name string, o object) (int, any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

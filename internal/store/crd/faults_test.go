@@ -2,6 +2,7 @@ package crd
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -79,7 +80,7 @@ func TestCollector(t *testing.T) {
 		"the head is unchanged":   {func(*fakeServer, *DB, func()) {}, 2 * gracePeriod, 0},
 		"a referenced chunk is missing": {func(s *fakeServer, d *DB, renew func()) {
 			renew()
-			delete(s.objects, d.head.chunks()[0])
+			s.serve(http.MethodDelete, d.head.chunks()[0], object{})
 		}, 2 * gracePeriod, 0},
 		"the lease is lost": {func(_ *fakeServer, d *DB, _ func()) {
 			_ = d.Resign(d.life, *d.lease.Load())
@@ -88,14 +89,14 @@ func TestCollector(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, d, renew := merged(t)
-				s.objects["holdfast-holdfast"] = object{Metadata: metadata{Name: "holdfast-holdfast"}} // another head
+				s.serve(http.MethodPost, "", object{Metadata: metadata{Name: "holdfast-holdfast"}}) // another head
 				time.Sleep(collectEvery)
 				synctest.Wait()
 				tc.event(s, d, renew)
-				before := len(s.objects)
+				before := s.count()
 				time.Sleep(tc.wait)
 				synctest.Wait()
-				if deleted := before - len(s.objects); deleted != tc.deleted {
+				if deleted := before - s.count(); deleted != tc.deleted {
 					t.Errorf("%d objects were deleted, want %d", deleted, tc.deleted)
 				}
 			})
