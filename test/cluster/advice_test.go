@@ -58,8 +58,8 @@ func TestAdviceForSingleUnreplicatedDisk(t *testing.T) {
 		defer c.Close()
 		singleDisk(c, "storage")
 		warns(t, c.Must("PUT", "/v1/resource-groups/single", v1.ResourceGroupModify{
-			SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(2))}}), "No disk is added")
-		warns(t, c.Must("POST", "/v1/resource-groups/single/adjust", nil), "No disk is added")
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(2))}}), "not replicated")
+		c.Must("DELETE", "/v1/resource-definitions/data/resources/n2", nil)
 		if got := Get[[]v1.Resource](c, "/v1/resource-definitions/data/resources"); len(got) != 1 {
 			t.Errorf("the resources are %+v", got)
 		}

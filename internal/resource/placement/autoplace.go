@@ -154,10 +154,12 @@ func placeAndAdd(tx *model.Tx, r *object.Request, d *model.Definition, q place.Q
 // Adjust adds the replicas that a definition lacks. That there is no place for them is a
 // warning: it does not undo the change that asks for them.
 func Adjust(tx *model.Tx, r *object.Request, definition string, over *v1.AutoSelectFilter) []v1.ApiCallRc {
-	if d, ok := tx.Definitions.Get(definition); ok {
-		if rcs, skip := skipAdjust(tx.World, d, over); skip {
-			return rcs
-		}
+	if d, ok := tx.Definitions.Get(definition); ok && d.DataLost != nil {
+		return []v1.ApiCallRc{{RetCode: v1.WarnInvalidConfig, ObjRefs: map[string]string{"RscDfn": d.Name},
+			Message: "No disk is added to resource '" + d.Name + "'.",
+			Cause:   "Its last disk was deleted or lost, so a new disk would be empty.",
+			Correction: "Restore a backup or a snapshot, or create empty disks with '" +
+				replica.PlaceCommand(tx.World, d) + "'."}}
 	}
 	out, err := Autoplace(tx, r, definition, over, nil)
 	if err == nil {

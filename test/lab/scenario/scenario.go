@@ -9,6 +9,7 @@ package scenario
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,7 +33,7 @@ type Scenario struct {
 // All lists the scenarios in the order they are run in.
 func All() []Scenario {
 	drbd := []string{"drbd", "drbd_transport_tcp"}
-	return append([]Scenario{
+	return slices.Concat([]Scenario{
 		{Name: "lab/tools-and-modules", Run: tools},
 		{Name: "lab/lvm-thin-on-all-nodes", Run: lvmThin},
 		{Name: "lab/luks-key-on-stdin", Run: luks},
@@ -90,6 +91,14 @@ func All() []Scenario {
 		{Name: "layers/filesystem-qos", Modules: drbd, Binaries: true, Run: fileSystemAndLimits},
 		{Name: "holdfast/shared-pool", Binaries: true, Run: sharedPool},
 		{Name: "bench/spawn-against-script", Modules: drbd, Binaries: true, Run: spawnAgainstScript},
+	}, doctorScenarios(drbd), []Scenario{
+		{Name: "torture/drbd-on-lvm-thin", Nodes: vm.MaxNodes, Modules: drbd, Binaries: true, Unbounded: true,
+			Run: tortureCluster},
+	}, gatewayScenarios(drbd))
+}
+
+func doctorScenarios(drbd []string) []Scenario {
+	return []Scenario{
 		{Name: "doctor/split-brain", Modules: drbd, Binaries: true, Run: splitBrain},
 		{Name: "doctor/client-distrusts", Modules: drbd, Binaries: true, Run: clientDistrusts},
 		{Name: "doctor/all-outdated", Modules: drbd, Binaries: true, Run: allOutdated},
@@ -98,8 +107,7 @@ func All() []Scenario {
 		{Name: "doctor/full-pool-data", Modules: drbd, Binaries: true, Run: fullData},
 		{Name: "doctor/full-pool-metadata", Modules: drbd, Binaries: true, Run: fullMetadata},
 		{Name: "doctor/out-of-sync-blocks", Modules: drbd, Binaries: true, Run: outOfSyncBlocks},
-		{Name: "torture/drbd-on-lvm-thin", Nodes: vm.MaxNodes, Modules: drbd, Binaries: true, Unbounded: true, Run: tortureCluster},
-	}, gatewayScenarios(drbd)...)
+	}
 }
 
 func gatewayScenarios(drbd []string) []Scenario {
