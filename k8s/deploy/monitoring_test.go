@@ -57,8 +57,10 @@ func scrapes(t *testing.T) (healthy, broken string) {
 		spawn("web", "n1", "n2", "n3")
 		spawn("db", "n1", "n2", "n3")
 		spawn("single", "n4")
+		spawn("lost", "n2")
 		healthy = scrape()
 
+		c.Must("DELETE", "/v1/resource-definitions/lost/resources/n2", nil)
 		c.Node("n3").DRBD.FailDisk("web", 0)
 		scrape() // the controller sets the disk aside, so that the satellite does not attach it again
 		err := c.Node("n1").Machine.Hold("/dev/drbd1000")
