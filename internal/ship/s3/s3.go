@@ -159,8 +159,10 @@ func (b *Bucket) Begin(ctx context.Context, key string) (string, error) {
 
 // PutPart implements ship.Store.
 func (b *Bucket) PutPart(ctx context.Context, key, id string, number int, data []byte, sum [32]byte) (string, error) {
+	content := newBody(data)
+	defer content.detach()
 	// The sum is signed as it is; the library would hash the part a second time, chunk by chunk.
-	p, err := b.core.PutObjectPart(ctx, b.bucket, key, id, number, bytes.NewReader(data), int64(len(data)), minio.PutObjectPartOptions{Sha256Hex: hex.EncodeToString(sum[:]), DisableContentSha256: true})
+	p, err := b.core.PutObjectPart(ctx, b.bucket, key, id, number, content, int64(len(data)), minio.PutObjectPartOptions{Sha256Hex: hex.EncodeToString(sum[:]), DisableContentSha256: true})
 	if slices.Contains([]string{"SignatureDoesNotMatch", "XAmzContentSHA256Mismatch", "BadDigest", "InvalidDigest"}, minio.ToErrorResponse(err).Code) {
 		// The keys were right when the object was begun: the data has changed on its way.
 		return "", fmt.Errorf("part %d of object %s has not arrived as it was sent: %w", number, key, err)
