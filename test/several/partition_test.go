@@ -41,6 +41,8 @@ func apart(t testing.TB, c *cluster) {
 		ip(t, "netns", "add", space)
 		t.Cleanup(func() { ip(t, "netns", "del", space) })
 		ip(t, "link", "add", space, "type", "veth", "peer", "name", "eth0", "netns", space)
+		// The kernel destroys a namespace asynchronously, which would leave the name taken for the next test.
+		t.Cleanup(func() { ip(t, "link", "del", space) })
 		ip(t, "link", "set", space, "master", bridge, "up")
 		ip(t, "-n", space, "addr", "add", c.host(i)+"/24", "dev", "eth0")
 		ip(t, "-n", space, "link", "set", "eth0", "up")

@@ -78,7 +78,7 @@ func (g *gate) Apply(ctx context.Context, l store.Lease, base uint64, changes []
 	g.pause()
 	// A controller that was killed never learns of what it has written.
 	if dead := g.check(); errors.Is(dead, errKilled) {
-		return 0, dead
+		return 0, errors.Join(dead, store.ErrUnknownOutcome)
 	}
 	return rev, err
 }
