@@ -99,9 +99,22 @@ func (w *walk) all() *resourcePlan {
 		}
 	}
 	for _, vol := range spec.Volumes {
-		p.volumes = append(p.volumes, *w.reports[vol.Number])
+		p.volumes = append(p.volumes, w.volumeReport(vol.Number))
 	}
 	return p
+}
+
+// volumeReport returns the report of a volume, with a device path only if the top layer provides it.
+// A client that used a lower device instead would bypass replication or encryption.
+func (w *walk) volumeReport(number int) link.VolumeReport {
+	rep := *w.reports[number]
+	if len(w.layers) == 0 || len(rep.Layers) == 0 {
+		return rep
+	}
+	if top := w.layers[len(w.layers)-1].layer.Kind(); rep.Layers[0].Layer != top {
+		rep.DevicePath = ""
+	}
+	return rep
 }
 
 // arrange finds the layers of the stack.

@@ -90,7 +90,7 @@ func (r *run) addReplacements(ctx context.Context, moves []move) error {
 			if err != nil || len(replicas) != 1 {
 				return fmt.Errorf("%d replicas are listed: %v", len(replicas), err)
 			}
-			return errorOf(usable(replicas[0], m.res))
+			return errorOf(r.usable(replicas[0], m.res))
 		})
 		if err != nil {
 			return err

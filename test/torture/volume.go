@@ -57,7 +57,7 @@ func (r *run) devices(ctx context.Context, res *resource, all bool) ([]device, e
 		if slices.Contains(replica.Flags, "DISKLESS") {
 			continue
 		}
-		d, err := usable(replica, res)
+		d, err := r.usable(replica, res)
 		switch {
 		case err != nil && all:
 			return nil, err
@@ -89,7 +89,7 @@ func idle(d v1.ResourceDefinition) error {
 	return nil
 }
 
-func usable(replica v1.ResourceWithVolumes, res *resource) (device, error) {
+func (r *run) usable(replica v1.ResourceWithVolumes, res *resource) (device, error) {
 	d := device{node: replica.NodeName}
 	if slices.Contains(replica.Flags, "DELETE") || len(replica.Volumes) != len(res.numbers) {
 		return d, fmt.Errorf("%s on %s has the flags %v and %d volumes", res.name, d.node, replica.Flags, len(replica.Volumes))
@@ -101,6 +101,9 @@ func usable(replica v1.ResourceWithVolumes, res *resource) (device, error) {
 		}
 		if v.VolumeNumber != res.numbers[i] {
 			return d, violated("%s on %s has volume %d, want the numbers %v", res.name, d.node, v.VolumeNumber, res.numbers)
+		}
+		if r.Replicated && v.DevicePath != "" && !strings.HasPrefix(v.DevicePath, "/dev/drbd") {
+			return d, violated("%s on %s has the device %s, which bypasses DRBD", res.name, d.node, v.DevicePath)
 		}
 		if v.DevicePath == "" || state != "UpToDate" && state != "Created" {
 			return d, fmt.Errorf("%s on %s is %s: %+v", res.name, d.node, state, v.Reports)

@@ -297,7 +297,8 @@ type ResourceReport struct {
 
 // VolumeReport is the observed state of a volume.
 type VolumeReport struct {
-	Number       int    `json:"number"`
+	Number int `json:"number"`
+	// DevicePath is the device of the top layer. It is empty while only lower layers are up.
 	DevicePath   string `json:"device_path,omitempty"`
 	AllocatedKiB int64  `json:"allocated_kib"`
 	UsableKiB    int64  `json:"usable_kib"`

@@ -144,8 +144,9 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	out.AllocatedSizeKiB, out.UsableSizeKiB = &allocated, &usable
 	online := Online(w, r.Node)
 	disk := vs.DiskState
-	if membership.Joining(r) {
-		// What is there is the storage below, which nobody may use.
+	// The report of a replica that has just joined or was just activated is still that of its storage.
+	storageOnly := r.DRBD != nil && !r.Inactive && r.Standby == "" && disk == "Created" && vs.DevicePath == ""
+	if membership.Joining(r) || storageOnly {
 		disk, out.DevicePath = attaching, ""
 	}
 	if online && disk != "" {
