@@ -135,7 +135,12 @@ func (a *Agent) beginShip(job link.ShipJob) *shipWork {
 	return w
 }
 
+// finish records the result of the work. Work that the satellite's shutdown interrupts has no result:
+// a reported failure would abort the transfer, which the next process can resume.
 func (w *shipWork) finish(err error) {
+	if err != nil && w.a.life.ctx.Err() != nil {
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ended = true
