@@ -17,7 +17,11 @@ func TestShippedWithinTheCluster(t *testing.T) {
 		if rcs := c.Must("POST", "/v1/remotes/linstor", v1.LinstorRemote{RemoteName: "far", URL: "127.0.0.1", ClusterID: c.World().Props()["Cluster/LocalID"]}); len(rcs) != 1 {
 			t.Errorf("creating the remote: %+v", rcs)
 		}
-		rcs := c.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{SrcRscName: "aa", DstRscName: "copy", DstNodeName: "n3"})
+		ship := v1.BackupShip{SrcRscName: "aa", DstRscName: "copy", DstNodeName: "n3", StorPoolRename: map[string]string{"typo": "pool"}}
+		backupRefused(t, c, "POST", "/v1/remotes/far/backups/ship", ship, "cannot be renamed")
+		// A rename takes precedence over the pool for all other volumes.
+		ship.StorPoolRename, ship.DstStorPool = map[string]string{"pool": "pool"}, "nosuch"
+		rcs := c.Must("POST", "/v1/remotes/far/backups/ship", ship)
 		if b := sent(t, c, rcs[0].ObjRefs["Snapshot"]); !b.Success {
 			t.Fatalf("shipping: %+v", b)
 		}

@@ -57,7 +57,7 @@ func Replicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 	if err := CheckVolumes(s, d); err != nil {
 		return nil, err
 	}
-	if err := checkRenamed(s, in.Pools); err != nil {
+	if err := CheckRenamed(s, in.Pools); err != nil {
 		return nil, err
 	}
 	parts, notes, err := Holders(tx.World, s, in.Nodes)
@@ -256,8 +256,8 @@ func StackFor(s *model.SnapshotDefinition, d *model.Definition, n model.Snapshot
 	return d.Stack, nil
 }
 
-// checkRenamed refuses new names for storage pools that the snapshot is not in.
-func checkRenamed(s *model.SnapshotDefinition, pools map[string]string) error {
+// CheckRenamed refuses new names for storage pools that the snapshot is not in.
+func CheckRenamed(s *model.SnapshotDefinition, pools map[string]string) error {
 	for _, old := range slices.Sorted(maps.Keys(pools)) {
 		if !slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
 			return slices.ContainsFunc(n.Devices, func(d model.SnapshotDevice) bool { return model.Key(d.Pool) == model.Key(old) })

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/fault"
+	"github.com/holdfast-storage/holdfast/internal/flow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/flow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/kind"
 	"github.com/holdfast-storage/holdfast/internal/model"
@@ -55,6 +56,12 @@ func order(tx *model.Tx, r *object.Request, rem *model.Remote, in *v1.BackupCrea
 		return nil, f
 	} else {
 		t.Taken = s.DataTime()
+	}
+	// A schedule's renames apply to many resources, each of which may use only some of the pools.
+	if t.To != nil && t.Schedule == "" {
+		if err := restoring.CheckRenamed(s, t.To.Pools); err != nil {
+			return nil, err
+		}
 	}
 	t.Snapshot, t.SnapshotUUID = s.Name, s.UUID
 	n := backupName(tx, t)

@@ -93,10 +93,7 @@ func linstorSends(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	want := v1.BackupRestore{TargetRscName: in.DstRscName, NodeName: in.DstNodeName, StorPoolMap: in.StorPoolRenameMap, DownloadOnly: in.DownloadOnly, DstRscGrp: in.DstRscGrp}
-	if in.DstStorPool != "" {
-		want.StorPoolMap = map[string]string{"*": in.DstStorPool}
-	}
+	want := v1.BackupRestore{TargetRscName: in.DstRscName, NodeName: in.DstNodeName, StorPoolMap: poolMap(in.StorPoolRenameMap, in.DstStorPool), DownloadOnly: in.DownloadOnly, DstRscGrp: in.DstRscGrp}
 	if want.NodeName == "" {
 		if want.NodeName, err = roomiest(tx.World, &c.Backups[0], want.StorPoolMap); err != nil {
 			return nil, err

@@ -222,6 +222,16 @@ func checkRenamed(b *catalogue.Backup, renamed map[string]string) error {
 	return nil
 }
 
+// poolMap combines renamed storage pools with the target pool for all other pools, which may be empty.
+func poolMap(renamed map[string]string, others string) map[string]string {
+	if others == "" {
+		return renamed
+	}
+	out := map[string]string{"*": others}
+	maps.Copy(out, renamed)
+	return out
+}
+
 // target is the pool of a node for volumes that were in a pool of some name.
 func target(w *model.World, node, origin string, renamed map[string]string) (*model.Pool, error) {
 	name := origin

@@ -41,10 +41,7 @@ func send(tx *model.Tx, r *object.Request) ([]v1.ApiCallRc, error) {
 // Order is what another cluster is asked for, once the node of a transfer offers its snapshot.
 func Order(w *model.World, t *model.Transfer, rep link.ShipReport, now time.Time, random crypt.Random) (v1.BackupReceive, error) {
 	out := v1.BackupReceive{ID: t.ID, Base: t.Base, Schedule: t.Schedule, ClusterID: w.Props()["Cluster/LocalID"], Addresses: rep.Offer.Addresses, Port: rep.Offer.Port, Fingerprint: rep.Offer.Fingerprint, Token: rep.Offer.Token,
-		Restore: v1.BackupRestore{TargetRscName: t.To.Definition, NodeName: t.To.Node, StorPoolMap: t.To.Pools, DownloadOnly: t.To.DownloadOnly, ForceRestore: t.To.Force, DstRscGrp: t.To.Group}}
-	if t.To.Pool != "" {
-		out.Restore.StorPoolMap = map[string]string{"*": t.To.Pool}
-	}
+		Restore: v1.BackupRestore{TargetRscName: t.To.Definition, NodeName: t.To.Node, StorPoolMap: poolMap(t.To.Pools, t.To.Pool), DownloadOnly: t.To.DownloadOnly, ForceRestore: t.To.Force, DstRscGrp: t.To.Group}}
 	if n, ok := w.Nodes.Get(t.Node); ok && len(out.Addresses) == 0 {
 		out.Addresses = addressesOf(n)
 	}
