@@ -1,5 +1,7 @@
 package sim
 
+import "github.com/holdfast-storage/holdfast/internal/run"
+
 // diskNegotiating is a disk that waits for the peers' answers.
 const diskNegotiating = "Negotiating"
 
@@ -33,4 +35,24 @@ func (r *drbdRes) unstall() {
 			v.join()
 		}
 	}
+}
+
+// BlockStateChanges makes ordinary disconnects on this node fail while its disk is stalled. DRBD 9.3.3
+// does that if another node has begun a cluster-wide state change, which the stalled node cannot answer.
+func (d *DRBD) BlockStateChanges() { d.net.change(func() { d.blocked = true }) }
+
+// disconnect ends a connection. A forced disconnect is a local state change, which nobody can refuse.
+func (l *drbdLink) disconnect(force bool) *run.Result {
+	if force && l.state != linkStandAlone {
+		l.lose(linkStandAlone)
+		l.res.d.m.changed()
+		return nil
+	}
+	for _, v := range l.res.vols {
+		if v.stalled && l.res.d.blocked {
+			refused := l.res.stateError(-19, "Concurrent state changes detected and aborted")
+			return &refused
+		}
+	}
+	return l.part()
 }

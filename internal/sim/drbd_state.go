@@ -53,6 +53,8 @@ type DRBD struct {
 	shown  map[string]string
 	// stall makes the next attaching stall.
 	stall bool
+	// blocked makes cluster-wide state changes fail during a stall.
+	blocked bool
 	// log is the kernel log, and logged the number of lines ever written to it.
 	log    []byte
 	logged int

@@ -260,7 +260,7 @@ func (d *DRBD) peerCommand(c run.Cmd, o options) run.Result {
 			d.m.changed()
 		}
 	case "disconnect", "del-peer":
-		if refused := l.part(); refused != nil {
+		if refused := l.disconnect(o.has("force")); refused != nil {
 			return *refused
 		}
 		if o.rest[0] == "del-peer" {

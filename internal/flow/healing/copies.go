@@ -50,6 +50,12 @@ func reported(w *model.World, d *model.Definition) []v1.DoctorFinding {
 			out = append(out, v1.DoctorFinding{Kind: v1.DoctorUnreachable, Nodes: []string{r.Node},
 				Words: fmt.Sprintf("Node '%s' is offline, and no other node replicates the data there: %s.", r.Node, show.WhyOffline(w, r.Node))})
 		}
+		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok && st.DRBD != nil && st.DRBD.Stalled && show.Online(w, r.Node) {
+			out = append(out, v1.DoctorFinding{Kind: v1.DoctorResync, Nodes: []string{r.Node},
+				Words: "A handshake or resync of DRBD is stalled on " + r.Node + ", and the satellite is reconnecting. " +
+					"If this lasts, run 'drbdadm disconnect --force " + d.Name + "' and 'drbdadm connect " + d.Name +
+					"' on the node whose disk is not UpToDate, while the resource is not in use there."})
+		}
 		if why := failed(w, r); why != nil {
 			out = append(out, v1.DoctorFinding{Kind: v1.DoctorError, Nodes: []string{r.Node},
 				Words: fmt.Sprintf("Node '%s' cannot do its part: %s %s %s", r.Node, why.Message, why.Cause, why.Correction)})

@@ -109,7 +109,7 @@ func (v view) layerReport(vol Volume, d Device, running bool) link.LayerReport {
 
 // report is the state of the resource as a whole.
 func (v view) report(plan Outcome) *link.DRBDReport {
-	rep := &link.DRBDReport{Warnings: plan.Warnings, Follows: plan.Follows, Adjusting: plan.Adjusts,
+	rep := &link.DRBDReport{Warnings: plan.Warnings, Follows: plan.Follows, Adjusting: plan.Adjusts, Stalled: plan.Stalled,
 		Forgotten: forgotten(v.in.Resource, v.o, v.w)}
 	s := v.o.State
 	if s == nil {

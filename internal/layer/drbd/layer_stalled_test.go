@@ -77,6 +77,11 @@ func TestStalled(t *testing.T) {
 			w.State.Connections[id] = l
 		}
 	}
+	promote := func(o *drbdlayer.Observed, id int) {
+		l := o.State.Connections[id]
+		l.PeerRole = drbd.RolePrimary
+		o.State.Connections[id] = l
+	}
 	for _, c := range []struct {
 		name    string
 		stalled []drbdlayer.Stall
@@ -86,7 +91,7 @@ func TestStalled(t *testing.T) {
 		inUse   bool
 	}{
 		{name: "not for long", change: func(*drbdlayer.Observed) {}, waits: true},
-		{name: "the only peer with a disk", stalled: disk, change: func(o *drbdlayer.Observed) { peer(o, drbd.DiskUpToDate, drbd.DiskDiskless) }, cut: "1"},
+		{name: "the only peer with a disk", stalled: disk, change: func(o *drbdlayer.Observed) { peer(o, drbd.DiskUpToDate, drbd.DiskDiskless) }, cut: "1 --force"},
 		{name: "no peer with a disk", stalled: disk, change: func(o *drbdlayer.Observed) { peer(o, drbd.DiskDiskless, drbd.DiskDiskless) }, waits: true},
 		{name: "the peer without good data", stalled: disk, change: func(o *drbdlayer.Observed) {
 			peer(o, drbd.DiskUpToDate, "Inconsistent")
@@ -100,6 +105,21 @@ func TestStalled(t *testing.T) {
 			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
 			o.State.Role = drbd.RolePrimary
 		}, cut: "1", inUse: true},
+		{name: "a Secondary instead of the Primary", stalled: disk, change: func(o *drbdlayer.Observed) {
+			peer(o, drbd.DiskUpToDate, drbd.DiskUpToDate)
+			promote(o, 1)
+		}, cut: "2 --force"},
+		{name: "a diskless Secondary instead of the Primary", stalled: disk, change: func(o *drbdlayer.Observed) {
+			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
+			promote(o, 1)
+		}, cut: "2 --force"},
+		{name: "only the Primary", stalled: disk, change: func(o *drbdlayer.Observed) {
+			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
+			promote(o, 1)
+			l := o.State.Connections[2]
+			l.Connection = "Connecting"
+			o.State.Connections[2] = l
+		}, cut: "1"},
 		{name: "a bitmap", stalled: []drbdlayer.Stall{{Volume: 0, Peer: 2}}, change: func(o *drbdlayer.Observed) {
 			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: drbd.DiskUpToDate}
 			o.State.Role = drbd.RolePrimary
@@ -107,7 +127,7 @@ func TestStalled(t *testing.T) {
 		{name: "a resync", stalled: resync, change: func(o *drbdlayer.Observed) {
 			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
 			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
-		}, cut: "1"},
+		}, cut: "1 --force"},
 		{name: "a resync to a volume in use, another peer has the data", stalled: resync, change: func(o *drbdlayer.Observed) {
 			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
 			peer(o, drbd.DiskUpToDate, drbd.DiskUpToDate)

@@ -29,6 +29,7 @@ func (p *planner) unstall() error {
 			p.wait("The resync of volume %d from %s stands still, and the volume is in use here. The connection is made anew once it is not, or once another node has all its data.",
 				x.Volume, p.o.State.Connections[x.Peer].Name)
 		default:
+			p.out.Stalled = true
 			p.connectAnew(x)
 			return nil
 		}
@@ -62,7 +63,14 @@ func (p *planner) connectAnew(x Stall) {
 		return
 	}
 	p.again()
-	p.cmd(provider.EffectModify, fmt.Sprintf("connect to %s anew: %s", l.Name, what), "drbdsetup", "disconnect", p.w.Resource.FullName(), fmt.Sprint(id))
+	argv := []string{"drbdsetup", "disconnect", p.w.Resource.FullName(), fmt.Sprint(id)}
+	// An ordinary disconnect is a cluster-wide state change. A stalled node cannot answer one, so
+	// a concurrent promotion, demotion or disconnect blocks it indefinitely (DRBD 9.3.3). It is
+	// still used with a Primary, because DRBD refuses it if the Primary would lose data or quorum.
+	if !p.o.State.Used() && l.PeerRole != drbd.RolePrimary {
+		argv = append(argv, "--force")
+	}
+	p.cmd(provider.EffectModify, fmt.Sprintf("connect to %s anew: %s", l.Name, what), argv...)
 }
 
 // cutInUse makes the connection anew that the users of a resource depend on. They wait
@@ -130,19 +138,27 @@ func (p *planner) awaitPassing() {
 	}
 }
 
-// dispensable is the connected peer with a disk that is missed least; −1 for none. The
-// loss of any of them makes a disk that negotiates go on with the others.
+// dispensable returns the connected peer that is needed least, or −1 if no peer has a disk. The loss
+// of any connection ends the negotiation of a disk.
 func (p *planner) dispensable() int {
-	best := -1
-	for _, id := range slices.Sorted(maps.Keys(p.o.State.Connections)) {
-		if l := p.o.State.Connections[id]; l.Connection != drbd.Connected || !hasDisk(l) {
-			continue
-		}
-		if best < 0 || !p.servedWithout(best) && p.servedWithout(id) {
-			best = id
-		}
+	links := maps.Clone(p.o.State.Connections)
+	maps.DeleteFunc(links, func(_ int, l Link) bool { return l.Connection != drbd.Connected })
+	ids := slices.Sorted(maps.Keys(links))
+	if !slices.ContainsFunc(ids, func(id int) bool { return hasDisk(links[id]) }) {
+		return -1
 	}
-	return best
+	cost := func(id int) int {
+		switch {
+		case links[id].PeerRole == drbd.RolePrimary:
+			return 3
+		case !hasDisk(links[id]):
+			return 2 // the stalled exchange with a diskful peer would remain
+		case !p.servedWithout(id):
+			return 1
+		}
+		return 0
+	}
+	return slices.MinFunc(ids, func(a, b int) int { return cost(a) - cost(b) })
 }
 
 func hasDisk(l Link) bool {

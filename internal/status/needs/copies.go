@@ -59,6 +59,8 @@ const (
 type Health struct {
 	// failed tells that a satellite has reported a failure of a replica; it saves a second walk over all replicas.
 	failed bool
+	// stalled are the nodes on which a handshake or resync of DRBD makes no progress.
+	stalled []string
 	// marked reports out-of-sync blocks between connected replicas, and differs that they are real.
 	marked, differs bool
 	members         []member
@@ -92,6 +94,9 @@ func judge(w *model.World, d *model.Definition, members []member) Health {
 		}
 		if st != nil && m.online {
 			h.Apart = h.Apart || len(st.Apart) > 0
+			if st.DRBD != nil && st.DRBD.Stalled {
+				h.stalled = append(h.stalled, r.Node)
+			}
 			h.differs = h.differs || replica.HasMarks(st, link.MarksDiffer)
 			h.marked = h.marked || h.differs || replica.HasMarks(st, link.MarksVerifying, link.MarksUnresolved)
 		}
@@ -134,7 +139,7 @@ func state(h Health, moving, awaited int) State {
 		return StateMaking
 	case h.Good == 0:
 		return StateUnreachable
-	case h.Good+moving < h.Want, h.Apart, h.differs, len(h.Suspended) > 0, len(h.Disconnected) > 0:
+	case h.Good+moving < h.Want, h.Apart, h.differs, len(h.Suspended) > 0, len(h.Disconnected)+len(h.stalled) > 0:
 		return StateDegraded
 	case moving > 0:
 		return StateSyncing

@@ -140,6 +140,15 @@ func (f *finder) degraded(d *model.Definition, h Health) {
 				Correction: "Check the replication network and the firewalls.", Command: "holdfast doctor " + d.Name}
 		})
 	}
+	if nodes := and(h.stalled); nodes != "" {
+		f.add("stalled "+nodes, d.Name, func() v1.Need {
+			return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning,
+				What:       "Replication is stalled on " + nodes + ".",
+				Why:        "a handshake or resync of DRBD makes no progress",
+				Correction: "The satellite reconnects automatically. If the alert stays, run the doctor.",
+				Command:    "holdfast doctor " + d.Name}
+		})
+	}
 	if missing := h.Want - len(h.Copies); missing > 0 {
 		f.add("few "+d.Group, d.Name, func() v1.Need {
 			return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning, ResourceGroup: d.Group, What: fmt.Sprintf("There are fewer copies than resource group %s asks for.", d.Group),
