@@ -10,15 +10,22 @@ import (
 )
 
 var (
-	duration = flag.Duration("duration", 0, "how long to run operations; 0 skips the test")
+	duration = flag.String("duration", "", "how long to run operations, such as 30m; without it the test is skipped")
 	binaries = flag.String("bin", "../../bin", "the directory of the binaries under test")
 	seed     = flag.Uint64("seed", 1, "the seed of the operations and faults")
 	store    = flag.String("store", "etcd", "the controller's database: etcd, which can be stalled, or sqlite")
 )
 
 func TestFilePools(t *testing.T) {
-	if *duration == 0 {
+	if *duration == "" {
 		t.Skip("this test needs the machine for itself; run it with 'make torture'")
+	}
+	length, err := time.ParseDuration(*duration)
+	if err != nil || length <= 0 {
+		t.Fatalf("DURATION is %q; give a positive number with a unit, such as 90s or 30m", *duration)
+	}
+	if *store != "etcd" && *store != "sqlite" {
+		t.Fatalf("STORE is %q; give etcd or sqlite", *store)
 	}
 	bed, logs := startHost(t, *binaries, *store)
 	file, err := os.Create(filepath.Join(logs, "torture.log"))
@@ -27,7 +34,7 @@ func TestFilePools(t *testing.T) {
 	}
 	defer file.Close()
 	events := log.New(file, "", log.Ltime|log.Lmicroseconds)
-	options := Options{Seed: *seed, Duration: *duration, Round: time.Minute, Workers: 6,
+	options := Options{Seed: *seed, Duration: length, Round: time.Minute, Workers: 6,
 		Reconfigure: 700 * time.Millisecond, Logf: events.Printf}
 	counts, err := Run(t.Context(), bed, options)
 	t.Logf("seed %d, %s:\n%s", *seed, *duration, counts)

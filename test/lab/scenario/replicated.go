@@ -356,7 +356,8 @@ func toggleMigrate(ctx context.Context, t *testing.T, l *vm.Lab) {
 }
 
 // toggleAgainAndAgain: a disk that is attached while its peers are connected becomes up
-// to date each time, also where DRBD loses the answer of a peer.
+// to date each time, also where DRBD loses the answer of a peer. Meanwhile n1 opens and closes the
+// device, because a promotion or demotion during such a stall blocks all cluster-wide state changes.
 func toggleAgainAndAgain(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
@@ -364,6 +365,8 @@ func toggleAgainAndAgain(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "true")
 	c.client(ctx, t, "resource", "make-available", "n3", "vol", "--diskful")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
+	script(ctx, t, l.Node(1), "touch /run/open; setsid bash -c 'while [ -e /run/open ]; do sleep 0.1 3<>"+
+		c.device(ctx, t, l.Node(1), "vol")+"; sleep 0.1; done' >/dev/null 2>&1 &")
 	var longest time.Duration
 	for range 20 {
 		c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--diskless")
@@ -373,7 +376,9 @@ func toggleAgainAndAgain(ctx context.Context, t *testing.T, l *vm.Lab) {
 		c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 		longest = max(longest, time.Since(began))
 	}
-	t.Logf("the disk that took longest was up to date after %s", longest.Round(100*time.Millisecond))
+	must(ctx, t, l.Node(1), "rm", "/run/open")
+	stalls := strings.Count(l.Node(3).DaemonLog(ctx, vm.BinarySatellite, 10000), "drbdsetup disconnect")
+	t.Logf("%d stalls; the slowest disk was up to date after %s", stalls, longest.Round(100*time.Millisecond))
 }
 
 // toggleInUse: a node gets a disk while a program there uses the only copy on another
