@@ -81,3 +81,37 @@ func TestSpareBeforeDRBDNoticesTheFailure(t *testing.T) {
 		put(t, c, "n1", "written")
 	})
 }
+
+// TestQuorumLostWhileAddingReplica fails a diskful node before a third replica has connected, and
+// follows the recovery in docs/known-limits.md.
+func TestQuorumLostWhileAddingReplica(t *testing.T) {
+	const definition, quorum = "/v1/resource-definitions/data", "DrbdOptions/Resource/quorum"
+	synctest.Test(t, func(t *testing.T) {
+		c := replicated(t, 4)
+		defer c.Close()
+		spawn(c, "two", "data")
+		time.Sleep(time.Minute) // simulated time
+		put(t, c, "n1", "before")
+		c.Network.Isolate("n4")
+		c.Call("POST", definition+"/resources/n4?wait=1s", onPool("n4", "pool"))
+		c.Network.Isolate("n2")
+		c.Node("n2").Cut(true)
+		time.Sleep(time.Minute) // simulated time
+		if c.Node("n1").DRBD.Look("data", 0).Quorum {
+			t.Fatal("n1 has kept its quorum; remove the case from docs/known-limits.md")
+		}
+
+		c.Call("PUT", definition, v1.ResourceDefinitionModify{OverrideProps: map[string]string{quorum: "off"}})
+		reading(t, c, "data", "before", "n1")
+		put(t, c, "n1", "after")
+		c.Network.Heal("n4", "n1")
+		c.Network.Heal("n4", "n3")
+		time.Sleep(time.Minute) // simulated time
+		c.Call("PUT", definition, v1.ResourceDefinitionModify{DeleteProps: []string{quorum}})
+		time.Sleep(time.Minute) // simulated time
+		reading(t, c, "data", "after", "n1", "n4")
+		if got := Get[v1.ResourceDefinition](c, definition).Props[quorum]; got != "majority" {
+			t.Errorf("quorum is %q in the end", got)
+		}
+	})
+}
