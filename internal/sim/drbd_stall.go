@@ -41,7 +41,7 @@ func (r *drbdRes) unstall() {
 // does that if another node has begun a cluster-wide state change, which the stalled node cannot answer.
 func (d *DRBD) BlockStateChanges() { d.net.change(func() { d.blocked = true }) }
 
-// disconnect ends a connection. A forced disconnect is a local state change, which nobody can refuse.
+// disconnect ends a connection. A forced disconnect is a local state change, which no peer can refuse.
 func (l *drbdLink) disconnect(force bool) *run.Result {
 	if force && l.state != linkStandAlone {
 		l.lose(linkStandAlone)

@@ -70,7 +70,7 @@ func (p *planner) connectAnew(x Stall) {
 	if !p.o.State.Used() && l.PeerRole != drbd.RolePrimary {
 		argv = append(argv, "--force")
 	}
-	p.cmd(provider.EffectModify, fmt.Sprintf("connect to %s anew: %s", l.Name, what), argv...)
+	p.cmd(provider.EffectModify, fmt.Sprintf("reconnect to %s: %s", l.Name, what), argv...)
 }
 
 // cutInUse makes the connection anew that the users of a resource depend on. They wait
