@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -57,10 +56,8 @@ type Listener func(old, now *model.World, touched model.Touched)
 
 // Engine owns the state.
 type Engine struct {
-	cfg   Config
-	world atomic.Pointer[model.World]
-	// begin guards copying a world: a copy marks the original as shared.
-	begin     sync.Mutex
+	cfg       Config
+	world     atomic.Pointer[model.World]
 	requests  chan *request
 	listeners []Listener
 	news      atomic.Pointer[chan struct{}]
@@ -350,8 +347,6 @@ func (e *Engine) Preview(actor string, fn func(*model.Tx) error) (*model.Tx, err
 }
 
 func (e *Engine) beginOn(w *model.World, actor string) *model.Tx {
-	e.begin.Lock()
-	defer e.begin.Unlock()
 	return w.Begin(model.Env{Now: e.cfg.Now(), NewUUID: e.cfg.NewUUID, Secret: e.cfg.Secret, Random: e.cfg.Random, Actor: actor})
 }
 

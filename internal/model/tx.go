@@ -72,7 +72,7 @@ type Env struct {
 	Actor   string
 }
 
-// Begin starts a change on a copy of the world.
+// Begin starts a change on a copy of the world. It is safe for concurrent use.
 func (w *World) Begin(env Env) *Tx {
 	return &Tx{World: w.copy(), Now: env.Now, NewUUID: env.NewUUID, Secret: env.Secret, Random: env.Random,
 		Actor: env.Actor, base: w, changes: map[recordKey]any{},

@@ -54,6 +54,8 @@ type World struct {
 	shared *sync.Map
 	// minors are the DRBD minor numbers in use, ports the TCP ports by node.
 	minors, ports numbers
+	// copying serializes copies of this world: copying a B-tree writes to the original.
+	copying sync.Mutex
 }
 
 // NewWorld is an empty cluster.
@@ -76,6 +78,8 @@ func NewWorld() *World {
 }
 
 func (w *World) copy() *World {
+	w.copying.Lock()
+	defer w.copying.Unlock()
 	return &World{Rev: w.Rev,
 		Controllers: w.Controllers.copy(), Authorities: w.Authorities.copy(), Nodes: w.Nodes.copy(),
 		PoolDefinitions: w.PoolDefinitions.copy(), Pools: w.Pools.copy(),
