@@ -190,7 +190,7 @@ type DRBDReport struct {
 	// Adjusting reports that the configuration is still being applied, which connects all peers: a
 	// connection that is StandAlone meanwhile is no sign of a split brain.
 	Adjusting bool `json:"adjusting,omitempty"`
-	// Stalled reports that a handshake or resync makes no progress, and that the satellite is restarting it.
+	// Stalled reports that a handshake or resync makes no progress.
 	Stalled bool `json:"stalled,omitempty"`
 	// Forgotten has those orders of Forget that are carried out.
 	Forgotten map[int]int64 `json:"forgotten,omitempty"`

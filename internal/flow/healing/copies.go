@@ -52,7 +52,8 @@ func reported(w *model.World, d *model.Definition) []v1.DoctorFinding {
 		}
 		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok && st.DRBD != nil && st.DRBD.Stalled && show.Online(w, r.Node) {
 			out = append(out, v1.DoctorFinding{Kind: v1.DoctorResync, Nodes: []string{r.Node},
-				Words: "A handshake or resync of DRBD is stalled on " + r.Node + ", and the satellite is reconnecting. " +
+				Words: "A handshake or resync of DRBD is stalled on " + r.Node + ". The satellite reconnects, " +
+					"unless the resource is in use there and has only one UpToDate peer: then move or stop its user first. " +
 					"If this lasts, run 'drbdadm disconnect --force " + d.Name + "' and 'drbdadm connect " + d.Name +
 					"' on the node whose disk is not UpToDate, while the resource is not in use there."})
 		}

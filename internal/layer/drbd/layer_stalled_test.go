@@ -153,6 +153,9 @@ func TestStalled(t *testing.T) {
 			if (len(out.Waiting) > 0) != c.waits || (len(out.Steps) > 0) != (c.cut != "") {
 				t.Fatalf("plan:\n%s", got)
 			}
+			if want := len(c.stalled) > 0; out.Stalled != want {
+				t.Errorf("reported as stalled: %t, want %t", out.Stalled, want)
+			}
 			if c.cut == "" {
 				return
 			}

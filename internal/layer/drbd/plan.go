@@ -169,7 +169,8 @@ type Outcome struct {
 	Rejoins []int
 	// Forgets has the node ids of peers that are forgotten.
 	Forgets []int
-	// Stalled reports that a handshake or resync of DRBD has stopped, and that the steps restart it.
+	// Stalled reports that a handshake or resync of DRBD has stopped. The steps restart it,
+	// unless that would suspend the I/O of a volume in use.
 	Stalled bool
 	// Unstalls is the resync that is begun anew as it stands still; nil for none.
 	Unstalls *Stall

@@ -26,6 +26,7 @@ func (p *planner) unstall() error {
 		switch {
 		case x == held:
 		case p.bearable(x):
+			p.out.Stalled = true
 			p.wait("The resync of volume %d from %s stands still, and the volume is in use here. The connection is made anew once it is not, or once another node has all its data.",
 				x.Volume, p.o.State.Connections[x.Peer].Name)
 		default:

@@ -145,7 +145,7 @@ func (f *finder) degraded(d *model.Definition, h Health) {
 			return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning,
 				What:       "Replication is stalled on " + nodes + ".",
 				Why:        "a handshake or resync of DRBD makes no progress",
-				Correction: "The satellite reconnects automatically. If the alert stays, run the doctor.",
+				Correction: "The satellite reconnects as soon as that is safe. If the alert stays, run the doctor.",
 				Command:    "holdfast doctor " + d.Name}
 		})
 	}
