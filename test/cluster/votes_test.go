@@ -138,3 +138,28 @@ func TestVoteIsExchangedWithoutLosingQuorum(t *testing.T) {
 		})
 	}
 }
+
+// TestVoteStaysWhileDiskfulNodeIsOffline covers the seconds after a power failure in which the node
+// is offline while DRBD on its peers still reports it as connected.
+func TestVoteStaysWhileDiskfulNodeIsOffline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVotes(t)
+		defer v.Close()
+		v.Must("POST", "/v1/resource-definitions/data/resources/"+v.tie+"/make-available", nil)
+		v.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{
+			OverrideProps: map[string]string{"DrbdOptions/auto-add-quorum-tiebreaker": "false"}})
+		v.Node(v.other).Stop()
+		time.Sleep(time.Minute) // simulated time
+		v.Call("DELETE", "/v1/resource-definitions/data/resources/"+v.tie+"?wait=5s", nil)
+		time.Sleep(time.Minute) // simulated time
+		if _, kept := v.World().Resources.Get("data", v.tie); !kept {
+			t.Fatal("the third vote was deleted while a diskful node was offline")
+		}
+		v.powerOff(v.other)
+		v.goesOn("the offline node has lost power")
+		v.powerOn(v.other)
+		if r, left := v.World().Resources.Get("data", v.tie); left {
+			t.Errorf("the deletion did not continue: %+v", r)
+		}
+	})
+}

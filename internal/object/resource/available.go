@@ -169,7 +169,7 @@ func setInactive(tx *model.Tx, r *object.Request, inactive bool) ([]v1.ApiCallRc
 	}
 	if tied := replica.BreaksTie(tx.World, res); inactive && len(tied) > 0 {
 		return nil, fault.New(v1.FailInUse, "Resource '%s' on node '%s' is not deactivated.", d.Name, res.Node).
-			Because("another replica with a disk is not connected, and without this vote these nodes would lose the quorum: %s", strings.Join(tied, ", ")).
+			Because("another diskful replica is disconnected or its node is offline, and without this vote these nodes would lose the quorum: %s", strings.Join(tied, ", ")).
 			Fix("Bring the other node with a disk back first, or use 'node lost' for one that will never come back.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
 	if inactive && res.DRBD != nil {

@@ -4,6 +4,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/drbd"
 	"github.com/holdfast-storage/holdfast/internal/membership"
 	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/status/show"
 )
 
 // BreaksTie lists the nodes that have quorum only because of the vote of a replica without a
@@ -40,7 +41,8 @@ func joined(w *model.World, a, b *model.Resource) bool {
 type votes struct{ disks, disksHere, others, othersHere int }
 
 // votesOf counts the votes as the kernel of a node does. A former replica counts as missing
-// until it is forgotten there.
+// until it is forgotten there. So does a replica on an offline node, even if it is still reported as
+// connected: the controller notices a power failure several seconds before DRBD does.
 func votesOf(w *model.World, d *model.Definition, rs []*model.Resource, o *model.Resource) votes {
 	n := votes{disks: 1, disksHere: 1}
 	add := func(disk, here bool) {
@@ -55,7 +57,7 @@ func votesOf(w *model.World, d *model.Definition, rs []*model.Resource, o *model
 	}
 	for _, p := range rs {
 		if p != o && (membership.Votes(p) || votesWithoutDisk(p)) {
-			add(membership.Votes(p), joined(w, o, p))
+			add(membership.Votes(p), joined(w, o, p) && show.Online(w, p.Node))
 		}
 	}
 	st, told := w.ResourceStatus.Get(o.Definition, o.Node)

@@ -116,7 +116,7 @@ func leaving(w *model.World, d *model.Definition, r *model.Resource) (missing, w
 		return "", "", ""
 	}
 	if membership.Stays(r) && r.Diskless != model.Diskful {
-		return "the deletion waits: the quorum needs its vote", "another replica with a disk is not connected; without this vote nobody could write any more",
+		return "the deletion waits: the quorum needs its vote", "another diskful replica is disconnected or its node is offline; without this vote, writes could stop",
 			"Bring the node of that replica back; the deletion then goes on by itself. Use 'node lost' for a node that will never come back."
 	}
 	if membership.Stays(r) && !show.Online(w, r.Node) {
