@@ -13,6 +13,10 @@ GIT_HASH ?= $(shell git rev-parse HEAD 2>/dev/null)
 BUILT_AT ?= $(shell TZ=UTC git log -1 --date=format-local:%Y-%m-%dT%H:%M:%SZ --format=%cd 2>/dev/null)
 export SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null)
 ARCH     ?= $(shell $(GO) env GOARCH)
+ARCHES   ?= $(ARCH)
+BINDIR   := bin
+COMMA    := ,
+IMAGE    := cd k8s/image && GOWORK=off $(GO) run .
 LDFLAGS  := -s -w -X main.version=$(VERSION) \
             -X $(PKG)/internal/version.number=$(VERSION) \
             -X $(PKG)/internal/version.gitHash=$(GIT_HASH) \
@@ -32,19 +36,19 @@ STORE    ?= etcd
 SIM      ?=
 
 .DEFAULT_GOAL := help
-.PHONY: help upgrade-test site build kubernetes generate images charts k8s-test test check lint bench microbench sim torture explore fuzz demo demo-down packages dist release components install clean
+.PHONY: help upgrade-test site build kubernetes generate images push charts k8s-test test check lint bench microbench sim torture explore fuzz demo demo-down packages dist release components install clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-13s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## build the static programs into bin/
-	@mkdir -p bin
-	CGO_ENABLED=0 GOARCH=$(ARCH) $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/ $(PROGRAMS:%=./cmd/%)
-	@ln -sf holdfast bin/linstor
+	@mkdir -p $(BINDIR)
+	CGO_ENABLED=0 GOARCH=$(ARCH) $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BINDIR)/ $(PROGRAMS:%=./cmd/%)
+	@ln -sf holdfast $(BINDIR)/linstor
 
 kubernetes: ## build the static programs for Kubernetes into bin/
-	@mkdir -p bin
-	cd k8s && CGO_ENABLED=0 GOARCH=$(ARCH) $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o ../bin/ ./cmd/...
+	@mkdir -p $(BINDIR)
+	cd k8s && CGO_ENABLED=0 GOARCH=$(ARCH) $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o ../$(BINDIR)/ ./cmd/...
 
 generate: ## the definitions of Kubernetes objects, after a change of k8s/api
 	cd k8s && GOWORK=off $(GO) run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.22.0 object paths=./api/... crd paths=./api/... output:crd:dir=deploy/crds
@@ -97,8 +101,12 @@ demo-down: ## stop the demo cluster and remove what it made
 upgrade-test: ## programs of an older version (FROM=revision; the last tag) work together with these
 	GO='$(GO)' test/upgrade/run.sh $(FROM)
 
-images: build kubernetes ## container images into dist/images, without a container engine
-	cd k8s && $(GO) run ./image -bin ../bin -out ../dist/images -arch $(ARCH) -tag $(or $(TAG),dev)
+images: ## container images into dist/images, from Debian packages (ARCHES=amd64,arm64; TAG)
+	@for a in $(subst $(COMMA), ,$(ARCHES)); do $(MAKE) --no-print-directory build kubernetes ARCH=$$a BINDIR=.cache/bin/$$a || exit 1; done
+	$(IMAGE) build -bin ../../.cache/bin -cache ../../.cache/images -out ../../dist/images -arch $(ARCHES) -tag $(or $(TAG),dev)
+
+push: ## the images of dist/images to a registry (REGISTRY=registry.example/storage)
+	$(IMAGE) push -to '$(REGISTRY)' $(abspath $(wildcard dist/images/*.tar))
 
 charts: ## Helm charts and the operator's manifest into dist/charts (REGISTRY and TAG: where the images are)
 	k8s/deploy/package.sh dist/charts '$(VERSION)' '$(or $(TAG),dev)' '$(REGISTRY)'
@@ -120,14 +128,14 @@ dist: build ## an archive of the programs, units and examples into dist/
 site: ## the documents as pages for a browser into dist/docs
 	cd packaging/site && $(GO) run . ../../README.md ../../docs ../../dist/docs
 
-release: ## packages, archives, documents, lists of components and checksums for amd64 and arm64 into dist/
-	rm -rf dist
+release: ## packages, archives, images, charts, documents, lists of components and checksums for amd64 and arm64 into dist/
+	rm -rf dist .cache/images
 	@# this machine's programs are built last, so that bin/ has them in the end
 	@for a in $(filter-out $(ARCH),amd64 arm64) $(filter $(ARCH),amd64 arm64); do $(MAKE) packages dist components ARCH=$$a || exit 1; done
-	$(MAKE) site
+	$(MAKE) site images charts ARCHES=amd64,arm64 TAG='$(or $(TAG),$(VERSION))'
 	tar -C dist --owner=0 --group=0 --sort=name --mtime='$(BUILT_AT)' --mode=go-w -cf - docs | gzip -n >dist/holdfast-$(VERSION)-docs.tar.gz
 	rm -r dist/docs
-	cd dist && sha256sum *.* >SHA256SUMS
+	cd dist && sha256sum *.* images/* charts/* >SHA256SUMS
 
 components: build # what the programs are made of, in the format of CycloneDX
 	@for p in $(PROGRAMS); do GOFLAGS= $(GO) run $(SBOM) bin -json -noserial -version $(VERSION) -output dist/$$p-$(VERSION)-linux-$(ARCH).cdx.json bin/$$p && \

@@ -99,6 +99,9 @@ fi
 # These are many, and the race detector would have them compiled a second time.
 (cd k8s && "$go" vet ./... && "$go" test -vet=off -timeout 5m ./...)
 
+# The builder of the container images.
+(cd k8s/image && export GOWORK=off && "$go" vet ./... && "$go" test -vet=off -timeout 5m ./...)
+
 # LINBIT's Go client, in a module of its own for the same reason.
 (cd test/golinstor && "$go" vet ./... && "$go" test -vet=off -timeout 5m ./...)
 

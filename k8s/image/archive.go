@@ -2,157 +2,148 @@ package main
 
 import (
 	"archive/tar"
-	"bytes"
 	"compress/gzip"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
-	"path"
-	"slices"
+	"path/filepath"
 	"strings"
-	"time"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/layout"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
-// file is one of an image; a link has no data.
-type file struct {
-	data []byte
-	mode fs.FileMode
-	link string
-}
+// nameAnnotation holds the name and tag under which an archive is imported.
+const nameAnnotation = "io.containerd.image.name"
 
-type object = map[string]any
-
-const blobs = "blobs/sha256/"
-
-// write makes the archive: an OCI image layout, with the list that older Docker reads.
-func write(to, name, arch, entry string, root map[string]file) error {
-	layer, err := layerOf(root)
+// writeArchive writes an OCI image layout with one index, which has an image for each architecture.
+func writeArchive(to, name string, images []v1.Image) error {
+	var index v1.ImageIndex = empty.Index
+	for _, image := range images {
+		config, err := image.ConfigFile()
+		if err != nil {
+			return err
+		}
+		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: config.Platform()}})
+	}
+	dir, err := os.MkdirTemp("", "holdfast-image-")
 	if err != nil {
 		return err
 	}
-	plain := digest(layer)
-	packed, err := compress(layer)
+	defer os.RemoveAll(dir)
+	root, err := layout.Write(dir, empty.Index)
 	if err != nil {
 		return err
 	}
-	config, err := json.Marshal(object{"architecture": arch, "os": "linux",
-		"config": object{"Entrypoint": []string{entry}, "Env": []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}},
-		"rootfs": object{"type": "layers", "diff_ids": []string{"sha256:" + plain}}})
-	if err != nil {
-		return fmt.Errorf("write the image's settings: %w", err)
-	}
-	blob := func(kind string, data []byte) object {
-		return object{"mediaType": "application/vnd.oci.image." + kind, "digest": "sha256:" + digest(data), "size": len(data)}
-	}
-	manifest, err := json.Marshal(object{"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json",
-		"config": blob("config.v1+json", config), "layers": []object{blob("layer.v1.tar+gzip", packed)}})
-	if err != nil {
-		return fmt.Errorf("write the image's manifest: %w", err)
-	}
-	top := blob("manifest.v1+json", manifest)
 	full := name
 	if !strings.Contains(name, "/") {
-		full = "docker.io/library/" + name // what engines make of a short name
+		full = "docker.io/library/" + name // how container engines expand a short name
 	}
-	top["annotations"] = object{"io.containerd.image.name": full, "org.opencontainers.image.ref.name": name[strings.LastIndex(name, ":")+1:]}
-	index, err := json.Marshal(object{"schemaVersion": 2, "manifests": []object{top}})
+	err = root.AppendIndex(index, layout.WithAnnotations(map[string]string{
+		nameAnnotation: full, "org.opencontainers.image.ref.name": name[strings.LastIndex(name, ":")+1:]}))
 	if err != nil {
-		return fmt.Errorf("write the archive's index: %w", err)
+		return err
 	}
-	list, err := json.Marshal([]object{{"Config": blobs + digest(config), "RepoTags": []string{name}, "Layers": []string{blobs + digest(packed)}}})
-	if err != nil {
-		return fmt.Errorf("write the archive's list: %w", err)
+	if err := writeDockerManifest(root, name, images[0]); err != nil {
+		return err
 	}
-	return save(to, map[string]file{
-		"oci-layout": {data: []byte(`{"imageLayoutVersion":"1.0.0"}`)}, "index.json": {data: index}, "manifest.json": {data: list},
-		blobs + digest(config): {data: config}, blobs + digest(packed): {data: packed}, blobs + digest(manifest): {data: manifest},
-	})
+	return writeFile(to, func(w io.Writer) error { return packDirectory(w, os.DirFS(dir)) })
 }
 
-func save(to string, content map[string]file) error {
-	f, err := os.Create(to)
+// writeDockerManifest adds the file that older versions of 'docker load' read. It has room for one architecture.
+func writeDockerManifest(root layout.Path, name string, image v1.Image) error {
+	m, err := image.Manifest()
 	if err != nil {
-		return fmt.Errorf("make the archive: %w", err)
+		return err
 	}
-	if err := errors.Join(pack(f, content), f.Close()); err != nil {
-		return fmt.Errorf("write %s: %w", to, err)
+	entry := tarball.Descriptor{Config: "blobs/sha256/" + m.Config.Digest.Hex, RepoTags: []string{name}}
+	for _, layer := range m.Layers {
+		entry.Layers = append(entry.Layers, "blobs/sha256/"+layer.Digest.Hex)
 	}
-	return nil
+	data, err := json.Marshal(tarball.Manifest{entry})
+	if err != nil {
+		return err
+	}
+	return root.WriteFile("manifest.json", data, 0o644)
 }
 
-// layerOf has the files with their folders, and what programs expect everywhere.
-func layerOf(root map[string]file) ([]byte, error) {
-	all := map[string]file{
-		"/etc/passwd": {data: []byte("root:x:0:0:root:/:/sbin/nologin\nnobody:x:65534:65534:nobody:/:/sbin/nologin\n"), mode: 0o644},
-		"/etc/group":  {data: []byte("root:x:0:\ndisk:x:6:\nnogroup:x:65534:\n"), mode: 0o644},
-		"/tmp":        {mode: fs.ModeDir | 0o777 | fs.ModeSticky}, "/run": {mode: fs.ModeDir | 0o755}, "/var/tmp": {mode: fs.ModeDir | 0o777 | fs.ModeSticky},
-	}
-	maps.Copy(all, root)
-	for p := range maps.Clone(all) {
-		for dir := path.Dir(p); dir != "/"; dir = path.Dir(dir) {
-			if _, ok := all[dir]; !ok {
-				all[dir] = file{mode: fs.ModeDir | 0o755}
-			}
-		}
-	}
-	var out bytes.Buffer
-	err := pack(&out, all)
-	return out.Bytes(), err
-}
-
-// pack writes files in the order of their names and without times, so that the same
-// content gives the same archive.
-func pack(w io.Writer, content map[string]file) error {
+func packDirectory(w io.Writer, dir fs.FS) error {
 	t := tar.NewWriter(w)
-	for _, name := range slices.Sorted(maps.Keys(content)) {
-		f := content[name]
-		h := &tar.Header{Name: strings.TrimPrefix(name, "/"), Size: int64(len(f.data)), Mode: int64(f.mode.Perm()), ModTime: time.Unix(0, 0), Typeflag: tar.TypeReg, Format: tar.FormatPAX}
-		switch {
-		case f.link != "":
-			h.Typeflag, h.Linkname, h.Mode = tar.TypeSymlink, f.link, 0o777
-		case f.mode.IsDir():
-			h.Typeflag, h.Name = tar.TypeDir, h.Name+"/"
-		case h.Mode == 0:
-			h.Mode = 0o644
+	err := fs.WalkDir(dir, ".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
 		}
-		if f.mode&fs.ModeSticky != 0 {
-			h.Mode |= 0o1000
+		data, err := fs.ReadFile(dir, path)
+		if err != nil {
+			return err
 		}
-		if err := t.WriteHeader(h); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		if _, err := t.Write(f.data); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	if err := t.Close(); err != nil {
-		return fmt.Errorf("end the archive: %w", err)
-	}
-	return nil
+		return addFile(t, path, file{data: data, mode: 0o644})
+	})
+	return errors.Join(err, t.Close())
 }
 
-func compress(data []byte) ([]byte, error) {
-	var out bytes.Buffer
-	z, err := gzip.NewWriterLevel(&out, gzip.BestSpeed)
-	if err == nil {
-		_, err = z.Write(data)
+func addFile(t *tar.Writer, path string, f file) error {
+	h := &tar.Header{Typeflag: tar.TypeReg, Name: path, Size: int64(len(f.data)), Mode: f.mode}
+	if f.link != "" {
+		h.Typeflag, h.Linkname = tar.TypeSymlink, f.link
 	}
-	if err == nil {
-		err = z.Close()
+	if err := t.WriteHeader(h); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
 	}
+	_, err := t.Write(f.data)
+	return err
+}
+
+// unpackArchive extracts the regular files of an archive into a directory.
+func unpackArchive(archive, dir string) error {
+	in, err := os.Open(archive)
 	if err != nil {
-		return nil, fmt.Errorf("compress the layer: %w", err)
+		return err
 	}
-	return out.Bytes(), nil
+	defer in.Close()
+	for r := tar.NewReader(in); ; {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if h.Typeflag != tar.TypeReg || !filepath.IsLocal(h.Name) {
+			continue
+		}
+		err = writeFile(filepath.Join(dir, h.Name), func(w io.Writer) error { _, err := io.Copy(w, r); return err })
+		if err != nil {
+			return err
+		}
+	}
 }
 
-func digest(data []byte) string {
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:])
+// writeFile gives a file its name only when it is complete.
+func writeFile(path string, write func(io.Writer) error) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	f, err := os.Create(path + ".partial")
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(write(f), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return os.Rename(f.Name(), path)
+}
+
+func compressed(w io.Writer, write func(io.Writer) error) error {
+	z, err := gzip.NewWriterLevel(w, gzip.BestSpeed)
+	if err != nil {
+		return err
+	}
+	return errors.Join(write(z), z.Close())
 }

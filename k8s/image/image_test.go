@@ -1,57 +1,96 @@
 package main
 
 import (
-	"archive/tar"
 	"bytes"
-	"encoding/json"
 	"io"
+	"log"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
+	"strings"
 	"testing"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/google/go-containerregistry/pkg/registry"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
-// TestWrite: the same content gives the same archive, and all that it refers to is in it.
-func TestWrite(t *testing.T) {
-	dir := t.TempDir()
-	root := map[string]file{"/usr/bin/app": {data: []byte("program"), mode: 0o755}, "/usr/bin/other": {link: "app"}}
-	var archives [2][]byte
-	for i := range archives {
-		to := filepath.Join(dir, "image.tar")
-		if err := write(to, "app:1", "amd64", "/usr/bin/app", root); err != nil {
-			t.Fatal(err)
-		}
-		var err error
-		if archives[i], err = os.ReadFile(to); err != nil {
-			t.Fatal(err)
-		}
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
-	if !bytes.Equal(archives[0], archives[1]) {
+}
+
+// sampleArchive writes an archive whose image for each architecture has a tool named after it.
+func sampleArchive(t *testing.T) string {
+	t.Helper()
+	var images []v1.Image
+	for _, arch := range []string{"amd64", "arm64"} {
+		layer, err := layerOf(map[string]file{"usr/sbin/" + arch: {data: []byte(arch), mode: 0o755}, "bin": {link: "usr/bin"}})
+		check(t, err)
+		image, err := imageOf(arch, "/usr/sbin/"+arch, nil, layer)
+		check(t, err)
+		images = append(images, image)
+	}
+	archive := filepath.Join(t.TempDir(), "app.tar")
+	check(t, writeArchive(archive, "app:1", images))
+	return archive
+}
+
+func TestArchiveIsReproducible(t *testing.T) {
+	first, err := os.ReadFile(sampleArchive(t))
+	check(t, err)
+	second, err := os.ReadFile(sampleArchive(t))
+	check(t, err)
+	if !bytes.Equal(first, second) {
 		t.Error("two archives of the same content differ")
 	}
-	files := map[string][]byte{}
-	for r := tar.NewReader(bytes.NewReader(archives[0])); ; {
-		h, err := r.Next()
-		if err == io.EOF {
-			break
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		if files[h.Name], err = io.ReadAll(r); err != nil {
-			t.Fatal(err)
+}
+
+func TestPush(t *testing.T) {
+	server := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
+	defer server.Close()
+	t.Setenv("DOCKER_CONFIG", t.TempDir())
+	to := server.Listener.Addr().String() + "/storage"
+	check(t, push(t.Context(), to, []string{sampleArchive(t)}))
+	tag, err := name.NewTag(to + "/app:1")
+	check(t, err)
+	for _, arch := range []string{"amd64", "arm64"} {
+		image, err := remote.Image(tag, remote.WithPlatform(v1.Platform{OS: "linux", Architecture: arch}))
+		check(t, err)
+		check(t, validate.Image(image))
+		layers, err := image.Layers()
+		check(t, err)
+		if tools, err := executables(layers[0]); err != nil || len(tools) != 1 || !tools[arch] {
+			t.Errorf("the image for %s has %v, %v", arch, tools, err)
 		}
 	}
-	var list []struct {
-		Config   string
-		RepoTags []string
-		Layers   []string
-	}
-	if err := json.Unmarshal(files["manifest.json"], &list); err != nil || len(list) != 1 || list[0].RepoTags[0] != "app:1" {
-		t.Fatalf("the list is %s, %v", files["manifest.json"], err)
-	}
-	for _, name := range append(list[0].Layers, list[0].Config) {
-		if len(files[name]) == 0 || name != blobs+digest(files[name]) {
-			t.Errorf("%s is missing or has other content than its name says", name)
+}
+
+func TestBadInput(t *testing.T) {
+	bin := t.TempDir()
+	self, err := os.Executable()
+	check(t, err)
+	check(t, os.Symlink(self, filepath.Join(bin, "app")))
+	d := definition{name: "app", base: base{name: "small"}, binaries: []string{"app"}, tools: []string{"lvs", "lvextend"}}
+	foreign := map[string]string{"amd64": "arm64", "arm64": "amd64"}[runtime.GOARCH]
+	_, wrongBinary := d.ownFiles(bin, foreign)
+	_, wrongArchitecture := d.ownFiles(bin, "x86")
+	_, missingTool := d.assemble(rootFS{executables: map[string]bool{"lvs": true}}, nil, "amd64")
+	_, unknownImage := selected([]string{"satellite"})
+	for want, err := range map[string]error{
+		"is not a binary for " + foreign: wrongBinary,
+		"use amd64 or arm64":             wrongArchitecture,
+		"base small lacks lvextend;":     missingTool,
+		"use holdfast-affinity":          unknownImage,
+		"does not start with a host":     push(t.Context(), "storage", []string{"app.tar"}),
+	} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
 		}
 	}
 }

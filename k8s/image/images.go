@@ -1,124 +1,81 @@
 package main
 
-import (
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
-	"slices"
-)
-
-// image is what one container holds.
-type image struct {
+// base is a Debian root file system that several images share as their first layer.
+type base struct {
 	name string
-	// programs are our own static ones; the first is the entry point.
-	programs []string
-	// links are names of programs, by other names.
-	links map[string]string
-	// tools are programs of this machine, with what they load; files are further paths.
-	tools, files []string
+	// packages are installed in addition to Debian's essential packages.
+	packages []string
 }
 
-func (i image) entry() string { return "/usr/bin/" + i.programs[0] }
+// definition describes one image.
+type definition struct {
+	name string
+	base base
+	// binaries are Holdfast's own; the first is the entry point.
+	binaries []string
+	// links maps the paths of symbolic links to their targets, files the paths of files to their content.
+	links, files map[string]string
+	env          []string
+	// tools are the executables that the binaries run. The build fails if the base lacks one.
+	tools []string
+}
 
-func images() []image {
-	fileSystems := []string{"mount", "umount", "e2fsck", "resize2fs", "xfs_growfs", "xfs_io", "/bin/sh"}
-	return []image{
-		{name: "holdfast-controller", programs: []string{"holdfast-controller", "holdfast"}, links: map[string]string{"/usr/bin/linstor": "holdfast"}},
-		{name: "holdfast-operator", programs: []string{"holdfast-operator"}},
-		{name: "holdfast-ha", programs: []string{"holdfast-ha"}, links: map[string]string{"/agent": "usr/bin/holdfast-ha"}},
-		{name: "holdfast-affinity", programs: []string{"holdfast-affinity"}},
-		{name: "holdfast-scheduler", programs: []string{"holdfast-scheduler"}},
-		{name: "holdfast-pools", programs: []string{"holdfast-pools"}, tools: []string{"vgs", "lvs"}},
-		{name: "holdfast-nfs", programs: []string{"holdfast-nfs"}, tools: []string{"ganesha.nfsd"}, links: map[string]string{"/etc/mtab": "/proc/self/mounts", "/var/run": "/run"},
-			files: []string{"/usr/lib/x86_64-linux-gnu/ganesha", "/usr/lib/aarch64-linux-gnu/ganesha", "/usr/lib/x86_64-linux-gnu/libnfsidmap",
-				"/usr/lib/aarch64-linux-gnu/libnfsidmap", "/etc/idmapd.conf", "/etc/netconfig"}},
-		{name: "holdfast-csi", programs: []string{"holdfast-csi"}, tools: fileSystems},
-		{name: "holdfast-satellite", programs: []string{"holdfast-satellite", "holdfast"}, links: map[string]string{"/usr/bin/linstor": "holdfast"},
-			tools: slices.Concat(fileSystems, []string{
-				"awk", "basename", "cat", "chmod", "chown", "cp", "cut", "date", "dd", "df", "dirname", "env", "find", "grep", "head", "hostname", "id", "ip", "kill", "ln",
-				"ls", "mkdir", "mktemp", "mv", "ps", "readlink", "rm", "rmdir", "sed", "seq", "sleep", "sort", "stat", "sync", "tail", "test", "touch", "tr", "truncate", "uname", "wc",
-				"losetup", "blkid", "lsblk", "blockdev", "wipefs", "findmnt", "fallocate", "modprobe", "udevadm", "dmsetup", "dmesg",
-				"mkfs.ext4", "mke2fs", "dumpe2fs", "tune2fs", "mkfs.xfs", "xfs_admin", "xfs_repair", "xfs_info", "mkfs.btrfs", "btrfs",
-				"lvm", "vgs", "lvs", "pvs", "vgcreate", "lvcreate", "lvchange", "lvremove", "lvresize", "lvconvert", "lvrename", "pvcreate", "vgchange",
-				"thin_check", "thin_dump", "thin_delta", "zfs", "zpool", "cryptsetup",
-				"drbdadm", "drbdsetup", "drbdmeta", "nvme", "make-bcache", "zstd", "socat"}),
-			files: []string{"/etc/lvm", "/etc/drbd.conf", "/etc/drbd.d/global_common.conf", "/usr/lib/drbd", "/etc/mke2fs.conf"}},
+// lvmConfig makes LVM independent of the host's udev rules and daemons. A container cannot wait for
+// udev: the host may have no rule that completes the wait, and its semaphores are in another namespace.
+const lvmConfig = `devices {
+	obtain_device_list_from_udev = 0
+	external_device_info_source = "none"
+	use_devicesfile = 0
+	hints = "none"
+}
+activation {
+	udev_sync = 0
+	udev_rules = 0
+	monitoring = 0
+}
+`
+
+// withoutUdev does the same for cryptsetup and dmsetup, which then create their device nodes themselves.
+const withoutUdev = "DM_DISABLE_UDEV=1"
+
+func definitions() []definition {
+	minimal := base{name: "minimal", packages: []string{"ca-certificates"}}
+	nfs := base{name: "nfs", packages: []string{"nfs-ganesha", "nfs-ganesha-vfs"}}
+	storage := base{name: "storage", packages: []string{
+		"bcache-tools", "btrfs-progs", "ca-certificates", "cryptsetup-bin", "dmsetup", "drbd-utils", "e2fsprogs",
+		"iproute2", "kmod", "lvm2", "mount", "nvme-cli", "procps", "socat", "thin-provisioning-tools", "udev",
+		"xfsprogs", "zfsutils-linux", "zstd",
+	}}
+	client := map[string]string{"usr/bin/linstor": "holdfast"}
+	lvm := map[string]string{"etc/lvm/lvmlocal.conf": lvmConfig}
+	return []definition{
+		{name: "holdfast-controller", base: minimal, binaries: []string{"holdfast-controller", "holdfast"}, links: client},
+		{name: "holdfast-operator", base: minimal, binaries: []string{"holdfast-operator"}},
+		{name: "holdfast-ha", base: minimal, binaries: []string{"holdfast-ha"},
+			links: map[string]string{"agent": "usr/bin/holdfast-ha"}},
+		{name: "holdfast-affinity", base: minimal, binaries: []string{"holdfast-affinity"}},
+		{name: "holdfast-scheduler", base: minimal, binaries: []string{"holdfast-scheduler"}},
+		{name: "holdfast-nfs", base: nfs, binaries: []string{"holdfast-nfs"}, tools: []string{"ganesha.nfsd"},
+			links: map[string]string{"etc/mtab": "/proc/self/mounts"}},
+		{name: "holdfast-pools", base: storage, binaries: []string{"holdfast-pools"}, tools: []string{"lvs", "vgs"},
+			files: lvm, env: []string{withoutUdev}},
+		{name: "holdfast-csi", base: storage, binaries: []string{"holdfast-csi"},
+			tools: []string{"e2fsck", "mount", "resize2fs", "umount", "xfs_growfs", "xfs_io", "xfs_logprint"}},
+		{name: "holdfast-satellite", base: storage, binaries: []string{"holdfast-satellite", "holdfast"}, links: client,
+			files: lvm, tools: satelliteTools(),
+			env: []string{withoutUdev, "HOLDFAST_SATELLITE_STATE_DIRECTORY=/var/lib/linstor.d/holdfast-satellite"}},
 	}
 }
 
-// content gives the files by their paths in the image, and the tools that are missing.
-func (i image) content(bin string) (root map[string]file, missing []string, err error) {
-	root = map[string]file{}
-	for _, p := range i.programs {
-		if root["/usr/bin/"+p], err = read(filepath.Join(bin, p)); err != nil {
-			return nil, nil, fmt.Errorf("%w; make the programs first", err)
-		}
+// satelliteTools is compared with the satellite's source by TestSatelliteTools.
+func satelliteTools() []string {
+	return []string{
+		"blkid", "blockdev", "btrfs", "chattr", "cp", "cryptsetup", "dd", "df", "dmesg", "dmsetup", "drbdadm",
+		"drbdmeta", "drbdsetup", "e2fsck", "fallocate", "find", "flock", "getent", "grep", "id", "ip", "kill", "ln",
+		"losetup", "ls", "lsblk", "lvchange", "lvconvert", "lvcreate", "lvextend", "lvm", "lvremove", "lvrename",
+		"lvresize", "lvs", "make-bcache", "mkdir", "mkfs.ext4", "mkfs.xfs", "modinfo", "modprobe", "mount", "mv",
+		"nvme", "pvcreate", "pvs", "resize2fs", "rm", "rmdir", "sh", "socat", "ss", "stat", "sync", "tail", "tee", "thin_check",
+		"thin_delta", "thin_dump", "truncate", "udevadm", "umount", "vgchange", "vgcreate", "vgs", "wipefs",
+		"xfs_growfs", "xfs_repair", "zfs", "zpool", "zstd",
 	}
-	for from, to := range i.links {
-		root[from] = file{link: to}
-	}
-	for _, t := range i.tools {
-		path, err := exec.LookPath(t)
-		if err != nil {
-			missing = append(missing, t)
-			continue
-		}
-		if err := tool(root, path); err != nil {
-			return nil, nil, err
-		}
-	}
-	for _, f := range i.files {
-		if err := tree(root, f); err != nil {
-			return nil, nil, err
-		}
-	}
-	return root, missing, nil
-}
-
-// tool adds a program with its libraries. Its links are followed: the image has a file
-// under each name.
-func tool(root map[string]file, path string) (err error) {
-	if root[path], err = read(path); err != nil {
-		return err
-	}
-	// A script or a static program has no libraries; ldd then fails or names none.
-	libs, _ := exec.Command("ldd", path).Output()
-	for _, m := range regexp.MustCompile(`(/\S+) \(0x`).FindAllSubmatch(libs, -1) {
-		lib := string(m[1])
-		if root[lib], err = read(lib); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// tree adds a file or a folder, if it is there.
-func tree(root map[string]file, top string) error {
-	err := filepath.WalkDir(top, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		f, err := read(path)
-		if err == nil {
-			root[path] = f
-		}
-		return err
-	})
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
-}
-
-func read(path string) (file, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return file{}, err
-	}
-	data, err := os.ReadFile(path)
-	return file{data: data, mode: info.Mode().Perm()}, err
 }

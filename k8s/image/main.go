@@ -1,85 +1,66 @@
-// Command image makes container images without a container engine: from static programs,
-// and from tools of this machine with the libraries that they need.
+// Command image builds Holdfast's container images from Debian packages, without a container engine,
+// and pushes them to a registry.
 //
-//	go run ./image -bin ../bin -out ../dist/images -tag dev [IMAGE...]
-//	go run ./image -name localhost/app:1 -out ../dist/images PROGRAM [FILE...]
+//	image build -bin DIR -out DIR [-tag TAG] [-arch amd64,arm64] [IMAGE...]
+//	image push -to REGISTRY ARCHIVE...
+//	image wrap -name NAME:TAG -out DIR BINARY [FILE...]
 //
-// The second form takes any program, with files of this machine that it needs.
-//
-// The files can be read by 'ctr images import', 'podman load' and 'docker load', and are
-// the same for the same content.
+// build reads the binaries from a subdirectory of -bin for each architecture. wrap makes an image of
+// one static binary, for tests. The archives are OCI image layouts, which 'ctr images import',
+// 'podman load' and 'docker load' read.
 package main
 
 import (
+	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
-	"slices"
+	"os/signal"
+	"runtime"
+	"strings"
 )
 
 func main() {
-	bin := flag.String("bin", "bin", "folder with the programs")
-	out := flag.String("out", "dist/images", "folder for the images")
-	tag := flag.String("tag", "dev", "tag of the images")
-	arch := flag.String("arch", "amd64", "architecture of the programs")
-	name := flag.String("name", "", "name of an image of one static program")
-	flag.Parse()
-	err := os.MkdirAll(*out, 0o755)
-	switch {
-	case err != nil:
-	case *name != "":
-		err = single(*name, *out, *arch, flag.Args())
-	default:
-		err = build(*bin, *out, *tag, *arch, flag.Args())
-	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	err := run(ctx, os.Args[1:])
+	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "image:", err)
 		os.Exit(1)
 	}
 }
 
-func build(bin, out, tag, arch string, only []string) error {
-	for _, i := range images() {
-		if len(only) > 0 && !slices.Contains(only, i.name) {
-			continue
-		}
-		root, missing, err := i.content(bin)
-		if err != nil {
-			return fmt.Errorf("%s: %w", i.name, err)
-		}
-		path := filepath.Join(out, i.name+".tar")
-		if err := write(path, i.name+":"+tag, arch, i.entry(), root); err != nil {
-			return fmt.Errorf("%s: %w", i.name, err)
-		}
-		fmt.Println(path)
-		if len(missing) > 0 {
-			fmt.Fprintf(os.Stderr, "image: %s is without %v, which this machine has not got\n", i.name, missing)
-		}
+func run(ctx context.Context, args []string) error {
+	usage := errors.New("usage: image build|push|wrap [-h]")
+	if len(args) == 0 {
+		return usage
 	}
-	return nil
-}
-
-// single makes an image of the first path, a program, and of the files at the other paths.
-func single(name, out, arch string, paths []string) error {
-	if len(paths) == 0 {
-		return fmt.Errorf("name a program for the image %s", name)
+	flags := flag.NewFlagSet(args[0], flag.ExitOnError)
+	parse := func() []string {
+		_ = flags.Parse(args[1:]) // exits on errors
+		return flags.Args()
 	}
-	f, err := read(paths[0])
-	if err != nil {
-		return err
+	switch args[0] {
+	case "build":
+		var b builder
+		flags.StringVar(&b.bin, "bin", "bin", "directory with a subdirectory of binaries for each architecture")
+		flags.StringVar(&b.out, "out", "dist/images", "directory for the archives")
+		flags.StringVar(&b.tag, "tag", "dev", "tag of the images")
+		flags.StringVar(&b.cache, "cache", ".cache/images", "directory for the Debian layers; delete it to get updates")
+		flags.StringVar(&b.mirror, "mirror", "http://deb.debian.org", "Debian mirror")
+		architectures := flags.String("arch", runtime.GOARCH, "architectures, separated by commas")
+		only := parse()
+		return b.build(ctx, strings.Split(*architectures, ","), only)
+	case "push":
+		registry := flags.String("to", "", "registry and path, such as registry.example/storage")
+		archives := parse()
+		return push(ctx, *registry, archives)
+	case "wrap":
+		name := flags.String("name", "", "name and tag of the image")
+		out := flags.String("out", ".", "directory for the archive")
+		paths := parse()
+		return wrap(*name, *out, paths)
 	}
-	entry := "/usr/bin/" + filepath.Base(paths[0])
-	root := map[string]file{entry: f}
-	for _, p := range paths[1:] {
-		if root[p], err = read(p); err != nil {
-			return err
-		}
-	}
-	path := filepath.Join(out, filepath.Base(paths[0])+".tar")
-	if err := write(path, name, arch, entry, root); err != nil {
-		return err
-	}
-	fmt.Println(path)
-	return nil
+	return usage
 }

@@ -37,7 +37,8 @@ build dns .
 build .. github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity
 in_module "$root" build -trimpath -ldflags "-s -w" -o "$BIN/" ./test/demo/bednodes
 [ -x "$BIN/versitygw" ] || in_module "$root/test/s3/server" build -trimpath -o "$BIN/versitygw" github.com/versity/versitygw/cmd/versitygw
-image() { (cd .. && "$go" run ./image -out "$BIN/images" "$@") >/dev/null; }
+in_module ../image build -o "$BIN/image" .
+image() { "$BIN/image" wrap -out "$BIN/images" "$@"; }
 sidecars=$(in_module sidecars list tool)
 for p in $sidecars; do
   build sidecars "$p"

@@ -1,0 +1,181 @@
+package main
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"debug/elf"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+)
+
+const searchPath = "/usr/sbin:/usr/bin:/sbin:/bin"
+
+// builder has the settings of the command build.
+type builder struct{ bin, out, tag, cache, mirror string }
+
+// file is an entry of a layer: a symbolic link, or a regular file.
+type file struct {
+	data []byte
+	mode int64
+	link string
+}
+
+// build writes an archive for each image, or for those named in only.
+func (b builder) build(ctx context.Context, architectures, only []string) error {
+	all, err := selected(only)
+	if err != nil {
+		return err
+	}
+	roots := map[string]rootFS{}
+	for _, d := range all {
+		var images []v1.Image
+		for _, arch := range architectures {
+			files, err := d.ownFiles(filepath.Join(b.bin, arch), arch)
+			if err != nil {
+				return fmt.Errorf("%s: %w", d.name, err)
+			}
+			key := d.base.name + "/" + arch
+			if _, ok := roots[key]; !ok {
+				if roots[key], err = b.bootstrap(ctx, d.base, arch); err != nil {
+					return err
+				}
+			}
+			image, err := d.assemble(roots[key], files, arch)
+			if err != nil {
+				return fmt.Errorf("%s for %s: %w", d.name, arch, err)
+			}
+			images = append(images, image)
+		}
+		archive := filepath.Join(b.out, d.name+".tar")
+		if err := writeArchive(archive, d.name+":"+b.tag, images); err != nil {
+			return fmt.Errorf("write %s: %w", archive, err)
+		}
+		fmt.Println(archive)
+	}
+	return nil
+}
+
+func selected(only []string) ([]definition, error) {
+	if len(only) == 0 {
+		return definitions(), nil
+	}
+	known := map[string]definition{}
+	for _, d := range definitions() {
+		known[d.name] = d
+	}
+	var out []definition
+	for _, name := range only {
+		d, ok := known[name]
+		if !ok {
+			return nil, fmt.Errorf("unknown image %q; use %s", name, strings.Join(slices.Sorted(maps.Keys(known)), ", "))
+		}
+		out = append(out, d)
+	}
+	return out, nil
+}
+
+// ownFiles returns the files that an image adds to its base, by path.
+func (d definition) ownFiles(bin, arch string) (map[string]file, error) {
+	machine, ok := map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}[arch]
+	if !ok {
+		return nil, fmt.Errorf("architecture %q is not supported; use amd64 or arm64", arch)
+	}
+	files := map[string]file{}
+	for _, name := range d.binaries {
+		data, err := os.ReadFile(filepath.Join(bin, name))
+		if err != nil {
+			return nil, fmt.Errorf("%w; 'make images' builds the binaries", err)
+		}
+		if f, err := elf.NewFile(bytes.NewReader(data)); err != nil || f.Machine != machine {
+			return nil, fmt.Errorf("%s is not a binary for %s", filepath.Join(bin, name), arch)
+		}
+		files["usr/bin/"+name] = file{data: data, mode: 0o755}
+	}
+	for path, target := range d.links {
+		files[path] = file{link: target, mode: 0o777}
+	}
+	for path, text := range d.files {
+		files[path] = file{data: []byte(text), mode: 0o644}
+	}
+	return files, nil
+}
+
+func (d definition) assemble(root rootFS, files map[string]file, arch string) (v1.Image, error) {
+	missing := slices.DeleteFunc(slices.Clone(d.tools), func(tool string) bool { return root.executables[tool] })
+	if len(missing) > 0 {
+		return nil, fmt.Errorf("base %s lacks %s; add the packages to it", d.base.name, strings.Join(missing, ", "))
+	}
+	own, err := layerOf(files)
+	if err != nil {
+		return nil, err
+	}
+	return imageOf(arch, "/usr/bin/"+d.binaries[0], d.env, root.layer, own)
+}
+
+func imageOf(arch, entry string, env []string, layers ...v1.Layer) (v1.Image, error) {
+	image := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
+	image, err := mutate.ConfigFile(image, &v1.ConfigFile{OS: "linux", Architecture: arch, RootFS: v1.RootFS{Type: "layers"},
+		Config: v1.Config{Entrypoint: []string{entry}, Env: append([]string{"PATH=" + searchPath}, env...)}})
+	if err != nil {
+		return nil, fmt.Errorf("configure the image: %w", err)
+	}
+	return mutate.AppendLayers(image, layers...)
+}
+
+// layerOf packs files in the order of their paths and without times, so that builds are reproducible.
+func layerOf(files map[string]file) (v1.Layer, error) {
+	var packed bytes.Buffer
+	err := compressed(&packed, func(w io.Writer) error {
+		t := tar.NewWriter(w)
+		for _, path := range slices.Sorted(maps.Keys(files)) {
+			if err := addFile(t, path, files[path]); err != nil {
+				return err
+			}
+		}
+		return t.Close()
+	})
+	if err != nil {
+		return nil, fmt.Errorf("pack a layer: %w", err)
+	}
+	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(packed.Bytes())), nil }
+	return tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer))
+}
+
+// wrap makes an image of the binary at the first path, and of the files at the other paths.
+func wrap(name, out string, paths []string) error {
+	if name == "" || len(paths) == 0 {
+		return errors.New("usage: image wrap -name NAME:TAG -out DIR BINARY [FILE...]")
+	}
+	entry := "/usr/bin/" + filepath.Base(paths[0])
+	files := map[string]file{}
+	for i, target := range append([]string{entry}, paths[1:]...) {
+		data, err := os.ReadFile(paths[i])
+		if err != nil {
+			return err
+		}
+		files[strings.TrimPrefix(target, "/")] = file{data: data, mode: 0o755}
+	}
+	layer, err := layerOf(files)
+	if err != nil {
+		return err
+	}
+	image, err := imageOf(runtime.GOARCH, entry, nil, layer)
+	if err != nil {
+		return err
+	}
+	return writeArchive(filepath.Join(out, filepath.Base(paths[0])+".tar"), name, []v1.Image{image})
+}

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"archive/tar"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+)
+
+const suite = "bookworm"
+
+// rootFS is a base that has been built for one architecture.
+type rootFS struct {
+	layer v1.Layer
+	// executables are the names in the directories of PATH.
+	executables map[string]bool
+}
+
+// bootstrapArguments are those of mmdebstrap, which writes the root file system to standard output.
+func bootstrapArguments(b base, arch, mirror string) []string {
+	return []string{
+		"--quiet", "--variant=essential", "--format=tar", "--skip=output/dev", "--architectures=" + arch,
+		"--include=" + strings.Join(b.packages, ","),
+		"--dpkgopt=path-exclude=/usr/share/doc/*", "--dpkgopt=path-include=/usr/share/doc/*/copyright",
+		"--dpkgopt=path-exclude=/usr/share/man/*", "--dpkgopt=path-exclude=/usr/share/info/*",
+		"--dpkgopt=path-exclude=/usr/share/locale/*",
+		// The first two come from the build host, and the others must differ between nodes.
+		`--customize-hook=cd "$1/etc" && rm -f resolv.conf hostname machine-id hostid nvme/hostnqn nvme/hostid`,
+		suite, "-",
+		"deb " + mirror + "/debian " + suite + " main contrib",
+		"deb " + mirror + "/debian " + suite + "-updates main",
+		"deb " + mirror + "/debian-security " + suite + "-security main",
+	}
+}
+
+// bootstrap builds a base unless the cache has it.
+func (b builder) bootstrap(ctx context.Context, from base, arch string) (rootFS, error) {
+	args := bootstrapArguments(from, arch, b.mirror)
+	key := sha256.Sum256([]byte(strings.Join(args, "\n")))
+	file := filepath.Join(b.cache, fmt.Sprintf("%s-%s-%x.tar.gz", from.name, arch, key[:6]))
+	if _, err := os.Stat(file); err != nil {
+		fmt.Fprintf(os.Stderr, "image: installing the Debian packages of base %s for %s\n", from.name, arch)
+		if err := runBootstrap(ctx, args, file); err != nil {
+			return rootFS{}, fmt.Errorf("install base %s for %s: %w; this needs the package mmdebstrap, "+
+				"and qemu-user-static with binfmt_misc for a foreign architecture", from.name, arch, err)
+		}
+	}
+	layer, err := tarball.LayerFromFile(file, tarball.WithMediaType(types.OCILayer))
+	if err != nil {
+		return rootFS{}, fmt.Errorf("read %s: %w", file, err)
+	}
+	names, err := executables(layer)
+	if err != nil {
+		return rootFS{}, fmt.Errorf("read %s: %w", file, err)
+	}
+	return rootFS{layer: layer, executables: names}, nil
+}
+
+func runBootstrap(ctx context.Context, args []string, file string) error {
+	return writeFile(file, func(w io.Writer) error {
+		return compressed(w, func(w io.Writer) error {
+			c := exec.CommandContext(ctx, "mmdebstrap", args...)
+			c.Stdout, c.Stderr = w, os.Stderr
+			// mmdebstrap unmounts its root file system on SIGINT.
+			c.Cancel = func() error { return c.Process.Signal(os.Interrupt) }
+			return c.Run()
+		})
+	})
+}
+
+func executables(layer v1.Layer) (map[string]bool, error) {
+	content, err := layer.Uncompressed()
+	if err != nil {
+		return nil, err
+	}
+	defer content.Close()
+	names := map[string]bool{}
+	for r := tar.NewReader(content); ; {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return names, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		if file := path.Join("/", h.Name); slices.Contains(filepath.SplitList(searchPath), path.Dir(file)) {
+			names[path.Base(file)] = true
+		}
+	}
+}
