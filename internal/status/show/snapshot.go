@@ -77,7 +77,8 @@ func snapshotNode(s *model.SnapshotDefinition, n model.SnapshotNode) v1.Snapshot
 		out.Flags = []string{"DELETE"}
 	}
 	for _, d := range n.Devices {
-		out.SnapshotVolumes = append(out.SnapshotVolumes, v1.SnapshotVolumeNode{UUID: d.UUID, VlmNr: int32(d.Number)})
+		out.SnapshotVolumes = append(out.SnapshotVolumes, v1.SnapshotVolumeNode{UUID: d.UUID, VlmNr: int32(d.Number),
+			VolumeProps: map[string]string{model.KeyPool: d.Pool}})
 	}
 	return out
 }

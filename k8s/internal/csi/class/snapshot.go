@@ -57,6 +57,8 @@ func ParseSnapshots(params map[string]string) (Snapshots, error) {
 			s.Remote.Bucket = v
 		case "s3-signing-region":
 			s.Remote.Region = v
+		case "s3-ca-certificate":
+			s.Remote.CACertificate = &v
 		case "s3-use-path-style":
 			s.Remote.UsePathStyle, err = strconv.ParseBool(v)
 		case "allow-incremental":

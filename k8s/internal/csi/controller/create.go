@@ -42,6 +42,9 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 	if err != nil {
 		return nil, err
 	}
+	if o.class, err = s.withGroupSettings(ctx, o.class); err != nil {
+		return nil, err
+	}
 	release, err := s.busy.Take(o.id)
 	if err != nil {
 		return nil, err

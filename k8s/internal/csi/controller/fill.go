@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -26,11 +27,14 @@ func (s *Server) fill(ctx context.Context, o order, there bool) (int64, error) {
 	case o.source.GetSnapshot() != nil:
 		err = s.fromSnapshot(ctx, o, there, nodes)
 	case o.source.GetVolume() != nil:
-		err = s.fromVolume(ctx, o, there)
+		err = s.fromVolume(ctx, o, there, nodes)
 	case o.source != nil:
 		err = status.Error(codes.InvalidArgument, "the volume's source is neither a snapshot nor a volume")
 	default:
 		err = s.empty(ctx, o, there)
+	}
+	if err == nil && o.source != nil {
+		err = s.verifyCopy(ctx, o)
 	}
 	if err == nil && o.shared {
 		err = s.state(ctx, o)
@@ -71,8 +75,14 @@ func (s *Server) empty(ctx context.Context, o order, there bool) error {
 
 func (s *Server) definition(ctx context.Context, o order) func(map[string]string) error {
 	return func(props map[string]string) error {
-		_, err := s.cfg.Client.ResourceDefinitions.Create(ctx, v1.ResourceDefinitionCreate{
-			ResourceDefinition: &v1.ResourceDefinition{Name: o.id, ResourceGroupName: o.class.Group, Props: props}})
+		rd := &v1.ResourceDefinition{Name: o.id, ResourceGroupName: o.class.Group, Props: props}
+		if o.source != nil {
+			// Without a layer list of its own, a restored volume gets that of the snapshot.
+			for _, layer := range o.class.Layers {
+				rd.LayerData = append(rd.LayerData, v1.ResourceDefinitionLayer{Type: layer})
+			}
+		}
+		_, err := s.cfg.Client.ResourceDefinitions.Create(ctx, v1.ResourceDefinitionCreate{ResourceDefinition: rd})
 		if err != nil {
 			return failed(err, "define resource %s", o.id)
 		}
@@ -112,19 +122,27 @@ func (s *Server) fromSnapshot(ctx context.Context, o order, there bool, nodes no
 	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {
 		return failed(err, "restore the definition of snapshot %s", snap.Name)
 	}
-	on := nodes.preferred(o, snap.Nodes)
-	if len(on) == 0 {
-		return status.Errorf(codes.ResourceExhausted, "snapshot %s is on the nodes %v, and none of them is where the volume is wanted and ONLINE", snap.Name, snap.Nodes)
+	source := "snapshot " + snap.Name
+	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, o.id, o.number)
+	if err != nil {
+		return failed(err, "look at volume %s", o.id)
+	}
+	if err := o.checkFileSystem(source, vd.Props[propFS]); err != nil {
+		return err
+	}
+	on, err := o.sourceNodes(nodes, source, snapshotPools(snap))
+	if err != nil {
+		return err
 	}
 	_, err = s.cfg.Client.Snapshots.RestoreResource(ctx, snap.ResourceName, snap.Name, v1.SnapshotRestore{ToResource: o.id, Nodes: on[:min(len(on), o.replicas())]})
 	if err != nil {
-		return failed(err, "restore snapshot %s", snap.Name)
+		return cmp.Or(layersRefused(err, source), failed(err, "restore snapshot %s", snap.Name))
 	}
 	return nil
 }
 
 // fromVolume copies another volume as it is now.
-func (s *Server) fromVolume(ctx context.Context, o order, there bool) error {
+func (s *Server) fromVolume(ctx context.Context, o order, there bool, nodes nodes) error {
 	source := o.source.GetVolume().GetVolumeId()
 	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, source, 0)
 	if err != nil {
@@ -133,16 +151,12 @@ func (s *Server) fromVolume(ctx context.Context, o order, there bool) error {
 	if err := enough(o, vd.SizeKiB, "volume "+source); err != nil {
 		return err
 	}
+	if err := o.checkFileSystem("volume "+source, vd.Props[propFS]); err != nil {
+		return err
+	}
 	if !there {
-		err := s.begin(ctx, o, func(props map[string]string) error {
-			// What says whose the source is and how it is in use does not hold for the clone.
-			inherited := slices.DeleteFunc([]string{propDone, propClaim, propClaimSpace, propServed, twoPrimaries}, func(key string) bool { return props[key] != "" })
-			_, err := s.cfg.Client.ResourceDefinitions.Clone(ctx, source, v1.ResourceDefinitionCloneRequest{Name: o.id, ResourceGroup: o.class.Group,
-				LayerList: o.class.Layers, OverrideProps: props, DeleteProps: inherited})
+		if err := s.beginClone(ctx, o, source, nodes); err != nil {
 			return err
-		})
-		if err != nil {
-			return failed(err, "clone volume %s", source)
 		}
 	}
 	tick := time.NewTicker(cloneInterval)
@@ -163,6 +177,32 @@ func (s *Server) fromVolume(ctx context.Context, o order, there bool) error {
 		case <-tick.C:
 		}
 	}
+}
+
+func (s *Server) beginClone(ctx context.Context, o order, source string, nodes nodes) error {
+	disks, err := s.disks(ctx, source)
+	if err != nil {
+		return err
+	}
+	on, err := o.sourceNodes(nodes, "volume "+source, replicaPools(disks))
+	if err != nil {
+		return err
+	}
+	r := v1.ResourceDefinitionCloneRequest{Name: o.id, ResourceGroup: o.class.Group, LayerList: o.class.Layers}
+	if len(on) < len(disks) {
+		r.Node = on[0] // the class excludes some of the source's disks; DRBD fills the other replicas
+	}
+	err = s.begin(ctx, o, func(props map[string]string) error {
+		// What says whose the source is and how it is in use does not hold for the clone.
+		r.DeleteProps = slices.DeleteFunc([]string{propDone, propClaim, propClaimSpace, propServed, twoPrimaries}, func(key string) bool { return props[key] != "" })
+		r.OverrideProps = props
+		_, err := s.cfg.Client.ResourceDefinitions.Clone(ctx, source, r)
+		return err
+	})
+	if err != nil {
+		return cmp.Or(layersRefused(err, "volume "+source), failed(err, "clone volume %s", source))
+	}
+	return nil
 }
 
 // enough refuses volumes that are smaller than what is to be in them.

@@ -95,10 +95,7 @@ func (ns nodes) preferred(o order, of []string) []string {
 	var out []string
 	for _, g := range groups {
 		for _, n := range ns {
-			among := func(list []string) bool {
-				return slices.ContainsFunc(list, func(s string) bool { return strings.EqualFold(s, n.name) })
-			}
-			if n.online && among(g) && among(of) && !slices.Contains(out, n.name) {
+			if n.online && containsFold(g, n.name) && containsFold(of, n.name) && !slices.Contains(out, n.name) {
 				out = append(out, n.name)
 			}
 		}

@@ -2,6 +2,8 @@ package controller
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,16 +17,25 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// remote makes the bucket or cluster of a volume snapshot class known to the storage cluster. An
-// existing remote is left as it is.
+// remote makes the bucket or cluster of a volume snapshot class known to the storage cluster, and
+// keeps the credentials of a bucket equal to those of the class.
 func (s *Server) remote(ctx context.Context, c class.Snapshots, secrets map[string]string) error {
 	name := c.Remote.RemoteName
-	known, err := s.hasRemote(ctx, name)
-	if known || err != nil {
-		return err
+	all, err := s.cfg.Client.Remotes.List(ctx)
+	if err != nil {
+		return failed(err, "list the remotes")
 	}
 	c.Remote.AccessKey, c.Remote.SecretKey = secrets["access-key"], secrets["secret-key"]
 	c.Target.Token, c.Target.Fingerprint, c.Target.Passphrase = secrets["token"], secrets["fingerprint"], secrets["passphrase"]
+	if ca := secrets["ca.crt"]; ca != "" && c.Remote.CACertificate == nil {
+		c.Remote.CACertificate = &ca
+	}
+	if i := slices.IndexFunc(all.S3Remotes, func(r v1.S3Remote) bool { return strings.EqualFold(r.RemoteName, name) }); i >= 0 {
+		return s.updateCredentials(ctx, all.S3Remotes[i], c.Remote)
+	}
+	if slices.ContainsFunc(all.LinstorRemotes, func(r v1.LinstorRemote) bool { return strings.EqualFold(r.RemoteName, name) }) {
+		return nil
+	}
 	switch {
 	case c.Kind == handle.Linstor && c.Target.URL == "":
 		return status.Errorf(codes.InvalidArgument, "volume snapshot class: there is no remote %s yet; give its controller in snap.linstor.csi.linbit.com/linstor-target-url", name)
@@ -41,13 +52,30 @@ func (s *Server) remote(ctx context.Context, c class.Snapshots, secrets map[stri
 	return nil
 }
 
-func (s *Server) hasRemote(ctx context.Context, name string) (bool, error) {
-	all, err := s.cfg.Client.Remotes.List(ctx)
-	if err != nil {
-		return false, failed(err, "list the remotes")
+// updateCredentials gives an existing remote the keys and the CA certificate of its class. It never
+// changes the bucket, in which earlier backups are looked up.
+func (s *Server) updateCredentials(ctx context.Context, have, want v1.S3Remote) error {
+	if want.Bucket != "" && want.Bucket != have.Bucket {
+		return status.Errorf(codes.InvalidArgument, "volume snapshot class: parameter s3-bucket is %s, but remote %s uses the bucket %s; "+
+			"choose another remote-name", want.Bucket, have.RemoteName, have.Bucket)
 	}
-	return slices.ContainsFunc(all.S3Remotes, func(r v1.S3Remote) bool { return strings.EqualFold(r.RemoteName, name) }) ||
-		slices.ContainsFunc(all.LinstorRemotes, func(r v1.LinstorRemote) bool { return strings.EqualFold(r.RemoteName, name) }), nil
+	change := v1.S3Remote{AccessKey: want.AccessKey, SecretKey: want.SecretKey, CACertificate: want.CACertificate, UsePathStyle: have.UsePathStyle}
+	if change.AccessKey == "" && change.SecretKey == "" && change.CACertificate == nil {
+		return nil
+	}
+	text, err := json.Marshal(change)
+	if err != nil {
+		return failed(err, "compare the credentials of remote %s", have.RemoteName)
+	}
+	sum := sha256.Sum256(text)
+	if last, ok := s.credentials.Load(have.RemoteName); ok && last == sum {
+		return nil
+	}
+	if _, err := s.cfg.Client.Remotes.ModifyS3(ctx, have.RemoteName, change); err != nil {
+		return failed(err, "update the credentials of remote %s", have.RemoteName)
+	}
+	s.credentials.Store(have.RemoteName, sum)
+	return nil
 }
 
 // MakeRemotes makes the remotes of all volume snapshot classes, so that a new cluster finds backups
@@ -65,9 +93,6 @@ func (s *Server) MakeRemotes(ctx context.Context) error {
 func (s *Server) remoteOf(ctx context.Context, parameters map[string]string) error {
 	c, err := class.ParseSnapshots(parameters)
 	if err != nil || c.Kind == handle.InCluster {
-		return err
-	}
-	if known, err := s.hasRemote(ctx, c.Remote.RemoteName); known || err != nil {
 		return err
 	}
 	secrets, err := s.cfg.Kube.SnapshotSecret(ctx, parameters)

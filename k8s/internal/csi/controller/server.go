@@ -55,6 +55,8 @@ type Server struct {
 	busy busy.Names
 	// groups keeps a resource group from being deleted between its lookup and its use.
 	groups sync.Mutex
+	// credentials has a hash of the credentials last sent for each remote, which the API does not reveal.
+	credentials sync.Map
 }
 
 // New makes a server.

@@ -6,6 +6,8 @@ import (
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
+
+	"github.com/holdfast-storage/holdfast/internal/object/remote"
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
@@ -98,4 +100,29 @@ func TestSnapshotToCluster(t *testing.T) {
 	if got := cluster.Get[[]v1.Snapshot](far, "/v1/view/snapshots"); len(got) != 1 || got[0].ResourceName != "backup-pvc-1" {
 		t.Errorf("the target cluster has %+v", got)
 	}
+}
+
+// TestRemoteFollowsItsSecret: a rotated key reaches the remote, and a class cannot name another bucket for it.
+func TestRemoteFollowsItsSecret(t *testing.T) {
+	const prefix = "snap.linstor.csi.linbit.com/"
+	c := call(t)
+	if _, err := c.storage.Encryption.Create(t.Context(), "hush"); err != nil {
+		t.Fatal(err)
+	}
+	c.create(wanted("pvc-1", "n2", nil))
+	take := &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1", Parameters: map[string]string{prefix + "type": "S3",
+		prefix + "remote-name": "far", prefix + "s3-bucket": "b", prefix + "s3-endpoint": "https://s3", prefix + "s3-signing-region": "r"}}
+	for _, key := range []string{"first", "rotated"} {
+		take.Secrets = map[string]string{"access-key": key, "secret-key": key, "ca.crt": "CA " + key}
+		if _, err := c.CreateSnapshot(t.Context(), take); err != nil {
+			t.Fatal(err)
+		}
+		stored, _ := c.machines.World().Remotes.Get("far")
+		if opened, err := remote.Open(c.machines.World(), stored); err != nil || opened.SecretKey != key || opened.CA != "CA "+key {
+			t.Errorf("the remote does not have the key %s (%v)", key, err)
+		}
+	}
+	take.Parameters[prefix+"s3-bucket"] = "other"
+	_, err := c.CreateSnapshot(t.Context(), take)
+	c.refused(err, codes.InvalidArgument, "choose another remote-name")
 }

@@ -97,6 +97,7 @@ func TestSharedRawVolume(t *testing.T) {
 - {metadata: {name: from, labels: {vm.kubevirt.io/name: web}}, spec: {volumes: [{persistentVolumeClaim: {claimName: disk}}]}}
 - {metadata: {name: to, labels: {vm.kubevirt.io/name: web}}}
 - {metadata: {name: plug, ownerReferences: [{kind: Pod, name: to}]}, spec: {volumes: [{persistentVolumeClaim: {claimName: disk}}]}}
+- {metadata: {name: reader}, spec: {volumes: [{persistentVolumeClaim: {claimName: disk, readOnly: true}}]}}
 - {metadata: {name: a}, spec: {volumes: [{persistentVolumeClaim: {claimName: data}}]}}
 - {metadata: {name: b}, spec: {volumes: [{persistentVolumeClaim: {claimName: data}}]}}`}))
 	attach := func(name string) error {

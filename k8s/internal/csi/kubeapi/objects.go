@@ -23,9 +23,14 @@ func (c *Client) ConsistencyGroup(ctx context.Context, namespace, claim string) 
 	return pvc.Metadata.Labels[handle.Driver+"/consistency-group"], err
 }
 
-type podVolume struct{ PersistentVolumeClaim struct{ ClaimName string } }
+type podVolume struct {
+	PersistentVolumeClaim struct {
+		ClaimName string
+		ReadOnly  bool
+	}
+}
 
-// Users lists, sorted, who uses a claim. All pods of one KubeVirt machine, with the pods that
+// Users lists, sorted, who may write to a claim. All pods of one KubeVirt machine, with the pods that
 // they own for hot-plugged disks, are one user; any other pod is a user of its own.
 func (c *Client) Users(ctx context.Context, namespace, claim string) ([]string, error) {
 	var pods struct {
@@ -45,7 +50,9 @@ func (c *Client) Users(ctx context.Context, namespace, claim string) ([]string, 
 		}
 	}
 	for _, p := range pods.Items {
-		uses := slices.ContainsFunc(p.Spec.Volumes, func(v podVolume) bool { return v.PersistentVolumeClaim.ClaimName == claim })
+		uses := slices.ContainsFunc(p.Spec.Volumes, func(v podVolume) bool {
+			return v.PersistentVolumeClaim.ClaimName == claim && !v.PersistentVolumeClaim.ReadOnly
+		})
 		if !uses || p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" {
 			continue
 		}

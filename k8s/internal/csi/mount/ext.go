@@ -21,3 +21,9 @@ func extBytes(sb []byte) int64 {
 	}
 	return int64(blocks << (10 + le.Uint32(sb[0x18:])%16))
 }
+
+// extNeedsRecovery reports whether a superblock has the flag INCOMPAT_RECOVER.
+func extNeedsRecovery(sb []byte) bool {
+	const recoverFlag = 0x4
+	return extBytes(sb) > 0 && binary.LittleEndian.Uint32(sb[0x60:])&recoverFlag != 0
+}

@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -19,6 +20,8 @@ type Request struct {
 	FS       string
 	Options  []string
 	ReadOnly bool
+	// Staged is a path at which the file system is mounted already; Target then gets a bind mount of it.
+	Staged string
 	// XFSCommands are given to xfs_io after the mount, separated by ';'.
 	XFSCommands string
 }
@@ -53,34 +56,63 @@ type command struct {
 	codes []int
 }
 
-// mounting are the commands for a file system. A larger device means that the volume was
-// grown while nobody used it: ext4 then grows before it is mounted, which needs no
-// privilege of the kernel's.
-func mounting(r Request, inUse, larger bool) ([]command, error) {
-	if strings.HasPrefix(r.Device, "-") || strings.HasPrefix(r.Target, "-") {
-		return nil, fmt.Errorf("the paths %q and %q must be absolute", r.Device, r.Target)
+// observed is the state of a device before it is mounted.
+type observed struct {
+	// inUse reports that it is mounted elsewhere on the node.
+	inUse bool
+	// larger reports that it has grown beyond its ext file system.
+	larger bool
+	// dirty reports that its journal has to be replayed. Only read-only mounts need to know.
+	dirty bool
+}
+
+// mounting returns the commands that mount a file system. An ext4 that is smaller than its device
+// grows before it is mounted, which needs no kernel privilege.
+func mounting(r Request, o observed) ([]command, error) {
+	if strings.HasPrefix(r.Device, "-") || strings.HasPrefix(r.Target, "-") || strings.HasPrefix(r.Staged, "-") {
+		return nil, fmt.Errorf("the paths %q, %q and %q must be absolute", r.Device, r.Target, r.Staged)
 	}
-	var out []command
+	if r.Staged != "" {
+		bind := "bind"
+		if r.ReadOnly {
+			bind = "bind,ro"
+		}
+		return []command{{args: []string{"mount", "-o", bind, r.Staged, r.Target}}}, nil
+	}
 	opts := append([]string{"_netdev"}, r.Options...)
 	if r.FS == "xfs" {
 		opts = append(opts, "nouuid") // a clone has the identity of its source
 	}
-	access := "-w"
-	if r.ReadOnly {
-		opts, access = append(opts, "ro", "norecovery"), "-r"
+	mount := func(access string, more ...string) command {
+		return command{args: []string{"mount", "-t", r.FS, "-o", strings.Join(slices.Concat(opts, more), ","), access, r.Device, r.Target}}
 	}
-	// Another pod on this node may have it mounted; then it was checked before.
-	if strings.HasPrefix(r.FS, "ext") && !inUse && !r.ReadOnly {
+	var out []command
+	if r.ReadOnly {
+		// The kernel cannot replay a journal on a read-only mount of DRBD, which stays Secondary.
+		if o.dirty {
+			out = replay(r, mount("-w"))
+		}
+		return append(out, mount("-r", "ro", "norecovery")), nil
+	}
+	if strings.HasPrefix(r.FS, "ext") && !o.inUse {
 		check := []string{"e2fsck", "-p", r.Device}
-		if larger {
+		if o.larger {
 			check = []string{"e2fsck", "-f", "-p", r.Device}
 		}
 		out = append(out, command{args: check, codes: []int{0, 1}})
-		if larger {
+		if o.larger {
 			out = append(out, command{args: []string{"resize2fs", r.Device}})
 		}
 	}
-	return append(out, command{args: []string{"mount", access, "-t", r.FS, "-o", strings.Join(opts, ","), r.Device, r.Target}}), nil
+	return append(out, mount("-w")), nil
+}
+
+// replay returns the commands that apply the journal of an unmounted file system. Only the kernel can do that for XFS.
+func replay(r Request, writableMount command) []command {
+	if r.FS == "xfs" {
+		return []command{writableMount, {args: []string{"umount", r.Target}}}
+	}
+	return []command{{args: []string{"e2fsck", "-p", r.Device}, codes: []int{0, 1}}}
 }
 
 // xfsSetting matches the commands of xfs_io that set an attribute of the mounted folder. Other commands

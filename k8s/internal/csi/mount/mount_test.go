@@ -13,18 +13,19 @@ import (
 
 func TestMounting(t *testing.T) {
 	for name, tt := range map[string]struct {
-		r             Request
-		inUse, larger bool
-		want          string
+		r    Request
+		o    observed
+		want string
 	}{
-		"ext4":               {r: Request{FS: "ext4", Options: []string{"noatime"}}, want: "e2fsck -p /dev/x; mount -w -t ext4 -o _netdev,noatime /dev/x /pod"},
-		"grown before":       {r: Request{FS: "ext4"}, larger: true, want: "e2fsck -f -p /dev/x; resize2fs /dev/x; mount -w -t ext4 -o _netdev /dev/x /pod"},
-		"second pod":         {r: Request{FS: "ext4"}, inUse: true, larger: true, want: "mount -w -t ext4 -o _netdev /dev/x /pod"},
-		"only read":          {r: Request{FS: "ext4", ReadOnly: true}, larger: true, want: "mount -r -t ext4 -o _netdev,ro,norecovery /dev/x /pod"},
-		"xfs, maybe a clone": {r: Request{FS: "xfs"}, want: "mount -w -t xfs -o _netdev,nouuid /dev/x /pod"},
+		"ext4":               {r: Request{FS: "ext4", Options: []string{"noatime"}}, want: "e2fsck -p /dev/x; mount -t ext4 -o _netdev,noatime -w /dev/x /pod"},
+		"grown before":       {r: Request{FS: "ext4"}, o: observed{larger: true}, want: "e2fsck -f -p /dev/x; resize2fs /dev/x; mount -t ext4 -o _netdev -w /dev/x /pod"},
+		"second pod":         {r: Request{FS: "ext4"}, o: observed{inUse: true, larger: true}, want: "mount -t ext4 -o _netdev -w /dev/x /pod"},
+		"only read":          {r: Request{FS: "ext4", ReadOnly: true}, o: observed{larger: true}, want: "mount -t ext4 -o _netdev,ro,norecovery -r /dev/x /pod"},
+		"xfs, maybe a clone": {r: Request{FS: "xfs"}, want: "mount -t xfs -o _netdev,nouuid -w /dev/x /pod"},
+		"staged":             {r: Request{FS: "xfs", Staged: "/stage", ReadOnly: true}, want: "mount -o bind,ro /stage /pod"},
 	} {
 		tt.r.Device, tt.r.Target = "/dev/x", "/pod"
-		steps, err := mounting(tt.r, tt.inUse, tt.larger)
+		steps, err := mounting(tt.r, tt.o)
 		var got []string
 		for _, c := range steps {
 			got = append(got, strings.Join(c.args, " "))
@@ -104,5 +105,46 @@ func TestHost(t *testing.T) {
 	}
 	if data, err := os.ReadFile(filepath.Join(dir, "blank")); err != nil || strings.Trim(string(data), "\x00") != "" {
 		t.Errorf("the device was written to (%v)", err)
+	}
+}
+
+// mountFor mounts until the end of the test.
+func mountFor(t *testing.T, r Request) {
+	t.Helper()
+	if err := (Host{}).Mount(t.Context(), r); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { output(t, "umount", r.Target) })
+}
+
+// TestReadOnlyMounts checks that readers see all synced files, both beside the writer and in a snapshot
+// of the mounted file system, where the files are only in the journal.
+func TestReadOnlyMounts(t *testing.T) {
+	tools.Need(t, "losetup", "mkfs.ext4", "mkfs.xfs", "e2fsck", "xfs_logprint", "mount")
+	for _, fs := range []string{"ext4", "xfs"} {
+		t.Run(fs, func(t *testing.T) {
+			const size = 300 << 20
+			dir := t.TempDir()
+			at := func(name string) string { return filepath.Join(dir, name) }
+			device := loop(t, at("disk"), size)
+			output(t, "mkfs."+fs, "-q", device)
+			mountFor(t, Request{Device: device, Target: at("stage"), FS: fs})
+			output(t, "sh", "-c", `for i in $(seq 20); do echo row | dd of="$0/f$i" conv=fsync status=none; done`, at("stage"))
+			output(t, "cp", "--sparse=always", at("disk"), at("snapshot"))
+			snapshot := loop(t, at("snapshot"), size)
+			mountFor(t, Request{Device: device, Target: at("reader"), FS: fs, Staged: at("stage"), ReadOnly: true})
+			mountFor(t, Request{Device: snapshot, Target: at("restored"), FS: fs, ReadOnly: true})
+			for _, target := range []string{"reader", "restored"} {
+				if got := output(t, "sh", "-c", `cat "$0"/f*`, at(target)); got != strings.Repeat("row\n", 20) {
+					t.Errorf("%s has %q", target, got)
+				}
+				if err := os.WriteFile(at(target+"/new"), nil, 0o600); err == nil {
+					t.Errorf("%s is writable", target)
+				}
+			}
+			if dirty, err := needsReplay(t.Context(), fs, snapshot); dirty || err != nil {
+				t.Errorf("a second reader would replay the journal again: %t, %v", dirty, err)
+			}
+		})
 	}
 }

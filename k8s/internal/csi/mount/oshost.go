@@ -87,11 +87,11 @@ func (Host) Source(target string) (string, error) {
 
 // Mount implements Mounter.
 func (h Host) Mount(ctx context.Context, r Request) error {
-	used, err := h.Targets(r.Device)
+	o, err := h.observe(ctx, r)
 	if err != nil {
 		return err
 	}
-	if !r.ReadOnly {
+	if !r.ReadOnly || o.dirty {
 		if err := writable(r.Device); err != nil {
 			return err
 		}
@@ -102,15 +102,11 @@ func (h Host) Mount(ctx context.Context, r Request) error {
 	if err := os.MkdirAll(r.Target, 0o750); err != nil {
 		return fmt.Errorf("make the mount point: %w", err)
 	}
-	larger, err := outgrown(r.Device)
-	if err != nil {
-		return err
-	}
 	settings, err := XFSSettings(r.XFSCommands)
 	if err != nil {
 		return fmt.Errorf("postMountXfsOpts: %w", err)
 	}
-	steps, err := mounting(r, len(used) > 0, larger)
+	steps, err := mounting(r, o)
 	if err != nil {
 		return err
 	}
@@ -119,10 +115,23 @@ func (h Host) Mount(ctx context.Context, r Request) error {
 			return err
 		}
 	}
-	if r.FS != "xfs" || r.ReadOnly {
+	if r.FS != "xfs" || r.ReadOnly || r.Staged != "" {
 		return nil
 	}
 	return h.afterXFS(ctx, r.Target, settings)
+}
+
+func (h Host) observe(ctx context.Context, r Request) (observed, error) {
+	targets, err := h.Targets(r.Device)
+	o := observed{inUse: len(targets) > 0}
+	switch {
+	case err != nil, r.FS == "", o.inUse:
+	case r.ReadOnly:
+		o.dirty, err = needsReplay(ctx, r.FS, r.Device)
+	default:
+		o.larger, err = outgrown(r.Device)
+	}
+	return o, err
 }
 
 func (h Host) afterXFS(ctx context.Context, target string, settings []string) error {
@@ -167,21 +176,26 @@ func writable(device string) error {
 
 // outgrown tells whether an ext file system is smaller than its device by a block or more.
 func outgrown(device string) (bool, error) {
+	sb, size, err := readSuperblock(device)
+	have := extBytes(sb)
+	return have > 0 && size-have >= 64<<10, err
+}
+
+// readSuperblock returns the bytes at the place of an ext superblock, and the size of the device in bytes.
+func readSuperblock(device string) (sb []byte, size int64, err error) {
 	f, err := os.Open(device)
 	if err != nil {
-		return false, fmt.Errorf("open the device: %w", err)
+		return nil, 0, fmt.Errorf("open the device: %w", err)
 	}
 	defer f.Close()
-	sb := make([]byte, extLength)
+	sb = make([]byte, extLength)
 	if _, err := f.ReadAt(sb, extSuperblock); err != nil {
-		return false, fmt.Errorf("read the superblock on %s: %w", device, err)
+		return nil, 0, fmt.Errorf("read the superblock on %s: %w", device, err)
 	}
-	size, err := f.Seek(0, 2)
-	if err != nil {
-		return false, fmt.Errorf("get the size of %s: %w", device, err)
+	if size, err = f.Seek(0, 2); err != nil {
+		return nil, 0, fmt.Errorf("get the size of %s: %w", device, err)
 	}
-	have := extBytes(sb)
-	return have > 0 && size-have >= 64<<10, nil
+	return sb, size, nil
 }
 
 // Unmount implements Mounter.

@@ -3,7 +3,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -53,6 +52,7 @@ func New(cfg Config) *Server { return &Server{cfg: cfg} }
 func (s *Server) NodeGetCapabilities(context.Context, *csi.NodeGetCapabilitiesRequest) (*csi.NodeGetCapabilitiesResponse, error) {
 	out := &csi.NodeGetCapabilitiesResponse{}
 	for _, c := range []csi.NodeServiceCapability_RPC_Type{
+		csi.NodeServiceCapability_RPC_STAGE_UNSTAGE_VOLUME,
 		csi.NodeServiceCapability_RPC_GET_VOLUME_STATS,
 		csi.NodeServiceCapability_RPC_EXPAND_VOLUME,
 		csi.NodeServiceCapability_RPC_GET_VOLUME_HEALTH,
@@ -106,53 +106,46 @@ func (s *Server) NodePublishVolume(ctx context.Context, r *csi.NodePublishVolume
 	if r.GetVolumeContext()[share.Export] != "" {
 		return s.publishClient(ctx, r)
 	}
-	device, err := s.device(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	there, err := s.cfg.Mounter.Targets(device)
-	if err != nil {
-		return nil, status.Errorf(codes.Internal, "volume %s: %v", r.GetVolumeId(), err)
-	}
-	if slices.Contains(there, r.GetTargetPath()) {
-		return &csi.NodePublishVolumeResponse{}, nil
-	}
-	if cp.GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_SINGLE_NODE_SINGLE_WRITER && len(there) > 0 {
-		return nil, status.Errorf(codes.FailedPrecondition, "volume %s is for one pod at a time and still mounted at %s", r.GetVolumeId(), there[0])
-	}
-	if other, err := s.cfg.Mounter.Source(r.GetTargetPath()); err != nil || other != "" {
-		return nil, status.Errorf(codes.Internal, "another device, %s, is mounted at %s (%v)", other, r.GetTargetPath(), err)
-	}
-	if err := s.cfg.Mounter.Mount(ctx, request(r, device)); err != nil {
-		return nil, status.Errorf(codes.Internal, "mount volume %s: %v", r.GetVolumeId(), err)
-	}
-	return &csi.NodePublishVolumeResponse{}, nil
+	return &csi.NodePublishVolumeResponse{}, s.publishDevice(ctx, r)
 }
 
-// request is the mount that a call asks for.
-func request(r *csi.NodePublishVolumeRequest, device string) mount.Request {
-	out := mount.Request{Device: device, Target: r.GetTargetPath(), ReadOnly: readOnly(r), XFSCommands: r.GetVolumeContext()[controller.ContextXFSCommands]}
-	m := r.GetVolumeCapability().GetMount()
-	if m == nil {
-		return out
+// publishDevice gives a pod a raw device, or a bind mount of the staged file system.
+func (s *Server) publishDevice(ctx context.Context, r *csi.NodePublishVolumeRequest) error {
+	id, cp := r.GetVolumeId(), r.GetVolumeCapability()
+	device, err := s.device(ctx, r)
+	if err != nil {
+		return err
 	}
-	out.FS, out.Options = cmp.Or(m.GetFsType(), controller.DefaultFS), m.GetMountFlags()
-	if o := r.GetVolumeContext()[controller.ContextMountOptions]; o != "" {
-		out.Options = append(slices.Clone(out.Options), strings.Split(o, ",")...)
+	targets, err := s.cfg.Mounter.Targets(device)
+	if err != nil {
+		return status.Errorf(codes.Internal, "volume %s: %v", id, err)
 	}
-	return out
+	others := slices.DeleteFunc(targets, func(t string) bool { return t == r.GetTargetPath() || t == r.GetStagingTargetPath() })
+	if cp.GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_SINGLE_NODE_SINGLE_WRITER && len(others) > 0 {
+		return status.Errorf(codes.FailedPrecondition, "volume %s is for one pod at a time and still mounted at %s", id, others[0])
+	}
+	m := mount.Request{Device: device, Target: r.GetTargetPath(), ReadOnly: readOnly(r)}
+	if cp.GetMount() != nil {
+		if err := required("staging path", r.GetStagingTargetPath()); err != nil {
+			return err
+		}
+		// The kubelet does not stage a volume that was in use before the driver supported staging.
+		// A bind mount of the empty directory would put the pod's data on the node's root disk.
+		staged := stagingMount(r, device)
+		if err := s.ensureMounted(ctx, id, staged); err != nil {
+			return err
+		}
+		m.FS, m.Staged = staged.FS, staged.Target
+	}
+	return s.ensureMounted(ctx, id, m)
 }
 
 func readOnly(r *csi.NodePublishVolumeRequest) bool {
-	switch r.GetVolumeCapability().GetAccessMode().GetMode() {
-	case csi.VolumeCapability_AccessMode_SINGLE_NODE_READER_ONLY, csi.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY:
-		return true
-	}
-	return r.GetReadonly()
+	return r.GetReadonly() || onlyReaders(r.GetVolumeCapability())
 }
 
 // device is what the attachment says, or else the controller.
-func (s *Server) device(ctx context.Context, r *csi.NodePublishVolumeRequest) (string, error) {
+func (s *Server) device(ctx context.Context, r volumeRequest) (string, error) {
 	if d := r.GetPublishContext()[controller.ContextDevice]; d != "" {
 		return d, nil
 	}
@@ -172,15 +165,19 @@ func (s *Server) NodeUnpublishVolume(ctx context.Context, r *csi.NodeUnpublishVo
 	if err := required("volume's id", r.GetVolumeId(), "target path", r.GetTargetPath()); err != nil {
 		return nil, err
 	}
-	release, err := s.busy.Take(r.GetVolumeId())
+	return &csi.NodeUnpublishVolumeResponse{}, s.unmount(ctx, r.GetVolumeId(), r.GetTargetPath())
+}
+
+func (s *Server) unmount(ctx context.Context, id, path string) error {
+	release, err := s.busy.Take(id)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer release()
-	if err := s.cfg.Mounter.Unmount(ctx, r.GetTargetPath()); err != nil {
-		return nil, status.Errorf(codes.Internal, "unmount volume %s: %v", r.GetVolumeId(), err)
+	if err := s.cfg.Mounter.Unmount(ctx, path); err != nil {
+		return status.Errorf(codes.Internal, "unmount volume %s: %v", id, err)
 	}
-	return &csi.NodeUnpublishVolumeResponse{}, nil
+	return nil
 }
 
 // NodeGetVolumeStats tells how full a volume is.
@@ -210,8 +207,11 @@ func (s *Server) NodeExpandVolume(ctx context.Context, r *csi.NodeExpandVolumeRe
 	}
 	defer release()
 	at := r.GetVolumePath()
+	if staged, err := s.cfg.Mounter.Source(r.GetStagingTargetPath()); err == nil && staged != "" {
+		at = r.GetStagingTargetPath() // the pod's mount may be read-only
+	}
 	if _, ok := share.Server(r.GetVolumeId()); ok {
-		at = filepath.Join(at, share.Data)
+		at = filepath.Join(r.GetVolumePath(), share.Data)
 	}
 	if err := s.cfg.Mounter.Grow(ctx, at); err != nil {
 		return nil, status.Errorf(codes.Internal, "grow the file system of volume %s: %v", r.GetVolumeId(), err)

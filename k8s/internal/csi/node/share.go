@@ -45,7 +45,7 @@ func (s *Server) publishServer(ctx context.Context, r *csi.NodePublishVolumeRequ
 		return nil, status.Errorf(codes.InvalidArgument, "volume %s: its attachment names no devices for data and state", r.GetVolumeId())
 	}
 	outer := mount.Request{Device: state, Target: r.GetTargetPath(), FS: controller.DefaultFS}
-	inner := request(r, data)
+	inner := stagingMount(r, data)
 	inner.Target = filepath.Join(r.GetTargetPath(), share.Data)
 	for _, m := range []mount.Request{outer, inner} {
 		at, err := s.cfg.Mounter.Targets(m.Device)

@@ -1,0 +1,138 @@
+package csitest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/container-storage-interface/spec/lib/go/csi"
+	"google.golang.org/grpc/codes"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/internal/sim"
+)
+
+// sampleClass is a storage class with what its volumes must be like.
+type sampleClass struct {
+	parameters            map[string]string
+	disks                 int
+	replicated, encrypted bool
+}
+
+func sampleClasses() map[string]sampleClass {
+	return map[string]sampleClass{
+		"plain":       {parameters: map[string]string{"layerList": "storage", "storagePool": "pool"}, disks: 1},
+		"double":      {parameters: map[string]string{"autoPlace": "2", "storagePool": "pool"}, disks: 2, replicated: true},
+		"secret":      {parameters: map[string]string{"layerList": "storage", "encryption": "true"}, disks: 1, encrypted: true},
+		"secret-pair": {parameters: map[string]string{"autoPlace": "2", "encryption": "true"}, disks: 2, replicated: true, encrypted: true},
+		"by-group":    {parameters: map[string]string{"resourceGroup": "encrypted"}, disks: 1, encrypted: true},
+	}
+}
+
+// sources creates a volume with data on n1, and returns a snapshot of it and itself as sources.
+func (c caller) sources(r *csi.CreateVolumeRequest) map[string]*csi.VolumeContentSource {
+	c.t.Helper()
+	name := c.create(r).GetVolumeId()
+	v, err := c.storage.Resources.Volume(c.t.Context(), name, "n1", 0)
+	if err == nil {
+		err = c.machines.Node("n1").Machine.SetMark(v.DevicePath, sim.MarkData, name)
+	}
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	snap, err := c.CreateSnapshot(c.t.Context(), &csi.CreateSnapshotRequest{Name: "of-" + name, SourceVolumeId: name})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return map[string]*csi.VolumeContentSource{
+		"restore": {Type: &csi.VolumeContentSource_Snapshot{Snapshot: &csi.VolumeContentSource_SnapshotSource{SnapshotId: snap.GetSnapshot().GetSnapshotId()}}},
+		"clone":   {Type: &csi.VolumeContentSource_Volume{Volume: &csi.VolumeContentSource_VolumeSource{VolumeId: name}}},
+	}
+}
+
+// wantedRaw is a claim for a raw volume on n1. The simulator does not know the size of a file system, and so
+// never adds DRBD to one; the lab scenario kubernetes/satellite-image does that.
+func wantedRaw(name string, parameters map[string]string) *csi.CreateVolumeRequest {
+	r := wanted(name, "n1", parameters)
+	r.VolumeCapabilities[0] = raw(csi.VolumeCapability_AccessMode_SINGLE_NODE_WRITER)
+	return r
+}
+
+// TestSourceAndTargetClasses restores and clones between all classes. A volume satisfies its class and
+// has the data on every disk, or is refused and leaves nothing behind.
+func TestSourceAndTargetClasses(t *testing.T) {
+	c := call(t)
+	c.machines.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+	c.machines.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "encrypted",
+		SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(1)), LayerStack: []string{"luks", "storage"}}})
+	classes := sampleClasses()
+	for _, from := range slices.Sorted(maps.Keys(classes)) {
+		for how, source := range c.sources(wantedRaw(from, classes[from].parameters)) {
+			for to, class := range classes {
+				name := fmt.Sprintf("%s-%s-as-%s", how, from, to)
+				t.Run(name, func(t *testing.T) {
+					c := c
+					c.t = t
+					r := wantedRaw(name, class.parameters)
+					r.VolumeContentSource = source
+					if class.encrypted != classes[from].encrypted {
+						c.refusedWithoutTrace(r, "parameters encryption and layerList")
+						return
+					}
+					c.satisfies(c.create(r), class, from)
+				})
+			}
+		}
+	}
+}
+
+func TestSourceInAnotherPoolOrFileSystem(t *testing.T) {
+	c := call(t)
+	for how, source := range c.sources(wanted("source", "n1", map[string]string{"autoPlace": "2"})) {
+		for want, parameters := range map[string]map[string]string{
+			"use a class with storagePool pool": {"storagePool": "fast"},
+			"use a class with fstype ext4":      {},
+			"parameter nodeList":                {"nodeList": "n4"},
+		} {
+			r := wanted(how, "n1", parameters)
+			r.VolumeContentSource = source
+			if len(parameters) == 0 {
+				r.VolumeCapabilities[0].GetMount().FsType = "xfs"
+			}
+			c.refusedWithoutTrace(r, want)
+		}
+	}
+}
+
+func (c caller) refusedWithoutTrace(r *csi.CreateVolumeRequest, words string) {
+	c.t.Helper()
+	_, err := c.CreateVolume(c.t.Context(), r)
+	c.refused(err, codes.InvalidArgument, words)
+	if _, err := c.storage.ResourceDefinitions.Get(c.t.Context(), r.GetName()); !client.IsNotFound(err) {
+		c.t.Errorf("the refused volume %s is left: %v", r.GetName(), err)
+	}
+}
+
+// satisfies checks a volume on the simulated machines, not in the driver's response.
+func (c caller) satisfies(v *csi.Volume, class sampleClass, data string) {
+	c.t.Helper()
+	nodes := strings.Fields(c.replicas(v.GetVolumeId()))
+	if len(nodes) != class.disks || class.replicated != (len(v.GetAccessibleTopology()) == 0) {
+		c.t.Fatalf("disks on %v, accessible from %v; want %d disks", nodes, v.GetAccessibleTopology(), class.disks)
+	}
+	for _, n := range nodes {
+		volume, err := c.storage.Resources.Volume(c.t.Context(), v.GetVolumeId(), n, 0)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		if class.replicated != strings.HasPrefix(volume.DevicePath, "/dev/drbd") {
+			c.t.Errorf("the device on %s is %s", n, volume.DevicePath)
+		}
+		if got := c.machines.Node(n).Machine.Mark(volume.DevicePath, sim.MarkData); got != data {
+			c.t.Errorf("%s on %s holds %q, want %q", volume.DevicePath, n, got, data)
+		}
+	}
+}

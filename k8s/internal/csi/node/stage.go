@@ -1,0 +1,101 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/container-storage-interface/spec/lib/go/csi"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/controller"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/mount"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
+)
+
+// volumeRequest is what the requests to stage and to publish a volume have in common.
+type volumeRequest interface {
+	GetVolumeId() string
+	GetStagingTargetPath() string
+	GetVolumeCapability() *csi.VolumeCapability
+	GetVolumeContext() map[string]string
+	GetPublishContext() map[string]string
+}
+
+// NodeStageVolume mounts a file system once for all pods of the node, which get bind mounts of it.
+// Raw volumes and both ends of an NFS export are mounted when they are published.
+func (s *Server) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolumeRequest) (*csi.NodeStageVolumeResponse, error) {
+	if err := required("volume's id", r.GetVolumeId(), "staging path", r.GetStagingTargetPath()); err != nil {
+		return nil, err
+	}
+	if r.GetVolumeCapability().GetAccessType() == nil {
+		return nil, status.Error(codes.InvalidArgument, "the volume capability is missing")
+	}
+	_, server := share.Server(r.GetVolumeId())
+	if server || r.GetVolumeContext()[share.Export] != "" || r.GetVolumeCapability().GetMount() == nil {
+		return &csi.NodeStageVolumeResponse{}, nil
+	}
+	release, err := s.busy.Take(r.GetVolumeId())
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	device, err := s.device(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return &csi.NodeStageVolumeResponse{}, s.ensureMounted(ctx, r.GetVolumeId(), stagingMount(r, device))
+}
+
+// NodeUnstageVolume unmounts a file system after its last pod.
+func (s *Server) NodeUnstageVolume(ctx context.Context, r *csi.NodeUnstageVolumeRequest) (*csi.NodeUnstageVolumeResponse, error) {
+	if err := required("volume's id", r.GetVolumeId(), "staging path", r.GetStagingTargetPath()); err != nil {
+		return nil, err
+	}
+	// The directory belongs to the kubelet, which may keep files in it while nothing is mounted.
+	source, err := s.cfg.Mounter.Source(r.GetStagingTargetPath())
+	if err != nil {
+		return nil, status.Errorf(codes.Internal, "volume %s: %v", r.GetVolumeId(), err)
+	}
+	if source == "" {
+		return &csi.NodeUnstageVolumeResponse{}, nil
+	}
+	return &csi.NodeUnstageVolumeResponse{}, s.unmount(ctx, r.GetVolumeId(), r.GetStagingTargetPath())
+}
+
+// stagingMount is the mount of a volume's file system. It is read-only if no pod may write.
+func stagingMount(r volumeRequest, device string) mount.Request {
+	m := r.GetVolumeCapability().GetMount()
+	out := mount.Request{Device: device, Target: r.GetStagingTargetPath(), ReadOnly: onlyReaders(r.GetVolumeCapability()),
+		FS: cmp.Or(m.GetFsType(), controller.DefaultFS), Options: m.GetMountFlags(),
+		XFSCommands: r.GetVolumeContext()[controller.ContextXFSCommands]}
+	if o := r.GetVolumeContext()[controller.ContextMountOptions]; o != "" {
+		out.Options = append(slices.Clone(out.Options), strings.Split(o, ",")...)
+	}
+	return out
+}
+
+func onlyReaders(c *csi.VolumeCapability) bool {
+	mode := c.GetAccessMode().GetMode()
+	return mode == csi.VolumeCapability_AccessMode_SINGLE_NODE_READER_ONLY || mode == csi.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY
+}
+
+// ensureMounted mounts a device unless it is at the target already.
+func (s *Server) ensureMounted(ctx context.Context, id string, m mount.Request) error {
+	targets, err := s.cfg.Mounter.Targets(m.Device)
+	if err != nil {
+		return status.Errorf(codes.Internal, "volume %s: %v", id, err)
+	}
+	if slices.Contains(targets, m.Target) {
+		return nil
+	}
+	if other, err := s.cfg.Mounter.Source(m.Target); err != nil || other != "" {
+		return status.Errorf(codes.Internal, "another device, %s, is mounted at %s (%v)", other, m.Target, err)
+	}
+	if err := s.cfg.Mounter.Mount(ctx, m); err != nil {
+		return status.Errorf(codes.Internal, "mount volume %s: %v", id, err)
+	}
+	return nil
+}
