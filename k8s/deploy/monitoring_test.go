@@ -108,6 +108,8 @@ func TestAlertsFire(t *testing.T) {
 			values[m[1]][hour] = m[2] + "+0x59"
 		}
 	}
+	values[`kube_deployment_status_replicas_unavailable{deployment="linstor-csi-controller"}`] = &[2]string{"0+0x59", "1+0x59"}
+	values[`kube_daemonset_status_number_unavailable{daemonset="ha-controller"}`] = &[2]string{"0+0x59", "1+0x59"}
 	var series []object
 	for name, v := range values {
 		series = append(series, object{"series": name, "values": v[0] + " " + v[1]})

@@ -12,6 +12,7 @@ k apply --server-side -k "$BED" >/dev/null
 until_ok k apply -f cluster.yaml
 storage_ready n1 n2 n3
 await -n "$ns" pods --all --for=condition=Ready
+await linstorcluster/linstorcluster --for=condition=Available
 step "Holdfast runs, and all nodes know its driver"
 
 k apply -f workload.yaml >/dev/null
@@ -35,6 +36,9 @@ gone=$(k get pods -l app=db -o jsonpath='{.items[?(@.spec.nodeName=="n2")].metad
 until_ok starts "$gone" 2
 step "a node has lost its power and come back, and its pod has its data"
 
+./upgrade.sh
+step "an upgrade stopped at an image that is missing, and went on when it was there"
+
 ./guides.sh
 step "the manifests of the guides do what they say"
 
@@ -50,7 +54,9 @@ step "a hundred claims were bound at once"
 ./outage.sh
 step "volumes went on without the controller and the API server, and claims were bound afterwards"
 
-shows 'persistent volumes of linstor.csi.linbit.com are left' k delete namespace "$ns" --dry-run=server
+for _ in 1 2; do shows 'persistent volumes of linstor.csi.linbit.com are left' k delete --wait=false -k "$BED"; done
+shows databasechunk k get -n "$ns" databasechunks -o name
+k apply --server-side -k "$BED" >/dev/null
 k delete statefulset db --wait >/dev/null
 k delete pods,volumesnapshots --all --timeout="${patience}s" >/dev/null
 k delete --raw /api/v1/namespaces/default/persistentvolumeclaims >/dev/null

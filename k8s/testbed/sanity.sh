@@ -6,10 +6,14 @@ cd "$(dirname "$0")"
 
 echo '{storagePool: pool1, layerList: storage, nodeList: n1}' >"$BED/parameters.yaml"
 echo '{property.linstor.csi.linbit.com/Aux/tier: gold}' >"$BED/mutable.yaml"
+# The node's driver has a token that can only read, so the controller's socket serves the other requests.
+pod=$(k get pods -n "$ns" -l app.kubernetes.io/component=linstor-csi-controller -o jsonpath='{.items[0].metadata.uid}')
+ln -sf "$BED"/n?/kubelet/pods/"$pod"/volumes/kubernetes.io~empty-dir/socket-dir/csi.sock "$BED/controller.sock"
 # The suite grows a mounted ext4, which takes CAP_SYS_RESOURCE; local.sh grows an XFS.
 skip=()
 ((0x$(awk '$1 == "CapBnd:" {print $2}' /proc/self/status) >> 24 & 1)) || skip=(--ginkgo.skip 'node-expand is called after node-publish')
 ./bed.sh in 1 "$BIN/csi-sanity" --ginkgo.no-color "${skip[@]}" --csi.endpoint unix:///var/lib/kubelet/plugins/linstor.csi.linbit.com/csi.sock \
+  --csi.controllerendpoint "unix://$BED/controller.sock" \
   --csi.mountdir /var/lib/kubelet/sanity-mount --csi.stagingdir /var/lib/kubelet/sanity-stage \
   --csi.testvolumeparameters "$BED/parameters.yaml" --csi.testvolumemutableparameters "$BED/mutable.yaml" \
   --csi.testvolumesize $((16 << 20)) --csi.testvolumeexpandsize $((32 << 20)) >"$BED/sanity.log" 2>&1 || fail "$(tail -n 30 "$BED/sanity.log")"

@@ -100,3 +100,17 @@ spec:
           items: [{key: token, path: auth.json}]
       - name: tmp
         emptyDir: {}
+---
+# Of a leader and its standby, a drain takes one at a time. A single replica never blocks a drain.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: linstor-controller
+  labels:
+    app.kubernetes.io/component: linstor-controller
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      app.kubernetes.io/component: linstor-controller

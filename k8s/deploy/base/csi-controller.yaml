@@ -31,8 +31,12 @@ spec:
           value: http://linstor-controller:3370
         resources:
           requests: {cpu: 10m, memory: 32Mi}
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities: {drop: [ALL]}
         volumeMounts:
-        - {name: csi, mountPath: /csi}
+        - {name: socket-dir, mountPath: /csi}
         - {name: token, mountPath: /etc/linstor, readOnly: true}
       - name: csi-provisioner
         image: registry.k8s.io/sig-storage/csi-provisioner:v6.4.1
@@ -54,18 +58,30 @@ spec:
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
         - name: POD_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities: {drop: [ALL]}
         volumeMounts:
-        - {name: csi, mountPath: /csi}
+        - {name: socket-dir, mountPath: /csi}
       - name: csi-attacher
         image: registry.k8s.io/sig-storage/csi-attacher:v4.13.1
         args: [--csi-address=/csi/csi.sock, --timeout=1m, --worker-threads=10, --retry-interval-max=30s, --leader-election]
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities: {drop: [ALL]}
         volumeMounts:
-        - {name: csi, mountPath: /csi}
+        - {name: socket-dir, mountPath: /csi}
       - name: csi-resizer
         image: registry.k8s.io/sig-storage/csi-resizer:v2.3.1
         args: [--csi-address=/csi/csi.sock, --timeout=1m, --workers=10, --handle-volume-inuse-error=false, --leader-election]
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities: {drop: [ALL]}
         volumeMounts:
-        - {name: csi, mountPath: /csi}
+        - {name: socket-dir, mountPath: /csi}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65534
@@ -84,7 +100,21 @@ spec:
       - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       volumes:
-      - name: csi
+      - name: socket-dir
         emptyDir: {}
       - name: token
         secret: {secretName: linstor-api-token, defaultMode: 0440}
+---
+# Of a leader and its standby, a drain takes one at a time. A single replica never blocks a drain.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: linstor-csi-controller
+  labels:
+    app.kubernetes.io/component: linstor-csi-controller
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      app.kubernetes.io/component: linstor-csi-controller

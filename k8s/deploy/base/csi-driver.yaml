@@ -7,5 +7,6 @@ spec:
   podInfoOnMount: true
   storageCapacity: true
   seLinuxMount: true
-  fsGroupPolicy: ReadWriteOnceWithFSType
+  # Also for ReadWriteMany volumes, which pods without root could otherwise not write to.
+  fsGroupPolicy: File
   volumeLifecycleModes: [Persistent]

@@ -39,22 +39,22 @@ spec:
         securityContext:
           privileged: true
         volumeMounts:
-        - {name: csi, mountPath: /csi}
-        - {name: registration, mountPath: /registration}
-        - {name: kubelet, mountPath: /var/lib/kubelet, mountPropagation: Bidirectional}
-        - {name: dev, mountPath: /dev}
+        - {name: plugin-dir, mountPath: /csi}
+        - {name: registration-dir, mountPath: /registration}
+        - {name: publish-dir, mountPath: /var/lib/kubelet, mountPropagation: Bidirectional}
+        - {name: device-dir, mountPath: /dev}
         - {name: token, mountPath: /etc/linstor, readOnly: true}
       tolerations:
       - {key: drbd.linbit.com/lost-quorum, effect: NoSchedule}
       - {key: drbd.linbit.com/force-io-error, effect: NoSchedule}
       volumes:
-      - name: csi
+      - name: plugin-dir
         hostPath: {path: /var/lib/kubelet/plugins/linstor.csi.linbit.com, type: DirectoryOrCreate}
-      - name: registration
+      - name: registration-dir
         hostPath: {path: /var/lib/kubelet/plugins_registry, type: DirectoryOrCreate}
-      - name: kubelet
+      - name: publish-dir
         hostPath: {path: /var/lib/kubelet, type: Directory}
-      - name: dev
+      - name: device-dir
         hostPath: {path: /dev}
       - name: token
         secret: {secretName: linstor-api-token, defaultMode: 0400}

@@ -10,6 +10,7 @@ resources:
 - controller-rbac.yaml
 - node-rbac.yaml
 - satellite.yaml
+- satellite-metrics.yaml
 - csi-driver.yaml
 - csi-controller.yaml
 - csi-controller-rbac.yaml

@@ -29,17 +29,18 @@ spec:
         - -c
         - |
           modprobe -aq libcrc32c loop dm_thin_pool dm_snapshot dm_crypt dm_writecache dm_cache
-          [ "$LB_HOW" != deps_only ] || exit 0
-          # The kernel would look for DRBD's helper program on the host, which has none.
-          modprobe drbd usermode_helper=disabled && modprobe drbd_transport_tcp ||
+          [ "$LB_HOW" = deps_only ] || modprobe -a drbd drbd_transport_tcp ||
             echo "The host has no DRBD 9, and this image compiles none. Install the module, or give drbd-module-loader the image of a loader that does."
+          # The kernel runs its helper on the host. A drbdadm there does not know the pod's resources, and fails every resync.
+          helper=/sys/module/drbd/parameters/usermode_helper
+          [ ! -e $helper ] || printf disabled >$helper
         - holdfast-module-loader
         env:
         - {name: LB_DRBD_MIN_LOADED_VERSION, value: "9"}
         securityContext:
           privileged: true
         volumeMounts:
-        - {name: modules, mountPath: /lib/modules, readOnly: true}
+        - {name: lib-modules, mountPath: /lib/modules, readOnly: true}
       containers:
       - name: linstor-satellite
         image: holdfast-satellite:dev
@@ -58,6 +59,8 @@ spec:
         ports:
         - name: linstor
           containerPort: 3366
+        - name: prometheus
+          containerPort: 9942
         readinessProbe:
           tcpSocket: {port: linstor}
           periodSeconds: 10
@@ -67,10 +70,14 @@ spec:
           privileged: true
         volumeMounts:
         - {name: dev, mountPath: /dev}
-        - {name: udev, mountPath: /run/udev}
-        - {name: modules, mountPath: /lib/modules, readOnly: true}
-        - {name: state, mountPath: /var/lib/linstor.d}
-        - {name: drbd, mountPath: /var/lib/drbd}
+        - {name: reactor-config, mountPath: /etc/drbd-reactor.d, readOnly: true}
+        - {name: run-udev, mountPath: /run/udev}
+        - {name: lib-modules, mountPath: /lib/modules, readOnly: true}
+        - {name: run-lock-lvm, mountPath: /run/lock/lvm}
+        - {name: etc-lvm-archive, mountPath: /etc/lvm/archive}
+        - {name: etc-lvm-backup, mountPath: /etc/lvm/backup}
+        - {name: var-lib-linstor-d, mountPath: /var/lib/linstor.d}
+        - {name: var-lib-drbd, mountPath: /var/lib/drbd}
         - {name: pools, mountPath: /var/lib/linstor-pools, mountPropagation: HostToContainer}
       tolerations:
       - {key: drbd.linbit.com/lost-quorum, effect: NoSchedule}
@@ -78,14 +85,23 @@ spec:
       volumes:
       - name: dev
         hostPath: {path: /dev}
-      - name: udev
+      - name: run-udev
         hostPath: {path: /run/udev, type: DirectoryOrCreate}
-      - name: modules
+      - name: lib-modules
         hostPath: {path: /lib/modules, type: DirectoryOrCreate}
+      # LVM commands in the pod and on the host must exclude each other.
+      - name: run-lock-lvm
+        hostPath: {path: /run/lock/lvm, type: DirectoryOrCreate}
+      - name: etc-lvm-archive
+        hostPath: {path: /etc/lvm/archive, type: DirectoryOrCreate}
+      - name: etc-lvm-backup
+        hostPath: {path: /etc/lvm/backup, type: DirectoryOrCreate}
       # The node's identity: without it the controller would not know the machine again.
-      - name: state
+      - name: var-lib-linstor-d
         hostPath: {path: /var/lib/linstor.d, type: DirectoryOrCreate}
-      - name: drbd
+      - name: var-lib-drbd
         hostPath: {path: /var/lib/drbd, type: DirectoryOrCreate}
       - name: pools
         hostPath: {path: /var/lib/linstor-pools, type: DirectoryOrCreate}
+      - name: reactor-config
+        configMap: {name: reactor-config, optional: true}

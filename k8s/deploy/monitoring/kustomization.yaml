@@ -4,6 +4,7 @@ kind: Kustomization
 namespace: piraeus-datastore
 resources:
 - controller.yaml
+- satellite.yaml
 - rules.yaml
 configMapGenerator:
 - name: linstor-dashboard

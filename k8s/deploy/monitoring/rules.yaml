@@ -112,3 +112,20 @@ spec:
       annotations:
         summary: "The storage cluster needs somebody: {{ $labels.kind }}."
         description: "'holdfast status' says where, and what to do."
+  # These need kube-state-metrics.
+  - name: components
+    rules:
+    - alert: linstorDeploymentUnavailable
+      expr: kube_deployment_status_replicas_unavailable{deployment=~"linstor-.*|piraeus-operator-controller-manager"} > 0
+      for: 10m
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $labels.deployment }} has pods that are not ready."
+        description: "'kubectl -n {{ $labels.namespace }} describe deployment {{ $labels.deployment }}' and the conditions of the LinstorCluster show why."
+    - alert: linstorNodeAgentUnavailable
+      expr: kube_daemonset_status_number_unavailable{daemonset=~"linstor-csi-node|ha-controller"} > 0
+      for: 10m
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $labels.daemonset }} is not ready on {{ $value }} nodes."
+        description: "'kubectl describe linstorcluster' shows why."

@@ -9,8 +9,25 @@ metadata:
   name: piraeus-operator-controller-manager
 rules:
 - apiGroups: [piraeus.io]
-  resources: ["*"]
-  verbs: ["*"]
+  resources: [linstorclusters, linstorsatellites, linstorsatelliteconfigurations, linstornodeconnections]
+  verbs: [get, list, watch, update, patch]
+- apiGroups: [piraeus.io]
+  resources: [linstorsatellites]
+  verbs: [create, delete]
+- apiGroups: [piraeus.io]
+  resources:
+  - linstorclusters/status
+  - linstorclusters/finalizers
+  - linstorsatellites/status
+  - linstorsatellites/finalizers
+  - linstorsatelliteconfigurations/status
+  - linstornodeconnections/status
+  verbs: [update, patch]
+# The finalizers that keep the uninstall guard in force.
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+  resourceNames: [linstor-uninstall]
+  verbs: [get, patch]
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get, list, watch, patch]
@@ -59,6 +76,9 @@ rules:
   resources: [securitycontextconstraints]
   resourceNames: [nonroot-v2]
   verbs: [use]
+- apiGroups: [policy]
+  resources: [poddisruptionbudgets]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [cert-manager.io]
   resources: [certificates]
   verbs: [get, list, watch, create, patch, delete]

@@ -1,5 +1,6 @@
-# While there are volumes, Kubernetes refuses to delete what they depend on: the LinstorCluster, and the
-# namespace and definitions that hold the database. The operator keeps the annotations that are read here.
+# While there are volumes, Kubernetes refuses to delete what they depend on: the LinstorCluster, the database
+# with its namespace and definitions, and the operator. The operator keeps the annotations that are read here.
+# No admission policy applies to admission policies, so the operator protects these two objects with finalizers.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -21,13 +22,24 @@ spec:
       - linstorsatellites.piraeus.io
       - linstorsatelliteconfigurations.piraeus.io
       - linstornodeconnections.piraeus.io
+    - apiGroups: [apps, "", rbac.authorization.k8s.io]
+      apiVersions: [v1]
+      operations: [DELETE]
+      resources: [deployments, serviceaccounts, roles, rolebindings, clusterroles, clusterrolebindings]
+      resourceNames: [piraeus-operator-controller-manager]
+    - {apiGroups: [internal.holdfast-storage.github.io], apiVersions: [v1], operations: [DELETE], resources: [databasechunks]}
   variables:
   - name: notes
     expression: dyn(params.metadata).?annotations.orValue({})
+  - name: home
+    expression: variables.notes[?'holdfast.storage/namespace'].orValue('')
+  # The controller deletes the chunks that it no longer needs.
   - name: needed
     expression: >-
-      request.resource.resource == 'customresourcedefinitions' || oldObject.metadata.name ==
-      (request.resource.resource == 'namespaces' ? variables.notes[?'holdfast.storage/namespace'].orValue('') : params.metadata.name)
+      request.resource.resource == 'linstorclusters' ? oldObject.metadata.name == params.metadata.name :
+      request.resource.resource == 'namespaces' ? oldObject.metadata.name == variables.home :
+      dyn(oldObject.metadata)[?'namespace'].orValue(variables.home) == variables.home &&
+      request.userInfo.username != 'system:serviceaccount:' + variables.home + ':linstor-controller'
   validations:
   - expression: >-
       !variables.needed || variables.notes[?'holdfast.storage/has-volumes'].orValue('') != 'true' ||

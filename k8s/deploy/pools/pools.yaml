@@ -34,11 +34,15 @@ spec:
         volumeMounts:
         - {name: dev, mountPath: /dev}
         - {name: udev, mountPath: /run/udev, readOnly: true}
+        - {name: run-lock-lvm, mountPath: /run/lock/lvm}
         - {name: token, mountPath: /etc/linstor, readOnly: true}
       volumes:
       - name: dev
         hostPath: {path: /dev}
       - name: udev
         hostPath: {path: /run/udev, type: DirectoryOrCreate}
+      # LVM commands in the pod and on the host must exclude each other.
+      - name: run-lock-lvm
+        hostPath: {path: /run/lock/lvm, type: DirectoryOrCreate}
       - name: token
         secret: {secretName: linstor-api-token, defaultMode: 0400}

@@ -10,5 +10,9 @@ spec:
       - name: csi-snapshotter
         image: registry.k8s.io/sig-storage/csi-snapshotter:v8.7.1
         args: [--csi-address=/csi/csi.sock, --timeout=1m, --worker-threads=10, --retry-interval-max=30s, --leader-election]
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities: {drop: [ALL]}
         volumeMounts:
-        - {name: csi, mountPath: /csi}
+        - {name: socket-dir, mountPath: /csi}

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"strings"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -36,7 +37,8 @@ func Client(s Settings, getenv func(string) string) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	token, err := token(cmp.Or(s.Token, getenv(client.TokenFileEnv)))
+	tokenFile := cmp.Or(s.Token, getenv(client.TokenFileEnv))
+	token, err := token(tokenFile)
 	if err != nil {
 		return nil, err
 	}
@@ -45,10 +47,27 @@ func Client(s Settings, getenv func(string) string) (*client.Client, error) {
 	base := http.DefaultTransport.(*http.Transport).Clone()
 	base.TLSClientConfig, base.MaxIdleConnsPerHost, base.DialContext = conf, 8, dial
 	cfg.Transport = base
+	if tokenFile != "" {
+		cfg.Transport = currentToken{base, tokenFile}
+	}
 	if s.PerSecond > 0 {
-		cfg.Transport = limited{base, rate.NewLimiter(rate.Limit(s.PerSecond), max(s.Burst, 1))}
+		cfg.Transport = limited{cfg.Transport, rate.NewLimiter(rate.Limit(s.PerSecond), max(s.Burst, 1))}
 	}
 	return client.New(cfg)
+}
+
+// currentToken reads the token for every request, because the kubelet replaces the file when its secret changes.
+type currentToken struct {
+	next http.RoundTripper
+	file string
+}
+
+func (c currentToken) RoundTrip(r *http.Request) (*http.Response, error) {
+	if text, err := token(c.file); err == nil && strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ") {
+		r = r.Clone(r.Context())
+		r.Header.Set("Authorization", "Bearer "+text)
+	}
+	return c.next.RoundTrip(r)
 }
 
 type limited struct {

@@ -1,6 +1,6 @@
-# The storage classes of the user's guide, with the pool that is here. All but the last are usable; its pool is missing on purpose,
-# so that the condition shows that the others were read.
-# see: get linstorcluster linstorcluster -o jsonpath={.status.conditions} => "message":"storage class unusable: [^\\"]*"
+# The storage classes of the user's guide, with the pool that is here. The pool of the last is missing on purpose.
+# The others lack nothing but DRBD, which these nodes do not have.
+# see: get linstorcluster linstorcluster -o jsonpath={.status.conditions} => "message":"\(storage class [a-z0-9-]*: too few nodes [^\\"]*does not support DRBD[^\\"]*\\n\)\+storage class unusable: [^\\"]*"
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: linstor-on-k8s}

@@ -24,6 +24,8 @@ type part struct {
 	secret   string
 	settings *v1.Component
 	off      bool
+	// readOnly reports that the part only reads from the storage controller.
+	readOnly bool
 }
 
 func parts(c *v1.LinstorClusterSpec) []part {
@@ -31,12 +33,15 @@ func parts(c *v1.LinstorClusterSpec) []part {
 	return []part{
 		{files: []string{"controller.yaml", "controller-rbac.yaml"}, kind: "Deployment", name: "linstor-controller", container: "linstor-controller", secret: cmp.Or(tls.APISecretName, "linstor-api-tls"), settings: c.Controller, off: c.ExternalController != nil},
 		{files: []string{"csi-driver.yaml", "csi-controller.yaml", "csi-controller-rbac.yaml"}, kind: "Deployment", name: "linstor-csi-controller", container: "linstor-csi", secret: cmp.Or(tls.CSIControllerSecretName, "linstor-csi-controller-tls"), settings: c.CSIController},
-		{files: []string{"csi-node.yaml"}, kind: "DaemonSet", name: "linstor-csi-node", container: "linstor-csi", secret: cmp.Or(tls.CSINodeSecretName, "linstor-csi-node-tls"), settings: c.CSINode},
-		{files: []string{"ha.yaml", "ha-rbac.yaml"}, kind: "DaemonSet", name: "ha-controller", container: "ha-controller", secret: cmp.Or(tls.ClientSecretName, ClientSecret), settings: c.HighAvailabilityController},
+		{files: []string{"csi-node.yaml"}, kind: "DaemonSet", name: "linstor-csi-node", container: "linstor-csi", secret: cmp.Or(tls.CSINodeSecretName, "linstor-csi-node-tls"), settings: c.CSINode, readOnly: true},
+		{files: []string{"ha.yaml", "ha-rbac.yaml"}, kind: "DaemonSet", name: "ha-controller", container: "ha-controller", secret: cmp.Or(tls.ClientSecretName, ClientSecret), settings: c.HighAvailabilityController, readOnly: true},
 		{files: []string{"affinity.yaml", "affinity-rbac.yaml"}, kind: "Deployment", name: "linstor-affinity-controller", container: "linstor-affinity-controller", secret: cmp.Or(tls.AffinityControllerSecretName, "linstor-affinity-controller-tls"), settings: c.AffinityController},
 		{files: []string{"nfs-server.yaml"}, kind: "DaemonSet", name: nfsServer, settings: c.NFSServer},
 	}
 }
+
+// NodeTokenSecret has the token with the role reader that the pods on every node use.
+const NodeTokenSecret = "linstor-node-token"
 
 // controllerLinkSecret has the controller's certificate for the link to the satellites.
 const controllerLinkSecret = "linstor-controller-internal-tls"
@@ -64,7 +69,7 @@ spec:
 // Cluster gives the objects of a cluster, without its satellites.
 func Cluster(s Settings, c *v1.LinstorClusterSpec) ([]*unstructured.Unstructured, error) {
 	s.Repository = cmp.Or(c.Repository, s.Repository)
-	files := []string{"node-rbac.yaml"}
+	files := []string{"node-rbac.yaml", "satellite-metrics.yaml"}
 	var patches []v1.Patch
 	if s.LocalDatabase && c.ExternalController == nil {
 		if c.Controller != nil && c.Controller.Replicas != nil && *c.Controller.Replicas > 1 {
@@ -148,6 +153,10 @@ func (p part) patches(c *v1.LinstorClusterSpec) ([]v1.Patch, error) {
 			return nil, err
 		}
 		out = append(out, one)
+	}
+	if p.readOnly && c.ExternalController == nil {
+		token := fmt.Appendf(nil, `{"spec":{"volumes":[{"name":"token","secret":{"secretName":%q}}]}}`, NodeTokenSecret)
+		out = append(out, template(p.kind, p.name, token))
 	}
 	if c.APITLS != nil && p.container != "" {
 		one, err := merge(p.kind, p.name, p.secured(c))

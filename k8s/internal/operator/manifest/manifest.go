@@ -49,6 +49,9 @@ type Operator struct {
 	PullSecrets []string
 }
 
+// ReleaseAnnotation of a workload has the image of the operator that rendered it.
+const ReleaseAnnotation = "holdfast.storage/operator-image"
+
 // render builds the named manifests with patches, as kubectl would.
 func render(s Settings, files []string, patches []v1.Patch) ([]*unstructured.Unstructured, error) {
 	mem := filesys.MakeFsInMemory()
@@ -68,7 +71,10 @@ func render(s Settings, files []string, patches []v1.Patch) ([]*unstructured.Uns
 	// Pods get this label by the first patch, so that later patches can change it.
 	instance := template("Deployment", "any", fmt.Appendf(nil, `{"metadata":{"labels":{"app.kubernetes.io/instance":%q}}}`, s.Instance))
 	instance.Target = &v1.Selector{Group: "apps"}
-	for _, p := range append([]v1.Patch{instance}, patches...) {
+	// Users' JSON patches also expect the workloads to have annotations.
+	release := v1.Patch{Target: instance.Target, Patch: fmt.Sprintf(
+		`{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"any","annotations":{%q:%q}}}`, ReleaseAnnotation, s.Operator.Image)}
+	for _, p := range append([]v1.Patch{instance, release}, patches...) {
 		k.Patches = append(k.Patches, kustomized(p))
 	}
 	data, err := yaml.Marshal(k)
@@ -92,6 +98,7 @@ func render(s Settings, files []string, patches []v1.Patch) ([]*unstructured.Uns
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", r.CurId(), err)
 		}
+		adaptPod(u)
 		if err := images(s, u); err != nil {
 			return nil, err
 		}
@@ -162,8 +169,12 @@ func foreignLoader(u *unstructured.Unstructured, container object, image string)
 	if slices.ContainsFunc(mounts, func(m any) bool { mount, _ := m.(object); return mount["mountPath"] == "/usr/src" }) {
 		return nil
 	}
-	container["volumeMounts"] = append(mounts, object{"name": "kernel-headers", "mountPath": "/usr/src", "readOnly": true})
-	return add(u.Object, []string{"spec", "template", "spec", "volumes"}, object{"name": "kernel-headers", "hostPath": object{"path": "/usr/src"}})
+	container["volumeMounts"] = append(mounts, object{"name": "usr-src", "mountPath": "/usr/src", "readOnly": true})
+	path := []string{"spec", "template", "spec", "volumes"}
+	if volumes, _, _ := unstructured.NestedFieldNoCopy(u.Object, path...); named(volumes, "usr-src") != nil {
+		return nil // a patch has named another directory
+	}
+	return add(u.Object, path, object{"name": "usr-src", "hostPath": object{"path": "/usr/src"}})
 }
 
 func (s Settings) image(name string) string {

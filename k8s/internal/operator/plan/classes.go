@@ -15,7 +15,7 @@ import (
 
 // StorageClasses says which classes of the driver can never get a volume. For these the scheduler only
 // tells that no node has enough free storage.
-func StorageClasses(classes []storagev1.StorageClass, pools []api.StoragePool) error {
+func StorageClasses(classes []storagev1.StorageClass, nodes []api.Node, pools []api.StoragePool) error {
 	var problems []string
 	for _, sc := range classes {
 		if sc.Provisioner != handle.Driver {
@@ -29,6 +29,9 @@ func StorageClasses(classes []storagev1.StorageClass, pools []api.StoragePool) e
 		if len(names) > 0 && !slices.ContainsFunc(pools, named) {
 			err = fmt.Errorf("parameter storagePool: no node has the pool %s; correct the name, or add the pool to a LinstorSatelliteConfiguration", strings.Join(names, " or "))
 		}
+		if err == nil {
+			err = supported(c, nodes)
+		}
 		if err != nil {
 			problems = append(problems, "storage class "+sc.Name+": "+err.Error())
 		}
@@ -38,4 +41,27 @@ func StorageClasses(classes []storagev1.StorageClass, pools []api.StoragePool) e
 	}
 	slices.Sort(problems)
 	return errors.New(strings.Join(problems, "\n"))
+}
+
+// supported returns an error if fewer nodes support the layers of a class than it has replicas. An offline
+// node may support them, and a class with a resource group of its own may get other layers from it.
+func supported(c class.Class, nodes []api.Node) error {
+	if !strings.HasPrefix(c.Group, "sc-") && c.Filter.LayerStack == nil {
+		return nil
+	}
+	able, reason := 0, "add nodes, or lower autoPlace"
+	for _, n := range nodes {
+		missing := slices.IndexFunc(c.Layers, func(l api.LayerType) bool { return !slices.Contains(n.ResourceLayers, l) })
+		if missing < 0 || n.ConnectionStatus != "ONLINE" {
+			able++
+			continue
+		}
+		layer := string(c.Layers[missing])
+		reason = fmt.Sprintf("node %s does not support %s (%s); install it, or change layerList",
+			n.Name, layer, strings.Join(n.UnsupportedLayers[layer], ", "))
+	}
+	if want := c.NewGroup().SelectFilter.PlaceCount; want != nil && able < int(*want) {
+		return fmt.Errorf("too few nodes can hold its replicas (%d of %d): %s", able, *want, reason)
+	}
+	return nil
 }

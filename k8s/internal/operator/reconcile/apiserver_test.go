@@ -176,6 +176,8 @@ func (l live) pools() {
 	l.shows(workloads+"deployments/linstor-controller", `"app.kubernetes.io/instance":"linstor-op-cs"`)
 	l.shows(workloads+"deployments/linstor-controller", "registry.example/holdfast-controller:1")
 	l.shows("/api/v1/namespaces/"+ns+"/secrets/"+monitoringSecret, `"token":"`)
+	l.shows(workloads+"daemonsets/linstor-csi-node", manifest.NodeTokenSecret)
+	l.shows("/apis/policy/v1/namespaces/"+ns+"/poddisruptionbudgets/linstor-controller", `"maxUnavailable":1`)
 }
 
 func (l live) validation() {
@@ -254,10 +256,25 @@ func (l live) uninstall() {
 	}
 	needed := []string{`{kind: LinstorCluster, metadata: {name: linstor-op}}`, `{apiVersion: v1, kind: Namespace, metadata: {name: ` + ns + `}}`,
 		`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: databasechunks.internal.holdfast-storage.github.io}}`}
+	chunk := `{apiVersion: internal.holdfast-storage.github.io/v1, kind: DatabaseChunk, metadata: {name: head, namespace: ` + ns + `}}`
+	l.ok(l.apply(chunk))
+	needed = append(needed, chunk, `{apiVersion: apps/v1, kind: Deployment, metadata: {name: piraeus-operator-controller-manager, namespace: `+ns+`}}`,
+		`{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: piraeus-operator-controller-manager}}`)
+	const admission = "/apis/admissionregistration.k8s.io/v1/"
+	for kind, path := range map[string]string{"ValidatingAdmissionPolicy": "validatingadmissionpolicies", "ValidatingAdmissionPolicyBinding": "validatingadmissionpolicybindings"} {
+		l.shows(admission+path+"/"+guardName, guardFinalizer)
+		l.ok(l.Delete(l.t.Context(), l.parse(`{apiVersion: admissionregistration.k8s.io/v1, kind: `+kind+`, metadata: {name: `+guardName+`}}`)))
+		l.shows(admission+path+"/"+guardName, "deletionTimestamp")
+	}
 	for _, text := range needed {
 		kubetest.Eventually(l.t, "delete them first", deletion(text))
 	}
+	account := rest.ImpersonationConfig{UserName: "system:serviceaccount:" + ns + ":linstor-controller"}
+	controller, err := client.New(&rest.Config{Host: l.server, Impersonate: account}, client.Options{Scheme: l.Scheme()})
+	l.ok(err)
+	l.ok(controller.Delete(l.t.Context(), l.parse(chunk)))
 	kubetest.Eventually(l.t, "<nil>", deletion(`{apiVersion: v1, kind: Namespace, metadata: {name: kube-node-lease}}`))
 	l.ok(l.apply(`{kind: LinstorCluster, metadata: {name: linstor-op, annotations: {holdfast.storage/uninstall: "true"}}}`))
 	kubetest.Eventually(l.t, "<nil>", deletion(needed[0]))
+	l.shows(admission+"validatingadmissionpolicies/"+guardName, "NotFound")
 }

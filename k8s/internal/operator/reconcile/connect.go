@@ -20,6 +20,10 @@ func (r *Common) connect(ctx context.Context, c v1.ClusterReference) (*storage.C
 	if err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: tokenSecret}, s); err != nil {
 		return nil, fmt.Errorf("read the token for the controller: %w", err)
 	}
+	return r.connectWith(ctx, c, string(s.Data["token"]))
+}
+
+func (r *Common) connectWith(ctx context.Context, c v1.ClusterReference, token string) (*storage.Client, error) {
 	at := "http://linstor-controller." + r.Namespace + ".svc:3370"
 	var conf *tls.Config
 	if c.ClientSecretName != "" {
@@ -32,7 +36,7 @@ func (r *Common) connect(ctx context.Context, c v1.ClusterReference) (*storage.C
 	if c.ExternalController != nil {
 		at = c.ExternalController.URL
 	}
-	return r.Storage(at, string(s.Data["token"]), conf)
+	return r.Storage(at, token, conf)
 }
 
 // certificates reads the operator's certificate and the authority of the controller's.

@@ -44,6 +44,7 @@ func TestAPICertificates(t *testing.T) {
 	crt := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	b.create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "linstor-client-tls"}, Data: map[string][]byte{
 		"ca.crt": crt, "tls.crt": crt, "tls.key": pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})}})
+	b.startPods()
 	if c := available(); c.Status != metav1.ConditionTrue {
 		t.Errorf("with the secret it says %+v", c)
 	}

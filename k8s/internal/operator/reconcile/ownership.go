@@ -5,9 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -16,15 +14,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
-	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// Annotations of a LinstorCluster. The admission policy in deploy/operator/uninstall.yaml reads the first two.
+// Annotations of a LinstorCluster. The admission policy in deploy/operator/uninstall.yaml reads the first three.
 const (
 	// operatorNamespace names the namespace of the operator that runs the cluster.
 	operatorNamespace = "holdfast.storage/namespace"
 	// hasVolumes is "true" while the driver has persistent volumes.
 	hasVolumes = "holdfast.storage/has-volumes"
+	// uninstall is "true" if the administrator insists on uninstalling in spite of volumes.
+	uninstall = "holdfast.storage/uninstall"
 	// imported is the administrator's word that LINSTOR's database was taken over.
 	imported = "holdfast.storage/database-imported"
 )
@@ -96,24 +95,4 @@ func (r *Common) whenClaimed(next reconcile.Reconciler) reconcile.Func {
 		}
 		return next.Reconcile(ctx, req)
 	}
-}
-
-// markVolumes notes at the cluster whether it has volumes, so that Kubernetes refuses to uninstall it by
-// mistake. Unlike a finalizer, the refusal says why and leaves nothing half deleted.
-func (r *Common) markVolumes(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
-	c, err := r.active(ctx)
-	if c == nil {
-		return ctrl.Result{}, err
-	}
-	all := &corev1.PersistentVolumeList{}
-	if err := r.List(ctx, all, client.UnsafeDisableDeepCopy); err != nil {
-		return ctrl.Result{}, fmt.Errorf("list the persistent volumes: %w", err)
-	}
-	has := strconv.FormatBool(slices.ContainsFunc(all.Items, func(pv corev1.PersistentVolume) bool {
-		return pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver
-	}))
-	if c.Annotations[hasVolumes] == has {
-		return ctrl.Result{}, nil
-	}
-	return ctrl.Result{}, r.annotate(ctx, c, hasVolumes, has)
 }

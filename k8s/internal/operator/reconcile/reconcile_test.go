@@ -112,6 +112,25 @@ func (b *bed) pass() {
 			run(&Satellite{b.Common}, s.Name)
 		}
 		run(&Connections{b.Common}, "any")
+		b.startPods()
+	}
+}
+
+// startPods reports every Deployment as ready, except one with the image that cannot be pulled.
+func (b *bed) startPods() {
+	b.t.Helper()
+	all := &appsv1.DeploymentList{}
+	if err := b.List(b.t.Context(), all); err != nil {
+		b.t.Fatal(err)
+	}
+	for _, d := range all.Items {
+		d.Status = appsv1.DeploymentStatus{ObservedGeneration: d.Generation, Replicas: 1, UpdatedReplicas: 1, AvailableReplicas: 1}
+		if d.Spec.Template.Spec.Containers[0].Image == missingImage {
+			d.Status.Replicas = 2 // the old pod is still ready
+		}
+		if err := b.Status().Update(b.t.Context(), &d); err != nil {
+			b.t.Fatal(err)
+		}
 	}
 }
 

@@ -72,6 +72,15 @@ func (r *Satellite) pass(ctx context.Context, s *v1.LinstorSatellite) error {
 	if err == nil {
 		err = r.clusterNamed(ctx, s)
 	}
+	blocker := ""
+	if err == nil {
+		blocker, err = r.upgradeBlocker(ctx, s)
+	}
+	if blocker != "" {
+		// The old satellite keeps running, and its conditions stay current.
+		set(&s.Status.Conditions, s.Generation, v1.Applied, waiting{blocker}, "")
+		return cmp.Or[error](r.configure(ctx, s, node, pools), waiting{blocker})
+	}
 	if err == nil {
 		err = r.apply(ctx, s, pools)
 	}
@@ -79,6 +88,11 @@ func (r *Satellite) pass(ctx context.Context, s *v1.LinstorSatellite) error {
 	if err != nil {
 		return err
 	}
+	return r.configure(ctx, s, node, pools)
+}
+
+// configure registers the node and its storage pools with the controller.
+func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node *corev1.Node, pools []plan.Pool) error {
 	c, err := r.connect(ctx, s.Spec.ClusterRef)
 	if err != nil {
 		return err

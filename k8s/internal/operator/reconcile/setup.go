@@ -34,7 +34,7 @@ func Setup(m ctrl.Manager, c Common) error {
 	// Status is what the reconcilers write themselves.
 	spec := builder.WithPredicates(predicate.GenerationChangedPredicate{})
 	cluster := newController(m).For(&v1.LinstorCluster{}, builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
-		Owns(&appsv1.Deployment{}, spec, builder.OnlyMetadata).Owns(&appsv1.DaemonSet{}, spec, builder.OnlyMetadata).
+		Owns(&appsv1.Deployment{}).Watches(&appsv1.DaemonSet{}, clusters(c.Client)). // their status is in the conditions
 		Owns(&v1.LinstorSatellite{}, spec).
 		Watches(&corev1.Node{}, clusters(c.Client), builder.WithPredicates(placement())).
 		Watches(&v1.LinstorSatelliteConfiguration{}, clusters(c.Client), spec).
@@ -52,6 +52,9 @@ func Setup(m ctrl.Manager, c Common) error {
 		return fmt.Errorf("watch clusters: %w", err)
 	}
 	node := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []reconcile.Request {
+		if o.GetLabels()[manifest.NodeLabel] == "" {
+			return nil
+		}
 		return []reconcile.Request{{NamespacedName: types.NamespacedName{Name: o.GetLabels()[manifest.NodeLabel]}}}
 	})
 	err = newController(m).For(&v1.LinstorSatellite{}, spec).Owns(&appsv1.DaemonSet{}, spec, builder.OnlyMetadata).
@@ -72,7 +75,7 @@ func Setup(m ctrl.Manager, c Common) error {
 		return fmt.Errorf("watch shared volumes: %w", err)
 	}
 	err = newController(m).Named("volumes").For(&v1.LinstorCluster{}).Watches(&corev1.PersistentVolume{}, clusters(c.Client)).
-		Complete(c.whenClaimed(reconcile.Func(c.markVolumes)))
+		Complete(c.whenClaimed(&Guard{Common: c, Live: m.GetAPIReader()}))
 	if err != nil {
 		return fmt.Errorf("watch persistent volumes: %w", err)
 	}

@@ -7,12 +7,11 @@ import (
 	"k8s.io/apimachinery/pkg/selection"
 
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
-	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 )
 
-// SatellitePods selects the pods that the reconcilers look at.
-func SatellitePods() labels.Selector {
-	has, err := labels.NewRequirement(manifest.NodeLabel, selection.Exists, nil)
+// OwnPods selects the pods that the reconcilers look at.
+func OwnPods() labels.Selector {
+	has, err := labels.NewRequirement("app.kubernetes.io/component", selection.Exists, nil)
 	if err != nil {
 		return labels.Nothing() // the label is a valid one
 	}
@@ -39,12 +38,13 @@ func SlimVolume(o any) (any, error) {
 	return o, nil
 }
 
-// SlimPod does the same for pods, of which only phase and addresses are read.
+// SlimPod does the same for pods, of which only phase, addresses and the states of containers are read.
 func SlimPod(o any) (any, error) {
 	if p, ok := o.(*corev1.Pod); ok {
 		p.ObjectMeta = metav1.ObjectMeta{Name: p.Name, Namespace: p.Namespace, UID: p.UID, ResourceVersion: p.ResourceVersion, Labels: p.Labels, DeletionTimestamp: p.DeletionTimestamp}
 		p.Spec = corev1.PodSpec{}
-		p.Status = corev1.PodStatus{Phase: p.Status.Phase, PodIPs: p.Status.PodIPs}
+		p.Status = corev1.PodStatus{Phase: p.Status.Phase, PodIPs: p.Status.PodIPs,
+			InitContainerStatuses: p.Status.InitContainerStatuses, ContainerStatuses: p.Status.ContainerStatuses}
 	}
 	return o, nil
 }

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -63,20 +64,40 @@ func (r *Cluster) configure(ctx context.Context, c *v1.LinstorCluster) error {
 		return err
 	}
 	defer s.Close()
+	var nodes []api.Node
 	version, err := s.Controller.Version(ctx)
-	if err != nil {
-		err = waiting{"the controller cannot be reached: " + err.Error()}
-	}
-	set(&c.Status.Conditions, c.Generation, v1.Available, err, "")
 	if err == nil {
-		c.Status.Version = version.Version
-		err = r.settings(ctx, s, c)
+		nodes, err = s.Nodes.List(ctx)
 	}
-	set(&c.Status.Conditions, c.Generation, v1.Configured, err, "")
-	return err
+	if err != nil {
+		err = waiting{"the controller cannot be reached: " + explained(err)}
+		set(&c.Status.Conditions, c.Generation, v1.Available, errors.Join(err, r.componentsReady(ctx, nil, c)), "")
+		set(&c.Status.Conditions, c.Generation, v1.Configured, err, "")
+		return err
+	}
+	c.Status.Version = version.Version
+	countSatellites(c, nodes)
+	ready, configured := r.componentsReady(ctx, nodes, c), r.settings(ctx, s, c, nodes)
+	set(&c.Status.Conditions, c.Generation, v1.Available, ready, "")
+	set(&c.Status.Conditions, c.Generation, v1.Configured, configured, "")
+	return cmp.Or(configured, ready)
 }
 
-func (r *Cluster) settings(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
+func countSatellites(c *v1.LinstorCluster, nodes []api.Node) {
+	c.Status.RunningSatellites = 0
+	for _, n := range nodes {
+		if n.ConnectionStatus == "ONLINE" {
+			c.Status.RunningSatellites++
+		}
+	}
+	c.Status.Satellites = fmt.Sprintf("%d/%d", c.Status.RunningSatellites, c.Status.ScheduledSatellites)
+}
+
+func (r *Cluster) settings(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, nodes []api.Node) error {
+	// The tokens come first: the pods on the nodes wait for theirs.
+	if err := r.readerTokens(ctx, s, c); err != nil {
+		return err
+	}
 	want := defaults()
 	for _, p := range c.Spec.Properties {
 		want[p.Name] = p.Value
@@ -93,24 +114,12 @@ func (r *Cluster) settings(ctx context.Context, s *storage.Client, c *v1.Linstor
 	if err := r.passphrase(ctx, s, c); err != nil {
 		return err
 	}
-	nodes, err := s.Nodes.List(ctx)
-	if err != nil {
-		return fmt.Errorf("list the storage nodes: %w", err)
-	}
-	running := 0
-	for _, n := range nodes {
-		if n.ConnectionStatus == "ONLINE" {
-			running++
-		}
-	}
-	c.Status.RunningSatellites = int32(running) //nolint:gosec // a number of nodes
-	c.Status.Satellites = fmt.Sprintf("%d/%d", running, c.Status.ScheduledSatellites)
 	c.Status.Usage, err = usage(ctx, s, "")
-	return errors.Join(err, r.replaceGone(ctx, s, c, nodes), r.monitoringToken(ctx, s, c), r.checkClasses(ctx, s, c))
+	return errors.Join(err, r.replaceGone(ctx, s, c, nodes), r.checkClasses(ctx, s, c, nodes))
 }
 
 // checkClasses writes the condition that tells of storage classes with wrong parameters or pools.
-func (r *Cluster) checkClasses(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
+func (r *Cluster) checkClasses(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, nodes []api.Node) error {
 	classes := &storagev1.StorageClassList{}
 	if err := r.List(ctx, classes); err != nil {
 		return fmt.Errorf("list the storage classes: %w", err)
@@ -119,7 +128,7 @@ func (r *Cluster) checkClasses(ctx context.Context, s *storage.Client, c *v1.Lin
 	if err != nil {
 		return fmt.Errorf("list the storage pools: %w", err)
 	}
-	set(&c.Status.Conditions, c.Generation, "StorageClassesUsable", plan.StorageClasses(classes.Items, pools), "")
+	set(&c.Status.Conditions, c.Generation, "StorageClassesUsable", plan.StorageClasses(classes.Items, nodes, pools), "")
 	return nil
 }
 

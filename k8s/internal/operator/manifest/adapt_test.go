@@ -1,0 +1,68 @@
+package manifest
+
+import (
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+)
+
+// checkPods fails where the API server would: at containers without an image, and mounts without a volume.
+func checkPods(t *testing.T, all []*unstructured.Unstructured) {
+	t.Helper()
+	for _, u := range all {
+		pod, _, _ := unstructured.NestedMap(u.Object, "spec", "template", "spec")
+		for _, c := range append(list(pod["initContainers"]), list(pod["containers"])...) {
+			if c.(object)["image"] == "" {
+				t.Errorf("%s: no image in %v", u.GetName(), c)
+			}
+			for _, m := range list(c.(object)["volumeMounts"]) {
+				if len(named(pod["volumes"], m.(object)["name"].(string))) != 2 {
+					t.Errorf("%s: no volume with one source for %v", u.GetName(), m)
+				}
+			}
+		}
+	}
+}
+
+func TestPiraeusClusterPatches(t *testing.T) {
+	for name, tt := range map[string]struct{ spec, want string }{
+		"k0s": {`{csiNode: {podTemplate: {spec: {containers: [
+  {name: linstor-csi, volumeMounts: [{name: publish-dir, mountPath: /k0s, mountPropagation: Bidirectional}]},
+  {name: csi-node-driver-registrar, args: [--v=5, --kubelet-registration-path=/k0s/csi.sock]}],
+  volumes: [{name: publish-dir, hostPath: {path: /k0s}}, {name: registration-dir, hostPath: {path: /k0s/r}}, {name: plugin-dir, hostPath: {path: /k0s/p}}]}}}}`,
+			"- --registration-dir=/registration\n        - --kubelet-registration-path=/k0s/csi.sock\n"},
+		"MicroK8s": {`{csiNode: {podTemplate: {spec: {containers: [{name: linstor-csi, volumeMounts: [
+  {name: publish-dir, mountPath: /var/lib/kubelet, $patch: delete}, {name: publish-dir, mountPath: /var/snap/kubelet}]}]}}}}`, "mountPath: /var/snap/kubelet"},
+		"Cozystack": {`{patches: [{target: {kind: Deployment, name: linstor-controller}, patch: "- {op: add, path: /metadata/annotations/reload~1auto, value: x}"}]}`,
+			"reload/auto: x"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			all, err := Cluster(settings(), spec(t, tt.spec))
+			if got := text(t, all, err); !strings.Contains(got, tt.want) {
+				t.Errorf("%q is missing in\n%s", tt.want, got)
+			}
+			checkPods(t, all)
+		})
+	}
+}
+
+func TestTalosPatch(t *testing.T) {
+	patch := template("DaemonSet", satellite, []byte(`{spec: {
+  initContainers: [{name: drbd-shutdown-guard, $patch: delete}, {name: drbd-module-loader, $patch: delete}],
+  containers: [{name: helper, image: helper, volumeMounts: [{name: var-lib-drbd, mountPath: /d}, {name: run-udev, mountPath: /u}]}],
+  volumes: [{name: run-systemd-system, $patch: delete}, {name: lib-modules, $patch: delete}, {name: usr-src, $patch: delete},
+    {name: etc-lvm-backup, hostPath: {path: /var/etc/lvm/backup}}, {name: etc-lvm-archive, hostPath: {path: /var/etc/lvm/archive}}]}}`))
+	s := &v1.LinstorSatelliteSpec{}
+	s.Patches = []v1.Patch{patch}
+	all, err := Satellite(settings(), "n1", s, nil)
+	got := text(t, all, err)
+	for _, gone := range []string{"drbd-module-loader", "drbd-shutdown-guard", "/lib/modules", "usr-src", "path: /etc/lvm"} {
+		if strings.Contains(got, gone) {
+			t.Errorf("%q is in\n%s", gone, got)
+		}
+	}
+	checkPods(t, all)
+}

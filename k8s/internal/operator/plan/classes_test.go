@@ -1,0 +1,27 @@
+package plan
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	storagev1 "k8s.io/api/storage/v1"
+
+	api "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
+)
+
+func TestStorageClassesNeedCapableNodes(t *testing.T) {
+	nodes := []api.Node{
+		{Name: "n1", ConnectionStatus: "ONLINE", ResourceLayers: []api.LayerType{api.LayerTypeDrbd, api.LayerTypeStorage}},
+		{Name: "n2", ConnectionStatus: "OFFLINE"},
+		{Name: "n3", ConnectionStatus: "ONLINE", ResourceLayers: []api.LayerType{api.LayerTypeStorage},
+			UnsupportedLayers: map[string][]string{"DRBD": {"no module"}}},
+	}
+	for replicas, want := range map[string]string{"2": "<nil>", "3": "(2 of 3): node n3 does not support DRBD (no module)"} {
+		classes := []storagev1.StorageClass{{Provisioner: handle.Driver, Parameters: map[string]string{"autoPlace": replicas}}}
+		if got := fmt.Sprint(StorageClasses(classes, nodes, nil)); !strings.Contains(got, want) {
+			t.Errorf("%s replicas: %s, want %q", replicas, got, want)
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package reconcile
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	api "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
+	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
+)
+
+// rollout is what Deployments and DaemonSets report in common.
+type rollout struct {
+	metav1.ObjectMeta
+	selector               *metav1.LabelSelector
+	observedGeneration     int64
+	wanted, updated, ready int32
+	// pods includes those of the previous version, which hide a new pod that cannot start.
+	pods int32
+}
+
+// workloads observes the components and satellites. A satellite is ready only if nodes has it online.
+func (r *Common) workloads(ctx context.Context, nodes []api.Node) ([]plan.Workload, error) {
+	rollouts, err := r.rollouts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	pods := &corev1.PodList{}
+	if err := r.List(ctx, pods, client.InNamespace(r.Namespace)); err != nil {
+		return nil, fmt.Errorf("list the pods: %w", err)
+	}
+	var out []plan.Workload
+	for _, o := range rollouts {
+		// The NFS servers belong to their persistent volumes, whose claims get events.
+		owner := metav1.GetControllerOf(&o.ObjectMeta)
+		if owner == nil || !strings.HasPrefix(owner.Kind, "Linstor") || o.selector == nil {
+			continue
+		}
+		w := plan.Workload{Name: o.Name, Node: o.selector.MatchLabels[manifest.NodeLabel], Problem: o.problem(pods.Items),
+			Current: o.Annotations[manifest.ReleaseAnnotation] == r.Operator.Image}
+		online := slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Name == w.Node && n.ConnectionStatus == "ONLINE" })
+		if w.Node != "" && !online {
+			w.Problem = cmp.Or(w.Problem, "the satellite is not online; see 'kubectl describe linstorsatellite "+w.Node+"'")
+		}
+		out = append(out, w)
+	}
+	return out, nil
+}
+
+func (r *Common) rollouts(ctx context.Context) ([]rollout, error) {
+	deployments, daemonSets := &appsv1.DeploymentList{}, &appsv1.DaemonSetList{}
+	for _, list := range []client.ObjectList{deployments, daemonSets} {
+		if err := r.List(ctx, list, client.InNamespace(r.Namespace)); err != nil {
+			return nil, fmt.Errorf("list the workloads: %w", err)
+		}
+	}
+	var out []rollout
+	for _, d := range deployments.Items {
+		s := d.Status
+		out = append(out, rollout{ObjectMeta: d.ObjectMeta, selector: d.Spec.Selector, observedGeneration: s.ObservedGeneration,
+			wanted: *cmp.Or(d.Spec.Replicas, new(int32(1))), updated: s.UpdatedReplicas, ready: s.AvailableReplicas, pods: s.Replicas})
+	}
+	for _, d := range daemonSets.Items {
+		s := d.Status
+		out = append(out, rollout{ObjectMeta: d.ObjectMeta, selector: d.Spec.Selector, observedGeneration: s.ObservedGeneration,
+			wanted: s.DesiredNumberScheduled, updated: s.UpdatedNumberScheduled, ready: s.NumberAvailable, pods: s.CurrentNumberScheduled})
+	}
+	return out, nil
+}
+
+// problem says why a workload is not rolled out and ready, with the kubelet's reason if there is one.
+func (o rollout) problem(pods []corev1.Pod) string {
+	switch {
+	case o.observedGeneration < o.Generation:
+		return "Kubernetes has not begun its rollout"
+	case o.updated >= o.wanted && o.ready >= o.wanted && o.pods == o.updated:
+		return ""
+	}
+	selector := labels.SelectorFromSet(o.selector.MatchLabels)
+	var causes []string
+	for _, p := range pods {
+		for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
+			if w := c.State.Waiting; w != nil && w.Message != "" && selector.Matches(labels.Set(p.Labels)) {
+				causes = append(causes, fmt.Sprintf(" (container %s: %s: %s)", c.Name, w.Reason, w.Message))
+			}
+		}
+	}
+	slices.Sort(causes)
+	return fmt.Sprintf("%d of %d pods are ready and %d up to date%s; see 'kubectl -n %s describe pods -l %s'",
+		o.ready, o.wanted, o.updated, cmp.Or(causes...), o.Namespace, selector)
+}
+
+// componentsReady returns an error that names every component that is not ready.
+func (r *Cluster) componentsReady(ctx context.Context, nodes []api.Node, c *v1.LinstorCluster) error {
+	all, err := r.workloads(ctx, nodes)
+	if err != nil {
+		return err
+	}
+	if unready := plan.Unready(all); unready != "" {
+		return waiting{unready}
+	}
+	if c.Status.RunningSatellites < c.Status.ScheduledSatellites {
+		return waiting{c.Status.Satellites + " satellites are online; see 'kubectl get linstorsatellites'"}
+	}
+	return nil
+}
+
+// upgradeBlocker says what the upgrade of a satellite waits for, or nothing.
+func (r *Satellite) upgradeBlocker(ctx context.Context, s *v1.LinstorSatellite) (string, error) {
+	all, err := r.workloads(ctx, nil)
+	outdated := slices.ContainsFunc(all, func(w plan.Workload) bool { return w.Node == s.Name && !w.Current })
+	if err != nil || !outdated {
+		return "", err
+	}
+	c, err := r.connect(ctx, s.Spec.ClusterRef)
+	if err != nil {
+		return "", err
+	}
+	defer c.Close()
+	nodes, err := c.Nodes.List(ctx)
+	if err != nil {
+		return "the upgrade waits for the controller: " + err.Error(), nil //nolint:nilerr // it is being upgraded
+	}
+	all, err = r.workloads(ctx, nodes)
+	return plan.UpgradeBlocker(all, s.Name), err
+}

@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# The operator gets a new tag, for which the satellite's image is missing at first.
+set -euo pipefail
+cd "$(dirname "$0")"
+. ./lib.sh
+
+tag() {
+  local n image
+  for n in 1 2 3; do for image in "$@"; do
+    ./bed.sh in $n ctr -a "$BED/n$n/cd/sock" -n k8s.io images tag "docker.io/library/holdfast-$image:"{dev,next} >/dev/null
+  done; done
+}
+satellites() { k get -n "$ns" daemonsets linstor-satellite.n{1,2,3} -o jsonpath='{.items[*].spec.template.spec.containers[0].image}' | sed 's/holdfast-satellite://g'; }
+available() { k get linstorcluster linstorcluster -o jsonpath='{.status.conditions[?(@.type=="Available")].message}'; }
+
+tag operator controller csi ha affinity nfs
+k set image -n "$ns" deploy/piraeus-operator-controller-manager manager=holdfast-operator:next >/dev/null
+until_ok shows 'linstor-satellite.n1: .*ImagePull' available
+until_ok shows 'waits until linstor-satellite.n1 is ready' k describe linstorsatellite n3
+shows '^next dev dev$' satellites
+tag satellite
+until_ok shows '^next next next$' satellites
+k rollout status -n "$ns" deployments,daemonsets --timeout="${patience}s" >/dev/null
+await linstorcluster/linstorcluster --for=condition=Available
