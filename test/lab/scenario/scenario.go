@@ -84,6 +84,7 @@ func All() []Scenario {
 		{Name: "backups/fifty-at-once", Binaries: true, Run: fiftyBackups},
 		{Name: "replicated/taken-over-from-linstor", Modules: drbd, Binaries: true, Run: takenOver},
 		{Name: "kubernetes/ha-agent-decides", Modules: drbd, Binaries: true, Run: haAgentDecides},
+		{Name: "kubernetes/satellite-image", Nodes: 2, Modules: drbd, Binaries: true, Run: satelliteImage},
 		{Name: "layers/luks", Modules: drbd, Binaries: true, Run: luksLayer},
 		{Name: "layers/caches", Modules: drbd, Binaries: true, Run: caches},
 		{Name: "layers/bcache", Binaries: true, Run: bcacheLayer},
