@@ -14,7 +14,8 @@ satellites() { k get -n "$ns" daemonsets linstor-satellite.n{1,2,3} -o jsonpath=
 available() { k get linstorcluster linstorcluster -o jsonpath='{.status.conditions[?(@.type=="Available")].message}'; }
 
 tag operator controller csi ha affinity nfs
-k set image -n "$ns" deploy/piraeus-operator-controller-manager manager=holdfast-operator:next >/dev/null
+sed -i s/holdfast-operator:dev/holdfast-operator:next/ "$BED/holdfast.yaml"
+k apply --server-side -k "$BED" >/dev/null
 until_ok shows 'linstor-satellite.n1: .*ImagePull' available
 until_ok shows 'waits until linstor-satellite.n1 is ready' k describe linstorsatellite n3
 shows '^next dev dev$' satellites
