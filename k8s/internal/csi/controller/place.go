@@ -123,7 +123,8 @@ func (s *Server) place(ctx context.Context, o order, ns nodes) error {
 		}
 	}
 	count := &v1.AutoSelectFilter{}
-	if !o.class.Remote() || o.source != nil && !o.replicated() {
+	wouldBeEmpty := o.source != nil && !o.replicated() // a second disk would not get the source's data
+	if !o.class.Remote() || wouldBeEmpty {
 		count.PlaceCount = new(v1.FlexInt(1)) // copies that nobody keeps in step
 	}
 	if _, err := s.cfg.Client.Resources.Autoplace(ctx, o.id, v1.AutoPlaceRequest{SelectFilter: count}); err != nil {

@@ -55,12 +55,11 @@ func (s *Server) remote(ctx context.Context, c class.Snapshots, secrets map[stri
 // updateCredentials gives an existing remote the keys and the CA certificate of its class. It never
 // changes the bucket, in which earlier backups are looked up.
 func (s *Server) updateCredentials(ctx context.Context, have, want v1.S3Remote) error {
-	if want.Bucket != "" && want.Bucket != have.Bucket {
-		return status.Errorf(codes.InvalidArgument, "volume snapshot class: parameter s3-bucket is %s, but remote %s uses the bucket %s; "+
-			"choose another remote-name", want.Bucket, have.RemoteName, have.Bucket)
+	if err := sameLocation(have, want); err != nil {
+		return err
 	}
-	change := v1.S3Remote{AccessKey: want.AccessKey, SecretKey: want.SecretKey, CACertificate: want.CACertificate, UsePathStyle: have.UsePathStyle}
-	if change.AccessKey == "" && change.SecretKey == "" && change.CACertificate == nil {
+	change := v1.S3Remote{AccessKey: want.AccessKey, SecretKey: want.SecretKey, CACertificate: want.CACertificate, UsePathStyle: want.UsePathStyle}
+	if change == (v1.S3Remote{}) {
 		return nil
 	}
 	text, err := json.Marshal(change)
@@ -75,6 +74,21 @@ func (s *Server) updateCredentials(ctx context.Context, have, want v1.S3Remote) 
 		return failed(err, "update the credentials of remote %s", have.RemoteName)
 	}
 	s.credentials.Store(have.RemoteName, sum)
+	return nil
+}
+
+// sameLocation refuses a class that describes another bucket than its remote, which would get the wrong keys.
+func sameLocation(have, want v1.S3Remote) error {
+	for _, p := range []struct{ name, have, want string }{
+		{"s3-endpoint", strings.TrimSuffix(have.Endpoint, "/"), strings.TrimSuffix(want.Endpoint, "/")},
+		{"s3-bucket", have.Bucket, want.Bucket},
+		{"s3-signing-region", have.Region, want.Region},
+	} {
+		if p.want != "" && p.want != p.have {
+			return status.Errorf(codes.InvalidArgument, "volume snapshot class: parameter %s is %s, but remote %s has %s; "+
+				"use that value, or choose another remote-name", p.name, p.want, have.RemoteName, p.have)
+		}
+	}
 	return nil
 }
 

@@ -122,7 +122,16 @@ func TestRemoteFollowsItsSecret(t *testing.T) {
 			t.Errorf("the remote does not have the key %s (%v)", key, err)
 		}
 	}
-	take.Parameters[prefix+"s3-bucket"] = "other"
-	_, err := c.CreateSnapshot(t.Context(), take)
-	c.refused(err, codes.InvalidArgument, "choose another remote-name")
+	take.Secrets["secret-key"] = "for another service"
+	for _, name := range []string{"s3-endpoint", "s3-bucket", "s3-signing-region"} {
+		before := take.Parameters[prefix+name]
+		take.Parameters[prefix+name] = "other"
+		_, err := c.CreateSnapshot(t.Context(), take)
+		c.refused(err, codes.InvalidArgument, "parameter "+name+" is other")
+		take.Parameters[prefix+name] = before
+	}
+	stored, _ := c.machines.World().Remotes.Get("far")
+	if opened, err := remote.Open(c.machines.World(), stored); err != nil || opened.SecretKey != "rotated" {
+		t.Errorf("a refused class has changed the remote's key (%v)", err)
+	}
 }
