@@ -15,6 +15,7 @@ export SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null)
 ARCH     ?= $(shell $(GO) env GOARCH)
 ARCHES   ?= $(ARCH)
 BINDIR   := bin
+OUT      := dist
 COMMA    := ,
 IMAGE    := cd k8s/image && GOWORK=off $(GO) run .
 LDFLAGS  := -s -w -X main.version=$(VERSION) \
@@ -36,7 +37,7 @@ STORE    ?= etcd
 SIM      ?=
 
 .DEFAULT_GOAL := help
-.PHONY: help upgrade-test site build kubernetes generate images push charts k8s-test test check lint bench microbench sim torture explore fuzz demo demo-down packages dist release components install clean
+.PHONY: help upgrade-test site build kubernetes generate images push charts k8s-test k8s-lab test check lint bench microbench sim torture explore fuzz demo demo-down packages dist release components install clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-13s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -103,17 +104,22 @@ upgrade-test: ## programs of an older version (FROM=revision; the last tag) work
 
 images: ## container images into dist/images, from Debian packages (ARCHES=amd64,arm64; TAG)
 	@for a in $(subst $(COMMA), ,$(ARCHES)); do $(MAKE) --no-print-directory build kubernetes ARCH=$$a BINDIR=.cache/bin/$$a || exit 1; done
-	$(IMAGE) build -bin ../../.cache/bin -cache ../../.cache/images -out ../../dist/images -arch $(ARCHES) -tag $(or $(TAG),dev)
+	$(IMAGE) build -bin ../../.cache/bin -cache ../../.cache/images -out $(abspath $(OUT))/images -arch $(ARCHES) -tag $(or $(TAG),dev)
 
 push: ## the images of dist/images to a registry (REGISTRY=registry.example/storage)
-	$(IMAGE) push -to '$(REGISTRY)' $(abspath $(wildcard dist/images/*.tar))
+	$(IMAGE) push -to '$(REGISTRY)' $(abspath $(wildcard $(OUT)/images/*.tar))
 
 charts: ## Helm charts and the operator's manifest into dist/charts (REGISTRY and TAG: where the images are)
-	k8s/deploy/package.sh dist/charts '$(VERSION)' '$(or $(TAG),dev)' '$(REGISTRY)'
+	k8s/deploy/package.sh $(OUT)/charts '$(VERSION)' '$(or $(TAG),dev)' '$(REGISTRY)'
 
 k8s-test: images ## pods with volumes on a real Kubernetes on this machine (root; builds it the first time)
 	GO='$(GO)' k8s/testbed/build.sh
 	GO='$(GO)' k8s/testbed/test.sh $(RUN)
+
+k8s-lab: images ## the images on Kubernetes with real DRBD and LVM, in virtual machines (root; HOLDFAST_LAB_MODULES)
+	GO='$(GO)' k8s/testbed/build.sh
+	k8s/testbed/lab/build.sh
+	GO='$(GO)' k8s/testbed/test.sh lab
 
 packages: build ## deb and rpm packages into dist/
 	@mkdir -p dist

@@ -2,6 +2,7 @@
 # A real Kubernetes in namespaces of its own. BED: folder for its state; BIN: folder with the programs.
 #   bed.sh up              etcd, control plane, node n1 (10.77.0.1)
 #   bed.sh node 2          one more node: n2 (10.77.0.2), up to n9
+#   bed.sh config 2 DIR    writes the configuration of n2 into BED/n2, for a node that sees those files in DIR
 #   bed.sh kill 2          the node's power fails
 #   bed.sh in 1 CMD…       runs a command on n1;  bed.sh k ARGS… = kubectl
 #   bed.sh load            gives all nodes the images in BIN/images again
@@ -22,8 +23,52 @@ conf() { # user: a kubeconfig with a static token
 X
 }
 
+config() { # number, directory in which the node sees the files
+  local n=$1 d=$2; mkdir -p "$L/n$n/cni"; conf "node-n$n"
+  cat >"$L/n$n/cni/10.conflist" <<X
+{"cniVersion":"0.4.0","name":"pods","plugins":[{"type":"bridge","bridge":"cni0","isGateway":true,"ipam":{"type":"host-local",
+ "ranges":[[{"subnet":"10.78.$n.0/24"}]],"routes":[{"dst":"0.0.0.0/0"}]}},{"type":"portmap","capabilities":{"portMappings":true}}]}
+X
+  cat >"$L/n$n/containerd.toml" <<X
+version = 2
+root = "$d/cd/root"
+state = "$d/cd/state"
+[grpc]
+address = "$d/cd/sock"
+[plugins."io.containerd.grpc.v1.cri"]
+sandbox_image = "localhost/pause:1"
+restrict_oom_score_adj = true
+[plugins."io.containerd.grpc.v1.cri".cni]
+bin_dir = "/usr/lib/cni"
+conf_dir = "$d/cni"
+[plugins."io.containerd.grpc.v1.cri".registry.mirrors."10.77.0.1:5000"]
+endpoint = ["http://10.77.0.1:5000"]
+X
+  cat >"$L/n$n/kubelet.yaml" <<X
+apiVersion: kubelet.config.k8s.io/v1beta1
+kind: KubeletConfiguration
+address: 10.77.0.$n
+authentication: {anonymous: {enabled: true}, webhook: {enabled: false}}
+authorization: {mode: AlwaysAllow}
+containerRuntimeEndpoint: unix://$d/cd/sock
+cgroupDriver: cgroupfs
+clusterDNS: [10.77.0.1]
+clusterDomain: cluster.local
+cgroupRoot: /bed-n$n
+failCgroupV1: false
+failSwapOn: false
+enforceNodeAllocatable: []
+evictionHard: {memory.available: 100Mi, nodefs.available: "1%", imagefs.available: "1%"}
+imageGCHighThresholdPercent: 100
+nodeStatusUpdateFrequency: 5s
+syncFrequency: 15s
+podLogsDir: $d/podlogs
+volumePluginDir: $d/volumeplugins
+X
+}
+
 machine() { # number: namespaces, network, cgroups, containerd
-  local n=$1 d=$L/n$1 g f v m; rm -rf "$d/cd/state"; mkdir -p "$d"/{cni,kubelet,cd}
+  local n=$1 d=$L/n$1 g f v m; rm -rf "$d/cd/state"; mkdir -p "$d"/{kubelet,cd}
   setsid unshare -m -n -p -u -f --kill-child --propagation private --mount-proc \
     sh -c "mount --make-rshared / && ip link set lo up && hostname n$n && exec sleep infinity" </dev/null >"$d/ns.log" 2>&1 &
   echo $! >"$d/unshare"; until_ok pgrep -P "$(cat "$d/unshare")"; pgrep -P "$(cat "$d/unshare")" >"$d/init"
@@ -55,53 +100,16 @@ kernel/keys/root_maxbytes 25000000
 X
   for g in $groups; do mkdir -p "/sys/fs/cgroup/$g/bed-n$n"; done
   for f in cpus mems; do cat "/sys/fs/cgroup/cpuset/cpuset.$f" >"/sys/fs/cgroup/cpuset/bed-n$n/cpuset.$f"; done
-  cat >"$d/cni/10.conflist" <<X
-{"cniVersion":"0.4.0","name":"pods","plugins":[{"type":"bridge","bridge":"cni0","isGateway":true,"ipam":{"type":"host-local",
- "ranges":[[{"subnet":"10.78.$n.0/24"}]],"routes":[{"dst":"0.0.0.0/0"}]}},{"type":"portmap","capabilities":{"portMappings":true}}]}
-X
-  cat >"$d/containerd.toml" <<X
-version = 2
-root = "$d/cd/root"
-state = "$d/cd/state"
-[grpc]
-address = "$d/cd/sock"
-[plugins."io.containerd.grpc.v1.cri"]
-sandbox_image = "localhost/pause:1"
-restrict_oom_score_adj = true
-[plugins."io.containerd.grpc.v1.cri".cni]
-bin_dir = "/usr/lib/cni"
-conf_dir = "$d/cni"
-X
+  config "$n" "$d"
   bg "$n" containerd containerd -c "$d/containerd.toml"; until_ok inns "$n" ctr -a "$d/cd/sock" version
-  [ -e "$d/kubelet.yaml" ] || load "$n" # a node that comes back has them
+  [ -e "$d/kubelet.log" ] || load "$n" # a node that comes back has them
 }
 
 # Images are unpacked when a pod needs them.
 load() { local f; for f in "$B"/images/*.tar; do inns "$1" ctr -a "$L/n$1/cd/sock" -n k8s.io images import --no-unpack "$f" >/dev/null; done; }
 
 kubelet() { # number
-  local n=$1 d=$L/n$1; conf "node-n$n"
-  cat >"$d/kubelet.yaml" <<X
-apiVersion: kubelet.config.k8s.io/v1beta1
-kind: KubeletConfiguration
-address: 10.77.0.$n
-authentication: {anonymous: {enabled: true}, webhook: {enabled: false}}
-authorization: {mode: AlwaysAllow}
-containerRuntimeEndpoint: unix://$d/cd/sock
-cgroupDriver: cgroupfs
-clusterDNS: [10.77.0.1]
-clusterDomain: cluster.local
-cgroupRoot: /bed-n$n
-failCgroupV1: false
-failSwapOn: false
-enforceNodeAllocatable: []
-evictionHard: {memory.available: 100Mi, nodefs.available: "1%", imagefs.available: "1%"}
-imageGCHighThresholdPercent: 100
-nodeStatusUpdateFrequency: 5s
-syncFrequency: 15s
-podLogsDir: $d/podlogs
-volumePluginDir: $d/volumeplugins
-X
+  local n=$1 d=$L/n$1
   bg "$n" kubelet "$B/kubelet" --kubeconfig "$L/node-n$n.conf" --config "$d/kubelet.yaml" --hostname-override "n$n" --node-ip "10.77.0.$n"
   bg "$n" proxy "$B/kube-proxy" --kubeconfig "$L/admin.conf" --proxy-mode nftables --hostname-override "n$n" --cluster-cidr 10.78.0.0/16 \
     --conntrack-max-per-core 0 --conntrack-min 0 --conntrack-tcp-timeout-established 0 --conntrack-tcp-timeout-close-wait 0
@@ -128,6 +136,7 @@ up)
   fi
   kubelet 1 ;;
 node) machine "$2"; kubelet "$2" ;;
+config) config "$2" "$3" ;;
 kill) inns 1 ip link set "n$2" down; kill -KILL "$(cat "$L/n$2/unshare")"; rm "$L/n$2/unshare" ;; # no peer gets a last packet
 in) shift; inns "$@" ;;
 k) shift; k "$@" ;;
@@ -138,5 +147,5 @@ down)
   losetup -l -n -O NAME,BACK-FILE | awk -v l="$L/" 'index($2, l) == 1 || $2 ~ "^/(var/lib/linstor-pools/)?pvc-" {print $1}' | xargs -r -n 1 losetup -d
   for g in $groups; do find /sys/fs/cgroup/"$g"/bed-n? -depth -type d -exec rmdir {} + 2>/dev/null || true; done
   rm -rf "$L" ;;
-*) sed -n '2,9s/^# //p' "$0"; exit 2 ;;
+*) sed -n '2,10s/^# //p' "$0"; exit 2 ;;
 esac

@@ -35,7 +35,7 @@ if [ ! -x "$BIN/helm" ]; then
 fi
 build dns .
 build .. github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity
-in_module "$root" build -trimpath -ldflags "-s -w" -o "$BIN/" ./test/demo/bednodes
+in_module "$root" build -trimpath -ldflags "-s -w" -o "$BIN/" ./test/demo/bednodes ./test/lab/labctl
 [ -x "$BIN/versitygw" ] || in_module "$root/test/s3/server" build -trimpath -o "$BIN/versitygw" github.com/versity/versitygw/cmd/versitygw
 in_module ../image build -o "$BIN/image" .
 image() { "$BIN/image" wrap -out "$BIN/images" "$@"; }
@@ -47,7 +47,7 @@ for p in $sidecars; do
 done
 [ "$BIN/images/kube-scheduler.tar" -nt "$BIN/kube-scheduler" ] ||
   image -name "registry.k8s.io/kube-scheduler:$(sed -n 's/^  newTag: //p' ../deploy/scheduler/kustomization.yaml)" "$BIN/kube-scheduler" "$(ldd /bin/sh | grep -o '/[^ ]*/ld-linux[^ ]*')"
-for p in pause app; do
+for p in pause app ledger; do
   (cd .. && "$go" build -trimpath -ldflags "-s -w" -o "$BIN/$p" "./testbed/$p")
   image -name "localhost/$p:1" "$BIN/$p"
 done

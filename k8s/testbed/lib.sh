@@ -3,7 +3,7 @@
 ns=linbit-sds
 patience=${PATIENCE:-300} # seconds that anything may take
 k() { ./bed.sh k "$@"; }
-helm() { ./bed.sh in 1 "$BIN/helm" --kubeconfig "$BED/admin.conf" -n "$ns" "$@"; }
+helm() { HELM_CONFIG_HOME=$BED/helm HELM_CACHE_HOME=$BED/helm ./bed.sh in 1 "$BIN/helm" --kubeconfig "$BED/admin.conf" -n "$ns" "$@"; }
 linstor() { k -n "$ns" exec deploy/linstor-controller -- linstor --no-color "$@"; }
 step() { printf '%4ds  %s\n' "$SECONDS" "$*"; }
 fail() { echo "k8s-test: $*" >&2; exit 1; }
@@ -42,4 +42,14 @@ storage_ready() {
 claim() {
   echo "---
 {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: $1}, spec: {storageClassName: immediate, accessModes: [ReadWriteOnce], resources: {requests: {storage: 8Mi}}}}"
+}
+
+# certificate NAME FLAGS…: writes NAME.crt and NAME.key into BED.
+certificate() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" -keyout "$BED/$1.key" -out "$BED/$1.crt" "${@:2}" 2>/dev/null; }
+
+install_snapshot_controller() {
+  local module
+  module=$(cd sidecars && GOWORK=off "${GO:-go}" list -m -f '{{.Dir}}' github.com/kubernetes-csi/external-snapshotter/client/v8)
+  k apply --server-side -k "$module/config/crd" >/dev/null
+  k apply -f snapshot-controller.yaml >/dev/null
 }

@@ -3,10 +3,8 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
-crds=$(cd sidecars && GOWORK=off "${GO:-go}" list -m -f '{{.Dir}}' github.com/kubernetes-csi/external-snapshotter/client/v8)/config/crd
 
-k apply --server-side -k "$crds" >/dev/null
-k apply -f snapshot-controller.yaml >/dev/null
+install_snapshot_controller
 cp guides/kustomization.yaml "$BIN/charts/holdfast.yaml" "$BED"
 k apply --server-side -k "$BED" >/dev/null
 until_ok k apply -f cluster.yaml

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# test.sh [local] [replicated]: runs each story on a new real Kubernetes of three nodes on this machine.
+# test.sh [local] [replicated] [lab]: runs each story on a new real Kubernetes on this machine.
 # BIN and BED are those of build.sh and bed.sh; KEEP=1 leaves the last cluster running.
 set -euo pipefail
 cd "$(dirname "$0")"
 export BIN=${BIN:-$(cd ../.. && pwd)/.cache/k8s} BED=${BED:-/var/tmp/holdfast-k8s}
 . ./lib.sh
+down() { lab/vms.sh down; ./bed.sh down; }
 ended() {
   local code=$?
   if [ "$code" != 0 ]; then
@@ -14,18 +15,20 @@ ended() {
     k -n "$ns" logs deploy/piraeus-operator-controller-manager --tail 20 || true
     k -n "$ns" logs deploy/linstor-csi-controller -c linstor-csi --tail 20 || true
   fi
-  [ -n "${KEEP:-}" ] || ./bed.sh down
+  [ -n "${KEEP:-}" ] || down
   exit "$code"
 }
 trap ended EXIT
 
 [ $# != 0 ] || set -- local replicated
 for story in "$@"; do
-  [ ! -e "$BED" ] || ./bed.sh down
+  [ ! -e "$BED" ] || down
   ./bed.sh up
-  ./bed.sh node 2 &
-  ./bed.sh node 3
-  wait $!
-  echo "$story: Kubernetes runs with three nodes; the machine's load is $(cut -d' ' -f1 /proc/loadavg)"
+  if [ "$story" != lab ]; then # which has virtual machines instead
+    ./bed.sh node 2 &
+    ./bed.sh node 3
+    wait $!
+  fi
+  echo "$story: Kubernetes runs; the machine's load is $(cut -d' ' -f1 /proc/loadavg)"
   "./$story.sh"
 done

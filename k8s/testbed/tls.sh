@@ -4,7 +4,6 @@ set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
 
-certificate() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" -keyout "$BED/$1.key" -out "$BED/$1.crt" "${@:2}" 2>/dev/null; }
 certificate ca
 certificate tls -CA "$BED/ca.crt" -CAkey "$BED/ca.key" -addext "subjectAltName=DNS:linstor-controller,DNS:linstor-controller.$ns.svc"
 for name in api client csi-controller csi-node affinity-controller link; do

@@ -1,4 +1,4 @@
-// Command labctl opens a shell in a machine of the VM lab, or removes the lab's
+// Command labctl opens a shell in a machine of the VM lab, serves the lab to shell scripts, or removes the lab's
 // cache. Scenarios are run by go test, see package lab.
 package main
 
@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-const usage = "usage: labctl shell <node number> [folder of binaries] | labctl clean"
+const usage = "usage: labctl shell <node number> [folder of binaries] | labctl serve <socket> | labctl clean"
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -35,6 +35,8 @@ func command(ctx context.Context, args []string) error {
 	switch {
 	case len(args) == 1 && args[0] == "clean":
 		return vm.Clean(ctx, config)
+	case len(args) == 2 && args[0] == "serve":
+		return serve(ctx, config, args[1])
 	case len(args) >= 2 && len(args) <= 3 && args[0] == "shell":
 		node, err := strconv.Atoi(args[1])
 		if err != nil || node < 1 || node > vm.MaxNodes {

@@ -130,7 +130,7 @@ func probeAll(ctx context.Context, c Config, img image, initrd string) (accel, e
 func probe(ctx context.Context, a accel, img image, initrd string) error {
 	ctx, cancel := context.WithTimeout(ctx, probePatience)
 	defer cancel()
-	args := append(hardware(a), "-nic", "none", "-kernel", img.kernel(), "-initrd", initrd,
+	args := append(hardware(a, defaultMemoryMiB), "-nic", "none", "-kernel", img.kernel(), "-initrd", initrd,
 		"-append", kernelArguments+" "+wire.ProbeArgument, "-serial", "stdio")
 	cmd := exec.CommandContext(ctx, "qemu-system-x86_64", args...)
 	var out, errs bytes.Buffer

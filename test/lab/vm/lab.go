@@ -122,6 +122,7 @@ func (l *Lab) Fresh(ctx context.Context, count int) error {
 		return err
 	}
 	err := l.Each(ctx, func(ctx context.Context, n *Node) error {
+		n.memoryMiB = 0
 		var err error
 		if n.disks, err = n.makeDisks(ctx, l.runDir(), l.warmRoot(n), "qcow2"); err != nil {
 			return fmt.Errorf("%s: %w", n.Name(), err)
@@ -175,6 +176,9 @@ func (l *Lab) Accel() string {
 	kind, _, _ := strings.Cut(l.accel.Accel, ",")
 	return kind
 }
+
+// Namespace is the name of the network namespace in which the bridge br0 carries NetA.
+func (l *Lab) Namespace() string { return string(l.ns) }
 
 // Emulated tells that the machines have no processor of their own, and are many times slower.
 func (l *Lab) Emulated() bool { return l.Accel() == accelTCG }

@@ -30,9 +30,11 @@ type Node struct {
 
 	mu    sync.Mutex
 	disks disks
-	proc  *qemu
-	power context.Context
-	cut   context.CancelCauseFunc
+	// memoryMiB is 0 unless Extend has set it.
+	memoryMiB int
+	proc      *qemu
+	power     context.Context
+	cut       context.CancelCauseFunc
 }
 
 func newNode(l *Lab, index int) *Node {

@@ -16,10 +16,20 @@ var packagesScript string
 // AddPackages unpacks Debian packages that few scenarios need on all machines. Their maintainer
 // scripts are not run, so that nothing is enabled.
 func (l *Lab) AddPackages(ctx context.Context, names ...string) error {
+	archive, err := l.PackageArchive(ctx, names...)
+	if err != nil {
+		return err
+	}
+	return l.Unpack(ctx, archive)
+}
+
+// PackageArchive returns the path of a cached tar file with the content of Debian packages, and of the
+// dependencies that the machines do not have. Machine 1 must be running.
+func (l *Lab) PackageArchive(ctx context.Context, names ...string) (string, error) {
 	work := filepath.Join(l.config.CacheDir, "packages-"+suite)
 	archive := filepath.Join(work, strings.Join(names, "+")+".tar")
 	if _, err := os.Stat(archive); err == nil {
-		return l.Unpack(ctx, archive)
+		return archive, nil
 	}
 	status, err := l.Node(1).Get(ctx, "/var/lib/dpkg/status")
 	err = errors.Join(err, os.MkdirAll(work, 0o755), os.WriteFile(filepath.Join(work, "status"), status, 0o644),
@@ -28,9 +38,9 @@ func (l *Lab) AddPackages(ctx context.Context, names ...string) error {
 		_, err = run(ctx, "sh", append([]string{"-c", packagesScript, "sh", archive, work}, names...)...)
 	}
 	if err != nil {
-		return fmt.Errorf("get the packages %v: %w", names, err)
+		return "", fmt.Errorf("get the packages %v: %w", names, err)
 	}
-	return l.Unpack(ctx, archive)
+	return archive, nil
 }
 
 // Unpack unpacks a tar file of the host into the root folder of all machines.

@@ -2,6 +2,7 @@ package vm
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -22,7 +23,7 @@ type qemu struct {
 
 // hardware is what a machine consists of. Saved state can be restored only into
 // the same hardware, so all of it goes into the state's key.
-func hardware(a accel) []string {
+func hardware(a accel, memoryMiB int) []string {
 	return []string{
 		"-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
 		"-machine", "q35", "-accel", a.Accel, "-cpu", a.CPU,
@@ -33,7 +34,7 @@ func hardware(a accel) []string {
 
 // arguments are the whole command line of one machine.
 func (n *Node) arguments(d disks) []string {
-	args := hardware(n.lab.accel)
+	args := hardware(n.lab.accel, cmp.Or(n.memoryMiB, defaultMemoryMiB))
 	args = append(args,
 		"-name", n.Name(),
 		"-kernel", n.lab.image.kernel(), "-initrd", n.lab.initrd,
@@ -48,6 +49,11 @@ func (n *Node) arguments(d disks) []string {
 		args = append(args,
 			"-drive", "if=none,format=raw,cache=unsafe,discard=unmap,id="+id+",file="+path,
 			"-device", fmt.Sprintf("virtio-blk-pci,drive=%s,serial=%s-%s", id, n.Name(), id))
+	}
+	if d.extra != "" {
+		args = append(args,
+			"-drive", "if=none,id=extra,format=qcow2,cache=unsafe,file="+d.extra,
+			"-device", "virtio-blk-pci,drive=extra,serial=extra")
 	}
 	for _, nw := range allNetworks {
 		id := fmt.Sprintf("net%d", int(nw))
@@ -130,6 +136,21 @@ func (l *Lab) launch(cmd *exec.Cmd) error {
 type disks struct {
 	root string
 	data []string
+	// extra is the disk that Extend has added, if any.
+	extra string
+}
+
+// Extend sets the machine's memory and adds a private copy of a raw disk image, which appears as
+// /dev/disk/by-id/virtio-extra. Both apply from the next PowerOn until Fresh.
+func (n *Node) Extend(ctx context.Context, memoryMiB int, image string) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	overlay := filepath.Join(n.lab.runDir(), n.Name()+"-extra.qcow2")
+	if _, err := run(ctx, "qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", image, overlay); err != nil {
+		return fmt.Errorf("create the extra disk: %w", err)
+	}
+	n.memoryMiB, n.disks.extra = memoryMiB, overlay
+	return nil
 }
 
 // makeDisks makes an overlay on a root image and empty data disks.

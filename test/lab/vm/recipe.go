@@ -13,12 +13,12 @@ const (
 )
 
 const (
-	suite          = "bookworm"
-	imageSize      = "1536M"
-	memoryMiB      = 1024
-	dataDisks      = 2
-	dataDiskSize   = 2 << 30
-	rootFilesystem = "ext4"
+	suite            = "bookworm"
+	imageSize        = "1536M"
+	defaultMemoryMiB = 1024
+	dataDisks        = 2
+	dataDiskSize     = 2 << 30
+	rootFilesystem   = "ext4"
 )
 
 // packages is what a machine has beyond a minimal Debian.

@@ -1,0 +1,24 @@
+# shellcheck shell=bash
+# Three machines with DRBD join the cluster, and Helm installs Holdfast from a repository and a registry.
+cat >"$BED/registry.yaml" <<<"{version: 0.1, storage: {filesystem: {rootdirectory: $BED/registry}}, http: {addr: '10.77.0.1:5000'}}"
+daemon registry docker-registry serve "$BED/registry.yaml"
+daemon charts python3 -m http.server -b 10.77.0.1 -d "$BIN/lab/old/charts" 8080
+daemon witness socat -u UDP-RECV:9000 -
+until_ok ./bed.sh in 1 curl -fs http://10.77.0.1:5000/v2/
+push old operator controller satellite csi ha affinity nfs pools
+lab/vms.sh up $registry/holdfast-{satellite,csi,ha,pools}:old
+step "Kubernetes runs in three virtual machines"
+
+install_snapshot_controller
+vm n4 'mkfs.ext4 -q /dev/vdc'
+helm repo add --force-update linstor http://10.77.0.1:8080 >/dev/null
+helm install --create-namespace linstor-operator linstor/linstor-operator --devel --wait >/dev/null
+k create secret generic -n "$ns" linstor-passphrase --from-literal MASTER_PASSPHRASE=only-for-tests >/dev/null
+helm install linbit-sds linstor/linbit-sds --devel -f lab/values.yaml >/dev/null
+storage_ready n1 n2 n3
+until_ok shows '/dev/vdc.*ext4' condition linstorsatellite/n4 Configured
+shows ext4 vm n4 'blkid /dev/vdc'
+vm n4 'wipefs -qa /dev/vdc'
+storage_ready n4
+await linstorcluster/linbit-sds --for=condition=Available
+step "the empty disks have pools; a disk with a file system got its pool only after it was wiped"

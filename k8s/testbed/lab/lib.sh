@@ -1,0 +1,85 @@
+# shellcheck shell=bash
+# What the steps of the lab share. They run in the directory above this one.
+. ./lib.sh
+registry=10.77.0.1:5000/storage
+replicated=linstor-csi-lvm-thin-r3
+
+vm() { lab/vms.sh in "${1#n}" "$2"; }
+# daemon NAME COMMAND…: runs a command on n1 for as long as that node exists.
+daemon() { setsid ./bed.sh in 1 "${@:2}" >"$BED/$1.log" 2>&1 </dev/null & }
+volume_of() { k get pvc "$1" -o jsonpath='{.spec.volumeName}'; }
+condition() { k get "$1" -o jsonpath="{.status.conditions[?(@.type==\"$2\")].message}"; }
+events() { k get events --field-selector "involvedObject.name=$1" -o jsonpath='{.items[*].message}'; }
+
+# push BUILD IMAGE…: uploads images of the build "old" or "new".
+push() {
+  local image
+  for image in "${@:2}"; do ./bed.sh in 1 "$BIN/image" push -to $registry "$BIN/lab/$1/images/holdfast-$image.tar" >/dev/null; done
+}
+
+# writer NAME CLASS: a StatefulSet that appends to a ledger on a new volume.
+writer() {
+  k apply -f - >/dev/null <<X
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: $1}
+spec:
+  selector: {matchLabels: {app: $1}}
+  template:
+    metadata: {labels: {app: $1}}
+    spec:
+      nodeSelector: {lab: vm}
+      securityContext: {runAsUser: 1000, fsGroup: 1000}
+      containers: [{name: ledger, image: "localhost/ledger:1", args: [/data/ledger, $1, "10.77.0.1:9000"], volumeMounts: [{name: data, mountPath: /data}]}]
+  volumeClaimTemplates:
+  - metadata: {name: data}
+    spec: {storageClassName: $2, accessModes: [ReadWriteOnce], resources: {requests: {storage: 96Mi}}}
+X
+}
+
+# acknowledged NAME: how many records the writer has synced, according to the witness on n1.
+acknowledged() { awk -v name="$1" '$1 == name && $2 > most {most = $2} END {print most + 0}' "$BED/witness.log"; }
+has_acknowledged() { [ "$(acknowledged "$1")" -ge "$2" ]; }
+# progresses NAME: waits until the writer has synced ten more records.
+progresses() { until_ok has_acknowledged "$1" $(($(acknowledged "$1") + 10)); }
+
+# has_records POD COUNT: the pod found at least so many intact records when it started.
+has_records() {
+  local found
+  until_ok shows '^verified\|^ledger:' k logs "$1"
+  found=$(k logs "$1" | sed -n 's/^verified //p')
+  [ "${found:-0}" -ge "$2" ] || fail "$1 should have $2 records: $(k logs "$1")"
+}
+
+# restore NAME SNAPSHOT CLASS LEDGER: a claim from a snapshot, and a pod that verifies it through a read-only mount.
+restore() {
+  k apply -f - >/dev/null <<X
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: $1}
+spec:
+  storageClassName: $3
+  accessModes: [ReadWriteOnce]
+  dataSource: {apiGroup: snapshot.storage.k8s.io, kind: VolumeSnapshot, name: $2}
+  resources: {requests: {storage: 160Mi}}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: $1}
+spec:
+  nodeSelector: {lab: vm}
+  restartPolicy: Never
+  containers: [{name: ledger, image: "localhost/ledger:1", args: [/data/ledger, $4], volumeMounts: [{name: data, mountPath: /data}]}]
+  volumes: [{name: data, persistentVolumeClaim: {claimName: $1, readOnly: true}}]
+X
+}
+
+# snapshot NAME CLAIM CLASS: takes a snapshot and waits until it is ready.
+snapshot() {
+  k apply -f - >/dev/null <<<"{apiVersion: snapshot.storage.k8s.io/v1, kind: VolumeSnapshot, metadata: {name: $1},
+    spec: {volumeSnapshotClassName: $3, source: {persistentVolumeClaimName: $2}}}"
+  await "volumesnapshot/$1" --for=jsonpath='{.status.readyToUse}'=true
+}
+
+# in_sync NODE VOLUME REPLICAS: DRBD on the node sees so many up-to-date replicas.
+in_sync() { [ "$(vm "$1" "drbdsetup status $2" | grep -c 'disk:UpToDate')" = "$3" ]; }
