@@ -102,7 +102,7 @@ func (d *DRBD) createMD(c run.Cmd, o options, dev *Device, old *drbdMD, internal
 		return fail(20, "Device size too small for internal meta data")
 	case old != nil && !o.has("force"):
 		return fail(1, "Do you really want to overwrite the existing meta-data?\nOperation canceled.")
-	case old == nil && internal && fsType(dev) != "":
+	case old == nil && internal && fsType(dev) != "" && !fileSystemFits(dev, md.netKiB(dev.size(), true)*1024):
 		return fail(40, "Found %s filesystem\n\nDevice size would be truncated, which\nwould corrupt data and result in\n"+
 			"'access beyond end of device' errors.\nOperation refused.\n", fsType(dev))
 	}

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/run"
@@ -11,6 +12,15 @@ import (
 // mkfsTools make file systems: they leave a signature and nothing else.
 func mkfsTools() map[string]Tool {
 	return map[string]Tool{"mkfs.ext4": mkfs("ext4"), "mkfs.xfs": mkfs("xfs")}
+}
+
+// markFSBytes holds the size that mkfs gave a file system.
+const markFSBytes = "fs-bytes"
+
+// fileSystemFits reports whether a device's content is known to end within a number of bytes.
+func fileSystemFits(d *Device, bytes int64) bool {
+	size, err := strconv.ParseInt(d.content().Get(markFSBytes), 10, 64)
+	return err == nil && fsType(d) == d.content().Get(MarkFS) && size <= bytes
 }
 
 // mkfs takes any option, for users pass their own, and its device last.
@@ -28,6 +38,7 @@ func mkfs(kind string) Tool {
 		}
 		err := d.use(func() {
 			d.content().Set(MarkFS, kind)
+			d.content().Set(markFSBytes, strconv.FormatInt(d.size(), 10))
 			d.content().Set(MarkUUID, fmt.Sprintf("%s-%s-%d", m.name, d.kname(), d.content().writes))
 		})
 		if err != nil {

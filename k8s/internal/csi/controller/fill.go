@@ -101,7 +101,7 @@ func (s *Server) fromSnapshot(ctx context.Context, o order, there bool, nodes no
 		return err
 	}
 	if !slices.Contains(snap.Flags, "SUCCESSFUL") {
-		return status.Errorf(codes.Unavailable, "snapshot %s is not complete yet (%v); Kubernetes tries again", snap.Name, snap.Flags)
+		return status.Errorf(codes.Unavailable, "snapshot %s is not complete yet; Kubernetes retries, and 'linstor snapshot list' shows its state", snap.Name)
 	}
 	if err := enough(o, snap.VolumeDefinitions[0].SizeKiB, "snapshot "+snap.Name); err != nil {
 		return err

@@ -53,14 +53,6 @@ func (c caller) sources(r *csi.CreateVolumeRequest) map[string]*csi.VolumeConten
 	}
 }
 
-// wantedRaw is a claim for a raw volume on n1. The simulator does not know the size of a file system, and so
-// never adds DRBD to one; the lab scenario kubernetes/satellite-image does that.
-func wantedRaw(name string, parameters map[string]string) *csi.CreateVolumeRequest {
-	r := wanted(name, "n1", parameters)
-	r.VolumeCapabilities[0] = raw(csi.VolumeCapability_AccessMode_SINGLE_NODE_WRITER)
-	return r
-}
-
 // TestSourceAndTargetClasses restores and clones between all classes. A volume satisfies its class and
 // has the data on every disk, or is refused and leaves nothing behind.
 func TestSourceAndTargetClasses(t *testing.T) {
@@ -70,13 +62,13 @@ func TestSourceAndTargetClasses(t *testing.T) {
 		SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(1)), LayerStack: []string{"luks", "storage"}}})
 	classes := sampleClasses()
 	for _, from := range slices.Sorted(maps.Keys(classes)) {
-		for how, source := range c.sources(wantedRaw(from, classes[from].parameters)) {
+		for how, source := range c.sources(wanted(from, "n1", classes[from].parameters)) {
 			for to, class := range classes {
 				name := fmt.Sprintf("%s-%s-as-%s", how, from, to)
 				t.Run(name, func(t *testing.T) {
 					c := c
 					c.t = t
-					r := wantedRaw(name, class.parameters)
+					r := wanted(name, "n1", class.parameters)
 					r.VolumeContentSource = source
 					if class.encrypted != classes[from].encrypted {
 						c.refusedWithoutTrace(r, "parameters encryption and layerList")
