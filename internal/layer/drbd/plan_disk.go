@@ -197,7 +197,9 @@ func (p *planner) standsIn(number int) bool {
 
 func (p *planner) makeMetadata(v Volume, c Create, replace bool) error {
 	if p.o.Lower[v.Number].InUse {
-		return p.diskFault(v, "something on the node has it open", "Find out with lsblk or fuser what uses it.")
+		// This code has a grace period: the host's udev opens a new device, and a container cannot wait for it.
+		return fault.New(v1.FailInUse, "The lower device %s of volume %d of resource '%s' cannot be used.", v.BackingPath, v.Number, p.w.Resource.FullName()).
+			Because("something on the node has it open").Fix("Find out with lsblk or fuser what uses it.").Ref("RscDfn", p.w.Resource.Name)
 	}
 	argv, err := p.createMD(v)
 	if err != nil {
