@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/certs"
@@ -31,6 +32,12 @@ func main() {
 func run(st daemon.Streams, args []string) int {
 	if len(args) == 1 && args[0] == oshost.GuardCommand {
 		if err := oshost.RunGuard(st.In, oshost.New()); err != nil {
+			return daemon.Fail(st.Err, 1, program, err)
+		}
+		return 0
+	}
+	if len(args) > 0 && args[0] == oshost.FreezeCommand {
+		if err := oshost.RunFreeze(args[1:], st.In, st.Out); err != nil {
 			return daemon.Fail(st.Err, 1, program, err)
 		}
 		return 0
@@ -100,7 +107,8 @@ func load(args []string) (*conf.Satellite, error) {
 func configure(s *conf.Satellite, log *slog.Logger) (satellite.Config, error) {
 	cfg := satellite.Config{Listen: daemon.Wildcard(s.Addr()), Node: s.Node, StateDir: s.StateDir, Workers: s.Workers, Plain: s.Plain, ClaimTime: s.ClaimTime, Cluster: s.Cluster,
 		Handlers: s.Handlers, FileFolders: s.FileFolders,
-		Log: log, Version: version.Get().Number, Host: logged.Host(oshost.New(), log), Disks: oshost.New(), Guard: oshost.Guard}
+		Log: log, Version: version.Get().Number, Host: logged.Host(oshost.New(), log), Disks: oshost.New(), Guard: oshost.Guard,
+		Freezer: oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen")}}
 	if !s.SSL() {
 		return cfg, nil
 	}

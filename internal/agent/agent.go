@@ -41,6 +41,8 @@ type Config struct {
 	// Guard makes sure that commands are run after a time although the satellite may have
 	// been killed by then; stop ends that. Nil relies on the satellite alone.
 	Guard func(after time.Duration, cmds []run.Cmd) (stop func(), err error)
+	// Freezer freezes mounted file systems for snapshots; nil freezes none.
+	Freezer Freezer
 	// Disks gives the content of volumes, for backups; nil makes none.
 	Disks run.Disks
 	// Remote opens a place for backups; nil knows none.
@@ -134,7 +136,9 @@ func New(cfg Config) *Agent {
 
 // Run works until the context ends and all workers have stopped.
 func (a *Agent) Run(ctx context.Context) {
+	go a.thawAbandoned()
 	var wg sync.WaitGroup
+	wg.Go(func() { <-ctx.Done(); a.expireAll() })
 	for range max(1, a.cfg.Workers) {
 		wg.Go(func() { a.work(ctx) })
 	}

@@ -24,6 +24,10 @@ type snapshotGroup struct {
 	steps map[string][]plannedStep
 	// copied are the devices of which a copy was made ahead.
 	copied []copied
+	// openDevices are the paths of the volumes of the resources that are in use, by resource.
+	openDevices map[string][]string
+	// thaws release the file systems that are frozen.
+	thaws []func(context.Context) error
 	// resume lets the writes go again, and guard stands in for a satellite that was killed.
 	resume []run.Cmd
 	guard  func()
@@ -46,10 +50,9 @@ const quietPause = 2 * time.Millisecond
 func (a *Agent) Snapshot(ctx context.Context, c link.SnapshotCall) (link.SnapshotAnswer, error) {
 	switch c.Phase {
 	case link.SnapshotPrepare:
-		if err := a.prepareGroup(ctx, c); err != nil {
-			return link.SnapshotAnswer{}, err
-		}
-		return a.usedNow(ctx, c.Resources), nil
+		return a.prepareGroup(ctx, c)
+	case link.SnapshotFreeze:
+		return link.SnapshotAnswer{}, a.freezeGroup(ctx, c)
 	case link.SnapshotSuspend:
 		return a.suspendGroup(ctx, c)
 	case link.SnapshotHold:
@@ -65,7 +68,7 @@ func (a *Agent) Snapshot(ctx context.Context, c link.SnapshotCall) (link.Snapsho
 }
 
 // usedNow looks which resources are in use on this node, whatever was reported last.
-func (a *Agent) usedNow(ctx context.Context, resources []string) link.SnapshotAnswer {
+func (a *Agent) usedNow(ctx context.Context, g *snapshotGroup, resources []string) link.SnapshotAnswer {
 	var out link.SnapshotAnswer
 	for _, resource := range resources {
 		a.mu.Lock()
@@ -73,9 +76,11 @@ func (a *Agent) usedNow(ctx context.Context, resources []string) link.SnapshotAn
 		holds := ok && len(a.holdsOf(it.spec)) > 0
 		pools := maps.Clone(a.pools)
 		a.mu.Unlock()
-		if !ok || !a.inUse(ctx, resource, pools) {
+		inUse, devices := a.inUse(ctx, resource, pools)
+		if !inUse {
 			continue
 		}
+		g.openDevices[resource] = devices
 		if out.InUse = append(out.InUse, resource); !holds {
 			out.Loose = append(out.Loose, resource)
 		}
@@ -84,8 +89,8 @@ func (a *Agent) usedNow(ctx context.Context, resources []string) link.SnapshotAn
 }
 
 // prepareGroup works out the steps, so that nothing has to be looked at while writes wait.
-func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotCall) error {
-	g := &snapshotGroup{steps: map[string][]plannedStep{}}
+func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotCall) (link.SnapshotAnswer, error) {
+	g := &snapshotGroup{steps: map[string][]plannedStep{}, openDevices: map[string][]string{}}
 	for _, resource := range c.Resources {
 		a.mu.Lock()
 		it, ok := a.items[link.SnapshotsOf(resource)]
@@ -103,7 +108,7 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotCall) error {
 		v := a.observeFor(ctx, spec, pools, a.freshNeed(spec, pools))
 		w := &walk{a: a, ctx: ctx, spec: spec, view: v, group: c.Group}
 		if p := w.snapshots(resource); p.err != nil {
-			return p.err
+			return link.SnapshotAnswer{}, p.err
 		}
 		ahead, rest := apart(takes(w.plan.steps, spec, c.Group))
 		g.steps[resource] = rest
@@ -113,15 +118,16 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotCall) error {
 		err := a.owning(c.Group, resource, ahead, func() error { return a.copyAhead(ctx, g, resource, ahead) })
 		a.snapshotsChanged(resource)
 		if err != nil {
-			return err
+			return link.SnapshotAnswer{}, err
 		}
 	}
+	used := a.usedNow(ctx, g, c.Resources)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	// Of groups that have ended by themselves long ago no controller asks any more.
 	maps.DeleteFunc(a.groups, func(_ string, old *snapshotGroup) bool { return old.late && time.Since(old.ended) > forgetGroup })
 	a.groups[c.Group] = g
-	return nil
+	return used, nil
 }
 
 // takes are the steps that take the snapshots of a group.
@@ -162,9 +168,13 @@ func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotCall) (link.Sna
 			return none, fault.New(v1.FailUnknownError, "Writes are not held back for a snapshot.").
 				Because("nothing could be set up that lets them go if this satellite is killed: %v", err).Fix("Mend the cause on the node and repeat the command.")
 		}
-		g.guard = stop
+		a.mu.Lock()
+		g.guard = sync.OnceFunc(stop)
+		a.mu.Unlock()
 	}
-	a.arm(g, c, len(holds) > 0)
+	if len(holds) > 0 {
+		a.arm(g, c, time.Now())
+	}
 	work, ctx := errgroup.WithContext(ctx)
 	var mu sync.Mutex
 	out := link.SnapshotAnswer{Same: map[string][]string{}}
@@ -189,23 +199,23 @@ func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotCall) (link.Sna
 	return out, nil
 }
 
-// arm begins the time in which writes may wait.
+// arm starts the timers that limit how long writes wait, unless an earlier phase has started them.
 //
 // A node that is done must not let them go for itself: what is written then reaches the copies
 // and volumes of which others have yet to take their part.
-func (a *Agent) arm(g *snapshotGroup, c link.SnapshotCall, holds bool) {
+func (a *Agent) arm(g *snapshotGroup, c link.SnapshotCall, since time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	g.since = time.Now()
-	if !holds {
+	if g.limit != nil {
 		return
 	}
+	g.since = since
 	limit := time.Duration(c.LimitMS) * time.Millisecond
 	g.patience = time.Duration(c.SilenceMS) * time.Millisecond
 	if g.patience == 0 {
 		g.patience = limit
 	}
-	g.limit = time.AfterFunc(limit, func() { a.expire(c.Group, "the time is up") })
+	g.limit = time.AfterFunc(limit-time.Since(since), func() { a.expire(c.Group, "the time is up") })
 	g.silence = time.AfterFunc(g.patience, func() { a.expire(c.Group, "nothing was heard from the controller") })
 }
 
@@ -371,7 +381,7 @@ func (a *Agent) resumeGroup(ctx context.Context, group string) (link.SnapshotAns
 		return link.SnapshotAnswer{}, err
 	}
 	out := link.SnapshotAnswer{Late: g.late}
-	if len(g.resume) > 0 && !g.since.IsZero() {
+	if !g.since.IsZero() {
 		out.WaitedUS = g.ended.Sub(g.since).Microseconds()
 	}
 	a.groupChanged(g)
@@ -410,15 +420,18 @@ func (a *Agent) expire(group, why string) {
 }
 
 // letGo runs all resume commands, and those that fail once more; where that does not help,
-// the guard goes on.
+// the guard goes on. It then thaws the file systems.
 func (a *Agent) letGo(ctx context.Context, g *snapshotGroup) error {
+	a.mu.Lock()
 	if g.limit != nil {
 		g.limit.Stop()
 		g.silence.Stop()
 	}
+	resume, stopGuard := g.resume, g.guard
+	a.mu.Unlock()
 	ctx = context.WithoutCancel(ctx)
 	var failed error
-	for _, c := range g.resume {
+	for _, c := range resume {
 		_, err := run.Must(ctx, a.cfg.Host, c)
 		if err != nil {
 			_, err = run.Must(ctx, a.cfg.Host, c)
@@ -427,6 +440,7 @@ func (a *Agent) letGo(ctx context.Context, g *snapshotGroup) error {
 			failed = err
 		}
 	}
+	stillFrozen := a.thaw(ctx, g)
 	a.mu.Lock()
 	if g.ended.IsZero() {
 		g.ended = time.Now()
@@ -436,10 +450,30 @@ func (a *Agent) letGo(ctx context.Context, g *snapshotGroup) error {
 		return fault.New(v1.FailUnknownError, "Writes are still held back on this node.").Because("%v", failed).
 			Fix("Run 'drbdsetup resume-io' for the minors of the resource on the node.")
 	}
-	if g.guard != nil {
-		g.guard()
+	if stopGuard != nil {
+		stopGuard()
+	}
+	if stillFrozen != nil {
+		return fault.New(v1.FailUnknownError, "A file system may still be frozen on this node.").Because("%v", stillFrozen).
+			Fix("The satellite thaws it when its device accepts writes. Otherwise run 'fsfreeze --unfreeze' on its mount point.")
 	}
 	return nil
+}
+
+// expireAll resumes writes before the satellite exits. In a container, the guard and the freeze helpers
+// are killed when it does.
+func (a *Agent) expireAll() {
+	a.mu.Lock()
+	var armed []string
+	for name, g := range a.groups {
+		if g.guard != nil || len(g.thaws) > 0 {
+			armed = append(armed, name)
+		}
+	}
+	a.mu.Unlock()
+	for _, name := range armed {
+		a.expire(name, "the satellite is stopping")
+	}
 }
 
 func notPrepared() error {

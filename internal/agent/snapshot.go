@@ -34,25 +34,33 @@ func (w *walk) snapshots(resource string) *resourcePlan {
 			w.add(steps)
 		}
 		if rep.Made && s.Create {
-			rep.InUse = w.a.inUse(w.ctx, resource, w.view.pools)
+			rep.InUse, _ = w.a.inUse(w.ctx, resource, w.view.pools)
 		}
 		w.plan.snapshots = append(w.plan.snapshots, rep)
 	}
 	return w.plan
 }
 
-// inUse tells whether the device of a resource is in use now, or may be.
-func (a *Agent) inUse(ctx context.Context, resource string, pools map[string]link.Pool) bool {
+// inUse reports whether a resource is in use now, or may be, and returns the paths of its devices.
+func (a *Agent) inUse(ctx context.Context, resource string, pools map[string]link.Pool) (inUse bool, devices []string) {
 	a.mu.Lock()
 	it, ok := a.items[resource]
 	if !ok || it.forgotten {
 		a.mu.Unlock()
-		return false
+		return false, nil
 	}
 	spec, made := it.spec, maps.Clone(it.made)
 	a.mu.Unlock()
 	p := a.planResource(ctx, spec, false, a.observeFor(ctx, spec, pools, a.freshNeed(spec, pools)), made)
-	return p.inUse == nil && p.err != nil || p.inUse != nil && *p.inUse
+	for _, v := range p.volumes {
+		if v.DevicePath != "" {
+			devices = append(devices, v.DevicePath)
+		}
+	}
+	if p.inUse == nil {
+		return p.err != nil, devices
+	}
+	return *p.inUse, devices
 }
 
 // snapshot plans one device of a snapshot.

@@ -87,6 +87,8 @@ type Taken struct {
 	// Torn are the resources that were written to meanwhile and have several parts: these are of
 	// different moments.
 	Torn []string
+	// NotFrozen says why a mounted file system could not be frozen; empty if none failed.
+	NotFrozen string
 }
 
 // Request is a decoded call.

@@ -53,6 +53,11 @@ func (s *Server) finish(ctx context.Context, r *http.Request, asked *object.Requ
 // snapshotsTaken tells whether all snapshots of a call were taken at one moment.
 func snapshotsTaken(taken object.Taken) v1.ApiCallRc {
 	rc := v1.ApiCallRc{RetCode: v1.Created, Message: "All parts were taken at the same moment."}
+	if taken.NotFrozen != "" {
+		rc = v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "A file system was not frozen, so the snapshot has only the data that was synced.",
+			Cause:      taken.NotFrozen,
+			Correction: "Take the snapshot again, with a higher Snapshot/MaxPause if time ran out. Snapshot/FreezeFileSystem=false turns freezing off."}
+	}
 	if len(taken.Torn) > 0 {
 		rc = v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "Parts of the snapshot may be of different moments: '" + strings.Join(taken.Torn, "', '") + "' could be written to meanwhile.",
 			Cause:      "Without the layer DRBD nothing holds writes back while one volume is taken after the other.",

@@ -124,6 +124,7 @@ func (t *Taker) take(ctx context.Context, group string) (out object.Taken, err e
 	ctx, cancel := context.WithTimeout(ctx, whole)
 	defer cancel()
 	defer t.assure(ctx, group, nodes)()
+	out.NotFrozen = t.freeze(ctx, group, ready.inUse)
 	held, err := t.phase(ctx, wire.SnapshotSuspend, group, nodes)
 	if err == nil {
 		err = alike(w, group, held.Same)

@@ -54,6 +54,8 @@ type Cluster struct {
 	Wire func(n *Node, p link.Peer) link.Peer
 	// Host may replace what a satellite reaches its machine through, to slow it down.
 	Host func(n *Node, h run.Host) run.Host
+	// Freezer stands for the file systems of all nodes; nil has none.
+	Freezer agent.Freezer
 	// Access says who may use the API of new controllers: everybody, unless it is changed.
 	Access door.Config
 	// Started is called with every new controller before it runs.
@@ -194,7 +196,7 @@ func (n *Node) Start(log *slog.Logger) {
 	if n.cluster.Host != nil {
 		host = n.cluster.Host(n, process)
 	}
-	ag := agent.New(agent.Config{Host: host, Providers: all.Providers(), Layers: layers.Layers(), Finishers: layers.Finishers(), Log: log, Workers: 4, Rescan: n.cluster.Rescan, Disks: process, Remote: n.cluster.remote, Offer: n.cluster.Offers.Offer, Deliver: n.cluster.Offers.Deliver, StateDir: "/var/lib", Node: n.Name, Version: "test"})
+	ag := agent.New(agent.Config{Host: host, Providers: all.Providers(), Layers: layers.Layers(), Finishers: layers.Finishers(), Log: log, Workers: 4, Rescan: n.cluster.Rescan, Freezer: n.cluster.Freezer, Disks: process, Remote: n.cluster.remote, Offer: n.cluster.Offers.Offer, Deliver: n.cluster.Offers.Deliver, StateDir: "/var/lib", Node: n.Name, Version: "test"})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { ag.Run(ctx) })

@@ -57,10 +57,13 @@ type Origin struct {
 // SnapshotPhase is a phase in which all nodes concerned take part before the next one begins.
 type SnapshotPhase string
 
-// Phases of taking snapshots at one moment. Only between suspend and resume do writes wait.
+// Phases of taking snapshots at one moment. Writes wait from freeze or suspend until resume.
 const (
 	// SnapshotPrepare looks at the devices and works out the steps.
 	SnapshotPrepare SnapshotPhase = "prepare"
+	// SnapshotFreeze freezes the mounted file systems of the call's resources, under the same time limits
+	// as SnapshotSuspend. Only nodes that use a resource get it, and the snapshot continues if it fails.
+	SnapshotFreeze SnapshotPhase = "freeze"
 	// SnapshotSuspend holds back all writes; the node lets them go by itself when the time
 	// is up or it has not heard from the controller for a while, whatever has become of the
 	// controller or the satellite.

@@ -22,7 +22,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/run"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	runAsFreezeHelper()
+	goleak.VerifyTestMain(m)
+}
 
 func quick() *Host {
 	return &Host{Patience: 100 * time.Millisecond, Poll: 5 * time.Millisecond, Grace: 2 * time.Second}

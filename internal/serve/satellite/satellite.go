@@ -74,6 +74,8 @@ type Config struct {
 	// Guard lets held writes go although the satellite may have been killed; see
 	// agent.Config. It is nil on a machine that is simulated.
 	Guard func(after time.Duration, cmds []run.Cmd) (stop func(), err error)
+	// Freezer freezes mounted file systems for snapshots. It is nil on a simulated machine.
+	Freezer agent.Freezer
 	// Layers are those that the agent drives; nil for all.
 	Layers []layer.Layer
 	// Handlers are programs that DRBD may run beside those of drbd-utils.
@@ -94,7 +96,7 @@ func Run(ctx context.Context, cfg Config) error {
 		return fmt.Errorf("listen on %s: %w", cfg.Listen, err)
 	}
 	ag := agent.New(agent.Config{Host: cfg.Host, Providers: all.Providers(), Layers: cfg.Layers, Finishers: layers.Finishers(), Log: cfg.Log, Workers: cfg.Workers, Rescan: rescan, AttachOnly: true,
-		Guard: cfg.Guard, Disks: cfg.Disks, Remote: openRemote, Offer: direct.Offer, Deliver: direct.Deliver, StateDir: cfg.StateDir, Node: nameOf(cfg), Version: cfg.Version})
+		Guard: cfg.Guard, Freezer: cfg.Freezer, Disks: cfg.Disks, Remote: openRemote, Offer: direct.Offer, Deliver: direct.Deliver, StateDir: cfg.StateDir, Node: nameOf(cfg), Version: cfg.Version})
 	keep := &keeper{path: filepath.Join(cfg.StateDir, member.WantedFile), log: cfg.Log, agent: ag, dirty: make(chan struct{}, 1)}
 	memory := fenceFile{path: filepath.Join(cfg.StateDir, member.FenceFile), log: cfg.Log}
 	link, handler, err := guard(cfg, front.Limit(l, cfg.Log), ag, keep.applied, memory)

@@ -1,0 +1,92 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+)
+
+// Freezer freezes the file systems on block devices; see oshost.Freezer.
+type Freezer interface {
+	// Freeze freezes for at most limit. It returns a nil thaw if there is nothing to freeze. Thaw may be repeated.
+	Freeze(ctx context.Context, device string, limit time.Duration) (thaw func(context.Context) error, err error)
+	// ThawAbandoned thaws the file systems that an earlier satellite left frozen.
+	ThawAbandoned() error
+}
+
+// thawTimeout bounds the wait for a thaw, which needs the device to accept writes.
+const thawTimeout = 20 * time.Second
+
+// freezeGroup freezes the mounted file systems of the resources. It may use half of the time for which
+// writes may wait. After an error, the file systems that could be frozen stay frozen until the resume.
+func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotCall) error {
+	a.mu.Lock()
+	g, ok := a.groups[c.Group]
+	a.mu.Unlock()
+	if !ok {
+		return notPrepared()
+	}
+	// The writes of a freeze would invalidate the copies that were made ahead.
+	if a.cfg.Freezer == nil || len(g.copied) > 0 {
+		return nil
+	}
+	limit, begin := time.Duration(c.LimitMS)*time.Millisecond, time.Now()
+	ctx, cancel := context.WithTimeout(ctx, limit/2)
+	defer cancel()
+	var wg sync.WaitGroup
+	var failed error
+	frozen := false
+	for _, resource := range c.Resources {
+		for _, device := range g.openDevices[resource] {
+			wg.Go(func() {
+				// The group's timer ends the freeze; the helper's limit only backs it up.
+				thaw, err := a.cfg.Freezer.Freeze(ctx, device, limit+time.Second)
+				a.mu.Lock()
+				defer a.mu.Unlock()
+				failed = errors.Join(failed, err)
+				if thaw != nil {
+					g.thaws, frozen = append(g.thaws, thaw), true
+				}
+			})
+		}
+	}
+	wg.Wait()
+	if frozen {
+		a.arm(g, c, begin)
+	}
+	return failed
+}
+
+// thaw thaws the file systems of a group. Their devices must have been resumed.
+func (a *Agent) thaw(ctx context.Context, g *snapshotGroup) error {
+	ctx, cancel := context.WithTimeout(ctx, thawTimeout)
+	defer cancel()
+	a.mu.Lock()
+	thaws := g.thaws
+	a.mu.Unlock()
+	errs := make([]error, len(thaws))
+	var wg sync.WaitGroup
+	for i, thaw := range thaws {
+		wg.Go(func() { errs[i] = thaw(ctx) })
+	}
+	wg.Wait()
+	if err := errors.Join(errs...); err != nil {
+		// A helper that was killed has left its file system frozen.
+		go a.thawAbandoned()
+		return err
+	}
+	return nil
+}
+
+// thawAbandoned is not part of the agent's life cycle, because it blocks for as long as a device is suspended.
+func (a *Agent) thawAbandoned() {
+	if a.cfg.Freezer == nil {
+		return
+	}
+	if err := a.cfg.Freezer.ThawAbandoned(); err != nil {
+		a.cfg.Log.Error("a file system may still be frozen; run 'fsfreeze --unfreeze' on its mount point", "err", err)
+	}
+}

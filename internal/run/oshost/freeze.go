@@ -1,0 +1,168 @@
+//go:build linux
+
+package oshost
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// FreezeCommand is the first argument with which Freezer starts the calling binary. The binary must pass
+// the remaining arguments to RunFreeze.
+const FreezeCommand = "freeze-helper"
+
+const frozenLine = "frozen\n"
+
+// Freezer freezes mounted ext4 and XFS file systems for snapshots, in whichever mount namespace they are.
+//
+// The kernel never thaws by itself, and a freeze can block for as long as the device does. So each
+// freeze belongs to a helper process that thaws when the caller releases it, dies or takes too long.
+type Freezer struct {
+	// Dir has a file for each device that may be frozen, in case the helper is killed as well.
+	Dir string
+}
+
+// Freeze syncs and freezes the file system on a block device for at most limit. It returns a nil thaw
+// if there is nothing to freeze. If ctx ends first, the file system is thawed as soon as the kernel allows.
+func (f Freezer) Freeze(ctx context.Context, device string, limit time.Duration) (thaw func(context.Context) error, err error) {
+	name, err := kernelName(device)
+	if err != nil || fileSystemOf(name) == "" || isLogicalVolume(name) {
+		return nil, err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find the freeze helper: %w", err)
+	}
+	h, err := startHelper(exec.Command(self, FreezeCommand, filepath.Join(f.Dir, name), limit.String()))
+	if err != nil {
+		return nil, fmt.Errorf("start the freeze helper: %w", err)
+	}
+	select {
+	case <-h.frozen:
+		return h.release, nil
+	case <-h.exited:
+		return nil, h.err
+	case <-ctx.Done():
+		_ = h.release(ctx) // does not wait, because ctx has ended
+		return nil, fmt.Errorf("%s is still writing its cached data: %w", device, ctx.Err())
+	}
+}
+
+// ThawAbandoned thaws the file systems whose helper was killed. It blocks while their I/O is suspended.
+func (f Freezer) ThawAbandoned() error {
+	records, err := os.ReadDir(f.Dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, r := range records {
+		err = errors.Join(err, thawRecorded(filepath.Join(f.Dir, r.Name())))
+	}
+	return err
+}
+
+func thawRecorded(record string) error {
+	lock, err := lockRecord(record)
+	if errors.Is(err, syscall.EWOULDBLOCK) {
+		return nil // its helper is running
+	}
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	root, err := openFileSystem(filepath.Base(record))
+	if err != nil {
+		return err
+	}
+	if root == nil {
+		return os.RemoveAll(record)
+	}
+	defer root.close()
+	return root.thaw(record)
+}
+
+// helper is a running freeze helper.
+type helper struct {
+	stdin          io.Closer
+	frozen, exited chan struct{}
+	// err is valid once exited is closed.
+	err error
+}
+
+func startHelper(cmd *exec.Cmd) (*helper, error) {
+	// A signal to the satellite's process group must not reach the helper.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	h := &helper{stdin: stdin, frozen: make(chan struct{}), exited: make(chan struct{})}
+	go func() {
+		defer close(h.exited)
+		if line, _ := bufio.NewReader(stdout).ReadString('\n'); line == frozenLine {
+			close(h.frozen)
+		}
+		if err := cmd.Wait(); err != nil {
+			h.err = fmt.Errorf("freeze helper: %w: %s", err, strings.TrimSpace(stderr.String()))
+		}
+	}()
+	return h, nil
+}
+
+// release makes the helper thaw, and waits for that. It may be repeated.
+func (h *helper) release(ctx context.Context) error {
+	_ = h.stdin.Close() // fails if it is closed already
+	select {
+	case <-h.exited:
+		return h.err
+	case <-ctx.Done():
+		return fmt.Errorf("wait for the thaw: %w", ctx.Err())
+	}
+}
+
+// RunFreeze is the helper's side of Freezer.Freeze. Its arguments are the path of the record, which ends
+// with the device's name in the kernel, and the time limit. The end of in releases the file system.
+func RunFreeze(args []string, in io.Reader, out io.Writer) error {
+	if len(args) != 2 {
+		return errors.New("the freeze helper needs the path of its record and a time limit")
+	}
+	limit, err := time.ParseDuration(args[1])
+	if err != nil {
+		return fmt.Errorf("time limit: %w", err)
+	}
+	// SIGPIPE would otherwise kill the helper between freeze and thaw if the satellite has died.
+	ctx, release := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGPIPE)
+	defer release()
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	go func() {
+		_, _ = io.Copy(io.Discard, in) // any end of the input counts
+		cancel()
+	}()
+	root, err := openFileSystem(filepath.Base(args[0]))
+	if root == nil {
+		return err
+	}
+	defer root.close()
+	return root.freezeUntil(ctx, args[0], func() { _, _ = io.WriteString(out, frozenLine) })
+}

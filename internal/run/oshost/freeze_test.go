@@ -1,0 +1,161 @@
+//go:build linux
+
+package oshost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/holdfast-storage/holdfast/test/tools"
+)
+
+// runAsFreezeHelper plays the satellite's part when Freezer has started the test binary.
+func runAsFreezeHelper() {
+	if len(os.Args) < 2 || os.Args[1] != FreezeCommand {
+		return
+	}
+	if err := RunFreeze(os.Args[2:], os.Stdin, os.Stdout); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+// mounted is a real file system on a loop device.
+type mounted struct {
+	t                  *testing.T
+	image, device, dir string
+}
+
+func (m mounted) run(argv ...string) string {
+	m.t.Helper()
+	out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput()
+	if err != nil {
+		m.t.Fatalf("%v: %v: %s", argv, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func mount(t *testing.T, kind, options string) mounted {
+	t.Helper()
+	if os.Getuid() != 0 {
+		t.Skip("not root")
+	}
+	tools.Need(t, "losetup", "mount", "mkfs."+kind)
+	m := mounted{t: t, image: filepath.Join(t.TempDir(), "image"), dir: t.TempDir()}
+	m.run("truncate", "-s", "320M", m.image)
+	m.run("mkfs."+kind, "-q", m.image)
+	out, err := exec.Command("losetup", "-f", "--show", m.image).CombinedOutput()
+	if err != nil {
+		t.Skipf("no loop devices: %s", out)
+	}
+	m.device = strings.TrimSpace(string(out))
+	t.Cleanup(func() { m.run("losetup", "-d", m.device) })
+	if out, err := exec.Command("mount", "-o", options, m.device, m.dir).CombinedOutput(); err != nil {
+		t.Skipf("cannot mount %s: %s", kind, out)
+	}
+	t.Cleanup(func() { _ = m.ioctl(ioctlThaw); m.run("umount", m.dir) })
+	return m
+}
+
+func (m mounted) ioctl(request uint) error {
+	f, err := os.Open(m.dir)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	defer f.Close()
+	return unix.IoctlSetInt(int(f.Fd()), request, 0)
+}
+
+// wantFrozen asks the kernel, which refuses a second freeze.
+func (m mounted) wantFrozen(want bool) {
+	m.t.Helper()
+	err := m.ioctl(ioctlFreeze)
+	if got := errors.Is(err, unix.EBUSY); got != want {
+		m.t.Fatalf("frozen is %v (%v), want %v", got, err, want)
+	}
+	if err == nil {
+		_ = m.ioctl(ioctlThaw)
+	}
+}
+
+func TestFreezeWritesCachedData(t *testing.T) {
+	for _, kind := range []string{"ext4", "xfs"} {
+		t.Run(kind, func(t *testing.T) {
+			m, f := mount(t, kind, "rw"), Freezer{Dir: t.TempDir()}
+			if err := os.WriteFile(filepath.Join(m.dir, "file"), []byte("never synced"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			thaw, err := f.Freeze(t.Context(), m.device, time.Hour)
+			if err != nil || thaw == nil {
+				t.Fatalf("not frozen: %v", err)
+			}
+			if err := f.ThawAbandoned(); err != nil {
+				t.Error(err)
+			}
+			m.wantFrozen(true)
+			m.run("grep", "-q", "never synced", m.image)
+			if err := errors.Join(thaw(t.Context()), thaw(t.Context())); err != nil {
+				t.Error(err)
+			}
+			m.wantFrozen(false)
+		})
+	}
+}
+
+func TestFreezeLeavesAlone(t *testing.T) {
+	for name, prepare := range map[string]func(t *testing.T) mounted{
+		"read-only": func(t *testing.T) mounted { return mount(t, "ext4", "ro") },
+		"frozen by the user": func(t *testing.T) mounted {
+			m := mount(t, "ext4", "rw")
+			_ = m.ioctl(ioctlFreeze)
+			return m
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m, f := prepare(t), Freezer{Dir: t.TempDir()}
+			if thaw, err := f.Freeze(t.Context(), m.device, time.Hour); thaw != nil || errors.Join(err, f.ThawAbandoned()) != nil {
+				t.Fatalf("it was frozen, or failed: %v", err)
+			}
+			m.wantFrozen(name == "frozen by the user")
+		})
+	}
+}
+
+func TestFreezeAlwaysEnds(t *testing.T) {
+	for name, tt := range map[string]struct {
+		limit  string
+		signal os.Signal
+	}{
+		"time limit": {"2s", nil}, "terminated": {"1h", unix.SIGTERM}, "killed": {"1h", unix.SIGKILL},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m, f := mount(t, "ext4", "rw"), Freezer{Dir: t.TempDir()}
+			cmd := exec.Command(os.Args[0], FreezeCommand, filepath.Join(f.Dir, filepath.Base(m.device)), tt.limit)
+			h, err := startHelper(cmd)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer func() { _ = h.release(context.Background()) }()
+			if tt.signal != nil {
+				<-h.frozen
+				_ = cmd.Process.Signal(tt.signal)
+			}
+			<-h.exited
+			m.wantFrozen(tt.signal == unix.SIGKILL)
+			if err := f.ThawAbandoned(); err != nil {
+				t.Fatal(err)
+			}
+			m.wantFrozen(false)
+		})
+	}
+}

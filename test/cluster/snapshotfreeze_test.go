@@ -1,0 +1,87 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/link"
+	"github.com/holdfast-storage/holdfast/internal/sim"
+)
+
+// cachingFileSystem is mounted on n3. Its freeze writes cached data and its thaw writes too, so both
+// fail while DRBD is suspended.
+type cachingFileSystem struct {
+	c       *Cluster
+	failure error
+
+	mu     sync.Mutex
+	frozen bool
+}
+
+func (f *cachingFileSystem) Freeze(_ context.Context, device string, _ time.Duration) (func(context.Context) error, error) {
+	if f.failure != nil {
+		return nil, f.failure
+	}
+	write := func(data string, frozen bool) error {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.frozen = frozen
+		return f.c.Node("n3").Machine.SetMark(device, sim.MarkData, data)
+	}
+	return func(context.Context) error { return write("thawed", false) }, write("cached", true)
+}
+
+func (*cachingFileSystem) ThawAbandoned() error { return nil }
+
+func TestSnapshotFreezesFileSystems(t *testing.T) {
+	for name, tt := range map[string]struct {
+		property       string
+		failure        error
+		silent         bool
+		data, response string
+	}{
+		"by default":      {data: "cached", response: "at the same moment"},
+		"turned off":      {property: "false", data: "before", response: "at the same moment"},
+		"freeze fails":    {failure: errors.New("too slow"), data: "before", response: "on node 'n3': too slow"},
+		"controller lost": {silent: true, response: "not made"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := snapshotted(t, func(_ *Node, p link.Peer) link.Peer {
+					return phased{Peer: p, seen: func(wire.SnapshotPhase) {}, refuse: func(at wire.SnapshotPhase) error {
+						if tt.silent && at != wire.SnapshotPrepare && at != wire.SnapshotFreeze {
+							return context.Canceled
+						}
+						return nil
+					}}
+				})
+				defer c.Close()
+				fs := &cachingFileSystem{c: c, failure: tt.failure}
+				c.Freezer = fs
+				c.Node("n3").Stop()
+				c.Node("n3").Start(c.log)
+				if err := c.Node("n3").Machine.Hold(drbdDevice); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(time.Minute) // simulated time
+				if tt.property != "" {
+					c.Must("PUT", "/v1/resource-definitions/aa", v1.ResourceDefinitionModify{OverrideProps: map[string]string{"Snapshot/FreezeFileSystem": tt.property}})
+				}
+				_, response := c.Call("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
+				time.Sleep(3500 * time.Millisecond) // simulated time
+				fs.mu.Lock()
+				defer fs.mu.Unlock()
+				if got := kept(c, "n1", "aa", "s1"); got != tt.data || fs.frozen || !strings.Contains(string(response), tt.response) {
+					t.Errorf("the snapshot holds %q, frozen is %v, and the response is %s", got, fs.frozen, response)
+				}
+			})
+		})
+	}
+}
