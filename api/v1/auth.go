@@ -10,7 +10,7 @@ type AuthToken struct {
 	Description string `json:"description"`
 	IpFilter    string `json:"ip_filter,omitempty"`
 	IsUserToken bool   `json:"is_user_token"`
-	// Role is reader, operator or administrator.
+	// Role is reader, pool-creator, operator, provisioner or administrator.
 	Role string `json:"role,omitempty"`
 	// ResourceGroups are those that an operator is limited to.
 	ResourceGroups []string `json:"resource_groups,omitempty"`

@@ -75,7 +75,7 @@ type CreateAuthToken struct {
 	// ExpiresAt is a date; the token ends when that day begins in UTC.
 	ExpiresAt string `json:"expires_at,omitempty"`
 	IpFilter  string `json:"ip_filter,omitempty"`
-	// Role is reader, operator or administrator; empty is administrator.
+	// Role is reader, pool-creator, operator, provisioner or administrator; empty is administrator.
 	Role string `json:"role,omitempty"`
 	// ResourceGroups limit an operator to what is in them.
 	ResourceGroups []string `json:"resource_groups,omitempty"`

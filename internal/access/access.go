@@ -11,19 +11,24 @@ import (
 	"strings"
 )
 
-// Role is what somebody may do in general. A higher one may do all that a lower one may.
+// Role is what somebody may do in general. A higher role may do all that a lower role may, except that
+// only Administrator includes PoolCreator.
 type Role int
 
 // The roles. An operator may be limited to resource groups, see Who.
 const (
 	Nobody Role = iota
 	Reader
+	// PoolCreator is a reader that may also create storage pools, for agents that run on every node.
+	PoolCreator
 	Operator
+	// Provisioner is an operator that also manages resource groups, remotes and backups, as the CSI driver does.
+	Provisioner
 	Administrator
 )
 
 // names are the roles as users write them.
-var names = map[Role]string{Reader: "reader", Operator: "operator", Administrator: "administrator"}
+var names = map[Role]string{Reader: "reader", PoolCreator: "pool-creator", Operator: "operator", Provisioner: "provisioner", Administrator: "administrator"}
 
 // String is the role as users write it.
 func (r Role) String() string {
@@ -33,6 +38,14 @@ func (r Role) String() string {
 	return "nobody"
 }
 
+// includes reports whether r may make the calls that need another role.
+func (r Role) includes(needed Role) bool {
+	if needed == PoolCreator {
+		return r == PoolCreator || r == Administrator
+	}
+	return r >= needed
+}
+
 // ParseRole reads a role; without regard to case.
 func ParseRole(s string) (Role, error) {
 	for r, n := range names {
@@ -40,7 +53,7 @@ func ParseRole(s string) (Role, error) {
 			return r, nil
 		}
 	}
-	return Nobody, fmt.Errorf("%q is no role; use reader, operator or administrator", s)
+	return Nobody, fmt.Errorf("%q is no role; use reader, pool-creator, operator, provisioner or administrator", s)
 }
 
 // Who is somebody who calls.

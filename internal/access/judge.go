@@ -19,7 +19,7 @@ func Judge(who Who, route string, groups ...string) error {
 		return nil
 	case who.Role == Nobody:
 		return Unknown("the request has no credentials")
-	case who.Role < need.role():
+	case !who.Role.includes(need.role()):
 		return denied("%s may not do this.", who).Because("it takes the role %s, and the caller has the role %s", need.role(), who.Role).
 			Fix("Ask an administrator of the cluster to do it, or for a token with that role.")
 	case !who.limited():

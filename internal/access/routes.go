@@ -11,6 +11,8 @@ type need int
 const (
 	// administrator comes first: what was forgotten in the table takes it.
 	administrator need = iota
+	provisioner
+	poolCreator
 	// operator is for what belongs to no resource group; operators who are limited to
 	// some may not do it.
 	operator
@@ -29,6 +31,10 @@ func (n need) role() Role {
 		return Reader
 	case tenant, operator:
 		return Operator
+	case poolCreator:
+		return PoolCreator
+	case provisioner:
+		return Provisioner
 	}
 	return Administrator
 }
@@ -206,6 +212,15 @@ operator      GET                  /v1/internal/backups/receive/{id}
 operator      DELETE               /v1/internal/backups/receive/{id}
 operator      POST                 /v1/resource-groups/adjustall
 
+pool-creator  POST                 /v1/nodes/{node}/storage-pools
+
+provisioner   POST                 /v1/remotes/linstor
+provisioner   POST                 /v1/remotes/s3
+provisioner   PUT                  /v1/remotes/s3/{remote}
+provisioner   DELETE               /v1/remotes/{remote}/backups
+provisioner   POST                 /v1/resource-groups
+provisioner   PUT,DELETE           /v1/resource-groups/{resource_group}
+
 administrator POST                 /v1/controller/properties
 administrator DELETE               /v1/controller/properties/{key...}
 administrator PUT                  /v1/controller/config
@@ -236,17 +251,12 @@ administrator POST                 /v1/nodes/{node}/join-token
 administrator PUT                  /v1/nodes/{node}/leave
 administrator PUT                  /v1/nodes/{node}/reconnect
 administrator PUT                  /v1/nodes/{node}/restore
-administrator POST                 /v1/nodes/{node}/storage-pools
 administrator PUT,DELETE           /v1/nodes/{node}/storage-pools/{storagepool}
 administrator POST                 /v1/physical-storage/{node}
 administrator DELETE               /v1/remotes
 administrator POST                 /v1/remotes/ebs
-administrator POST                 /v1/remotes/linstor
-administrator POST                 /v1/remotes/s3
 administrator PUT                  /v1/remotes/ebs/{remote}
 administrator PUT                  /v1/remotes/linstor/{remote}
-administrator PUT                  /v1/remotes/s3/{remote}
-administrator DELETE               /v1/remotes/{remote}/backups
 administrator DELETE               /v1/remotes/{remote}/backups/schedule/{schedule}/delete
 administrator PUT                  /v1/remotes/{remote}/backups/schedule/{schedule}/disable
 administrator PUT                  /v1/remotes/{remote}/backups/schedule/{schedule}/enable
@@ -254,8 +264,6 @@ administrator PUT                  /v1/resource-definitions/{resource}/drbd-prox
 administrator POST                 /v1/resource-definitions/{resource}/drbd-proxy/disable/{node_a}/{node_b}
 administrator POST                 /v1/resource-definitions/{resource}/drbd-proxy/enable/{node_a}/{node_b}
 administrator POST,DELETE          /v1/resource-definitions/{resource}/files/{file}
-administrator POST                 /v1/resource-groups
-administrator PUT,DELETE           /v1/resource-groups/{resource_group}
 administrator POST                 /v1/resource-groups/{resource_group}/volume-groups
 administrator PUT,DELETE           /v1/resource-groups/{resource_group}/volume-groups/{volume_number}
 administrator POST                 /v1/schedules
@@ -267,7 +275,8 @@ administrator PUT,DELETE           /v1/storage-pool-definitions/{storagepool}
 `
 
 // words are the needs as the table writes them.
-var words = map[string]need{"public": public, "reader": reader, "tenant": tenant, "operator": operator, "administrator": administrator}
+var words = map[string]need{"public": public, "reader": reader, "tenant": tenant, "operator": operator,
+	"pool-creator": poolCreator, "provisioner": provisioner, "administrator": administrator}
 
 // table is needs by route, such as "PUT /v1/nodes/{node}".
 var table = readTable()

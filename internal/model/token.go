@@ -20,7 +20,7 @@ type Token struct {
 	Inactive bool `json:",omitempty"`
 	// Revoked ones stay to be seen, and are refused for good.
 	Revoked *time.Time `json:",omitempty"`
-	// Role is reader, operator or administrator; Groups are the resource groups that an
+	// Role is reader, pool-creator, operator, provisioner or administrator; Groups are the resource groups that an
 	// operator is limited to.
 	Role   string
 	Groups []string `json:",omitempty"`

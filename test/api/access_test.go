@@ -92,6 +92,8 @@ func TestTokensHaveRoles(t *testing.T) {
 		spawn := func(name string) string { return `{"resource_definition_name":"` + name + `","volume_sizes":[65536]}` }
 		as(root, "POST", "/v1/resource-groups/db/spawn", spawn("theirs")).wantStatus(http.StatusCreated)
 		reader, tenant, operator := make(`{"description":"r","role":"reader"}`), make(`{"description":"t","resource_groups":["WEB"]}`), make(`{"description":"o","role":"operator"}`)
+		provisioner, pools := make(`{"description":"p","role":"provisioner"}`), make(`{"description":"c","role":"pool-creator"}`)
+		const pool = `{"storage_pool_name":"more","provider_kind":"DISKLESS"}`
 		tests := []struct {
 			who, method, path, body string
 			want                    int
@@ -120,6 +122,15 @@ func TestTokensHaveRoles(t *testing.T) {
 			{operator, "DELETE", "/v1/resource-definitions/theirs", "", 200},
 			{operator, "PUT", "/v1/nodes/n1", `{}`, 403},
 			{operator, "GET", "/v1/controller/auth/token", "", 403},
+			{operator, "POST", "/v1/resource-groups", `{"name":"class"}`, 403},
+			{operator, "POST", "/v1/nodes/n1/storage-pools", pool, 403},
+			{provisioner, "POST", "/v1/resource-groups", `{"name":"class"}`, 201},
+			{provisioner, "PUT", "/v1/resource-definitions/also", `{"override_props":{"files/etc/x":"True"}}`, 403},
+			{provisioner, "POST", "/v1/nodes/n1/storage-pools", pool, 403},
+			{provisioner, "POST", "/v1/controller/auth/token", `{"description":"no"}`, 403},
+			{pools, "POST", "/v1/nodes/n1/storage-pools", pool, 201},
+			{pools, "DELETE", "/v1/nodes/n1/storage-pools/more", "", 403},
+			{pools, "DELETE", "/v1/resource-definitions/also", "", 403},
 		}
 		for _, tt := range tests {
 			as(tt.who, tt.method, tt.path, tt.body).wantStatus(tt.want)

@@ -124,10 +124,18 @@ func (d *Door) Challenge(h http.Header, r *http.Request) {
 
 // identify reads the credentials; the name is empty where there are none.
 func (d *Door) identify(r *http.Request) (access.Who, error) {
-	if name, ok := certified(r); ok {
-		return access.Resolve(d.cfg.Grants, name, nil), nil
-	}
 	scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	if name, ok := certified(r); ok {
+		who := access.Resolve(d.cfg.Grants, name, nil)
+		if d.cfg.Mode == access.ByCertificate || !strings.EqualFold(scheme, "bearer") {
+			return who, nil
+		}
+		// Clients that share a certificate can be told apart by their tokens.
+		if bearer, err := d.bearer(strings.TrimSpace(text), r.RemoteAddr); err == nil && bearer.Role > who.Role {
+			return bearer, nil
+		}
+		return who, nil
+	}
 	who, err := access.Who{}, error(nil)
 	switch {
 	case d.cfg.Mode == access.ByCertificate:

@@ -1,6 +1,9 @@
 package door_test
 
 import (
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -85,6 +88,36 @@ func TestForeignPagesMakeNoReports(t *testing.T) {
 			if _, err := d.Admit(r, route); (err == nil) != open {
 				t.Errorf("%s, %q: %v", route, site, err)
 			}
+		}
+	}
+}
+
+func TestCertificateWithToken(t *testing.T) {
+	tx := model.NewWorld().Begin(model.Env{})
+	tx.AddToken(&model.Token{Hash: access.HashToken("valid"), Role: "operator"})
+	for _, tt := range []struct {
+		mode         access.Mode
+		grant, token string
+		want         access.Role
+	}{
+		{access.ByToken, "reader", "valid", access.Operator},
+		{access.ByToken, "reader", "revoked", access.Reader},
+		{access.ByToken, "administrator", "valid", access.Administrator},
+		{access.ByCertificate, "reader", "valid", access.Reader},
+	} {
+		grant, err := access.ParseGrant("*=" + tt.grant)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d, err := door.New(door.Config{Mode: tt.mode, Grants: []access.Grant{grant}}, func() *model.World { return tx.World }, time.Now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := httptest.NewRequest(http.MethodGet, "/v1/nodes", nil)
+		r.TLS = &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{Subject: pkix.Name{CommonName: "node"}}}}}
+		r.Header.Set("Authorization", "Bearer "+tt.token)
+		if who, err := d.Enter(r); err != nil || who.Role != tt.want {
+			t.Errorf("%+v: got %v, %v", tt, who.Role, err)
 		}
 	}
 }

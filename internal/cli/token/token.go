@@ -22,7 +22,7 @@ func create() *cli.Command {
 	return &cli.Command{
 		Name: "create", Aliases: []string{"c"}, Short: "Makes a token and prints it, this once.",
 		Args: func(s *args.Spec) {
-			s.Opt("--role", "what the token lets do; administrator if not given").Choose("reader", "operator", "administrator").Fold()
+			s.Opt("--role", "what the token lets do; administrator if not given").Choose("reader", "pool-creator", "operator", "provisioner", "administrator").Fold()
 			s.Opt("-g,--resource-groups", "limit an operator to what is in these resource groups").Many()
 			s.Opt("--expires", "day from which the token is no longer valid, YYYY-MM-DD")
 			s.Opt("--address", "the only IP address that the token may be used from")

@@ -85,7 +85,7 @@ func role(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
 	}
 	role, err := access.ParseRole(in.Role)
 	if err != nil {
-		return "", invalid("role", err, "Use reader, operator or administrator.")
+		return "", invalid("role", err, "Use reader, pool-creator, operator, provisioner or administrator.")
 	}
 	if err := access.CheckRole(role, in.ResourceGroups, len(in.ResourceGroups) > 0); err != nil {
 		return "", invalid("resource_groups", err, "Use the role operator, or leave the resource groups out.")
