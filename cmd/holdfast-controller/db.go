@@ -12,6 +12,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/holdfast-storage/holdfast/internal/conf"
@@ -73,6 +74,11 @@ func database(st daemon.Streams, args []string) int {
 		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
 	}
 	defer done()
+	if server, ok := place.(dbtool.Server); ok && force && strings.HasPrefix(c.DB.URL, "k8s") {
+		// The command runs in the controller's pod, so the controller cannot be stopped first.
+		server.Displace = true
+		place = server
+	}
 	d := dbCommand{Streams: st, place: place, asJSON: asJSON, force: force, files: c.Rest}
 	switch verb {
 	case "check":

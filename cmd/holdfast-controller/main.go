@@ -15,10 +15,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/certs"
 	"github.com/holdfast-storage/holdfast/internal/conf"
 	"github.com/holdfast-storage/holdfast/internal/daemon"
+	"github.com/holdfast-storage/holdfast/internal/dbcopy"
 	"github.com/holdfast-storage/holdfast/internal/obs"
 	"github.com/holdfast-storage/holdfast/internal/serve/controller"
 	"github.com/holdfast-storage/holdfast/internal/store"
 	"github.com/holdfast-storage/holdfast/internal/store/all"
+	"github.com/holdfast-storage/holdfast/internal/store/crd"
 	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
 	"github.com/holdfast-storage/holdfast/internal/version"
 )
@@ -103,6 +105,14 @@ func configure(c *conf.Controller, log *slog.Logger, level *slog.LevelVar) (cont
 	if !c.DB.InMemory {
 		cfg.CopyDir, cfg.Export = filepath.Dir(c.DB.Path), dbtool.ExportOpen
 		cfg.CopyEvery, cfg.CopyKeep = c.DB.CopyEvery, c.DB.CopyKeep
+		cfg.Archives = []dbcopy.Archive{dbcopy.Directory(cfg.CopyDir)}
+	}
+	if c.DB.CopyToSecrets {
+		secrets, err := crd.OpenSecrets()
+		if err != nil {
+			return cfg, fmt.Errorf("db.copy_to_secrets: %w", err)
+		}
+		cfg.Archives = append(cfg.Archives, secrets)
 	}
 	cfg.TokenFile, cfg.Several = c.Access.TokenFile, c.DB.Remote() || folderOf(c).Present()
 	cfg.InKubernetes = strings.HasPrefix(c.DB.URL, "k8s")

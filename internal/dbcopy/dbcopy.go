@@ -1,94 +1,61 @@
-// Package dbcopy copies the controller's database into a file from time to time, and keeps the
-// newest of these copies.
+// Package dbcopy backs up the controller's database at regular intervals, and keeps the newest
+// backups and a log of the changes between them.
 package dbcopy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/holdfast-storage/holdfast/internal/statefile"
 )
 
-// Keeper makes a copy from time to time.
+// Archive stores database backups under their times, which are whole seconds.
+type Archive interface {
+	// List returns the times of the complete backups, in ascending order.
+	List(ctx context.Context) ([]time.Time, error)
+	// Write stores a backup and returns its name. A backup is listed only if all of it was stored.
+	Write(ctx context.Context, at time.Time, content func(io.Writer) error) (string, error)
+	// Remove deletes a backup; a missing backup is no error.
+	Remove(ctx context.Context, at time.Time) error
+}
+
+// Keeper writes a backup at regular intervals.
 type Keeper struct {
-	// Dir is where the copies are.
-	Dir string
-	// Every is the time between two copies; 0 makes none.
+	Archive Archive
+	// Every is the time between two backups; 0 disables them.
 	Every time.Duration
-	// Keep is how many of them stay.
+	// Keep is the number of backups to retain.
 	Keep int
 	// Export writes all that the database holds.
 	Export func(ctx context.Context, w io.Writer) error
 }
 
-// Names of the copies that a Keeper makes, and removes again. Others are none of its business.
-const (
-	prefix = "automatic-"
-	suffix = ".json"
-	layout = "20060102T150405Z"
-)
-
-// Once makes a copy if one is due, and removes the oldest of those that are too many. It answers
-// the new copy's path, or nothing.
+// Once writes a backup if one is due, and removes the oldest backups beyond Keep. It returns the new
+// backup's name, or "".
 func (k Keeper) Once(ctx context.Context, now time.Time) (string, error) {
-	if k.Every <= 0 || k.Dir == "" {
+	if k.Every <= 0 {
 		return "", nil
 	}
-	made, err := k.copies()
+	made, err := k.Archive.List(ctx)
 	if err != nil {
 		return "", err
 	}
-	// A copy from the future is one from before the clock was set back.
+	// A backup from the future was written before the clock was set back.
 	if n := len(made); n > 0 && !made[n-1].After(now) && now.Sub(made[n-1]) < k.Every {
 		return "", nil
 	}
 	at := now.UTC().Truncate(time.Second)
-	path := k.path(at)
-	if err := statefile.Create(path, func(w io.Writer) error { return k.Export(ctx, w) }); err != nil {
+	name, err := k.Archive.Write(ctx, at, func(w io.Writer) error { return k.Export(ctx, w) })
+	if err != nil {
 		return "", err
 	}
-	// The new copy stays whatever the clock says.
+	// The new backup stays whatever the clock says.
 	old := slices.DeleteFunc(made, func(t time.Time) bool { return t.Equal(at) })
 	for _, t := range old[:max(0, len(old)+1-max(1, k.Keep))] {
-		if err := os.Remove(k.path(t)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return path, fmt.Errorf("remove an old copy of the database: %w", err)
+		if err := k.Archive.Remove(ctx, t); err != nil {
+			return name, fmt.Errorf("remove an old database backup: %w", err)
 		}
 	}
-	left, err := k.copies()
-	if err != nil || len(left) == 0 {
-		return path, err
-	}
-	return path, forgetChanges(k.Dir, left[0])
-}
-
-func (k Keeper) path(at time.Time) string {
-	return filepath.Join(k.Dir, prefix+at.UTC().Format(layout)+suffix)
-}
-
-// copies lists when those that are there were made, the oldest first.
-func (k Keeper) copies() ([]time.Time, error) {
-	entries, err := os.ReadDir(k.Dir)
-	if err != nil {
-		return nil, fmt.Errorf("look for copies of the database: %w", err)
-	}
-	var out []time.Time
-	for _, e := range entries {
-		stamp, ok := strings.CutPrefix(strings.TrimSuffix(e.Name(), suffix), prefix)
-		if !ok || !strings.HasSuffix(e.Name(), suffix) {
-			continue
-		}
-		if t, err := time.Parse(layout, stamp); err == nil {
-			out = append(out, t)
-		}
-	}
-	slices.SortFunc(out, time.Time.Compare)
-	return out, nil
+	return name, nil
 }

@@ -36,7 +36,7 @@ func TestKeeper(t *testing.T) {
 		t.Fatal(err)
 	}
 	broken := false
-	k := dbcopy.Keeper{Dir: dir, Every: 24 * time.Hour, Keep: 2, Export: func(_ context.Context, w io.Writer) error {
+	k := dbcopy.Keeper{Archive: dbcopy.Directory(dir), Every: 24 * time.Hour, Keep: 2, Export: func(_ context.Context, w io.Writer) error {
 		if broken {
 			return errors.New("no space left on device")
 		}

@@ -20,7 +20,7 @@ import (
 // with what was changed since.
 func Rewind(dir string, to time.Time, read func(io.Reader) (store.Snapshot, error)) (store.Snapshot, error) {
 	var state store.Snapshot // a new database has its changes before its first copy
-	copies, err := Keeper{Dir: dir}.copies()
+	copies, err := Directory(dir).times()
 	if err != nil {
 		return state, err
 	}
@@ -29,7 +29,7 @@ func Rewind(dir string, to time.Time, read func(io.Reader) (store.Snapshot, erro
 		i = len(copies)
 	}
 	if i > 0 {
-		if state, err = readCopy(Keeper{Dir: dir}.path(copies[i-1]), read); err != nil {
+		if state, err = readCopy(Directory(dir).path(copies[i-1]), read); err != nil {
 			return state, err
 		}
 	}

@@ -26,7 +26,7 @@ func kept(t *testing.T, dir string) (begun time.Time) {
 	diary, done := &dbcopy.Diary{Dir: dir, Log: slog.New(slog.DiscardHandler)}, make(chan struct{})
 	go func() { defer close(done); diary.Run(ctx) }()
 	state := store.Snapshot{}
-	copies := dbcopy.Keeper{Dir: dir, Every: 12 * time.Hour, Keep: 3, Export: func(_ context.Context, w io.Writer) error { return dbtool.Write(w, state, time.Now()) }}
+	copies := dbcopy.Keeper{Archive: dbcopy.Directory(dir), Every: 12 * time.Hour, Keep: 3, Export: func(_ context.Context, w io.Writer) error { return dbtool.Write(w, state, time.Now()) }}
 	for minute := range 2 * 24 * 60 {
 		data := fmt.Appendf(nil, `{"minute":%d}`, minute)
 		state.Rev++

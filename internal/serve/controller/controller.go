@@ -98,6 +98,8 @@ type Config struct {
 	LogDir string
 	// CopyDir is where copies of the database go; empty makes none.
 	CopyDir string
+	// Archives receive the automatic backups of the database.
+	Archives []dbcopy.Archive
 	// CopyEvery is the time between two copies that the controller makes by itself, and CopyKeep
 	// how many of them stay; 0 makes none.
 	CopyEvery time.Duration

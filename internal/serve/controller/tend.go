@@ -105,18 +105,18 @@ func (c *Controller) rollbacks(ctx context.Context) {
 	}
 }
 
-// copyDatabase makes a copy of the database where one is due.
+// copyDatabase writes the database backups that are due.
 func (c *Controller) copyDatabase(ctx context.Context) {
 	export := exporter(c.cfg, c.db, c.eng)
 	if export == nil {
 		return
 	}
-	path, err := dbcopy.Keeper{Dir: c.cfg.CopyDir, Every: c.cfg.CopyEvery, Keep: c.cfg.CopyKeep, Export: export}.Once(ctx, time.Now())
-	if err != nil && ctx.Err() == nil {
-		c.cfg.Log.Error("copy the database", "err", err)
-		return
-	}
-	if path != "" {
-		c.cfg.Log.Info("copied the database", "path", path)
+	for _, archive := range c.cfg.Archives {
+		name, err := dbcopy.Keeper{Archive: archive, Every: c.cfg.CopyEvery, Keep: c.cfg.CopyKeep, Export: export}.Once(ctx, time.Now())
+		if err != nil && ctx.Err() == nil {
+			c.cfg.Log.Error("database backup failed", "err", err)
+		} else if name != "" {
+			c.cfg.Log.Info("database backup written", "path", name)
+		}
 	}
 }

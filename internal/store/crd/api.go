@@ -152,7 +152,10 @@ func (a *api) call(ctx context.Context, method, path, accept string, in, out any
 	return nil
 }
 
-const asJSON = "application/json"
+const (
+	asJSON         = "application/json"
+	asMetadataList = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
+)
 
 func (a *api) folder() string {
 	return "/apis/" + group + "/v1/namespaces/" + url.PathEscape(a.namespace) + "/" + plural
@@ -194,7 +197,7 @@ func (a *api) names(ctx context.Context) ([]string, error) {
 			Metadata metadata `json:"metadata"`
 		} `json:"items"`
 	}
-	err := a.call(ctx, http.MethodGet, a.folder(), "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1", nil, &list)
+	err := a.call(ctx, http.MethodGet, a.folder(), asMetadataList, nil, &list)
 	var out []string
 	for _, i := range list.Items {
 		out = append(out, i.Metadata.Name)

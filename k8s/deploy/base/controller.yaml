@@ -43,6 +43,13 @@ spec:
         # In objects of Kubernetes, so that the controller can run on any node.
         - name: HOLDFAST_DB_CONNECTION_URL
           value: k8s
+        # The pod's own directory does not outlive it. Backups of three days are kept.
+        - name: HOLDFAST_DB_COPY_TO_SECRETS
+          value: "true"
+        - name: HOLDFAST_DB_COPY_EVERY
+          value: 6h
+        - name: HOLDFAST_DB_COPY_KEEP
+          value: "12"
         - name: HOLDFAST_LOGGING_DIRECTORY
           value: /var/lib/holdfast/log
         # Also with a database server, whose settings would else mean that everybody is let in.
