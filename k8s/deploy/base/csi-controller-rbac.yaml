@@ -75,9 +75,8 @@ rules:
 - apiGroups: [storage.k8s.io]
   resources: [csistoragecapacities]
   verbs: [get, list, watch, create, update, patch, delete]
-# Snapshot classes name the secrets of their remotes. For other namespaces the operator adds these names to the ClusterRole.
 - apiGroups: [""]
-  resources: [pods, secrets]
+  resources: [pods]
   verbs: [get]
 - apiGroups: [apps]
   resources: [replicasets]

@@ -30,7 +30,7 @@ spec:
         - |
           modprobe -aq libcrc32c loop dm_thin_pool dm_snapshot dm_crypt dm_writecache dm_cache
           [ "$LB_HOW" = deps_only ] || modprobe -a drbd drbd_transport_tcp ||
-            echo "The host has no DRBD 9, and this image compiles none. Install the module, or give drbd-module-loader the image of a loader that does."
+            echo "The host has no DRBD 9, and this image compiles none. Install the module, or set LB_HOW=compile for the container drbd-module-loader."
           # The kernel runs its helper on the host. A drbdadm there does not know the pod's resources, and fails every resync.
           helper=/sys/module/drbd/parameters/usermode_helper
           [ ! -e $helper ] || printf disabled >$helper

@@ -33,12 +33,13 @@ spec:
   enableServiceLinks: false
   restartPolicy: Never
   serviceAccountName: holdfast-import
-  securityContext: {runAsNonRoot: true, runAsUser: 65534}
+  securityContext: {runAsNonRoot: true, runAsUser: 65534, seccompProfile: {type: RuntimeDefault}}
   containers:
   - name: import
     image: holdfast-controller:dev
     args: [db, import, "-"]
     env: [{name: HOLDFAST_DB_CONNECTION_URL, value: k8s}]
+    securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
     stdin: true
     stdinOnce: true
     volumeMounts: [{name: state, mountPath: /var/lib/holdfast}]

@@ -45,4 +45,4 @@ spec:
       - name: run-lock-lvm
         hostPath: {path: /run/lock/lvm, type: DirectoryOrCreate}
       - name: token
-        secret: {secretName: linstor-api-token, defaultMode: 0400}
+        secret: {secretName: linstor-pools-token, defaultMode: 0400}

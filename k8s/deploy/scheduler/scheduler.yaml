@@ -78,6 +78,6 @@ spec:
       - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       volumes:
       - name: token
-        secret: {secretName: linstor-api-token, defaultMode: 0440}
+        secret: {secretName: linstor-node-token, defaultMode: 0440}
       - name: config
         configMap: {name: linstor-scheduler}

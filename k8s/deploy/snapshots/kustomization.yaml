@@ -6,3 +6,7 @@ resources:
 - ../base
 patches:
 - path: snapshotter.yaml
+# Snapshot classes name the secrets of their remotes. The operator allows only those names instead.
+- target: {kind: Role, name: linstor-csi-controller}
+  patch: |
+    - {op: add, path: /rules/-, value: {apiGroups: [""], resources: [secrets], verbs: [get]}}

@@ -66,3 +66,41 @@ func TestTalosPatch(t *testing.T) {
 	}
 	checkPods(t, all)
 }
+
+func TestLoaderByOperatingSystem(t *testing.T) {
+	for _, tt := range []struct{ osImage, how, want string }{
+		{"Debian GNU/Linux 12 (bookworm)", "compile", "drbd9-bookworm:"},
+		{"Ubuntu 22.04.5 LTS", "compile", "drbd9-jammy:"},
+		{"Rocky Linux 8.10 (Green Obsidian)", "compile", "drbd9-almalinux8:"},
+		{"Red Hat Enterprise Linux CoreOS 412.86.202310170023-0 (Ootpa)", "compile", "drbd9-almalinux8:"},
+		{"Red Hat Enterprise Linux CoreOS 9.6.20250513-0 (Plow)", "compile", "drbd9-almalinux9:"},
+		{"Amazon Linux 2023.6", "compile", "drbd9-noble:"},
+		{"Debian GNU/Linux 12 (bookworm)", "deps_only", "holdfast-module-loader"},
+	} {
+		s, node := &v1.LinstorSatelliteSpec{}, settings()
+		node.OSImage = tt.osImage
+		s.Patches = []v1.Patch{template("DaemonSet", satellite,
+			[]byte(`{spec: {initContainers: [{name: drbd-module-loader, env: [{name: LB_HOW, value: `+tt.how+`}]}]}}`))}
+		all, err := Satellite(node, "n1", s, nil)
+		got := text(t, all, err)
+		if !strings.Contains(got, tt.want) || strings.Contains(got, "/usr/src") != (tt.how == "compile") {
+			t.Errorf("%s with %s: want %s, and the kernel headers only for a compiler, in\n%s", tt.osImage, tt.how, tt.want, got)
+		}
+		checkPods(t, all)
+	}
+}
+
+func TestOnlyTheControllerHasTheAdministratorsToken(t *testing.T) {
+	for _, cluster := range []string{`{}`, `{externalController: {url: "http://elsewhere:3370"}}`} {
+		all, err := Cluster(settings(), spec(t, cluster))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, u := range all {
+			got := text(t, []*unstructured.Unstructured{u}, nil)
+			if u.GetName() != "linstor-controller" && (strings.Contains(got, "linstor-api-token") || strings.Contains(got, "- secrets")) {
+				t.Errorf("%s: %s %s can read the administrator's token", cluster, u.GetKind(), u.GetName())
+			}
+		}
+	}
+}

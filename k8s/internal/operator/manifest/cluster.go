@@ -24,24 +24,29 @@ type part struct {
 	secret   string
 	settings *v1.Component
 	off      bool
-	// readOnly reports that the part only reads from the storage controller.
-	readOnly bool
+	// token is the secret with the part's token for the API, if the operator creates that token.
+	token string
 }
 
 func parts(c *v1.LinstorClusterSpec) []part {
 	tls := cmp.Or(c.APITLS, &v1.APITLS{})
 	return []part{
 		{files: []string{"controller.yaml", "controller-rbac.yaml"}, kind: "Deployment", name: "linstor-controller", container: "linstor-controller", secret: cmp.Or(tls.APISecretName, "linstor-api-tls"), settings: c.Controller, off: c.ExternalController != nil},
-		{files: []string{"csi-driver.yaml", "csi-controller.yaml", "csi-controller-rbac.yaml"}, kind: "Deployment", name: "linstor-csi-controller", container: "linstor-csi", secret: cmp.Or(tls.CSIControllerSecretName, "linstor-csi-controller-tls"), settings: c.CSIController},
-		{files: []string{"csi-node.yaml"}, kind: "DaemonSet", name: "linstor-csi-node", container: "linstor-csi", secret: cmp.Or(tls.CSINodeSecretName, "linstor-csi-node-tls"), settings: c.CSINode, readOnly: true},
-		{files: []string{"ha.yaml", "ha-rbac.yaml"}, kind: "DaemonSet", name: "ha-controller", container: "ha-controller", secret: cmp.Or(tls.ClientSecretName, ClientSecret), settings: c.HighAvailabilityController, readOnly: true},
-		{files: []string{"affinity.yaml", "affinity-rbac.yaml"}, kind: "Deployment", name: "linstor-affinity-controller", container: "linstor-affinity-controller", secret: cmp.Or(tls.AffinityControllerSecretName, "linstor-affinity-controller-tls"), settings: c.AffinityController},
+		{files: []string{"csi-driver.yaml", "csi-controller.yaml", "csi-controller-rbac.yaml"}, kind: "Deployment", name: "linstor-csi-controller", container: "linstor-csi", secret: cmp.Or(tls.CSIControllerSecretName, "linstor-csi-controller-tls"), settings: c.CSIController, token: ProvisionerTokenSecret},
+		{files: []string{"csi-node.yaml"}, kind: "DaemonSet", name: "linstor-csi-node", container: "linstor-csi", secret: cmp.Or(tls.CSINodeSecretName, "linstor-csi-node-tls"), settings: c.CSINode, token: NodeTokenSecret},
+		{files: []string{"ha.yaml", "ha-rbac.yaml"}, kind: "DaemonSet", name: "ha-controller", container: "ha-controller", secret: cmp.Or(tls.ClientSecretName, ClientSecret), settings: c.HighAvailabilityController, token: NodeTokenSecret},
+		{files: []string{"affinity.yaml", "affinity-rbac.yaml"}, kind: "Deployment", name: "linstor-affinity-controller", container: "linstor-affinity-controller", secret: cmp.Or(tls.AffinityControllerSecretName, "linstor-affinity-controller-tls"), settings: c.AffinityController, token: NodeTokenSecret},
 		{files: []string{"nfs-server.yaml"}, kind: "DaemonSet", name: nfsServer, settings: c.NFSServer},
 	}
 }
 
-// NodeTokenSecret has the token with the role reader that the pods on every node use.
-const NodeTokenSecret = "linstor-node-token"
+// The secrets with the components' tokens. Only the controller and the operator have the administrator's token.
+const (
+	// NodeTokenSecret has the role reader.
+	NodeTokenSecret = "linstor-node-token"
+	// ProvisionerTokenSecret has the role provisioner.
+	ProvisionerTokenSecret = "linstor-csi-controller-token"
+)
 
 // controllerLinkSecret has the controller's certificate for the link to the satellites.
 const controllerLinkSecret = "linstor-controller-internal-tls"
@@ -154,8 +159,8 @@ func (p part) patches(c *v1.LinstorClusterSpec) ([]v1.Patch, error) {
 		}
 		out = append(out, one)
 	}
-	if p.readOnly && c.ExternalController == nil {
-		token := fmt.Appendf(nil, `{"spec":{"volumes":[{"name":"token","secret":{"secretName":%q}}]}}`, NodeTokenSecret)
+	if p.token != "" {
+		token := fmt.Appendf(nil, `{"spec":{"volumes":[{"name":"token","secret":{"secretName":%q}}]}}`, p.token)
 		out = append(out, template(p.kind, p.name, token))
 	}
 	if c.APITLS != nil && p.container != "" {

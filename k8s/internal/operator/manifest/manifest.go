@@ -7,7 +7,6 @@ package manifest
 import (
 	"fmt"
 	"io/fs"
-	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -30,7 +29,7 @@ type Settings struct {
 	Operator Operator
 	// Snapshots tells that the cluster has the definitions of volume snapshots.
 	Snapshots bool
-	// SnapshotSecrets are the names of the secrets that the CSI controller may read outside the namespace.
+	// SnapshotSecrets are the names of the secrets that the CSI controller may read.
 	SnapshotSecrets []string
 	// LocalDatabase tells that the controller's database is on the disk of a node, as that of
 	// clusters is that were made before it could be in Kubernetes.
@@ -38,6 +37,8 @@ type Settings struct {
 	// NodeSources are the addresses, as sorted prefixes, from which nodes connect to pods.
 	NodeSources []string
 	Network     Network
+	// OSImage is the operating system of a satellite's node, as its kubelet reports it.
+	OSImage string
 	// Repository is where all images come from, if it is set.
 	Repository string
 }
@@ -131,7 +132,7 @@ func images(s Settings, u *unstructured.Unstructured) error {
 		}
 		for _, c := range all {
 			if c, ok := c.(map[string]any); ok {
-				name, _ := c["image"].(string)
+				name := imageFor(c, s.OSImage)
 				c["image"] = s.image(name)
 				if err := foreignLoader(u, c, name); err != nil {
 					return err
@@ -155,26 +156,6 @@ func images(s Settings, u *unstructured.Unstructured) error {
 		}
 	}
 	return nil
-}
-
-// foreignLoader lets a module loader image that a patch has named run its own entry point, with the
-// host's kernel headers.
-func foreignLoader(u *unstructured.Unstructured, container object, image string) error {
-	command, _ := container["command"].([]any)
-	if strings.Contains(image, "holdfast-satellite") || !slices.Contains(command, any("holdfast-module-loader")) {
-		return nil
-	}
-	delete(container, "command")
-	mounts, _ := container["volumeMounts"].([]any)
-	if slices.ContainsFunc(mounts, func(m any) bool { mount, _ := m.(object); return mount["mountPath"] == "/usr/src" }) {
-		return nil
-	}
-	container["volumeMounts"] = append(mounts, object{"name": "usr-src", "mountPath": "/usr/src", "readOnly": true})
-	path := []string{"spec", "template", "spec", "volumes"}
-	if volumes, _, _ := unstructured.NestedFieldNoCopy(u.Object, path...); named(volumes, "usr-src") != nil {
-		return nil // a patch has named another directory
-	}
-	return add(u.Object, path, object{"name": "usr-src", "hostPath": object{"path": "/usr/src"}})
 }
 
 func (s Settings) image(name string) string {

@@ -38,7 +38,9 @@ func (p part) secured(c *v1.LinstorClusterSpec) podSpec {
 			{Name: "client-config", VolumeSource: corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "linstor-client-config"}}}}},
 		Containers: []container{{Name: p.container,
 			Env: []corev1.EnvVar{{Name: "HOLDFAST_HTTPS_ENABLED", Value: "true"}, {Name: "HOLDFAST_HTTPS_CERTIFICATE", Value: serverFiles + "/tls.crt"},
-				{Name: "HOLDFAST_HTTPS_KEY", Value: serverFiles + "/tls.key"}, {Name: "HOLDFAST_HTTPS_CA", Value: serverFiles + "/ca.crt"}},
+				{Name: "HOLDFAST_HTTPS_KEY", Value: serverFiles + "/tls.key"}, {Name: "HOLDFAST_HTTPS_CA", Value: serverFiles + "/ca.crt"},
+				// Every node has a client certificate, so only tokens allow changes.
+				{Name: "HOLDFAST_ACCESS_ROLES", Value: "*=reader"}},
 			VolumeMounts: []corev1.VolumeMount{{Name: "api-tls", MountPath: serverFiles, ReadOnly: true}, {Name: "client-tls", MountPath: ownFiles, ReadOnly: true},
 				{Name: "client-config", MountPath: "/etc/linstor/linstor-client.d", ReadOnly: true}}}},
 	}

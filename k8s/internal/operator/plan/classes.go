@@ -65,3 +65,12 @@ func supported(c class.Class, nodes []api.Node) error {
 	}
 	return nil
 }
+
+// DRBDSupport returns why an online node cannot have replicated volumes, or nil if it can.
+func DRBDSupport(n api.Node) error {
+	if slices.Contains(n.ResourceLayers, api.LayerTypeDrbd) {
+		return nil
+	}
+	return fmt.Errorf("node %s can neither store nor mount replicated volumes (%s); install DRBD 9 on it and delete its satellite's pod, "+
+		"or set LB_HOW=compile for the container drbd-module-loader", n.Name, strings.Join(n.UnsupportedLayers[string(api.LayerTypeDrbd)], ", "))
+}

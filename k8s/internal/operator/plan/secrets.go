@@ -9,15 +9,15 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// SnapshotSecrets gives, sorted, the names of the secrets outside a namespace that the driver's volume
+// SnapshotSecrets gives, sorted, the names of the secrets that the driver's volume
 // snapshot classes refer to.
-func SnapshotSecrets(classes []unstructured.Unstructured, namespace string) []string {
+func SnapshotSecrets(classes []unstructured.Unstructured) []string {
 	names := map[string]bool{}
 	for _, c := range classes {
 		parameters, _ := c.Object["parameters"].(map[string]any)
 		for _, key := range []string{"csi.storage.k8s.io/snapshotter-secret-", "csi.storage.k8s.io/snapshotter-list-secret-"} {
 			name, _ := parameters[key+"name"].(string)
-			if c.Object["driver"] == handle.Driver && name != "" && parameters[key+"namespace"] != namespace {
+			if c.Object["driver"] == handle.Driver && name != "" {
 				names[name] = true
 			}
 		}

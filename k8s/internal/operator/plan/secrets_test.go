@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// TestSnapshotSecrets: only what classes of the driver name in other namespaces may be read there.
+// TestSnapshotSecrets: the CSI controller may read only the secrets that its classes name.
 func TestSnapshotSecrets(t *testing.T) {
 	var classes []unstructured.Unstructured
 	for _, c := range [][4]string{
@@ -21,7 +21,7 @@ func TestSnapshotSecrets(t *testing.T) {
 		key := fmt.Sprintf("csi.storage.k8s.io/%s-secret-", c[1])
 		classes = append(classes, unstructured.Unstructured{Object: map[string]any{"driver": c[0], "parameters": map[string]any{key + "namespace": c[2], key + "name": c[3]}}})
 	}
-	if got := strings.Join(SnapshotSecrets(classes, "own"), ","); got != "list,s3" {
-		t.Errorf("the secrets are %q, want list and s3", got)
+	if got := strings.Join(SnapshotSecrets(classes), ","); got != "list,near,s3" {
+		t.Errorf("the secrets are %q, want list, near and s3", got)
 	}
 }

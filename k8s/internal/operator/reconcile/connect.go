@@ -16,14 +16,23 @@ import (
 
 // connect gives a client of the cluster's controller.
 func (r *Common) connect(ctx context.Context, c v1.ClusterReference) (*storage.Client, error) {
-	s := &corev1.Secret{}
-	if err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: tokenSecret}, s); err != nil {
-		return nil, fmt.Errorf("read the token for the controller: %w", err)
+	token, err := r.ownToken(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return r.connectWith(ctx, c, string(s.Data["token"]))
+	return r.connectWith(ctx, c, token, true)
 }
 
-func (r *Common) connectWith(ctx context.Context, c v1.ClusterReference, token string) (*storage.Client, error) {
+func (r *Common) ownToken(ctx context.Context) (string, error) {
+	s := &corev1.Secret{}
+	if err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: tokenSecret}, s); err != nil {
+		return "", fmt.Errorf("read the token for the controller: %w", err)
+	}
+	return string(s.Data["token"]), nil
+}
+
+// connectWith returns a client with a token and, if withCertificate is set and the API has TLS, the operator's certificate.
+func (r *Common) connectWith(ctx context.Context, c v1.ClusterReference, token string, withCertificate bool) (*storage.Client, error) {
 	at := "http://linstor-controller." + r.Namespace + ".svc:3370"
 	var conf *tls.Config
 	if c.ClientSecretName != "" {
@@ -31,6 +40,9 @@ func (r *Common) connectWith(ctx context.Context, c v1.ClusterReference, token s
 		var err error
 		if conf, err = r.certificates(ctx, c); err != nil {
 			return nil, err
+		}
+		if !withCertificate {
+			conf.Certificates = nil
 		}
 	}
 	if c.ExternalController != nil {

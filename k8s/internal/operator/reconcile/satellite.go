@@ -82,7 +82,7 @@ func (r *Satellite) pass(ctx context.Context, s *v1.LinstorSatellite) error {
 		return cmp.Or[error](r.configure(ctx, s, node, pools), waiting{blocker})
 	}
 	if err == nil {
-		err = r.apply(ctx, s, pools)
+		err = r.apply(ctx, s, node, pools)
 	}
 	set(&s.Status.Conditions, s.Generation, v1.Applied, err, "")
 	if err != nil {
@@ -102,9 +102,8 @@ func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node 
 	if err == nil {
 		err = r.restore(ctx, c, s, n)
 	}
-	if n.ConnectionStatus != "ONLINE" { // the satellite may wait for a cluster that is no more
-		err = cmp.Or(r.nameCluster(ctx, c, s), err)
-	}
+	// The fingerprint changes when the database is lost, and again when it is restored.
+	err = cmp.Or(r.nameCluster(ctx, c, s), err)
 	message := ""
 	if err == nil && n.ConnectionStatus != "ONLINE" {
 		err = waiting{strings.TrimSpace(n.ConnectionStatus + " " + n.ConnectionReason)}
@@ -114,6 +113,7 @@ func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node 
 	set(&s.Status.Conditions, s.Generation, v1.Available, err, message)
 	if err == nil {
 		s.Status.StorageProviders, s.Status.DeviceLayers = sorted(n.StorageProviders), sorted(n.ResourceLayers)
+		set(&s.Status.Conditions, s.Generation, "DRBDAvailable", plan.DRBDSupport(n), "")
 		err = r.pools(ctx, c, s, pools)
 	}
 	if err == nil {
@@ -132,7 +132,7 @@ func sorted[T ~string](in []T) []string {
 	return out
 }
 
-func (r *Satellite) apply(ctx context.Context, s *v1.LinstorSatellite, pools []plan.Pool) error {
+func (r *Satellite) apply(ctx context.Context, s *v1.LinstorSatellite, node *corev1.Node, pools []plan.Pool) error {
 	var dirs []string
 	for _, p := range pools {
 		if strings.HasPrefix(p.Provider, "FILE") {
@@ -140,7 +140,7 @@ func (r *Satellite) apply(ctx context.Context, s *v1.LinstorSatellite, pools []p
 		}
 	}
 	instance := s.Spec.ClusterRef.Name
-	settings := manifest.Settings{Namespace: r.Namespace, Instance: instance, Images: r.Images, Operator: r.Operator}
+	settings := manifest.Settings{Namespace: r.Namespace, Instance: instance, Images: r.Images, Operator: r.Operator, OSImage: node.Status.NodeInfo.OSImage}
 	want, err := r.Rendered.Get("satellite "+s.Name, []any{settings, s.Spec, dirs}, func() ([]*unstructured.Unstructured, error) {
 		return manifest.Satellite(settings, s.Name, &s.Spec, dirs)
 	})

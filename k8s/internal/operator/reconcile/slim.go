@@ -22,7 +22,7 @@ func OwnPods() labels.Selector {
 // list of its images is the largest part.
 func SlimNode(o any) (any, error) {
 	if n, ok := o.(*corev1.Node); ok {
-		n.ManagedFields, n.Status = nil, corev1.NodeStatus{Addresses: n.Status.Addresses}
+		n.ManagedFields, n.Status = nil, corev1.NodeStatus{Addresses: n.Status.Addresses, NodeInfo: corev1.NodeSystemInfo{OSImage: n.Status.NodeInfo.OSImage}}
 	}
 	return o, nil
 }

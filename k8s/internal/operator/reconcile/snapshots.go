@@ -21,5 +21,5 @@ func (r *Common) snapshotSecrets(ctx context.Context) ([]string, error) {
 	if err := r.List(ctx, classes); err != nil {
 		return nil, fmt.Errorf("list the volume snapshot classes: %w", err)
 	}
-	return plan.SnapshotSecrets(classes.Items, r.Namespace), nil
+	return plan.SnapshotSecrets(classes.Items), nil
 }

@@ -95,7 +95,7 @@ func countSatellites(c *v1.LinstorCluster, nodes []api.Node) {
 
 func (r *Cluster) settings(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, nodes []api.Node) error {
 	// The tokens come first: the pods on the nodes wait for theirs.
-	if err := r.readerTokens(ctx, s, c); err != nil {
+	if err := r.componentTokens(ctx, s, c); err != nil {
 		return err
 	}
 	want := defaults()

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,26 +19,35 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
-const monitoringSecret = "linstor-monitoring-token"
+const (
+	monitoringSecret = "linstor-monitoring-token"
+	poolsSecret      = "linstor-pools-token"
+)
 
-// readerTokens gives the pods on the nodes, and Prometheus, tokens that can only read. The
-// administrator of an external controller decides about its tokens.
-func (r *Cluster) readerTokens(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
-	if c.Spec.ExternalController != nil {
-		return nil
+// componentToken describes a token that the operator keeps in a secret.
+type componentToken struct{ secret, role, user string }
+
+// componentTokens gives each component a token with the lowest role that its job needs.
+func (r *Cluster) componentTokens(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
+	wanted := []componentToken{
+		{manifest.NodeTokenSecret, "reader", "CSI node plugins, HA agents, affinity controller and scheduler"},
+		{manifest.ProvisionerTokenSecret, "provisioner", "CSI controller"},
+		{poolsSecret, "pool-creator", "storage pools from LVM tags"},
 	}
-	if err := r.readerToken(ctx, s, c, manifest.NodeTokenSecret, "CSI node plugins and HA agents"); err != nil {
-		return err
+	monitored, err := r.hasKind("monitoring.coreos.com", "ServiceMonitor")
+	if monitored && c.Spec.ExternalController == nil {
+		wanted = append(wanted, componentToken{monitoringSecret, "reader", "Prometheus"})
 	}
-	if wanted, err := r.hasKind("monitoring.coreos.com", "ServiceMonitor"); !wanted {
-		return err
+	for _, t := range wanted {
+		err = cmp.Or(err, r.keepToken(ctx, s, c, t))
 	}
-	return r.readerToken(ctx, s, c, monitoringSecret, "Prometheus")
+	return err
 }
 
-// readerToken stores a new token in a secret, unless that has one which the controller accepts. A
+// keepToken stores a new token in a secret, unless that has one which the controller accepts. A
 // token stops working when it is revoked, or when the database is replaced.
-func (r *Cluster) readerToken(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, name, user string) error {
+func (r *Cluster) keepToken(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, t componentToken) error {
+	name := t.secret
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: name}}
 	if err := r.Get(ctx, client.ObjectKeyFromObject(secret), secret); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("read the secret %s: %w", name, err)
@@ -59,15 +69,34 @@ func (r *Cluster) readerToken(ctx context.Context, s *storage.Client, c *v1.Lins
 	if err := store(client.NewDryRunClient(r.Client), "trial"); err != nil {
 		return fmt.Errorf("write the secret %s: %w", name, err)
 	}
-	made, err := s.Controller.CreateToken(ctx, api.CreateAuthToken{Description: user, Role: "reader"})
+	token, err := r.newToken(ctx, s, c, t)
 	if err != nil {
-		return fmt.Errorf("create a token for %s, or put one into the secret %s: %w", user, name, err)
+		return fmt.Errorf("create a token with the role %s, or put one into the secret %s: %w", t.role, name, err)
 	}
-	return store(r.Client, made.Ref("token"))
+	return store(r.Client, token)
+}
+
+// newToken creates a token. If an external controller refuses that, because it is older or the operator is
+// not its administrator, the component gets the token that the user has given to the operator.
+func (r *Cluster) newToken(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, t componentToken) (string, error) {
+	made, err := s.Controller.CreateToken(ctx, api.CreateAuthToken{Description: t.user, Role: t.role})
+	if err == nil {
+		return made.Ref("token"), nil
+	}
+	if _, refused := errors.AsType[*storage.APIError](err); !refused || c.Spec.ExternalController == nil {
+		return "", err
+	}
+	err = r.event(ctx, c, corev1.EventTypeWarning, "TokenShared", fmt.Sprintf(
+		"the external controller created no token (%v), so the secret %s gets the token of %s; replace it with a token that has the role %s", err, t.secret, tokenSecret, t.role))
+	if err != nil {
+		return "", err
+	}
+	return r.ownToken(ctx)
 }
 
 func (r *Cluster) rejects(ctx context.Context, c *v1.LinstorCluster, token string) (bool, error) {
-	s, err := r.connectWith(ctx, plan.Reference(c), token)
+	// A certificate would hide an invalid token, but an external controller may require it.
+	s, err := r.connectWith(ctx, plan.Reference(c), token, c.Spec.ExternalController != nil)
 	if err != nil {
 		return false, err
 	}

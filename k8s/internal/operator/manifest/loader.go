@@ -1,0 +1,67 @@
+package manifest
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// The Piraeus project publishes a module loader with DRBD's source for each distribution's compiler.
+const (
+	loaderPrefix  = "quay.io/piraeusdatastore/drbd9-"
+	loaderVersion = "v9.2.16"
+)
+
+// imageFor returns a container's image. Holdfast's module loader only loads the host's modules, so it is
+// replaced by the loader for the node's operating system if LB_HOW asks for a compiled module.
+func imageFor(container object, osImage string) string {
+	image, _ := container["image"].(string)
+	if isLoader(container) && image == "holdfast-satellite:dev" && named(container["env"], "LB_HOW")["value"] == "compile" {
+		return loaderPrefix + distribution(osImage) + ":" + loaderVersion
+	}
+	return image
+}
+
+// distribution returns the distribution whose compiler suits the kernel of an operating system.
+func distribution(osImage string) string {
+	const enterprise = `(Red Hat Enterprise Linux|AlmaLinux|Rocky Linux|Oracle Linux Server|CentOS (Linux|Stream)) `
+	for _, d := range []struct{ pattern, name string }{
+		{`CoreOS 4(\d|1[0-2])\.`, "almalinux8"},
+		{`Red Hat Enterprise Linux CoreOS`, "almalinux9"},
+		{enterprise + `8\b`, "almalinux8"},
+		{enterprise + `9\b`, "almalinux9"},
+		{`Ubuntu 22\.04`, "jammy"},
+		{`Debian GNU/Linux 11`, "bullseye"},
+		{`Debian GNU/Linux 12`, "bookworm"},
+	} {
+		if regexp.MustCompile(d.pattern).MatchString(osImage) {
+			return d.name
+		}
+	}
+	return "noble" // has the newest compiler
+}
+
+func isLoader(container object) bool {
+	return slices.Contains(list(container["command"]), any("holdfast-module-loader"))
+}
+
+// foreignLoader lets a module loader that is not Holdfast's run its own entry point, with the
+// host's kernel headers.
+func foreignLoader(u *unstructured.Unstructured, container object, image string) error {
+	if strings.Contains(image, "holdfast-satellite") || !isLoader(container) {
+		return nil
+	}
+	delete(container, "command")
+	mounts, _ := container["volumeMounts"].([]any)
+	if slices.ContainsFunc(mounts, func(m any) bool { mount, _ := m.(object); return mount["mountPath"] == "/usr/src" }) {
+		return nil
+	}
+	container["volumeMounts"] = append(mounts, object{"name": "usr-src", "mountPath": "/usr/src", "readOnly": true})
+	path := []string{"spec", "template", "spec", "volumes"}
+	if volumes, _, _ := unstructured.NestedFieldNoCopy(u.Object, path...); named(volumes, "usr-src") != nil {
+		return nil // a patch has named another directory
+	}
+	return add(u.Object, path, object{"name": "usr-src", "hostPath": object{"path": "/usr/src"}})
+}
