@@ -13,6 +13,9 @@ await -n "$ns" pods --all --for=condition=Ready
 await linstorcluster/linstorcluster --for=condition=Available
 step "Holdfast runs, and all nodes know its driver"
 
+./privileges.sh
+step "only satellites and node plugins are privileged, and each component's token is limited to its job"
+
 k apply -f workload.yaml >/dev/null
 until_ok await pod/db-0 pod/db-1 pod/db-2 --for=condition=Ready
 step "three pods run with new volumes"

@@ -1,6 +1,6 @@
 # Pools of disks, which are not there (replicated.yaml has them), and the settings of the module loader.
-# see: get linstorsatellite n1 -o jsonpath={.status.conditions} => /dev/nvme2n1
-# see: get daemonset -n linbit-sds linstor-satellite.n1 -o yaml => value: compile
+# see: get linstorsatellite n3 -o jsonpath={.status.conditions} => /dev/nvme2n1
+# see: get daemonset -n linbit-sds linstor-satellite.n1 -o yaml => image: quay.io/piraeusdatastore/drbd9-
 # see: get daemonset -n linbit-sds linstor-satellite.n2 -o jsonpath={.spec.template.spec.initContainers} => ^$
 # see: get daemonset -n linbit-sds linstor-satellite.n3 -o yaml => value: deps_only
 # see: get daemonset -n linbit-sds linstor-satellite.n3 -o yaml => hostNetwork: true

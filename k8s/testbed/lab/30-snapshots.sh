@@ -2,8 +2,12 @@
 # Snapshots of a volume under load, in the cluster and in an S3 bucket behind HTTPS.
 k apply -f - >/dev/null <<<'{apiVersion: snapshot.storage.k8s.io/v1, kind: VolumeSnapshotClass, metadata: {name: local},
   driver: linstor.csi.linbit.com, deletionPolicy: Delete}'
-synced=$(acknowledged jenkins)
+synced=$(acknowledged jenkins) node=$(node_of jenkins-0) volume=$(volume_of data-jenkins-0)
 snapshot first data-jenkins-0 local
+# Only a freeze leaves the journal of a mounted file system clean.
+features=$(vm "$node" "lv=drbdpool/\$(lvs --noheadings -o lv_name -S origin=${volume}_00000 | xargs)
+  lvchange -qq -ay -K \$lv; dumpe2fs -h /dev/\$lv 2>/dev/null | grep '^Filesystem features'; lvchange -qq -an \$lv")
+[[ $features != *needs_recovery* ]] || fail "the file system was not frozen: $features"
 progresses jenkins
 restore restored first $replicated jenkins
 has_records restored "$synced"
@@ -11,7 +15,7 @@ restore unsatisfiable first encrypted jenkins
 until_ok shows 'encrypt' events unsatisfiable
 shows Pending k get pvc unsatisfiable
 k delete pod,pvc restored unsatisfiable --wait=false >/dev/null
-step "a snapshot has all synced records; its restore into an encrypted class was refused"
+step "a snapshot of the frozen file system has all synced records; its restore into an encrypted class was refused"
 
 certificate ca
 certificate s3 -CA "$BED/ca.crt" -CAkey "$BED/ca.key" -addext subjectAltName=IP:10.77.0.1

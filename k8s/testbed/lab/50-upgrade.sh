@@ -1,6 +1,5 @@
 # shellcheck shell=bash
 # A rolling upgrade to a second build while the pods write. The nodes pull its images from the registry.
-writers() { k get pod jenkins-0 vault-0 -o jsonpath='{range .items[*]}{.metadata.uid} {.status.containerStatuses[0].restartCount} {end}'; }
 before=$(writers)
 push new operator controller csi ha affinity nfs
 helm upgrade linstor-operator "$BIN"/lab/new/charts/linstor-operator-*.tgz --wait >/dev/null

@@ -10,4 +10,5 @@ k scale statefulset --all --replicas 0 >/dev/null
 until_ok shows 'No resources' k get volumeattachments
 sums=$(for n in n2 n3 n4; do vm $n "dd if=/dev/drbdpool/${volume}_00000 bs=1M count=160 iflag=direct status=none | md5sum"; done)
 [ "$(sort -u <<<"$sums" | wc -l)" = 1 ] || fail "the replicas differ: $sums"
+! k get events | grep 'code = Internal' || fail "an operation has failed before its retry succeeded"
 step "all acknowledged records are there, and the three replicas are equal"

@@ -83,3 +83,6 @@ snapshot() {
 
 # in_sync NODE VOLUME REPLICAS: DRBD on the node sees so many up-to-date replicas.
 in_sync() { [ "$(vm "$1" "drbdsetup status $2" | grep -c 'disk:UpToDate')" = "$3" ]; }
+
+# writers identifies the running containers of the first two writers.
+writers() { k get pod jenkins-0 vault-0 -o jsonpath='{range .items[*]}{.metadata.uid} {.status.containerStatuses[0].restartCount} {end}'; }

@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# Asks Kubernetes and the controller what the components may do.
+set -euo pipefail
+cd "$(dirname "$0")"
+. ./lib.sh
+
+# Admission names the pods that the level would refuse.
+refused=$(k label --dry-run=server --overwrite namespace "$ns" pod-security.kubernetes.io/enforce=restricted 2>&1 | grep '^Warning' | grep -v 'existing pods')
+! grep -v '^Warning: linstor-\(satellite\|csi-node\)' <<<"$refused" || fail "these pods do not meet the level restricted"
+for account in linstor-csi-controller linstor-affinity-controller ha-controller linstor-node; do
+  shows '^no' k auth can-i get secret/linstor-api-token -n "$ns" --as "system:serviceaccount:$ns:$account"
+done
+
+# status SECRET METHOD PATH: the controller's response to a request with the secret's token.
+status() {
+  ./bed.sh in 1 curl -s -o /dev/null -w '%{http_code}' -X "$2" -H @- "http://$controller:3370/v1/$3" \
+    <<<"Authorization: Bearer $(k get secret -n "$ns" "$1" -o go-template='{{base64decode .data.token}}')"
+}
+controller=$(k get service -n "$ns" linstor-controller -o jsonpath='{.spec.clusterIP}')
+for secret in linstor-{node,pools,csi-controller}-token; do
+  shows 200 status "$secret" GET nodes
+  shows 403 status "$secret" DELETE nodes/n1
+done
+for secret in linstor-{node,pools}-token; do shows 403 status "$secret" DELETE resource-definitions/any; done
