@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -40,6 +41,9 @@ func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotCall) error {
 	var failed error
 	frozen := false
 	for _, resource := range c.Resources {
+		if a.suspendFreezes(ctx, resource) {
+			continue
+		}
 		for _, device := range g.openDevices[resource] {
 			wg.Go(func() {
 				// The group's timer ends the freeze; the helper's limit only backs it up.
@@ -58,6 +62,17 @@ func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotCall) error {
 		a.arm(g, c, begin)
 	}
 	return failed
+}
+
+// suspendFreezes reports whether a layer of the resource freezes the file system in the suspend phase.
+func (a *Agent) suspendFreezes(ctx context.Context, resource string) bool {
+	var holds []held
+	a.mu.Lock()
+	if it, ok := a.items[resource]; ok {
+		holds = a.holdsOf(it.spec)
+	}
+	a.mu.Unlock()
+	return slices.ContainsFunc(holds, func(h held) bool { return h.layer.Freezes(ctx, a.cfg.Host) })
 }
 
 // thaw thaws the file systems of a group. Their devices must have been resumed.

@@ -60,6 +60,8 @@ type Suspender interface {
 	// Suspend gives the commands that hold writes back and let them go again; both may be
 	// repeated. It is false where the node has no device of the resource. Pure.
 	Suspend(r *link.Resource) (suspend, resume run.Cmd, ok bool)
+	// Freezes reports whether the suspend command also freezes a mounted file system.
+	Freezes(ctx context.Context, h run.Host) bool
 	// Quiet tells whether the writes that were begun before have come to their end, and
 	// which nodes, this one included, hold the same data then.
 	Quiet(ctx context.Context, h run.Host, r *link.Resource) (quiet bool, same []string, err error)

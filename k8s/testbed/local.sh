@@ -28,6 +28,9 @@ k apply -f copies.yaml >/dev/null
 for p in restored cloned; do until_ok starts $p 2; done
 step "a snapshot was restored, and a volume was cloned"
 
+./frozen.sh
+step "a snapshot has data that was never synced"
+
 ./shared.sh
 step "two nodes have written to one file system, its server was replaced, and it has grown"
 

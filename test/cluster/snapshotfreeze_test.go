@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -42,13 +43,14 @@ func (*cachingFileSystem) ThawAbandoned() error { return nil }
 
 func TestSnapshotFreezesFileSystems(t *testing.T) {
 	for name, tt := range map[string]struct {
-		property       string
+		property, drbd string
 		failure        error
 		silent         bool
 		data, response string
 	}{
 		"by default":      {data: "cached", response: "at the same moment"},
 		"turned off":      {property: "false", data: "before", response: "at the same moment"},
+		"DRBD freezes":    {drbd: "9.3.0", data: "before", response: "at the same moment"},
 		"freeze fails":    {failure: errors.New("too slow"), data: "before", response: "on node 'n3': too slow"},
 		"controller lost": {silent: true, response: "not made"},
 	} {
@@ -67,7 +69,10 @@ func TestSnapshotFreezesFileSystems(t *testing.T) {
 				c.Freezer = fs
 				c.Node("n3").Stop()
 				c.Node("n3").Start(c.log)
-				if err := c.Node("n3").Machine.Hold(drbdDevice); err != nil {
+				m := c.Node("n3").Machine
+				m.MakeDir("/proc")
+				version := "version: " + cmp.Or(tt.drbd, "9.2.18") + " (api:2/proto:118-123)\n"
+				if err := errors.Join(m.PlantData("/proc/drbd", []byte(version)), m.Hold(drbdDevice)); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(time.Minute) // simulated time

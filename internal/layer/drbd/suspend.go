@@ -21,6 +21,17 @@ func (l *Layer) Suspend(r *link.Resource) (suspend, resume run.Cmd, ok bool) {
 	return run.Command("drbdsetup", "suspend-io", minor), run.Command("drbdsetup", "resume-io", minor), true
 }
 
+// Freezes implements layer.Suspender. From DRBD 9.3.0 on, suspend-io freezes the file system. If that is frozen
+// already, older kernels refuse, and drbdsetup exits with 0 although nothing is suspended.
+func (l *Layer) Freezes(ctx context.Context, h run.Host) bool {
+	text, err := h.ReadFile(ctx, "/proc/drbd")
+	if err != nil {
+		return false
+	}
+	v, err := ParseProcDRBD(string(text))
+	return err == nil && v.AtLeast(drbd.Version{Major: 9, Minor: 3})
+}
+
 // Quiet tells whether no write to a resource is under way any more, neither to the disk of
 // this node nor to a peer: what was begun before it was suspended still comes to its end.
 //
@@ -36,7 +47,7 @@ func (l *Layer) Quiet(ctx context.Context, h run.Host, r *link.Resource) (quiet 
 	}
 	s, ok := states[r.Name]
 	if !ok || !s.Suspended.User {
-		return false, nil, fmt.Errorf("DRBD does not show resource %s as suspended", r.Name)
+		return false, nil, fmt.Errorf("DRBD does not show resource %s as suspended; if you have frozen its file system, thaw it", r.Name)
 	}
 	for _, d := range s.Devices {
 		if d.UpperPend > 0 || d.LowerPend > 0 {
