@@ -107,12 +107,12 @@ func configure(c *conf.Controller, log *slog.Logger, level *slog.LevelVar) (cont
 		cfg.CopyEvery, cfg.CopyKeep = c.DB.CopyEvery, c.DB.CopyKeep
 		cfg.Archives = []dbcopy.Archive{dbcopy.Directory(cfg.CopyDir)}
 	}
-	if c.DB.CopyToSecrets {
-		secrets, err := crd.OpenSecrets()
+	if c.DB.CopyToKubernetes {
+		backups, err := crd.OpenBackups()
 		if err != nil {
-			return cfg, fmt.Errorf("db.copy_to_secrets: %w", err)
+			return cfg, fmt.Errorf("db.copy_to_kubernetes: %w", err)
 		}
-		cfg.Archives = append(cfg.Archives, secrets)
+		cfg.Archives = append(cfg.Archives, backups)
 	}
 	cfg.TokenFile, cfg.Several = c.Access.TokenFile, c.DB.Remote() || folderOf(c).Present()
 	cfg.InKubernetes = strings.HasPrefix(c.DB.URL, "k8s")

@@ -23,8 +23,8 @@ type Database struct {
 	// none. CopyKeep of them stay.
 	CopyEvery time.Duration
 	CopyKeep  int
-	// CopyToSecrets also stores the automatic backups in Secrets of the controller's Kubernetes namespace.
-	CopyToSecrets bool
+	// CopyToKubernetes also stores the automatic backups in objects of the controller's namespace.
+	CopyToKubernetes bool
 }
 
 // serverKinds are the beginnings of URLs that name a database server.
@@ -55,7 +55,7 @@ func (d *Database) fields() []*field {
 		{key: "db.etcd.prefix", ptr: &d.EtcdPrefix},
 		{key: "db.copy_every", ptr: &d.CopyEvery},
 		{key: "db.copy_keep", ptr: &d.CopyKeep, check: inRange(&d.CopyKeep, 1, 10000)},
-		{key: "db.copy_to_secrets", ptr: &d.CopyToSecrets},
+		{key: "db.copy_to_kubernetes", ptr: &d.CopyToKubernetes},
 	}
 }
 

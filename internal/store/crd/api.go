@@ -55,8 +55,9 @@ type object struct {
 }
 
 type metadata struct {
-	Name    string `json:"name"`
-	Version string `json:"resourceVersion,omitempty"`
+	Name    string            `json:"name"`
+	Version string            `json:"resourceVersion,omitempty"`
+	Labels  map[string]string `json:"labels,omitempty"`
 }
 
 // connect finds the API server.
@@ -152,10 +153,7 @@ func (a *api) call(ctx context.Context, method, path, accept string, in, out any
 	return nil
 }
 
-const (
-	asJSON         = "application/json"
-	asMetadataList = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
-)
+const asJSON = "application/json"
 
 func (a *api) folder() string {
 	return "/apis/" + group + "/v1/namespaces/" + url.PathEscape(a.namespace) + "/" + plural
@@ -190,17 +188,26 @@ func (a *api) remove(ctx context.Context, name string) error {
 	return err
 }
 
-// names lists the objects, without their content.
-func (a *api) names(ctx context.Context) ([]string, error) {
+// list lists the objects, without their content.
+func (a *api) list(ctx context.Context) ([]metadata, error) {
 	var list struct {
 		Items []struct {
 			Metadata metadata `json:"metadata"`
 		} `json:"items"`
 	}
-	err := a.call(ctx, http.MethodGet, a.folder(), asMetadataList, nil, &list)
-	var out []string
+	err := a.call(ctx, http.MethodGet, a.folder(), "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1", nil, &list)
+	var out []metadata
 	for _, i := range list.Items {
-		out = append(out, i.Metadata.Name)
+		out = append(out, i.Metadata)
+	}
+	return out, err
+}
+
+func (a *api) names(ctx context.Context) ([]string, error) {
+	all, err := a.list(ctx)
+	var out []string
+	for _, m := range all {
+		out = append(out, m.Name)
 	}
 	return out, err
 }

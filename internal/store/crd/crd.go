@@ -7,7 +7,7 @@
 //
 // Invariant: only the head says what is valid. It is written with the version that was read, so
 // that of two writers one is refused; a chunk that it does not name means nothing. Only the garbage
-// collector (collect.go) deletes objects. This package must not know what the records mean.
+// collector (collect.go) deletes its chunks. This package must not know what the records mean.
 package crd
 
 import (

@@ -15,10 +15,6 @@ rules:
 - apiGroups: [internal.holdfast-storage.github.io]
   resources: [databasechunks]
   verbs: [get, list, create, update, delete]
-# The automatic backups of the database.
-- apiGroups: [""]
-  resources: [secrets]
-  verbs: [list, create, delete]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -44,7 +44,7 @@ spec:
         - name: HOLDFAST_DB_CONNECTION_URL
           value: k8s
         # The pod's own directory does not outlive it. Backups of three days are kept.
-        - name: HOLDFAST_DB_COPY_TO_SECRETS
+        - name: HOLDFAST_DB_COPY_TO_KUBERNETES
           value: "true"
         - name: HOLDFAST_DB_COPY_EVERY
           value: 6h
