@@ -47,6 +47,7 @@ func reasons() []reason {
 		{"is used by another device", ErrInUse, v1.FailInUse, inUse},
 		{"contains a filesystem in use", ErrInUse, v1.FailInUse, inUse},
 		{" in use.", ErrInUse, v1.FailInUse, inUse},
+		{"Failed to suspend", ErrInUse, v1.FailInUse, "If you have frozen the file system, thaw it with fsfreeze --unfreeze: LVM freezes it for the snapshot."},
 		{"existing signature left on the device", ErrSignature, v1.FailInUse, "If the data is not needed, clear the device with wipefs -a."},
 		{"signatures left on the device", ErrSignature, v1.FailInUse, "If the data is not needed, clear the device with wipefs -a."},
 		{"is already in volume group", ErrDeviceUse, v1.FailInUse, "Use another device, or remove it from its volume group with vgreduce and pvremove."},

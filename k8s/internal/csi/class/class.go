@@ -125,6 +125,9 @@ func (c *Class) settle(cfg Config) error {
 	if n := c.Filter.PlaceCount; !remote && (n != nil && *n > 1 || len(c.Nodes) > 1) {
 		return fmt.Errorf("parameter autoPlace: volumes of the layers %s are not replicated, so there can be one copy only; add drbd to layerList", strings.Join(texts(c.Layers), " "))
 	}
+	if n := c.Filter.PlaceCount; n != nil && len(c.Nodes) > 0 && int(*n) > len(c.Nodes) {
+		return fmt.Errorf("parameter autoPlace: %d replicas do not fit on the %d nodes of nodeList; add nodes to it, or remove autoPlace", *n, len(c.Nodes))
+	}
 	if c.Group != "" {
 		return nil
 	}

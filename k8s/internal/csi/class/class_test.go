@@ -101,3 +101,17 @@ func TestGroup(t *testing.T) {
 		t.Errorf("another protocol for existing volumes is accepted: %+v", m)
 	}
 }
+
+// TestContradictions covers classes that would give less protection than they ask for.
+func TestContradictions(t *testing.T) {
+	for _, params := range []map[string]string{{"autoPlace": "2", "placementCount": "1"}, {"autoPlace": "3", "nodeList": "n1 n2"}} {
+		if _, err := Parse(config(), params); err == nil || !strings.Contains(err.Error(), "autoPlace") {
+			t.Errorf("storage class %v: %v", params, err)
+		}
+	}
+	for _, key := range []string{ofSnapshots + "s3-bucket", own + "type", "type"} {
+		if _, err := ParseSnapshots(map[string]string{key: "S3"}); err == nil || !strings.Contains(err.Error(), "type") {
+			t.Errorf("snapshot class with only %s: %v", key, err)
+		}
+	}
+}

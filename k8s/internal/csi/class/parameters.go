@@ -102,6 +102,9 @@ func placeCount(c *Class, v string) error {
 	if err != nil || n < 1 {
 		return fmt.Errorf("%q is not a number of replicas, at least 1", v)
 	}
+	if other := c.Filter.PlaceCount; other != nil && int64(*other) != n {
+		return fmt.Errorf("it is %d, but autoPlace or placementCount is also given as %d; keep one of them", n, *other)
+	}
 	c.Filter.PlaceCount = new(v1.FlexInt(n))
 	return nil
 }

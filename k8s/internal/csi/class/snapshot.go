@@ -37,6 +37,9 @@ func ParseSnapshots(params map[string]string) (Snapshots, error) {
 	var err error
 	for key, v := range params {
 		name, own := strings.CutPrefix(key, ofSnapshots)
+		if !own && (!strings.Contains(key, "/") || strings.Contains(key, "linstor")) {
+			return s, fmt.Errorf("parameter %s: the parameters of snapshot classes begin with %s", key, ofSnapshots)
+		}
 		if !own {
 			continue // the sidecar's, or somebody else's
 		}
@@ -78,6 +81,10 @@ func ParseSnapshots(params map[string]string) (Snapshots, error) {
 	}
 	if s.Kind != handle.InCluster && s.Remote.RemoteName == "" {
 		return s, fmt.Errorf("parameter %sremote-name is missing: it names the remote in the storage cluster", ofSnapshots)
+	}
+	namesRemote := s.Remote.RemoteName+s.Remote.Bucket+s.Target.URL != ""
+	if namesRemote && params[ofSnapshots+"type"] == "" {
+		return s, fmt.Errorf("parameter %stype is missing, so nothing would reach the remote; set it to S3 or Linstor", ofSnapshots)
 	}
 	return s, nil
 }

@@ -45,7 +45,29 @@ func (s *Server) fill(ctx context.Context, o order, there bool) (int64, error) {
 	if err := s.place(ctx, o, nodes); err != nil {
 		return 0, err
 	}
+	if err := s.checkReplicas(ctx, o); err != nil {
+		return 0, err
+	}
 	return s.atLeast(ctx, o)
+}
+
+// checkReplicas fails if a satellite could not create a replica or its file system. When a request is
+// retried, the replicas exist already, so placing them succeeds in any state.
+func (s *Server) checkReplicas(ctx context.Context, o order) error {
+	replicas, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", o.id))
+	if err != nil {
+		return failed(err, "list the replicas of volume %s", o.id)
+	}
+	for _, r := range replicas {
+		for _, v := range r.Volumes {
+			if v.VolumeNumber == o.number && slices.ContainsFunc(v.Reports, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsError() }) {
+				// With this code, the volume is removed and Kubernetes may choose another node.
+				return status.Errorf(codes.ResourceExhausted, "volume %s cannot be created on node %s: %s",
+					o.id, r.NodeName, (&client.APIError{RCs: v.Reports}).Explained())
+			}
+		}
+	}
+	return nil
 }
 
 // empty makes a volume without content; the controller makes its file system.
@@ -98,6 +120,9 @@ func (s *Server) fromSnapshot(ctx context.Context, o order, there bool, nodes no
 		return s.fetch(ctx, o, nodes)
 	}
 	if err != nil {
+		return err
+	}
+	if _, err := s.taken(snap); err != nil {
 		return err
 	}
 	if !slices.Contains(snap.Flags, "SUCCESSFUL") {

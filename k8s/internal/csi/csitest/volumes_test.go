@@ -14,6 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/internal/run"
+	"github.com/holdfast-storage/holdfast/internal/sim"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/controller"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/kubeapi"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
@@ -311,5 +313,22 @@ func TestDetachFromDeadNode(t *testing.T) {
 		must(c.ControllerUnpublishVolume(ctx, &csi.ControllerUnpublishVolumeRequest{VolumeId: id, NodeId: "n4"}))
 		device := attach(id, "n5")
 		kubetest.Eventually(t, "<nil>", func() string { return fmt.Sprint(c.machines.Node("n5").Machine.Hold(device)) })
+	}
+}
+
+func TestFailedFileSystemIsNeverHandedOut(t *testing.T) {
+	c := call(t)
+	for _, n := range []string{"n1", "n2", "n3"} {
+		c.machines.Node(n).Machine.Register("mkfs.ext4", func(*sim.Machine, run.Cmd) run.Result {
+			return run.Result{ExitCode: 1, Stderr: []byte("blocks too big")}
+		})
+	}
+	for _, layers := range []string{"storage", "drbd storage"} {
+		for try := range 3 {
+			_, err := c.CreateVolume(t.Context(), wanted(layers[:4], "n1", map[string]string{"layerList": layers}))
+			if err == nil || !strings.Contains(err.Error(), "blocks too big") {
+				t.Errorf("layers %s, attempt %d: %v", layers, try+1, err)
+			}
+		}
 	}
 }
