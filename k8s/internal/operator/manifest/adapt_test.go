@@ -98,9 +98,17 @@ func TestOnlyTheControllerHasTheAdministratorsToken(t *testing.T) {
 		}
 		for _, u := range all {
 			got := text(t, []*unstructured.Unstructured{u}, nil)
-			if u.GetName() != "linstor-controller" && (strings.Contains(got, "linstor-api-token") || strings.Contains(got, "- secrets")) {
+			if strings.Contains(got, "- secrets") || u.GetName() != "linstor-controller" && strings.Contains(got, "linstor-api-token") {
 				t.Errorf("%s: %s %s can read the administrator's token", cluster, u.GetKind(), u.GetName())
 			}
 		}
+	}
+}
+
+func TestMisspelledLoaderMode(t *testing.T) {
+	s := &v1.LinstorSatelliteSpec{}
+	s.Patches = []v1.Patch{template("DaemonSet", satellite, []byte(`{spec: {initContainers: [{name: drbd-module-loader, env: [{name: LB_HOW, value: complie}]}]}}`))}
+	if _, err := Satellite(settings(), "n1", s, nil); err == nil || !strings.Contains(err.Error(), "LB_HOW=complie") {
+		t.Errorf("got %v", err)
 	}
 }

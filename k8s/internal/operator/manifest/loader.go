@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,6 +23,15 @@ func imageFor(container object, osImage string) string {
 		return loaderPrefix + distribution(osImage) + ":" + loaderVersion
 	}
 	return image
+}
+
+// checkLoader refuses a value of LB_HOW that Holdfast's module loader would ignore.
+func checkLoader(container object, image string) error {
+	how, _ := named(container["env"], "LB_HOW")["value"].(string)
+	if !isLoader(container) || !strings.Contains(image, "holdfast-satellite") || slices.Contains([]string{"", "shipped_modules", "deps_only"}, how) {
+		return nil
+	}
+	return fmt.Errorf("container drbd-module-loader: the image %s does not support LB_HOW=%s; use deps_only, or compile without an image", image, how)
 }
 
 // distribution returns the distribution whose compiler suits the kernel of an operating system.

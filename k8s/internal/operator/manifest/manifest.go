@@ -5,6 +5,7 @@
 package manifest
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"strings"
@@ -134,7 +135,7 @@ func images(s Settings, u *unstructured.Unstructured) error {
 			if c, ok := c.(map[string]any); ok {
 				name := imageFor(c, s.OSImage)
 				c["image"] = s.image(name)
-				if err := foreignLoader(u, c, name); err != nil {
+				if err := cmp.Or(checkLoader(c, name), foreignLoader(u, c, name)); err != nil {
 					return err
 				}
 			}

@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/holdfast-storage/holdfast/k8s/internal/affinity"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
 	"github.com/holdfast-storage/holdfast/k8s/internal/nfs"
@@ -16,6 +17,8 @@ const (
 	nfsServer = "linstor-csi-nfs-server"
 	// ShareLabel has the name of what serves a shared volume, at its pods.
 	ShareLabel = "holdfast.storage/shared-volume"
+	// NoDRBDLabel is on the nodes whose satellite has found no usable DRBD.
+	NoDRBDLabel = "holdfast.storage/drbd-missing"
 )
 
 // TakeServer takes the template of the NFS servers out of a cluster's objects; nil if the cluster
@@ -42,6 +45,12 @@ func Share(server *unstructured.Unstructured, pv *corev1.PersistentVolume, nodes
 	if err != nil {
 		return nil, err
 	}
+	// A volume that is accessible only from its replicas' nodes may have no DRBD, and needs no such rule.
+	if pv.Spec.CSI.VolumeAttributes[affinity.PolicyAttribute] != "false" {
+		if err := requireDRBD(pod); err != nil {
+			return nil, err
+		}
+	}
 	selector := object{ShareLabel: name}
 	out := []*unstructured.Unstructured{
 		{Object: object{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": object{"accessModes": []any{"ReadWriteOncePod"}, "storageClassName": "", "volumeName": name,
@@ -66,6 +75,24 @@ func Share(server *unstructured.Unstructured, pv *corev1.PersistentVolume, nodes
 	return out, nil
 }
 
+// requireDRBD keeps a pod off the nodes without DRBD, in addition to the node affinity that it has.
+func requireDRBD(pod object) error {
+	path := []string{"spec", "affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms"}
+	terms, _, err := unstructured.NestedSlice(pod, path...)
+	if err != nil {
+		return err
+	}
+	if len(terms) == 0 {
+		terms = []any{object{}}
+	}
+	for _, term := range terms {
+		if term, ok := term.(object); ok {
+			term["matchExpressions"] = append(list(term["matchExpressions"]), object{"key": NoDRBDLabel, "operator": "DoesNotExist"})
+		}
+	}
+	return unstructured.SetNestedSlice(pod, terms, path...)
+}
+
 // serverVolume is the resource itself as a persistent volume.
 func serverVolume(pv *corev1.PersistentVolume, resource, name, namespace string, nodes *corev1.VolumeNodeAffinity) (*unstructured.Unstructured, error) {
 	attributes := object{}
@@ -79,11 +106,11 @@ func serverVolume(pv *corev1.PersistentVolume, resource, name, namespace string,
 		"claimRef": object{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "namespace": namespace, "name": name},
 		"csi":      object{"driver": handle.Driver, "volumeHandle": share.ServerHandle(resource), "fsType": pv.Spec.CSI.FSType, "volumeAttributes": attributes}}
 	if nodes != nil {
-		affinity, err := runtime.DefaultUnstructuredConverter.ToUnstructured(nodes)
+		converted, err := runtime.DefaultUnstructuredConverter.ToUnstructured(nodes)
 		if err != nil {
 			return nil, err
 		}
-		spec["nodeAffinity"] = affinity
+		spec["nodeAffinity"] = converted
 	}
 	return &unstructured.Unstructured{Object: object{"apiVersion": "v1", "kind": "PersistentVolume", "spec": spec}}, nil
 }

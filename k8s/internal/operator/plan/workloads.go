@@ -31,6 +31,23 @@ func Unready(all []Workload) string {
 	return strings.Join(lines, "\n")
 }
 
+// WaitingForController lists the outdated components, other than satellites, for as long as the controller
+// is outdated or not ready.
+func WaitingForController(all []Workload) []string {
+	blocks := func(w Workload) bool { return w.Name == controllerWorkload && (!w.Current || w.Problem != "") }
+	if !slices.ContainsFunc(all, blocks) {
+		return nil
+	}
+	var names []string
+	for _, w := range all {
+		if w.Node == "" && w.Name != controllerWorkload && !w.Current {
+			names = append(names, w.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // UpgradeBlocker says what the upgrade of a node's satellite waits for, or nothing. The controller goes
 // first, then the satellites in the order of their names, each after the previous one is ready. A
 // failure therefore stops the upgrade, and a rollback reaches the failed node.

@@ -42,3 +42,19 @@ func TestUpgradeBlocker(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitingForController(t *testing.T) {
+	others := []Workload{{Name: "csi"}, {Name: "ha", Current: true}, {Name: "satellite", Node: "n1"}}
+	for name, tt := range map[string]struct {
+		controller Workload
+		want       int
+	}{
+		"outdated":  {Workload{Name: controllerWorkload}, 1},
+		"not ready": {Workload{Name: controllerWorkload, Current: true, Problem: "ErrImagePull"}, 1},
+		"ready":     {Workload{Name: controllerWorkload, Current: true}, 0},
+	} {
+		if got := WaitingForController(append(others[:3:3], tt.controller)); len(got) != tt.want || tt.want > 0 && got[0] != "csi" {
+			t.Errorf("with a controller that is %s, %v wait", name, got)
+		}
+	}
+}

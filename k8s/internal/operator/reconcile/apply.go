@@ -127,6 +127,19 @@ func onlySelectorRefused(err error) bool {
 	return len(causes) == 1 && causes[0].Field == "spec.selector" && strings.Contains(causes[0].Message, "immutable")
 }
 
+// applyEach applies objects of an owner, and removes nothing.
+func (r *Common) applyEach(ctx context.Context, owner client.Object, want []*unstructured.Unstructured) error {
+	for _, u := range want {
+		if err := controllerutil.SetControllerReference(owner, u, r.Scheme()); err != nil {
+			return fmt.Errorf("%s %s: %w", u.GetKind(), u.GetName(), err)
+		}
+		if err := r.applyOne(ctx, owner, u); err != nil {
+			return fmt.Errorf("apply %s %s: %w", u.GetKind(), u.GetName(), err)
+		}
+	}
+	return nil
+}
+
 // applyAll makes the objects of an owner as they are wanted, and removes the others of these
 // kinds that it owns.
 func (r *Common) applyAll(ctx context.Context, owner client.Object, instance string, kinds []schema.GroupVersionKind, want []*unstructured.Unstructured) error {
@@ -134,14 +147,11 @@ func (r *Common) applyAll(ctx context.Context, owner client.Object, instance str
 	id := func(u *unstructured.Unstructured) string {
 		return u.GetKind() + "/" + u.GetNamespace() + "/" + u.GetName()
 	}
+	if err := r.applyEach(ctx, owner, want); err != nil {
+		return err
+	}
 	for _, u := range want {
 		keep[id(u)] = true
-		if err := controllerutil.SetControllerReference(owner, u, r.Scheme()); err != nil {
-			return fmt.Errorf("%s %s: %w", u.GetKind(), u.GetName(), err)
-		}
-		if err := r.applyOne(ctx, owner, u); err != nil {
-			return fmt.Errorf("apply %s %s: %w", u.GetKind(), u.GetName(), err)
-		}
 	}
 	for _, kind := range slices.Concat(kinds, optionalKinds()) {
 		list := &unstructured.UnstructuredList{}

@@ -110,10 +110,11 @@ func (r *Cluster) apply(ctx context.Context, c *v1.LinstorCluster) error {
 		return err
 	}
 	want, _ := manifest.TakeServer(all)
-	if err := r.keep(ctx, c, c.Name, forClusters(), want); err != nil {
+	err = r.rollOut(ctx, c, want)
+	if _, waits := errors.AsType[waiting](err); err != nil && !waits {
 		return err
 	}
-	return r.satellites(ctx, c, nodes.Items)
+	return cmp.Or(r.satellites(ctx, c, nodes.Items), err)
 }
 
 // objects are those that a cluster consists of, without its satellites.

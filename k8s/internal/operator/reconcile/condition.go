@@ -46,8 +46,15 @@ func set(c *v1.Conditions, generation int64, kind string, err error, message str
 	meta.SetStatusCondition(&c.Conditions, next)
 }
 
-// explained is an error's text with its correction.
+// explained is an error's text with its correction. Errors that are joined line by line each get their own.
 func explained(err error) string {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok && len(joined.Unwrap()) == strings.Count(err.Error(), "\n")+1 {
+		var lines []string
+		for _, one := range joined.Unwrap() {
+			lines = append(lines, explained(one))
+		}
+		return strings.Join(lines, "\n")
+	}
 	if refusal, ok := errors.AsType[*storage.APIError](err); ok {
 		return strings.Replace(err.Error(), refusal.Error(), refusal.Explained(), 1)
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"fmt"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -47,5 +48,25 @@ func TestAPICertificates(t *testing.T) {
 	b.startPods()
 	if c := available(); c.Status != metav1.ConditionTrue {
 		t.Errorf("with the secret it says %+v", c)
+	}
+}
+
+func TestReplacedTokenIsRevoked(t *testing.T) {
+	b := start(t)
+	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}}`))
+	b.pass()
+	if err := b.Delete(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: poolsSecret}}); err != nil {
+		t.Fatal(err)
+	}
+	b.pass()
+	all, err := b.storage.Controller.Tokens(t.Context())
+	var valid []string
+	for _, token := range all.List {
+		if token.DeletedAt == "" {
+			valid = append(valid, fmt.Sprint(token.ID, " ", token.Role))
+		}
+	}
+	if got := strings.Join(valid, ", "); err != nil || got != "1 reader, 2 provisioner, 4 pool-creator" {
+		t.Errorf("the valid tokens are %s: %v", got, err)
 	}
 }

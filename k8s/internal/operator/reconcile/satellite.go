@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
@@ -113,14 +114,31 @@ func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node 
 	set(&s.Status.Conditions, s.Generation, v1.Available, err, message)
 	if err == nil {
 		s.Status.StorageProviders, s.Status.DeviceLayers = sorted(n.StorageProviders), sorted(n.ResourceLayers)
-		set(&s.Status.Conditions, s.Generation, "DRBDAvailable", plan.DRBDSupport(n), "")
-		err = r.pools(ctx, c, s, pools)
+		missing := plan.DRBDSupport(n)
+		set(&s.Status.Conditions, s.Generation, "DRBDAvailable", missing, "")
+		err = cmp.Or(r.pools(ctx, c, s, pools), r.labelNode(ctx, node, missing != nil))
 	}
 	if err == nil {
 		s.Status.Usage, err = usage(ctx, c, node.Name)
 	}
 	set(&s.Status.Conditions, s.Generation, v1.Configured, err, "")
 	return err
+}
+
+// labelNode marks a node without DRBD for the scheduler.
+func (r *Satellite) labelNode(ctx context.Context, node *corev1.Node, noDRBD bool) error {
+	if _, labelled := node.Labels[manifest.NoDRBDLabel]; labelled == noDRBD {
+		return nil
+	}
+	next := node.DeepCopy()
+	delete(next.Labels, manifest.NoDRBDLabel)
+	if noDRBD {
+		metav1.SetMetaDataLabel(&next.ObjectMeta, manifest.NoDRBDLabel, "true")
+	}
+	if err := r.Patch(ctx, next, client.MergeFrom(node)); err != nil {
+		return fmt.Errorf("label node %s: %w", node.Name, err)
+	}
+	return nil
 }
 
 func sorted[T ~string](in []T) []string {
@@ -230,7 +248,7 @@ func (r *Satellite) addresses(ctx context.Context, s *v1.LinstorSatellite) ([]ap
 		}
 	}
 	if len(out) == 0 {
-		return nil, waiting{"the satellite's pod has no address yet; 'kubectl -n " + r.Namespace + " describe pods -l " + manifest.NodeLabel + "=" + s.Name + "' says why"}
+		return nil, waiting{"the satellite's pod is not running" + waitingCause(pods.Items, labels.Everything()) + "; 'kubectl -n " + r.Namespace + " describe pods -l " + manifest.NodeLabel + "=" + s.Name + "' says why"}
 	}
 	return out, nil
 }

@@ -74,7 +74,7 @@ func TestSharedVolume(t *testing.T) {
 		all += string(text)
 	}
 	for _, want := range []string{"--volume=pvc-1", "--squash=root_squash", "disk: fast", "value: mine", "mountPath: /srv/exports/pvc-1", "type: Recreate",
-		"volumeHandle: pvc-1/nfs", "- ReadWriteOncePod", "mount-options: noatime", "fsType: xfs", "storage: 1Gi", "port: 12049"} {
+		"volumeHandle: pvc-1/nfs", "- ReadWriteOncePod", "mount-options: noatime", "fsType: xfs", "storage: 1Gi", "port: 12049", manifest.NoDRBDLabel} {
 		if !strings.Contains(all, want) {
 			t.Errorf("%q is missing in\n%s", want, all)
 		}

@@ -115,7 +115,7 @@ func (r *Cluster) settings(ctx context.Context, s *storage.Client, c *v1.Linstor
 		return err
 	}
 	c.Status.Usage, err = usage(ctx, s, "")
-	return errors.Join(err, r.replaceGone(ctx, s, c, nodes), r.checkClasses(ctx, s, c, nodes))
+	return errors.Join(err, r.replaceGone(ctx, s, c, nodes), r.checkClasses(ctx, s, c, nodes), r.checkVolumes(ctx, s, c))
 }
 
 // checkClasses writes the condition that tells of storage classes with wrong parameters or pools.
@@ -129,6 +129,21 @@ func (r *Cluster) checkClasses(ctx context.Context, s *storage.Client, c *v1.Lin
 		return fmt.Errorf("list the storage pools: %w", err)
 	}
 	set(&c.Status.Conditions, c.Generation, "StorageClassesUsable", plan.StorageClasses(classes.Items, nodes, pools), "")
+	return nil
+}
+
+// checkVolumes writes the condition that names persistent volumes which the controller does not know.
+func (r *Cluster) checkVolumes(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
+	// The volumes are listed first: a definition exists before its persistent volume.
+	volumes := &corev1.PersistentVolumeList{}
+	if err := r.List(ctx, volumes, client.UnsafeDisableDeepCopy); err != nil {
+		return fmt.Errorf("list the persistent volumes: %w", err)
+	}
+	definitions, err := s.ResourceDefinitions.List(ctx)
+	if err != nil {
+		return fmt.Errorf("list the resource definitions: %w", err)
+	}
+	set(&c.Status.Conditions, c.Generation, "VolumesKnown", plan.UnknownVolumes(volumes.Items, definitions), "")
 	return nil
 }
 

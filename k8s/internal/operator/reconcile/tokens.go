@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -30,13 +31,13 @@ type componentToken struct{ secret, role, user string }
 // componentTokens gives each component a token with the lowest role that its job needs.
 func (r *Cluster) componentTokens(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
 	wanted := []componentToken{
-		{manifest.NodeTokenSecret, "reader", "CSI node plugins, HA agents, affinity controller and scheduler"},
-		{manifest.ProvisionerTokenSecret, "provisioner", "CSI controller"},
-		{poolsSecret, "pool-creator", "storage pools from LVM tags"},
+		{manifest.NodeTokenSecret, "reader", "operator: CSI node plugins, HA agents, affinity controller and scheduler"},
+		{manifest.ProvisionerTokenSecret, "provisioner", "operator: CSI controller"},
+		{poolsSecret, "pool-creator", "operator: storage pools from LVM tags"},
 	}
 	monitored, err := r.hasKind("monitoring.coreos.com", "ServiceMonitor")
 	if monitored && c.Spec.ExternalController == nil {
-		wanted = append(wanted, componentToken{monitoringSecret, "reader", "Prometheus"})
+		wanted = append(wanted, componentToken{monitoringSecret, "reader", "operator: Prometheus"})
 	}
 	for _, t := range wanted {
 		err = cmp.Or(err, r.keepToken(ctx, s, c, t))
@@ -73,7 +74,30 @@ func (r *Cluster) keepToken(ctx context.Context, s *storage.Client, c *v1.Linsto
 	if err != nil {
 		return fmt.Errorf("create a token with the role %s, or put one into the secret %s: %w", t.role, name, err)
 	}
-	return store(r.Client, token)
+	if err := store(r.Client, token); err != nil || c.Spec.ExternalController != nil {
+		return err // other clusters may have tokens with the same description
+	}
+	return revokeReplaced(ctx, s, t)
+}
+
+// revokeReplaced revokes all tokens of a component but the newest.
+func revokeReplaced(ctx context.Context, s *storage.Client, t componentToken) error {
+	all, err := s.Controller.Tokens(ctx)
+	var ids []int64
+	for _, have := range all.List {
+		if have.Description == t.user && have.DeletedAt == "" {
+			ids = append(ids, have.ID)
+		}
+	}
+	slices.Sort(ids)
+	for _, id := range ids[:max(0, len(ids)-1)] {
+		_, failed := s.Controller.DeleteToken(ctx, id)
+		err = errors.Join(err, failed)
+	}
+	if err != nil {
+		return fmt.Errorf("revoke the former token of the secret %s: %w", t.secret, err)
+	}
+	return nil
 }
 
 // newToken creates a token. If an external controller refuses that, because it is older or the operator is

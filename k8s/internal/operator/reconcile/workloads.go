@@ -10,6 +10,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -87,6 +88,12 @@ func (o rollout) problem(pods []corev1.Pod) string {
 		return ""
 	}
 	selector := labels.SelectorFromSet(o.selector.MatchLabels)
+	return fmt.Sprintf("%d of %d pods are ready and %d up to date%s; see 'kubectl -n %s describe pods -l %s'",
+		o.ready, o.wanted, o.updated, waitingCause(pods, selector), o.Namespace, selector)
+}
+
+// waitingCause returns the kubelet's reason why a container of the selected pods does not start, in parentheses.
+func waitingCause(pods []corev1.Pod, selector labels.Selector) string {
 	var causes []string
 	for _, p := range pods {
 		for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
@@ -96,8 +103,7 @@ func (o rollout) problem(pods []corev1.Pod) string {
 		}
 	}
 	slices.Sort(causes)
-	return fmt.Sprintf("%d of %d pods are ready and %d up to date%s; see 'kubectl -n %s describe pods -l %s'",
-		o.ready, o.wanted, o.updated, cmp.Or(causes...), o.Namespace, selector)
+	return cmp.Or(causes...)
 }
 
 // componentsReady returns an error that names every component that is not ready.
@@ -113,6 +119,23 @@ func (r *Cluster) componentsReady(ctx context.Context, nodes []api.Node, c *v1.L
 		return waiting{c.Status.Satellites + " satellites are online; see 'kubectl get linstorsatellites'"}
 	}
 	return nil
+}
+
+// rollOut applies the cluster's objects. In an upgrade, the other components keep their version until the
+// new controller is ready.
+func (r *Cluster) rollOut(ctx context.Context, c *v1.LinstorCluster, want []*unstructured.Unstructured) error {
+	all, err := r.workloads(ctx, nil)
+	if err != nil {
+		return err
+	}
+	held := plan.WaitingForController(all)
+	if len(held) == 0 || c.Spec.ExternalController != nil {
+		return r.keep(ctx, c, c.Name, forClusters(), want)
+	}
+	first := slices.DeleteFunc(slices.Clone(want), func(u *unstructured.Unstructured) bool {
+		return u.GetAPIVersion() == "apps/v1" && slices.Contains(held, u.GetName())
+	})
+	return cmp.Or[error](r.applyEach(ctx, c, first), waiting{"the upgrade of " + strings.Join(held, ", ") + " waits until the controller is ready"})
 }
 
 // upgradeBlocker says what the upgrade of a satellite waits for, or nothing.

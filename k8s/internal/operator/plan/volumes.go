@@ -1,0 +1,41 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	api "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
+)
+
+// namedVolumes limits the length of the condition's message.
+const namedVolumes = 10
+
+// UnknownVolumes returns an error that names the driver's bound persistent volumes without a resource
+// definition, as after the restore of an older database.
+func UnknownVolumes(volumes []corev1.PersistentVolume, definitions []api.ResourceDefinition) error {
+	known := map[string]bool{}
+	for _, d := range definitions {
+		known[strings.ToLower(d.Name)] = true
+	}
+	var unknown []string
+	for _, pv := range volumes {
+		csi := pv.Spec.CSI
+		if csi == nil || csi.Driver != handle.Driver || pv.Status.Phase != corev1.VolumeBound {
+			continue
+		}
+		if !known[strings.ToLower(handle.Resource(csi.VolumeHandle))] {
+			unknown = append(unknown, pv.Name)
+		}
+	}
+	if len(unknown) == 0 {
+		return nil
+	}
+	slices.Sort(unknown)
+	return fmt.Errorf("the controller's database has no definition for %d persistent volumes (%s), so they cannot be attached again; "+
+		"import a newer database backup, or copy the data out of the pods that still have them mounted",
+		len(unknown), strings.Join(unknown[:min(len(unknown), namedVolumes)], ", "))
+}

@@ -1,0 +1,27 @@
+package plan
+
+import (
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	api "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
+)
+
+func TestUnknownVolumes(t *testing.T) {
+	var volumes []corev1.PersistentVolume
+	for _, v := range [][3]string{
+		{"known", handle.Driver, "Bound"}, {"known/nfs", handle.Driver, "Bound"}, {"known/1", handle.Driver, "Bound"},
+		{"released", handle.Driver, "Released"}, {"foreign", "ebs.csi.aws.com", "Bound"}, {"lost", handle.Driver, "Bound"},
+	} {
+		var pv corev1.PersistentVolume
+		pv.Name, pv.Status.Phase = v[0], corev1.PersistentVolumePhase(v[2])
+		pv.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: v[1], VolumeHandle: v[0]}
+		volumes = append(volumes, pv)
+	}
+	if err := UnknownVolumes(volumes, []api.ResourceDefinition{{Name: "KNOWN"}}); err == nil || !strings.Contains(err.Error(), "(lost)") {
+		t.Errorf("got %v, want only the volume lost", err)
+	}
+}
