@@ -18,6 +18,7 @@ mkdir "$work"/{linstor-operator/{crds,files},linbit-sds/files,linstor/charts}
 # Helm never deletes what is in crds/: the database is made of such objects.
 cp crds/piraeus.io_*.yaml database/chunks.yaml "$work/linstor-operator/crds"
 cp operator/{operator,rbac,storageclasses,uninstall}.yaml "$work/linstor-operator/files"
+cp charts/linstor-operator/templates/uninstall-check.yaml "$work/linbit-sds/templates"
 sed -i "s|^  registry: \"\"$|  registry: \"$registry\"|" "$work/linstor-operator/values.yaml"
 for folder in monitoring monitoring-with-api-tls; do manifest $folder >"$work/linbit-sds/files/$folder.yaml"; done
 helm package --version "$version" --app-version "$tag" -d "$work/linstor/charts" "$work/linstor-operator" >/dev/null

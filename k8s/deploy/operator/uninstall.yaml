@@ -28,6 +28,8 @@ spec:
       resources: [deployments, serviceaccounts, roles, rolebindings, clusterroles, clusterrolebindings]
       resourceNames: [piraeus-operator-controller-manager]
     - {apiGroups: [internal.holdfast-storage.github.io], apiVersions: [v1], operations: [DELETE], resources: [databasechunks]}
+    # The pre-delete hook of the Helm charts.
+    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [configmaps], resourceNames: [linstor-uninstall-check]}
   variables:
   - name: notes
     expression: dyn(params.metadata).?annotations.orValue({})
@@ -36,6 +38,7 @@ spec:
   # The controller deletes the chunks that it no longer needs.
   - name: needed
     expression: >-
+      request.operation == 'CREATE' ? request.namespace == variables.home :
       request.resource.resource == 'linstorclusters' ? oldObject.metadata.name == params.metadata.name :
       request.resource.resource == 'namespaces' ? oldObject.metadata.name == variables.home :
       dyn(oldObject.metadata)[?'namespace'].orValue(variables.home) == variables.home &&
