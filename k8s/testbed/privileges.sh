@@ -7,8 +7,11 @@ cd "$(dirname "$0")"
 # Admission names the pods that the level would refuse.
 refused=$(k label --dry-run=server --overwrite namespace "$ns" pod-security.kubernetes.io/enforce=restricted 2>&1 | grep '^Warning' | grep -v 'existing pods')
 ! grep -v '^Warning: linstor-\(satellite\|csi-node\)' <<<"$refused" || fail "these pods do not meet the level restricted"
-for account in linstor-csi-controller linstor-affinity-controller ha-controller linstor-node; do
-  shows '^no' k auth can-i get secret/linstor-api-token -n "$ns" --as "system:serviceaccount:$ns:$account"
+for account in linstor-controller linstor-csi-controller linstor-affinity-controller ha-controller linstor-node; do
+  for action in 'get secret/linstor-api-token' 'list secrets' 'create secrets'; do
+    # shellcheck disable=SC2086 # two words
+    shows '^no' k auth can-i $action -n "$ns" --as "system:serviceaccount:$ns:$account"
+  done
 done
 
 # status SECRET METHOD PATH: the controller's response to a request with the secret's token.

@@ -82,5 +82,9 @@ until_ok three_replicas
 step "a node has died and come back, and has no taints left"
 
 shows 'are left' k delete linstorcluster linbit-sds
+for release in linbit-sds linstor-operator; do shows 'are left' helm uninstall $release; done
+k get linstorsatelliteconfiguration/storage-pool storageclass/linstor-csi-lvm-thin-r3 validatingadmissionpolicy/linstor-storageclasses >/dev/null
+helm rollback linstor-operator 1 >/dev/null
+shows deployed helm status linstor-operator
 kill -0 $simulator
 step "uninstalling was refused, and the volume was never mounted twice"

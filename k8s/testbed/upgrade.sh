@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The operator gets a new tag, for which the satellite's image is missing at first.
+# The operator gets a new tag, for which first the controller's and then the satellite's image is missing.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
@@ -13,9 +13,13 @@ tag() {
 satellites() { k get -n "$ns" daemonsets linstor-satellite.n{1,2,3} -o jsonpath='{.items[*].spec.template.spec.containers[0].image}' | sed 's/holdfast-satellite://g'; }
 available() { k get linstorcluster linstorcluster -o jsonpath='{.status.conditions[?(@.type=="Available")].message}'; }
 
-tag operator controller csi ha affinity nfs
+tag operator csi ha affinity nfs
 sed -i s/holdfast-operator:dev/holdfast-operator:next/ "$BED/holdfast.yaml"
 k apply --server-side -k "$BED" >/dev/null
+until_ok shows 'linstor-controller: .*ImagePull' available
+shows 'holdfast-csi:dev' k get -n "$ns" daemonset linstor-csi-node -o wide
+shows '^dev dev dev$' satellites
+tag controller
 until_ok shows 'linstor-satellite.n1: .*ImagePull' available
 until_ok shows 'waits until linstor-satellite.n1 is ready' k describe linstorsatellite n3
 shows '^next dev dev$' satellites

@@ -22,5 +22,6 @@ vm n4 'wipefs -qa /dev/vdc'
 storage_ready n4
 await linstorcluster/linbit-sds --for=condition=Available
 shows 'install DRBD 9' condition linstorsatellite/n1 DRBDAvailable
+shows '^node/n1$' k get nodes -l holdfast.storage/drbd-missing -o name
 await linstorsatellite/n{2,3,4} --for=condition=DRBDAvailable
 step "the empty disks have pools; a disk with a file system got its pool only after it was wiped"

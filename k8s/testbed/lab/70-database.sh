@@ -8,26 +8,28 @@ restart_controller() {
 fingerprint() { k get configmap -n "$ns" linstor-cluster -o jsonpath='{.data.fingerprint}'; }
 original=$(fingerprint) before=$(writers)
 
-# Without a backup, the next one is due within a minute.
-k delete secrets -n "$ns" -l $label >/dev/null
-until_ok shows '^secret/' k get secrets -n "$ns" -l $label -o name
-backup=$(k get secrets -n "$ns" -l $label -o go-template="{{index (index .items 0).metadata.labels \"$label\"}}")
 k annotate linstorcluster linbit-sds holdfast.storage/uninstall=true >/dev/null
-until_ok k delete databasechunks -n "$ns" --all
+# Without a backup, the next one is due within a minute.
+until_ok k delete databasechunks -n "$ns" -l $label
+until_ok shows '^databasechunk' k get databasechunks -n "$ns" -l $label -o name
+backup=$(k get databasechunks -n "$ns" -l $label -o go-template="{{index (index .items 0).metadata.labels \"$label\"}}")
+k delete databasechunks -n "$ns" -l "!$label" >/dev/null
 k annotate linstorcluster linbit-sds holdfast.storage/uninstall- >/dev/null
 restart_controller
 until_ok shows 'has a new database' k get events --field-selector reason=ClusterChanged
+until_ok shows "$(volume_of data-jenkins-0)" condition linstorcluster/linbit-sds VolumesKnown
 progresses jenkins
 step "the database and the controller's pod were deleted, and the pods still write"
 
-k get secrets -n "$ns" -l "$label=$backup" -o go-template='{{range .items}}{{base64decode .data.part}}{{end}}' | gunzip |
+k get databasechunks -n "$ns" -l "$label=$backup" -o go-template='{{range .items}}{{base64decode .data}}{{end}}' | gunzip |
   k exec -i -n "$ns" deploy/linstor-controller -- holdfast-controller db import --force - >/dev/null
 restart_controller
 until_ok linstor controller compare --agree
 until_ok shows "$original" fingerprint
 until_ok shows "$(volume_of data-jenkins-0).*UpToDate" linstor resource list
 await linstorcluster/linbit-sds --for=condition=Available
+await linstorcluster/linbit-sds --for=condition=VolumesKnown
 writer later encrypted
 progresses later
 [ "$(writers)" = "$before" ] || fail "a writer was restarted during the restore"
-step "the backup from the Secrets has brought the volumes back, and a new encrypted volume works"
+step "the backup has brought the volumes back, and a new encrypted volume works"
