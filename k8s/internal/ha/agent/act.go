@@ -44,7 +44,7 @@ func (a *Agent) carryOut(ctx context.Context, n *corev1.Node, p leave.Plan) erro
 	var errs []error
 	for _, d := range p.Delete {
 		a.cfg.Log.Info("a pod is moved away from its lost volume", "namespace", d.Pod.Namespace, "pod", d.Pod.Name, "node", n.Name, "grace", d.Grace)
-		a.tell(ctx, d.Pod, "VolumeWithoutQuorum", "node "+n.Name+" has lost a volume of this pod, which is made again elsewhere")
+		a.tell(ctx, d.Pod, "VolumeWithoutQuorum", "node "+n.Name+" has lost access to a volume of this pod, so the pod is restarted on another node")
 		err := a.cfg.Kube.Delete(ctx, d.Pod, client.GracePeriodSeconds(d.Grace), client.Preconditions{UID: &d.Pod.UID})
 		if client.IgnoreNotFound(err) != nil {
 			errs = append(errs, fmt.Errorf("delete pod %s/%s: %w", d.Pod.Namespace, d.Pod.Name, err))

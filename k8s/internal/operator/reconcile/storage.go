@@ -111,11 +111,8 @@ func (r *Cluster) settings(ctx context.Context, s *storage.Client, c *v1.Linstor
 			return fmt.Errorf("set the controller's properties: %w", err)
 		}
 	}
-	if err := r.passphrase(ctx, s, c); err != nil {
-		return err
-	}
 	c.Status.Usage, err = usage(ctx, s, "")
-	return errors.Join(err, r.replaceGone(ctx, s, c, nodes), r.checkClasses(ctx, s, c, nodes), r.checkVolumes(ctx, s, c))
+	return errors.Join(err, r.passphrase(ctx, s, c), r.replaceGone(ctx, s, c, nodes), r.checkClasses(ctx, s, c, nodes), r.checkVolumes(ctx, s, c))
 }
 
 // checkClasses writes the condition that tells of storage classes with wrong parameters or pools.
@@ -147,16 +144,17 @@ func (r *Cluster) checkVolumes(ctx context.Context, s *storage.Client, c *v1.Lin
 	return nil
 }
 
-// passphrase sets the master passphrase if there is none yet.
+// passphrase sets the master passphrase if there is none yet, and fails while the controller is locked.
 func (r *Cluster) passphrase(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
-	if c.Spec.LinstorPassphraseSecret == "" {
-		return nil
-	}
 	st, err := s.Encryption.Status(ctx)
 	if err != nil {
 		return fmt.Errorf("ask for the state of the encryption: %w", err)
 	}
-	if !strings.EqualFold(st.Status, "unset") {
+	if strings.EqualFold(st.Status, "locked") {
+		return errors.New("the controller does not have the master passphrase, so encrypted volumes and remotes are locked; " +
+			"set linstorPassphraseSecret to a secret that has it in the key MASTER_PASSPHRASE")
+	}
+	if c.Spec.LinstorPassphraseSecret == "" || !strings.EqualFold(st.Status, "unset") {
 		return nil
 	}
 	secret := &corev1.Secret{}
