@@ -144,7 +144,7 @@ load) for d in "$L"/n?; do load "${d##*/n}"; done ;;
 down)
   for d in "$L"/n?; do kill -KILL "$(cat "$d/unshare" 2>/dev/null)" 2>/dev/null || true; done; sleep 1
   # Loop devices of volumes are known by their pools: the nodes' folders, as these saw them.
-  losetup -l -n -O NAME,BACK-FILE | awk -v l="$L/" 'index($2, l) == 1 || $2 ~ "^/(var/lib/linstor-pools/)?pvc-" {print $1}' | xargs -r -n 1 losetup -d
+  losetup -l -n -O NAME,BACK-FILE | awk -v l="$L/" 'index($2, l) == 1 || $2 ~ "^/(var/lib/linstor-pools/)?pvc-" {print $1}' | xargs -r -n 1 losetup -d || true # some detach themselves
   for g in $groups; do find /sys/fs/cgroup/"$g"/bed-n? -depth -type d -exec rmdir {} + 2>/dev/null || true; done
   rm -rf "$L" ;;
 *) sed -n '2,10s/^# //p' "$0"; exit 2 ;;

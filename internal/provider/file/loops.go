@@ -182,6 +182,16 @@ func loopUsers(ctx context.Context, h run.Host) (map[string]bool, error) {
 	for _, p := range holders {
 		users["/dev/"+path.Base(path.Dir(path.Dir(p)))] = true
 	}
+	// These directories also show the mounts of other namespaces, which are all that matter in a container.
+	for _, pattern := range []string{"/sys/fs/ext4/loop*", "/sys/fs/xfs/loop*"} {
+		mounted, err := h.Glob(ctx, pattern)
+		if err != nil {
+			return nil, fmt.Errorf("look for mounted loop devices: %w", err)
+		}
+		for _, p := range mounted {
+			users[wholeDevice("/dev/"+path.Base(p))] = true
+		}
+	}
 	mounts, err := h.ReadFile(ctx, "/proc/self/mountinfo")
 	if err != nil {
 		return nil, fmt.Errorf("look for mounted loop devices: %w", err)

@@ -29,7 +29,7 @@ func (a *Agent) carryOut(ctx context.Context, n *corev1.Node, p leave.Plan) erro
 	for _, s := range p.Stay {
 		if key := string(s.Pod.UID) + s.Why; !a.told[key] {
 			a.told[key] = true
-			a.tell(ctx, s.Pod, "NotMoved", "node "+n.Name+" has lost a volume of this pod, which is left there: "+s.Why)
+			a.tell(ctx, s.Pod, "NotMoved", "node "+n.Name+" has lost access to a volume of this pod, but the pod stays there: "+s.Why)
 		}
 	}
 	if p.Moves() && !a.cfg.NoTaints {
