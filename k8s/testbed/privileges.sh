@@ -20,7 +20,7 @@ status() {
     <<<"Authorization: Bearer $(k get secret -n "$ns" "$1" -o go-template='{{base64decode .data.token}}')"
 }
 controller=$(k get service -n "$ns" linstor-controller -o jsonpath='{.spec.clusterIP}')
-for secret in linstor-{node,pools,csi-controller}-token; do
+for secret in linstor-{node,pools,csi-controller,affinity-controller}-token; do
   shows 200 status "$secret" GET nodes
   shows 403 status "$secret" DELETE nodes/n1
 done

@@ -35,7 +35,7 @@ func parts(c *v1.LinstorClusterSpec) []part {
 		{files: []string{"csi-driver.yaml", "csi-controller.yaml", "csi-controller-rbac.yaml"}, kind: "Deployment", name: "linstor-csi-controller", container: "linstor-csi", secret: cmp.Or(tls.CSIControllerSecretName, "linstor-csi-controller-tls"), settings: c.CSIController, token: ProvisionerTokenSecret},
 		{files: []string{"csi-node.yaml"}, kind: "DaemonSet", name: "linstor-csi-node", container: "linstor-csi", secret: cmp.Or(tls.CSINodeSecretName, "linstor-csi-node-tls"), settings: c.CSINode, token: NodeTokenSecret},
 		{files: []string{"ha.yaml", "ha-rbac.yaml"}, kind: "DaemonSet", name: "ha-controller", container: "ha-controller", secret: cmp.Or(tls.ClientSecretName, ClientSecret), settings: c.HighAvailabilityController, token: NodeTokenSecret},
-		{files: []string{"affinity.yaml", "affinity-rbac.yaml"}, kind: "Deployment", name: "linstor-affinity-controller", container: "linstor-affinity-controller", secret: cmp.Or(tls.AffinityControllerSecretName, "linstor-affinity-controller-tls"), settings: c.AffinityController, token: NodeTokenSecret},
+		{files: []string{"affinity.yaml", "affinity-rbac.yaml"}, kind: "Deployment", name: "linstor-affinity-controller", container: "linstor-affinity-controller", secret: cmp.Or(tls.AffinityControllerSecretName, "linstor-affinity-controller-tls"), settings: c.AffinityController, token: AffinityTokenSecret},
 		{files: []string{"nfs-server.yaml"}, kind: "DaemonSet", name: nfsServer, settings: c.NFSServer},
 	}
 }
@@ -44,6 +44,8 @@ func parts(c *v1.LinstorClusterSpec) []part {
 const (
 	// NodeTokenSecret has the role reader.
 	NodeTokenSecret = "linstor-node-token"
+	// AffinityTokenSecret has the role operator, to save a persistent volume in a property while it is replaced.
+	AffinityTokenSecret = "linstor-affinity-controller-token"
 	// ProvisionerTokenSecret has the role provisioner.
 	ProvisionerTokenSecret = "linstor-csi-controller-token"
 )

@@ -220,7 +220,7 @@ func (l live) workloads() {
 func (l live) rivals() {
 	l.ok(l.apply(`{kind: LinstorCluster, metadata: {name: again}}`))
 	l.shows(ownObjects+"linstorclusters/again", "LinstorCluster linstor-op exists already")
-	second := &Cluster{l.Common}
+	second := &Cluster{Common: l.Common}
 	second.Namespace = "default"
 	_, err := second.Reconcile(l.t.Context(), request("linstor-op"))
 	l.ok(err)

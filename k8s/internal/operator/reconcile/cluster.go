@@ -53,7 +53,11 @@ type Common struct {
 }
 
 // Cluster reconciles a LinstorCluster.
-type Cluster struct{ Common }
+type Cluster struct {
+	Common
+	// tokensChecked is when all tokens of the components were last found valid.
+	tokensChecked time.Time
+}
 
 // Reconcile runs one pass.
 func (r *Cluster) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {

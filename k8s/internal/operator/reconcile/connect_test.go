@@ -30,7 +30,7 @@ func TestAPICertificates(t *testing.T) {
 	}
 	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {apiTLS: {}, externalController: {url: "`+server.URL+`"}}}`))
 	available := func() *metav1.Condition {
-		_, _ = (&Cluster{b.Common}).Reconcile(t.Context(), request("linstorcluster"))
+		_, _ = (&Cluster{Common: b.Common}).Reconcile(t.Context(), request("linstorcluster"))
 		c := &v1.LinstorCluster{}
 		b.get("linstorcluster", c)
 		return meta.FindStatusCondition(c.Status.Conditions.Conditions, v1.Available)
@@ -66,7 +66,7 @@ func TestReplacedTokenIsRevoked(t *testing.T) {
 			valid = append(valid, fmt.Sprint(token.ID, " ", token.Role))
 		}
 	}
-	if got := strings.Join(valid, ", "); err != nil || got != "1 reader, 2 provisioner, 4 pool-creator" {
+	if got := strings.Join(valid, ", "); err != nil || got != "1 reader, 2 provisioner, 4 operator, 5 pool-creator" {
 		t.Errorf("the valid tokens are %s: %v", got, err)
 	}
 }

@@ -103,7 +103,7 @@ func (b *bed) pass() {
 		}
 	}
 	for range 3 {
-		run(&Cluster{b.Common}, "linstorcluster")
+		run(&Cluster{Common: b.Common}, "linstorcluster")
 		all := &v1.LinstorSatelliteList{}
 		if err := b.List(b.t.Context(), all); err != nil {
 			b.t.Fatal(err)

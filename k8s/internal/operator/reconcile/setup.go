@@ -48,7 +48,7 @@ func Setup(m ctrl.Manager, c Common) error {
 		classes.SetGroupVersionKind(snapshotClass())
 		cluster = cluster.WatchesMetadata(classes, clusters(c.Client))
 	}
-	if err := cluster.Complete(&Cluster{c}); err != nil {
+	if err := cluster.Complete(&Cluster{Common: c}); err != nil {
 		return fmt.Errorf("watch clusters: %w", err)
 	}
 	node := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []reconcile.Request {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -23,6 +24,8 @@ import (
 const (
 	monitoringSecret = "linstor-monitoring-token"
 	poolsSecret      = "linstor-pools-token"
+	// tokenCheckInterval limits the requests for secrets, which are not cached, when passes follow each other quickly.
+	tokenCheckInterval = 45 * time.Second
 )
 
 // componentToken describes a token that the operator keeps in a secret.
@@ -30,10 +33,14 @@ type componentToken struct{ secret, role, user string }
 
 // componentTokens gives each component a token with the lowest role that its job needs.
 func (r *Cluster) componentTokens(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
+	if time.Since(r.tokensChecked) < tokenCheckInterval {
+		return nil
+	}
 	wanted := []componentToken{
-		{manifest.NodeTokenSecret, "reader", "operator: CSI node plugins, HA agents, affinity controller and scheduler"},
+		{manifest.NodeTokenSecret, "reader", "operator: CSI node plugins, HA agents and scheduler"},
 		{manifest.ProvisionerTokenSecret, "provisioner", "operator: CSI controller"},
 		{poolsSecret, "pool-creator", "operator: storage pools from LVM tags"},
+		{manifest.AffinityTokenSecret, "operator", "operator: affinity controller"},
 	}
 	monitored, err := r.hasKind("monitoring.coreos.com", "ServiceMonitor")
 	if monitored && c.Spec.ExternalController == nil {
@@ -41,6 +48,9 @@ func (r *Cluster) componentTokens(ctx context.Context, s *storage.Client, c *v1.
 	}
 	for _, t := range wanted {
 		err = cmp.Or(err, r.keepToken(ctx, s, c, t))
+	}
+	if err == nil {
+		r.tokensChecked = time.Now()
 	}
 	return err
 }

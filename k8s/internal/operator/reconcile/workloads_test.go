@@ -37,7 +37,7 @@ func TestUpgradeStopsAtFailure(t *testing.T) {
 	b.Operator.Image, b.Images = "holdfast-operator:2", map[string]string{"holdfast-controller": missingImage}
 	b.create(object[corev1.Pod](t, `{metadata: {name: new, namespace: `+ns+`, labels: {app.kubernetes.io/component: linstor-controller}},
   status: {containerStatuses: [{name: linstor-controller, state: {waiting: {reason: ErrImagePull, message: not found}}}]}}`))
-	if _, err := (&Cluster{b.Common}).Reconcile(t.Context(), request("linstorcluster")); err != nil {
+	if _, err := (&Cluster{Common: b.Common}).Reconcile(t.Context(), request("linstorcluster")); err != nil {
 		t.Fatal(err)
 	}
 	b.startPods()
