@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// Role is what somebody may do in general. A higher role may do all that a lower role may, except that
+// Role is a set of permissions. A higher role includes the lower roles, except that
 // only Administrator includes PoolCreator.
 type Role int
 
@@ -53,7 +53,7 @@ func ParseRole(s string) (Role, error) {
 			return r, nil
 		}
 	}
-	return Nobody, fmt.Errorf("%q is no role; use reader, pool-creator, operator, provisioner or administrator", s)
+	return Nobody, fmt.Errorf("%q is not a role; use reader, pool-creator, operator, provisioner or administrator", s)
 }
 
 // Who is somebody who calls.

@@ -27,7 +27,7 @@ const frozenLine = "frozen\n"
 
 // Freezer freezes mounted ext4 and XFS file systems for snapshots, in whichever mount namespace they are.
 //
-// The kernel never thaws by itself, and a freeze can block for as long as the device does. So each
+// The kernel never thaws automatically, and a freeze can block for as long as the device does. So each
 // freeze belongs to a helper process that thaws when the caller releases it, dies or takes too long.
 type Freezer struct {
 	// Dir has a file for each device that may be frozen, in case the helper is killed as well.
