@@ -35,8 +35,8 @@ func (s *Server) fileSystem(caps []*csi.VolumeCapability) (string, error) {
 	if block && fs != "" {
 		return "", status.Error(codes.InvalidArgument, "a volume is used either with a file system or as a raw device, not both")
 	}
-	if fs != "" && minimum(fs) == 0 {
-		return "", status.Errorf(codes.InvalidArgument, "file system %q is not supported; use ext4 or xfs as csi.storage.k8s.io/fstype", fs)
+	if err := class.CheckFileSystem(fs); err != nil {
+		return "", status.Error(codes.InvalidArgument, err.Error())
 	}
 	return fs, nil
 }
@@ -64,26 +64,13 @@ func (s *Server) mode(c *csi.VolumeCapability) error {
 	}
 }
 
-// minimum is the smallest size in KiB of a file system; 0 if it is not supported.
-func minimum(fs string) int64 {
-	switch fs {
-	case "":
-		return 4
-	case "ext4":
-		return 2 << 10
-	case "xfs":
-		return 300 << 10
-	}
-	return 0
-}
-
 // sizeKiB is the size to make: what is required, in whole KiB, and enough for the file
 // system.
 func sizeKiB(r *csi.CapacityRange, fs string) (int64, error) {
 	if r.GetRequiredBytes() < 0 || r.GetLimitBytes() < 0 {
 		return 0, status.Error(codes.InvalidArgument, "a size is negative")
 	}
-	size := max(r.GetRequiredBytes()/1024, minimum(fs))
+	size := max(r.GetRequiredBytes()/1024, class.MinimumKiB(fs))
 	if r.GetRequiredBytes() > size*1024 {
 		size++
 	}

@@ -13,26 +13,15 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// StorageClasses says which classes of the driver can never get a volume. For these the scheduler only
-// tells that no node has enough free storage.
+// StorageClasses returns an error that lists the driver's classes for which no volume can be created.
+// For most of them, the scheduler only reports that no node has enough free storage.
 func StorageClasses(classes []storagev1.StorageClass, nodes []api.Node, pools []api.StoragePool) error {
 	var problems []string
 	for _, sc := range classes {
 		if sc.Provisioner != handle.Driver {
 			continue
 		}
-		c, err := class.Parse(class.Config{}, sc.Parameters)
-		names := c.Filter.StoragePoolList
-		named := func(p api.StoragePool) bool {
-			return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, p.StoragePoolName) })
-		}
-		if len(names) > 0 && !slices.ContainsFunc(pools, named) {
-			err = fmt.Errorf("parameter storagePool: no node has the pool %s; correct the name, or add the pool to a LinstorSatelliteConfiguration", strings.Join(names, " or "))
-		}
-		if err == nil {
-			err = supported(c, nodes)
-		}
-		if err != nil {
+		if err := checkClass(sc.Parameters, nodes, pools); err != nil {
 			problems = append(problems, "storage class "+sc.Name+": "+err.Error())
 		}
 	}
@@ -41,6 +30,26 @@ func StorageClasses(classes []storagev1.StorageClass, nodes []api.Node, pools []
 	}
 	slices.Sort(problems)
 	return errors.New(strings.Join(problems, "\n"))
+}
+
+func checkClass(parameters map[string]string, nodes []api.Node, pools []api.StoragePool) error {
+	c, err := class.Parse(class.Config{}, parameters)
+	if err != nil {
+		return err
+	}
+	if err := class.CheckFileSystem(parameters[class.FileSystemKey]); err != nil {
+		return err
+	}
+	names := c.Filter.StoragePoolList
+	named := func(p api.StoragePool) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, p.StoragePoolName) })
+	}
+	if len(names) > 0 && !slices.ContainsFunc(pools, named) {
+		return fmt.Errorf("parameter storagePool: no node has the pool %s; if a LinstorSatelliteConfiguration defines it, "+
+			"see the condition Configured of the LinstorSatellites; otherwise define it there, or correct the name",
+			strings.Join(names, " or "))
+	}
+	return supported(c, nodes)
 }
 
 // supported returns an error if fewer nodes support the layers of a class than it has replicas. An offline

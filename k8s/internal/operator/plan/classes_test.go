@@ -25,3 +25,20 @@ func TestStorageClassesNeedCapableNodes(t *testing.T) {
 		}
 	}
 }
+
+func TestStorageClassesWithBadParameters(t *testing.T) {
+	nodes := []api.Node{{Name: "n1", ConnectionStatus: "OFFLINE"}}
+	pools := []api.StoragePool{{StoragePoolName: "fast"}}
+	for _, tt := range []struct{ key, value, want string }{
+		{"csi.storage.k8s.io/fstype", "xfs", "<nil>"},
+		{"csi.storage.k8s.io/fstype", "btrfs", `file system "btrfs" is not supported`},
+		{"storagePool", "FAST", "<nil>"},
+		{"storagePool", "slow", "no node has the pool slow"},
+		{"autoPlace", "two", "parameter autoPlace"},
+	} {
+		classes := []storagev1.StorageClass{{Provisioner: handle.Driver, Parameters: map[string]string{tt.key: tt.value}}}
+		if got := fmt.Sprint(StorageClasses(classes, nodes, pools)); !strings.Contains(got, tt.want) {
+			t.Errorf("%s=%s: %s, want %q", tt.key, tt.value, got, tt.want)
+		}
+	}
+}
