@@ -32,15 +32,17 @@ func (s *Server) backUp(ctx context.Context, r *csi.CreateSnapshotRequest, name 
 		}
 	}
 	incremental := c.Next(have, time.Now())
+	var reply *client.Reply
 	if c.Kind == handle.S3 {
-		_, err = s.cfg.Client.Backups.Create(ctx, at, v1.BackupCreate{RscName: volume, SnapName: name, Incremental: &incremental})
+		reply, err = s.cfg.Client.Backups.Create(ctx, at, v1.BackupCreate{RscName: volume, SnapName: name, Incremental: &incremental})
 	} else {
-		_, err = s.cfg.Client.Backups.Ship(ctx, at, v1.BackupShip{SrcRscName: volume, SrcSnapName: name, DstRscName: handle.Volume("backup-" + volume),
+		reply, err = s.cfg.Client.Backups.Ship(ctx, at, v1.BackupShip{SrcRscName: volume, SrcSnapName: name, DstRscName: handle.Volume("backup-" + volume),
 			DstStorPool: c.TargetPool, DownloadOnly: true, AllowIncremental: &incremental})
 	}
 	if err != nil {
 		return nil, failed(err, "back volume %s up to %s", volume, at)
 	}
+	s.logWarnings(name, reply)
 	return s.sent(ctx, c, v1.Backup{OriginRsc: volume, OriginSnap: name, StartTimestamp: time.Now().UnixMilli(), Shipping: true})
 }
 

@@ -54,9 +54,11 @@ func (s *Server) CreateVolumeGroupSnapshot(ctx context.Context, r *csi.CreateVol
 		for _, v := range resources {
 			in.Snapshots = append(in.Snapshots, v1.Snapshot{Name: name, ResourceName: v})
 		}
-		if _, err := s.cfg.Client.Snapshots.CreateMulti(ctx, in); err != nil {
+		reply, err := s.cfg.Client.Snapshots.CreateMulti(ctx, in)
+		if err != nil {
 			return nil, failed(err, "take snapshots of %d volumes at once", len(in.Snapshots))
 		}
+		s.logWarnings(name, reply)
 		if have, err = s.group(ctx, name); err != nil {
 			return nil, err
 		}

@@ -54,14 +54,26 @@ func (s *Server) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotReques
 			return s.taken(snap)
 		}
 	}
-	if _, err := s.cfg.Client.Snapshots.Create(ctx, volume, v1.Snapshot{Name: name, ResourceName: volume}); err != nil {
+	reply, err := s.cfg.Client.Snapshots.Create(ctx, volume, v1.Snapshot{Name: name, ResourceName: volume})
+	if err != nil {
 		return nil, failed(err, "take a snapshot of volume %s", volume)
 	}
+	s.logWarnings(name, reply)
 	snap, err := s.cfg.Client.Snapshots.Get(ctx, volume, name)
 	if err != nil {
 		return nil, failed(err, "look at the snapshot of volume %s", volume)
 	}
 	return s.taken(snap)
+}
+
+// logWarnings logs the controller's warnings about a new snapshot, such as a failed freeze.
+// A successful CSI response has no field for them.
+func (s *Server) logWarnings(snapshot string, reply *client.Reply) {
+	for _, rc := range reply.RCs {
+		if rc.RetCode.IsWarning() {
+			s.cfg.Log.Warn("snapshot created with a warning", "snapshot", snapshot, "warning", rc.Message, "cause", rc.Cause)
+		}
+	}
 }
 
 func (s *Server) taken(snap v1.Snapshot) (*csi.CreateSnapshotResponse, error) {
