@@ -111,8 +111,8 @@ func (c *Call) connect() (*client.Client, error) {
 		return nil, err
 	}
 	if c.G.User != "" && c.G.Password == "" {
-		if cfg.Password, err = c.Env.ReadPassword("Password: "); err != nil {
-			return nil, fmt.Errorf("read password: %w", err)
+		if cfg.Password, err = c.PromptSecret("--password", "Password: "); err != nil {
+			return nil, err
 		}
 	}
 	if cfg.User == "" {
@@ -192,8 +192,18 @@ func (c *Call) Secret(dest, prompt string) (value string, ok bool, err error) {
 	if s := c.V.Str(dest); s != "" {
 		return s, true, nil
 	}
-	value, err = c.Env.ReadPassword(prompt)
+	value, err = c.PromptSecret("--"+dest, prompt)
 	return value, true, err
+}
+
+// PromptSecret reads a secret from the terminal. Its error names argument, the option or
+// positional argument that takes the secret on the command line.
+func (c *Call) PromptSecret(argument, prompt string) (string, error) {
+	secret, err := c.Env.ReadPassword(prompt)
+	if err != nil {
+		return "", fmt.Errorf("cannot prompt for the secret: %w; pass it as %s", err, argument)
+	}
+	return secret, nil
 }
 
 // HasFlag tells whether an API object's flag list has a flag.

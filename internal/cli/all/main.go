@@ -72,7 +72,7 @@ func width(tty bool) int {
 func readPassword(prompt string) (string, error) {
 	fd := int(os.Stdin.Fd())
 	if !term.IsTerminal(fd) {
-		return "", errors.New("a passphrase or password is needed, but the input is not a terminal; give it with its option")
+		return "", errors.New("standard input is not a terminal")
 	}
 	fmt.Fprint(os.Stderr, prompt)
 	b, err := term.ReadPassword(fd)

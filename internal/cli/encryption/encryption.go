@@ -83,11 +83,11 @@ func given(c *cli.Call, dest, prompt string, twice bool) (string, error) {
 	if s := c.V.Str(dest); s != "" {
 		return s, nil
 	}
-	first, err := c.Env.ReadPassword(prompt)
+	first, err := c.PromptSecret("--"+dest, prompt)
 	if err != nil || !twice {
 		return first, err
 	}
-	second, err := c.Env.ReadPassword("Reenter passphrase: ")
+	second, err := c.PromptSecret("--"+dest, "Reenter passphrase: ")
 	if err != nil {
 		return "", err
 	}

@@ -65,7 +65,7 @@ func secretKey(c *cli.Call) (string, error) {
 	if s := c.V.Str("secret_key"); s != "" {
 		return s, nil
 	}
-	return c.Env.ReadPassword("Secret key: ")
+	return c.PromptSecret("secret_key", "Secret key: ")
 }
 
 func createS3() *cli.Command {

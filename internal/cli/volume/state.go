@@ -55,7 +55,13 @@ func Held(r v1.ResourceWithVolumes) string {
 	if r.State == nil {
 		return ""
 	}
-	words := map[string]string{"quorum": "no quorum", "no-data": "no good copy reachable", "fencing": "a peer is being fenced", "user": "by an administrator"}
+	words := map[string]string{
+		"quorum":  "no quorum",
+		"no-data": "no good copy reachable",
+		"fencing": "a peer is being fenced",
+		// DRBD reports the same reason for Holdfast's own pauses and for an administrator's command.
+		"user": "resize, snapshot or suspend-io",
+	}
 	var why []string
 	for _, s := range r.State.Suspended {
 		if w, known := words[s]; known {

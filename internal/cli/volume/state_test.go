@@ -11,7 +11,7 @@ func TestHeld(t *testing.T) {
 		"":                          {},
 		"no quorum":                 {NoQuorum: true},
 		"I/O suspended (no quorum)": {NoQuorum: true, Suspended: []string{"quorum"}},
-		"I/O suspended (no good copy reachable, by an administrator)": {Suspended: []string{"no-data", "user"}},
+		"I/O suspended (no good copy reachable, resize, snapshot or suspend-io)": {Suspended: []string{"no-data", "user"}},
 	} {
 		if got := Held(v1.ResourceWithVolumes{Resource: v1.Resource{State: state}}); got != want {
 			t.Errorf("%+v is %q, want %q", state, got, want)

@@ -135,7 +135,7 @@ func passphrase() *cli.Command {
 			secret := c.V.Str("new_passphrase")
 			if secret == "" {
 				var err error
-				if secret, err = c.Env.ReadPassword("New passphrase: "); err != nil {
+				if secret, err = c.PromptSecret("new_passphrase", "New passphrase: "); err != nil {
 					return err
 				}
 			}
