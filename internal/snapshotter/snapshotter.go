@@ -10,6 +10,7 @@ package snapshotter
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -42,10 +43,10 @@ const (
 	assure  = 200 * time.Millisecond
 	// whole bounds the time for a group from when on writes are held back.
 	whole = 2 * time.Minute
-	// looking bounds the time in which nodes work out their steps, copying that for whole copies,
-	// which are made then.
-	looking = 20 * time.Second
-	copying = 24 * time.Hour
+	// minPrepareTimeout is the least time that nodes get to scan their pools and plan their steps.
+	minPrepareTimeout = 2 * usual
+	// copyTimeout replaces that timeout if the nodes must also copy all data of a volume.
+	copyTimeout = 24 * time.Hour
 	// told is how long satellites may take to learn of the snapshots.
 	told = 15 * time.Second
 )
@@ -187,13 +188,20 @@ func late(waited, limit time.Duration) error {
 
 // prepare has the nodes work out their steps, and copy what cannot share blocks with a snapshot.
 func (t *Taker) prepare(ctx context.Context, group string, nodes map[string][]string) (answers, error) {
-	patience := looking
-	if copiesWhole(t.cfg.Engine.World(), group) {
-		patience = copying
+	w := t.cfg.Engine.World()
+	// A node whose storage tools need a longer pause also needs longer for its two scans.
+	timeout := max(minPrepareTimeout, 2*limit(w, group))
+	if copiesWhole(w, group) {
+		timeout = copyTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return t.phase(ctx, wire.SnapshotPrepare, group, nodes)
+	ready, err := t.phase(ctx, wire.SnapshotPrepare, group, nodes)
+	if f, ok := fault.As(err); ok && ctx.Err() != nil && errors.Is(err, context.DeadlineExceeded) {
+		return ready, f.Because("node '%s' did not prepare it within %s; writes were not suspended", f.Refs["Node"], timeout).
+			Fix("Repeat the command when the node is less busy, or raise %s; the preparation may take twice that time.", keyLimit)
+	}
+	return ready, err
 }
 
 // answers are what all nodes have said of a phase. The answer has the longest time of all; inUse
