@@ -46,6 +46,11 @@ func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 		c.client(ctx, t, "resource-group", "create", name, "--place-count", count, "--storage-pool", pool, "--layer-list", layers)
 		c.client(ctx, t, "resource-group", "set-property", name, "FileSystem/Type", "ext4")
 		c.client(ctx, t, "resource-group", "spawn-resources", name, name, "32M")
+		// The request stops waiting, with a warning, before an emulated cryptsetup has finished.
+		c.await(ctx, t, "the creation of "+name, func() (bool, string) {
+			out := c.client(ctx, t, "-m", "explain", "resource", name)
+			return !strings.Contains(out, "on node '"), out
+		})
 	}
 	const fill = "dd if=/dev/urandom of=/mnt/data bs=1M count=16 status=none; "
 	replicated := func(name, want string) {
