@@ -54,6 +54,12 @@ func (w *ward) link(a, b, state string, kibA, kibB int64) *ward {
 	return w
 }
 
+// marks gives a node out-of-sync marks towards a connected peer.
+func (w *ward) marks(node, peer string) *ward {
+	w.node(node).Links[peer].Volumes[0] = doctor.LinkVolume{Replication: "Established", OutOfSyncKiB: 4096}
+	return w
+}
+
 // client takes the disk from a node whose connection to n1 is cut off.
 func (w *ward) client(node string) *ward {
 	return w.link("n1", node, "StandAlone", 0, 0).change(node, func(n *doctor.NodeFacts) { n.Diskless = true }).disk(node, "Diskless")
@@ -218,6 +224,12 @@ func TestDiagnose(t *testing.T) {
 		{name: "a client takes no copy for good, none is", w: distrusting().disk("n1", "Inconsistent").disk("n2", "Inconsistent"),
 			kinds: []string{"disk n1", "disk n2", "no-good-copy n1 n2"}},
 		{name: "all outdated", w: outdated("n1", "n2", "n3"), kinds: []string{"no-good-copy n1 n2 n3"}, safe: []string{"trust n1-n2"}, words: "connected and the same"},
+		{name: "all outdated, marks between two of three", w: outdated("n1", "n2", "n3").marks("n1", "n2"),
+			kinds: []string{"no-good-copy n1 n2 n3"}, safe: []string{"trust n3-n1"}, words: "connected and the same"},
+		{name: "all outdated, marks at every node", w: outdated("n1", "n2", "n3").marks("n1", "n2").marks("n1", "n3"),
+			kinds: []string{"disk n1", "disk n2", "disk n3", "no-good-copy n1 n2 n3"}},
+		{name: "all outdated, marks between the only two", w: outdated("n1", "n2").marks("n2", "n1"),
+			kinds: []string{"disk n1", "disk n2", "no-good-copy n1 n2"}},
 		{name: "all outdated, a client", w: outdated("n1", "n2", "n3").change("n3", func(n *doctor.NodeFacts) { n.Diskless = true }).disk("n3", "Diskless"),
 			kinds: []string{"no-good-copy n1 n2"}, safe: []string{"trust n1-n2"}},
 		{name: "all outdated, a client in use", w: outdated("n1", "n2", "n3").change("n3", func(n *doctor.NodeFacts) { n.Diskless, n.Role = true, "Primary" }).disk("n3", "Diskless"),

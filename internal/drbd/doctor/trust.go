@@ -13,8 +13,7 @@ import (
 // DRBD's word for a node that could not see another one in use; where all of them are
 // there, in nobody's use and have the same data, none can be newer.
 func (d *doctor) trust() {
-	var first, second *NodeFacts
-	outdated := false
+	var outdated []int
 	for i := range d.facts.Nodes {
 		n := &d.facts.Nodes[i]
 		if !n.Reachable || !n.Running || n.used() {
@@ -23,31 +22,27 @@ func (d *doctor) trust() {
 		if n.Diskless {
 			continue
 		}
-		switch {
-		case first == nil:
-			first = n
-		case second == nil:
-			second = n
-		}
 		for _, nr := range slices.Sorted(maps.Keys(n.Volumes)) {
-			late := n.Volumes[nr].Disk == drbd.DiskOutdated
-			if late && !d.alike(nr) || !late && n.Volumes[nr].Disk != drbd.DiskUpToDate {
+			switch disk := n.Volumes[nr].Disk; {
+			case disk == drbd.DiskOutdated && d.alike(nr):
+				outdated = append(outdated, nr)
+			case disk != drbd.DiskUpToDate:
 				return
 			}
-			outdated = outdated || late
 		}
 	}
-	if second == nil || !outdated || len(d.facts.Hidden) > 0 {
+	if len(outdated) == 0 || len(d.facts.Hidden) > 0 {
 		return
 	}
-	d.out.SafeActions = append(d.out.SafeActions, v1.DoctorAction{Kind: v1.DoctorTrust, Node: first.Node, Peer: second.Node,
-		Why: "all nodes with a disk answer, are connected and have the same data, and nobody uses it: newer data is nowhere"})
+	if source, peer := d.inSyncWithAll(outdated...); source != nil {
+		d.out.SafeActions = append(d.out.SafeActions, v1.DoctorAction{Kind: v1.DoctorTrust, Node: source.Node, Peer: peer.Node,
+			Why: "all nodes with a disk answer, are connected and have the same data, and nobody uses it: newer data is nowhere"})
+	}
 }
 
-// alike tells whether two or more nodes have a disk of a volume, and all of them are
-// connected, call it outdated and have the same data.
+// alike reports whether a volume has two or more diskful replicas, and all of them are
+// connected, are Outdated and have the same data.
 func (d *doctor) alike(nr int) bool {
-	disks := 0
 	for i := range d.facts.Nodes {
 		n := &d.facts.Nodes[i]
 		if n.Diskless {
@@ -56,23 +51,46 @@ func (d *doctor) alike(nr int) bool {
 		if v, ok := n.Volumes[nr]; !ok || !n.Reachable || v.Disk != drbd.DiskOutdated {
 			return false
 		}
-		disks++
 	}
 	for _, p := range d.pairs {
-		if p.a.Diskless || p.b.Diskless {
+		if p.client() != nil {
 			continue
 		}
-		if !p.connected() || p.bond != bondSame || len(p.words) == 0 || !still(p.a, p.b, nr) || !still(p.b, p.a, nr) {
+		sameGeneration := p.bond == bondSame && len(p.words) > 0
+		if !sameGeneration || !p.connected() || !p.established(nr) {
 			return false
 		}
 	}
-	return disks > 1
+	source, _ := d.inSyncWithAll(nr)
+	return source != nil
 }
 
-// still tells whether a node has nothing to copy from a peer or to it.
-func still(n, peer *NodeFacts, nr int) bool {
-	v, ok := n.Links[peer.Node].Volumes[nr]
-	return ok && v.Replication == drbd.Established && v.OutOfSyncKiB == 0
+// inSyncWithAll returns the first diskful node that has no out-of-sync marks with any diskful
+// peer in the given volumes, and its first such peer. It returns nil if there is no such node.
+//
+// Marks between the other nodes do not matter, because each of them has the data of this one.
+// DRBD 9.3 leaves such marks between Secondaries whose disks failed at the same time.
+func (d *doctor) inSyncWithAll(volumes ...int) (node, peer *NodeFacts) {
+	for i := range d.facts.Nodes {
+		n := &d.facts.Nodes[i]
+		pairs := slices.DeleteFunc(slices.Clone(d.pairs), func(p *pair) bool { return !p.of(n) || p.client() != nil })
+		if len(pairs) > 0 && !slices.ContainsFunc(pairs, func(p *pair) bool { return slices.ContainsFunc(volumes, p.hasMarks) }) {
+			return n, pairs[0].other(n)
+		}
+	}
+	return nil, nil
+}
+
+// established reports whether both nodes replicate a volume, with no resync or verification running.
+func (p *pair) established(nr int) bool {
+	a, b := p.a.Links[p.b.Node].Volumes[nr], p.b.Links[p.a.Node].Volumes[nr]
+	return a.Replication == drbd.Established && b.Replication == drbd.Established
+}
+
+// hasMarks reports whether either node has marked blocks of a volume as out of sync with the other.
+func (p *pair) hasMarks(nr int) bool {
+	a, b := p.a.Links[p.b.Node].Volumes[nr], p.b.Links[p.a.Node].Volumes[nr]
+	return a.OutOfSyncKiB != 0 || b.OutOfSyncKiB != 0
 }
 
 // last lets the user choose the one copy that is left, where DRBD calls it outdated: there

@@ -9,14 +9,17 @@ import (
 )
 
 // allOutdated: all copies of a volume are there, are the same, and are called outdated. None
-// can be newer, so the doctor has them used again, with and without a node that has no disk.
+// can be newer, so the doctor has them used again, with and without a node that has no disk, and
+// with stale out-of-sync marks between two of three nodes.
 func allOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "three", "40M")
 	c.client(ctx, t, "resource-group", "spawn-resources", pair, "two", "40M")
+	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "marked", "40M")
 	c.awaitDisks(ctx, t, "three", upToDate, upToDate, upToDate)
+	c.awaitDisks(ctx, t, "marked", upToDate, upToDate, upToDate)
 	c.awaitListed(ctx, t, "two", 2)
-	copies := map[string][]*vm.Node{"three": {l.Node(1), l.Node(2), l.Node(3)}, "two": c.copies(ctx, t, "two")}
+	copies := map[string][]*vm.Node{"three": l.Nodes(), "marked": l.Nodes(), "two": c.copies(ctx, t, "two")}
 	want := map[string]string{}
 	for name, nodes := range copies {
 		want[name] = overwrite(ctx, t, nodes[0], c.device(ctx, t, nodes[0], name))
@@ -24,6 +27,7 @@ func allOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	for _, n := range copies["three"] {
 		do(t, n.KillDaemon(ctx, vm.BinarySatellite))
 	}
+	c.markStale(ctx, t, l.Node(1), "marked", "n2")
 	for name, nodes := range copies {
 		for _, n := range nodes {
 			minor := strings.TrimPrefix(c.device(ctx, t, n, name), "/dev/drbd")
@@ -47,6 +51,20 @@ func allOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 		if log := c.lab.Node(1).DaemonLog(ctx, vm.BinaryController, 100); !strings.Contains(log, "action=trust res="+name) {
 			t.Errorf("the doctor had nothing to do with %s:\n%s", name, log)
 		}
+	}
+}
+
+// markStale leaves out-of-sync marks between two nodes whose data is equal: the first block of the
+// node's disk differs only during a verification.
+func (c cluster) markStale(ctx context.Context, t *testing.T, n *vm.Node, resource, peer string) {
+	t.Helper()
+	disk := "/dev/vg/" + resource + "_00000"
+	const block = " bs=4k count=1 status=none"
+	script(ctx, t, n, "dd iflag=direct if="+disk+" of=/run/block"+block+"; dd oflag=direct if=/dev/urandom of="+disk+block)
+	c.verifyWith(ctx, t, n, resource, peer)
+	script(ctx, t, n, "dd oflag=direct if=/run/block of="+disk+block)
+	if markedKiB(ctx, t, c.lab, resource) == 0 {
+		t.Fatal("the verification marked nothing")
 	}
 }
 
