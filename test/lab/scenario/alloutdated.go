@@ -27,7 +27,7 @@ func allOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	for _, n := range copies["three"] {
 		do(t, n.KillDaemon(ctx, vm.BinarySatellite))
 	}
-	c.markStale(ctx, t, l.Node(1), "marked", "n2")
+	c.markStale(ctx, t, l.Node(2), "marked", "n3")
 	for name, nodes := range copies {
 		for _, n := range nodes {
 			minor := strings.TrimPrefix(c.device(ctx, t, n, name), "/dev/drbd")
@@ -35,6 +35,10 @@ func allOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 			must(ctx, t, n, "drbdmeta", "--force", minor, "v09", "/dev/vg/"+name+"_00000", "internal", "outdate")
 		}
 	}
+	// A handshake on a new connection clears the marks; one for a disk that is attached later does not.
+	must(ctx, t, l.Node(1), "drbdadm", "up", "marked")
+	must(ctx, t, l.Node(2), "drbdadm", "up", "marked")
+	script(ctx, t, l.Node(3), "drbdadm adjust --skip-disk marked; drbdsetup wait-connect-resource marked")
 	do(t, l.StartSatellites(ctx))
 	for name, nodes := range copies {
 		for _, n := range nodes {

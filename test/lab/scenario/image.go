@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -49,7 +50,7 @@ func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 		// The request stops waiting, with a warning, before an emulated cryptsetup has finished.
 		c.await(ctx, t, "the creation of "+name, func() (bool, string) {
 			out := c.client(ctx, t, "-m", "explain", "resource", name)
-			return !strings.Contains(out, "on node '"), out
+			return strconv.Itoa(strings.Count(out, `"have": "ready`)) == count, out
 		})
 	}
 	const fill = "dd if=/dev/urandom of=/mnt/data bs=1M count=16 status=none; "
