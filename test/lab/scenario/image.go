@@ -47,11 +47,7 @@ func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 		c.client(ctx, t, "resource-group", "create", name, "--place-count", count, "--storage-pool", pool, "--layer-list", layers)
 		c.client(ctx, t, "resource-group", "set-property", name, "FileSystem/Type", "ext4")
 		c.client(ctx, t, "resource-group", "spawn-resources", name, name, "32M")
-		// The request stops waiting, with a warning, before an emulated cryptsetup has finished.
-		c.await(ctx, t, "the creation of "+name, func() (bool, string) {
-			out := c.client(ctx, t, "-m", "explain", "resource", name)
-			return strconv.Itoa(strings.Count(out, `"have": "ready`)) == count, out
-		})
+		c.awaitCreated(ctx, t, name, count)
 	}
 	const fill = "dd if=/dev/urandom of=/mnt/data bs=1M count=16 status=none; "
 	replicated := func(name, want string) {
@@ -101,6 +97,16 @@ func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 			t.Errorf("%s still has:\n%s", l.Node(i+1).Name(), left)
 		}
 	}
+}
+
+// awaitCreated waits until count replicas of a resource are ready. A request stops waiting, with a
+// warning, before an emulated cryptsetup has finished.
+func (c cluster) awaitCreated(ctx context.Context, t *testing.T, resource, count string) {
+	t.Helper()
+	c.await(ctx, t, "the creation of "+resource, func() (bool, string) {
+		out := c.client(ctx, t, "-m", "explain", "resource", resource)
+		return strconv.Itoa(strings.Count(out, `"have": "ready`)) == count, out
+	})
 }
 
 // checksum mounts a device, runs commands, and returns the checksum of the file "data".
