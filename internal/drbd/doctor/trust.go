@@ -36,7 +36,7 @@ func (d *doctor) trust() {
 	}
 	if source, peer := d.inSyncWithAll(outdated...); source != nil {
 		d.out.SafeActions = append(d.out.SafeActions, v1.DoctorAction{Kind: v1.DoctorTrust, Node: source.Node, Peer: peer.Node,
-			Why: "all nodes with a disk answer, are connected and have the same data, and nobody uses it: newer data is nowhere"})
+			Why: "all diskful replicas are connected, unused and have the same data, so none is newer"})
 	}
 }
 
