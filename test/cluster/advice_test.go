@@ -32,10 +32,10 @@ func TestLossOfLastDiskIsCritical(t *testing.T) {
 				t.Errorf("%v: the status is %+v", layers, got)
 			}
 			warns(t, c.Must("POST", "/v1/resource-groups/single/adjust", nil), "No disk is added")
-			alerts(t, c, "data is lost")
+			expectAlerts(t, c, "data is lost")
 			c.Must("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{onPool("n2", "pool")})
 			time.Sleep(time.Minute) // simulated time
-			alerts(t, c)
+			expectAlerts(t, c)
 		})
 	}
 }
@@ -45,7 +45,7 @@ func TestUnplacedDefinitionIsWarning(t *testing.T) {
 		c := replicated(t, 2)
 		defer c.Close()
 		defined(c, "data", nil)
-		alerts(t, c, "No node has a copy")
+		expectAlerts(t, c, "No node has a copy")
 		if got := alertsOfKind(c, v1.NeedCopies); len(got) != 1 || got[0].Severity != v1.NeedWarning {
 			t.Errorf("the alerts are %+v", got)
 		}
@@ -68,7 +68,7 @@ func TestAdviceForSingleUnreplicatedDisk(t *testing.T) {
 			t.Errorf("explain responds %d %s", status, body)
 		}
 		c.Must("PUT", "/v1/nodes/n1/evacuate", nil)
-		alerts(t, c, "cannot be moved")
+		expectAlerts(t, c, "cannot be moved")
 	})
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/status/needs"
 )
 
-// alerts fails the test unless there are exactly the alerts whose texts contain wanted, in this order.
-func alerts(t *testing.T, c *Cluster, wanted ...string) {
+// expectAlerts fails the test unless there are exactly the alerts whose texts contain wanted, in this order.
+func expectAlerts(t *testing.T, c *Cluster, wanted ...string) {
 	t.Helper()
 	got := Get[v1.ClusterStatus](c, "/v1/status").Needs
 	got = slices.DeleteFunc(got, func(n v1.Need) bool { return n.Kind == v1.NeedOpen })
@@ -91,7 +91,7 @@ func TestStoppedSatellitesMeanUnknown(t *testing.T) {
 		if got := Get[v1.ClusterStatus](c, "/v1/status").Resources; got != (v1.ResourceTally{Total: 1, Unknown: 1}) {
 			t.Errorf("status counts %+v", got)
 		}
-		alerts(t, c, "not known whether", "Node n1", "Node n2")
+		expectAlerts(t, c, "not known whether", "Node n1", "Node n2")
 	})
 }
 
@@ -103,10 +103,10 @@ func TestBrokenReplicationLinkRaisesAlert(t *testing.T) {
 		awaitDisks(t, c, "data", map[string]string{"n1": up, "n2": up, "n3": up})
 		c.Network.Cut("n1", "n2")
 		time.Sleep(time.Minute) // simulated time
-		alerts(t, c, "links are down on n1 and n2")
+		expectAlerts(t, c, "links are down on n1 and n2")
 		c.Network.Heal("n1", "n2")
 		time.Sleep(time.Minute) // simulated time
-		alerts(t, c)
+		expectAlerts(t, c)
 	})
 }
 
@@ -121,12 +121,12 @@ func TestEvacuationBlockedByUserRaisesAlert(t *testing.T) {
 		}
 		c.Must("PUT", "/v1/nodes/n1/evacuate", nil)
 		time.Sleep(5 * time.Minute) // simulated time
-		alerts(t, c, "cannot be moved off node n1")
+		expectAlerts(t, c, "cannot be moved off node n1")
 		if err := c.Node("n1").Machine.Release(drbdDevice); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * time.Minute) // simulated time
-		alerts(t, c)
+		expectAlerts(t, c)
 	})
 }
 
@@ -135,7 +135,7 @@ func TestServiceThatRunsNowhereRaisesAlert(t *testing.T) {
 		c := tendedCluster(t, webFile)
 		defer c.end()
 		node := c.active(2 * time.Minute)
-		alerts(t, c.Cluster)
+		expectAlerts(t, c.Cluster)
 		for _, s := range c.services {
 			s.Refuse("web.service", true)
 		}
@@ -143,12 +143,12 @@ func TestServiceThatRunsNowhereRaisesAlert(t *testing.T) {
 		if now := c.active(time.Minute + time.Second); now != "" {
 			t.Fatalf("the service runs on %s", now)
 		}
-		alerts(t, c.Cluster, "runs on no node")
+		expectAlerts(t, c.Cluster, "runs on no node")
 		for _, s := range c.services {
 			s.Refuse("web.service", false)
 		}
 		c.active(2 * time.Minute)
-		alerts(t, c.Cluster)
+		expectAlerts(t, c.Cluster)
 	})
 }
 
@@ -158,12 +158,12 @@ func TestTargetThatFailsIORaisesAlert(t *testing.T) {
 		defer c.end()
 		c.mustTarget("POST", "iscsi", diskBody)
 		time.Sleep(time.Minute) // simulated time
-		alerts(t, c.Cluster)
+		expectAlerts(t, c.Cluster)
 		c.Must("PUT", "/v1/resource-definitions/disk1", v1.ResourceDefinitionModify{
 			OverrideProps: map[string]string{"DrbdOptions/Resource/on-no-quorum": "io-error"}})
-		alerts(t, c.Cluster, "get I/O errors")
+		expectAlerts(t, c.Cluster, "get I/O errors")
 		c.mustTarget("DELETE", "iscsi/"+diskTarget, "")
 		time.Sleep(2 * time.Minute) // simulated time
-		alerts(t, c.Cluster)
+		expectAlerts(t, c.Cluster)
 	})
 }

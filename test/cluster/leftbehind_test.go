@@ -22,7 +22,7 @@ func TestSnapshotsOfEvacuatedAndLostNodes(t *testing.T) {
 		if kept(c, "n1", "aa", "only") != "before" {
 			t.Error("the snapshot did not stay")
 		}
-		alerts(t, c, "still has snapshots")
+		expectAlerts(t, c, "still has snapshots")
 
 		c.Node("n1").Stop()
 		time.Sleep(time.Minute) // simulated time

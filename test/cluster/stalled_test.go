@@ -28,7 +28,7 @@ func TestStalledAttachEndsDespiteConcurrentStateChange(t *testing.T) {
 		c := stallNewDisk(t, func(n *Node) { n.DRBD.BlockStateChanges() })
 		defer c.Close()
 		awaitDisks(t, c, "data", map[string]string{"n1": up, "n2": up, "n3": up})
-		alerts(t, c)
+		expectAlerts(t, c)
 	})
 }
 

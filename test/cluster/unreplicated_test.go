@@ -45,7 +45,7 @@ func TestUnreplicatedDisksAreNotReportedAsReplicas(t *testing.T) {
 		if got := Get[v1.ClusterStatus](c, "/v1/status").Resources; got.Total != 1 || got.Whole != 0 {
 			t.Errorf("status counts %+v", got)
 		}
-		alerts(t, c, "not replicated")
+		expectAlerts(t, c, "not replicated")
 		if d := diagnosis(c); d.Healthy {
 			t.Errorf("the doctor says %+v", d)
 		}
@@ -55,7 +55,7 @@ func TestUnreplicatedDisksAreNotReportedAsReplicas(t *testing.T) {
 			t.Errorf("the plan is %s", plan)
 		}
 		warns(t, c.Must("DELETE", call, nil), "is destroyed")
-		alerts(t, c)
+		expectAlerts(t, c)
 	})
 }
 

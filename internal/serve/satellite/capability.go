@@ -16,8 +16,8 @@ const supportPatience = 2 * time.Second
 // lookLimit ends a look whose tools hang; what was found by then counts.
 const lookLimit = time.Minute
 
-// capability remembers what the host can do, and looks again whenever it is asked.
-type capability struct {
+// kindSupport remembers what the host can do, and looks again whenever it is asked.
+type kindSupport struct {
 	look func(context.Context) wire.Welcome
 
 	mu      sync.Mutex
@@ -27,7 +27,7 @@ type capability struct {
 
 // ask answers with a fresh look, or with the last one where the fresh one takes too
 // long. One look at a time is under way, and everybody waits for that.
-func (c *capability) ask(ctx context.Context) wire.Welcome {
+func (c *kindSupport) ask(ctx context.Context) wire.Welcome {
 	done := c.begin(ctx)
 	c.mu.Lock()
 	first := c.known == nil
@@ -52,7 +52,7 @@ func (c *capability) ask(ctx context.Context) wire.Welcome {
 }
 
 // begin starts a look unless one is under way; it goes on when who asked has left.
-func (c *capability) begin(ctx context.Context) <-chan struct{} {
+func (c *kindSupport) begin(ctx context.Context) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.looking != nil {

@@ -14,7 +14,7 @@ import (
 func TestSlowLookDoesNotHoldUpTheGreeting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		took, os := time.Minute/2, "first"
-		c := &capability{look: func(context.Context) wire.Welcome {
+		c := &kindSupport{look: func(context.Context) wire.Welcome {
 			seen := os
 			time.Sleep(took)
 			return wire.Welcome{OS: seen}

@@ -177,7 +177,7 @@ func newService(cfg Config, ag *agent.Agent, applied func(wire.Set), memory fenc
 	if cfg.Layers == nil {
 		cfg.Layers = layers.Layers(cfg.Handlers...)
 	}
-	can := &capability{look: func(ctx context.Context) wire.Welcome { return support(ctx, cfg) }}
+	can := &kindSupport{look: func(ctx context.Context) wire.Welcome { return support(ctx, cfg) }}
 	return sat.New(sat.Config{Known: memory.read(), Admitted: memory.write,
 		Agent: ag, Physical: devices{cfg.Host}, Inspector: inspector{cfg.Host, ag}, Placer: targetfile.New(cfg.Host), Host: newTools(cfg, can), Log: cfg.Log, Level: cfg.Level, Now: time.Now, Session: uuid.NewString(),
 		Node: cfg.Node, Applied: applied, Support: can.ask, Leave: leave})

@@ -22,10 +22,10 @@ type tools struct {
 	*extfile.Placer
 	host run.Host
 	log  *slog.Logger
-	can  *capability
+	can  *kindSupport
 }
 
-func newTools(cfg Config, can *capability) tools {
+func newTools(cfg Config, can *kindSupport) tools {
 	return tools{extfile.New(cfg.Host, cfg.FileFolders, cfg.StateDir), cfg.Host, cfg.Log, can}
 }
 

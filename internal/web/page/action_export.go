@@ -18,8 +18,8 @@ func exportActions() []Action {
 
 func toExports(url.Values) Link { return Link{"Exports", "/protection/exports"} }
 
-// gateway makes a path of the gateway's part of the API.
-func gateway(parts ...string) string { return "/api/v2" + strings.TrimPrefix(at(parts...), "/v1") }
+// gatewayPath makes a path of the gateway's part of the API.
+func gatewayPath(parts ...string) string { return "/api/v2" + strings.TrimPrefix(at(parts...), "/v1") }
 
 // protocolWord is how the command line names a protocol.
 func protocolWord(kind string) string {
@@ -34,7 +34,7 @@ func onExport(action, verb, title, text, method, step string) Action {
 		Title:  func(v url.Values) string { return title + v.Get("export") },
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("kind"), hidden("export")} },
 		Call: func(v url.Values) (Call, []Wrong) {
-			path, word := gateway(v.Get("kind"), v.Get("export")), "delete"
+			path, word := gatewayPath(v.Get("kind"), v.Get("export")), "delete"
 			if step != "" {
 				path, word = path+"/"+step, step
 			}
@@ -68,7 +68,7 @@ func addExport() Action {
 			default:
 				t.Name, t.ServiceIP, t.Volumes[0].ExportPath = id, addr, "/"
 			}
-			return Call{Method: "POST", Path: gateway(v.Get("kind")), Body: t,
+			return Call{Method: "POST", Path: gatewayPath(v.Get("kind")), Body: t,
 				Command: command("holdfast", "gateway", protocolWord(v.Get("kind")), "create", id, addr, sizeArg(kib), "--resource-group", v.Get("group"))}, wrong
 		}}
 }

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	scheduler "k8s.io/kube-scheduler/extender/v1"
+	extenderv1 "k8s.io/kube-scheduler/extender/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
@@ -47,8 +47,8 @@ func (s *Server) Handler() http.Handler {
 	return mux
 }
 
-func (s *Server) serve(w http.ResponseWriter, r *http.Request, answer func(context.Context, scheduler.ExtenderArgs) any) {
-	var args scheduler.ExtenderArgs
+func (s *Server) serve(w http.ResponseWriter, r *http.Request, answer func(context.Context, extenderv1.ExtenderArgs) any) {
+	var args extenderv1.ExtenderArgs
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&args); err != nil || args.Pod == nil {
 		http.Error(w, fmt.Sprintf("the request is none of a scheduler: pod is missing or not JSON (%v)", err), http.StatusBadRequest)
 		return
@@ -59,9 +59,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, answer func(conte
 	}
 }
 
-func (s *Server) filter(ctx context.Context, args scheduler.ExtenderArgs) any {
+func (s *Server) filter(ctx context.Context, args extenderv1.ExtenderArgs) any {
 	c := s.look(ctx, args.Pod)
-	out := scheduler.ExtenderFilterResult{FailedNodes: scheduler.FailedNodesMap{}}
+	out := extenderv1.ExtenderFilterResult{FailedNodes: extenderv1.FailedNodesMap{}}
 	fits := func(node string) bool {
 		if c == nil {
 			return true
@@ -92,11 +92,11 @@ func (s *Server) filter(ctx context.Context, args scheduler.ExtenderArgs) any {
 	return out
 }
 
-func (s *Server) prioritize(ctx context.Context, args scheduler.ExtenderArgs) any {
+func (s *Server) prioritize(ctx context.Context, args extenderv1.ExtenderArgs) any {
 	c := s.look(ctx, args.Pod)
-	out := scheduler.HostPriorityList{}
+	out := extenderv1.HostPriorityList{}
 	add := func(node string) {
-		p := scheduler.HostPriority{Host: node}
+		p := extenderv1.HostPriority{Host: node}
 		if c != nil {
 			p.Score = c.Score(node)
 		}
