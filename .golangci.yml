@@ -17,12 +17,12 @@ linters:
     errcheck:
       # A fault is amended in place; that it is returned is for chaining.
       exclude-functions:
-        - (*github.com/holdfast-storage/holdfast/internal/fault.Fault).Because
-        - (*github.com/holdfast-storage/holdfast/internal/fault.Fault).Fix
-        - (*github.com/holdfast-storage/holdfast/internal/fault.Fault).Detail
-        - (*github.com/holdfast-storage/holdfast/internal/fault.Fault).Ref
-        - (*github.com/holdfast-storage/holdfast/internal/fault.Fault).Wrap
-        - (*github.com/holdfast-storage/holdfast/internal/fault.Fault).WithStatus
+        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Fault).Because
+        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Fault).Fix
+        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Fault).Detail
+        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Fault).Ref
+        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Fault).Wrap
+        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Fault).WithStatus
     funlen:
       lines: 70
       statements: -1
@@ -39,11 +39,11 @@ linters:
       - path: _test\.go
         linters: [errcheck, funlen, unparam]
       # The same for the tests that providers share, which are in no test file.
-      - path: ^internal/provider/providertest/
+      - path: ^internal/satellite/provider/providertest/
         linters: [errcheck]
       # Only that a killed command has ended matters; assigning its error to nothing is
       # an issue too.
-      - path: ^internal/run/oshost/command\.go$
+      - path: ^internal/satellite/oshost/command\.go$
         source: case <-ended
         linters: [errcheck]
       # A call of a test's helper says what it is about, also where all say the same.

@@ -19,9 +19,9 @@ OUT      := dist
 COMMA    := ,
 IMAGE    := cd k8s/image && GOWORK=off $(GO) run .
 LDFLAGS  := -s -w -X main.version=$(VERSION) \
-            -X $(PKG)/internal/version.number=$(VERSION) \
-            -X $(PKG)/internal/version.gitHash=$(GIT_HASH) \
-            -X $(PKG)/internal/version.buildTime=$(BUILT_AT)
+            -X $(PKG)/internal/platform/version.number=$(VERSION) \
+            -X $(PKG)/internal/platform/version.gitHash=$(GIT_HASH) \
+            -X $(PKG)/internal/platform/version.buildTime=$(BUILT_AT)
 
 PREFIX   ?= /usr
 DESTDIR  ?=
@@ -69,7 +69,7 @@ bench: build ## what the project promises about speed and size, measured
 	$(GO) run ./test/bench -bin bin
 	$(GO) test ./test/bench -run '^$$' -bench Stores -benchtime 1x
 	$(GO) test ./test/s3 -run '^$$' -bench Upload -benchtime 3x
-	$(GO) test ./internal/web -run '^$$' -bench Pages -benchtime 10x
+	$(GO) test ./internal/controller/api/webui -run '^$$' -bench Pages -benchtime 10x
 	@if [ -n "$$HOLDFAST_LAB_MODULES" ]; then $(MAKE) lab RUN='^bench/|twenty-at-once'; \
 	  else echo 'Not measured: a spawn against a bare script on three machines; give HOLDFAST_LAB_MODULES (see make lab).'; fi
 

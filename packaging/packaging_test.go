@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/internal/conf"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
 // uncomment turns every example line of a file into a setting.
@@ -29,22 +29,22 @@ func uncomment(t *testing.T, name string) string {
 	return out
 }
 
-func input(content string) conf.Input {
-	return conf.Input{Getenv: func(string) string { return "" },
+func input(content string) config.Input {
+	return config.Input{Getenv: func(string) string { return "" },
 		ReadFile: func(string) ([]byte, error) { return []byte(content), nil },
 		Stat:     func(string) (fs.FileInfo, error) { return nil, fs.ErrNotExist }}
 }
 
 func TestControllerExample(t *testing.T) {
 	content := uncomment(t, "linstor.toml")
-	c, err := conf.LoadController(input(content))
+	c, err := config.LoadController(input(content))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, w := range c.Warnings() {
 		t.Errorf("the example sets %s, which has no effect: %s", w.Key, w.Why)
 	}
-	d := conf.DefaultController()
+	d := config.DefaultController()
 	if c.HTTP != d.HTTP || c.HTTPS != d.HTTPS || c.DB != d.DB || c.Logging != d.Logging || c.Wait != d.Wait {
 		t.Errorf("the example does not show the defaults:\n%+v\n%+v", c, d)
 	}
@@ -52,11 +52,11 @@ func TestControllerExample(t *testing.T) {
 
 func TestSatelliteExample(t *testing.T) {
 	content := uncomment(t, "linstor_satellite.toml")
-	s, err := conf.LoadSatellite(input(content))
+	s, err := config.LoadSatellite(input(content))
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := conf.DefaultSatellite()
+	d := config.DefaultSatellite()
 	if s.Type != d.Type || s.Address != d.Address || s.Port != d.Port || s.Logging != d.Logging || s.StateDir != d.StateDir ||
 		s.Workers != d.Workers || s.Protocol != d.Protocol {
 		t.Errorf("the example does not show the defaults:\n%+v\n%+v", s, d)

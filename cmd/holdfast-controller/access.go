@@ -3,21 +3,21 @@ package main
 import (
 	"os"
 
-	"github.com/holdfast-storage/holdfast/internal/access"
-	"github.com/holdfast-storage/holdfast/internal/access/door"
-	"github.com/holdfast-storage/holdfast/internal/access/ldap"
-	"github.com/holdfast-storage/holdfast/internal/conf"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authn/ldap"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
 // accessTo says who may use the API.
-func accessTo(c *conf.Controller) (door.Config, error) {
-	out := door.Config{Mode: access.Mode(c.AccessMode()), Public: c.Access.PublicRead || c.LDAP.Enabled && c.LDAP.PublicAccess,
+func accessTo(c *config.Controller) (authn.Config, error) {
+	out := authn.Config{Mode: authz.Mode(c.AccessMode()), Public: c.Access.PublicRead || c.LDAP.Enabled && c.LDAP.PublicAccess,
 		Origins: c.Access.Origins, Hosts: c.Access.Hosts}
 	if host, err := os.Hostname(); err == nil {
 		out.Hosts = append(out.Hosts, host)
 	}
 	for _, r := range c.Access.Roles {
-		g, err := access.ParseGrant(r)
+		g, err := authz.ParseGrant(r)
 		if err != nil {
 			return out, err
 		}

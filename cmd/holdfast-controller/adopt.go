@@ -13,10 +13,10 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/holdfast-storage/holdfast/internal/adopt/switchover"
-	"github.com/holdfast-storage/holdfast/internal/conf"
-	"github.com/holdfast-storage/holdfast/internal/daemon"
-	"github.com/holdfast-storage/holdfast/internal/version"
+	"github.com/holdfast-storage/holdfast/internal/controller/adopt/switchover"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
+	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
+	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
 
 const adoptUsage = `Moves a running cluster from LINSTOR to Holdfast, and back; volumes stay in use.
@@ -110,7 +110,7 @@ func runStage(ctx context.Context, s *switchover.Switchover, db databases, stage
 
 // h2File is the file of LINSTOR's embedded database, where the settings name that; a copy of it
 // can be read while LINSTOR runs.
-func h2File(c *conf.Controller) string {
+func h2File(c *config.Controller) string {
 	path, ok := strings.CutPrefix(cmp.Or(c.DB.URL, "jdbc:h2:/var/lib/linstor/linstordb"), "jdbc:h2:")
 	if !ok {
 		return ""

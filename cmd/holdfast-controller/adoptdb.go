@@ -8,14 +8,14 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/adopt/switchover"
-	"github.com/holdfast-storage/holdfast/internal/conf"
-	"github.com/holdfast-storage/holdfast/internal/statefile"
+	"github.com/holdfast-storage/holdfast/internal/controller/adopt/switchover"
+	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
 // databases implements switchover.Databases with the databases that this host's settings name.
 type databases struct {
-	settings *conf.Controller
+	settings *config.Controller
 	// dir keeps the exports, which have all secrets of the cluster.
 	dir string
 	out io.Writer
@@ -36,7 +36,7 @@ func (d databases) ExportLinstor(ctx context.Context) (switchover.Cluster, error
 		return switchover.Cluster{}, err
 	}
 	fmt.Fprintln(d.out, t.summary())
-	return t.Cluster, statefile.Write(d.fromLinstor(), export)
+	return t.Cluster, atomicfile.Write(d.fromLinstor(), export)
 }
 
 // ImportHoldfast implements switchover.Databases.
@@ -74,7 +74,7 @@ func (d databases) ExportHoldfast(ctx context.Context) (c switchover.Cluster, er
 	if c.Findings, err = writeForLinstor(c.World, d.fromLinstor(), d.settings.MasterPassphrase, &export); err != nil {
 		return c, err
 	}
-	return c, statefile.Write(d.toLinstor(), export.Bytes())
+	return c, atomicfile.Write(d.toLinstor(), export.Bytes())
 }
 
 // ImportLinstor implements switchover.Databases.

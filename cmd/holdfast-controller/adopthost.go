@@ -14,14 +14,14 @@ import (
 	"syscall"
 	"time"
 
-	hostrun "github.com/holdfast-storage/holdfast/internal/run"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
 // commandPatience bounds a command: LINSTOR's programs start a virtual machine first.
 const commandPatience = 10 * time.Minute
 
 // execute runs a command on this host; see run.Host.
-func execute(ctx context.Context, c hostrun.Cmd) (hostrun.Result, error) {
+func execute(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, commandPatience, fmt.Errorf("%s has not ended within %s", c.Argv[0], commandPatience))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
@@ -33,13 +33,13 @@ func execute(ctx context.Context, c hostrun.Cmd) (hostrun.Result, error) {
 	if _, ended := errors.AsType[*exec.ExitError](err); ended {
 		err = context.Cause(ctx)
 	}
-	return hostrun.Result{Stdout: out.Bytes(), Stderr: errs.Bytes(), ExitCode: cmd.ProcessState.ExitCode()}, err
+	return hostio.Result{Stdout: out.Bytes(), Stderr: errs.Bytes(), ExitCode: cmd.ProcessState.ExitCode()}, err
 }
 
 // succeed runs a command that has to succeed; its error has the beginning of the complaint, where
 // programs in Java say what is wrong.
 func succeed(ctx context.Context, argv ...string) error {
-	r, err := execute(ctx, hostrun.Command(argv...))
+	r, err := execute(ctx, hostio.Command(argv...))
 	if err != nil || r.ExitCode == 0 {
 		return err
 	}

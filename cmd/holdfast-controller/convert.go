@@ -8,11 +8,11 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/holdfast-storage/holdfast/internal/adopt"
-	"github.com/holdfast-storage/holdfast/internal/adopt/switchover"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
+	"github.com/holdfast-storage/holdfast/internal/controller/adopt"
+	"github.com/holdfast-storage/holdfast/internal/controller/adopt/switchover"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // taken is a database of LINSTOR as Holdfast has it.
@@ -78,5 +78,5 @@ func convert(content []byte, passphrase string) (_ *taken, err error) {
 		tx.Unlock(key, *r)
 	}
 	t.World = tx.Commit(1)
-	return t, dbtool.Write(&t.document, store.Snapshot{Rev: 1, Records: records}, exported)
+	return t, dbadmin.Write(&t.document, store.Snapshot{Rev: 1, Records: records}, exported)
 }

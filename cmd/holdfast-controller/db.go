@@ -15,11 +15,11 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/holdfast-storage/holdfast/internal/conf"
-	"github.com/holdfast-storage/holdfast/internal/daemon"
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
-	"github.com/holdfast-storage/holdfast/internal/version"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
+	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
+	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
 
 const dbUsage = `write one of
@@ -74,7 +74,7 @@ func database(st daemon.Streams, args []string) int {
 		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
 	}
 	defer done()
-	if server, ok := place.(dbtool.Server); ok && force && strings.HasPrefix(c.DB.URL, "k8s") {
+	if server, ok := place.(dbadmin.Server); ok && force && strings.HasPrefix(c.DB.URL, "k8s") {
 		// The command runs in the controller's pod, so the controller cannot be stopped first.
 		server.Displace = true
 		place = server
@@ -98,9 +98,9 @@ func database(st daemon.Streams, args []string) int {
 	case "give-back":
 		err = d.giveBack(ctx, c.MasterPassphrase)
 	default:
-		err = &conf.UsageError{What: dbUsage}
+		err = &config.UsageError{What: dbUsage}
 	}
-	var usage *conf.UsageError
+	var usage *config.UsageError
 	switch {
 	case err == nil:
 		return daemon.ExitOK
@@ -113,12 +113,12 @@ func database(st daemon.Streams, args []string) int {
 }
 
 // placeOf opens the database that the settings name; done closes it.
-func placeOf(ctx context.Context, c *conf.Controller) (place dbtool.Place, done func(), err error) {
+func placeOf(ctx context.Context, c *config.Controller) (place dbadmin.Place, done func(), err error) {
 	if f := folderOf(c); !c.DB.Remote() && f.Present() {
 		return placeOfMember(ctx, c, f)
 	}
 	if !c.DB.Remote() {
-		return dbtool.File(c.DB.Path), func() {}, nil
+		return dbadmin.File(c.DB.Path), func() {}, nil
 	}
 	open, err := openerOf(c, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -132,12 +132,12 @@ func placeOf(ctx context.Context, c *conf.Controller) (place dbtool.Place, done 
 	if !ok {
 		return nil, nil, errors.Join(fmt.Errorf("%s cannot be looked after with this command", c.DB.Shown()), db.Close())
 	}
-	return dbtool.Server{Name: c.DB.Shown(), Store: shared, Copies: filepath.Dir(c.DB.Path), Former: c.DB.Path}, func() { _ = db.Close() }, nil
+	return dbadmin.Server{Name: c.DB.Shown(), Store: shared, Copies: filepath.Dir(c.DB.Path), Former: c.DB.Path}, func() { _ = db.Close() }, nil
 }
 
 type dbCommand struct {
 	daemon.Streams
-	place  dbtool.Place
+	place  dbadmin.Place
 	asJSON bool
 	force  bool
 	files  []string
@@ -155,7 +155,7 @@ func (d dbCommand) answer(result interface{ WriteText(io.Writer) error }) error 
 
 func (d dbCommand) check(ctx context.Context) error {
 	if len(d.files) > 0 {
-		return &conf.UsageError{What: dbUsage}
+		return &config.UsageError{What: dbUsage}
 	}
 	r, err := d.place.Check(ctx)
 	if err != nil {
@@ -172,7 +172,7 @@ func (d dbCommand) check(ctx context.Context) error {
 
 func (d dbCommand) repair(ctx context.Context) error {
 	if len(d.files) > 0 {
-		return &conf.UsageError{What: dbUsage}
+		return &config.UsageError{What: dbUsage}
 	}
 	r, err := d.place.Repair(ctx)
 	if err != nil {
@@ -184,9 +184,9 @@ func (d dbCommand) repair(ctx context.Context) error {
 // export writes all that can be read; a damaged database goes as far as it can.
 func (d dbCommand) export(ctx context.Context) error {
 	if len(d.files) > 1 {
-		return &conf.UsageError{What: dbUsage}
+		return &config.UsageError{What: dbUsage}
 	}
-	var r dbtool.Report
+	var r dbadmin.Report
 	var err error
 	if len(d.files) == 0 || d.files[0] == "-" {
 		r, err = d.place.Export(ctx, d.Out)
@@ -210,7 +210,7 @@ func (d dbCommand) export(ctx context.Context) error {
 	return errUnsound
 }
 
-func exportFile(ctx context.Context, db dbtool.Place, path string) (r dbtool.Report, err error) {
+func exportFile(ctx context.Context, db dbadmin.Place, path string) (r dbadmin.Report, err error) {
 	err = secretFile(path, func(w io.Writer) error { r, err = db.Export(ctx, w); return err })
 	return r, err
 }
@@ -231,7 +231,7 @@ func secretFile(path string, write func(io.Writer) error) error {
 // input reads the one file of a command; "-" is standard input.
 func (d dbCommand) input() ([]byte, error) {
 	if len(d.files) != 1 {
-		return nil, &conf.UsageError{What: dbUsage}
+		return nil, &config.UsageError{What: dbUsage}
 	}
 	if d.files[0] == "-" {
 		return io.ReadAll(d.In)

@@ -14,19 +14,19 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/adopt"
-	"github.com/holdfast-storage/holdfast/internal/conf"
-	"github.com/holdfast-storage/holdfast/internal/crypt"
-	"github.com/holdfast-storage/holdfast/internal/engine"
-	"github.com/holdfast-storage/holdfast/internal/fault"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
+	"github.com/holdfast-storage/holdfast/internal/controller/adopt"
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
+	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // giveBack writes the database as one of LINSTOR's.
 func (d dbCommand) giveBack(ctx context.Context, passphrase string) error {
 	if len(d.files) != 2 {
-		return &conf.UsageError{What: dbUsage}
+		return &config.UsageError{What: dbUsage}
 	}
 	w, err := worldOf(ctx, d.place, d.Out)
 	if err != nil {
@@ -62,13 +62,13 @@ func writeForLinstor(w *model.World, export, passphrase string, out io.Writer) (
 }
 
 // worldOf reads a database as a whole. One that cannot be read completely is given to nobody.
-func worldOf(ctx context.Context, place dbtool.Place, notes io.Writer) (*model.World, error) {
+func worldOf(ctx context.Context, place dbadmin.Place, notes io.Writer) (*model.World, error) {
 	var text bytes.Buffer
 	report, err := place.Export(ctx, &text)
 	if err != nil {
 		return nil, err
 	}
-	state, err := dbtool.Read(&text)
+	state, err := dbadmin.Read(&text)
 	if err != nil {
 		return nil, err
 	}
@@ -95,14 +95,14 @@ func worldOf(ctx context.Context, place dbtool.Place, notes io.Writer) (*model.W
 		bad = append(bad, b.Kind+" "+b.Key+": "+b.Why)
 	}
 	if len(bad) > 0 {
-		return nil, fault.New(v1.FailInvalidDbExportFile, "The database is not whole; nothing was written.").Because("%s", strings.Join(bad, "; ")).
+		return nil, apierror.New(v1.FailInvalidDbExportFile, "The database is not whole; nothing was written.").Because("%s", strings.Join(bad, "; ")).
 			Fix("See 'holdfast-controller db check'.")
 	}
 	return l.World, nil
 }
 
 // forLinstor is the master key as LINSTOR keeps it; nil where that cannot be told.
-func forLinstor(w *model.World, passphrase string) (*crypt.Record, error) {
+func forLinstor(w *model.World, passphrase string) (*masterkey.Record, error) {
 	r := w.Crypt()
 	if r == nil || r.Derivation == "" {
 		return r, nil
@@ -122,10 +122,10 @@ func forLinstor(w *model.World, passphrase string) (*crypt.Record, error) {
 	return &out, err
 }
 
-func masterKey(r crypt.Record, passphrase string) (crypt.Key, error) {
-	key, err := crypt.Unlock(r, passphrase)
+func masterKey(r masterkey.Record, passphrase string) (masterkey.Key, error) {
+	key, err := masterkey.Unlock(r, passphrase)
 	if err != nil {
-		return key, fault.New(v1.FailInvalidCryptPassphrase, "The master key cannot be opened; nothing was written.").Because("%v", err).
+		return key, apierror.New(v1.FailInvalidCryptPassphrase, "The master key cannot be opened; nothing was written.").Because("%v", err).
 			Fix("Correct the master passphrase in MASTER_PASSPHRASE.").Wrap(err)
 	}
 	return key, nil

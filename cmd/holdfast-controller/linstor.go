@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/fault"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 // linstorHome is where LINSTOR's packages have its programs and libraries.
@@ -40,7 +40,7 @@ func readLinstor(ctx context.Context, file, passphrase string) (_ *taken, err er
 }
 
 func unreadable(cause error) error {
-	return fault.New(v1.FailInvalidDbExportFile, "LINSTOR's database cannot be read.").Because("%v", cause).
+	return apierror.New(v1.FailInvalidDbExportFile, "LINSTOR's database cannot be read.").Because("%v", cause).
 		Fix("Run this as root on the host of LINSTOR's controller, or name a file that 'linstor-database export-db FILE' has written there.")
 }
 

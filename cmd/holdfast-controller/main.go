@@ -11,18 +11,18 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/access"
-	"github.com/holdfast-storage/holdfast/internal/certs"
-	"github.com/holdfast-storage/holdfast/internal/conf"
-	"github.com/holdfast-storage/holdfast/internal/daemon"
-	"github.com/holdfast-storage/holdfast/internal/dbcopy"
-	"github.com/holdfast-storage/holdfast/internal/obs"
-	"github.com/holdfast-storage/holdfast/internal/serve/controller"
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/all"
-	"github.com/holdfast-storage/holdfast/internal/store/crd"
-	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
-	"github.com/holdfast-storage/holdfast/internal/version"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/server"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/crd"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
+	"github.com/holdfast-storage/holdfast/internal/platform/certs"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
+	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
+	"github.com/holdfast-storage/holdfast/internal/platform/logging"
+	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
 
 const program = "holdfast-controller"
@@ -56,15 +56,15 @@ func run(st daemon.Streams, args []string) int {
 		}
 	}
 	if err == nil && len(c.Rest) > 0 {
-		err = &conf.UsageError{What: fmt.Sprintf("unknown command %q", c.Rest[0])}
+		err = &config.UsageError{What: fmt.Sprintf("unknown command %q", c.Rest[0])}
 	}
 	if code, goOn := daemon.Opening(st, program, version.Get().String(), c, err); !goOn {
 		return code
 	}
 	level := new(slog.LevelVar)
 	level.Set(c.Logging.SlogLevel())
-	log := obs.New(os.Stderr, obs.Resolve(obs.Format(c.Logging.Format), os.Getenv("JOURNAL_STREAM"), os.Stderr), level)
-	log, recent := obs.Remember(log, recentLog)
+	log := logging.New(os.Stderr, logging.Resolve(logging.Format(c.Logging.Format), os.Getenv("JOURNAL_STREAM"), os.Stderr), level)
+	log, recent := logging.Remember(log, recentLog)
 	for _, w := range c.Warnings() {
 		log.Warn("setting", "key", w.Key, "source", w.Where, "why", w.Why)
 	}
@@ -79,21 +79,21 @@ func run(st daemon.Streams, args []string) int {
 		alive = daemon.Always
 	}
 	return daemon.Run(log, daemon.Systemd(log, alive), func(ctx context.Context, ready func(string)) error {
-		started := controller.CollectAfterStart()
+		started := server.CollectAfterStart()
 		cfg.Ready = func(address string) {
 			started()
 			ready(address)
 		}
-		return (&pausable{settings: c, reload: func() (*conf.Controller, error) { return load(args) }, cfg: cfg}).run(ctx)
+		return (&pausable{settings: c, reload: func() (*config.Controller, error) { return load(args) }, cfg: cfg}).run(ctx)
 	})
 }
 
-func load(args []string) (*conf.Controller, error) {
-	return conf.LoadController(conf.Input{Args: args, Getenv: os.Getenv, ReadFile: os.ReadFile, Stat: os.Stat})
+func load(args []string) (*config.Controller, error) {
+	return config.LoadController(config.Input{Args: args, Getenv: os.Getenv, ReadFile: os.ReadFile, Stat: os.Stat})
 }
 
-func configure(c *conf.Controller, log *slog.Logger, level *slog.LevelVar) (controller.Config, error) {
-	cfg := controller.Config{
+func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (server.Config, error) {
+	cfg := server.Config{
 		HTTP: daemon.Wildcard(c.HTTP.Addr()), HTTPS: daemon.Wildcard(c.HTTPS.Addr()), Gateway: daemon.Wildcard(c.Gateway.Addr()),
 		LogDir: c.Logging.Directory, Wait: c.Wait, Log: log, Level: level, Special: startSpecial,
 		GUI: c.GUI, MasterPassphrase: c.MasterPassphrase, JoinToken: c.JoinToken, Settings: c.Settings(), Version: version.Get().API(),
@@ -103,9 +103,9 @@ func configure(c *conf.Controller, log *slog.Logger, level *slog.LevelVar) (cont
 		return cfg, fmt.Errorf("[access]: %w", err)
 	}
 	if !c.DB.InMemory {
-		cfg.CopyDir, cfg.Export = filepath.Dir(c.DB.Path), dbtool.ExportOpen
+		cfg.CopyDir, cfg.Export = filepath.Dir(c.DB.Path), dbadmin.ExportOpen
 		cfg.CopyEvery, cfg.CopyKeep = c.DB.CopyEvery, c.DB.CopyKeep
-		cfg.Archives = []dbcopy.Archive{dbcopy.Directory(cfg.CopyDir)}
+		cfg.Archives = []pitr.Archive{pitr.Directory(cfg.CopyDir)}
 	}
 	if c.DB.CopyToKubernetes {
 		backups, err := crd.OpenBackups()
@@ -124,13 +124,13 @@ func configure(c *conf.Controller, log *slog.Logger, level *slog.LevelVar) (cont
 		if cfg.TLS, err = certs.Server(certs.Files(c.HTTPSPEM), tls.VersionTLS12, log); err != nil {
 			return cfg, fmt.Errorf("[https]: %w", err)
 		}
-		if c.HTTPSPEM.CA != "" && (cfg.Access.Mode != access.ByCertificate || cfg.Several) {
+		if c.HTTPSPEM.CA != "" && (cfg.Access.Mode != authz.ByCertificate || cfg.Several) {
 			// A certificate is one way in among several; other controllers show none, and
 			// say whose they have checked.
 			cfg.TLS.ClientAuth = tls.VerifyClientCertIfGiven
 		}
 	}
-	if at := c.OfferedHTTPS(); at != "" && cfg.Access.Mode != access.Open {
+	if at := c.OfferedHTTPS(); at != "" && cfg.Access.Mode != authz.Open {
 		cfg.OfferHTTPS = daemon.Wildcard(at)
 	}
 	if c.Satellites.Given() || c.SatelliteKeystores.Own != "" {
@@ -146,7 +146,7 @@ func configure(c *conf.Controller, log *slog.Logger, level *slog.LevelVar) (cont
 }
 
 // openerOf opens the database that the settings name.
-func openerOf(c *conf.Controller, log *slog.Logger) (all.Opener, error) {
+func openerOf(c *config.Controller, log *slog.Logger) (all.Opener, error) {
 	switch {
 	case c.DB.InMemory:
 		return all.Memory(), nil
@@ -157,7 +157,7 @@ func openerOf(c *conf.Controller, log *slog.Logger) (all.Opener, error) {
 		return all.SQLite(c.DB.Path, log), nil
 	}
 	from := store.Source{URL: c.DB.URL, User: c.DB.User, Password: c.DB.Password, Prefix: c.DB.EtcdPrefix}
-	if pem := c.DB.PEM; pem != (conf.Certificates{}) {
+	if pem := c.DB.PEM; pem != (config.Certificates{}) {
 		var err error
 		from.TLS, err = certs.Database(certs.Files{Certificate: c.InDir(pem.Certificate), Key: c.InDir(pem.Key), CA: c.InDir(pem.CA)}, c.DB.KeyPassword)
 		if err != nil {

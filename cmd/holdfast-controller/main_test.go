@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/daemon"
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/sqlite"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/sqlite"
+	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 )
 
 // call runs the program in this process.

@@ -14,12 +14,12 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/conf"
-	"github.com/holdfast-storage/holdfast/internal/daemon"
-	"github.com/holdfast-storage/holdfast/internal/statefile"
-	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
-	"github.com/holdfast-storage/holdfast/internal/store/etcd/member"
-	"github.com/holdfast-storage/holdfast/internal/version"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/etcd/embedded"
+	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
+	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
+	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
 
 const memberUsage = `write one of
@@ -35,8 +35,8 @@ The options of the daemon, such as -c DIR, come before NAME.`
 
 // folderOf is where the state is kept if this controller is one of several with a database of
 // their own.
-func folderOf(c *conf.Controller) member.Folder {
-	return member.Folder(filepath.Join(filepath.Dir(c.DB.Path), "members"))
+func folderOf(c *config.Controller) embedded.Folder {
+	return embedded.Folder(filepath.Join(filepath.Dir(c.DB.Path), "members"))
 }
 
 // membership is the subcommand "member": several controllers that have the database themselves.
@@ -70,9 +70,9 @@ func membership(st daemon.Streams, args []string) int {
 	case verb == "dissolve" && n == 0:
 		err = m.dissolve(ctx)
 	default:
-		err = &conf.UsageError{What: memberUsage}
+		err = &config.UsageError{What: memberUsage}
 	}
-	if _, ok := errors.AsType[*conf.UsageError](err); ok {
+	if _, ok := errors.AsType[*config.UsageError](err); ok {
 		return daemon.Fail(st.Err, daemon.ExitUsage, program, err)
 	}
 	if err != nil {
@@ -83,8 +83,8 @@ func membership(st daemon.Streams, args []string) int {
 
 type memberCommand struct {
 	daemon.Streams
-	c      *conf.Controller
-	folder member.Folder
+	c      *config.Controller
+	folder embedded.Folder
 }
 
 func quietly() *slog.Logger { return slog.New(slog.DiscardHandler) }
@@ -107,7 +107,7 @@ func (m memberCommand) create(ctx context.Context) error {
 
 // foundMembers takes the cluster from the file of SQLite into a new folder, which gets its name last: no
 // controller starts on a part of the cluster. An empty address is the host's name.
-func foundMembers(ctx context.Context, c *conf.Controller, address string) (string, error) {
+func foundMembers(ctx context.Context, c *config.Controller, address string) (string, error) {
 	if c.DB.Remote() {
 		return "", fmt.Errorf("it uses %s; 'db move' it to the file first", c.DB.Shown())
 	}
@@ -128,12 +128,12 @@ func foundMembers(ctx context.Context, c *conf.Controller, address string) (stri
 		return "", err
 	}
 	if _, absent := os.Stat(c.DB.Path); !errors.Is(absent, os.ErrNotExist) {
-		_, err = copyFinal(ctx, c, dbtool.Server{Name: folder, Store: db}, false)
+		_, err = copyFinal(ctx, c, dbadmin.Server{Name: folder, Store: db}, false)
 	}
 	if err = errors.Join(err, db.Close()); err != nil {
 		return "", err
 	}
-	if err := statefile.Rename(string(draft), folder); err != nil {
+	if err := atomicfile.Rename(string(draft), folder); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("The database is in %s from now on; 'holdfast-controller member add NAME' lets other hosts join.", folder), noteDatabase(c)
@@ -151,13 +151,13 @@ func (m memberCommand) dissolve(ctx context.Context) error {
 }
 
 // dissolveMembers puts the members' folder aside once the file of SQLite has its content.
-func dissolveMembers(ctx context.Context, c *conf.Controller) (string, error) {
-	if _, err := copyFinal(ctx, c, dbtool.File(c.DB.Path), true); err != nil {
+func dissolveMembers(ctx context.Context, c *config.Controller) (string, error) {
+	if _, err := copyFinal(ctx, c, dbadmin.File(c.DB.Path), true); err != nil {
 		return "", err
 	}
 	folder := string(folderOf(c))
 	aside := folder + "-until-" + time.Now().UTC().Format("20060102T150405Z")
-	if err := statefile.Rename(folder, aside); err != nil {
+	if err := atomicfile.Rename(folder, aside); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("The database is in %s from now on; %s can be removed.", c.DB.Path, aside), noteDatabase(c)
@@ -212,8 +212,8 @@ func (m memberCommand) alone(ctx context.Context) error {
 }
 
 // placeOfMember is the database of the controllers, through the one that runs on this host.
-func placeOfMember(ctx context.Context, c *conf.Controller, f member.Folder) (dbtool.Place, func(), error) {
-	server := dbtool.Server{Name: string(f), Copies: filepath.Dir(c.DB.Path), Former: c.DB.Path, Displace: true}
+func placeOfMember(ctx context.Context, c *config.Controller, f embedded.Folder) (dbadmin.Place, func(), error) {
+	server := dbadmin.Server{Name: string(f), Copies: filepath.Dir(c.DB.Path), Former: c.DB.Path, Displace: true}
 	db, running, err := f.Connect(ctx, quietly())
 	if err != nil {
 		return nil, nil, err

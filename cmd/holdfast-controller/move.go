@@ -8,33 +8,33 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/conf"
-	"github.com/holdfast-storage/holdfast/internal/fault"
-	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
 // move takes the running controller from its database to the database that the settings name by now.
-func (d dbCommand) move(ctx context.Context, c *conf.Controller) error {
+func (d dbCommand) move(ctx context.Context, c *config.Controller) error {
 	if len(d.files) > 0 {
-		return &conf.UsageError{What: dbUsage}
+		return &config.UsageError{What: dbUsage}
 	}
 	if folderOf(c).Present() {
-		return fault.New(v1.FailInvalidRequest, "Nothing was moved.").Because("the controllers keep the database themselves").
+		return apierror.New(v1.FailInvalidRequest, "Nothing was moved.").Because("the controllers keep the database themselves").
 			Fix("Remove the other members, and run 'holdfast-controller member dissolve' before you change the section [db].")
 	}
 	err := order{Verb: "move", To: c.DB.Shown(), Force: d.force}.give(ctx, c, d.Out)
 	if errors.Is(err, errNotRunning) {
-		return fault.New(v1.FailInvalidRequest, "Nothing was moved.").Because("%v", err).
+		return apierror.New(v1.FailInvalidRequest, "Nothing was moved.").Because("%v", err).
 			Fix("Use 'db export' with the former settings, and 'db import' with the new settings.")
 	}
 	return err
 }
 
 // moveDatabase copies the database of the settings c to the database of next, and has c name that.
-func moveDatabase(ctx context.Context, c, next *conf.Controller, o order) (string, error) {
+func moveDatabase(ctx context.Context, c, next *config.Controller, o order) (string, error) {
 	from := c.DB.Shown()
 	if to := next.DB.Shown(); to == from || to != o.To {
-		return "", fault.New(v1.FailInvalidRequest, "Nothing was moved.").Because("it uses %s already, its settings name %s and the command's settings %s", from, to, o.To).
+		return "", apierror.New(v1.FailInvalidRequest, "Nothing was moved.").Because("it uses %s already, its settings name %s and the command's settings %s", from, to, o.To).
 			Fix("Name the new database in the section [db] of the controller's own linstor.toml, and do not restart the controller.")
 	}
 	place, done, err := placeOf(ctx, next)
@@ -58,7 +58,7 @@ func moveDatabase(ctx context.Context, c, next *conf.Controller, o order) (strin
 }
 
 // copyFinal copies the database that the settings name, if it is sound and no controller uses it.
-func copyFinal(ctx context.Context, c *conf.Controller, to dbtool.Place, force bool) (none dbtool.Imported, err error) {
+func copyFinal(ctx context.Context, c *config.Controller, to dbadmin.Place, force bool) (none dbadmin.Imported, err error) {
 	from, done, err := placeOf(ctx, c)
 	if err != nil {
 		return none, err
@@ -83,8 +83,8 @@ const standbyTime = 1500 * time.Millisecond
 
 // unused refuses a database on which a controller leads or stands by: it would acknowledge changes
 // that a copy lacks.
-func unused(ctx context.Context, place dbtool.Place) error {
-	_, shared := place.(dbtool.Server)
+func unused(ctx context.Context, place dbadmin.Place) error {
+	_, shared := place.(dbadmin.Server)
 	if shared {
 		select {
 		case <-ctx.Done():

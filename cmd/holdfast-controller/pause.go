@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/conf"
-	"github.com/holdfast-storage/holdfast/internal/fault"
-	"github.com/holdfast-storage/holdfast/internal/serve/controller"
+	"github.com/holdfast-storage/holdfast/internal/controller/server"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
 // order asks the running controller, by its socket, to move its database. The controller does the work
@@ -40,27 +40,27 @@ type outcome struct {
 const movePatience = 35 * time.Second
 
 // socketOf is in a folder of its own, which only the controller's user can enter.
-func socketOf(c *conf.Controller) string {
+func socketOf(c *config.Controller) string {
 	return filepath.Join(filepath.Dir(c.DB.Path), "control", "socket")
 }
 
 // pausable is a controller whose database can be moved while it runs.
 type pausable struct {
-	settings *conf.Controller
+	settings *config.Controller
 	// reload reads the settings anew.
-	reload func() (*conf.Controller, error)
-	cfg    controller.Config
+	reload func() (*config.Controller, error)
+	cfg    server.Config
 	orders chan order
 }
 
 func (p *pausable) run(ctx context.Context) error {
 	if p.settings.DB.InMemory {
-		return controller.Run(ctx, p.cfg)
+		return server.Run(ctx, p.cfg)
 	}
 	if err := sameDatabase(ctx, p.settings); err != nil {
 		return err
 	}
-	var ports controller.Ports
+	var ports server.Ports
 	defer ports.Close()
 	// Only a controller that has got the database takes the socket.
 	listen, ready := sync.OnceFunc(func() { p.listen(ctx) }), p.cfg.Ready
@@ -113,7 +113,7 @@ func (p *pausable) untilOrdered(ctx context.Context) (*order, error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	ended := make(chan error)
-	go func() { ended <- controller.Run(ctx, p.cfg) }()
+	go func() { ended <- server.Run(ctx, p.cfg) }()
 	select {
 	case err := <-ended:
 		return nil, err
@@ -137,7 +137,7 @@ func (p *pausable) carryOut(ctx context.Context, o order) error {
 	if out.Done, err = p.obey(work, o); err != nil {
 		p.cfg.Log.Error("the database was not moved", "err", err)
 		out.Error = err.Error()
-		if f, ok := fault.As(err); ok {
+		if f, ok := apierror.As(err); ok {
 			out.Error += "\n  " + f.Correction
 		}
 		if work.Err() != nil {
@@ -171,7 +171,7 @@ var errNotRunning = errors.New("no controller runs on this host")
 
 // give has this host's controller carry an order out, and prints what it has done. It is errNotRunning
 // where there is no controller.
-func (o order) give(ctx context.Context, c *conf.Controller, w io.Writer) error {
+func (o order) give(ctx context.Context, c *config.Controller, w io.Writer) error {
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", socketOf(c))
 	if err != nil {
 		return fmt.Errorf("%w (%v)", errNotRunning, err)

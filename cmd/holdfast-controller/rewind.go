@@ -7,27 +7,27 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/conf"
-	"github.com/holdfast-storage/holdfast/internal/dbcopy"
-	"github.com/holdfast-storage/holdfast/internal/fault"
-	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
 // rewind puts the state of a moment in place.
 func (d dbCommand) rewind(ctx context.Context, copies string) error {
 	if len(d.files) != 1 {
-		return &conf.UsageError{What: dbUsage}
+		return &config.UsageError{What: dbUsage}
 	}
 	at, err := momentOf(d.files[0])
 	if err != nil {
 		return err
 	}
-	state, err := dbcopy.Rewind(copies, at, dbtool.Read)
+	state, err := pitr.Rewind(copies, at, dbadmin.Read)
 	if err != nil {
 		return err
 	}
 	var out bytes.Buffer
-	if err := dbtool.Write(&out, state, at); err != nil {
+	if err := dbadmin.Write(&out, state, at); err != nil {
 		return err
 	}
 	fmt.Fprintf(d.Out, "at %s the database was at revision %d\n", at.Format(time.DateTime), state.Rev)
@@ -41,5 +41,5 @@ func momentOf(text string) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, fault.New(v1.FailInvalidTimeParam, "'%s' is no time.", text).Because("it cannot be read").Fix(`Write it like "2026-12-24 18:00".`)
+	return time.Time{}, apierror.New(v1.FailInvalidTimeParam, "'%s' is no time.", text).Because("it cannot be read").Fix(`Write it like "2026-12-24 18:00".`)
 }

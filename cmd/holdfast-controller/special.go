@@ -8,8 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"github.com/holdfast-storage/holdfast/internal/link"
-	"github.com/holdfast-storage/holdfast/internal/link/ctrl"
+	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
 )
 
 // specialSatellite is the process that drives the storage service of a special node. It is the
@@ -31,7 +31,7 @@ func startSpecial(node string) (link.Peer, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start the special satellite (the controller's host needs the package holdfast-satellite): %w", err), os.RemoveAll(folder))
 	}
-	return &specialSatellite{ctrl.LocalPeer(socket), process, folder}, nil
+	return &specialSatellite{satlink.LocalPeer(socket), process, folder}, nil
 }
 
 func spawnSpecial(node, socket string) (*exec.Cmd, error) {

@@ -20,10 +20,10 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/internal/daemon"
-	"github.com/holdfast-storage/holdfast/internal/docker"
-	"github.com/holdfast-storage/holdfast/internal/obs"
-	"github.com/holdfast-storage/holdfast/internal/run/oshost"
+	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
+	"github.com/holdfast-storage/holdfast/internal/platform/logging"
+	"github.com/holdfast-storage/holdfast/internal/satellite/docker"
+	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
 )
 
 // dockerCommand is the volume driver for the Docker daemon of this host.
@@ -56,7 +56,7 @@ func dockerVolume(st daemon.Streams, args []string) int {
 	if err != nil {
 		return daemon.Fail(st.Err, daemon.ExitConfig, program, err)
 	}
-	cfg.Log = obs.New(st.Err, obs.Resolve(obs.Format("auto"), os.Getenv("JOURNAL_STREAM"), os.Stderr), slog.LevelInfo)
+	cfg.Log = logging.New(st.Err, logging.Resolve(logging.Format("auto"), os.Getenv("JOURNAL_STREAM"), os.Stderr), slog.LevelInfo)
 	if err := serveDocker(ctx, cfg, filepath.Join(dockerPlugins, *name+".sock")); err != nil {
 		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
 	}

@@ -11,16 +11,16 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/certs"
-	"github.com/holdfast-storage/holdfast/internal/conf"
-	"github.com/holdfast-storage/holdfast/internal/daemon"
-	"github.com/holdfast-storage/holdfast/internal/ebs"
-	"github.com/holdfast-storage/holdfast/internal/obs"
-	"github.com/holdfast-storage/holdfast/internal/run/logged"
-	"github.com/holdfast-storage/holdfast/internal/run/oshost"
-	"github.com/holdfast-storage/holdfast/internal/serve/satellite"
-	"github.com/holdfast-storage/holdfast/internal/spdk"
-	"github.com/holdfast-storage/holdfast/internal/version"
+	"github.com/holdfast-storage/holdfast/internal/platform/certs"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
+	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
+	"github.com/holdfast-storage/holdfast/internal/platform/logging"
+	"github.com/holdfast-storage/holdfast/internal/platform/version"
+	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
+	"github.com/holdfast-storage/holdfast/internal/satellite/oshost/logged"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/ebs/ec2"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/spdk/spdkrpc"
+	"github.com/holdfast-storage/holdfast/internal/satellite/server"
 )
 
 const program = "holdfast-satellite"
@@ -48,13 +48,13 @@ func run(st daemon.Streams, args []string) int {
 	if len(args) > 0 && args[0] == dockerCommand {
 		return dockerVolume(st, args[1:])
 	}
-	if len(args) > 0 && args[0] == ebs.Name {
+	if len(args) > 0 && args[0] == ec2.Name {
 		return cloudVolumes(st, args[1:])
 	}
 	if len(args) > 0 && args[0] == shadowCommand {
 		return shadow(st, args[1:])
 	}
-	if len(args) > 0 && args[0] == spdk.Name {
+	if len(args) > 0 && args[0] == spdkrpc.Name {
 		return spdkVolumes(st, args[1:])
 	}
 	if len(args) == 2 && args[0] == specialCommand {
@@ -72,14 +72,14 @@ func run(st daemon.Streams, args []string) int {
 		return membership(st, build, verb, others)
 	}
 	if err == nil && len(s.Rest) > 0 {
-		err = &conf.UsageError{What: fmt.Sprintf("unknown command %q", s.Rest[0])}
+		err = &config.UsageError{What: fmt.Sprintf("unknown command %q", s.Rest[0])}
 	}
 	if code, goOn := daemon.Opening(st, program, build, s, err); !goOn {
 		return code
 	}
 	level := new(slog.LevelVar)
 	level.Set(s.Logging.SlogLevel())
-	log := obs.New(os.Stderr, obs.Resolve(obs.Format(s.Logging.Format), os.Getenv("JOURNAL_STREAM"), os.Stderr), level)
+	log := logging.New(os.Stderr, logging.Resolve(logging.Format(s.Logging.Format), os.Getenv("JOURNAL_STREAM"), os.Stderr), level)
 	for _, w := range s.Warnings() {
 		log.Warn("setting", "key", w.Key, "source", w.Where, "why", w.Why)
 	}
@@ -96,16 +96,16 @@ func run(st daemon.Streams, args []string) int {
 	}
 	return daemon.Run(log, daemon.Systemd(log, alive), func(ctx context.Context, ready func(string)) error {
 		cfg.Ready = ready
-		return satellite.Run(ctx, cfg)
+		return server.Run(ctx, cfg)
 	})
 }
 
-func load(args []string) (*conf.Satellite, error) {
-	return conf.LoadSatellite(conf.Input{Args: args, Getenv: os.Getenv, ReadFile: os.ReadFile, Stat: os.Stat})
+func load(args []string) (*config.Satellite, error) {
+	return config.LoadSatellite(config.Input{Args: args, Getenv: os.Getenv, ReadFile: os.ReadFile, Stat: os.Stat})
 }
 
-func configure(s *conf.Satellite, log *slog.Logger) (satellite.Config, error) {
-	cfg := satellite.Config{Listen: daemon.Wildcard(s.Addr()), Node: s.Node, StateDir: s.StateDir, Workers: s.Workers, Plain: s.Plain, ClaimTime: s.ClaimTime, Cluster: s.Cluster,
+func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
+	cfg := server.Config{Listen: daemon.Wildcard(s.Addr()), Node: s.Node, StateDir: s.StateDir, Workers: s.Workers, Plain: s.Plain, ClaimTime: s.ClaimTime, Cluster: s.Cluster,
 		Handlers: s.Handlers, FileFolders: s.FileFolders,
 		Log: log, Version: version.Get().Number, Host: logged.Host(oshost.New(), log), Disks: oshost.New(), Guard: oshost.Guard,
 		Freezer: oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen")}}

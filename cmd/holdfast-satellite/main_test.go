@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/internal/daemon"
+	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 )
 
 func TestExitCodes(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/conf"
-	"github.com/holdfast-storage/holdfast/internal/daemon"
-	"github.com/holdfast-storage/holdfast/internal/link/member"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
+	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
+	"github.com/holdfast-storage/holdfast/internal/satellite/identity"
 )
 
 const memberUsage = `write one of
@@ -44,7 +44,7 @@ func membership(st daemon.Streams, build, verb string, args []string) int {
 	}
 	switch {
 	case len(s.Rest) > 1, len(s.Rest) == 1 && verb != "join":
-		err = &conf.UsageError{What: memberUsage}
+		err = &config.UsageError{What: memberUsage}
 	case verb == "status":
 		err = status(st.Out, s, asJSON)
 	case verb == "join":
@@ -55,14 +55,14 @@ func membership(st daemon.Streams, build, verb string, args []string) int {
 	if err == nil {
 		return daemon.ExitOK
 	}
-	if _, usage := errors.AsType[*conf.UsageError](err); usage {
+	if _, usage := errors.AsType[*config.UsageError](err); usage {
 		return daemon.Fail(st.Err, daemon.ExitUsage, program, err)
 	}
 	return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
 }
 
-func status(out io.Writer, s *conf.Satellite, asJSON bool) error {
-	st, err := member.Look(s.StateDir)
+func status(out io.Writer, s *config.Satellite, asJSON bool) error {
+	st, err := identity.Look(s.StateDir)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func status(out io.Writer, s *conf.Satellite, asJSON bool) error {
 	return nil
 }
 
-func join(st daemon.Streams, s *conf.Satellite) error {
+func join(st daemon.Streams, s *config.Satellite) error {
 	token := ""
 	if len(s.Rest) == 1 {
 		token = s.Rest[0]
@@ -103,7 +103,7 @@ func join(st daemon.Streams, s *conf.Satellite) error {
 		}
 		token = strings.TrimSpace(line)
 	}
-	cluster, err := member.Join(s.StateDir, token)
+	cluster, err := identity.Join(s.StateDir, token)
 	if err != nil {
 		return err
 	}
@@ -111,8 +111,8 @@ func join(st daemon.Streams, s *conf.Satellite) error {
 	return nil
 }
 
-func leave(out io.Writer, s *conf.Satellite, force bool) error {
-	if err := member.Leave(s.StateDir, force); err != nil {
+func leave(out io.Writer, s *config.Satellite, force bool) error {
+	if err := identity.Leave(s.StateDir, force); err != nil {
 		return err
 	}
 	fmt.Fprintln(out, "This satellite belongs to no cluster any more. Delete the node there, or its controller takes it back.")

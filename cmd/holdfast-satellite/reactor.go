@@ -7,9 +7,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/daemon"
-	"github.com/holdfast-storage/holdfast/internal/promote/ctl"
-	"github.com/holdfast-storage/holdfast/internal/run/oshost"
+	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
+	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
+	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ctl"
 )
 
 // reactorCommand is about the services that follow their data.

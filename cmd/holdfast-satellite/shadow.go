@@ -6,10 +6,10 @@ import (
 	"fmt"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/internal/daemon"
-	"github.com/holdfast-storage/holdfast/internal/run/oshost"
-	"github.com/holdfast-storage/holdfast/internal/serve/satellite"
-	"github.com/holdfast-storage/holdfast/internal/version"
+	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
+	"github.com/holdfast-storage/holdfast/internal/platform/version"
+	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
+	"github.com/holdfast-storage/holdfast/internal/satellite/server"
 )
 
 // shadowCommand is what 'holdfast adopt' runs on a node: it reads a PlanRequest and prints a
@@ -25,7 +25,7 @@ func shadow(st daemon.Streams, args []string) int {
 	if err := json.NewDecoder(st.In).Decode(&request); err != nil {
 		return daemon.Fail(st.Err, daemon.ExitUsage, program, fmt.Errorf("read what the node shall have, which 'holdfast adopt shadow' sends: %w", err))
 	}
-	steps := satellite.Differences(context.Background(), oshost.New(), s.Handlers, request.Set)
+	steps := server.Differences(context.Background(), oshost.New(), s.Handlers, request.Set)
 	if err := json.NewEncoder(st.Out).Encode(wire.PlanAnswer{Steps: steps}); err != nil {
 		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
 	}

@@ -7,11 +7,11 @@ import (
 	"net"
 	"os"
 
-	"github.com/holdfast-storage/holdfast/internal/daemon"
-	"github.com/holdfast-storage/holdfast/internal/obs"
-	"github.com/holdfast-storage/holdfast/internal/serve/satellite"
-	"github.com/holdfast-storage/holdfast/internal/spdk"
-	"github.com/holdfast-storage/holdfast/internal/version"
+	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
+	"github.com/holdfast-storage/holdfast/internal/platform/logging"
+	"github.com/holdfast-storage/holdfast/internal/platform/version"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/spdk/spdkrpc"
+	"github.com/holdfast-storage/holdfast/internal/satellite/server"
 )
 
 // specialCommand is how the controller starts the satellite of a special node.
@@ -27,8 +27,8 @@ func special(st daemon.Streams, node string) int {
 	}()
 	l, err := net.FileListener(os.NewFile(3, "link"))
 	if err == nil {
-		log := obs.New(os.Stderr, obs.Resolve("auto", os.Getenv("JOURNAL_STREAM"), os.Stderr), new(slog.LevelVar))
-		err = satellite.RunSpecial(ctx, l, node, version.Get().Number, log.With("node", node))
+		log := logging.New(os.Stderr, logging.Resolve("auto", os.Getenv("JOURNAL_STREAM"), os.Stderr), new(slog.LevelVar))
+		err = server.RunSpecial(ctx, l, node, version.Get().Number, log.With("node", node))
 	}
 	if err != nil {
 		return daemon.Fail(st.Err, 1, program, err)
@@ -38,7 +38,7 @@ func special(st daemon.Streams, node string) int {
 
 // spdkVolumes works on the volumes of an SPDK target; the storage provider for them calls it.
 func spdkVolumes(st daemon.Streams, args []string) int {
-	if err := spdk.Command(context.Background(), args, st.In, st.Out); err != nil {
+	if err := spdkrpc.Command(context.Background(), args, st.In, st.Out); err != nil {
 		return daemon.Fail(st.Err, 1, program, err)
 	}
 	return daemon.ExitOK

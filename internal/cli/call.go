@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
-	"github.com/holdfast-storage/holdfast/internal/kind"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
 // Call is one run of one command.
@@ -221,8 +221,8 @@ func (c *Call) Layers(dest string) ([]v1.LayerType, error) {
 		if name = strings.ToUpper(strings.TrimSpace(name)); name == "" {
 			continue
 		}
-		if _, known := kind.LayerOf(v1.LayerType(name)); !known {
-			return nil, Usagef("Error: Layer name '%s' not valid. Possible layers: %s", name, strings.ToLower(kind.LayerNames()))
+		if _, known := capability.LayerOf(v1.LayerType(name)); !known {
+			return nil, Usagef("Error: Layer name '%s' not valid. Possible layers: %s", name, strings.ToLower(capability.LayerNames()))
 		}
 		list = append(list, v1.LayerType(name))
 	}

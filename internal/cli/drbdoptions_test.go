@@ -7,7 +7,7 @@ import (
 )
 
 func TestDRBDTableIsComplete(t *testing.T) {
-	data, err := os.ReadFile("../model/prop/testdata/interface.tsv")
+	data, err := os.ReadFile("../shared/model/prop/testdata/interface.tsv")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
-	"github.com/holdfast-storage/holdfast/internal/kind"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
 // SelectOptions declares the options that choose nodes and pools. count is the
@@ -121,7 +121,7 @@ func (c *Call) xReplicas(f *v1.AutoSelectFilter) error {
 // providers are the names that --providers takes.
 func providers() []string {
 	var out []string
-	for _, k := range kind.Pools(0) {
+	for _, k := range capability.Pools(0) {
 		out = append(out, string(k.Kind))
 	}
 	return out

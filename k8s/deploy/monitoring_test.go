@@ -17,8 +17,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
@@ -37,7 +37,7 @@ func read(t *testing.T, name string, into any) {
 func scrapes(t *testing.T) (healthy, broken string) {
 	synctest.Test(t, func(t *testing.T) {
 		c := cluster.New(t, nil)
-		c.Network, c.Rescan = sim.NewNetwork(), time.Minute
+		c.Network, c.Rescan = simhost.NewNetwork(), time.Minute
 		c.StartController()
 		defer c.Close()
 		scrape := func() string {

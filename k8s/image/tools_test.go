@@ -34,7 +34,7 @@ func TestSatelliteTools(t *testing.T) {
 func satelliteSource(t *testing.T) []*ast.File {
 	t.Helper()
 	list := exec.Command("go", "list", "-deps", "-f",
-		`{{range .Imports}}{{if eq . "github.com/holdfast-storage/holdfast/internal/run"}}`+
+		`{{range .Imports}}{{if eq . "github.com/holdfast-storage/holdfast/internal/shared/hostio"}}`+
 			`{{range $.GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}{{end}}`, "./cmd/holdfast-satellite")
 	list.Dir = "../.."
 	paths, err := list.Output()

@@ -77,7 +77,7 @@ step "API and link work with certificates from secrets"
 
 k apply -f "$BIN/charts/holdfast-import.yaml" >/dev/null
 await pod/holdfast-import --for=condition=Ready
-k attach -q -i holdfast-import <../../internal/adopt/testdata/linstor-1.33.3.json >"$BED/import.log" 2>&1
+k attach -q -i holdfast-import <../../internal/controller/adopt/testdata/linstor-1.33.3.json >"$BED/import.log" 2>&1
 await pod/holdfast-import --for=jsonpath='{.status.phase}'=Succeeded
 shows databasechunk k get databasechunks -o name
 step "a database of LINSTOR was imported"

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/access"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 )
 
 // TestEveryCallSaysWhoMayMakeIt guards the table of package access: a new call must not be
@@ -19,15 +19,15 @@ import (
 func TestEveryCallSaysWhoMayMakeIt(t *testing.T) {
 	run(t, 0, func(e *env) {
 		calls := e.Controller().Calls()
-		known := access.Routes()
+		known := authz.Routes()
 		for _, c := range calls {
 			if !slices.Contains(known, c) {
-				t.Errorf("%s has no row in internal/access/routes.go; say there who may make it", c)
+				t.Errorf("%s has no row in internal/controller/api/authz/routes.go; say there who may make it", c)
 			}
 		}
 		for _, k := range known {
 			if !slices.Contains(calls, k) {
-				t.Errorf("%s has a row in internal/access/routes.go, but is no call", k)
+				t.Errorf("%s has a row in internal/controller/api/authz/routes.go, but is no call", k)
 			}
 		}
 	})
@@ -49,7 +49,7 @@ func TestWithoutATokenNothingIsToldOrChanged(t *testing.T) {
 		for _, call := range e.Controller().Calls() {
 			method, path, _ := strings.Cut(call, " ")
 			want := http.StatusUnauthorized
-			if access.IsPublic(call) {
+			if authz.IsPublic(call) {
 				want = http.StatusOK
 			}
 			if strings.Contains(path, "/internal/backups/request") {

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/object/backup"
-	"github.com/holdfast-storage/holdfast/internal/object/remote"
-	"github.com/holdfast-storage/holdfast/internal/object/schedule"
-	"github.com/holdfast-storage/holdfast/internal/ship/shiptest"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 )
 
 const s3Remote = `{"remote_name":"S3r","endpoint":"http://s3","bucket":"b","region":"r","access_key":"AKIAHUSH","secret_key":"hushhush"}`
@@ -59,7 +59,7 @@ func TestRemotes(t *testing.T) {
 		}
 		e.Bucket.Fail(func(op, _ string) error {
 			if op == "Put" {
-				return shiptest.ErrCut
+				return shippingtest.ErrCut
 			}
 			return nil
 		})

@@ -12,7 +12,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/fault"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 // document is the interface that clients of LINSTOR know, from a table of its own.
@@ -216,7 +216,7 @@ func checkError(t *testing.T, what string, w *httptest.ResponseRecorder) {
 	switch w.Code {
 	case http.StatusUnauthorized, http.StatusUnsupportedMediaType, http.StatusMethodNotAllowed, http.StatusServiceUnavailable, http.StatusBadRequest:
 	default:
-		if want := fault.StatusOf(first.RetCode); want != w.Code && !strings.HasPrefix(first.Message, "Path '") &&
+		if want := apierror.StatusOf(first.RetCode); want != w.Code && !strings.HasPrefix(first.Message, "Path '") &&
 			!strings.HasPrefix(first.Message, "Autoplacer could not") {
 			t.Errorf("%s answered %d, but code %d means %d", what, w.Code, first.RetCode.Number(), want)
 		}

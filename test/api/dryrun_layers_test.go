@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	host "github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // runLayered runs a test on three hosts with DRBD, LUKS, caches and control groups.
@@ -21,16 +21,16 @@ func runLayered(t *testing.T, test func(e *env)) {
 		for i := range 3 {
 			n := e.Node(nodeName(i))
 			n.Stop()
-			sim.NewCaches(n.Machine)
-			sim.NewBcache(n.Machine)
-			sim.NewThrottles(n.Machine)
-			n.Machine.Register("id", func(*sim.Machine, host.Cmd) host.Result { return host.Result{Stdout: []byte("7\n")} })
+			simhost.NewCaches(n.Machine)
+			simhost.NewBcache(n.Machine)
+			simhost.NewThrottles(n.Machine)
+			n.Machine.Register("id", func(*simhost.Machine, hostio.Cmd) hostio.Result { return hostio.Result{Stdout: []byte("7\n")} })
 			n.Start(slog.New(slog.DiscardHandler))
 		}
 		time.Sleep(time.Minute) // simulated time
 		e.ok("POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`)
 		test(e)
-	}, func(e *env) { e.Network = sim.NewNetwork() })
+	}, func(e *env) { e.Network = simhost.NewNetwork() })
 }
 
 // plannedCall is a call whose plan is compared with what it really does.
@@ -142,7 +142,7 @@ func (e *env) comesTrue(call plannedCall) map[string][]string {
 		}
 		ran := e.Node(node).Machine.Commands()
 		for _, p := range want[node] {
-			if !slices.ContainsFunc(ran, func(r sim.Record) bool { return sameCommand(p, r.String()) }) && call.reason(p) == "" {
+			if !slices.ContainsFunc(ran, func(r simhost.Record) bool { return sameCommand(p, r.String()) }) && call.reason(p) == "" {
 				e.t.Errorf("%s: on %s %q was planned and not run", call.name, node, p)
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestRemoteCachePlansComeTrue: the plan for a volume that another node uses through a
@@ -48,17 +48,17 @@ func TestRemoteCachePlansComeTrue(t *testing.T) {
 // runRemote runs a test on three hosts with caches and NVMe.
 func runRemote(t *testing.T, test func(e *env)) {
 	t.Helper()
-	var fabric *sim.Fabric
+	var fabric *simhost.Fabric
 	run(t, 3, func(e *env) {
 		for i := range 3 {
 			n := e.Node(nodeName(i))
 			n.Stop()
-			sim.NewCaches(n.Machine)
-			sim.NewNVMe(n.Machine, fabric)
+			simhost.NewCaches(n.Machine)
+			simhost.NewNVMe(n.Machine, fabric)
 			n.Start(slog.New(slog.DiscardHandler))
 		}
 		time.Sleep(time.Minute) // simulated time
 		e.ok("POST", "/v1/controller/properties", `{"override_props":{"NVMe/TRType":"tcp"}}`)
 		test(e)
-	}, func(e *env) { e.Network = sim.NewNetwork(); fabric = sim.NewFabric(e.Network) })
+	}, func(e *env) { e.Network = simhost.NewNetwork(); fabric = simhost.NewFabric(e.Network) })
 }

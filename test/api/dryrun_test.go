@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/object/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/all"
 )
 
 // plan asks what a call would do, and checks that asking changes nothing.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	hostrun "github.com/holdfast-storage/holdfast/internal/run"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
 const (
@@ -71,7 +71,7 @@ func TestFilesGoWithTheirResource(t *testing.T) {
 		e.ok("POST", "/v1/resource-definitions/data/resources/n3", `{"resource":{"props":{"StorPoolName":"pool"}}}`)
 		want("two", "two", "two")
 		m := e.Node("n1").Machine
-		if err := m.WriteFile(t.Context(), hostrun.File{Path: onNode + ".disabled", Data: []byte("two")}); err != nil {
+		if err := m.WriteFile(t.Context(), hostio.File{Path: onNode + ".disabled", Data: []byte("two")}); err != nil {
 			t.Fatal(err)
 		}
 		if err := m.Remove(t.Context(), onNode); err != nil {
@@ -103,7 +103,7 @@ func TestFilesOfOthersStay(t *testing.T) {
 		m.MakeDir("/etc/app.d")
 		m.MakeDir("/etc/cron.d")
 		e.ok("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"place_count":1}}`)
-		if err := m.WriteFile(t.Context(), hostrun.File{Path: onNode, Data: []byte("mine")}); err != nil {
+		if err := m.WriteFile(t.Context(), hostio.File{Path: onNode, Data: []byte("mine")}); err != nil {
 			t.Fatal(err)
 		}
 		e.ok("PUT", dropIn, fileBody("cluster's"))
@@ -120,7 +120,7 @@ func TestFilesOfOthersStay(t *testing.T) {
 			}
 		}
 		// Changed by hand, it is the host's.
-		if err := m.WriteFile(t.Context(), hostrun.File{Path: onNode, Data: []byte("cluster's")}); err != nil {
+		if err := m.WriteFile(t.Context(), hostio.File{Path: onNode, Data: []byte("cluster's")}); err != nil {
 			t.Fatal(err)
 		}
 		e.ok("PUT", dropIn, fileBody("cluster's newer"))

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 func decoded[T any](r reply) T {
@@ -33,7 +33,7 @@ func runReplicated(t *testing.T, test func(e *env)) {
 		time.Sleep(30 * time.Second) // simulated time
 		synctest.Wait()
 		test(e)
-	}, func(e *env) { e.Network = sim.NewNetwork() })
+	}, func(e *env) { e.Network = simhost.NewNetwork() })
 }
 
 // Every answer about a replicated volume has what the API's document and the clients

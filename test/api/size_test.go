@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestPromisedSizesCanBeSpawned: what the size queries answer is what a spawn takes.
@@ -27,7 +27,7 @@ func promised(t *testing.T, kind string) {
 		for i := range 2 {
 			m := e.Node(nodeName(i)).Machine
 			m.MakeDir("/sized")
-			m.MountFS("/sized", sim.FileSystem{Type: "xfs", CapacityBytes: int64(i+1) * gib * 1024, Reflink: true})
+			m.MountFS("/sized", simhost.FileSystem{Type: "xfs", CapacityBytes: int64(i+1) * gib * 1024, Reflink: true})
 			e.ok("POST", "/v1/nodes/"+nodeName(i)+"/storage-pools",
 				fmt.Sprintf(`{"storage_pool_name":"sized","provider_kind":%q,"props":{"StorDriver/StorPoolName":"/sized"}}`, kind))
 		}

@@ -15,12 +15,12 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	hostrun "github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
-	"github.com/holdfast-storage/holdfast/internal/store/dbtool"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-func withDisk(e *env) { e.Dir, e.Export = e.t.TempDir(), dbtool.ExportOpen }
+func withDisk(e *env) { e.Dir, e.Export = e.t.TempDir(), dbadmin.ExportOpen }
 
 // unpacked gives the files of a support report without their top folder.
 func unpacked(t *testing.T, archive []byte) map[string]string {
@@ -56,7 +56,7 @@ func TestSupportReportHasNoSecrets(t *testing.T) {
 		m := e.Node("n1").Machine
 		m.MakeDir("/etc/drbd.d")
 		m.MakeDir("/etc/app.d")
-		if err := m.WriteFile(t.Context(), hostrun.File{Path: "/etc/drbd.d/old.res", Data: []byte("resource old { net { shared-secret \"" + secret + "\"; } }")}); err != nil {
+		if err := m.WriteFile(t.Context(), hostio.File{Path: "/etc/drbd.d/old.res", Data: []byte("resource old { net { shared-secret \"" + secret + "\"; } }")}); err != nil {
 			t.Fatal(err)
 		}
 		e.ok("POST", "/v1/encryption/passphrase", `{"new_passphrase":"`+secret+`"}`)
@@ -127,9 +127,9 @@ func TestServicesOfNodes(t *testing.T) {
 	const file = "/etc/drbd-reactor.d/web.toml"
 	run(t, 2, func(e *env) {
 		m := e.Node("n1").Machine
-		sim.NewServices(m, sim.NewWhereabouts())
+		simhost.NewServices(m, simhost.NewWhereabouts())
 		m.MakeDir("/etc/drbd-reactor.d")
-		if err := m.WriteFile(t.Context(), hostrun.File{Path: file, Data: []byte("[[promoter]]\n[promoter.resources.web]\nstart = [\"web.service\"]\n")}); err != nil {
+		if err := m.WriteFile(t.Context(), hostio.File{Path: file, Data: []byte("[[promoter]]\n[promoter.resources.web]\nstart = [\"web.service\"]\n")}); err != nil {
 			t.Fatal(err)
 		}
 		e.stopSatellite("n2")

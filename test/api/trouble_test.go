@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	hostrun "github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const sizeOfData = "/v1/resource-definitions/data/volume-definitions/0"
@@ -121,12 +121,12 @@ func TestCreatingOnAnOfflineSatellite(t *testing.T) {
 }
 
 // failing lets a command fail.
-func failing(command string) sim.Faults {
-	return sim.FaultFunc(func(p sim.Point) sim.Fault {
-		if p.Op == sim.OpRun && p.Cmd.Argv[0] == command && len(p.Cmd.Argv) > 1 && p.Cmd.Argv[1] == "--find" {
-			return sim.Fault{Kind: sim.Fail, Exit: 5, Stderr: "simulated trouble with loops"}
+func failing(command string) simhost.Faults {
+	return simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+		if p.Op == simhost.OpRun && p.Cmd.Argv[0] == command && len(p.Cmd.Argv) > 1 && p.Cmd.Argv[1] == "--find" {
+			return simhost.Fault{Kind: simhost.Fail, Exit: 5, Stderr: "simulated trouble with loops"}
 		}
-		return sim.Fault{}
+		return simhost.Fault{}
 	})
 }
 
@@ -167,11 +167,11 @@ func TestOneNodeFails(t *testing.T) {
 // TestFullFileSystem: what a command says about a full file system reaches the user.
 func TestFullFileSystem(t *testing.T) {
 	run(t, 3, func(e *env) {
-		e.Node("n2").Machine.SetFaults(sim.FaultFunc(func(p sim.Point) sim.Fault {
-			if p.Op == sim.OpWrite && strings.HasPrefix(p.Path, "/pool") {
-				return sim.Fault{Kind: sim.Full}
+		e.Node("n2").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+			if p.Op == simhost.OpWrite && strings.HasPrefix(p.Path, "/pool") {
+				return simhost.Fault{Kind: simhost.Full}
 			}
-			return sim.Fault{}
+			return simhost.Fault{}
 		}))
 		r := everywhere(e).wantStatus(http.StatusInternalServerError)
 		rc := about(r, "n2")
@@ -190,7 +190,7 @@ func TestFullPool(t *testing.T) {
 	run(t, 2, func(e *env) {
 		for _, n := range []string{"n1", "n2"} {
 			e.Node(n).Machine.MakeDir("/thick")
-			e.Node(n).Machine.MountFS("/thick", sim.FileSystem{Type: "xfs", CapacityBytes: gib * 1024})
+			e.Node(n).Machine.MountFS("/thick", simhost.FileSystem{Type: "xfs", CapacityBytes: gib * 1024})
 			e.ok("POST", "/v1/nodes/"+n+"/storage-pools", `{"storage_pool_name":"thick","provider_kind":"FILE","props":{"StorDriver/StorPoolName":"/thick"}}`)
 		}
 		e.ok("POST", "/v1/resource-groups", `{"name":"fat","select_filter":{"place_count":2,"layer_stack":["STORAGE"],"storage_pool_list":["thick"]}}`)
@@ -284,17 +284,17 @@ func TestDeviceOpenedUnnoticed(t *testing.T) {
 
 // hanging is a host whose commands do not return while it hangs.
 type hanging struct {
-	hostrun.Host
+	hostio.Host
 	hangs   *atomic.Bool
 	release chan struct{}
 }
 
-func (h *hanging) Run(ctx context.Context, c hostrun.Cmd) (hostrun.Result, error) {
+func (h *hanging) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	if h.hangs.Load() {
 		select {
 		case <-h.release:
 		case <-ctx.Done():
-			return hostrun.Result{}, ctx.Err()
+			return hostio.Result{}, ctx.Err()
 		}
 	}
 	return h.Host.Run(ctx, c)
@@ -344,7 +344,7 @@ func TestHangingSatellite(t *testing.T) {
 		}
 	}, func(e *env) {
 		release = make(chan struct{})
-		e.Host = func(n *cluster.Node, h hostrun.Host) hostrun.Host {
+		e.Host = func(n *cluster.Node, h hostio.Host) hostio.Host {
 			if n.Name != "n2" {
 				return h
 			}
@@ -402,7 +402,7 @@ func TestClientGoesAway(t *testing.T) {
 		}
 	}, func(e *env) {
 		release = make(chan struct{})
-		e.Host = func(_ *cluster.Node, h hostrun.Host) hostrun.Host {
+		e.Host = func(_ *cluster.Node, h hostio.Host) hostio.Host {
 			return &hanging{Host: h, hangs: &hangs, release: release}
 		}
 	})

@@ -9,8 +9,8 @@ import (
 // pure are the packages that decide: no I/O, no clock, no randomness, no
 // goroutines, so that the same input always gives the same answer.
 func pure() []string {
-	return []string{"api/...", "internal/fault", "internal/crypt", "internal/drbd/...", "internal/kind", "internal/model/...", "internal/adopt", "internal/place", "internal/membership", "internal/desired", "internal/rules",
-		"internal/object/...", "internal/resource/...", "internal/flow/...", "internal/status/...", "internal/access", "internal/mask", "internal/gateway", "internal/promote", "internal/promote/snippet", "internal/web/page", "internal/layer", "internal/provider", "internal/store", "internal/run"}
+	return []string{"api/...", "internal/platform/apierror", "internal/shared/masterkey", "internal/shared/drbd/...", "internal/shared/capability", "internal/shared/model/...", "internal/controller/adopt", "internal/controller/domain/placer", "internal/controller/domain/membership", "internal/controller/domain/desired", "internal/controller/rules",
+		"internal/controller/api/routes/...", "internal/controller/domain/...", "internal/controller/workflow/...", "internal/controller/status/...", "internal/controller/api/authz", "internal/platform/redact", "internal/shared/reactor/gatewayconf", "internal/shared/reactor", "internal/shared/reactor/snippet", "internal/controller/api/webui/page", "internal/satellite/layer", "internal/satellite/provider", "internal/controller/store", "internal/shared/hostio"}
 }
 
 // outside are packages of the standard library that reach out of the process.
@@ -32,44 +32,44 @@ type importRule struct {
 }
 
 func importRules() []importRule {
-	concrete := []string{"internal/layer/*", "internal/provider/*", "internal/store/*", "internal/run/oshost", "internal/sim"}
+	concrete := []string{"internal/satellite/layer/*", "internal/satellite/provider/*", "internal/controller/store/*", "internal/satellite/oshost", "test/simhost"}
 	return []importRule{
 		{why: "pure packages decide on values alone", who: pure(), banned: outside(),
 			must: "take what is needed as an argument"},
-		{why: "a provider or layer reaches the machine through run.Host, so that it can be simulated", who: []string{"internal/provider/*", "internal/layer/*"},
-			but: []string{"internal/provider/plantest"}, banned: []string{"os", "os/exec", "syscall", "net", "net/http", "log/slog"},
+		{why: "a provider or layer reaches the machine through run.Host, so that it can be simulated", who: []string{"internal/satellite/provider/*", "internal/satellite/layer/*"},
+			but: []string{"internal/satellite/provider/plantest"}, banned: []string{"os", "os/exec", "syscall", "net", "net/http", "log/slog"},
 			must: "use the run.Host that is passed in"},
-		{why: "providers and layers do not know each other", who: []string{"internal/provider/*", "internal/layer/*"},
-			but:     []string{"internal/provider/all", "internal/layer/all", "internal/provider/providertest", "internal/provider/plantest"},
-			allowed: []string{"api/v1", "internal/fault", "internal/model/...", "internal/run", "internal/provider", "internal/layer", "api/link/v1", "internal/devmapper", "internal/drbd", "internal/kind"},
+		{why: "providers and layers do not know each other", who: []string{"internal/satellite/provider/*", "internal/satellite/layer/*"},
+			but:     []string{"internal/satellite/provider/all", "internal/satellite/layer/all", "internal/satellite/provider/providertest", "internal/satellite/provider/plantest"},
+			allowed: []string{"api/v1", "internal/platform/apierror", "internal/shared/model/...", "internal/shared/hostio", "internal/satellite/provider", "internal/satellite/layer", "api/link/v1", "internal/satellite/layer/devmapper", "internal/shared/drbd", "internal/shared/capability"},
 			must:    "move what is shared into the contract package"},
-		{why: "a layer drives the kernel of its own node", who: []string{"internal/..."}, banned: []string{"internal/layer/*"},
-			but:  []string{"internal/layer/...", "internal/devmapper", "internal/promote/tend", "internal/serve/satellite"},
-			must: "put what the controller needs to know into a pure package, such as internal/drbd"},
-		{why: "services are tended through run.Host, so that they can be simulated", who: []string{"internal/promote/..."}, banned: []string{"os", "os/exec", "syscall", "net", "net/http"},
+		{why: "a layer drives the kernel of its own node", who: []string{"internal/..."}, banned: []string{"internal/satellite/layer/*"},
+			but:  []string{"internal/satellite/layer/...", "internal/satellite/layer/devmapper", "internal/satellite/promoter", "internal/satellite/server"},
+			must: "put what the controller needs to know into a pure package, such as internal/shared/drbd"},
+		{why: "services are tended through run.Host, so that they can be simulated", who: []string{"internal/shared/reactor/..."}, banned: []string{"os", "os/exec", "syscall", "net", "net/http"},
 			must: "use the run.Host that is passed in"},
-		{why: "stores do not know each other, nor what records mean", who: []string{"internal/store/*"}, but: []string{"internal/store/all", "internal/store/dbtool"},
-			allowed: []string{"api/v1", "internal/fault", "internal/store"}, must: "keep to the port in internal/store"},
-		{why: "the engine knows ports only", who: []string{"internal/engine"},
-			banned: append(concrete, "internal/agent", "internal/rest", "internal/link/...", "internal/provider", "internal/object/...", "internal/resource/...", "internal/flow/...", "internal/status/..."),
+		{why: "stores do not know each other, nor what records mean", who: []string{"internal/controller/store/*"}, but: []string{"internal/controller/store/all", "internal/controller/store/dbadmin"},
+			allowed: []string{"api/v1", "internal/platform/apierror", "internal/controller/store"}, must: "keep to the port in internal/controller/store"},
+		{why: "the engine knows ports only", who: []string{"internal/controller/engine"},
+			banned: append(concrete, "internal/satellite/agent", "internal/controller/api/rest", "internal/shared/link/...", "internal/satellite/provider", "internal/controller/api/routes/...", "internal/controller/domain/...", "internal/controller/workflow/...", "internal/controller/status/..."),
 			must:   "take it as an interface or a function in engine.Config"},
-		{why: "routes are called by clients; what several of them share is not an object", who: []string{"internal/resource/...", "internal/flow/...", "internal/status/..."},
-			banned: []string{"internal/object/*"}, must: "move the shared part to internal/resource, internal/flow or internal/status"},
-		{why: "a controller runs in the simulation too, where there are no files", who: []string{"internal/serve/controller"},
-			banned: []string{"internal/store/*"}, must: "take it as a function in controller.Config"},
-		{why: "the agent knows ports only", who: []string{"internal/agent"},
-			banned: append(concrete, "internal/engine", "internal/model", "internal/rest", "internal/link/..."),
+		{why: "routes are called by clients; what several of them share is not an object", who: []string{"internal/controller/domain/...", "internal/controller/workflow/...", "internal/controller/status/..."},
+			banned: []string{"internal/controller/api/routes/*"}, must: "move the shared part to internal/controller/domain, internal/controller/workflow or internal/controller/status"},
+		{why: "a controller runs in the simulation too, where there are no files", who: []string{"internal/controller/server"},
+			banned: []string{"internal/controller/store/*"}, must: "take it as a function in controller.Config"},
+		{why: "the agent knows ports only", who: []string{"internal/satellite/agent"},
+			banned: append(concrete, "internal/controller/engine", "internal/shared/model", "internal/controller/api/rest", "internal/shared/link/..."),
 			must:   "take it as an interface in agent.Config"},
-		{why: "the API's adapter stands on the engine", who: []string{"internal/rest"},
-			banned: append(concrete, "internal/agent", "internal/provider"), must: "go through engine, object or link"},
-		{why: "pages change nothing but through the API", who: []string{"internal/web/..."},
-			banned: []string{"internal/engine", "internal/rest", "internal/agent", "internal/link/...", "internal/provider/...", "internal/store/...", "internal/rules"},
+		{why: "the API's adapter stands on the engine", who: []string{"internal/controller/api/rest"},
+			banned: append(concrete, "internal/satellite/agent", "internal/satellite/provider"), must: "go through engine, object or link"},
+		{why: "pages change nothing but through the API", who: []string{"internal/controller/api/webui/..."},
+			banned: []string{"internal/controller/engine", "internal/controller/api/rest", "internal/satellite/agent", "internal/shared/link/...", "internal/satellite/provider/...", "internal/controller/store/...", "internal/controller/rules"},
 			must:   "call the API's own route through web.Config.API"},
 		{why: "the client is a public library", who: []string{"client"}, allowed: []string{"api/v1"}, must: "use api/v1 alone"},
 		{why: "the command line speaks to the API like everybody else", who: []string{"internal/cli/..."},
-			allowed: []string{"api/v1", "client", "internal/cli/...", "internal/kind"}, must: "go through client"},
-		{why: "settings and logging are below everything", who: []string{"internal/conf", "internal/obs", "internal/certs", "internal/version"},
-			allowed: []string{"api/v1", "internal/fault", "internal/obs"}, must: "let cmd put the parts together"},
+			allowed: []string{"api/v1", "client", "internal/cli/...", "internal/shared/capability"}, must: "go through client"},
+		{why: "settings and logging are below everything", who: []string{"internal/platform/config", "internal/platform/logging", "internal/platform/certs", "internal/platform/version"},
+			allowed: []string{"api/v1", "internal/platform/apierror", "internal/platform/logging"}, must: "let cmd put the parts together"},
 		{why: "nobody but the programs puts everything together", who: []string{"internal/..."},
 			but: []string{"internal/serve/..."}, banned: []string{"internal/serve/...", "cmd/...", "test/..."}, must: "move the shared part down"},
 	}
@@ -116,23 +116,23 @@ func TestKubernetesPart(t *testing.T) {
 // exchanged there.
 func TestOneHome(t *testing.T) {
 	homes := map[string][]string{
-		"os/exec":                              {"internal/run/oshost", "cmd/holdfast-controller", "internal/cli/all", "packaging", "test/..."},
-		"database/sql":                         {"internal/store/sqlite", "internal/store/sqldb"},
-		"modernc.org/sqlite":                   {"internal/store/sqlite"},
-		"github.com/jackc/pgx/...":             {"internal/store/sqldb"},
-		"github.com/go-sql-driver/mysql":       {"internal/store/sqldb"},
-		"go.etcd.io/...":                       {"internal/store/etcd/..."},
-		"github.com/pelletier/go-toml/v2":      {"internal/conf", "internal/promote/snippet"},
-		"github.com/coreos/go-systemd/v22/...": {"internal/daemon"},
-		"github.com/prometheus/...":            {"internal/metrics"},
-		"github.com/tidwall/btree":             {"internal/model"},
-		"html/template":                        {"internal/web/view"},
+		"os/exec":                              {"internal/satellite/oshost", "cmd/holdfast-controller", "internal/cli/all", "packaging", "test/..."},
+		"database/sql":                         {"internal/controller/store/sqlite", "internal/controller/store/sqldb"},
+		"modernc.org/sqlite":                   {"internal/controller/store/sqlite"},
+		"github.com/jackc/pgx/...":             {"internal/controller/store/sqldb"},
+		"github.com/go-sql-driver/mysql":       {"internal/controller/store/sqldb"},
+		"go.etcd.io/...":                       {"internal/controller/store/etcd/..."},
+		"github.com/pelletier/go-toml/v2":      {"internal/platform/config", "internal/shared/reactor/snippet"},
+		"github.com/coreos/go-systemd/v22/...": {"internal/platform/daemon"},
+		"github.com/prometheus/...":            {"internal/controller/metrics"},
+		"github.com/tidwall/btree":             {"internal/shared/model"},
+		"html/template":                        {"internal/controller/api/webui/view"},
 		"golang.org/x/term":                    {"internal/cli/...", "test/lab/..."},
-		"github.com/go-ldap/ldap/v3":           {"internal/access/ldap"},
-		"beryju.io/ldap":                       {"internal/access/ldap"},
-		"unsafe":                               {"test/lab/agent", "internal/run/oshost"},
+		"github.com/go-ldap/ldap/v3":           {"internal/controller/api/authn/ldap"},
+		"beryju.io/ldap":                       {"internal/controller/api/authn/ldap"},
+		"unsafe":                               {"test/lab/agent", "internal/satellite/oshost"},
 		// A new volume of a replica is completed in one place: replica.CompleteVolume.
-		module + "/internal/resource/layerneeds": {"internal/resource/replica"},
+		module + "/internal/controller/domain/layersetup": {"internal/controller/domain/replica"},
 	}
 	for _, p := range packages(t) {
 		for _, i := range p.Imports {
@@ -145,11 +145,11 @@ func TestOneHome(t *testing.T) {
 	}
 }
 
-// TestObjectsHaveRoutes keeps internal/object to what clients can call.
+// TestObjectsHaveRoutes keeps internal/controller/api/routes to what clients can call.
 func TestObjectsHaveRoutes(t *testing.T) {
 	has := map[string]bool{}
 	for _, s := range sources(t) {
-		if s.test || !matches(s.dir, "internal/object/*") {
+		if s.test || !matches(s.dir, "internal/controller/api/routes/*") {
 			continue
 		}
 		has[s.dir] = has[s.dir] || s.file.Scope.Lookup("Routes") != nil
@@ -167,12 +167,12 @@ func TestObjectsHaveRoutes(t *testing.T) {
 // TestPrograms keeps big or dangerous parts out of programs that do not need them.
 func TestPrograms(t *testing.T) {
 	tests := map[string][]string{
-		"cmd/holdfast": {module + "/internal/engine", module + "/internal/agent", module + "/internal/model", module + "/internal/store/...",
+		"cmd/holdfast": {module + "/internal/controller/engine", module + "/internal/satellite/agent", module + "/internal/shared/model", module + "/internal/controller/store/...",
 			"modernc.org/...", "database/sql", "github.com/prometheus/..."},
-		"cmd/holdfast-satellite": {module + "/internal/engine", module + "/internal/rest", module + "/internal/store/...", module + "/internal/sim",
-			module + "/internal/object/...", module + "/internal/resource/...", module + "/internal/flow/...", module + "/internal/status/...", "modernc.org/...", "database/sql", "github.com/prometheus/...", "testing"},
-		"cmd/holdfast-controller": {module + "/internal/agent", module + "/internal/run/oshost", module + "/internal/provider/*", module + "/internal/layer/*",
-			module + "/internal/sim", "testing"},
+		"cmd/holdfast-satellite": {module + "/internal/controller/engine", module + "/internal/controller/api/rest", module + "/internal/controller/store/...", module + "/test/simhost",
+			module + "/internal/controller/api/routes/...", module + "/internal/controller/domain/...", module + "/internal/controller/workflow/...", module + "/internal/controller/status/...", "modernc.org/...", "database/sql", "github.com/prometheus/...", "testing"},
+		"cmd/holdfast-controller": {module + "/internal/satellite/agent", module + "/internal/satellite/oshost", module + "/internal/satellite/provider/*", module + "/internal/satellite/layer/*",
+			module + "/test/simhost", "testing"},
 	}
 	for _, p := range packages(t) {
 		banned, ok := tests[p.name()]
@@ -195,7 +195,7 @@ func TestPrograms(t *testing.T) {
 // check nothing.
 func TestRulesHit(t *testing.T) {
 	all := packages(t)
-	later := []string{"internal/layer", "internal/layer/*"}
+	later := []string{"internal/satellite/layer", "internal/satellite/layer/*"}
 	for _, r := range importRules() {
 		for _, who := range r.who {
 			hit := slices.ContainsFunc(all, func(l listed) bool { return matches(l.name(), who) })

@@ -13,8 +13,8 @@ import (
 	"log/slog"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/sqlite"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/sqlite"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
 

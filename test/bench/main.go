@@ -14,7 +14,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/serve/controller"
+	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
 )
 
 // row is one promise with what was measured.
@@ -73,7 +73,7 @@ func main() {
 	flag.Parse()
 	defer look.start()()
 	// As the controller does: memory is cheaper than the collector's time.
-	controller.CollectSeldom()
+	ctrlserver.CollectSeldom()
 	fmt.Printf("%d processors, shared by all that is measured and simulated; medians of %d runs\n", runtime.GOMAXPROCS(0), b.runs)
 	fmt.Printf("%-4s  %-62s %-22s %s\n", "", "measurement", "target", "median")
 	for _, m := range []struct {

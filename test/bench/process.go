@@ -18,9 +18,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/sqlite"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/sqlite"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 func freePort() int {

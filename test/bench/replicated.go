@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // threeReplicated makes three simulated machines that share a DRBD network.
 func threeReplicated() (*cluster.Cluster, []string) {
 	c := cluster.New(fatal{}, slog.New(slog.DiscardHandler))
-	c.Network = sim.NewNetwork()
+	c.Network = simhost.NewNetwork()
 	nodes := []string{"n1", "n2", "n3"}
 	for _, n := range nodes {
 		c.AddNode(n, 1<<30)

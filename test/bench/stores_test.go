@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/all"
-	"github.com/holdfast-storage/holdfast/internal/store/etcd/member"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/etcd/embedded"
 	"github.com/holdfast-storage/holdfast/test/dbserver"
 )
 
@@ -28,7 +28,7 @@ func BenchmarkStores(b *testing.B) {
 	})
 	b.Run("built-in", func(b *testing.B) {
 		dir := b.TempDir()
-		folder := member.Folder(filepath.Join(dir, "members"))
+		folder := embedded.Folder(filepath.Join(dir, "members"))
 		if err := folder.Create("only", dbserver.FreeAddr(b)); err != nil {
 			b.Fatal(err)
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/all"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/status/needs"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // expectAlerts fails the test unless there are exactly the alerts whose texts contain wanted, in this order.
@@ -51,7 +51,7 @@ func TestOrdinaryWorkRaisesNoAlert(t *testing.T) {
 		watched := make(chan error)
 		go func() {
 			watched <- c.Controller().Engine().Await(t.Context(), func(w *model.World) bool {
-				for _, n := range needs.Status(w).Needs {
+				for _, n := range alerts.Status(w).Needs {
 					if n.Kind != v1.NeedOpen {
 						seen[n.Severity+": "+n.What+" "+n.Why] = true
 					}

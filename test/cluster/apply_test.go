@@ -16,9 +16,9 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/apply"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/resource/drbdalloc"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // runApply runs 'apply' or 'export' against a cluster.
@@ -34,7 +34,7 @@ func runApply(t *testing.T, c *Cluster, input string, words ...string) (code int
 // bare is a controller and three satellites that it does not know yet.
 func bare(t *testing.T) *Cluster {
 	c := New(t, testLog(t))
-	c.Network = sim.NewNetwork()
+	c.Network = simhost.NewNetwork()
 	for _, n := range []string{"n1", "n2", "n3"} {
 		c.AddNode(n, 64<<20)
 	}

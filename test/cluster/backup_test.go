@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const backups = "/v1/remotes/s3r/backups"
@@ -245,7 +245,7 @@ func TestBackupOfLVM(t *testing.T) {
 		defer c.Close()
 		m := c.Node("n3").Machine
 		m.AddDisk("/dev/vdb", "b", 20<<30)
-		lvm := sim.NewLVM(m)
+		lvm := simhost.NewLVM(m)
 		if err := lvm.AddVG("vg", "/dev/vdb"); err != nil {
 			t.Fatal(err)
 		}
@@ -257,7 +257,7 @@ func TestBackupOfLVM(t *testing.T) {
 		c.Must("POST", backups+"/restore", v1.BackupRestore{LastBackup: files.ID, TargetRscName: "onlvm", NodeName: "n3", StorPoolMap: map[string]string{"pool": "thin"}})
 		awaitDisks(t, c, "onlvm", map[string]string{"n3": up})
 		reading(t, c, "onlvm", "before", "n3")
-		if err := m.SetMark(device(c, "onlvm", "n3"), sim.MarkData, "by lvm"); err != nil {
+		if err := m.SetMark(device(c, "onlvm", "n3"), simhost.MarkData, "by lvm"); err != nil {
 			t.Fatal(err)
 		}
 		backUp(t, c, v1.BackupCreate{RscName: "onlvm"})
@@ -308,7 +308,7 @@ func onZFS(t *testing.T) *Cluster {
 	for _, n := range []string{"n1", "n2", "n3"} {
 		m := c.Node(n).Machine
 		m.AddDisk("/dev/vdc", "c", 1<<30)
-		if err := sim.NewZFS(m).AddPool("tank", "/dev/vdc"); err != nil {
+		if err := simhost.NewZFS(m).AddPool("tank", "/dev/vdc"); err != nil {
 			t.Fatal(err)
 		}
 		c.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{StoragePoolName: "tank", ProviderKind: v1.ProviderKindZfsThin, Props: map[string]string{"StorDriver/StorPoolName": "tank"}})
@@ -329,7 +329,7 @@ func onZFS(t *testing.T) *Cluster {
 
 func zpoolIsEmpty(t *testing.T, c *Cluster) {
 	t.Helper()
-	left, err := c.Node("n3").Machine.Run(t.Context(), run.Command("zfs", "list", "-H", "-r", "-d", "2", "-t", "volume,snapshot", "-o", "name", "tank"))
+	left, err := c.Node("n3").Machine.Run(t.Context(), hostio.Command("zfs", "list", "-H", "-r", "-d", "2", "-t", "volume,snapshot", "-o", "name", "tank"))
 	if err != nil || len(left.Stdout) > 0 {
 		t.Errorf("left in the pool: %s, %v", left.Stdout, err)
 	}

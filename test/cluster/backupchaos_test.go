@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/ship/shiptest"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 )
 
 var backupRuns = flag.Uint64("backup-runs", 15, "seeds of TestBackupsEndWhateverHappens")
@@ -54,7 +54,7 @@ func (b *backupChaos) run() {
 	chance := b.pick(4)
 	b.c.Bucket.Fail(func(string, string) error {
 		if b.pick(10) < chance {
-			return shiptest.ErrCut
+			return shippingtest.ErrCut
 		}
 		return nil
 	})

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model/catalogue"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 )
 
 // forge puts a changed description of a backup into the bucket, under an id.
-func forge(t *testing.T, c *Cluster, of v1.Backup, id string, change func(*catalogue.Meta)) {
+func forge(t *testing.T, c *Cluster, of v1.Backup, id string, change func(*backupmanifest.Meta)) {
 	t.Helper()
-	m, err := catalogue.Parse(c.Bucket.Object(of.S3.MetaName))
+	m, err := backupmanifest.Parse(c.Bucket.Object(of.S3.MetaName))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,21 +38,23 @@ func TestBackupForgedDescriptions(t *testing.T) {
 			t.Error("DRBD's secret is in the bucket")
 		}
 		for name, forged := range map[string]struct {
-			change func(*catalogue.Meta)
+			change func(*backupmanifest.Meta)
 			want   string
 		}{
-			"nodata": {func(m *catalogue.Meta) { m.Volumes = nil }, "names no object"},
-			"cut":    {func(m *catalogue.Meta) { m.Holdfast.Parts[good.Vlms[0].S3.Key][0].Bytes++ }, "were written"},
-			"huge":   {func(m *catalogue.Meta) { m.Definition.Volumes["0"] = catalogue.VolumeDefinition{SizeKiB: 1 << 62} }, "too large"},
-			"empty":  {func(m *catalogue.Meta) { m.Definition.Volumes["0"] = catalogue.VolumeDefinition{} }, "no size"},
-			"layer":  {func(m *catalogue.Meta) { m.Layers.Kind = "evil" }, "not valid"},
-			"slots":  {func(m *catalogue.Meta) { m.Layers.PeerSlots = 1000 }, "not valid"},
+			"nodata": {func(m *backupmanifest.Meta) { m.Volumes = nil }, "names no object"},
+			"cut":    {func(m *backupmanifest.Meta) { m.Holdfast.Parts[good.Vlms[0].S3.Key][0].Bytes++ }, "were written"},
+			"huge": {func(m *backupmanifest.Meta) {
+				m.Definition.Volumes["0"] = backupmanifest.VolumeDefinition{SizeKiB: 1 << 62}
+			}, "too large"},
+			"empty": {func(m *backupmanifest.Meta) { m.Definition.Volumes["0"] = backupmanifest.VolumeDefinition{} }, "no size"},
+			"layer": {func(m *backupmanifest.Meta) { m.Layers.Kind = "evil" }, "not valid"},
+			"slots": {func(m *backupmanifest.Meta) { m.Layers.PeerSlots = 1000 }, "not valid"},
 		} {
 			forge(t, c, good, name+"_back_20260101_000000", forged.change)
 			backupRefused(t, c, "POST", backups+"/restore", v1.BackupRestore{SrcRscName: name, TargetRscName: "bb", NodeName: "n1", DownloadOnly: true}, forged.want)
 		}
 		const odd = "odd_back_20260101_000000^../--x"
-		forge(t, c, good, odd, func(m *catalogue.Meta) {
+		forge(t, c, good, odd, func(m *backupmanifest.Meta) {
 			m.Definition.Props["files/etc/x"] = "True"
 			m.Definition.Volumes["0"].Props["FileSystem/Type"] = "../sh"
 		})

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/ship"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
 // TestCompleteBackupIsNeverWiped checks that an error after the manifest was written does not delete the backup.
@@ -18,7 +18,7 @@ func TestCompleteBackupIsNeverWiped(t *testing.T) {
 		defer c.Close()
 		c.Bucket.Fail(func(op, key string) error {
 			if op == "Delete" && strings.Contains(key, ".claim-") {
-				return fmt.Errorf("no response: %w", ship.ErrLasting)
+				return fmt.Errorf("no response: %w", shipping.ErrLasting)
 			}
 			return nil
 		})

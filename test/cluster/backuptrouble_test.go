@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/ship/shiptest"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // backupNeeds is why backups need somebody.
@@ -27,7 +27,7 @@ func backupNeeds(c *Cluster) (why string) {
 func stallUploads(c *Cluster) {
 	c.Bucket.Fail(func(op, _ string) error {
 		if op == "PutPart" {
-			return shiptest.ErrCut
+			return shippingtest.ErrCut
 		}
 		return nil
 	})
@@ -84,7 +84,7 @@ func TestBackupNameOfOtherCluster(t *testing.T) {
 		c := withRemote(t)
 		defer c.Close()
 		for _, rival := range []string{".claim-theirs", ".meta"} {
-			c.Bucket.Fail(func(string, string) error { return shiptest.ErrCut })
+			c.Bucket.Fail(func(string, string) error { return shippingtest.ErrCut })
 			snap := c.Must("POST", backups, v1.BackupCreate{RscName: "aa"})[0].ObjRefs["Snapshot"]
 			c.Bucket.Set("aa_"+snap+rival, []byte("theirs"))
 			c.Bucket.Set("aa_00000_"+snap, []byte("theirs"))
@@ -161,12 +161,12 @@ func TestBackupOnNewCluster(t *testing.T) {
 		c := encryptedPair(t)
 		defer c.Close()
 		fresh := New(t, testLog(t))
-		fresh.Network, fresh.Bucket = sim.NewNetwork(), c.Bucket
+		fresh.Network, fresh.Bucket = simhost.NewNetwork(), c.Bucket
 		defer fresh.Close()
 		fill(fresh, 1)
 		bucket(fresh)
 		c.Must("POST", "/v1/remotes/s3", v1.S3Remote{RemoteName: "s3r", Endpoint: "http://s3", Bucket: "b", Region: "r", AccessKey: "a", SecretKey: "s"})
-		if err := c.Node("n1").Machine.SetMark(device(c, "web", "n1"), sim.MarkData, "secret"); err != nil {
+		if err := c.Node("n1").Machine.SetMark(device(c, "web", "n1"), simhost.MarkData, "secret"); err != nil {
 			t.Fatal(err)
 		}
 		backUp(t, c, v1.BackupCreate{RscName: "web", NodeName: "n1"})
@@ -183,7 +183,7 @@ func TestBackupOnNewCluster(t *testing.T) {
 func withhold(c *Cluster, b v1.Backup) {
 	c.Bucket.Fail(func(op, key string) error {
 		if op == "Open" && key == b.Vlms[0].S3.Key {
-			return shiptest.ErrCut
+			return shippingtest.ErrCut
 		}
 		return nil
 	})

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestNodeWithoutDRBD: a node without the module says so, gets no replicas by itself
@@ -17,7 +17,7 @@ func TestNodeWithoutDRBD(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, testLog(t))
 		c.AddNode("bare", 64<<20)
-		c.Network = sim.NewNetwork()
+		c.Network = simhost.NewNetwork()
 		c.AddNode("n1", 64<<20)
 		c.AddNode("n2", 64<<20)
 		c.StartController()
@@ -65,7 +65,7 @@ func TestVolumesInTheirOwnPools(t *testing.T) {
 		defer c.Close()
 		for _, n := range []string{"n1", "n2"} {
 			c.Node(n).Machine.MakeDir("/fast")
-			c.Node(n).Machine.MountFS("/fast", sim.FileSystem{Type: "xfs", CapacityBytes: 64 << 30, Reflink: true})
+			c.Node(n).Machine.MountFS("/fast", simhost.FileSystem{Type: "xfs", CapacityBytes: 64 << 30, Reflink: true})
 			c.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{StoragePoolName: "fast",
 				ProviderKind: v1.ProviderKindFileThin, Props: map[string]string{model.KeyPoolBacking: "/fast"}})
 		}

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // TestFieldsThatClientsRead: what follows from other fields is said all the same, as

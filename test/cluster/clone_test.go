@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 func cloned(c *Cluster, source string, in v1.ResourceDefinitionCloneRequest) v1.ResourceDefinitionCloneStarted {
@@ -69,7 +69,7 @@ func TestCloneOfEncryptedVolumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := encryptedPair(t)
 		defer c.Close()
-		if err := c.Node("n1").Machine.SetMark(device(c, "web", "n1"), sim.MarkData, "secret"); err != nil {
+		if err := c.Node("n1").Machine.SetMark(device(c, "web", "n1"), simhost.MarkData, "secret"); err != nil {
 			t.Fatal(err)
 		}
 		cloned(c, "web", v1.ResourceDefinitionCloneRequest{Name: "same"})

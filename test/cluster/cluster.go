@@ -17,21 +17,21 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/access"
-	"github.com/holdfast-storage/holdfast/internal/access/door"
-	"github.com/holdfast-storage/holdfast/internal/agent"
-	layers "github.com/holdfast-storage/holdfast/internal/layer/all"
-	"github.com/holdfast-storage/holdfast/internal/link"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/provider/all"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/serve/controller"
-	"github.com/holdfast-storage/holdfast/internal/serve/satellite"
-	"github.com/holdfast-storage/holdfast/internal/ship"
-	"github.com/holdfast-storage/holdfast/internal/ship/shiptest"
-	"github.com/holdfast-storage/holdfast/internal/sim"
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/satellite/agent"
+	layers "github.com/holdfast-storage/holdfast/internal/satellite/layer/all"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
+	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TB is the part of testing.TB that a cluster needs; programs bring their own.
@@ -53,21 +53,21 @@ type Cluster struct {
 	// Wire may replace the connection to a node, to lose or repeat messages.
 	Wire func(n *Node, p link.Peer) link.Peer
 	// Host may replace what a satellite reaches its machine through, to slow it down.
-	Host func(n *Node, h run.Host) run.Host
+	Host func(n *Node, h hostio.Host) hostio.Host
 	// Freezer stands for the file systems of all nodes; nil has none.
 	Freezer agent.Freezer
 	// Access says who may use the API of new controllers: everybody, unless it is changed.
-	Access door.Config
+	Access authn.Config
 	// Started is called with every new controller before it runs.
-	Started func(*controller.Controller)
+	Started func(*ctrlserver.Controller)
 	// Rescan is how often satellites look at their machine without being asked.
 	Rescan time.Duration
 	// Bucket is where the remotes of new clusters lead to, whatever they are called.
-	Bucket *shiptest.Bucket
+	Bucket *shippingtest.Bucket
 	// Others are the clusters that this one's controller reaches, by the host in their URLs, and
 	// Offers is where their nodes and this one's offer each other volumes.
 	Others map[string]*Cluster
-	Offers *shiptest.Offers
+	Offers *shippingtest.Offers
 	// AsLinstor has the others lack the calls that LINSTOR does not know.
 	AsLinstor bool
 	// Dir is where controllers put logs and copies of their database; empty keeps none.
@@ -78,17 +78,17 @@ type Cluster struct {
 	FileFolders []string
 	// Network joins the machines that are added from then on, and gives them DRBD and
 	// dm-crypt; nil leaves them without.
-	Network *sim.Network
+	Network *simhost.Network
 }
 
 // Node is a simulated host with its satellite.
 type Node struct {
 	Name    string
-	Machine *sim.Machine
+	Machine *simhost.Machine
 	// DRBD is the kernel's half of replication, and LUKS that of encryption; nil
 	// without a network.
-	DRBD *sim.DRBD
-	LUKS *sim.LUKS
+	DRBD *simhost.DRBD
+	LUKS *simhost.LUKS
 	// Address is that of the host in the network.
 	Address string
 
@@ -96,7 +96,7 @@ type Node struct {
 	mu      sync.Mutex
 	peer    link.Peer
 	agent   *agent.Agent
-	process *sim.Process
+	process *simhost.Process
 	stop    func()
 	cut     bool
 	// broken ends all connections that are open now.
@@ -108,7 +108,7 @@ func New(tb TB, log *slog.Logger) *Cluster {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	c := &Cluster{tb: tb, log: log, disk: mem.NewDisk(), nodes: map[string]*Node{}, Access: door.Config{Mode: access.Open}, Bucket: shiptest.New(), Offers: &shiptest.Offers{}}
+	c := &Cluster{tb: tb, log: log, disk: mem.NewDisk(), nodes: map[string]*Node{}, Access: authn.Config{Mode: authz.Open}, Bucket: shippingtest.New(), Offers: &shippingtest.Offers{}}
 	c.open = func() store.Store { return c.disk.Open() }
 	return c
 }
@@ -122,7 +122,7 @@ func (c *Cluster) Disk() *mem.Disk { return c.disk }
 // World is the present state.
 func (c *Cluster) World() *model.World { return c.Controller().Engine().World() }
 
-func (c *Cluster) remote(r wire.Remote) (ship.Store, error) {
+func (c *Cluster) remote(r wire.Remote) (shipping.Store, error) {
 	if len(r.Listen) > 0 {
 		return c.Offers.Listen(r.Listen), nil
 	}
@@ -169,15 +169,15 @@ func (c *Cluster) dial(n *model.Node) (link.Peer, error) {
 
 // AddNode makes a host with a directory /pool of a size and starts its satellite.
 func (c *Cluster) AddNode(name string, poolKiB int64) *Node {
-	n := &Node{Name: name, Machine: sim.NewMachine(name), cluster: c, broken: make(chan struct{})}
+	n := &Node{Name: name, Machine: simhost.NewMachine(name), cluster: c, broken: make(chan struct{})}
 	n.Machine.MakeDir("/pool")
-	n.Machine.MountFS("/pool", sim.FileSystem{Type: "xfs", CapacityBytes: poolKiB * 1024, Reflink: true})
+	n.Machine.MountFS("/pool", simhost.FileSystem{Type: "xfs", CapacityBytes: poolKiB * 1024, Reflink: true})
 	c.mu.Lock()
 	n.Address = fmt.Sprintf("127.0.%d.%d", len(c.nodes)/250, len(c.nodes)%250+1)
 	if c.Network != nil {
 		n.Address = fmt.Sprintf("10.0.0.%d", len(c.nodes)+1)
-		n.DRBD = sim.NewDRBD(n.Machine, c.Network)
-		n.LUKS = sim.NewLUKS(n.Machine)
+		n.DRBD = simhost.NewDRBD(n.Machine, c.Network)
+		n.LUKS = simhost.NewLUKS(n.Machine)
 	}
 	c.nodes[name] = n
 	c.mu.Unlock()
@@ -192,7 +192,7 @@ func (c *Cluster) Node(name string) *Node { return c.nodes[name] }
 func (n *Node) Start(log *slog.Logger) {
 	n.Machine.Restart()
 	process := n.Machine.Process()
-	var host run.Host = process
+	var host hostio.Host = process
 	if n.cluster.Host != nil {
 		host = n.cluster.Host(n, process)
 	}
@@ -200,7 +200,7 @@ func (n *Node) Start(log *slog.Logger) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { ag.Run(ctx) })
-	svc := satellite.NewService(satellite.Config{Log: log, Level: new(slog.LevelVar), Version: "test", Host: host, Node: n.Name, StateDir: "/var/lib", FileFolders: n.cluster.FileFolders}, ag, nil)
+	svc := satserver.NewService(satserver.Config{Log: log, Level: new(slog.LevelVar), Version: "test", Host: host, Node: n.Name, StateDir: "/var/lib", FileFolders: n.cluster.FileFolders}, ag, nil)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.peer, n.agent, n.process = &direct{Peer: svc, ctx: ctx}, ag, process

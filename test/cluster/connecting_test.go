@@ -11,8 +11,8 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/link"
-	"github.com/holdfast-storage/holdfast/internal/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
 )
 
 // lateReporter is a satellite that takes seconds for its first report.

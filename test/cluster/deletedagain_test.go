@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestDeletedAgain: a deletion that cannot be made now answers so each time that it is ordered.
@@ -48,11 +48,11 @@ func TestDeletedAgain(t *testing.T) {
 // noRemoval lets every removal of a file fail.
 type noRemoval struct{}
 
-func (noRemoval) At(p sim.Point) sim.Fault {
-	if p.Op == sim.OpRemove && !p.After {
-		return sim.Fault{Kind: sim.Fail, Stderr: "read-only file system"}
+func (noRemoval) At(p simhost.Point) simhost.Fault {
+	if p.Op == simhost.OpRemove && !p.After {
+		return simhost.Fault{Kind: simhost.Fail, Stderr: "read-only file system"}
 	}
-	return sim.Fault{}
+	return simhost.Fault{}
 }
 
 // TestDeletedOnceMended: who mends what stood in the way and repeats a deletion gets the answer

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestDevicePathIsNeverBelowDRBD checks the moments in which only the storage of a replica is up.
@@ -26,11 +26,11 @@ func TestDevicePathIsNeverBelowDRBD(t *testing.T) {
 		c.Must("POST", replica+"/deactivate", nil)
 		noDevice("while the replica is inactive")
 
-		c.Node("n2").Machine.SetFaults(sim.FaultFunc(func(p sim.Point) sim.Fault {
-			if p.After || p.Op != sim.OpRun || !strings.HasPrefix(p.Cmd.Argv[0], "drbd") {
-				return sim.Fault{}
+		c.Node("n2").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+			if p.After || p.Op != simhost.OpRun || !strings.HasPrefix(p.Cmd.Argv[0], "drbd") {
+				return simhost.Fault{}
 			}
-			return sim.Fault{Kind: sim.Fail, Exit: 20, Stderr: "simulated failure"}
+			return simhost.Fault{Kind: simhost.Fail, Exit: 20, Stderr: "simulated failure"}
 		}))
 		c.Call("POST", replica+"/activate", nil)
 		time.Sleep(time.Minute) // simulated time
@@ -39,7 +39,7 @@ func TestDevicePathIsNeverBelowDRBD(t *testing.T) {
 			t.Errorf("the disk state is that of the storage: %s", got)
 		}
 
-		c.Node("n2").Machine.SetFaults(sim.NoFaults{})
+		c.Node("n2").Machine.SetFaults(simhost.NoFaults{})
 		time.Sleep(5 * time.Minute) // simulated time
 		if v := Get[v1.Volume](c, replica+"/volumes/0"); v.DevicePath != "/dev/drbd1000" {
 			t.Errorf("the active replica has the device %q", v.DevicePath)

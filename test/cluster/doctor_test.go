@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const (
@@ -32,7 +32,7 @@ func parted(t *testing.T) *Cluster {
 
 func put(t *testing.T, c *Cluster, node, value string) {
 	t.Helper()
-	if err := c.Node(node).Machine.SetMark(drbdDevice, sim.MarkData, value); err != nil {
+	if err := c.Node(node).Machine.SetMark(drbdDevice, simhost.MarkData, value); err != nil {
 		t.Fatalf("write on %s: %v", node, err)
 	}
 }
@@ -56,7 +56,7 @@ func awaitHealth(t *testing.T, c *Cluster) {
 func holds(t *testing.T, c *Cluster, want string) {
 	t.Helper()
 	for _, n := range []string{"n1", "n2"} {
-		if got := c.Node(n).Machine.Mark(drbdDevice, sim.MarkData); got != want {
+		if got := c.Node(n).Machine.Mark(drbdDevice, simhost.MarkData); got != want {
 			t.Errorf("%s has %q, want %q", n, got, want)
 		}
 	}
@@ -109,7 +109,7 @@ func disconnect(t *testing.T, c *Cluster, node, peer string) {
 	if !ok {
 		t.Fatalf("no replica on %s", peer)
 	}
-	res, err := c.Node(node).Machine.Run(t.Context(), run.Command("drbdsetup", "disconnect", "data", strconv.Itoa(r.DRBD.NodeID)))
+	res, err := c.Node(node).Machine.Run(t.Context(), hostio.Command("drbdsetup", "disconnect", "data", strconv.Itoa(r.DRBD.NodeID)))
 	if err != nil || res.ExitCode != 0 {
 		t.Fatalf("disconnect: %v, %s", err, res.Stderr)
 	}
@@ -136,7 +136,7 @@ func TestSplitBrain(t *testing.T) {
 				t.Errorf("%+v was accepted: %s", in, data)
 			}
 		}
-		if got := c.Node("n1").Machine.Mark(drbdDevice, sim.MarkData); got != "mine" {
+		if got := c.Node("n1").Machine.Mark(drbdDevice, simhost.MarkData); got != "mine" {
 			t.Fatalf("n1 has %q before anybody chose", got)
 		}
 		_, plan := c.Call("PUT", doctorPath+"?dry_run=true", v1.DoctorOrder{Survivor: "n2", WithoutSnapshot: true})
@@ -189,7 +189,7 @@ func TestOrdersLapse(t *testing.T) {
 		put(t, c, "n1", "mine, later")
 		c.Network.Heal("n1", "n2")
 		time.Sleep(10 * time.Minute)
-		if got := c.Node("n1").Machine.Mark(drbdDevice, sim.MarkData); got != "mine, later" {
+		if got := c.Node("n1").Machine.Mark(drbdDevice, simhost.MarkData); got != "mine, later" {
 			t.Errorf("n1 has %q: it gave up its data long after the order lapsed", got)
 		}
 		if r, _ := c.World().Resources.Get("data", "n1"); len(r.DRBD.Retract) > 0 {
@@ -288,7 +288,7 @@ func TestAllOutdated(t *testing.T) {
 		put(t, c, "n3", "newest")
 		c.Network.Cut("n1", "n2")
 		for _, n := range []string{"n1", "n2"} {
-			res, err := c.Node(n).Machine.Run(t.Context(), run.Command("drbdsetup", "outdate", "1000"))
+			res, err := c.Node(n).Machine.Run(t.Context(), hostio.Command("drbdsetup", "outdate", "1000"))
 			if err != nil || res.ExitCode != 0 {
 				t.Fatalf("outdate %s: %v %s", n, err, res.Stderr)
 			}
@@ -317,7 +317,7 @@ func TestLastCopyOutdated(t *testing.T) {
 		c.Must("POST", "/v1/resource-definitions/data/resources/n2", v1.ResourceCreate{Resource: &v1.Resource{Flags: []string{"DRBD_DISKLESS"}}})
 		put(t, c, "n1", "all that is left")
 		c.Network.Cut("n1", "n2")
-		res, err := c.Node("n1").Machine.Run(t.Context(), run.Command("drbdsetup", "outdate", "1000"))
+		res, err := c.Node("n1").Machine.Run(t.Context(), hostio.Command("drbdsetup", "outdate", "1000"))
 		if err != nil || res.ExitCode != 0 {
 			t.Fatalf("outdate: %v %s", err, res.Stderr)
 		}
@@ -347,7 +347,7 @@ func TestClientThatTrustsNobody(t *testing.T) {
 		put(t, c, "n1", "new")
 		c.Network.Heal("n1", "n2")
 		for _, n := range []string{"n1", "n2"} {
-			res, err := c.Node(n).Machine.Run(t.Context(), run.Command("drbdsetup", "detach", "1000"))
+			res, err := c.Node(n).Machine.Run(t.Context(), hostio.Command("drbdsetup", "detach", "1000"))
 			if err != nil || res.ExitCode != 0 {
 				t.Fatalf("detach on %s: %v %s", n, err, res.Stderr)
 			}
@@ -355,7 +355,7 @@ func TestClientThatTrustsNobody(t *testing.T) {
 		c.Network.HealAll()
 		time.Sleep(time.Minute) // simulated time
 		healed(t, c)
-		if got := c.Node("n3").Machine.Mark(drbdDevice, sim.MarkData); got != "new" {
+		if got := c.Node("n3").Machine.Mark(drbdDevice, simhost.MarkData); got != "new" {
 			t.Errorf("n3 reads %q", got)
 		}
 	})

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestVolumesAtAmazon: a pool of an instance makes its volumes at an EBS remote; the remote stays as
@@ -20,7 +20,7 @@ func TestVolumesAtAmazon(t *testing.T) {
 		c := New(t, testLog(t))
 		defer c.Close()
 		n := c.AddNode("n1", 1<<20)
-		sim.NewEBS(n.Machine)
+		simhost.NewEBS(n.Machine)
 		c.StartController()
 		c.Register("n1")
 		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
@@ -60,21 +60,21 @@ type zone struct {
 	changes        []string
 }
 
-func (z *zone) command(node string, c run.Cmd) run.Result {
+func (z *zone) command(node string, c hostio.Cmd) hostio.Result {
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	switch verb := c.Argv[2]; verb {
 	case "version":
-		return run.Result{Stdout: []byte("EC2 i-0")}
+		return hostio.Result{Stdout: []byte("EC2 i-0")}
 	case "list":
 		if z.uuid == "" {
-			return run.Result{Stdout: []byte("[]")}
+			return hostio.Result{Stdout: []byte("[]")}
 		}
 		place := `"elsewhere":"` + z.attached + `"`
 		if z.attached == node {
 			place = `"path":"/dev/nvme1n1"`
 		}
-		return run.Result{Stdout: fmt.Appendf(nil, `[{"id":"vol-1","name":"data_00000","gib":1,"uuid":%q,"borrowed":%v,%s}]`, z.uuid, node != "zone", place)}
+		return hostio.Result{Stdout: fmt.Appendf(nil, `[{"id":"vol-1","name":"data_00000","gib":1,"uuid":%q,"borrowed":%v,%s}]`, z.uuid, node != "zone", place)}
 	case "create":
 		z.uuid = c.Argv[slices.Index(c.Argv, "--uuid")+1]
 	case "attach":
@@ -85,7 +85,7 @@ func (z *zone) command(node string, c run.Cmd) run.Result {
 		z.uuid = ""
 	}
 	z.changes = append(z.changes, node+" "+c.Argv[2])
-	return run.Result{}
+	return hostio.Result{}
 }
 
 // TestEBSTarget: the volume of a target goes from instance to instance, and is deleted by the target alone.
@@ -94,7 +94,7 @@ func TestEBSTarget(t *testing.T) {
 		c, z := New(t, testLog(t)), &zone{}
 		defer c.Close()
 		for _, name := range []string{"zone", "n1", "n2"} {
-			c.AddNode(name, 1<<20).Machine.Register("holdfast-satellite", func(_ *sim.Machine, cmd run.Cmd) run.Result { return z.command(name, cmd) })
+			c.AddNode(name, 1<<20).Machine.Register("holdfast-satellite", func(_ *simhost.Machine, cmd hostio.Cmd) hostio.Result { return z.command(name, cmd) })
 		}
 		c.StartController()
 		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestErrorReportsOfSatellites: what fails unexpectedly on a node is listed and shown by
@@ -19,11 +19,11 @@ func TestErrorReportsOfSatellites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := replicated(t, 2)
 		defer c.Close()
-		c.Node("n2").Machine.Register("losetup", func(_ *sim.Machine, cmd run.Cmd) run.Result {
+		c.Node("n2").Machine.Register("losetup", func(_ *simhost.Machine, cmd hostio.Cmd) hostio.Result {
 			if !slices.Contains(cmd.Argv, "--find") {
-				return run.Result{Stdout: []byte(`{"loopdevices":[]}`)}
+				return hostio.Result{Stdout: []byte(`{"loopdevices":[]}`)}
 			}
-			return run.Result{ExitCode: 1, Stderr: []byte("losetup: the kernel has had enough")}
+			return hostio.Result{ExitCode: 1, Stderr: []byte("losetup: the kernel has had enough")}
 		})
 		c.Call("POST", "/v1/resource-groups/two/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{65536}})
 		time.Sleep(10 * time.Minute) // simulated time
@@ -61,7 +61,7 @@ func TestErrorReportsOfPools(t *testing.T) {
 		defer c.Close()
 		m := c.Node("n1").Machine
 		m.AddDisk("/dev/vdb", "b", 64<<30)
-		if err := sim.NewZFS(m).AddPool("tank", "/dev/vdb"); err != nil {
+		if err := simhost.NewZFS(m).AddPool("tank", "/dev/vdb"); err != nil {
 			t.Fatal(err)
 		}
 		c.Must("PUT", "/v1/nodes/n1/reconnect", nil)
@@ -70,7 +70,7 @@ func TestErrorReportsOfPools(t *testing.T) {
 			c.Must("POST", "/v1/nodes/n1/storage-pools", v1.StoragePool{StoragePoolName: name, ProviderKind: kind, Props: map[string]string{model.KeyPoolBacking: "tank"}})
 		}
 		says := func(out string) {
-			m.Register("zpool", func(*sim.Machine, run.Cmd) run.Result { return run.Result{Stdout: []byte(out)} })
+			m.Register("zpool", func(*simhost.Machine, hostio.Cmd) hostio.Result { return hostio.Result{Stdout: []byte(out)} })
 			time.Sleep(30 * time.Minute)
 		}
 		reports := func() []v1.ErrorReport { return Get[[]v1.ErrorReport](c, "/v1/error-reports?node=n1") }

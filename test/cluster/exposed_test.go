@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestOnlyGoodCopyOnFailedDisk: n2 loses power; n3, which has no disk, goes on with n1;
@@ -35,7 +35,7 @@ func TestOnlyGoodCopyOnFailedDisk(t *testing.T) {
 		if got := c.Node("n2").DRBD.Look("data", 0); got.Disk == up && got.Quorum {
 			t.Errorf("n2 has older data and can be used: %+v", got)
 		}
-		if got := n3.Machine.Mark(drbdDevice, sim.MarkData); got != "" {
+		if got := n3.Machine.Mark(drbdDevice, simhost.MarkData); got != "" {
 			t.Errorf("n3 reads %q", got)
 		}
 		words := ""
@@ -51,7 +51,7 @@ func TestOnlyGoodCopyOnFailedDisk(t *testing.T) {
 		c.Must("PUT", "/v1/resource-definitions/data/resources/n1", v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
 		awaitDisks(t, c, "data", map[string]string{"n1": up, "n2": up, "n3": "Diskless"})
 		for _, n := range []string{"n1", "n2", "n3"} {
-			if got := c.Node(n).Machine.Mark(drbdDevice, sim.MarkData); got != "new" {
+			if got := c.Node(n).Machine.Mark(drbdDevice, simhost.MarkData); got != "new" {
 				t.Errorf("%s reads %q", n, got)
 			}
 		}

@@ -15,17 +15,17 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/run"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // mkfsWatch notes in what state a node's volume is when a file system is made on it.
 type mkfsWatch struct {
-	run.Host
+	hostio.Host
 	note func(device string)
 }
 
-func (m mkfsWatch) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
+func (m mkfsWatch) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	if strings.HasPrefix(path.Base(c.Argv[0]), "mkfs.") {
 		m.note(c.Argv[len(c.Argv)-1])
 	}
@@ -39,7 +39,7 @@ func TestFileSystemOfReplicas(t *testing.T) {
 		c := New(t, testLog(t))
 		var mu sync.Mutex
 		var made []string
-		c.Host = func(n *Node, h run.Host) run.Host {
+		c.Host = func(n *Node, h hostio.Host) hostio.Host {
 			return mkfsWatch{h, func(device string) {
 				mu.Lock()
 				defer mu.Unlock()
@@ -170,9 +170,9 @@ func TestImpossibleMetadata(t *testing.T) {
 }
 
 // slowDRBD is a host on which DRBD is slow to come up.
-type slowDRBD struct{ run.Host }
+type slowDRBD struct{ hostio.Host }
 
-func (s slowDRBD) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
+func (s slowDRBD) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	if path.Base(c.Argv[0]) == "drbdadm" && slices.Contains(c.Argv, "adjust") {
 		time.Sleep(3 * time.Second) // simulated time
 	}
@@ -190,7 +190,7 @@ func TestMountableWhenDone(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cl := New(t, testLog(t))
 				var made atomic.Int32
-				cl.Host = func(n *Node, h run.Host) run.Host {
+				cl.Host = func(n *Node, h hostio.Host) hostio.Host {
 					if n.Name != "n1" {
 						h = slowDRBD{h}
 					}

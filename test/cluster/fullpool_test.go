@@ -11,23 +11,23 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // thinStatus is a host whose device mapper reports the mode of a thin pool.
 type thinStatus struct {
-	run.Host
+	hostio.Host
 	mode *atomic.Value
 }
 
-func (h thinStatus) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
+func (h thinStatus) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	if c.Argv[0] != "dmsetup" || !slices.Contains(c.Argv, "thin-pool") {
 		return h.Host.Run(ctx, c)
 	}
 	mode, _ := h.mode.Load().(string)
-	return run.Result{Stdout: []byte("vg-thin-tpool: 0 8 thin-pool 1 1/2 2/2 - " + mode + " discard_passdown\n")}, nil
+	return hostio.Result{Stdout: []byte("vg-thin-tpool: 0 8 thin-pool 1 1/2 2/2 - " + mode + " discard_passdown\n")}, nil
 }
 
 // withFullPool is a cluster with the resource data and its snapshot snap in thin pools on n1 and n2. The
@@ -36,13 +36,13 @@ func withFullPool(t *testing.T, health, mode string) *Cluster {
 	t.Helper()
 	c := New(t, testLog(t))
 	var modes atomic.Value
-	c.Host, c.Rescan = func(_ *Node, h run.Host) run.Host { return thinStatus{h, &modes} }, time.Hour
+	c.Host, c.Rescan = func(_ *Node, h hostio.Host) hostio.Host { return thinStatus{h, &modes} }, time.Hour
 	fill(c, 2)
 	bucket(c)
-	var lvm *sim.LVM
+	var lvm *simhost.LVM
 	for _, n := range []string{"n1", "n2"} {
 		c.Node(n).Machine.AddDisk("/dev/vdb", "b", 20<<30)
-		lvm = sim.NewLVM(c.Node(n).Machine)
+		lvm = simhost.NewLVM(c.Node(n).Machine)
 		if err := errors.Join(lvm.AddVG("vg", "/dev/vdb"), lvm.AddThinPool("vg", "thin")); err != nil {
 			t.Fatal(err)
 		}
@@ -64,7 +64,7 @@ func withFullPool(t *testing.T, health, mode string) *Cluster {
 
 func logicalVolumes(t *testing.T, c *Cluster, node string) string {
 	t.Helper()
-	r, err := run.Must(t.Context(), c.Node(node).Machine.Process(), run.Command("lvs", "--config",
+	r, err := hostio.Must(t.Context(), c.Node(node).Machine.Process(), hostio.Command("lvs", "--config",
 		`devices { filter=["r|^/dev/drbd.*|"] }`, "--reportformat", "json",
 		"--units", "b", "--nosuffix", "-o", "lv_name", "vg"))
 	if err != nil {

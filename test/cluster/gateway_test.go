@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/promote/tend"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const diskTarget = "iqn.2026-01.com.example:disk1"
@@ -20,12 +20,12 @@ const diskTarget = "iqn.2026-01.com.example:disk1"
 // gatewayCluster is a cluster of three nodes whose satellites serve targets.
 func gatewayCluster(t *testing.T) *tended {
 	t.Helper()
-	c := &tended{Cluster: New(t, testLog(t)), t: t, services: map[string]*sim.Services{}, stops: map[string]func(){}}
-	c.FileFolders = []string{tend.Folder}
+	c := &tended{Cluster: New(t, testLog(t)), t: t, services: map[string]*simhost.Services{}, stops: map[string]func(){}}
+	c.FileFolders = []string{promoter.Folder}
 	fill(c.Cluster, 3)
-	where := sim.NewWhereabouts()
+	where := simhost.NewWhereabouts()
 	for _, n := range []string{"n1", "n2", "n3"} {
-		c.services[n] = sim.NewServices(c.Node(n).Machine, where)
+		c.services[n] = simhost.NewServices(c.Node(n).Machine, where)
 		c.tend(n)
 	}
 	return c
@@ -147,7 +147,7 @@ func TestBadTargets(t *testing.T) {
 		// A file of somebody else is in the way on all nodes.
 		const foreign = "/etc/drbd-reactor.d/linstor-gateway-iscsi-disk1.toml"
 		for n := range c.services {
-			if err := c.Node(n).Machine.WriteFile(t.Context(), run.File{Path: foreign, Data: []byte("# mine\n")}); err != nil {
+			if err := c.Node(n).Machine.WriteFile(t.Context(), hostio.File{Path: foreign, Data: []byte("# mine\n")}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/gateway"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const diskBody = `{"iqn":"` + diskTarget + `","service_ips":["10.0.0.99/24"],"resource_group":"three","volumes":[{"number":1,"size_kib":65536}]}`
@@ -31,7 +31,7 @@ func (c *tended) refusedTarget(method, path, body, want string) {
 // tool gives all nodes a program that always answers the same.
 func (c *tended) tool(name, stdout string) {
 	for n := range c.services {
-		c.Node(n).Machine.Register(name, func(*sim.Machine, run.Cmd) run.Result { return run.Result{Stdout: []byte(stdout)} })
+		c.Node(n).Machine.Register(name, func(*simhost.Machine, hostio.Cmd) hostio.Result { return hostio.Result{Stdout: []byte(stdout)} })
 	}
 }
 
@@ -132,7 +132,7 @@ func TestTargetTakenOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := gatewayCluster(t)
 		defer c.end()
-		const call, file = "iscsi/" + diskTarget, gateway.Folder + "linstor-gateway-iscsi-disk1.toml"
+		const call, file = "iscsi/" + diskTarget, gatewayconf.Folder + "linstor-gateway-iscsi-disk1.toml"
 		put := func(name, text string) {
 			c.Must("PUT", "/v1/files/"+url.PathEscape(name), v1.ExternalFile{Content: base64.StdEncoding.EncodeToString([]byte(text))})
 			time.Sleep(5 * time.Second) // simulated time
@@ -153,8 +153,8 @@ func TestTargetTakenOver(t *testing.T) {
 		if got := c.stopped(node); len(got) > 0 {
 			t.Errorf("handing back has stopped %v", got)
 		}
-		put(file, strings.ReplaceAll(text, gateway.SerialOf(diskTarget, 1), "0ldser1a1"))
-		put(gateway.Folder+"linstor-gateway-iscsi-broken.toml", "[[promoter")
+		put(file, strings.ReplaceAll(text, gatewayconf.SerialOf(diskTarget, 1), "0ldser1a1"))
+		put(gatewayconf.Folder+"linstor-gateway-iscsi-broken.toml", "[[promoter")
 		if _, _, list := c.target("GET", "iscsi", ""); !strings.Contains(list, diskTarget) || !strings.Contains(list, "iscsi-broken.toml") {
 			t.Errorf("the list is %s", list)
 		}

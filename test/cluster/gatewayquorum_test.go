@@ -12,14 +12,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // servingHost blocks the agents that use the volumes of disk1 while I/O is suspended, as the kernel
 // does, and fails the test if I/O fails while clients can receive the error.
 type servingHost struct {
-	*sim.Process
+	*simhost.Process
 	c    *tended
 	node string
 	// before is called with each command.
@@ -27,12 +27,12 @@ type servingHost struct {
 	aborted atomic.Bool
 }
 
-func (h *servingHost) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
+func (h *servingHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	command := strings.Join(c.Argv, " ")
 	h.before(command)
 	if strings.HasPrefix(command, "ss --kill") {
 		h.aborted.Store(true)
-		return run.Result{}, nil
+		return hostio.Result{}, nil
 	}
 	usesVolume := slices.ContainsFunc(c.Env, func(v string) bool {
 		key, _, _ := strings.Cut(strings.TrimPrefix(v, "OCF_RESKEY_"), "=")
@@ -40,7 +40,7 @@ func (h *servingHost) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
 	})
 	drbd := h.c.Node(h.node).DRBD
 	for range 600 {
-		if !usesVolume || !errors.Is(drbd.WriteError("disk1"), sim.ErrSuspended) {
+		if !usesVolume || !errors.Is(drbd.WriteError("disk1"), simhost.ErrSuspended) {
 			break
 		}
 		time.Sleep(100 * time.Millisecond) // simulated time

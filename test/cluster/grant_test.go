@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/desired"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // The grant to make a volume ends when the volume has been seen, whatever it is made
@@ -24,8 +24,8 @@ func TestGrantToMakeEnds(t *testing.T) {
 				for _, n := range []string{"n1", "n2", "n3"} {
 					node := c.Node(n)
 					node.Stop()
-					sim.NewCaches(node.Machine)
-					sim.NewBcache(node.Machine)
+					simhost.NewCaches(node.Machine)
+					simhost.NewBcache(node.Machine)
 					node.Start(slog.New(slog.DiscardHandler))
 				}
 				time.Sleep(time.Minute) // simulated time

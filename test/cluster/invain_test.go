@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/run"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
 // TestConnectedInVain: DRBD takes the data of an unfinished copy for that of another volume.
@@ -54,7 +54,7 @@ func estrange(t *testing.T, n *Node, resource string) {
 		script = append(script, []string{"drbdmeta", "--force", "--node-id", fmt.Sprint(peer), "1000", "v09", device, "internal", "set-gi", "1111111111111110:0:0:0:0:0"})
 	}
 	for _, argv := range script {
-		if out, err := host.Run(t.Context(), run.Cmd{Argv: argv}); err != nil || out.ExitCode != 0 {
+		if out, err := host.Run(t.Context(), hostio.Cmd{Argv: argv}); err != nil || out.ExitCode != 0 {
 			t.Fatalf("%v: %v %s", argv, err, out.Stderr)
 		}
 	}

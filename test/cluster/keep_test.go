@@ -12,10 +12,10 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/link"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // keeper is a cluster in which loser and winner have both written to a resource "data"
@@ -25,8 +25,8 @@ type keeper struct {
 	// props are those of the resource definition.
 	props               map[string]string
 	loser, winner, pool string
-	lvm                 map[string]*sim.LVM
-	zfs                 map[string]*sim.ZFS
+	lvm                 map[string]*simhost.LVM
+	zfs                 map[string]*simhost.ZFS
 }
 
 // fallenOut makes a keeper whose nodes have each written without the other.
@@ -46,7 +46,7 @@ func fallenOut(t *testing.T, kind v1.ProviderKind, prepare ...func(*keeper)) *ke
 // before anything is made.
 func pairOn(t *testing.T, kind v1.ProviderKind, prepare ...func(*keeper)) *keeper {
 	t.Helper()
-	k := &keeper{Cluster: replicated(t, 2), loser: "n1", winner: "n2", pool: "store", lvm: map[string]*sim.LVM{}, zfs: map[string]*sim.ZFS{}}
+	k := &keeper{Cluster: replicated(t, 2), loser: "n1", winner: "n2", pool: "store", lvm: map[string]*simhost.LVM{}, zfs: map[string]*simhost.ZFS{}}
 	backing := map[v1.ProviderKind]string{v1.ProviderKindFileThin: "/pool/in", v1.ProviderKindLvm: "vg", v1.ProviderKindLvmThin: "vg/thin",
 		v1.ProviderKindZfs: "tank", v1.ProviderKindZfsThin: "tank"}[kind]
 	for _, f := range prepare {
@@ -57,7 +57,7 @@ func pairOn(t *testing.T, kind v1.ProviderKind, prepare ...func(*keeper)) *keepe
 		m.AddDisk("/dev/vdb", "b", 64<<30)
 		m.AddDisk("/dev/vdc", "c", 64<<30)
 		m.MakeDir("/pool/in")
-		l, z := sim.NewLVM(m), sim.NewZFS(m)
+		l, z := simhost.NewLVM(m), simhost.NewZFS(m)
 		for _, err := range []error{l.AddVG("vg", "/dev/vdb"), z.AddPool("tank", "/dev/vdc")} {
 			if err != nil {
 				t.Fatal(err)
@@ -94,8 +94,8 @@ func (k *keeper) snapshots() []v1.Snapshot {
 // inSnapshot is what the loser's machine has in a snapshot; empty for none.
 func (k *keeper) inSnapshot(name string) string {
 	m := k.Node(k.loser).Machine
-	for _, got := range []string{m.FileMark("/pool/in/data_00000_"+name+".img", sim.MarkData),
-		k.lvm[k.loser].VolumeMark("vg", "data_00000_"+name, sim.MarkData), k.zfs[k.loser].SnapshotMark("tank/data_00000@"+name, sim.MarkData)} {
+	for _, got := range []string{m.FileMark("/pool/in/data_00000_"+name+".img", simhost.MarkData),
+		k.lvm[k.loser].VolumeMark("vg", "data_00000_"+name, simhost.MarkData), k.zfs[k.loser].SnapshotMark("tank/data_00000@"+name, simhost.MarkData)} {
 		if got != "" {
 			return got
 		}
@@ -103,7 +103,9 @@ func (k *keeper) inSnapshot(name string) string {
 	return ""
 }
 
-func (k *keeper) data(node string) string { return k.Node(node).Machine.Mark(drbdDevice, sim.MarkData) }
+func (k *keeper) data(node string) string {
+	return k.Node(node).Machine.Mark(drbdDevice, simhost.MarkData)
+}
 
 // TestLoserIsKept: what a node gives up is in a snapshot before DRBD gets to discard it,
 // whatever the storage; the snapshot is listed, keeps the definition, and goes.
@@ -175,7 +177,7 @@ func TestKeepingNeedsStorageThatCan(t *testing.T) {
 		{"ext4", v1.ProviderKindFileThin, "on ext4", func(k *keeper) {
 			for _, n := range []string{"n1", "n2"} {
 				k.Node(n).Machine.MakeDir("/pool/in")
-				k.Node(n).Machine.MountFS("/pool/in", sim.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
+				k.Node(n).Machine.MountFS("/pool/in", simhost.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
 			}
 		}},
 	} {
@@ -362,7 +364,7 @@ func TestVolumeIsPutAsideForItsSnapshot(t *testing.T) {
 		name := k.snapshots()[0].Name
 		v, _ := k.World().Resources.Get("data", k.loser)
 		aside := "tank/_deleted_data_00000_" + v.Volumes[0].UUID
-		holds := func() string { return k.zfs[k.loser].SnapshotMark(aside+"@"+name, sim.MarkData) }
+		holds := func() string { return k.zfs[k.loser].SnapshotMark(aside+"@"+name, simhost.MarkData) }
 		time.Sleep(time.Minute) // until the kernels have met
 		k.Must("DELETE", "/v1/resource-definitions/data/resources/"+k.loser, nil)
 		k.Must("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{onPool(k.loser, k.pool)})
@@ -378,7 +380,7 @@ func TestVolumeIsPutAsideForItsSnapshot(t *testing.T) {
 		}
 		k.Must("DELETE", "/v1/resource-definitions/data/snapshots/"+name, nil)
 		time.Sleep(time.Minute)
-		left, err := k.Node(k.loser).Machine.Run(t.Context(), run.Command("zfs", "list", "-H", "-d", "2", "-t", "volume,snapshot", "-o", "name", "tank"))
+		left, err := k.Node(k.loser).Machine.Run(t.Context(), hostio.Command("zfs", "list", "-H", "-d", "2", "-t", "volume,snapshot", "-o", "name", "tank"))
 		if err != nil || string(left.Stdout) != "tank/data_00000\n" || len(k.snapshots()) > 0 {
 			t.Errorf("left: %s, %v; snapshots %+v", left.Stdout, err, k.snapshots())
 		}
@@ -393,7 +395,7 @@ func TestForeignSnapshotsDoNotHoldADeletion(t *testing.T) {
 		k := fallenOut(t, v1.ProviderKindZfsThin)
 		defer k.Close()
 		zfs := func(args ...string) string {
-			r, err := k.Node("n1").Machine.Run(t.Context(), run.Command(append([]string{"zfs"}, args...)...))
+			r, err := k.Node("n1").Machine.Run(t.Context(), hostio.Command(append([]string{"zfs"}, args...)...))
 			if err != nil || r.ExitCode != 0 {
 				t.Fatalf("%v: %s, %v", args, r.Stderr, err)
 			}
@@ -466,7 +468,7 @@ func TestKeepingIsTried(t *testing.T) {
 		k := fallenOut(t, v1.ProviderKindFileThin, func(k *keeper) {
 			for _, n := range []string{"n1", "n2"} {
 				k.Node(n).Machine.MakeDir("/pool/in")
-				k.Node(n).Machine.MountFS("/pool/in", sim.FileSystem{Type: "xfs", CapacityBytes: 1 << 30})
+				k.Node(n).Machine.MountFS("/pool/in", simhost.FileSystem{Type: "xfs", CapacityBytes: 1 << 30})
 			}
 		})
 		defer k.Close()
@@ -534,7 +536,7 @@ func TestEveryLoserIsKept(t *testing.T) {
 		c.Node("n3").Machine.Fill("/pool", 0)
 		c.Call("PUT", doctorPath, v1.DoctorOrder{Survivor: "n2"})
 		time.Sleep(20 * time.Minute)
-		data := func(n string) string { return c.Node(n).Machine.Mark(drbdDevice, sim.MarkData) }
+		data := func(n string) string { return c.Node(n).Machine.Mark(drbdDevice, simhost.MarkData) }
 		if data("n1") != "of n2" || data("n3") != "of n3" {
 			t.Errorf("n1 has %q, n3 has %q", data("n1"), data("n3"))
 		}
@@ -549,7 +551,7 @@ func TestEveryLoserIsKept(t *testing.T) {
 			t.Fatalf("snapshots %+v", list)
 		}
 		for _, n := range []string{"n1", "n3"} {
-			if got := c.Node(n).Machine.FileMark("/pool/data_00000_"+list[0].Name+".img", sim.MarkData); got != "of "+n || data(n) != "of n2" {
+			if got := c.Node(n).Machine.FileMark("/pool/data_00000_"+list[0].Name+".img", simhost.MarkData); got != "of "+n || data(n) != "of n2" {
 				t.Errorf("%s has %q, its snapshot %q", n, data(n), got)
 			}
 		}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // encryptedPair makes resource web, replicated and encrypted, on two nodes.
@@ -194,11 +194,11 @@ func TestDiskTakenBackUnseen(t *testing.T) {
 }
 
 // failing lets commands fail on a machine.
-func failing(commands ...string) sim.Faults {
-	return sim.FaultFunc(func(p sim.Point) sim.Fault {
-		if p.After || p.Op != sim.OpRun || !slices.Contains(commands, p.Cmd.Argv[0]) {
-			return sim.Fault{}
+func failing(commands ...string) simhost.Faults {
+	return simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+		if p.After || p.Op != simhost.OpRun || !slices.Contains(commands, p.Cmd.Argv[0]) {
+			return simhost.Fault{}
 		}
-		return sim.Fault{Kind: sim.Fail, Exit: 1}
+		return simhost.Fault{Kind: simhost.Fail, Exit: 1}
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // newestOnOne is a volume with copies on n1 and n3 and a user on n2; what was written last
@@ -29,7 +29,7 @@ func newestOnOne(t *testing.T) *Cluster {
 func reads(t *testing.T, c *Cluster, want string, nodes ...string) {
 	t.Helper()
 	for _, n := range nodes {
-		if got := c.Node(n).Machine.Mark(drbdDevice, sim.MarkData); got != want {
+		if got := c.Node(n).Machine.Mark(drbdDevice, simhost.MarkData); got != want {
 			t.Errorf("%s reads %q, want %q", n, got, want)
 		}
 	}

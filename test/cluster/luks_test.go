@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const luksOfWeb = "/dev/mapper/Linstor-Crypt-web_00000"
 
 // awaitSize waits until a device has a size; −1 is none.
-func awaitSize(t *testing.T, m *sim.Machine, device string, open bool) {
+func awaitSize(t *testing.T, m *simhost.Machine, device string, open bool) {
 	t.Helper()
 	for range 600 {
 		if (m.DeviceSize(device) >= 0) == open {
@@ -33,7 +33,7 @@ func awaitSize(t *testing.T, m *sim.Machine, device string, open bool) {
 func TestEncryptedVolume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, testLog(t))
-		c.Network = sim.NewNetwork()
+		c.Network = simhost.NewNetwork()
 		n := c.AddNode("n1", 64<<20)
 		c.StartController()
 		defer c.Close()
@@ -52,7 +52,7 @@ func TestEncryptedVolume(t *testing.T) {
 		if got := n.Machine.DeviceSize(luksOfWeb) >> 10; got < 65536 {
 			t.Errorf("%d KiB can be used", got)
 		}
-		if err := n.Machine.SetMark(luksOfWeb, sim.MarkData, "precious"); err != nil {
+		if err := n.Machine.SetMark(luksOfWeb, simhost.MarkData, "precious"); err != nil {
 			t.Fatal(err)
 		}
 
@@ -70,7 +70,7 @@ func TestEncryptedVolume(t *testing.T) {
 		}
 		c.Must("PATCH", path, "hush")
 		awaitSize(t, n.Machine, luksOfWeb, true)
-		if got := n.Machine.Mark(luksOfWeb, sim.MarkData); got != "precious" {
+		if got := n.Machine.Mark(luksOfWeb, simhost.MarkData); got != "precious" {
 			t.Errorf("data after a reboot: %q", got)
 		}
 

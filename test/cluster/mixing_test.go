@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // unlike is a cluster with an LVM thin pool on n1, a ZFS pool on n2, and both on n3,
@@ -21,7 +21,7 @@ func unlike(t *testing.T) *Cluster {
 	for _, n := range []string{"n1", "n3"} {
 		m := c.Node(n).Machine
 		m.AddDisk("/dev/vdb", "b", 64<<30)
-		lvm := sim.NewLVM(m)
+		lvm := simhost.NewLVM(m)
 		if err := lvm.AddVG("vg", "/dev/vdb"); err != nil {
 			t.Fatal(err)
 		}
@@ -34,7 +34,7 @@ func unlike(t *testing.T) *Cluster {
 	for _, n := range []string{"n2", "n3"} {
 		m := c.Node(n).Machine
 		m.AddDisk("/dev/vdc", "c", 64<<30)
-		if err := sim.NewZFS(m).AddPool("tank", "/dev/vdc"); err != nil {
+		if err := simhost.NewZFS(m).AddPool("tank", "/dev/vdc"); err != nil {
 			t.Fatal(err)
 		}
 		c.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{StoragePoolName: "zfs",

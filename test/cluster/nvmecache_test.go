@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // cachedStacks are stacks with a cache above NVMe, each with what it needs.
@@ -56,14 +56,14 @@ func onRemote(t *testing.T, test func(t *testing.T, c remote)) {
 func newRemote(t *testing.T) *Cluster {
 	t.Helper()
 	c := New(t, testLog(t))
-	c.Network = sim.NewNetwork()
-	fabric := sim.NewFabric(c.Network)
+	c.Network = simhost.NewNetwork()
+	fabric := simhost.NewFabric(c.Network)
 	c.StartController()
 	for i := 1; i <= 3; i++ {
 		n := c.AddNode(fmt.Sprint("n", i), 64<<20)
 		n.Stop()
-		sim.NewCaches(n.Machine)
-		sim.NewNVMe(n.Machine, fabric)
+		simhost.NewCaches(n.Machine)
+		simhost.NewNVMe(n.Machine, fabric)
 		n.Start(slog.New(slog.DiscardHandler))
 		c.Register(n.Name)
 	}
@@ -113,7 +113,7 @@ func (c remote) device(node string) string {
 
 func (c remote) write(node, value string) {
 	c.t.Helper()
-	if err := c.Node(node).Machine.SetMark(c.device(node), sim.MarkData, value); err != nil {
+	if err := c.Node(node).Machine.SetMark(c.device(node), simhost.MarkData, value); err != nil {
 		c.t.Fatal(err)
 	}
 	if got := c.onTarget(); got == value {
@@ -121,11 +121,11 @@ func (c remote) write(node, value string) {
 	}
 }
 
-func (c remote) onTarget() string { return c.Node("n1").Machine.Mark(c.device("n1"), sim.MarkData) }
+func (c remote) onTarget() string { return c.Node("n1").Machine.Mark(c.device("n1"), simhost.MarkData) }
 
 func (c remote) holds(node, want string) {
 	c.t.Helper()
-	if got := c.Node(node).Machine.Mark(c.device(node), sim.MarkData); got != want {
+	if got := c.Node(node).Machine.Mark(c.device(node), simhost.MarkData); got != want {
 		c.t.Errorf("the device on %s has %q, want %q", node, got, want)
 	}
 }
@@ -245,7 +245,7 @@ func TestRemoteCacheCrashes(t *testing.T) {
 		onRemote(t, func(t *testing.T, c remote) {
 			c.write("n2", "precious")
 			m := c.Node("n2").Machine
-			m.SetFaults(sim.AfterChange(n, sim.Fault{Kind: sim.Power, Lost: -1}))
+			m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: simhost.Power, Lost: -1}))
 			c.remove("n2")
 			m.SetFaults(nil)
 			c.reboot("n2")
@@ -304,7 +304,7 @@ func TestRemoteCacheTakenBackLate(t *testing.T) {
 		onRemote(t, func(t *testing.T, c remote) {
 			c.write("n2", "precious")
 			m := c.Node("n2").Machine
-			m.SetFaults(sim.AfterChange(n, sim.Fault{Kind: sim.Power, Lost: -1}))
+			m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: simhost.Power, Lost: -1}))
 			c.remove("n2")
 			m.SetFaults(nil)
 			c.Must("POST", "/v1/resource-definitions/vol/resources", initiatorOn("n2"))
@@ -325,7 +325,7 @@ func TestRemoteCacheVolumes(t *testing.T) {
 		if st := c.status("n2"); st.Progress != model.ProgressReady || len(st.Volumes) != 2 || !strings.Contains(st.Volumes[1].DevicePath, "cache_vol_00001") {
 			t.Fatalf("with a second volume: %+v, %v", st, st.Problem)
 		}
-		if err := c.Node("n2").Machine.SetMark(c.status("n2").Volumes[1].DevicePath, sim.MarkData, "of no use"); err != nil {
+		if err := c.Node("n2").Machine.SetMark(c.status("n2").Volumes[1].DevicePath, simhost.MarkData, "of no use"); err != nil {
 			t.Fatal(err)
 		}
 		c.Must("DELETE", "/v1/resource-definitions/vol/volume-definitions/1", nil)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model/prop"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/run"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
 const dataSnapshots = "/v1/resource-definitions/data/snapshots"
@@ -28,7 +28,7 @@ func writtenPair(t *testing.T) (c *Cluster, peerID int) {
 
 func runOn(t *testing.T, c *Cluster, node, command string) string {
 	t.Helper()
-	r, err := run.Must(t.Context(), c.Node(node).Machine.Process(), run.Command(strings.Fields(command)...))
+	r, err := hostio.Must(t.Context(), c.Node(node).Machine.Process(), hostio.Command(strings.Fields(command)...))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestOverwrittenCache: a cache whose metadata cannot be recognized after a reboot is
@@ -19,7 +19,7 @@ func TestOverwrittenCache(t *testing.T) {
 		defer c.Close()
 		n := c.Node("n1")
 		n.Stop()
-		sim.NewCaches(n.Machine)
+		simhost.NewCaches(n.Machine)
 		n.Start(slog.New(slog.DiscardHandler))
 		time.Sleep(time.Minute) // simulated time
 		one := v1.FlexInt(1)
@@ -34,7 +34,7 @@ func TestOverwrittenCache(t *testing.T) {
 				meta = fields[0]
 			}
 		}
-		if err := n.Machine.SetMark(meta, sim.MarkFS, "ext4"); err != nil {
+		if err := n.Machine.SetMark(meta, simhost.MarkFS, "ext4"); err != nil {
 			t.Fatal(err)
 		}
 		if err := n.Machine.SetMark(meta, "cache-super", ""); err != nil {

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/internal/link"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // direct ends every call when the satellite is killed.
@@ -58,7 +58,7 @@ func (n *Node) connect() (link.Peer, error) {
 // connection fails for good once its node was cut off or its satellite has ended.
 type connection struct {
 	link.Peer
-	process *sim.Process
+	process *simhost.Process
 	broken  <-chan struct{}
 }
 

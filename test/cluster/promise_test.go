@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestLVMThinCommands counts what one LVM-thin volume costs on its node.
@@ -20,7 +20,7 @@ func TestLVMThinCommands(t *testing.T) {
 		defer c.Close()
 		m := c.AddNode("n1", 1<<20).Machine
 		m.AddDisk("/dev/vdb", "b", 64<<30)
-		lvm := sim.NewLVM(m)
+		lvm := simhost.NewLVM(m)
 		if err := lvm.AddVG("vg", "/dev/vdb"); err != nil {
 			t.Fatal(err)
 		}

@@ -11,17 +11,17 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/promote/ctl"
-	"github.com/holdfast-storage/holdfast/internal/promote/tend"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
+	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ctl"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // tended is a cluster of three nodes whose satellites run the services of resource data.
 type tended struct {
 	*Cluster
 	t        *testing.T
-	services map[string]*sim.Services
+	services map[string]*simhost.Services
 	stops    map[string]func()
 }
 
@@ -30,20 +30,20 @@ const webFile = `[[promoter]]
 start = ["ocf:heartbeat:Filesystem fs device=` + drbdDevice + ` directory=/srv", "web.service", "ocf:heartbeat:IPaddr2 ip ip=10.0.0.99"]
 `
 
-const webPath = tend.Folder + "/web.toml"
+const webPath = promoter.Folder + "/web.toml"
 
 func tendedCluster(t *testing.T, file string) *tended {
 	t.Helper()
-	c := &tended{Cluster: replicated(t, 3), t: t, services: map[string]*sim.Services{}, stops: map[string]func(){}}
+	c := &tended{Cluster: replicated(t, 3), t: t, services: map[string]*simhost.Services{}, stops: map[string]func(){}}
 	c.Must("PUT", "/v1/resource-groups/three", v1.ResourceGroupModify{OverrideProps: map[string]string{
 		"DrbdOptions/Resource/auto-promote": "no", "DrbdOptions/Resource/quorum": "majority", "DrbdOptions/Resource/on-no-quorum": "io-error"}})
 	spawn(c.Cluster, "three", "data")
 	awaitDisks(t, c.Cluster, "data", map[string]string{"n1": up, "n2": up, "n3": up})
-	where := sim.NewWhereabouts()
+	where := simhost.NewWhereabouts()
 	for _, n := range []string{"n1", "n2", "n3"} {
 		m := c.Node(n).Machine
-		m.MakeDir(tend.Folder)
-		c.services[n] = sim.NewServices(m, where)
+		m.MakeDir(promoter.Folder)
+		c.services[n] = simhost.NewServices(m, where)
 		c.write(n, file)
 		c.tend(n)
 	}
@@ -52,7 +52,7 @@ func tendedCluster(t *testing.T, file string) *tended {
 
 func (c *tended) write(node, text string) {
 	c.t.Helper()
-	if err := c.Node(node).Machine.WriteFile(c.t.Context(), run.File{Path: webPath, Data: []byte(text)}); err != nil {
+	if err := c.Node(node).Machine.WriteFile(c.t.Context(), hostio.File{Path: webPath, Data: []byte(text)}); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -60,11 +60,11 @@ func (c *tended) write(node, text string) {
 // tend starts the promoter of a node's satellite.
 func (c *tended) tend(node string) { c.tendOn(node, c.Node(node).Machine.Process()) }
 
-func (c *tended) tendOn(node string, host run.Host) {
+func (c *tended) tendOn(node string, host hostio.Host) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		tend.Run(ctx, tend.Config{Host: host, Log: slog.New(slog.DiscardHandler),
+		promoter.Run(ctx, promoter.Config{Host: host, Log: slog.New(slog.DiscardHandler),
 			Node: func(context.Context) string { return node }, Held: func(string) bool { return true }})
 	})
 	c.stops[node] = func() { cancel(); wg.Wait() }
@@ -142,8 +142,8 @@ func TestServicesFollowTheirData(t *testing.T) {
 		}
 		c.services[third].Refuse("web.service", false)
 
-		evicted := tend.EvictedFile("data")
-		if err := c.Node(fourth).Machine.WriteFile(t.Context(), run.File{Path: evicted}); err != nil {
+		evicted := promoter.EvictedFile("data")
+		if err := c.Node(fourth).Machine.WriteFile(t.Context(), hostio.File{Path: evicted}); err != nil {
 			t.Fatal(err)
 		}
 		if now := c.active(10 * time.Second); now == "" || now == fourth {
@@ -234,7 +234,7 @@ func TestReactorsStopIsNotUndone(t *testing.T) {
 		c := tendedCluster(t, "")
 		defer c.end()
 		must := func(argv ...string) {
-			if _, err := run.Must(t.Context(), c.Node("n1").Machine.Observer(), run.Command(argv...)); err != nil {
+			if _, err := hostio.Must(t.Context(), c.Node("n1").Machine.Observer(), hostio.Command(argv...)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -320,7 +320,7 @@ func TestEditAndStartUntil(t *testing.T) {
 		host := c.Node("n1").Machine.Observer()
 		edit := func(text string) error {
 			return ctl.Run(t.Context(), ctl.Machine{Host: host, Edit: func(ctx context.Context, file string) error {
-				return host.WriteFile(ctx, run.File{Path: file, Data: []byte(text)})
+				return host.WriteFile(ctx, hostio.File{Path: file, Data: []byte(text)})
 			}}, []string{"edit", "web"})
 		}
 		if good, bad := edit(strings.Replace(webFile, "web.service", "shop.service", 1)), edit("[[promoter"); good != nil || bad == nil {

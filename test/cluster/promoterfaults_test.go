@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/promote/snippet"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // targetLike is a file whose services outlive the satellite and end with the file.
@@ -30,10 +30,10 @@ func TestWhatHappensWithoutASatellite(t *testing.T) {
 		"file broken":  {func(c *tended, node string) { c.write(node, "[[promoter") }, []string{"fs_data", "ip_data", "web.service"}},
 		"file removed": {func(c *tended, node string) { _ = c.Node(node).Machine.Remove(c.t.Context(), webPath) }, nil},
 		"demoted": {func(c *tended, node string) {
-			unmount := run.Cmd{Argv: []string{"/usr/lib/ocf/resource.d/heartbeat/Filesystem", "stop"},
+			unmount := hostio.Cmd{Argv: []string{"/usr/lib/ocf/resource.d/heartbeat/Filesystem", "stop"},
 				Env: []string{"OCF_RESOURCE_INSTANCE=fs_data", "OCF_RESKEY_device=" + drbdDevice}}
-			for _, command := range []run.Cmd{unmount, run.Command("drbdsetup", "secondary", "data")} {
-				if _, err := run.Must(c.t.Context(), c.Node(node).Machine, command); err != nil {
+			for _, command := range []hostio.Cmd{unmount, hostio.Command("drbdsetup", "secondary", "data")} {
+				if _, err := hostio.Must(c.t.Context(), c.Node(node).Machine, command); err != nil {
 					c.t.Fatal(err)
 				}
 			}
@@ -59,13 +59,13 @@ func TestWhatHappensWithoutASatellite(t *testing.T) {
 
 // faulty is a machine on which commands fail where fails says so; fails may also hang.
 type faulty struct {
-	*sim.Process
+	*simhost.Process
 	fails func(ctx context.Context, command string) bool
 }
 
-func (f faulty) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
+func (f faulty) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	if f.fails(ctx, strings.Join(c.Argv, " ")) {
-		return run.Result{ExitCode: 1}, ctx.Err()
+		return hostio.Result{ExitCode: 1}, ctx.Err()
 	}
 	return f.Process.Run(ctx, c)
 }

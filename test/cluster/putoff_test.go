@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/membership"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestPutOffDeletionEndsWithTheDefinition: nobody waits for the data of a resource that is
@@ -75,7 +75,7 @@ func TestPutOffDeletionOutlivesARestart(t *testing.T) {
 				if _, left := c.World().Resources.Get("data", "n1"); left {
 					t.Errorf("the replica is still there: %v", disks(c, "data"))
 				}
-				if got := c.Node("n2").Machine.Mark(drbdDevice, sim.MarkData); got != "newest" {
+				if got := c.Node("n2").Machine.Mark(drbdDevice, simhost.MarkData); got != "newest" {
 					t.Errorf("what is left has %q", got)
 				}
 			})
@@ -121,7 +121,7 @@ func TestCopyThatWroteAloneOutlivesItsDeletion(t *testing.T) {
 				if _, left := c.World().Resources.Get("data", "n1"); left {
 					t.Errorf("the replica is still there: %v", disks(c, "data"))
 				}
-				if got := c.Node("n2").Machine.Mark(drbdDevice, sim.MarkData); got != "newest" {
+				if got := c.Node("n2").Machine.Mark(drbdDevice, simhost.MarkData); got != "newest" {
 					t.Errorf("what is left has %q", got)
 				}
 			})

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // replicated is a cluster of hosts with DRBD, and a group of three replicas.
@@ -23,7 +23,7 @@ func replicated(t *testing.T, nodes int) *Cluster {
 // fill starts a new cluster with that many nodes n1, n2, ….
 func fill(c *Cluster, nodes int) {
 	c.tb.Helper()
-	c.Network = sim.NewNetwork()
+	c.Network = simhost.NewNetwork()
 	for i := range nodes {
 		c.AddNode(fmt.Sprintf("n%d", i+1), 64<<20)
 	}

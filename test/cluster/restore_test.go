@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const restoreAA = "/v1/resource-definitions/aa/snapshot-restore-resource/s1"
@@ -28,7 +28,7 @@ func device(c *Cluster, resource, node string) string {
 func reading(t *testing.T, c *Cluster, resource, want string, nodes ...string) {
 	t.Helper()
 	for _, n := range nodes {
-		if got := c.Node(n).Machine.Mark(device(c, resource, n), sim.MarkData); got != want {
+		if got := c.Node(n).Machine.Mark(device(c, resource, n), simhost.MarkData); got != want {
 			t.Errorf("%s on %s holds %q, want %q", resource, n, got, want)
 		}
 	}
@@ -70,7 +70,7 @@ func TestRestoreOfReplicas(t *testing.T) {
 		c.Must("DELETE", "/v1/resource-definitions/aa", nil)
 		reboot(c, "n1")
 		awaitDisks(t, c, "copy", want)
-		if err := c.Node("n1").Machine.SetMark(device(c, "copy", "n1"), sim.MarkData, "own"); err != nil {
+		if err := c.Node("n1").Machine.SetMark(device(c, "copy", "n1"), simhost.MarkData, "own"); err != nil {
 			t.Fatal(err)
 		}
 		reading(t, c, "copy", "own", "n1", "n2", "n3")
@@ -118,7 +118,7 @@ func TestRestoreOfEncryptedReplicas(t *testing.T) {
 		c := encryptedPair(t)
 		defer c.Close()
 		both := map[string]string{"n1": up, "n2": up}
-		if err := c.Node("n1").Machine.SetMark(device(c, "web", "n1"), sim.MarkData, "secret"); err != nil {
+		if err := c.Node("n1").Machine.SetMark(device(c, "web", "n1"), simhost.MarkData, "secret"); err != nil {
 			t.Fatal(err)
 		}
 		c.Must("POST", "/v1/resource-definitions/web/snapshots", v1.Snapshot{Name: "s1"})

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const rollbackAA = "/v1/resource-definitions/aa/snapshot-rollback/"
@@ -140,11 +140,11 @@ func TestRollbackGoesOnByItself(t *testing.T) {
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		put(t, c, "n3", "after")
-		c.Node("n1").Machine.SetFaults(sim.FaultFunc(func(p sim.Point) sim.Fault {
-			if p.After || p.Op != sim.OpRun || !slices.Contains(p.Cmd.Argv, "--detach") {
-				return sim.Fault{}
+		c.Node("n1").Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+			if p.After || p.Op != simhost.OpRun || !slices.Contains(p.Cmd.Argv, "--detach") {
+				return simhost.Fault{}
 			}
-			return sim.Fault{Kind: sim.Fail, Exit: 1}
+			return simhost.Fault{Kind: simhost.Fail, Exit: 1}
 		}))
 		c.Call("POST", rollbackAA+"s1?wait=5s", nil)
 		if got := keptSnapshots(t, c, "aa"); !strings.Contains(got, "safety-snap-") {

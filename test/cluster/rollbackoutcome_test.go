@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // alertAbout returns the alert whose summary contains a text.
@@ -112,7 +112,7 @@ func TestUnreplicatedRollbackWaitsForEveryDisk(t *testing.T) {
 		time.Sleep(2 * time.Minute) // simulated time
 		c.Node("n2").Cut(false)
 		time.Sleep(2 * time.Minute) // simulated time
-		if got := machine.FileMark("/pool/aa_00000.img", sim.MarkData); got != "only on n2" {
+		if got := machine.FileMark("/pool/aa_00000.img", simhost.MarkData); got != "only on n2" {
 			t.Errorf("the disk on n2 holds %q", got)
 		}
 	})
@@ -125,11 +125,11 @@ func stuckRollback(t *testing.T) (c *Cluster, safety string) {
 	c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 	put(t, c, "n3", "after")
 	for _, n := range []string{"n1", "n2"} {
-		c.Node(n).Machine.SetFaults(sim.FaultFunc(func(p sim.Point) sim.Fault {
-			if !p.After && p.Op == sim.OpRun && slices.Contains(p.Cmd.Argv, "/pool/aa_00000_s1.img") {
-				return sim.Fault{Kind: sim.Fail, Exit: 1}
+		c.Node(n).Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
+			if !p.After && p.Op == simhost.OpRun && slices.Contains(p.Cmd.Argv, "/pool/aa_00000_s1.img") {
+				return simhost.Fault{Kind: simhost.Fail, Exit: 1}
 			}
-			return sim.Fault{}
+			return simhost.Fault{}
 		}))
 	}
 	c.Call("POST", rollbackAA+"s1", nil)

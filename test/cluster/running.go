@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/serve/controller"
-	"github.com/holdfast-storage/holdfast/internal/store"
+	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
 // Running is one run of a controller.
 type Running struct {
-	ctl *controller.Controller
+	ctl *ctrlserver.Controller
 	// calls ends the API calls that are being served, before the controller stops.
 	calls context.Context
 	hang  context.CancelFunc
@@ -31,7 +31,7 @@ func (c *Cluster) StartController() {
 	// A lease runs out within seconds; whoever waits longer waits for ever.
 	limit := time.AfterFunc(10*time.Minute, stop)
 	defer limit.Stop()
-	ctl, err := controller.New(ctx, controller.Config{Open: func(context.Context) (store.Store, error) { return c.open(), nil }, Wait: 30 * time.Second, Log: c.log,
+	ctl, err := ctrlserver.New(ctx, ctrlserver.Config{Open: func(context.Context) (store.Store, error) { return c.open(), nil }, Wait: 30 * time.Second, Log: c.log,
 		Version: v1.ControllerVersion{Version: "test", RestAPIVersion: "1.28.0"}, Dial: c.dial, Remote: c.remote, Clusters: c, Access: c.Access, LogDir: c.Dir, CopyDir: c.Dir, Export: c.Export})
 	if err != nil {
 		stop()
@@ -76,10 +76,10 @@ func (r *Running) Stop() {
 }
 
 // Controller is the controller of this run.
-func (r *Running) Controller() *controller.Controller { return r.ctl }
+func (r *Running) Controller() *ctrlserver.Controller { return r.ctl }
 
 // Controller is the running controller, nil for none.
-func (c *Cluster) Controller() *controller.Controller {
+func (c *Cluster) Controller() *ctrlserver.Controller {
 	if r := c.running(); r != nil {
 		return r.ctl
 	}

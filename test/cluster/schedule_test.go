@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/ship"
-	"github.com/holdfast-storage/holdfast/internal/ship/shiptest"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 )
 
 // scheduled is a cluster whose resources are backed up every ten minutes, and every five what
@@ -125,7 +125,7 @@ func TestScheduledRetry(t *testing.T) {
 		c.Bucket.Fail(func(op, key string) error {
 			if broken && op == "Begin" && strings.HasPrefix(key, "aa") {
 				tries++
-				return lasting{shiptest.ErrCut}
+				return lasting{shippingtest.ErrCut}
 			}
 			return nil
 		})
@@ -148,4 +148,4 @@ func TestScheduledRetry(t *testing.T) {
 // lasting is an error that trying again does not mend.
 type lasting struct{ error }
 
-func (lasting) Is(target error) bool { return target == ship.ErrLasting }
+func (lasting) Is(target error) bool { return target == shipping.ErrLasting }

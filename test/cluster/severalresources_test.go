@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 func alertsOfKind(c *Cluster, kind string) []v1.Need {
@@ -31,7 +31,7 @@ func TestReplacementsWhileNodeIsOffline(t *testing.T) {
 			c.Must("POST", "/v1/resource-definitions/"+name+"/resources",
 				[]v1.ResourceCreate{onPool("n1", "pool"), onPool("n2", "pool"), onPool("n3", "pool")})
 			awaitDisks(t, c, name, map[string]string{"n1": up, "n2": up, "n3": up})
-			if err := c.Node("n1").Machine.SetMark(device(c, name, "n1"), sim.MarkData, "data of "+name); err != nil {
+			if err := c.Node("n1").Machine.SetMark(device(c, name, "n1"), simhost.MarkData, "data of "+name); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -61,8 +61,8 @@ func TestRefusedPathIsNoSplitBrain(t *testing.T) {
 		defer c.Close()
 		const foreign = `resource foreign { on n1 { node-id 0; } on far { node-id 1; }
 			connection { host n1 address 10.0.0.1:9999; host far address 10.0.0.2:7000; } }`
-		up := run.Cmd{Argv: []string{"drbdadm", "-c", "-", "up", "foreign"}, Stdin: []byte(foreign)}
-		if _, err := run.Must(t.Context(), c.Node("n1").Machine.Process(), up); err != nil {
+		up := hostio.Cmd{Argv: []string{"drbdadm", "-c", "-", "up", "foreign"}, Stdin: []byte(foreign)}
+		if _, err := hostio.Must(t.Context(), c.Node("n1").Machine.Process(), up); err != nil {
 			t.Fatal(err)
 		}
 		c.Call("POST", "/v1/resource-groups/two/spawn",
@@ -79,20 +79,20 @@ func TestRefusedPathIsNoSplitBrain(t *testing.T) {
 
 // edited is a host whose commands return edited results.
 type edited struct {
-	run.Host
-	edit func(run.Cmd, *run.Result)
+	hostio.Host
+	edit func(hostio.Cmd, *hostio.Result)
 }
 
-func (e edited) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
+func (e edited) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	r, err := e.Host.Run(ctx, c)
 	e.edit(c, &r)
 	return r, err
 }
 
-func withEditedResults(t *testing.T, nodes int, edit func(run.Cmd, *run.Result)) *Cluster {
+func withEditedResults(t *testing.T, nodes int, edit func(hostio.Cmd, *hostio.Result)) *Cluster {
 	t.Helper()
 	c := New(t, testLog(t))
-	c.Host, c.Rescan = func(_ *Node, h run.Host) run.Host { return edited{h, edit} }, time.Minute
+	c.Host, c.Rescan = func(_ *Node, h hostio.Host) hostio.Host { return edited{h, edit} }, time.Minute
 	fill(c, nodes)
 	return c
 }
@@ -101,7 +101,7 @@ func withEditedResults(t *testing.T, nodes int, edit func(run.Cmd, *run.Result))
 func TestBadDRBDOutput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var damaged atomic.Bool
-		c := withEditedResults(t, 3, func(_ run.Cmd, r *run.Result) {
+		c := withEditedResults(t, 3, func(_ hostio.Cmd, r *hostio.Result) {
 			for _, key := range []string{`ap-in-flight:`, `"ap-in-flight": `} {
 				r.Stdout = bytes.ReplaceAll(r.Stdout, []byte(key+"0"), []byte(key+"18446744073709551608"))
 			}
@@ -131,9 +131,9 @@ func TestBadDRBDOutput(t *testing.T) {
 func TestTransientErrorIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls atomic.Int32
-		c := withEditedResults(t, 3, func(cmd run.Cmd, r *run.Result) {
+		c := withEditedResults(t, 3, func(cmd hostio.Cmd, r *hostio.Result) {
 			if cmd.Argv[0] == "blkid" && slices.Contains(cmd.Argv, drbdDevice) && calls.Add(1) <= 4 {
-				*r = run.Result{ExitCode: 2,
+				*r = hostio.Result{ExitCode: 2,
 					Stderr: []byte("blkid: error: /dev/drbd1000: Resource temporarily unavailable\n")}
 			}
 		})
@@ -145,8 +145,8 @@ func TestTransientErrorIsRetried(t *testing.T) {
 				t.Errorf("%+v", rc)
 			}
 		}
-		r, err := run.Must(t.Context(), c.Node("n2").Machine.Process(),
-			run.Command("blkid", "-p", "-o", "export", drbdDevice))
+		r, err := hostio.Must(t.Context(), c.Node("n2").Machine.Process(),
+			hostio.Command("blkid", "-p", "-o", "export", drbdDevice))
 		if err != nil || !bytes.Contains(r.Stdout, []byte("TYPE=ext4")) || calls.Load() <= 4 {
 			t.Errorf("after %d calls the device has %q, %v", calls.Load(), r.Stdout, err)
 		}

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // ranWith counts the commands of a node that have some words.
@@ -41,14 +41,14 @@ const dataReplicas = "/v1/resource-definitions/data/resources/"
 // sharedCluster has resource data on n1, in a pool that three nodes share. Simulated machines have no
 // common disk, so the other nodes are shown a logical volume with the same identity.
 func sharedCluster(t *testing.T) *Cluster {
-	c, groups := New(t, testLog(t)), map[string]*sim.LVM{}
+	c, groups := New(t, testLog(t)), map[string]*simhost.LVM{}
 	c.StartController()
 	pool := v1.StoragePool{StoragePoolName: "san", ProviderKind: v1.ProviderKindLvm, SharedSpace: "array", Props: map[string]string{model.KeyPoolBacking: "san"}}
 	for _, name := range []string{"n1", "n2", "n3"} {
 		m := c.AddNode(name, 1<<20).Machine
-		groups[name] = sim.NewLVM(m)
+		groups[name] = simhost.NewLVM(m)
 		m.AddDisk("/dev/vdb", "lun", 1<<30)
-		if _, err := run.Must(t.Context(), m, run.Command("vgcreate", "--config", `devices { filter=["r|^/dev/drbd.*|"] }`, "--shared", "san", "/dev/vdb")); err != nil {
+		if _, err := hostio.Must(t.Context(), m, hostio.Command("vgcreate", "--config", `devices { filter=["r|^/dev/drbd.*|"] }`, "--shared", "san", "/dev/vdb")); err != nil {
 			t.Fatal(err)
 		}
 		c.Register(name)

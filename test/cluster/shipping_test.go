@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // twoClusters are one with data and another one that it knows as "far".
@@ -98,11 +98,11 @@ func TestShippedEncrypted(t *testing.T) {
 		near := encryptedPair(t)
 		defer near.Close()
 		far := New(t, testLog(t))
-		far.Network, far.Offers = sim.NewNetwork(), near.Offers
+		far.Network, far.Offers = simhost.NewNetwork(), near.Offers
 		defer far.Close()
 		fill(far, 1)
 		far.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "another"})
-		if err := near.Node("n1").Machine.SetMark(device(near, "web", "n1"), sim.MarkData, "secret"); err != nil {
+		if err := near.Node("n1").Machine.SetMark(device(near, "web", "n1"), simhost.MarkData, "secret"); err != nil {
 			t.Fatal(err)
 		}
 		near.Others = map[string]*Cluster{"far.example.com": far}

@@ -11,8 +11,8 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/link"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // phased counts the phases of snapshots that a node is asked for, and may refuse one.
@@ -61,7 +61,7 @@ func snapshotted(t *testing.T, wire func(*Node, link.Peer) link.Peer) *Cluster {
 }
 
 func kept(c *Cluster, node, resource, snapshot string) string {
-	return c.Node(node).Machine.FileMark("/pool/"+resource+"_00000_"+snapshot+".img", sim.MarkData)
+	return c.Node(node).Machine.FileMark("/pool/"+resource+"_00000_"+snapshot+".img", simhost.MarkData)
 }
 
 // TestSnapshotsAreOfOneMoment: all nodes hold writes back before the first part is taken, and
@@ -263,7 +263,7 @@ func TestSnapshotsWithoutReflinks(t *testing.T) {
 		fill(c, 2)
 		defer c.Close()
 		for _, n := range []string{"n1", "n2"} {
-			c.Node(n).Machine.MountFS("/pool", sim.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
+			c.Node(n).Machine.MountFS("/pool", simhost.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
 		}
 		time.Sleep(10 * time.Minute) // simulated time
 		defined(c, "aa", nil)

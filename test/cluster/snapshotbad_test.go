@@ -8,9 +8,9 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/link"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestSnapshotTrouble: what cannot be done is refused with its reason; no part of it is left, and
@@ -56,7 +56,7 @@ func thick(t *testing.T, c *Cluster, node string) {
 	t.Helper()
 	m := c.Node(node).Machine
 	m.AddDisk("/dev/vdb", "b", 1<<30)
-	if err := sim.NewLVM(m).AddVG("vg", "/dev/vdb"); err != nil {
+	if err := simhost.NewLVM(m).AddVG("vg", "/dev/vdb"); err != nil {
 		t.Fatal(err)
 	}
 	c.Must("PUT", "/v1/nodes/"+node+"/reconnect", nil)
@@ -93,11 +93,11 @@ func (c *Cluster) cloning(source, snapshot string) {
 }
 
 // noSpace lets every copy of a file run out of space.
-var noSpace = sim.FaultFunc(func(p sim.Point) sim.Fault {
+var noSpace = simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 	if p.After || len(p.Cmd.Argv) == 0 || p.Cmd.Argv[0] != "cp" {
-		return sim.Fault{}
+		return simhost.Fault{}
 	}
-	return sim.Fault{Kind: sim.Fail, Exit: 1, Stderr: "cp: error writing 'x': No space left on device"}
+	return simhost.Fault{Kind: simhost.Fail, Exit: 1, Stderr: "cp: error writing 'x': No space left on device"}
 })
 
 // TestDiskFullWhileCopying: where a snapshot is a copy of all data and the disk gets full in the
@@ -116,7 +116,7 @@ func TestDiskFullWhileCopying(t *testing.T) {
 		fill(c, 2)
 		defer c.Close()
 		for _, n := range []string{"n1", "n2"} {
-			c.Node(n).Machine.MountFS("/pool", sim.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
+			c.Node(n).Machine.MountFS("/pool", simhost.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
 		}
 		time.Sleep(10 * time.Minute) // simulated time
 		spawn(c, "two", "data")
@@ -126,7 +126,7 @@ func TestDiskFullWhileCopying(t *testing.T) {
 		refused(c, "POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"}, "file system of the pool is full")
 		full = false
 		for _, n := range []string{"n1", "n2"} {
-			c.Node(n).Machine.SetFaults(sim.NoFaults{})
+			c.Node(n).Machine.SetFaults(simhost.NoFaults{})
 		}
 		put(t, c, "n1", "after")
 		time.Sleep(10 * time.Minute) // simulated time

@@ -12,8 +12,8 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/link"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // cachingFileSystem is mounted on n3. Its freeze writes cached data and its thaw writes too, so both
@@ -34,7 +34,7 @@ func (f *cachingFileSystem) Freeze(_ context.Context, device string, _ time.Dura
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.frozen = frozen
-		return f.c.Node("n3").Machine.SetMark(device, sim.MarkData, data)
+		return f.c.Node("n3").Machine.SetMark(device, simhost.MarkData, data)
 	}
 	return func(context.Context) error { return write("thawed", false) }, write("cached", true)
 }

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // outage is a database whose writes get no response for a minute, beginning with the nth write.

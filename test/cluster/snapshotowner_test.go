@@ -10,17 +10,17 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // slowCopies is a host on which every cp starts after a minute.
 type slowCopies struct {
-	run.Host
+	hostio.Host
 	started *atomic.Int32
 }
 
-func (h slowCopies) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
+func (h slowCopies) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	if c.Argv[0] == "cp" {
 		h.started.Add(1)
 		time.Sleep(time.Minute) // simulated time
@@ -33,10 +33,10 @@ func (h slowCopies) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
 func withoutReflinks(t *testing.T) (c *Cluster, copies *atomic.Int32) {
 	t.Helper()
 	c, copies = New(t, testLog(t)), new(atomic.Int32)
-	c.Host = func(_ *Node, h run.Host) run.Host { return slowCopies{h, copies} }
+	c.Host = func(_ *Node, h hostio.Host) hostio.Host { return slowCopies{h, copies} }
 	c.Rescan = 20 * time.Second
 	fill(c, 1)
-	c.Node("n1").Machine.MountFS("/pool", sim.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
+	c.Node("n1").Machine.MountFS("/pool", simhost.FileSystem{Type: "ext4", CapacityBytes: 1 << 30})
 	time.Sleep(time.Minute) // simulated time
 	defined(c, "aa", nil)
 	c.Must("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{onPool("n1", "pool")})
@@ -76,7 +76,7 @@ func TestIncompleteSnapshotIsNotTakenAgain(t *testing.T) {
 		put(t, c, "n1", "after")
 		s, _ := c.World().Snapshots.Get("aa", "s1")
 		sidecar := `{"uuid":"` + s.Nodes[0].Devices[0].UUID + `","phase":"allocating","size_kib":0}`
-		file := run.File{Path: "/pool/.aa_00000_s1.img.holdfast", Data: []byte(sidecar)}
+		file := hostio.File{Path: "/pool/.aa_00000_s1.img.holdfast", Data: []byte(sidecar)}
 		if err := c.Node("n1").Machine.WriteFile(t.Context(), file); err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/link"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
 )
 
 // slowToPrepare is a satellite that needs 30 seconds for the scans before a snapshot.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // stallNewDisk gives the tiebreaker of a resource a disk whose handshake stalls.
@@ -35,11 +35,11 @@ func TestStalledAttachEndsDespiteConcurrentStateChange(t *testing.T) {
 func TestLastingStallIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := stallNewDisk(t, func(n *Node) {
-			n.Machine.SetFaults(sim.FaultFunc(func(p sim.Point) sim.Fault {
+			n.Machine.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 				if !p.After && slices.Contains(p.Cmd.Argv, "disconnect") {
-					return sim.Fault{Kind: sim.Hang}
+					return simhost.Fault{Kind: simhost.Hang}
 				}
-				return sim.Fault{}
+				return simhost.Fault{}
 			}))
 		})
 		defer c.Close()

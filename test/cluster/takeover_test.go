@@ -10,12 +10,12 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/desired"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/resource/volumekey"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/serve/satellite"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
+	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const (
@@ -75,9 +75,9 @@ func underLinstor(t *testing.T, p linstorPool) *Cluster {
 	t.Helper()
 	c := replicated(t, 3)
 	t.Cleanup(c.Close)
-	must := func(m *sim.Machine, argv ...string) string {
+	must := func(m *simhost.Machine, argv ...string) string {
 		t.Helper()
-		r, err := run.Must(t.Context(), m, run.Command(argv...))
+		r, err := hostio.Must(t.Context(), m, hostio.Command(argv...))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -87,7 +87,7 @@ func underLinstor(t *testing.T, p linstorPool) *Cluster {
 		m, device := c.Node(name).Machine, ""
 		if name != "n3" {
 			m.AddDisk("/dev/vdb", "b", 64<<30)
-			lvm := sim.NewLVM(m)
+			lvm := simhost.NewLVM(m)
 			if err := lvm.AddVG("vg", "/dev/vdb"); err != nil {
 				t.Fatal(err)
 			}
@@ -108,7 +108,7 @@ func underLinstor(t *testing.T, p linstorPool) *Cluster {
 			}
 		}
 		for _, path := range []string{linstorFile, "/var/lib/linstor.d/.backup/web.res"} {
-			if err := m.WriteFile(t.Context(), run.File{Path: path, Data: []byte(linstorRes(c, name, device))}); err != nil {
+			if err := m.WriteFile(t.Context(), hostio.File{Path: path, Data: []byte(linstorRes(c, name, device))}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -118,7 +118,7 @@ func underLinstor(t *testing.T, p linstorPool) *Cluster {
 		must(m, "drbdadm", "up", "web")
 	}
 	must(c.Node("n1").Machine, "drbdadm", "primary", "--force", "web")
-	if err := c.Node("n1").Machine.SetMark("/dev/drbd1000", sim.MarkData, "precious"); err != nil {
+	if err := c.Node("n1").Machine.SetMark("/dev/drbd1000", simhost.MarkData, "precious"); err != nil {
 		t.Fatal(err)
 	}
 	reconnect(c)
@@ -231,13 +231,13 @@ func shadowed(t *testing.T, c *Cluster) {
 	t.Helper()
 	n, set := c.Node("n1"), desired.Node(c.World(), "n1", link.Fence{})
 	set.Resources[0].Volumes[0].TakeOver = true
-	for _, s := range satellite.Differences(t.Context(), n.Machine, nil, set) {
+	for _, s := range satserver.Differences(t.Context(), n.Machine, nil, set) {
 		if !strings.HasPrefix(s.Command, "drbdsetup ") || !strings.Contains(s.Command, "-options ") || strings.Contains(s.Command, linstorSecret) {
 			t.Errorf("a difference other than DRBD's options: %+v %+v", s, s.Problem)
 		}
 	}
 	set.Resources[0].Volumes[0].SizeKiB *= 2
-	if got := satellite.Differences(t.Context(), n.Machine, nil, set); !slices.ContainsFunc(got, func(s link.PlanStep) bool {
+	if got := satserver.Differences(t.Context(), n.Machine, nil, set); !slices.ContainsFunc(got, func(s link.PlanStep) bool {
 		return s.Problem != nil && strings.Contains(s.Problem.Message, "too small")
 	}) {
 		t.Errorf("with a device that is too small: %+v", got)
@@ -275,7 +275,7 @@ func TestTakeOverEncrypted(t *testing.T) {
 		n := c.Node("n1")
 		device := ""
 		for _, argv := range [][]string{{"truncate", fmt.Sprintf("--size=%d", (linstorNetKiB+16<<10)<<10), "/pool/web_00000.img"}, {"losetup", "--find", "--show", "/pool/web_00000.img"}} {
-			r, err := run.Must(t.Context(), n.Machine, run.Command(argv...))
+			r, err := hostio.Must(t.Context(), n.Machine, hostio.Command(argv...))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -284,7 +284,7 @@ func TestTakeOverEncrypted(t *testing.T) {
 		if err := n.LUKS.PlantLUKS(device, strings.TrimPrefix(luksOfWeb, "/dev/mapper/"), "secret"); err != nil {
 			t.Fatal(err)
 		}
-		if err := n.Machine.SetMark(luksOfWeb, sim.MarkData, "precious"); err != nil {
+		if err := n.Machine.SetMark(luksOfWeb, simhost.MarkData, "precious"); err != nil {
 			t.Fatal(err)
 		}
 		n.Machine.ForgetCommands()
@@ -299,7 +299,7 @@ func TestTakeOverEncrypted(t *testing.T) {
 			made := tx.Now
 			tx.PutResource(&model.Resource{Definition: "web", Node: "n1", UUID: "99999999-0000-4000-8000-000000000010", Stack: stack, Created: &made,
 				Volumes: []model.Volume{{Number: 0, UUID: "99999999-0000-4000-8000-000000000020", Pool: "pool", Created: true, TakeOver: true, Key: key}}})
-			for _, s := range satellite.Differences(t.Context(), n.Machine, nil, desired.Node(tx.World, "n1", link.Fence{})) {
+			for _, s := range satserver.Differences(t.Context(), n.Machine, nil, desired.Node(tx.World, "n1", link.Fence{})) {
 				t.Errorf("the comparison beside LINSTOR finds %+v %+v", s, s.Problem)
 			}
 			return nil
@@ -322,7 +322,7 @@ func TestTakeOverEncrypted(t *testing.T) {
 		n.Machine.PowerLoss(0)
 		n.Start(c.log)
 		awaitSize(t, n.Machine, luksOfWeb, true)
-		if got := n.Machine.Mark(luksOfWeb, sim.MarkData); got != "precious" {
+		if got := n.Machine.Mark(luksOfWeb, simhost.MarkData); got != "precious" {
 			t.Errorf("after a restart of the host it has %q", got)
 		}
 	})

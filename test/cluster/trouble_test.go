@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // TestReportIsNotLost: a satellite tells once that a volume is gone; if that cannot
@@ -52,9 +52,9 @@ func TestUnknownOutcomeReachesSatellites(t *testing.T) {
 }
 
 // slowly is a host on which every command takes a tenth of a second.
-type slowly struct{ run.Host }
+type slowly struct{ hostio.Host }
 
-func (s slowly) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
+func (s slowly) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	time.Sleep(100 * time.Millisecond)
 	return s.Host.Run(ctx, c)
 }
@@ -65,7 +65,7 @@ func TestRestartedSatelliteIsNotReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := three(t)
 		defer c.Close()
-		c.Host = func(_ *Node, h run.Host) run.Host { return slowly{h} }
+		c.Host = func(_ *Node, h hostio.Host) hostio.Host { return slowly{h} }
 		c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})
 		node := ""
 		for r := range c.World().Resources.All {

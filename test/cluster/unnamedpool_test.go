@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // twoPools is a cluster whose nodes have the storage pools "pool" and, with more space, "big".
@@ -15,7 +15,7 @@ func twoPools(t *testing.T) *Cluster {
 	c := replicated(t, 4)
 	for _, n := range []string{"n1", "n2", "n3", "n4"} {
 		c.Node(n).Machine.MakeDir("/big")
-		c.Node(n).Machine.MountFS("/big", sim.FileSystem{Type: "xfs", CapacityBytes: 1 << 40, Reflink: true})
+		c.Node(n).Machine.MountFS("/big", simhost.FileSystem{Type: "xfs", CapacityBytes: 1 << 40, Reflink: true})
 		c.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{StoragePoolName: "big",
 			ProviderKind: v1.ProviderKindFileThin, Props: map[string]string{model.KeyPoolBacking: "/big"}})
 	}

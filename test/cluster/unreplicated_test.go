@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // unreplicatedCluster has resource data with separate disks on n1 and n2. Only n2 has been written to.
@@ -21,7 +21,7 @@ func unreplicatedCluster(t *testing.T) *Cluster {
 		SelectFilter: &v1.AutoSelectFilter{PlaceCount: &two, LayerStack: []string{"storage"},
 			NodeNameList: []string{"n1", "n2"}}})
 	warns(t, spawn(c, "plain", "data"), "is not replicated")
-	if err := c.Node("n2").Machine.SetMark(device(c, "data", "n2"), sim.MarkData, "precious"); err != nil {
+	if err := c.Node("n2").Machine.SetMark(device(c, "data", "n2"), simhost.MarkData, "precious"); err != nil {
 		t.Fatal(err)
 	}
 	return c

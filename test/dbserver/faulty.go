@@ -5,7 +5,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/internal/store/storetest"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/storetest"
 )
 
 // Faulty returns the address of a proxy that treats every write of a client as a request for f.

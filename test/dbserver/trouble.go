@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
 // Trouble is what befalls a server while a controller works on it; every back end that has

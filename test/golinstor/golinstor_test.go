@@ -15,8 +15,8 @@ import (
 
 	"github.com/LINBIT/golinstor/client"
 
-	"github.com/holdfast-storage/holdfast/internal/sim"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const gib = 1 << 20 // in KiB
@@ -26,7 +26,7 @@ const gib = 1 << 20 // in KiB
 func guarded(t *testing.T) (as func(token string) *client.Client, root string) {
 	t.Helper()
 	c := cluster.New(t, nil)
-	c.Network = sim.NewNetwork()
+	c.Network = simhost.NewNetwork()
 	c.StartController()
 	t.Cleanup(c.Close)
 	for _, n := range []string{"n1", "n2", "n3"} {

@@ -55,7 +55,7 @@ func compatibility(t *testing.T, requests map[string]bool) {
 		}
 	}
 	b.WriteString("\n## Calls\n\n\"Yes\" means that a test calls it on a whole cluster. Of all others it is tested who may make them, and that they are known.\n\n| call | tried |\n|-|-|\n")
-	made := called.FindAllStringSubmatch(joined.ReplaceAllString(sources(t, "..", "_test.go")+sources(t, "../../internal/rest", "_test.go"), "x"), -1)
+	made := called.FindAllStringSubmatch(joined.ReplaceAllString(sources(t, "..", "_test.go")+sources(t, "../../internal/controller/api/rest", "_test.go"), "x"), -1)
 	known := servedCalls(t, requests)
 	for r := range requests {
 		made = append(made, append([]string{""}, strings.SplitN(r, " ", 2)...))

@@ -21,10 +21,10 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/all"
-	"github.com/holdfast-storage/holdfast/internal/promote/tend"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const disk = 4 << 40
@@ -75,16 +75,16 @@ var reading = regexp.MustCompile(` (list|l|list-properties)\b`)
 
 func scene(t *testing.T, file string, lines []string, first int, requests map[string]bool) {
 	c := cluster.New(t, nil)
-	c.Dir, c.Network = t.TempDir(), sim.NewNetwork()
+	c.Dir, c.Network = t.TempDir(), simhost.NewNetwork()
 	r := &reader{Cluster: c, t: t, file: file, hosts: strings.Fields(lines[0]), requests: requests}
-	fabric := sim.NewFabric(c.Network)
+	fabric := simhost.NewFabric(c.Network)
 	for _, name := range r.hosts {
 		n := c.AddNode(name, 1<<30)
 		n.Stop()
-		sim.NewLVM(n.Machine)
-		sim.NewCaches(n.Machine)
-		sim.NewNVMe(n.Machine, fabric)
-		sim.NewThrottles(n.Machine)
+		simhost.NewLVM(n.Machine)
+		simhost.NewCaches(n.Machine)
+		simhost.NewNVMe(n.Machine, fabric)
+		simhost.NewThrottles(n.Machine)
 		for _, d := range []string{"/dev/vdb", "/dev/vdc", "/dev/vdd"} {
 			n.Machine.AddDisk(d, d+" of "+name, disk)
 		}
@@ -105,12 +105,12 @@ func scene(t *testing.T, file string, lines []string, first int, requests map[st
 func serve(c *cluster.Cluster, hosts []string) (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	where := sim.NewWhereabouts()
+	where := simhost.NewWhereabouts()
 	for _, name := range hosts {
 		m := c.Node(name).Machine
-		sim.NewServices(m, where)
+		simhost.NewServices(m, where)
 		wg.Go(func() {
-			tend.Run(ctx, tend.Config{Host: m.Process(), Log: slog.New(slog.DiscardHandler), Node: func(context.Context) string { return name }, Held: func(string) bool { return true }})
+			promoter.Run(ctx, promoter.Config{Host: m.Process(), Log: slog.New(slog.DiscardHandler), Node: func(context.Context) string { return name }, Held: func(string) bool { return true }})
 		})
 	}
 	return func() { cancel(); wg.Wait() }
@@ -169,7 +169,7 @@ func (r *reader) on(where, words string) {
 		if where != "all" && where != name {
 			continue
 		}
-		if _, err := run.Must(r.t.Context(), r.Node(name).Machine, run.Command(append([]string{tool, "--config", lvmFilter}, strings.Fields(args)...)...)); err != nil {
+		if _, err := hostio.Must(r.t.Context(), r.Node(name).Machine, hostio.Command(append([]string{tool, "--config", lvmFilter}, strings.Fields(args)...)...)); err != nil {
 			r.fail("%s: %v", name, err)
 		}
 	}

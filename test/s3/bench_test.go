@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/run/oshost"
-	"github.com/holdfast-storage/holdfast/internal/ship"
-	"github.com/holdfast-storage/holdfast/internal/ship/s3"
+	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping/s3"
 )
 
 const benchBytes = 512 << 20
@@ -32,11 +32,11 @@ func BenchmarkUpload(b *testing.B) {
 	noError(b, err)
 	volume := benchVolume(b)
 	cat := func(ctx context.Context) (io.ReadCloser, error) {
-		return oshost.New().OpenOutput(ctx, run.Command("cat", volume.Name()))
+		return oshost.New().OpenOutput(ctx, hostio.Command("cat", volume.Name()))
 	}
-	for name, src := range map[string]ship.Source{
-		"blocks": {Data: volume, Extents: []ship.Extent{{Length: benchBytes}}},
-		"stream": {Native: &ship.Native{Open: cat, Bytes: benchBytes}},
+	for name, src := range map[string]shipping.Source{
+		"blocks": {Data: volume, Extents: []shipping.Extent{{Length: benchBytes}}},
+		"stream": {Native: &shipping.Native{Open: cat, Bytes: benchBytes}},
 	} {
 		b.Run(name, func(b *testing.B) {
 			var ours, theirs time.Duration
@@ -47,7 +47,7 @@ func BenchmarkUpload(b *testing.B) {
 				theirs += time.Since(begun)
 				heap = max(heap, heapGrowth(func() {
 					begun := time.Now()
-					_, err = (&ship.Sender{Store: store}).Send(b.Context(), "holdfast", src, ship.Progress{})
+					_, err = (&shipping.Sender{Store: store}).Send(b.Context(), "holdfast", src, shipping.Progress{})
 					ours += time.Since(begun)
 				}))
 				noError(b, err)
@@ -83,7 +83,7 @@ func benchVolume(b *testing.B) *os.File {
 }
 
 // pipeline uploads part after part, as LINSTOR does.
-func pipeline(b *testing.B, store ship.Store, path string) {
+func pipeline(b *testing.B, store shipping.Store, path string) {
 	cmd := exec.CommandContext(b.Context(), "sh", "-c", `cat "$0" | zstd`, path)
 	out, err := cmd.StdoutPipe()
 	noError(b, errors.Join(err, cmd.Start()))
@@ -91,7 +91,7 @@ func pipeline(b *testing.B, store ship.Store, path string) {
 	noError(b, err)
 	var tags []string
 	for part := new(bytes.Buffer); ; part.Reset() {
-		n, err := part.ReadFrom(io.LimitReader(out, ship.PartBytes))
+		n, err := part.ReadFrom(io.LimitReader(out, shipping.PartBytes))
 		if noError(b, err); n == 0 {
 			break
 		}

@@ -18,20 +18,20 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/access"
-	"github.com/holdfast-storage/holdfast/internal/access/door"
-	"github.com/holdfast-storage/holdfast/internal/agent"
-	layers "github.com/holdfast-storage/holdfast/internal/layer/all"
-	peers "github.com/holdfast-storage/holdfast/internal/link"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/provider/all"
-	"github.com/holdfast-storage/holdfast/internal/run/oshost"
-	"github.com/holdfast-storage/holdfast/internal/serve/controller"
-	"github.com/holdfast-storage/holdfast/internal/serve/satellite"
-	"github.com/holdfast-storage/holdfast/internal/ship"
-	"github.com/holdfast-storage/holdfast/internal/ship/s3"
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/satellite/agent"
+	layers "github.com/holdfast-storage/holdfast/internal/satellite/layer/all"
+	"github.com/holdfast-storage/holdfast/internal/satellite/oshost"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
+	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
+	peers "github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping/s3"
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
@@ -80,15 +80,15 @@ func pool(t *testing.T) string {
 	return mnt
 }
 
-func newHost(t *testing.T, open func(link.Remote) (ship.Store, error)) *host {
+func newHost(t *testing.T, open func(link.Remote) (shipping.Store, error)) *host {
 	t.Helper()
 	log, machine := slog.New(slog.DiscardHandler), oshost.New()
 	ag := agent.New(agent.Config{Host: machine, Disks: machine, Remote: open, StateDir: t.TempDir(), Providers: all.Providers(), Layers: layers.Layers(), Log: log, Workers: 2, Node: "n1", Version: "test"})
-	svc := satellite.NewService(satellite.Config{Log: log, Level: new(slog.LevelVar), Version: "test", Host: machine, Node: "n1"}, ag, nil)
+	svc := satserver.NewService(satserver.Config{Log: log, Level: new(slog.LevelVar), Version: "test", Host: machine, Node: "n1"}, ag, nil)
 	disk := mem.NewDisk()
 	ctx, cancel := context.WithCancel(context.Background())
-	ctl, err := controller.New(ctx, controller.Config{Open: func(context.Context) (store.Store, error) { return disk.Open(), nil }, Wait: 30 * time.Second, Log: log,
-		Version: v1.ControllerVersion{Version: "test"}, Dial: func(*model.Node) (peers.Peer, error) { return svc, nil }, Remote: open, Access: door.Config{Mode: access.Open}})
+	ctl, err := ctrlserver.New(ctx, ctrlserver.Config{Open: func(context.Context) (store.Store, error) { return disk.Open(), nil }, Wait: 30 * time.Second, Log: log,
+		Version: v1.ControllerVersion{Version: "test"}, Dial: func(*model.Node) (peers.Peer, error) { return svc, nil }, Remote: open, Access: authn.Config{Mode: authz.Open}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,7 +164,7 @@ func TestRealVolume(t *testing.T) {
 	tools.Need(t, "losetup", "mkfs.xfs", "mkfs.ext4", "mount")
 	dir := pool(t)
 	s := start(t)
-	h := newHost(t, func(r link.Remote) (ship.Store, error) { return s3.New(r) })
+	h := newHost(t, func(r link.Remote) (shipping.Store, error) { return s3.New(r) })
 	var n atomic.Int64
 	s.setFault(func(w http.ResponseWriter, r *http.Request) bool {
 		if part(r) && n.Add(1)%2 == 1 {

@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/internal/fault"
-	"github.com/holdfast-storage/holdfast/internal/ship"
-	"github.com/holdfast-storage/holdfast/internal/ship/s3"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping/s3"
 )
 
 type image []byte
@@ -42,10 +42,10 @@ func TestFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := ship.Check(t.Context(), b); err != nil {
+	if err := shipping.Check(t.Context(), b); err != nil {
 		t.Fatal(err)
 	}
-	v, patience := random(30<<20), ship.Patience{Tries: 6, First: 10 * time.Millisecond, Longest: 50 * time.Millisecond}
+	v, patience := random(30<<20), shipping.Patience{Tries: 6, First: 10 * time.Millisecond, Longest: 50 * time.Millisecond}
 	for name, f := range map[string]func(w http.ResponseWriter, r *http.Request) bool{
 		"refused":                     func(w http.ResponseWriter, _ *http.Request) bool { hangUp(w); return true },
 		"cut in the middle of a part": func(w http.ResponseWriter, r *http.Request) bool { cutAfter(w, r, 1<<20); return true },
@@ -71,12 +71,12 @@ func TestFaults(t *testing.T) {
 				return (part(r) || r.Method == http.MethodGet && !r.URL.Query().Has("uploads")) && count.Add(1)%3 == 1 && f(w, r)
 			})
 			defer s.setFault(nil)
-			tx := ship.Sender{Store: b, Patience: patience}
-			sent, err := tx.Send(t.Context(), "volume", ship.Source{Data: bytes.NewReader(v), Extents: []ship.Extent{{Length: int64(len(v))}}}, ship.Progress{})
+			tx := shipping.Sender{Store: b, Patience: patience}
+			sent, err := tx.Send(t.Context(), "volume", shipping.Source{Data: bytes.NewReader(v), Extents: []shipping.Extent{{Length: int64(len(v))}}}, shipping.Progress{})
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, rx := make(image, len(v)), ship.Receiver{Store: b, Patience: patience}
+			got, rx := make(image, len(v)), shipping.Receiver{Store: b, Patience: patience}
 			if err := rx.Receive(t.Context(), "volume", sent.Parts, got, int64(len(got)), true); err != nil || !bytes.Equal(got, v) {
 				t.Errorf("received: %v", err)
 			}
@@ -90,7 +90,7 @@ func TestFaults(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	err = ship.Abandon(t.Context(), b, patience, "volume")
+	err = shipping.Abandon(t.Context(), b, patience, "volume")
 	if left, lerr := b.Unfinished(t.Context(), ""); err != nil || lerr != nil || len(left) != 0 {
 		t.Errorf("after giving up: %v, %v, %v", left, err, lerr)
 	}
@@ -104,8 +104,8 @@ func TestFaults(t *testing.T) {
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	rx := ship.Receiver{Store: b, Patience: patience}
-	if err := rx.Receive(t.Context(), "volume", nil, nil, 0, false); !errors.Is(err, ship.ErrDamaged) {
+	rx := shipping.Receiver{Store: b, Patience: patience}
+	if err := rx.Receive(t.Context(), "volume", nil, nil, 0, false); !errors.Is(err, shipping.ErrDamaged) {
 		t.Errorf("a damaged object: %v", err)
 	}
 }
@@ -170,12 +170,12 @@ func check(t *testing.T, r link.Remote) error {
 	if err != nil {
 		return err
 	}
-	return ship.Check(t.Context(), b)
+	return shipping.Check(t.Context(), b)
 }
 
 func wantFault(t *testing.T, err error, want string) {
 	t.Helper()
-	f, named := fault.As(err)
+	f, named := apierror.As(err)
 	if !named || f.Correction == "" || !strings.Contains(f.Cause+f.Correction, want) || strings.Contains(f.Error(), "secret-key") {
 		t.Errorf("want %q, got %v", want, err)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // program makes a program a command of the scripts.
@@ -144,7 +144,7 @@ func damageCmd(ts *testscript.TestScript, neg bool, args []string) {
 func clusterCmd(ts *testscript.TestScript, neg bool, args []string) {
 	layers := []string{"--layer-list", "storage"}
 	if len(args) > 0 && args[0] == "-replicated" {
-		worldOf(ts).network = sim.NewNetwork()
+		worldOf(ts).network = simhost.NewNetwork()
 		args, layers = args[1:], nil
 	}
 	if neg || len(args) == 0 {

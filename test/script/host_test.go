@@ -17,17 +17,17 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/link"
-	"github.com/holdfast-storage/holdfast/internal/serve/satellite"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // host is a simulated machine; its satellite is the real one, on a real port.
 type host struct {
 	name, addr, state string
-	machine           *sim.Machine
-	lvm               *sim.LVM
-	drbd              *sim.DRBD
+	machine           *simhost.Machine
+	lvm               *simhost.LVM
+	drbd              *simhost.DRBD
 	end               func()
 }
 
@@ -63,12 +63,12 @@ func satelliteCmd(ts *testscript.TestScript, neg bool, args []string) {
 const poolBytes = 100 << 30
 
 func (w *world) newHost(ts *testscript.TestScript, name string) *host {
-	h := &host{name: name, addr: w.address(ts, name), state: filepath.Join(w.work, "state", name), machine: sim.NewMachine(name)}
+	h := &host{name: name, addr: w.address(ts, name), state: filepath.Join(w.work, "state", name), machine: simhost.NewMachine(name)}
 	h.machine.MakeDir("/pool")
-	h.machine.MountFS("/pool", sim.FileSystem{Type: "xfs", CapacityBytes: poolBytes, Reflink: true})
+	h.machine.MountFS("/pool", simhost.FileSystem{Type: "xfs", CapacityBytes: poolBytes, Reflink: true})
 	if w.network != nil {
-		h.drbd = sim.NewDRBD(h.machine, w.network)
-		sim.NewLUKS(h.machine)
+		h.drbd = simhost.NewDRBD(h.machine, w.network)
+		simhost.NewLUKS(h.machine)
 	}
 	w.hosts[name] = h
 	return h
@@ -96,9 +96,9 @@ func (h *host) start(w *world) error {
 func (h *host) tryStart(w *world) error {
 	h.machine.Restart()
 	ready, failed := make(chan struct{}), make(chan error, 1)
-	cfg := satellite.Config{Listen: h.addr, Node: h.name, Host: h.machine.Process(), StateDir: h.state, ClaimTime: limit, Workers: 2,
+	cfg := satserver.Config{Listen: h.addr, Node: h.name, Host: h.machine.Process(), StateDir: h.state, ClaimTime: limit, Workers: 2,
 		Log: w.log.With("node", h.name), Version: "scripted", Ready: func(string) { close(ready) }}
-	h.end = background(func(ctx context.Context) { failed <- satellite.Run(ctx, cfg) })
+	h.end = background(func(ctx context.Context) { failed <- satserver.Run(ctx, cfg) })
 	select {
 	case <-ready:
 		return nil
@@ -133,7 +133,7 @@ var verbs = map[string]func(h *host, args []string) (string, error){
 		return "", err
 	},
 	// lvm installs the tools of LVM.
-	"lvm": func(h *host, _ []string) (string, error) { h.lvm = sim.NewLVM(h.machine); return "", nil },
+	"lvm": func(h *host, _ []string) (string, error) { h.lvm = simhost.NewLVM(h.machine); return "", nil },
 	// vg makes a volume group on a disk.
 	"vg": func(h *host, a []string) (string, error) { return "", h.lvm.AddVG(a[0], a[1]) },
 	// fill leaves so many MiB free in /pool.
@@ -146,8 +146,8 @@ var verbs = map[string]func(h *host, args []string) (string, error){
 	"use":     func(h *host, a []string) (string, error) { return "", h.machine.Hold(a[0]) },
 	"release": func(h *host, a []string) (string, error) { return "", h.machine.Release(a[0]) },
 	// write puts a text onto a device; read gets it back.
-	"write": func(h *host, a []string) (string, error) { return "", h.machine.SetMark(a[0], sim.MarkData, a[1]) },
-	"read":  func(h *host, a []string) (string, error) { return h.machine.Mark(a[0], sim.MarkData) + "\n", nil },
+	"write": func(h *host, a []string) (string, error) { return "", h.machine.SetMark(a[0], simhost.MarkData, a[1]) },
+	"read":  func(h *host, a []string) (string, error) { return h.machine.Mark(a[0], simhost.MarkData) + "\n", nil },
 	// faildisk lets the disk below a replicated volume fail.
 	"faildisk": func(h *host, a []string) (string, error) { h.drbd.FailDisk(a[0], 0); return "", nil },
 	// powerloss takes the power; everything that was synced stays.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // limit bounds every wait; it is never reached where things work.
@@ -31,7 +31,7 @@ type world struct {
 	port int
 
 	// network joins hosts with DRBD; nil where hosts have none.
-	network *sim.Network
+	network *simhost.Network
 
 	controller *process
 	hosts      map[string]*host

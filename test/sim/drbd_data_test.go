@@ -6,9 +6,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/resource/replica"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // data is what users have written into replicated volumes and rely on.
@@ -144,8 +144,8 @@ func (d *data) copies(w *model.World, def *model.Definition, vd model.VolumeDefi
 }
 
 // clear is what a user reads on a machine whose own disk has the data.
-func (d *data) clear(_ *model.Definition, _ model.VolumeDefinition, m *machine, v sim.DiskView) string {
-	return m.Machine.Mark(v.Path, sim.MarkData)
+func (d *data) clear(_ *model.Definition, _ model.VolumeDefinition, m *machine, v simhost.DiskView) string {
+	return m.Machine.Mark(v.Path, simhost.MarkData)
 }
 
 // settleWords forgets about volumes that are gone, and tells of a volume what is to be
@@ -192,12 +192,12 @@ func (d *data) writeTo(def *model.Definition, vd model.VolumeDefinition, r *mode
 	if given || v.Path == "" || !vd.Initialized {
 		return
 	}
-	if old := m.Machine.Mark(v.Path, sim.MarkData); old != word {
+	if old := m.Machine.Mark(v.Path, simhost.MarkData); old != word {
 		d.stale(def, vd, r, v, old, word)
 		return
 	}
 	next := fmt.Sprintf("word %d", d.s.journal.length())
-	if err := m.Machine.SetMark(v.Path, sim.MarkData, next); err != nil {
+	if err := m.Machine.SetMark(v.Path, simhost.MarkData, next); err != nil {
 		d.s.counts.inc("writes refused", 1)
 		return
 	}
@@ -215,7 +215,7 @@ func (d *data) writeTo(def *model.Definition, vd model.VolumeDefinition, r *mode
 
 // stale looks whether a node would let a user work with old data. Without quorum two
 // halves cannot know of each other.
-func (d *data) stale(def *model.Definition, vd model.VolumeDefinition, r *model.Resource, v sim.DiskView, old, word string) {
+func (d *data) stale(def *model.Definition, vd model.VolumeDefinition, r *model.Resource, v simhost.DiskView, old, word string) {
 	m := d.s.machines[r.Node]
 	if _, open := d.held[v.Path+m.Name]; open || v.Primary {
 		return // whoever has it open is held up, which does not show here
@@ -223,7 +223,7 @@ func (d *data) stale(def *model.Definition, vd model.VolumeDefinition, r *model.
 	if def.Props[replica.KeyQuorum] != "majority" || !d.sure[vd.UUID] || m.Machine.Hold(v.Path) != nil {
 		return
 	}
-	if got := m.Machine.Mark(v.Path, sim.MarkData); got != word {
+	if got := m.Machine.Mark(v.Path, simhost.MarkData); got != word {
 		d.s.fail("volume %d of %s can be used on %s (%+v) with old data: %q (before: %q), written was %q; its configuration is\n%s",
 			vd.Number, def.Name, r.Node, v, got, old, word, m.config(def.Name))
 	}
@@ -287,7 +287,7 @@ func (d *data) checkVolume(w *model.World, def *model.Definition, vd model.Volum
 		}
 		m := d.s.machines[r.Node]
 		v := m.DRBD.Look(def.Name, vd.Number)
-		got := m.Machine.Mark(v.Path, sim.MarkData)
+		got := m.Machine.Mark(v.Path, simhost.MarkData)
 		d.s.counts.inc("copies checked", 1)
 		switch {
 		case got == "" && r.Diskless != model.Diskful && inactiveDisk(w, def.Name):

@@ -3,8 +3,8 @@ package sim_test
 import (
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/resource/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // checkNumbers checks that nobody has a number twice that DRBD needs once.

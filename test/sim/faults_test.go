@@ -5,9 +5,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/sim"
-	"github.com/holdfast-storage/holdfast/internal/store"
-	"github.com/holdfast-storage/holdfast/internal/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // trial is a fault with how often it comes.
@@ -129,13 +129,13 @@ func (s *simulation) killSatellite() {
 
 func (s *simulation) killAtStep() {
 	m := s.machine()
-	f := sim.Fault{Kind: sim.Crash}
+	f := simhost.Fault{Kind: simhost.Crash}
 	if s.rnd.IntN(3) == 0 {
-		f = sim.Fault{Kind: sim.Power, Lost: s.rnd.IntN(4) - 1}
+		f = simhost.Fault{Kind: simhost.Power, Lost: s.rnd.IntN(4) - 1}
 	}
 	n := s.rnd.IntN(8)
 	s.journal.note("machine %s: fault %+v after %d changes", m.Name, f, n)
-	m.Machine.SetFaults(sim.AfterChange(n, f))
+	m.Machine.SetFaults(simhost.AfterChange(n, f))
 }
 
 func (s *simulation) powerLoss() {
@@ -149,9 +149,9 @@ func (s *simulation) powerLoss() {
 
 func (s *simulation) failingCommands() {
 	m := s.machine()
-	rates := sim.Rates{Fail: .04, Full: .02, Hang: .03, Half: .04, Crash: .02, Power: .01}
+	rates := simhost.Rates{Fail: .04, Full: .02, Hang: .03, Half: .04, Crash: .02, Power: .01}
 	s.journal.note("machine %s: commands fail at random", m.Name)
-	m.Machine.SetFaults(sim.Seeded(s.rnd.Uint64(), rates))
+	m.Machine.SetFaults(simhost.Seeded(s.rnd.Uint64(), rates))
 }
 
 func (s *simulation) partition() {

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing/synctest"
 
-	"github.com/holdfast-storage/holdfast/internal/agent"
-	"github.com/holdfast-storage/holdfast/internal/desired"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/provider"
-	"github.com/holdfast-storage/holdfast/internal/provider/all"
-	"github.com/holdfast-storage/holdfast/internal/resource/replica"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/satellite/agent"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // unsettled lists what is still on its way.
@@ -202,7 +202,7 @@ func (s *simulation) checkDevice(m *machine, p provider.Pool, name string, d pro
 	delete(want, d.UUID)
 	if mark, marked := s.marks[d.UUID]; marked && !s.watcher.isDoomed(d.UUID) {
 		s.counts.inc("writes checked", 1)
-		if got := m.Machine.Mark(d.Path, sim.MarkData); got != mark {
+		if got := m.Machine.Mark(d.Path, simhost.MarkData); got != mark {
 			s.fail("volume %d of %s on %s has lost its data: %q, written was %q", x.v.Number, x.r.Definition, m.Name, got, mark)
 		}
 	}
@@ -254,7 +254,7 @@ func (s *simulation) write() {
 			}
 			ready = append(ready, func() {
 				word := fmt.Sprintf("word %d", len(s.journal.lines))
-				must(m.Machine.SetMark(vs.DevicePath, sim.MarkData, word))
+				must(m.Machine.SetMark(vs.DevicePath, simhost.MarkData, word))
 				s.marks[v.UUID] = word
 				s.journal.note("%s on %s: %q is written to %s", r.Definition, r.Node, word, vs.DevicePath)
 			})

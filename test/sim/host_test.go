@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/run"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
 // dice are random numbers for what runs at the same time as the driver.
@@ -38,7 +38,7 @@ func (d *dice) upTo(limit time.Duration) time.Duration {
 // slowHost takes its time for everything that changes the machine, so that there
 // is something to happen in between.
 type slowHost struct {
-	run.Host
+	hostio.Host
 	dice *dice
 	most time.Duration
 	calm calm
@@ -55,7 +55,7 @@ type calm struct {
 
 const commandsInASecond = 1500
 
-func (c *calm) note(cmd run.Cmd) {
+func (c *calm) note(cmd hostio.Cmd) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now := time.Now(); now.Sub(c.since) > time.Second {
@@ -89,7 +89,7 @@ func (h *slowHost) wait(ctx context.Context) {
 	}
 }
 
-func (h *slowHost) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
+func (h *slowHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	h.wait(ctx)
 	h.calm.note(c)
 	defer jostle()
@@ -97,15 +97,15 @@ func (h *slowHost) Run(ctx context.Context, c run.Cmd) (run.Result, error) {
 }
 
 // Stream follows a command as the host does.
-func (h *slowHost) Stream(ctx context.Context, c run.Cmd, line func(string)) error {
-	s, ok := h.Host.(run.Streamer)
+func (h *slowHost) Stream(ctx context.Context, c hostio.Cmd, line func(string)) error {
+	s, ok := h.Host.(hostio.Streamer)
 	if !ok {
 		return errors.New("the host cannot follow commands")
 	}
 	return s.Stream(ctx, c, line)
 }
 
-func (h *slowHost) WriteFile(ctx context.Context, f run.File) error {
+func (h *slowHost) WriteFile(ctx context.Context, f hostio.File) error {
 	h.wait(ctx)
 	return h.Host.WriteFile(ctx, f)
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // ledger is what the API has acknowledged: it must be so until another command

@@ -5,18 +5,18 @@ import (
 	"fmt"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/provider"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // machine is one host of the cluster and what storage it has.
 type machine struct {
 	*cluster.Node
 	pools []provider.Pool
-	lvm   *sim.LVM
-	zfs   *sim.ZFS
+	lvm   *simhost.LVM
+	zfs   *simhost.ZFS
 	// filled is what a full pool directory lacks.
 	filled map[string]int64
 	cut    bool
@@ -36,13 +36,13 @@ func (s *simulation) addMachine(name string) *machine {
 	}
 	switch second {
 	case 0:
-		m.Machine.MountFS("/thick", sim.FileSystem{Type: "ext4", CapacityBytes: poolKiB << 10})
+		m.Machine.MountFS("/thick", simhost.FileSystem{Type: "ext4", CapacityBytes: poolKiB << 10})
 		m.addPool(v1.ProviderKindFile, "/thick")
 	case 1, 2:
 		m.addLVM(second == 2)
 	case 3, 4:
 		m.Machine.AddDisk("/dev/vdd", "d", poolKiB<<10)
-		m.zfs = sim.NewZFS(m.Machine)
+		m.zfs = simhost.NewZFS(m.Machine)
 		must(m.zfs.AddPool("tank", "/dev/vdd"))
 		m.addPool(map[int]v1.ProviderKind{3: v1.ProviderKindZfs, 4: v1.ProviderKindZfsThin}[second], "tank")
 	}
@@ -64,7 +64,7 @@ func (m *machine) addPool(kind v1.ProviderKind, backing string) {
 func (m *machine) addLVM(thin bool) {
 	m.Machine.AddDisk("/dev/vdb", "b", poolKiB<<9)
 	m.Machine.AddDisk("/dev/vdc", "c", poolKiB<<9)
-	m.lvm = sim.NewLVM(m.Machine)
+	m.lvm = simhost.NewLVM(m.Machine)
 	must(m.lvm.AddVG("vg", "/dev/vdb", "/dev/vdc"))
 	if !thin {
 		m.addPool(v1.ProviderKindLvm, "vg")
@@ -103,7 +103,7 @@ func (m *machine) plantFile(dir, name string, how int) {
 	case 2:
 		side := dir + "/." + name + ".img.holdfast"
 		data := fmt.Appendf(nil, `{"uuid":%q,"phase":"ready","size_kib":1024}`, otherUUID)
-		must(m.Machine.WriteFile(context.Background(), run.File{Path: side, Data: data}))
+		must(m.Machine.WriteFile(context.Background(), hostio.File{Path: side, Data: data}))
 		m.Machine.Guard("file "+side, func() string { return "" })
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // op is one command: a call of the API and what it means for the ledger.

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
-	"github.com/holdfast-storage/holdfast/internal/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // simulation is one run.
@@ -103,7 +103,7 @@ func (s *simulation) build() {
 	s.c.Rescan = time.Minute
 	s.c.Wire = s.wires.wrap
 	slow := newDice(s.seed, 3)
-	s.c.Host = func(_ *cluster.Node, h run.Host) run.Host {
+	s.c.Host = func(_ *cluster.Node, h hostio.Host) hostio.Host {
 		return &slowHost{Host: h, dice: slow, most: s.hostTime, calm: calm{s: s}}
 	}
 	s.c.UseStore(func() store.Store {
@@ -112,7 +112,7 @@ func (s *simulation) build() {
 	})
 	s.c.Started = s.watcher.started
 	if s.replicated {
-		s.c.Network = sim.NewNetwork()
+		s.c.Network = simhost.NewNetwork()
 	}
 	for i := range 3 + s.rnd.IntN(3) {
 		name := fmt.Sprintf("n%d", i+1)

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-storage/holdfast/internal/desired"
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/serve/controller"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // watcher looks at every revision of every controller.
@@ -31,7 +31,7 @@ func newWatcher(s *simulation) *watcher {
 }
 
 // started is called with every new controller before it runs.
-func (w *watcher) started(c *controller.Controller) {
+func (w *watcher) started(c *ctrlserver.Controller) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := c.Engine().World()

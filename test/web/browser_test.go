@@ -13,7 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/holdfast-storage/holdfast/test/tools"
-	"github.com/holdfast-storage/holdfast/test/web/scene"
+	"github.com/holdfast-storage/holdfast/test/web/fixture"
 )
 
 const (
@@ -47,7 +47,7 @@ type tab struct {
 }
 
 // open serves a cluster's pages and opens one of them.
-func open(t *testing.T, browser context.Context, s *scene.Scene, path string) *tab {
+func open(t *testing.T, browser context.Context, s *fixture.Scene, path string) *tab {
 	t.Helper()
 	p := &tab{t: t, ctx: browser}
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // TestLinksOfStrangers: a link cannot have a form plan another change than the one it is about.

@@ -8,21 +8,21 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/sim"
-	"github.com/holdfast-storage/holdfast/internal/status/needs"
-	"github.com/holdfast-storage/holdfast/test/web/scene"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/test/simhost"
+	"github.com/holdfast-storage/holdfast/test/web/fixture"
 )
 
 // TestJourneys does in a real browser what people come for.
 func TestJourneys(t *testing.T) {
 	b := browser(t)
 	t.Run("from an empty cluster to a volume", func(t *testing.T) {
-		s := scene.New(t)
+		s := fixture.New(t)
 		defer s.Close()
 		m := s.AddNode("n1", 64<<20).Machine
 		m.AddDisk("/dev/vdb", "b", 20<<30)
-		sim.NewLVM(m)
+		simhost.NewLVM(m)
 		p := open(t, b, s, "/")
 		p.see("Three steps to the first volume")
 		p.click("Add a node")
@@ -55,7 +55,7 @@ func TestJourneys(t *testing.T) {
 		p.see("Healthy")
 	})
 	t.Run("a node goes and comes back", func(t *testing.T) {
-		s := scene.New(t, "n1", "n2")
+		s := fixture.New(t, "n1", "n2")
 		defer s.Close()
 		s.Group("pair", 2)
 		s.Spawn("pair", 1<<20, "web")
@@ -72,7 +72,7 @@ func TestJourneys(t *testing.T) {
 		p.gone("Not connected to the controller since")
 	})
 	t.Run("a split brain is solved", func(t *testing.T) {
-		s := scene.New(t, "n1", "n2")
+		s := fixture.New(t, "n1", "n2")
 		defer s.Close()
 		s.Group("pair", 2)
 		s.Spawn("pair", 1<<20, "web")
@@ -88,7 +88,7 @@ func TestJourneys(t *testing.T) {
 		p.see("Healthy")
 	})
 	t.Run("a node is evacuated, by keyboard alone", func(t *testing.T) {
-		s := scene.New(t, "n1", "n2", "n3")
+		s := fixture.New(t, "n1", "n2", "n3")
 		defer s.Close()
 		s.Group("pair", 2)
 		s.Spawn("pair", 1<<20, "web")
@@ -104,11 +104,11 @@ func TestJourneys(t *testing.T) {
 		s.Await("the volume has moved", func(w *model.World) bool {
 			d, _ := w.Definitions.Get("web")
 			_, still := w.Resources.Get("web", from)
-			return !still && needs.Judge(w, d).State == needs.StateWhole
+			return !still && alerts.Judge(w, d).State == alerts.StateWhole
 		})
 	})
 	t.Run("a volume grows without any script", func(t *testing.T) {
-		s := scene.New(t, "n1")
+		s := fixture.New(t, "n1")
 		defer s.Close()
 		s.Group("one", 1)
 		s.Spawn("one", 1<<20, "web")
@@ -128,7 +128,7 @@ func TestJourneys(t *testing.T) {
 		}
 	})
 	t.Run("several volumes at once, by keyboard alone", func(t *testing.T) {
-		s := scene.New(t, "n1")
+		s := fixture.New(t, "n1")
 		defer s.Close()
 		s.Group("one", 1)
 		s.Spawn("one", 1<<20, "mail", "web")
@@ -149,7 +149,7 @@ func TestJourneys(t *testing.T) {
 		})
 	})
 	t.Run("the search does things", func(t *testing.T) {
-		s := scene.New(t, "n1")
+		s := fixture.New(t, "n1")
 		defer s.Close()
 		s.Group("one", 1)
 		s.Spawn("one", 1<<20, "web")
@@ -163,7 +163,7 @@ func TestJourneys(t *testing.T) {
 		p.see("search for objects and actions")
 	})
 	t.Run("a form outlives the controller", func(t *testing.T) {
-		s := scene.New(t, "n1")
+		s := fixture.New(t, "n1")
 		defer s.Close()
 		s.Group("one", 1)
 		s.Spawn("one", 1<<20, "web")

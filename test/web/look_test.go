@@ -17,7 +17,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/test/tools"
-	"github.com/holdfast-storage/holdfast/test/web/scene"
+	"github.com/holdfast-storage/holdfast/test/web/fixture"
 )
 
 // axeVersion is the release of axe-core that checks the pages.
@@ -76,7 +76,7 @@ func unpack(archive, name string) (string, error) {
 }
 
 // pages are all kinds of pages of a cluster with a volume "web" that is split.
-func pages(s *scene.Scene) []string {
+func pages(s *fixture.Scene) []string {
 	return []string{"/", "/volumes", "/volumes/web", "/nodes", "/nodes/n1", "/storage", "/storage/disks", "/groups", "/protection", "/protection/exports", "/activity", "/settings", "/search?q=n",
 		"/do/spawn", "/do/grow?volume=web", "/do/set-property?on=controller", "/do/change-group?group=pair", "/do/grow?volume=web&volume=mail&size=2G", "/do/delete-volume?volume=web", "/do/heal?volume=web&survivor=" + s.Nodes("web")[0], "/volumes/nosuch",
 		"/volumes/" + longName, "/do/delete-volume?volume=" + longName, "/do/add-bucket", "/web/login"}
@@ -85,9 +85,9 @@ func pages(s *scene.Scene) []string {
 // longName is as long as a name can be, and has no place to break a line.
 const longName = "customer_database_production_frankfurt_replica_1"
 
-func troubled(t *testing.T) *scene.Scene {
+func troubled(t *testing.T) *fixture.Scene {
 	t.Helper()
-	s := scene.New(t, "n1", "n2")
+	s := fixture.New(t, "n1", "n2")
 	s.Group("pair", 2)
 	s.Spawn("pair", 1<<20, "web", longName)
 	s.Remote()

@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/test/web/scene"
+	"github.com/holdfast-storage/holdfast/test/web/fixture"
 )
 
 // confirmed posts a form for its plan, and once more to have it done.
-func confirmed(t *testing.T, s *scene.Scene, path string, form url.Values) string {
+func confirmed(t *testing.T, s *fixture.Scene, path string, form url.Values) string {
 	t.Helper()
 	plan := visit(s, "POST", path, form).Body.String()
 	m := inputs.FindStringSubmatch(plan)
@@ -26,7 +26,7 @@ func confirmed(t *testing.T, s *scene.Scene, path string, form url.Values) strin
 // TestManyAtOnce: one plan tells what happens to all volumes that were selected; what cannot be
 // done is left out, and said.
 func TestManyAtOnce(t *testing.T) {
-	s := scene.New(t, "n1")
+	s := fixture.New(t, "n1")
 	defer s.Close()
 	s.Group("one", 1)
 	s.Spawn("one", 1<<20, "web", "mail", "db")
@@ -52,7 +52,7 @@ func TestManyAtOnce(t *testing.T) {
 
 // TestTwoPeople: who changes what somebody else has changed meanwhile is told of it first.
 func TestTwoPeople(t *testing.T) {
-	s := scene.New(t, "n1")
+	s := fixture.New(t, "n1")
 	defer s.Close()
 	s.Group("one", 1)
 	s.Spawn("one", 1<<20, "web")
@@ -80,7 +80,7 @@ func TestTwoPeople(t *testing.T) {
 
 // TestSecretsAreTried: a passphrase is in no page, not even in that of its refusal.
 func TestSecretsAreTried(t *testing.T) {
-	s := scene.New(t, "n1")
+	s := fixture.New(t, "n1")
 	defer s.Close()
 	slip := visit(s, "POST", "/do/first-passphrase", url.Values{"new": {"open sesame"}, "again": {"open sesamy"}, "step": {"do"}}).Body.String()
 	if s.World().Crypt() != nil || !strings.Contains(slip, "The two differ") || strings.Contains(slip, "sesam") {
@@ -98,7 +98,7 @@ func TestSecretsAreTried(t *testing.T) {
 
 // TestGroupForeseen: the plan of a group's new policy says which volumes will not follow it.
 func TestGroupForeseen(t *testing.T) {
-	s := scene.New(t, "n1", "n2")
+	s := fixture.New(t, "n1", "n2")
 	defer s.Close()
 	s.Group("pair", 2)
 	s.Spawn("pair", 1<<20, "web")

@@ -11,11 +11,11 @@ import (
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/test/web/scene"
+	"github.com/holdfast-storage/holdfast/test/web/fixture"
 )
 
 // visit loads a page as a browser without script does.
-func visit(s *scene.Scene, method, path string, form url.Values, headers ...string) *httptest.ResponseRecorder {
+func visit(s *fixture.Scene, method, path string, form url.Values, headers ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, path, strings.NewReader(form.Encode()))
 	if form != nil {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -38,7 +38,7 @@ var (
 // TestEveryLink follows all links from the overview of a cluster with troubles: each leads
 // somewhere, and no page loads anything from outside.
 func TestEveryLink(t *testing.T) {
-	s := scene.New(t, "n1", "n2", "n3")
+	s := fixture.New(t, "n1", "n2", "n3")
 	defer s.Close()
 	s.Group("pair", 2)
 	s.Spawn("pair", 1<<20, "web", "mail")
@@ -82,7 +82,7 @@ func TestEveryLink(t *testing.T) {
 
 // TestPlanFirst: a change is made only by who has seen what it does now.
 func TestPlanFirst(t *testing.T) {
-	s := scene.New(t, "n1", "n2")
+	s := fixture.New(t, "n1", "n2")
 	defer s.Close()
 	s.Group("pair", 2)
 	s.Spawn("pair", 1<<20, "web")
@@ -120,7 +120,7 @@ func TestPlanFirst(t *testing.T) {
 
 // TestDeletionIsTyped: data goes only after its name was typed.
 func TestDeletionIsTyped(t *testing.T) {
-	s := scene.New(t, "n1")
+	s := fixture.New(t, "n1")
 	defer s.Close()
 	s.Group("one", 1)
 	s.Spawn("one", 1<<20, "web")
@@ -148,7 +148,7 @@ func TestDeletionIsTyped(t *testing.T) {
 // TestRefusal: what the API refuses is told with cause and correction, and what was typed
 // stays.
 func TestRefusal(t *testing.T) {
-	s := scene.New(t, "n1")
+	s := fixture.New(t, "n1")
 	defer s.Close()
 	s.Group("pair", 2)
 	got := visit(s, "POST", "/do/spawn", url.Values{"name": {`a"><script>alert(1)</script>`}, "size": {"1G"}, "group": {"pair"}})
@@ -166,7 +166,7 @@ func TestRefusal(t *testing.T) {
 
 // TestStatus: the API's list is the one of the page.
 func TestStatus(t *testing.T) {
-	s := scene.New(t, "n1", "n2")
+	s := fixture.New(t, "n1", "n2")
 	defer s.Close()
 	s.Group("pair", 2)
 	s.Spawn("pair", 1<<20, "web")

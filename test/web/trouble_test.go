@@ -9,16 +9,16 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/holdfast-storage/holdfast/internal/model"
-	"github.com/holdfast-storage/holdfast/internal/ship"
-	"github.com/holdfast-storage/holdfast/internal/ship/shiptest"
-	"github.com/holdfast-storage/holdfast/internal/status/needs"
-	"github.com/holdfast-storage/holdfast/test/web/scene"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
+	"github.com/holdfast-storage/holdfast/test/web/fixture"
 )
 
 // withVolume is a cluster with the volume "web".
-func withVolume(t *testing.T, copies int, nodes ...string) *scene.Scene {
-	s := scene.New(t, nodes...)
+func withVolume(t *testing.T, copies int, nodes ...string) *fixture.Scene {
+	s := fixture.New(t, nodes...)
 	s.Group("some", copies)
 	s.Spawn("some", 1<<20, "web")
 	return s
@@ -80,14 +80,14 @@ func TestJourneysInTrouble(t *testing.T) {
 			p.click("Back it up")
 			p.click("Go to Protection")
 		}
-		backUp("Back up", shiptest.ErrCut)
+		backUp("Back up", shippingtest.ErrCut)
 		p.see("99 %")
 		p.click("Abort")
 		p.click("Abort them")
 		p.click("Go to Protection")
 		p.see("What would be left")
 		p.gone("Under way")
-		backUp("Back up", fmt.Errorf("the bucket is full: %w", ship.ErrLasting))
+		backUp("Back up", fmt.Errorf("the bucket is full: %w", shipping.ErrLasting))
 		p.see("the bucket is full")
 		p.visit("/activity")
 		backUp("Repeat the backup", nil)
@@ -141,7 +141,7 @@ func TestAbsentNodeWithTheOnlyCopy(t *testing.T) {
 	s := withVolume(t, 1, "n1")
 	defer s.Close()
 	s.Node("n1").Stop()
-	s.Await("the node is away", func(w *model.World) bool { return needs.Status(w).Nodes.Online == 0 })
+	s.Await("the node is away", func(w *model.World) bool { return alerts.Status(w).Nodes.Online == 0 })
 	if page := visit(s, "GET", "/nodes/n1", nil).Body.String(); !strings.Contains(page, `Without data</dt><dd><a href="/volumes/web">`) {
 		t.Errorf("the page does not name the volume: %s", page)
 	}

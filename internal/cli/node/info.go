@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
-	"github.com/holdfast-storage/holdfast/internal/kind"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
 func info() *cli.Command {
@@ -38,7 +38,7 @@ type support struct {
 
 func providerColumns() []support {
 	var out []support
-	for _, k := range kind.Pools(0) {
+	for _, k := range capability.Pools(0) {
 		out = under(out, k.Column, string(k.Kind))
 	}
 	return out
@@ -46,7 +46,7 @@ func providerColumns() []support {
 
 func layerColumns() []support {
 	var out []support
-	for _, l := range kind.Layers() {
+	for _, l := range capability.Layers() {
 		out = under(out, l.Column, string(l.Type))
 	}
 	return out

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
-	"github.com/holdfast-storage/holdfast/internal/kind"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
 // Command is the object physical-storage.
@@ -101,7 +101,7 @@ func createPool() *cli.Command {
 // words are the kinds of pools that can be made of devices.
 func words() []string {
 	var out []string
-	for _, k := range kind.Pools(kind.OnDevices) {
+	for _, k := range capability.Pools(capability.OnDevices) {
 		out = append(out, k.Word)
 	}
 	return out
@@ -109,7 +109,7 @@ func words() []string {
 
 func request(c *cli.Call) (v1.PhysicalStorageCreate, error) {
 	req := v1.PhysicalStorageCreate{
-		ProviderKind: kind.Named(c.V.Str("provider_kind")).Kind, DevicePaths: c.V.List("device_paths"), PoolName: c.V.Str("pool-name"),
+		ProviderKind: capability.Named(c.V.Str("provider_kind")).Kind, DevicePaths: c.V.List("device_paths"), PoolName: c.V.Str("pool-name"),
 		VDOEnable: c.V.Bool("vdo-enable"), Sed: c.V.Bool("sed"),
 		PVCreateArguments: c.V.List("pv-create-arguments"), VGCreateArguments: c.V.List("vg-create-arguments"),
 		LVCreateArguments: c.V.List("lv-create-arguments"), ZpoolCreateArguments: c.V.List("zpool-create-arguments"),

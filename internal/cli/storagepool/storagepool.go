@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
-	"github.com/holdfast-storage/holdfast/internal/kind"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
 const poolKey = "StorDriver/StorPoolName"
@@ -23,7 +23,7 @@ func Command() *cli.Command {
 
 func create() *cli.Command {
 	cmd := &cli.Command{Name: "create", Aliases: []string{"c"}, Short: "Makes a storage pool out of what a node has."}
-	for _, k := range kind.Pools(0) {
+	for _, k := range capability.Pools(0) {
 		if k.Backing.Help != "" && k.Kind != v1.ProviderKindEbsInit { // that has a grammar of its own
 			cmd.Sub = append(cmd.Sub, createKind(k))
 		}
@@ -32,7 +32,7 @@ func create() *cli.Command {
 	return cmd
 }
 
-func createKind(k kind.Pool) *cli.Command {
+func createKind(k capability.Pool) *cli.Command {
 	return &cli.Command{
 		Name: k.Word, Short: "Makes a pool of this kind; it needs " + k.Backing.Help + ".",
 		Args: func(s *args.Spec) {

@@ -3,7 +3,7 @@ package table_test
 import (
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/test/fixed"
+	"github.com/holdfast-storage/holdfast/test/fixedseed"
 )
 
-func TestMain(m *testing.M) { fixed.Cases(m) }
+func TestMain(m *testing.M) { fixedseed.Cases(m) }

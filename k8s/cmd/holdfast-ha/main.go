@@ -15,7 +15,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/k8s/internal/connect"
 	"github.com/holdfast-storage/holdfast/k8s/internal/ha/agent"
-	"github.com/holdfast-storage/holdfast/k8s/internal/ha/leave"
+	"github.com/holdfast-storage/holdfast/k8s/internal/ha/evict"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube"
 )
 
@@ -99,6 +99,6 @@ func parse(args []string) (settings, error) {
 		f.Func(name, "accepted for existing manifests, without effect", func(string) error { return nil })
 	}
 	err := f.Parse(args)
-	s.agent.Pods = leave.Options{Unsafe: s.agent.Pods.Unsafe, Grace: time.Duration(s.grace) * time.Second}
+	s.agent.Pods = evict.Options{Unsafe: s.agent.Pods.Unsafe, Grace: time.Duration(s.grace) * time.Second}
 	return s, err
 }

@@ -17,7 +17,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/k8s/internal/connect"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube"
-	"github.com/holdfast-storage/holdfast/k8s/internal/near/extender"
+	"github.com/holdfast-storage/holdfast/k8s/internal/scheduler/extender"
 )
 
 var version = "dev"

@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/holdfast-storage/holdfast/internal/serve/satellite"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // pingTime is how long DRBD takes by default, at most, to notice a dead peer.
@@ -30,12 +30,12 @@ func main() {
 		os.Exit(2)
 	}
 	g, ctx := errgroup.WithContext(context.Background())
-	network := sim.NewNetwork()
+	network := simhost.NewNetwork()
 	for i := 1; i <= 9; i++ {
-		m := sim.NewMachine(fmt.Sprint("n", i))
+		m := simhost.NewMachine(fmt.Sprint("n", i))
 		m.KeepNoRecord()
-		sim.NewDRBD(m, network)
-		sim.NewLVM(m)
+		simhost.NewDRBD(m, network)
+		simhost.NewLVM(m)
 		m.AddDisk("/dev/nvme1n1", "small", 10<<30)
 		m.AddDisk("/dev/nvme2n1", "large", 100<<30)
 		n := node{machine: m, folder: filepath.Join(os.Args[1], m.Name()), port: 13360 + i, devices: os.Args[2:]}
@@ -46,7 +46,7 @@ func main() {
 }
 
 type node struct {
-	machine *sim.Machine
+	machine *simhost.Machine
 	folder  string
 	port    int
 	devices []string
@@ -73,7 +73,7 @@ func (n node) run(ctx context.Context) error {
 	defer stop()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
-		return satellite.Run(ctx, satellite.Config{Listen: fmt.Sprint(":", n.port), Node: n.machine.Name(), Host: n.machine.Process(),
+		return satserver.Run(ctx, satserver.Config{Listen: fmt.Sprint(":", n.port), Node: n.machine.Name(), Host: n.machine.Process(),
 			StateDir: filepath.Join(n.folder, "satellite"), ClaimTime: time.Hour, Workers: 2, Log: slog.With("node", n.machine.Name()), Version: "simulated"})
 	})
 	g.Go(func() error {

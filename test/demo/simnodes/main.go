@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/holdfast-storage/holdfast/internal/serve/satellite"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	satserver "github.com/holdfast-storage/holdfast/internal/satellite/server"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 func main() {
@@ -30,13 +30,13 @@ func main() {
 	defer stop()
 	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	g, gctx := errgroup.WithContext(ctx)
-	network := sim.NewNetwork()
-	fabric := sim.NewFabric(network)
+	network := simhost.NewNetwork()
+	fabric := simhost.NewFabric(network)
 	for i := range *nodes {
 		name := fmt.Sprintf("demo-%d", i+1)
 		m := machine(name, *size<<30, network, fabric)
 		g.Go(func() error {
-			return satellite.Run(gctx, satellite.Config{Listen: fmt.Sprintf("127.0.0.1:%d", *port+i), Node: name, Host: m.Process(),
+			return satserver.Run(gctx, satserver.Config{Listen: fmt.Sprintf("127.0.0.1:%d", *port+i), Node: name, Host: m.Process(),
 				StateDir: filepath.Join(*state, name), ClaimTime: 10 * time.Minute, Workers: 2, Log: log, Version: "simulated"})
 		})
 	}
@@ -48,19 +48,19 @@ func main() {
 
 // machine has a pool for data and a small one for caches and metadata, an empty disk,
 // and what the layers above the storage need.
-func machine(name string, poolBytes int64, network *sim.Network, fabric *sim.Fabric) *sim.Machine {
-	m := sim.NewMachine(name)
-	sim.NewDRBD(m, network)
-	sim.NewLVM(m)
-	sim.NewLUKS(m)
-	sim.NewCaches(m)
-	sim.NewNVMe(m, fabric)
-	sim.NewBcache(m)
-	sim.NewThrottles(m)
+func machine(name string, poolBytes int64, network *simhost.Network, fabric *simhost.Fabric) *simhost.Machine {
+	m := simhost.NewMachine(name)
+	simhost.NewDRBD(m, network)
+	simhost.NewLVM(m)
+	simhost.NewLUKS(m)
+	simhost.NewCaches(m)
+	simhost.NewNVMe(m, fabric)
+	simhost.NewBcache(m)
+	simhost.NewThrottles(m)
 	m.AddDisk("/dev/vdb", "serial-"+name, poolBytes)
 	for dir, bytes := range map[string]int64{"/pool": poolBytes, "/fast": poolBytes / 10} {
 		m.MakeDir(dir)
-		m.MountFS(dir, sim.FileSystem{Type: "xfs", CapacityBytes: bytes, Reflink: true})
+		m.MountFS(dir, simhost.FileSystem{Type: "xfs", CapacityBytes: bytes, Reflink: true})
 	}
 	return m
 }

@@ -7,8 +7,8 @@ import (
 	"path"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/provider"
-	"github.com/holdfast-storage/holdfast/internal/run"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
 const ending = ".paper"
@@ -23,7 +23,7 @@ func New() provider.Provider { return Provider{} }
 func (Provider) Kinds() []provider.Kind { return []provider.Kind{{Kind: "PAPER"}} }
 
 // Scan reads the notes.
-func (Provider) Scan(ctx context.Context, h run.Host, pools []provider.Pool) (provider.Observation, error) {
+func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{Pools: map[string]provider.PoolState{}, Devices: map[string]map[string]provider.Observed{}}
 	for _, p := range pools {
 		notes, err := h.Glob(ctx, p.Backing+"/*"+ending)
@@ -52,7 +52,7 @@ func (Provider) Plan(pool provider.Pool, _ provider.PoolState, want provider.Vol
 	if have != nil && have.SizeKiB >= want.SizeKiB {
 		return nil, nil
 	}
-	note := run.File{Path: path.Join(pool.Backing, want.Name+ending), Data: fmt.Appendln(nil, want.UUID, want.SizeKiB), Mode: 0o600}
+	note := hostio.File{Path: path.Join(pool.Backing, want.Name+ending), Data: fmt.Appendln(nil, want.UUID, want.SizeKiB), Mode: 0o600}
 	return []provider.Step{{Write: &note, Why: "write the note", Effect: provider.EffectCreate}}, nil
 }
 

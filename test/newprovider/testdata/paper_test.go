@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/kind"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
 
@@ -34,7 +34,7 @@ func TestPaper(t *testing.T) {
 			t.Errorf("the volume is of kind %s, on %s with %d KiB", v.ProviderKind, v.DevicePath, *v.UsableSizeKiB)
 		}
 		c.Must("DELETE", "/v1/resource-definitions/data", nil)
-		if kind.Named("paper").Kind != "PAPER" {
+		if capability.Named("paper").Kind != "PAPER" {
 			t.Error("the command line does not know the kind")
 		}
 	})

@@ -7,13 +7,13 @@ import (
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
 
-	"github.com/holdfast-storage/holdfast/internal/object/remote"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestBackup: a snapshot is sent to a bucket, and a volume is made of it by its bare name after the
@@ -79,7 +79,7 @@ func TestBackup(t *testing.T) {
 // stays after its deletion here.
 func TestSnapshotToCluster(t *testing.T) {
 	c, far := call(t), cluster.New(t, nil)
-	far.Network, far.Offers = sim.NewNetwork(), c.machines.Offers
+	far.Network, far.Offers = simhost.NewNetwork(), c.machines.Offers
 	far.StartController()
 	defer far.Close()
 	far.AddNode("f1", 10*gib)

@@ -19,7 +19,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/internal/sim"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/controller"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/kubeapi"
@@ -27,6 +26,7 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/node"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/serve"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const gib = 1 << 20 // in KiB
@@ -35,7 +35,7 @@ const gib = 1 << 20 // in KiB
 func storage(t *testing.T) (*cluster.Cluster, *client.Client) {
 	t.Helper()
 	c := cluster.New(t, nil)
-	c.Network = sim.NewNetwork()
+	c.Network = simhost.NewNetwork()
 	c.StartController()
 	t.Cleanup(c.Close)
 	for _, n := range []string{"n1", "n2", "n3"} {

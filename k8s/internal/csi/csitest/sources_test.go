@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // sampleClass is a storage class with what its volumes must be like.
@@ -38,7 +38,7 @@ func (c caller) sources(r *csi.CreateVolumeRequest) map[string]*csi.VolumeConten
 	name := c.create(r).GetVolumeId()
 	v, err := c.storage.Resources.Volume(c.t.Context(), name, "n1", 0)
 	if err == nil {
-		err = c.machines.Node("n1").Machine.SetMark(v.DevicePath, sim.MarkData, name)
+		err = c.machines.Node("n1").Machine.SetMark(v.DevicePath, simhost.MarkData, name)
 	}
 	if err != nil {
 		c.t.Fatal(err)
@@ -123,7 +123,7 @@ func (c caller) satisfies(v *csi.Volume, class sampleClass, data string) {
 		if class.replicated != strings.HasPrefix(volume.DevicePath, "/dev/drbd") {
 			c.t.Errorf("the device on %s is %s", n, volume.DevicePath)
 		}
-		if got := c.machines.Node(n).Machine.Mark(volume.DevicePath, sim.MarkData); got != data {
+		if got := c.machines.Node(n).Machine.Mark(volume.DevicePath, simhost.MarkData); got != data {
 			c.t.Errorf("%s on %s holds %q, want %q", volume.DevicePath, n, got, data)
 		}
 	}

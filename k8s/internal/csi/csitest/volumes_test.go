@@ -14,12 +14,12 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/internal/run"
-	"github.com/holdfast-storage/holdfast/internal/sim"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/controller"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/kubeapi"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // caller calls the driver as the sidecars and the kubelet do.
@@ -319,8 +319,8 @@ func TestDetachFromDeadNode(t *testing.T) {
 func TestFailedFileSystemIsNeverHandedOut(t *testing.T) {
 	c := call(t)
 	for _, n := range []string{"n1", "n2", "n3"} {
-		c.machines.Node(n).Machine.Register("mkfs.ext4", func(*sim.Machine, run.Cmd) run.Result {
-			return run.Result{ExitCode: 1, Stderr: []byte("blocks too big")}
+		c.machines.Node(n).Machine.Register("mkfs.ext4", func(*simhost.Machine, hostio.Cmd) hostio.Result {
+			return hostio.Result{ExitCode: 1, Stderr: []byte("blocks too big")}
 		})
 	}
 	for _, layers := range []string{"storage", "drbd storage"} {

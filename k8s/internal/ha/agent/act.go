@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/k8s/internal/ha/leave"
+	"github.com/holdfast-storage/holdfast/k8s/internal/ha/evict"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube"
 )
 
@@ -25,7 +25,7 @@ const (
 )
 
 // carryOut does what was planned for a lost node.
-func (a *Agent) carryOut(ctx context.Context, n *corev1.Node, p leave.Plan) error {
+func (a *Agent) carryOut(ctx context.Context, n *corev1.Node, p evict.Plan) error {
 	for _, s := range p.Stay {
 		if key := string(s.Pod.UID) + s.Why; !a.told[key] {
 			a.told[key] = true

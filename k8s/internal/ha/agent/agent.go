@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/internal/ha/leave"
+	"github.com/holdfast-storage/holdfast/k8s/internal/ha/evict"
 )
 
 // Config is what the agent works with.
@@ -31,7 +31,7 @@ type Config struct {
 	Resync time.Duration
 	// NoTaints leaves the taints of nodes alone.
 	NoTaints bool
-	Pods     leave.Options
+	Pods     evict.Options
 }
 
 // Agent watches over the volumes of one node.

@@ -21,10 +21,10 @@ import (
 
 	"github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/internal/sim"
-	"github.com/holdfast-storage/holdfast/k8s/internal/ha/leave"
+	"github.com/holdfast-storage/holdfast/k8s/internal/ha/evict"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // direct calls the controller without a network, so that time can be simulated.
@@ -75,7 +75,7 @@ type bed struct {
 
 func start(t *testing.T) *bed {
 	c := cluster.New(t, nil)
-	c.Network = sim.NewNetwork()
+	c.Network = simhost.NewNetwork()
 	c.StartController()
 	nodes := []string{"n1", "n2", "n3"}
 	b := &bed{t: t, storage: c, kube: fake.NewClientBuilder().WithScheme(clientgo.Scheme).
@@ -123,7 +123,7 @@ func (b *bed) watch(node string) (stop func()) {
 	}
 	ctx, cancel := context.WithCancel(b.t.Context())
 	a := New(Config{Kube: kubetest.Allowed(b.t, b.kube, "../../../deploy/base/ha-rbac.yaml"), Storage: s, Log: slog.New(slog.NewTextHandler(b.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})), Node: node, Timeout: 5 * time.Second, Resync: 15 * time.Second,
-		Pods: leave.Options{Grace: 10 * time.Second}})
+		Pods: evict.Options{Grace: 10 * time.Second}})
 	done := make(chan struct{})
 	go func() { a.Run(ctx); close(done) }()
 	return func() { cancel(); <-done }

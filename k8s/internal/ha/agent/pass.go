@@ -16,8 +16,8 @@ import (
 	storage "github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
+	"github.com/holdfast-storage/holdfast/k8s/internal/ha/evict"
 	"github.com/holdfast-storage/holdfast/k8s/internal/ha/fence"
-	"github.com/holdfast-storage/holdfast/k8s/internal/ha/leave"
 )
 
 // Pass looks once, does what is to be done now, and answers when to look again.
@@ -125,7 +125,7 @@ func (a *Agent) node(ctx context.Context, now time.Time, name string, resources 
 		return a.cfg.Resync, client.IgnoreNotFound(err) // Kubernetes removes the pods of a node that it has not got
 	}
 	var heard bool
-	state := leave.Node{}
+	state := evict.Node{}
 	if state.Volumes, heard, err = a.judge(ctx, name, resources, attached); err != nil {
 		return 0, err
 	}
@@ -134,7 +134,7 @@ func (a *Agent) node(ctx context.Context, now time.Time, name string, resources 
 	if slices.ContainsFunc(resources, func(r string) bool { return now.Sub(a.parted[link{name, r}]) < fresh }) {
 		next = retry // the nodes may not have said all yet
 	}
-	if !slices.ContainsFunc(state.Volumes, func(v leave.Volume) bool { return v.Lost }) {
+	if !slices.ContainsFunc(state.Volumes, func(v evict.Volume) bool { return v.Lost }) {
 		return next, a.outOfService(ctx, n, false)
 	}
 	pods := &corev1.PodList{}
@@ -142,7 +142,7 @@ func (a *Agent) node(ctx context.Context, now time.Time, name string, resources 
 		return 0, fmt.Errorf("list the pods of node %s: %w", name, err)
 	}
 	state.Pods = pods.Items
-	plan := leave.Decide(state, a.cfg.Pods, now)
+	plan := evict.Decide(state, a.cfg.Pods, now)
 	if plan.Moves() {
 		next = soon
 	}
@@ -157,7 +157,7 @@ func ready(n *corev1.Node) bool {
 
 // judge tells of each volume whether the node is fenced off from it, and whether the
 // storage controller hears from the node.
-func (a *Agent) judge(ctx context.Context, node string, ripe []string, attached []attachment) (out []leave.Volume, heard bool, err error) {
+func (a *Agent) judge(ctx context.Context, node string, ripe []string, attached []attachment) (out []evict.Volume, heard bool, err error) {
 	var names []string
 	for _, v := range attached {
 		if v.resource != "" {
@@ -183,7 +183,7 @@ func (a *Agent) judge(ctx context.Context, node string, ripe []string, attached 
 		}
 	}
 	for _, v := range attached {
-		one := leave.Volume{Attachment: v.name, Claim: v.claim, Shared: v.shared}
+		one := evict.Volume{Attachment: v.name, Claim: v.claim, Shared: v.shared}
 		if v.resource != "" {
 			err := fence.Facts{Replicas: replicas[v.resource], Quorum: quorum[v.resource], Answers: heard}.Out(node, a.cfg.Node)
 			one.Lost = err == nil && slices.Contains(ripe, v.resource)

@@ -24,10 +24,10 @@ import (
 	metrics "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/sim"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/test/dbserver"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // live is the operator, installed from its chart and with the permissions of its account, on a real API server.
@@ -150,7 +150,7 @@ func (l live) install() {
 func (l live) addNode(name string) {
 	n := l.machines.AddNode(name, 1<<20)
 	n.Stop()
-	sim.NewLVM(n.Machine)
+	simhost.NewLVM(n.Machine)
 	n.Machine.AddDisk("/dev/nvme1n1", name, 10<<30)
 	n.Start(slog.New(slog.DiscardHandler))
 	l.create(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})

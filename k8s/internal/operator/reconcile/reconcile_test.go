@@ -27,10 +27,10 @@ import (
 
 	api "github.com/holdfast-storage/holdfast/api/v1"
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/internal/sim"
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 const ns = "piraeus-datastore"
@@ -53,7 +53,7 @@ func start(t *testing.T, nodes ...string) *bed {
 		t.Fatal(err)
 	}
 	c := cluster.New(t, nil)
-	c.Network = sim.NewNetwork()
+	c.Network = simhost.NewNetwork()
 	c.StartController()
 	t.Cleanup(c.Close)
 	server := httptest.NewServer(c.Controller().API())

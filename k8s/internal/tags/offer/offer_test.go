@@ -11,9 +11,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/internal/sim"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
 	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
 // TestTagged: a volume group that gets a tag on two nodes is a pool there, with storage
@@ -40,7 +40,7 @@ func TestTagged(t *testing.T) {
 		m := c.AddNode(n, 64<<20).Machine
 		c.Register(n)
 		m.AddDisk("/dev/vdb", "b", 20<<30)
-		if err := sim.NewLVM(m).AddVG("vg0", "/dev/vdb"); err != nil {
+		if err := simhost.NewLVM(m).AddVG("vg0", "/dev/vdb"); err != nil {
 			t.Fatal(err)
 		}
 		w := New(Config{Kube: kubetest.Allowed(t, kube, "../../../deploy/pools/rbac.yaml"), Storage: s, Log: slog.New(slog.DiscardHandler), Node: n, Run: run})

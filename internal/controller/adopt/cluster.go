@@ -1,0 +1,185 @@
+package adopt
+
+import (
+	"maps"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
+	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+// Bits of NODES.node_flags.
+const (
+	nodeDelete   = 1 << 0
+	nodeEvicted  = 1 << 1
+	nodeEvacuate = 1 << 2
+)
+
+// groupGross is the bit of VOLUME_GROUPS.flags for gross sizes.
+const groupGross = 1 << 0
+
+// Where LINSTOR keeps its master key among the controller's properties.
+const (
+	cryptSpace = "encrypted/"
+	cryptHash  = cryptSpace + "masterhash"
+	cryptKey   = cryptSpace + "masterkey"
+	cryptSalt  = cryptSpace + "passphrasesalt"
+)
+
+// controller takes over the cluster's own properties, which LINSTOR keeps in two places: those
+// that satellites are told of are apart.
+func (c *conversion) controller() error {
+	all := maps.Clone(c.props["/CTRL"])
+	if all == nil {
+		all = map[string]string{}
+	}
+	maps.Copy(all, c.props["/STLT"])
+	next := &model.Controller{}
+	if all[cryptKey] != "" {
+		next.Crypt = &masterkey.Record{Hash: all[cryptHash], Key: all[cryptKey], Salt: all[cryptSalt]}
+	}
+	maps.DeleteFunc(all, func(key, _ string) bool {
+		// How LINSTOR's daemons speak to each other is nobody else's business.
+		return strings.HasPrefix(key, cryptSpace) || strings.HasPrefix(key, "NetCom/") || strings.HasPrefix(key, "defaultDebugSsl") ||
+			strings.HasPrefix(key, "defaultSslCon") || strings.HasPrefix(key, "defaultPlainCon")
+	})
+	next.Props = c.accepted(prop.Controller, "the controller", all)
+	c.tx.SetController(next)
+	return nil
+}
+
+// accepted are the properties of an object that mean the same here. The others are findings.
+func (c *conversion) accepted(class prop.Class, object string, props map[string]string) map[string]string {
+	var out map[string]string
+	for _, raw := range sortedKeys(props) {
+		key, f := prop.NormalKey(raw)
+		value := props[raw]
+		if f == nil {
+			if p, known := prop.Find(class, key); !known || p.ReadOnly == "" {
+				value, f = prop.Check(class, key, value)
+			}
+		}
+		if f != nil {
+			c.find(object, "property '"+raw+"' is left out: "+f.Message+" "+f.Cause, "")
+			continue
+		}
+		if out == nil {
+			out = map[string]string{}
+		}
+		out[key] = value
+	}
+	return out
+}
+
+func (c *conversion) nodes() error {
+	types := map[int]model.NodeType{1: model.NodeController, 2: model.NodeSatellite, 3: model.NodeCombined, 4: model.NodeAuxiliary}
+	interfaces := map[string][]model.NetInterface{}
+	for _, r := range c.Interfaces {
+		interfaces[r.Node] = append(interfaces[r.Node], model.NetInterface{UUID: r.UUID, Name: r.Name, Address: r.Address, Port: r.Port, Encryption: r.Encryption})
+	}
+	for _, r := range c.Nodes {
+		object, kind := quoted("node", r.Name), types[r.Type]
+		if kind == "" {
+			c.find(object, "it is of a kind that Holdfast does not have", "Its volumes stay with LINSTOR.")
+			delete(c.names.nodes, r.Key)
+			continue
+		}
+		props := maps.Clone(c.props["/NODES/"+r.Key])
+		n := &model.Node{Name: r.Name, UUID: r.UUID, Type: kind, Interfaces: interfaces[r.Key], Active: props["CurStltConnName"],
+			Evacuating: r.Flags&nodeEvacuate != 0, Evicted: r.Flags&nodeEvicted != 0}
+		delete(props, "CurStltConnName")
+		if _, ok := n.Interface(n.Active); !ok {
+			n.Active = ""
+		}
+		n.Props = c.accepted(prop.Node, object, props)
+		if r.Flags&nodeDelete != 0 && !n.Evicted {
+			c.find(object, "LINSTOR was deleting it; here it is an ordinary node again", "Delete it again with 'node delete "+r.Name+"'.")
+		}
+		c.tx.PutNode(n)
+	}
+	return nil
+}
+
+func (c *conversion) pools() error {
+	for _, r := range c.PoolDefinitions {
+		c.tx.PutPoolDefinition(&model.PoolDefinition{Name: r.Name, UUID: r.UUID,
+			Props: c.accepted(prop.StoragePoolDefinition, quoted("storage pool definition", r.Name), c.props["/STOR_POOL_DFNS/"+r.Key])})
+	}
+	for _, r := range c.Pools {
+		node, ok := c.names.nodes[r.Node]
+		if !ok {
+			continue // its node was left out
+		}
+		name, ok := c.names.pools[r.Pool]
+		if !ok {
+			return contradiction("storage pool definition", r.Pool)
+		}
+		object := quoted("storage pool", name) + " on " + quoted("node", node)
+		props := maps.Clone(c.props["/STOR_POOLS/"+r.Node+"/"+r.Pool])
+		// What LINSTOR has measured is measured again.
+		maps.DeleteFunc(props, func(key, _ string) bool { return strings.HasPrefix(key, "StorDriver/internal/") })
+		p := &model.Pool{Node: node, Name: name, UUID: r.UUID, Kind: v1.ProviderKind(r.Driver), ExternalLocking: r.ExternalLocking,
+			Props: c.accepted(prop.StoragePool, object, props)}
+		if r.SpaceKey != r.Node+";"+r.Pool {
+			p.SharedSpace = r.Space
+		}
+		if row := capability.Of(p.Kind); !row.Has(capability.Driven) || row.Stack != nil {
+			c.find(object, "Holdfast cannot take over storage of kind "+r.Driver, "Move its volumes to another pool before the nodes change over.")
+		}
+		c.tx.PutPool(p)
+	}
+	return nil
+}
+
+func (c *conversion) groups() error {
+	volumes := map[string][]model.VolumeGroup{}
+	for _, r := range c.VolumeGroups {
+		object := quoted("resource group", c.names.groups[r.Group])
+		volumes[r.Group] = append(volumes[r.Group], model.VolumeGroup{Number: r.Number, UUID: r.UUID, Gross: r.Flags&groupGross != 0,
+			Props: c.accepted(prop.VolumeGroup, object, c.props["/VLM_GRPS/"+r.Group+"/"+decimal(r.Number)])})
+	}
+	for _, r := range c.Groups {
+		filter, err := filterOf(r)
+		if err != nil {
+			return err
+		}
+		c.tx.PutGroup(&model.Group{Name: r.Name, UUID: r.UUID, Description: r.Description, Filter: filter, PeerSlots: r.PeerSlots,
+			Volumes: volumes[r.Key], Props: c.accepted(prop.ResourceGroup, quoted("resource group", r.Name), c.props["/RSC_GRPS/"+r.Key])})
+	}
+	return nil
+}
+
+// filterOf reads the placement policy of a group.
+func filterOf(r groupRow) (v1.AutoSelectFilter, error) {
+	f := v1.AutoSelectFilter{DisklessOnRemaining: r.DisklessOnRemaining}
+	if r.PlaceCount != nil {
+		n := v1.FlexInt(*r.PlaceCount)
+		f.PlaceCount = &n
+	}
+	if r.NotWithRegex != "" {
+		f.NotPlaceWithRscRegex = &r.NotWithRegex
+	}
+	for _, l := range []struct {
+		text string
+		to   *[]string
+	}{
+		{r.Nodes, &f.NodeNameList}, {r.Pools, &f.StoragePoolList}, {r.DisklessPools, &f.StoragePoolDisklessList}, {r.NotWith, &f.NotPlaceWithRsc},
+		{r.OnSame, &f.ReplicasOnSame}, {r.OnDifferent, &f.ReplicasOnDifferent}, {r.Layers, &f.LayerStack}, {r.Providers, &f.ProviderList},
+	} {
+		names, err := list[[]string](l.text)
+		if err != nil {
+			return f, err
+		}
+		if len(names) > 0 {
+			*l.to = names
+		}
+	}
+	counts, err := list[map[string]v1.FlexInt](r.XOnDifferent)
+	if len(counts) > 0 {
+		f.XReplicasOnDifferentMap = counts
+	}
+	return f, err
+}

@@ -1,0 +1,59 @@
+package rest
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+)
+
+// compare says what the nodes would do by the definitions as they are.
+func (s *Server) compare(r *http.Request) (any, error) {
+	out := v1.Comparison{HeldBack: s.cfg.Engine.World().Guard().HeldBack, Nodes: []v1.NodePlan{}}
+	for _, c := range s.cfg.Compare(r.Context()) {
+		n := v1.NodePlan{Node: c.Node, Reachable: c.Err == nil, Steps: planSteps(c.Steps)}
+		if c.Err != nil {
+			n.Why = c.Err.Error()
+		}
+		out.Nodes = append(out.Nodes, n)
+	}
+	return out, nil
+}
+
+// refuseUnseen refuses where nobody can know what a node would do, and tells whether it has.
+func (s *Server) refuseUnseen(w http.ResponseWriter, r *http.Request, mask v1.Code) bool {
+	var silent []string
+	for _, c := range s.cfg.Compare(r.Context()) {
+		if c.Err != nil {
+			silent = append(silent, c.Node)
+		}
+	}
+	if len(silent) == 0 {
+		return false
+	}
+	s.fail(w, r, apierror.New(v1.FailNotConnected, "The nodes still get no orders.").
+		Because("it is not known what would change on %s, which cannot be asked", strings.Join(silent, ", ")).
+		Fix("Start their satellites and compare again; or agree unseen, with '--unseen'."), mask)
+	return true
+}
+
+// agree lets nodes get orders again that were held back. With the parameter 'unseen' that includes
+// nodes that could not say what they would do.
+func (s *Server) agree(w http.ResponseWriter, r *http.Request) {
+	const mask = v1.MaskControllerConfig | v1.MaskModify
+	switch why := s.cfg.Engine.World().Guard().HeldBack; {
+	case why == "":
+		s.done(w, r, mask, routes.Info(v1.WarnNoEffect, "The nodes get their orders already; nothing was done."))
+	case r.URL.Query().Get("unseen") != "true" && s.refuseUnseen(w, r, mask):
+	case dryRun(r):
+		s.done(w, r, mask, routes.Info(v1.Modified, "The nodes would get orders again."))
+	default:
+		if err := s.cfg.Engine.Agree(r.Context(), actor(r)); err != nil {
+			s.fail(w, r, err, mask)
+			return
+		}
+		s.done(w, r, mask, routes.Info(v1.Modified, "The nodes get orders again, by the definitions as they are."))
+	}
+}

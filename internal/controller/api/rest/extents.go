@@ -1,0 +1,106 @@
+package rest
+
+import (
+	"net/http"
+	"slices"
+	"strconv"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// snapshotExtents answers where a volume of a snapshot holds data or, with the query parameter base,
+// where it differs from that snapshot of the same resource.
+func (s *Server) snapshotExtents(r *http.Request) (any, error) {
+	w := s.cfg.Engine.World()
+	snap, volume, err := snapshotVolume(w, r, r.PathValue("snapshot"))
+	if err != nil {
+		return nil, err
+	}
+	var base *model.SnapshotDefinition
+	if name := r.URL.Query().Get("base"); name != "" {
+		if base, _, err = snapshotVolume(w, r, name); err != nil {
+			return nil, err
+		}
+	}
+	err = apierror.New(v1.FailNotEnoughNodes, "Snapshot '%s' cannot be read.", snap.Name).
+		Because("no online node has it complete, together with the base if one is named").Fix("See 'snapshot list' and 'node list', or leave the base out.")
+	for _, n := range snap.Nodes {
+		peer, online := s.cfg.Satellites.Peer(n.Node)
+		device, complete := snapshotDevice(snap, n.Node, volume.Number)
+		req := wire.ExtentsRequest{Fence: s.cfg.Satellites.Fence(), Resource: snap.Definition, Snapshot: snap.Name,
+			Volume: wire.ShipVolume{Number: volume.Number, UUID: device.UUID, Pool: device.Pool}}
+		if base != nil {
+			earlier, ok := snapshotDevice(base, n.Node, volume.Number)
+			req.Volume.BaseSnapshot, req.Volume.BaseUUID, complete = base.Name, earlier.UUID, complete && ok && earlier.Pool == device.Pool
+		}
+		if !online || !complete {
+			continue
+		}
+		got, failure := peer.Extents(r.Context(), req)
+		if failure == nil {
+			return aboveLayers(got, n.Stack, deviceBytes(w, snap, n, volume, got.SizeBytes)), nil
+		}
+		err = satelliteFault(n.Node, failure)
+	}
+	return nil, err
+}
+
+func snapshotVolume(w *model.World, r *http.Request, name string) (*model.SnapshotDefinition, model.SnapshotVolume, error) {
+	resource, number := r.PathValue("resource"), r.PathValue("volume")
+	if snap, ok := w.Snapshots.Get(resource, name); ok && snap.Deleting == nil {
+		for _, v := range snap.Volumes {
+			if strconv.Itoa(v.Number) == number {
+				return snap, v, nil
+			}
+		}
+	}
+	return nil, model.SnapshotVolume{}, apierror.New(v1.FailNotFoundSnapshot, "Resource '%s' has no snapshot '%s' with volume '%s'.", resource, name, number).
+		Because("it was deleted, or never taken").Fix("'snapshot list' shows the snapshots with their volumes.")
+}
+
+func snapshotDevice(snap *model.SnapshotDefinition, node string, number int) (model.SnapshotDevice, bool) {
+	n, ok := snap.On(node)
+	i := slices.IndexFunc(n.Devices, func(d model.SnapshotDevice) bool { return d.Number == number })
+	if !ok || i < 0 || n.Created == nil || n.Incoming || n.Deleting != nil {
+		return model.SnapshotDevice{}, false
+	}
+	return n.Devices[i], true
+}
+
+// deviceBytes is the size of the device that users see, or slightly more. Pools round sizes up, and users
+// may have written to what they got beyond the volume definition's size.
+func deviceBytes(w *model.World, snap *model.SnapshotDefinition, n model.SnapshotNode, volume model.SnapshotVolume, backing int64) int64 {
+	if !slices.Contains(n.Stack, v1.LayerTypeDrbd) {
+		return backing
+	}
+	if d, ok := w.Definitions.Get(snap.Definition); ok && desired.ExactSize(w, d) {
+		return volume.SizeKiB * 1024
+	}
+	device, _ := snapshotDevice(snap, n.Node, volume.Number)
+	net, err := drbd.NetKiB(backing/1024, drbd.MetaLayout{Peers: n.PeerSlots})
+	if err != nil || len(device.Parts) > 0 { // the metadata may be external
+		return backing
+	}
+	return max(net, volume.SizeKiB) * 1024
+}
+
+// aboveLayers turns extents of the backing device into extents of the device that users see, which has
+// size bytes. DRBD keeps offsets, and its metadata at the end.
+// Other layers shift data or hold it back, so that the whole volume counts.
+func aboveLayers(backing v1.SnapshotExtents, stack []v1.LayerType, size int64) v1.SnapshotExtents {
+	if slices.ContainsFunc(stack, func(l v1.LayerType) bool { return l != v1.LayerTypeDrbd && l != v1.LayerTypeStorage }) {
+		return v1.SnapshotExtents{SizeBytes: size, Extents: []v1.Extent{{Length: size}}}
+	}
+	out := v1.SnapshotExtents{SizeBytes: size, Extents: []v1.Extent{}}
+	for _, e := range backing.Extents {
+		if e.Length = min(e.Length, size-e.Offset); e.Length > 0 {
+			out.Extents = append(out.Extents, e)
+		}
+	}
+	return out
+}

@@ -1,0 +1,239 @@
+package rest
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// live registers the calls that are no pure function on the state: they ask the
+// process itself or a satellite.
+func (s *Server) live() {
+	handle := func(pattern string, f func(*http.Request) (any, error)) {
+		method, path, _ := strings.Cut(pattern, " ")
+		s.handle(method+" /v1"+path, func(w http.ResponseWriter, r *http.Request) {
+			body, err := f(r)
+			if err != nil {
+				s.fail(w, r, err, 0)
+				return
+			}
+			s.write(w, http.StatusOK, body)
+		})
+	}
+	handle("GET /controller/version", s.version)
+	handle("GET /controller/config", func(*http.Request) (any, error) { return s.settings(), nil })
+	handle("GET /controller/comparison", s.compare)
+	s.handle("PUT /v1/controller/comparison", s.agree)
+	handle("GET /error-reports", s.listReports)
+	handle("GET /journal", func(r *http.Request) (any, error) {
+		return routes.Page(&routes.Request{Query: r.URL.Query()}, s.cfg.Engine.Journal()), nil
+	})
+	handle("GET /error-reports/{reportid}", s.getReport)
+	handle("GET /stats/error-reports", func(*http.Request) (any, error) {
+		return v1.ErrorReportStats{Count: int64(len(s.cfg.Reports.List()))}, nil
+	})
+	handle("GET /physical-storage", s.physicalAll)
+	handle("GET /physical-storage/{node}", s.physicalNode)
+	handle("GET /nodes/{node}/config", s.nodeConfig)
+	handle("GET /explain/resources/{resource}", s.explainResource)
+	handle("GET /explain/nodes/{node}", s.explainNode)
+	handle("GET /status", func(*http.Request) (any, error) { return alerts.Status(s.cfg.Engine.World()), nil })
+	handle("GET /resource-definitions/{resource}/snapshots/{snapshot}/extents/{volume}", s.snapshotExtents)
+	handle("GET /doctor", s.doctorAll)
+	handle("GET /resource-definitions/{resource}/doctor", s.doctorOne)
+	s.handle("PUT /v1/resource-definitions/{resource}/doctor", s.doctorOrder)
+	handle("GET /files/{file}/check/{node}", s.fileCheck)
+	handle("GET /files/{file}/status/{node}", s.fileStatus)
+	handle("GET /space-report", func(*http.Request) (any, error) {
+		return map[string]string{"reportText": space.Report(s.cfg.Engine.World(), s.cfg.Now())}, nil
+	})
+	handle("POST /nodes/exec/drbd-reactorctl/{verb}", s.reactor)
+	s.handle("GET /v1/sos-report", s.createSOS)
+	s.handle("GET /v1/sos-report/download", s.downloadSOS)
+	s.handle("POST /v1/controller/backup/db", s.backupDatabase)
+	s.handle("POST /v1/controller/database/export", s.backupDatabase)
+	s.handle("PUT /v1/controller/config", s.putConfig)
+	s.handle("PATCH /v1/error-reports", s.deleteReports)
+	s.handle("DELETE /v1/error-reports/{reportid}", s.deleteReport)
+	s.handle("PUT /v1/nodes/{node}/reconnect", s.reconnect)
+	s.handle("PUT /v1/nodes/{node}/leave", s.leaveCluster)
+	s.handle("POST /v1/nodes/{node}/join-token", s.joinToken)
+	s.handle("PUT /v1/nodes/{node}/config", s.putNodeConfig)
+	s.handle("POST /v1/physical-storage/{node}", s.createDevicePool)
+	s.handle("GET /metrics/scrape-target", s.scrapeTarget)
+}
+
+// done answers a call that changes nothing but this process: with a plan where it
+// was a dry run.
+func (s *Server) done(w http.ResponseWriter, r *http.Request, mask v1.Code, rc v1.ApiCallRc) {
+	if dryRun(r) {
+		rc.RetCode = masked(rc.RetCode, mask)
+		s.write(w, http.StatusOK, v1.Plan{Messages: []v1.ApiCallRc{rc}})
+		return
+	}
+	s.answer(w, http.StatusOK, mask, []v1.ApiCallRc{rc})
+}
+
+// dropReports deletes error reports, or only counts them in a dry run.
+func (s *Server) dropReports(r *http.Request, which func(v1.ErrorReport) bool) int {
+	if !dryRun(r) {
+		return s.cfg.Reports.Delete(which)
+	}
+	n := 0
+	for _, e := range s.cfg.Reports.List() {
+		if which(e) {
+			n++
+		}
+	}
+	return n
+}
+
+// between reads since and to, in ms since 1970.
+func between(r *http.Request) (func(v1.ErrorReport) bool, error) {
+	since, to := int64(0), int64(1<<62)
+	for key, at := range map[string]*int64{"since": &since, "to": &to} {
+		v := r.URL.Query().Get(key)
+		if v == "" {
+			continue
+		}
+		n, err := strconv.ParseInt(v, 10, 64)
+		if err != nil {
+			return nil, apierror.New(v1.FailInvalidRequest, "'%s' is no point in time.", v).
+				Because("query parameter '%s' must be milliseconds since 1970", key).Fix("Give a number.").WithStatus(http.StatusBadRequest)
+		}
+		*at = n
+	}
+	return func(e v1.ErrorReport) bool { return e.ErrorTime >= since && e.ErrorTime <= to }, nil
+}
+
+func (s *Server) listReports(r *http.Request) (any, error) {
+	within, err := between(r)
+	if err != nil {
+		return nil, err
+	}
+	node, content := r.URL.Query().Get("node"), strings.EqualFold(r.URL.Query().Get("withContent"), "true")
+	out := []v1.ErrorReport{}
+	for _, e := range s.cfg.Reports.List() {
+		if !within(e) || node != "" && !strings.EqualFold(node, e.NodeName) {
+			continue
+		}
+		if !content {
+			e.Text = ""
+		}
+		out = append(out, e)
+	}
+	return routes.Page(&routes.Request{Query: r.URL.Query()}, out), nil
+}
+
+func sameReport(e v1.ErrorReport, id string) bool {
+	trim := func(n string) string {
+		return strings.ToUpper(strings.TrimSuffix(strings.TrimPrefix(n, "ErrorReport-"), ".log"))
+	}
+	return trim(e.Filename) == trim(id)
+}
+
+// getReport answers a list of one, or of none where there is no such report, as the API has it.
+func (s *Server) getReport(r *http.Request) (any, error) {
+	id := r.PathValue("reportid")
+	for _, e := range s.cfg.Reports.List() {
+		if sameReport(e, id) {
+			return []v1.ErrorReport{e}, nil
+		}
+	}
+	return []v1.ErrorReport{}, nil
+}
+
+func (s *Server) deleteReports(w http.ResponseWriter, r *http.Request) {
+	var in v1.ErrorReportDelete
+	if err := decode(r, &in, true); err != nil {
+		s.fail(w, r, err, v1.MaskDelete)
+		return
+	}
+	n := s.dropReports(r, func(e v1.ErrorReport) bool { return matches(e, in) })
+	s.done(w, r, v1.MaskDelete, routes.Info(v1.Deleted, strconv.Itoa(n)+" error report(s) deleted."))
+}
+
+func matches(e v1.ErrorReport, in v1.ErrorReportDelete) bool {
+	anyOf := func(list []string, is func(string) bool) bool {
+		return len(list) == 0 || slices.ContainsFunc(list, is)
+	}
+	return anyOf(in.IDs, func(id string) bool { return sameReport(e, id) }) &&
+		anyOf(in.Nodes, func(n string) bool { return strings.EqualFold(n, e.NodeName) }) &&
+		(in.Since == 0 || e.ErrorTime >= in.Since) && (in.To == 0 || e.ErrorTime <= in.To) &&
+		(in.Exception == "" || e.Exception == in.Exception) && (in.Version == "" || e.Version == in.Version)
+}
+
+func (s *Server) deleteReport(w http.ResponseWriter, r *http.Request) {
+	id := r.PathValue("reportid")
+	n := s.dropReports(r, func(e v1.ErrorReport) bool { return sameReport(e, id) })
+	rc := routes.Info(v1.Deleted, "Error report deleted.")
+	if n == 0 {
+		rc = routes.Info(v1.WarnNotFound, "Error report '"+id+"' does not exist.")
+	}
+	s.done(w, r, v1.MaskDelete, rc)
+}
+
+func (s *Server) node(r *http.Request) (*model.Node, error) {
+	n := r.PathValue("node")
+	if got, ok := s.cfg.Engine.World().Nodes.Get(n); ok {
+		return got, nil
+	}
+	return nil, routes.NotFound(v1.FailNotFoundNode, render.NodeName(n), "Node", n)
+}
+
+func (s *Server) reconnect(w http.ResponseWriter, r *http.Request) {
+	const mask = v1.MaskNode | v1.MaskModify
+	n, err := s.node(r)
+	if err != nil {
+		s.fail(w, r, err, mask)
+		return
+	}
+	if n.Evicted {
+		s.done(w, r, mask, v1.ApiCallRc{RetCode: v1.WarnNodeEvicted, Message: "Node '" + n.Name + "' is evicted and is not reconnected.",
+			Correction: "Use 'node restore " + n.Name + "' first."})
+		return
+	}
+	if !dryRun(r) {
+		s.cfg.Satellites.Reconnect(n.Name)
+	}
+	s.done(w, r, mask, routes.Info(v1.Modified, "Node '"+n.Name+"' will be reconnected."))
+}
+
+func offline(w *model.World, n string) error {
+	return apierror.New(v1.FailNotConnected, "No active connection to satellite '%s'.", n).
+		Because("%s", render.WhyOffline(w, n)).Fix("%s", render.BackOnline(w, n)).
+		Ref("Node", n)
+}
+
+func (s *Server) scrapeTarget(w http.ResponseWriter, _ *http.Request) {
+	targets := []string{}
+	for n := range s.cfg.Engine.World().Nodes.All {
+		if i, ok := n.SatelliteAddress(); ok && n.Type.HasSatellite() && !n.Type.Special() {
+			targets = append(targets, i.Address+":9942")
+		}
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode([]map[string][]string{{"targets": targets}})
+}
+
+// physicalTime bounds how long listing devices may take.
+const physicalTime = 30 * time.Second
+
+func (s *Server) version(*http.Request) (any, error) {
+	out := s.cfg.Version
+	if a := s.cfg.Engine.World().Authority(); a != nil {
+		out.Cluster = a.Cluster
+	}
+	return out, nil
+}

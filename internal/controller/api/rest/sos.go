@@ -1,0 +1,251 @@
+package rest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
+	"github.com/holdfast-storage/holdfast/internal/platform/redact"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/sosreport"
+)
+
+const (
+	// sosTime bounds how long a node may take to gather what a support report needs.
+	sosTime = 3 * time.Minute
+	// sosSpan is how far back logs go unless the call says otherwise.
+	sosSpan = 24 * time.Hour
+	// sosAtOnce is how many nodes are asked at a time, whose answers are in memory.
+	sosAtOnce = 4
+)
+
+// sosRequest is what a support report shall have.
+type sosRequest struct {
+	nodes      []string
+	since      time.Time
+	controller bool
+	query      url.Values
+}
+
+func (s *Server) sosRequest(r *http.Request) (sosRequest, error) {
+	q := &routes.Request{Query: r.URL.Query()}
+	out := sosRequest{since: s.cfg.Now().Add(-sosSpan), controller: q.Bool("include-ctrl", true), query: q.Query}
+	if text := q.Query.Get("since"); text != "" {
+		ms, err := strconv.ParseInt(text, 10, 64)
+		if err != nil {
+			return out, apierror.New(v1.FailInvalidRequest, "'%s' is no point in time.", text).
+				Because("query parameter 'since' is no number").Fix("Give milliseconds since 1970.").WithStatus(http.StatusBadRequest)
+		}
+		out.since = time.UnixMilli(ms)
+	}
+	world := s.cfg.Engine.World()
+	for _, n := range slices.Concat(q.List("nodes"), q.List("exclude")) {
+		if _, ok := world.Nodes.Get(n); !ok {
+			return out, routes.NotFound(v1.FailNotFoundNode, render.NodeName(n), "Node", n)
+		}
+	}
+	for _, d := range q.List("rscs") {
+		if _, ok := world.Definitions.Get(d); !ok {
+			return out, routes.NotFound(v1.FailNotFoundResourceDefinition, render.DefinitionName(d), "RscDfn", d)
+		}
+	}
+	out.nodes = sosNodes(world, q)
+	return out, nil
+}
+
+// sosNodes are the nodes asked for, those with the resources asked for, or all.
+func sosNodes(w *model.World, q *routes.Request) (out []string) {
+	named, excluded := routes.NameFilter(q, "nodes"), routes.NameFilter(q, "exclude")
+	for n := range w.Nodes.All {
+		wanted := len(named) == 0 && len(q.List("rscs")) == 0 || named[model.Key(n.Name)]
+		for _, d := range q.List("rscs") {
+			_, has := w.Resources.Get(d, n.Name)
+			wanted = wanted || has
+		}
+		if wanted && !excluded[model.Key(n.Name)] && n.Type.HasSatellite() {
+			out = append(out, n.Name)
+		}
+	}
+	return out
+}
+
+// createSOS writes a support report into the controller's log folder.
+func (s *Server) createSOS(w http.ResponseWriter, r *http.Request) {
+	const mask = v1.MaskControllerConfig | v1.MaskCreate
+	req, err := s.sosRequest(r)
+	if err == nil && s.cfg.LogDir == "" {
+		err = apierror.New(v1.FailUnknownError, "The report cannot be written to a file.").Because("this controller keeps no logs on disk").
+			Fix("Use 'sos-report download'.")
+	}
+	now := s.cfg.Now()
+	path := filepath.Join(s.cfg.LogDir, sosreport.Name(now))
+	if err == nil && dryRun(r) {
+		s.done(w, r, mask, v1.ApiCallRc{RetCode: v1.Created, Message: "The report would be written to " + path + "."})
+		return
+	}
+	if err == nil {
+		err = atomicfile.Create(path, func(to io.Writer) error { return s.writeSOS(r.Context(), to, req, now) })
+	}
+	if err != nil {
+		s.fail(w, r, err, mask)
+		return
+	}
+	s.answer(w, http.StatusCreated, mask, []v1.ApiCallRc{{RetCode: v1.Created, Message: "The report was written to " + path + " on the controller's host.",
+		Details: "Secrets are masked in it.", ObjRefs: map[string]string{"path": path}}})
+}
+
+// downloadSOS sends a support report while it is made.
+func (s *Server) downloadSOS(w http.ResponseWriter, r *http.Request) {
+	req, err := s.sosRequest(r)
+	if err != nil {
+		s.fail(w, r, err, 0)
+		return
+	}
+	now := s.cfg.Now()
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.Header().Set("Content-Disposition", "attachment; filename="+sosreport.Name(now))
+	w.WriteHeader(http.StatusOK)
+	if err := s.writeSOS(r.Context(), w, req, now); err != nil {
+		s.cfg.Log.Warn("send a support report", "err", err)
+		panic(http.ErrAbortHandler) // half a report must not look like one
+	}
+}
+
+func (s *Server) writeSOS(ctx context.Context, to io.Writer, req sosRequest, now time.Time) error {
+	a := sosreport.NewArchive(to, now)
+	a.Add("", wire.CollectedFile{Name: "query-params", Data: []byte(strings.ReplaceAll(req.query.Encode(), "&", "\n") + "\n")})
+	if req.controller {
+		a.Add("_Controller", s.controllerFiles(ctx, req)...)
+	}
+	type answer struct {
+		node  string
+		files []wire.CollectedFile
+	}
+	answers, room := make(chan answer), make(chan struct{}, sosAtOnce)
+	for _, n := range req.nodes {
+		go func() {
+			room <- struct{}{}
+			answers <- answer{n, s.nodeFiles(ctx, n, req.since)}
+		}()
+	}
+	for range req.nodes {
+		got := <-answers
+		a.Add(got.node, got.files...)
+		<-room
+	}
+	return a.Close()
+}
+
+// nodeFiles asks a node. What it cannot tell is said in a file of its own.
+func (s *Server) nodeFiles(ctx context.Context, node string, since time.Time) []wire.CollectedFile {
+	ctx, cancel := context.WithTimeout(ctx, sosTime)
+	defer cancel()
+	reports := s.reportFiles(node, since)
+	peer, ok := s.cfg.Satellites.Peer(node)
+	err := error(nil)
+	var a wire.CollectAnswer
+	if ok {
+		a, err = peer.Collect(ctx, wire.CollectRequest{Fence: s.cfg.Satellites.Fence(), Since: since})
+	} else {
+		err = offline(s.cfg.Engine.World(), node)
+	}
+	if err != nil {
+		a.Files = append(a.Files, wire.CollectedFile{Name: "satellite.io_exc", Data: redact.Text([]byte(err.Error() + "\n"))})
+	}
+	return append(a.Files, reports...)
+}
+
+// reportFiles are the error reports of a node; an empty name stands for the controller.
+func (s *Server) reportFiles(node string, since time.Time) (out []wire.CollectedFile) {
+	for _, e := range s.cfg.Reports.List() {
+		ofNode := strings.EqualFold(e.Module, "Satellite") && model.Key(e.NodeName) == model.Key(node)
+		if (ofNode || node == "" && !strings.EqualFold(e.Module, "Satellite")) && e.ErrorTime >= since.UnixMilli() {
+			out = append(out, wire.CollectedFile{Name: "logs/" + e.Filename, Data: redact.Text([]byte(e.Text))})
+		}
+	}
+	return out
+}
+
+// sosLists are the calls whose answers go into a report, by the file they go into.
+func sosLists() map[string]string {
+	return map[string]string{
+		"node-list.json": "/nodes", "stor-pool-list.json": "/view/storage-pools", "resource-group-list.json": "/resource-groups",
+		"resource-definition-list.json": "/resource-definitions", "snapshot-list.json": "/view/snapshots",
+		"backup-queue-list.json": "/view/backup/queue", "view-resources.json": "/view/resources", "schedule-list.json": "/schedules",
+		"remote-list.json": "/remotes", "controller-properties.json": "/controller/properties",
+	}
+}
+
+// controllerFiles is what the controller knows itself.
+func (s *Server) controllerFiles(ctx context.Context, req sosRequest) []wire.CollectedFile {
+	out := s.reportFiles("", req.since)
+	add := func(name string, v any, err error) {
+		data := []byte(nil)
+		if err == nil {
+			data, err = redact.JSON(v)
+		}
+		if err != nil {
+			name, data = name+".io_exc", redact.Text([]byte(err.Error()+"\n"))
+		}
+		out = append(out, wire.CollectedFile{Name: name, Data: data})
+	}
+	w := s.cfg.Engine.World()
+	for name, path := range sosLists() {
+		i := slices.IndexFunc(s.cfg.Routes, func(rt routes.Route) bool { return rt.Method == "GET" && rt.Path == path })
+		if i < 0 {
+			add(name, nil, fmt.Errorf("there is no call GET %s", path))
+			continue
+		}
+		v, err := s.cfg.Routes[i].Read(w, &routes.Request{Query: url.Values{"with_volume_definitions": {"true"}}, Now: s.cfg.Now()})
+		add(name, v, err)
+	}
+	add("linstorInfo", s.cfg.Version, nil)
+	add("linstor.toml", s.settings(), nil)
+	add("journal.json", s.cfg.Engine.Journal(), nil)
+	add("timeInfo", map[string]any{"now": s.cfg.Now().UTC(), "revision": w.Rev, "epoch": s.cfg.Engine.Epoch()}, nil)
+	add("dbexport.json", s.maskedDatabase(ctx), nil)
+	if s.cfg.RecentLog != nil {
+		out = append(out, wire.CollectedFile{Name: "controller.log", Data: redact.Text(s.cfg.RecentLog())})
+	}
+	return out
+}
+
+// maskedDatabase is the exported database, without the kinds of records that are secrets.
+func (s *Server) maskedDatabase(ctx context.Context) any {
+	var text strings.Builder
+	if s.cfg.Export == nil {
+		return "the database cannot be exported"
+	}
+	if err := s.cfg.Export(ctx, &text); err != nil {
+		return "the database could not be exported: " + err.Error()
+	}
+	var doc map[string]any
+	if err := json.Unmarshal([]byte(text.String()), &doc); err != nil {
+		return "the export could not be read"
+	}
+	records, _ := doc["records"].([]any)
+	for _, r := range records {
+		rec, _ := r.(map[string]any)
+		switch rec["kind"] {
+		case "authority", "token", "key-value-store", "external-file", "remote", "gateway-target":
+			rec["data"] = "not shown"
+		}
+		rec["name"] = rec["key"] // the masks take a key for a secret
+		delete(rec, "key")
+	}
+	return doc
+}

@@ -1,0 +1,60 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+
+	"golang.org/x/sync/errgroup"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// checkUnused refuses the deletion of an unreplicated resource or of one of its volumes if a node
+// finds a device open. Without DRBD the controller learns of that only with the next scan, and the
+// disks on the other nodes would be destroyed before the node that uses its disk refuses.
+func (s *Server) checkUnused(r *http.Request, rt routes.Route, req routes.Request) error {
+	name := req.Param("resource")
+	allNodes := rt.Method == http.MethodDelete && name != "" && req.Param("node") == ""
+	if !allNodes || replica.Unreplicated(s.cfg.Engine.World(), name) == nil {
+		return nil
+	}
+	tx, err := s.cfg.Engine.Preview(actor(r), func(tx *model.Tx) error {
+		if _, err := rt.Write(tx, &req); err != nil {
+			return err
+		}
+		return mayChange(r, tx)
+	})
+	if err != nil {
+		return nil //nolint:nilerr // the change itself fails in the same way
+	}
+	var nodes errgroup.Group
+	for node, set := range s.planSets(tx.Base(), tx.World, tx.Touched()) {
+		nodes.Go(func() error { return s.checkUnusedOn(r.Context(), node, name, *set) })
+	}
+	return nodes.Wait()
+}
+
+// checkUnusedOn has a node plan a deletion, and returns an error if it finds a device open. A node that
+// does not answer does not prevent the deletion; it checks again before it destroys its own disk.
+func (s *Server) checkUnusedOn(ctx context.Context, node, resource string, set wire.Set) error {
+	peer, online := s.cfg.Satellites.Peer(node)
+	if !online {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, planTime)
+	defer cancel()
+	plan, _ := peer.Plan(ctx, wire.PlanRequest{Set: set})
+	for _, step := range plan.Steps {
+		if p := step.Problem; p != nil && p.RetCode.Number() == v1.FailInUse.Number() {
+			return apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", resource, node).
+				Because("%s", p.Cause).Fix("Unmount it or stop what uses it, then repeat the command.").
+				Ref("RscDfn", resource).Ref("Node", node)
+		}
+	}
+	return nil
+}

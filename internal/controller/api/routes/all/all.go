@@ -1,0 +1,46 @@
+// Package all lists the API objects. A new object is one folder and one line here.
+package all
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/connection"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/controller"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/encryption"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/extfile"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/keyvalue"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/node"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resource"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcegroup"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/snapshot"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/storagepool"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/token"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/view"
+)
+
+// Routes is every call that is a pure function on the state.
+func Routes() []routes.Route {
+	return slices.Concat(
+		node.Routes(),
+		storagepool.Routes(),
+		resourcegroup.Routes(),
+		resourcedefinition.Routes(),
+		resource.Routes(),
+		connection.Routes(),
+		controller.Routes(),
+		encryption.Routes(),
+		snapshot.Routes(),
+		keyvalue.Routes(),
+		extfile.Routes(),
+		remote.Routes(),
+		backup.Routes(),
+		schedule.Routes(),
+		token.Routes(),
+		view.Routes(),
+	)
+}

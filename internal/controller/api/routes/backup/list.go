@@ -1,0 +1,179 @@
+package backup
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// list shows what is at a remote, what is on its way there, and the last failure of each
+// resource.
+func list(w *model.World, r *routes.Request) (any, error) {
+	names, snaps := routes.NameFilter(r, "rsc_name"), routes.NameFilter(r, "snap_name")
+	out := v1.BackupList{Linstor: map[string]v1.Backup{}, Other: &v1.BackupOther{}}
+	for i := range r.Catalogue.Backups {
+		b := &r.Catalogue.Backups[i]
+		if names.Has(b.Resource) && snaps.Has(b.SnapshotName()) {
+			one := shown(r.Catalogue, b, damageOf(w, r.Param("remote"), r.Catalogue, b))
+			one.Proof = proof(w, r.Param("remote"), b)
+			out.Linstor[b.ID()] = one
+		}
+	}
+	noteAges(w, r, out.Linstor)
+	sent := map[string]bool{}
+	for t := range w.Transfers.All {
+		if model.Key(t.Remote) != model.Key(r.Param("remote")) {
+			continue
+		}
+		if t.Kind != model.TransferBackup {
+			if b, ok := out.Linstor[t.Backup]; ok && t.From == nil {
+				out.Linstor[t.Backup] = withReader(b, t, r.Catalogue)
+			}
+			continue
+		}
+		for _, o := range t.Objects {
+			sent[o] = t.Active()
+		}
+		if _, there := r.Catalogue.Find(t.Backup); !there && (t.Active() || t.Problem != "" || t.To != nil) && names.Has(t.Definition) && snaps.Has(t.Snapshot) {
+			out.Linstor[t.Backup] = underway(t, r.Catalogue)
+		}
+	}
+	for _, o := range r.Catalogue.Others {
+		if !sent[o] {
+			out.Other.Files = append(out.Other.Files, o)
+		}
+	}
+	return out, nil
+}
+
+// withReader adds what a transfer that reads a backup has to tell: how far it is, or why a restore has failed.
+func withReader(b v1.Backup, t *model.Transfer, c *backupmanifest.Catalogue) v1.Backup {
+	switch {
+	case t.Phase == model.TransferMoving:
+		b.Progress = progress(t, c)
+	case t.Kind == model.TransferRestore && t.Problem != "" && !t.Aborted:
+		b.FailedRestores = append(b.FailedRestores, "into '"+t.Definition+"': "+t.Problem)
+	}
+	return b
+}
+
+func shown(c *backupmanifest.Catalogue, b *backupmanifest.Backup, damage *model.Damage) v1.Backup {
+	out := v1.Backup{ID: b.ID(), StartTime: milli(b.Meta.Begun), StartTimestamp: b.Meta.Begun, FinishedTime: milli(b.Meta.Finished), FinishedTimestamp: b.Meta.Finished,
+		OriginRsc: b.Meta.Resource, OriginSnap: b.SnapshotName(), OriginNode: b.Meta.Node, BasedOnID: b.Meta.BasedOn, S3: &v1.BackupS3{MetaName: b.Name.Meta()}, Vlms: []v1.BackupVolumes{}}
+	for _, nr := range b.Numbers() {
+		for _, d := range b.Meta.Volumes[strconv.Itoa(nr)] {
+			out.Vlms = append(out.Vlms, v1.BackupVolumes{VlmNr: int64(nr), FinishedTime: milli(d.Finished), FinishedTimestamp: d.Finished, S3: &v1.BackupVolumesS3{Key: d.Name}})
+		}
+	}
+	out.Unreplicated = diskOf(b) != ""
+	out.FailMessages = c.Restorable(b)
+	out.Restorable = out.FailMessages == ""
+	if out.Restorable && damage != nil {
+		out.FailMessages = "backup '" + damage.Backup + "' is damaged: " + damage.Why
+		out.Restorable = damage.Kind == model.DamageFileSystem
+	}
+	out.Success = out.FailMessages == ""
+	return out
+}
+
+// proof is when a backup was last read back; nil for never, as far as is known.
+func proof(w *model.World, rem string, b *backupmanifest.Backup) *v1.BackupProof {
+	var out *v1.BackupProof
+	for t := range w.Transfers.Under(b.Resource) {
+		if t.Kind != model.TransferVerify && t.Kind != model.TransferDrill || t.Ended == nil || t.Aborted || t.Backup != b.ID() || model.Key(t.Remote) != model.Key(rem) {
+			continue
+		}
+		if out == nil || t.Ended.UnixMilli() > out.Timestamp {
+			out = &v1.BackupProof{Timestamp: t.Ended.UnixMilli(), TookMS: t.Ended.Sub(t.Begun).Milliseconds(), SizeKiB: kib(t.Bytes),
+				Restored: t.Kind == model.TransferDrill, FileSystem: t.FileSystem, Problem: t.Problem}
+		}
+	}
+	return out
+}
+
+func underway(t *model.Transfer, c *backupmanifest.Catalogue) v1.Backup {
+	out := v1.Backup{ID: t.Backup, StartTime: stamp(t.Begun), StartTimestamp: t.Begun.UnixMilli(), OriginRsc: t.Definition, OriginSnap: t.Snapshot,
+		OriginNode: t.Node, Vlms: []v1.BackupVolumes{}, Shipping: t.Active() && t.Phase != model.TransferCleaning, FailMessages: t.Problem, BasedOnID: t.BaseBackup}
+	if t.Phase == model.TransferDone && t.Problem == "" {
+		out.Success, out.Restorable, out.FinishedTime, out.FinishedTimestamp = true, true, stamp(*t.Ended), t.Ended.UnixMilli()
+	}
+	out.Progress = progress(t, c)
+	return out
+}
+
+func progress(t *model.Transfer, c *backupmanifest.Catalogue) *v1.BackupProgress {
+	p, ok := c.Progress[t.ID]
+	if !ok || t.Phase != model.TransferMoving {
+		return nil
+	}
+	p.Kind = string(t.Kind)
+	return &p
+}
+
+// noteAges marks this cluster's newest good backup of each resource, or unreplicated disk, with its age.
+func noteAges(w *model.World, r *routes.Request, listed map[string]v1.Backup) {
+	seen := map[string]bool{}
+	for _, b := range slices.Backward(r.Catalogue.Backups) {
+		row, ok := listed[b.ID()]
+		bad := ok && (!row.Success || row.Proof != nil && row.Proof.Problem != "")
+		source := model.Key(b.Resource, diskOf(&b))
+		if bad || seen[source] || b.Meta.Cluster != w.Props()["Cluster/LocalID"] {
+			continue
+		}
+		seen[source] = true
+		if ok {
+			row.AgeMS = r.Now.UnixMilli() - b.Meta.DataTime()
+			listed[b.ID()] = row
+		}
+	}
+}
+
+func milli(at int64) string {
+	if at == 0 {
+		return ""
+	}
+	return stamp(time.UnixMilli(at))
+}
+
+// queue shows the backups that wait for a node: by node, or by snapshot with the nodes.
+func queue(w *model.World, r *routes.Request) (any, error) {
+	nodes, snaps, names, remotes := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "snapshots"), routes.NameFilter(r, "resources"), routes.NameFilter(r, "remotes")
+	byNode := map[string][]v1.SnapQueue{}
+	var out v1.BackupQueues
+	for _, t := range Queue(w) {
+		if !snaps.Has(t.Snapshot) || !names.Has(t.Definition) || !remotes.Has(t.Remote) {
+			continue
+		}
+		q := v1.SnapQueue{ResourceName: t.Definition, SnapshotName: t.Snapshot, RemoteName: t.Remote, Incremental: t.Incremental, StartTimestamp: t.Begun.UnixMilli(), PrefNode: t.Wanted}
+		if last := Last(w, t.Definition, t.Remote); t.Incremental && last != nil {
+			q.BasedOn = last.Snapshot
+		}
+		_, q.Reason = place(w, t)
+		s, ok := w.Snapshots.Get(t.Definition, t.Snapshot)
+		if !ok {
+			continue
+		}
+		for _, n := range s.Nodes {
+			if nodes.Has(n.Node) {
+				byNode[n.Node] = append(byNode[n.Node], q)
+				q.Queue = append(q.Queue, v1.NodeQueue{NodeName: n.Node})
+			}
+		}
+		out.SnapQueues = append(out.SnapQueues, q)
+	}
+	if r.Bool("snap_to_node", false) {
+		return out, nil
+	}
+	out.SnapQueues = nil
+	for n := range w.Nodes.All {
+		if q := byNode[n.Name]; len(q) > 0 {
+			out.NodeQueues = append(out.NodeQueues, v1.NodeQueue{NodeName: n.Name, Queue: q})
+		}
+	}
+	return out, nil
+}

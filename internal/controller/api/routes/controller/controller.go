@@ -1,0 +1,61 @@
+// Package controller is the API of the controller's own properties.
+package controller
+
+import (
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+// Routes lists the calls of the object.
+func Routes() []routes.Route {
+	return []routes.Route{
+		{Method: "GET", Path: "/controller/properties", Read: list},
+		{Method: "POST", Path: "/controller/properties", Success: 201, Mask: v1.MaskControllerConfig | v1.MaskModify, Body: routes.New[v1.ControllerPropsModify], Write: modify},
+		{Method: "DELETE", Path: "/controller/properties/{key...}", Mask: v1.MaskControllerConfig | v1.MaskDelete, Write: remove},
+		{Method: "GET", Path: "/controller/properties/info", Read: routes.Infos(prop.Controller)},
+		{Method: "GET", Path: "/controller/properties/info/all", Read: all},
+	}
+}
+
+func list(w *model.World, _ *routes.Request) (any, error) {
+	if p := w.Props(); p != nil {
+		return render.Props(p), nil
+	}
+	return map[string]string{}, nil
+}
+
+func all(*model.World, *routes.Request) (any, error) {
+	out := map[string]map[string]v1.PropsInfo{}
+	for _, c := range prop.Classes() {
+		out[string(c)] = prop.Infos(c)
+	}
+	return out, nil
+}
+
+func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.ControllerPropsModify)
+	return set(tx, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+}
+
+func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	return set(tx, nil, []string{r.Param("key")}, nil)
+}
+
+func set(tx *model.Tx, override map[string]string, keys, namespaces []string) ([]v1.ApiCallRc, error) {
+	props, msgs, err := routes.ModifyProps(prop.Controller, tx.Props(), override, keys, namespaces)
+	if err != nil {
+		return nil, err
+	}
+	tx.SetController(&model.Controller{Props: props})
+	if err := netoptions.Controller(tx.Base(), tx.World); err != nil {
+		return nil, err
+	}
+	if len(msgs) == 0 {
+		msgs = append(msgs, routes.Info(v1.Modified, "Controller properties are unchanged."))
+	}
+	return msgs, nil
+}

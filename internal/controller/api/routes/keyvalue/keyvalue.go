@@ -1,0 +1,109 @@
+// Package keyvalue is the API of the key-value stores that plugins keep data in.
+package keyvalue
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+// Routes lists the calls of the object.
+func Routes() []routes.Route {
+	const path = "/key-value-store"
+	return []routes.Route{
+		{Method: "GET", Path: path, Read: list},
+		{Method: "GET", Path: path + "/{instance}", Read: get},
+		{Method: "PUT", Path: path + "/{instance}", Mask: v1.MaskControllerConfig | v1.MaskModify, Body: routes.New[v1.KeyValueStoreModify], Write: modify, NoWait: true},
+		{Method: "DELETE", Path: path + "/{instance}", Mask: v1.MaskControllerConfig | v1.MaskDelete, Write: remove, NoWait: true},
+	}
+}
+
+func inline(n string) string { return "key-value store '" + n + "'" }
+
+func list(w *model.World, _ *routes.Request) (any, error) {
+	out := []v1.KeyValueStore{}
+	for k := range w.KeyValueStores.All {
+		out = append(out, v1.KeyValueStore{Name: k.Name, Props: k.Props})
+	}
+	return out, nil
+}
+
+// get answers a list of one, as the API has it.
+func get(w *model.World, r *routes.Request) (any, error) {
+	n := r.Param("instance")
+	k, ok := w.KeyValueStores.Get(n)
+	if !ok {
+		return nil, routes.NotFound(v1.FailNotFoundKVS, inline(n), "KVS", n)
+	}
+	return []v1.KeyValueStore{{Name: k.Name, Props: k.Props}}, nil
+}
+
+func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	in, n := r.Body.(*v1.KeyValueStoreModify), r.Param("instance")
+	if f := name.CheckKeyValueStore(n); f != nil {
+		return nil, f
+	}
+	next := &model.KeyValueStore{Name: n}
+	var current map[string]string
+	if old, ok := tx.KeyValueStores.Get(n); ok {
+		next.Name, current = old.Name, old.Props
+	}
+	var f *apierror.Fault
+	if next.Props, f = changed(current, in); f != nil {
+		return nil, f
+	}
+	if len(next.Props) == 0 {
+		tx.DeleteKeyValueStore(n)
+	} else {
+		tx.PutKeyValueStore(next)
+	}
+	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "Successfully updated " + inline(next.Name) + ".", ObjRefs: map[string]string{"KVS": next.Name}}}, nil
+}
+
+// changed gives the entries after a modification. Keys are kept like those of properties,
+// without slashes at the ends: the Python library writes '/a/b' and reads 'a/b'.
+func changed(current map[string]string, in *v1.KeyValueStoreModify) (map[string]string, *apierror.Fault) {
+	next := make(map[string]string, len(current)+len(in.OverrideProps))
+	for k, v := range current {
+		if key, f := prop.NormalKey(k); f == nil {
+			k = key
+		}
+		next[k] = v
+	}
+	for _, k := range in.DeleteProps {
+		if key, f := prop.NormalKey(k); f == nil {
+			delete(next, key)
+		}
+	}
+	for _, ns := range in.DeleteNamespaces {
+		space, f := prop.NormalKey(ns)
+		if f != nil {
+			return nil, f
+		}
+		maps.DeleteFunc(next, func(k, _ string) bool { return strings.HasPrefix(k, space+"/") })
+	}
+	for _, k := range slices.Sorted(maps.Keys(in.OverrideProps)) {
+		key, f := prop.NormalKey(k)
+		if f != nil {
+			return nil, f.Detail("It is a key of field 'override_props'.")
+		}
+		next[key] = in.OverrideProps[k]
+	}
+	return next, nil
+}
+
+func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	n := r.Param("instance")
+	if _, ok := tx.KeyValueStores.Get(n); !ok {
+		return []v1.ApiCallRc{routes.Missing(inline(n), "KVS", n)}, nil
+	}
+	tx.DeleteKeyValueStore(n)
+	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: "Successfully deleted " + inline(n) + ".", ObjRefs: map[string]string{"KVS": n}}}, nil
+}

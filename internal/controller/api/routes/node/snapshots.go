@@ -1,0 +1,60 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// warnStayingSnapshots warns of each snapshot on a node that is evacuated: snapshots are not moved.
+func warnStayingSnapshots(tx *model.Tx, node string) {
+	for _, s := range snapshotting.KeptOn(tx.World, node) {
+		rc := v1.ApiCallRc{RetCode: v1.WarnNotEvacuating, ObjRefs: snapshotRefs(s, node),
+			Message: fmt.Sprintf("Snapshot '%s' of resource '%s' stays on node '%s'.", s.Name, s.Definition, node),
+			Cause:   "An evacuation does not move snapshots. Another node has this snapshot too.",
+			Correction: fmt.Sprintf("Delete it on this node with 'snapshot delete %s %s -n %s'.", s.Definition,
+				s.Name, node)}
+		if onlyOn(tx.World, s, node) {
+			rc.Cause = "An evacuation does not move snapshots, and no other node has the data of this snapshot."
+			options := "--snapshot " + s.Name
+			if replica.UnreplicatedSnapshot(s) != nil {
+				options += " --node " + node
+			}
+			rc.Correction = fmt.Sprintf("To keep the data, back it up with 'backup create REMOTE %s %s', "+
+				"or run 'node restore %s' and restore it into a new resource. ", s.Definition, options, node) +
+				rc.Correction
+		}
+		tx.Note(rc)
+	}
+}
+
+// warnLostSnapshots warns of each snapshot whose last replica is on a node that is declared lost.
+func warnLostSnapshots(tx *model.Tx, node string) {
+	for _, s := range snapshotting.KeptOn(tx.World, node) {
+		if !onlyOn(tx.World, s, node) {
+			continue
+		}
+		tx.Note(v1.ApiCallRc{RetCode: v1.WarnNotFound | v1.MaskNode | v1.MaskDelete, ObjRefs: snapshotRefs(s, node),
+			Message: fmt.Sprintf("Snapshot '%s' of resource '%s' is lost with node '%s'.", s.Name, s.Definition, node),
+			Cause:   "No other node has its data.",
+			Correction: "If the disks of the host can still be read, save the snapshot before they are wiped. " +
+				"Otherwise only a backup has this data."})
+	}
+}
+
+// onlyOn reports whether no other node has the data that a snapshot has on a node.
+func onlyOn(w *model.World, s *model.SnapshotDefinition, node string) bool {
+	return replica.UnreplicatedSnapshot(s) != nil || !slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
+		complete := n.Created != nil && n.Deleting == nil && !render.SnapshotLost(w, s, n)
+		return complete && model.Key(n.Node) != model.Key(node)
+	})
+}
+
+func snapshotRefs(s *model.SnapshotDefinition, node string) map[string]string {
+	return map[string]string{"RscDfn": s.Definition, "Snapshot": s.Name, "Node": node}
+}

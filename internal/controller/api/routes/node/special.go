@@ -1,0 +1,62 @@
+package node
+
+import (
+	"net/netip"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+const (
+	keySPDKHost = "StorDriver/RemoteSpdk/ApiHost"
+	// ebsPool is the storage pool that an EBS target node comes with.
+	ebsPool = "EBSPool"
+	// nominalPort is never used; clients show a node without a satellite port as offline.
+	nominalPort = 10000
+)
+
+// createSPDK makes a node for a remote SPDK target. Its net interface is where initiators connect to.
+func createSPDK(tx *model.Tx, r *routes.Request, in *v1.Node) ([]v1.ApiCallRc, error) {
+	host, err := netip.ParseAddr(in.Props[keySPDKHost])
+	if err != nil {
+		return nil, apierror.New(v1.FailInvalidProp, "A node of type Remote_Spdk needs the address of its target.").
+			Because("property '%s' is missing or no IP address", keySPDKHost).Fix("Give the IP address of the host that runs SPDK's HTTP proxy.")
+	}
+	n := &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeRemoteSPDK}
+	if n.Props, _, err = routes.ModifyProps(prop.Node, nil, in.Props, nil, nil); err != nil {
+		return nil, err
+	}
+	return putSpecial(tx, r, n, host.String()), nil
+}
+
+// createEBS makes a node for the zone of an EBS remote, with its storage pool.
+func createEBS(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.NodeCreateEbs)
+	if err := checkNew(tx.World, in.Name); err != nil {
+		return nil, err
+	}
+	remote, ok := tx.Remotes.Get(in.EbsRemoteName)
+	if !ok || remote.Kind != model.RemoteEBS {
+		return nil, apierror.New(v1.FailNotFoundRemote, "There is no EBS remote '%s'.", in.EbsRemoteName).
+			Because("field 'ebs_remote_name' has an unknown value").Fix("Make it with 'remote create ebs'.")
+	}
+	out := putSpecial(tx, r, &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeEBSTarget}, "127.0.0.1")
+	if _, ok := tx.PoolDefinitions.Get(ebsPool); !ok {
+		tx.PutPoolDefinition(&model.PoolDefinition{Name: ebsPool, UUID: tx.NewUUID()})
+	}
+	tx.PutPool(&model.Pool{Node: in.Name, Name: ebsPool, UUID: tx.NewUUID(), Kind: v1.ProviderKindEbsTarget, Props: map[string]string{model.KeyPoolBacking: remote.Name}})
+	r.AwaitPools = append(r.AwaitPools, [2]string{in.Name, ebsPool})
+	return out, nil
+}
+
+func putSpecial(tx *model.Tx, r *routes.Request, n *model.Node, address string) []v1.ApiCallRc {
+	n.Active = "default"
+	n.Interfaces = []model.NetInterface{{UUID: tx.NewUUID(), Name: n.Active, Address: address, Port: nominalPort, Encryption: "PLAIN"}}
+	tx.PutNode(n)
+	r.AwaitNodes = append(r.AwaitNodes, n.Name)
+	return []v1.ApiCallRc{routes.Created(render.NodeName(n.Name), n.UUID, "Node", n.Name)}
+}

@@ -1,0 +1,24 @@
+package routes
+
+import (
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+// ModifyProps applies a modification to an object's properties, all or nothing, and
+// says for each key what was done.
+func ModifyProps(class prop.Class, current, override map[string]string, remove, namespaces []string) (map[string]string, []v1.ApiCallRc, error) {
+	if err := volumekey.CheckProps(override); err != nil {
+		return nil, nil, err
+	}
+	next, changes, f := prop.Modify(class, current, override, remove, namespaces)
+	if f != nil {
+		return nil, nil, f
+	}
+	var out []v1.ApiCallRc
+	for _, c := range changes {
+		out = append(out, c.RC())
+	}
+	return markQuorum(class, current, override, next, remove), out, nil
+}

@@ -1,0 +1,39 @@
+package remote
+
+import (
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// setLimits takes over the limits that a request gives.
+func setLimits(next *model.Remote, in v1.RemoteLimits) error {
+	if err := setLimit("max_rate_kib", in.MaxRateKiB, &next.MaxRateKiB); err != nil {
+		return err
+	}
+	return setLimit("max_concurrent", in.MaxConcurrent, &next.MaxConcurrent)
+}
+
+func setLimit(field string, given, to *int32) error {
+	if given == nil {
+		return nil
+	}
+	if *given < 0 {
+		return apierror.New(v1.FailInvalidBackupConfig, "%d is no limit for a remote.", *given).Because("field '%s' is negative", field).Fix("Give a positive number, or 0 for no limit.")
+	}
+	*to = *given
+	return nil
+}
+
+func limitsOf(r *model.Remote) v1.RemoteLimits {
+	return v1.RemoteLimits{MaxRateKiB: ifSet(r.MaxRateKiB), MaxConcurrent: ifSet(r.MaxConcurrent)}
+}
+
+// ifSet keeps a zero value out of an answer.
+func ifSet[T comparable](v T) *T {
+	var zero T
+	if v == zero {
+		return nil
+	}
+	return &v
+}

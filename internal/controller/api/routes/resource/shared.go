@@ -1,0 +1,40 @@
+package resource
+
+import (
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// sharedPool is the pool by which a node reaches the volumes that a definition has in a shared space; nil for none.
+func sharedPool(w *model.World, d *model.Definition, n *model.Node) *model.Pool {
+	own, has := w.Resources.Get(d.Name, n.Name)
+	for p := range w.Pools.Under(n.Name) {
+		owner := sharedpool.Owner(w, d.Name, p.SharedSpace)
+		if owner != nil && len(owner.Stack) == 1 && (!has || sharedpool.Space(w, own) == p.SharedSpace) {
+			return p
+		}
+	}
+	return nil
+}
+
+// availableShared activates a resource on the node of a shared pool, and deactivates it where it was active.
+func availableShared(tx *model.Tx, d *model.Definition, p *model.Pool) ([]v1.ApiCallRc, error) {
+	if _, err := replica.Add(tx, replica.New{Definition: d.Name, Node: p.Node, Pool: p.Name, Stack: []v1.LayerType{v1.LayerTypeStorage}}); err != nil {
+		return nil, err
+	}
+	res, _ := tx.Resources.Get(d.Name, p.Node)
+	if other := sharedpool.Active(tx.World, res); other != nil {
+		if replica.InUse(tx.World, other) && render.Online(tx.World, other.Node) {
+			return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, other.Node).
+				Because("its device is open, and a shared volume is active on a single node").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", other.Node)
+		}
+		next := *other
+		next.Inactive = true
+		tx.PutResource(&next)
+	}
+	return alreadyThere(tx, d, res, nil)
+}

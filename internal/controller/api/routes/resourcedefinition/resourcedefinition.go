@@ -1,0 +1,259 @@
+// Package resourcedefinition is the API of resource definitions and their volume
+// definitions.
+package resourcedefinition
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+const path = "/resource-definitions"
+
+// Routes lists the calls of the objects.
+func Routes() []routes.Route {
+	const mask = v1.MaskResourceDefinition
+	return append([]routes.Route{
+		{Method: "GET", Path: path, Read: list},
+		{Method: "GET", Path: path + "/{resource}", Read: get},
+		{Method: "POST", Path: path, Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.ResourceDefinitionCreate], Write: create},
+		{Method: "PUT", Path: path + "/{resource}", Mask: mask | v1.MaskModify, Body: routes.New[v1.ResourceDefinitionModify], Write: modify},
+		{Method: "DELETE", Path: path + "/{resource}", Mask: mask | v1.MaskDelete, Write: Remove},
+		{Method: "GET", Path: path + "/{resource}/sync-status", Read: syncStatus},
+		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.ResourceDefinition)},
+	}, volumeRoutes()...)
+}
+
+// Find finds a definition by name or answers the fault for a missing one.
+func Find(w *model.World, n string) (*model.Definition, error) {
+	if d, ok := w.Definitions.Get(n); ok {
+		return d, nil
+	}
+	return nil, routes.NotFound(v1.FailNotFoundResourceDefinition, render.DefinitionName(n), "RscDfn", n)
+}
+
+func list(w *model.World, r *routes.Request) (any, error) {
+	filter := routes.NameFilter(r, "resource_definitions")
+	volumes := r.Bool("with_volume_definitions", false)
+	offset, limit := routes.PageOf(r)
+	wanted := func(yield func(*model.Definition) bool) {
+		for d := range w.Definitions.All {
+			if filter.Has(d.Name) && routes.HasProps(r, d.Props) && !yield(d) {
+				return
+			}
+		}
+	}
+	return routes.Stream(func(yield func(any) bool) {
+		for d := range routes.Cut(wanted, offset, limit) {
+			if !yield(render.Definition(w, d, volumes)) {
+				return
+			}
+		}
+	}), nil
+}
+
+func get(w *model.World, r *routes.Request) (any, error) {
+	d, err := Find(w, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	return render.Definition(w, d, false), nil
+}
+
+func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.ResourceDefinitionCreate)
+	if in.ResourceDefinition == nil {
+		return nil, apierror.New(v1.FailInvalidRequest, "The resource definition is missing.").
+			Because("field 'resource_definition' is required").Fix(`Send {"resource_definition":{"name":"…"}}.`)
+	}
+	rd := in.ResourceDefinition
+	nd := definition.New{Name: rd.Name, External: rd.ExternalName, Group: rd.ResourceGroupName, Props: rd.Props,
+		Secret: in.DRBDSecret, Transport: in.DRBDTransportType}
+	for _, l := range rd.LayerData {
+		nd.Stack = append(nd.Stack, l.Type)
+	}
+	if in.DRBDPeerSlots != nil {
+		nd.PeerSlots = int(*in.DRBDPeerSlots)
+	}
+	if in.DRBDPort != nil {
+		if f := name.CheckPort(int(*in.DRBDPort)); f != nil {
+			return nil, f
+		}
+		nd.Port = int(*in.DRBDPort)
+	}
+	d, warnings, err := definition.Definition(tx, nd)
+	if err != nil {
+		return nil, err
+	}
+	return append([]v1.ApiCallRc{routes.Created(render.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", d.Group)}, warnings...), nil
+}
+
+func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.ResourceDefinitionModify)
+	d, err := Find(tx.World, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	next := *d
+	props, msgs, err := routes.ModifyProps(prop.ResourceDefinition, d.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	if err != nil {
+		return nil, err
+	}
+	if err := replica.CheckVerify(tx.World, d, in.OverrideProps); err != nil {
+		return nil, err
+	}
+	next.Props = props
+	if err := modifyGroup(tx, &next, in.ResourceGroup); err != nil {
+		return nil, err
+	}
+	if err := modifyLayers(tx, &next, in); err != nil {
+		return nil, err
+	}
+	tx.PutDefinition(&next)
+	if err := netoptions.Definition(tx.Base(), tx.World, d.Name); err != nil {
+		return nil, err
+	}
+	if err := mixing.CheckExact(tx.Base(), tx.World, &next); err != nil {
+		return nil, err
+	}
+	// Clients read the second entry as the modification itself.
+	out := append(msgs, routes.Modified(render.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name))
+	return append(out, joinedGroup(tx, r, d, &next)...), nil
+}
+
+// joinedGroup adds the replicas that a definition lacks in another group than before. One
+// that is not placed at all stays so.
+func joinedGroup(tx *model.Tx, r *routes.Request, old, d *model.Definition) []v1.ApiCallRc {
+	g, ok := tx.Groups.Get(d.Group)
+	if !ok || model.Key(old.Group) == model.Key(d.Group) || g.PlaceCount() < 1 || d.Deleting != nil {
+		return nil
+	}
+	for res := range tx.Resources.Under(d.Name) {
+		if res.Diskless == model.Diskful && res.Deleting == nil {
+			return placement.Adjust(tx, r, d.Name, nil)
+		}
+	}
+	return nil
+}
+
+func modifyGroup(tx *model.Tx, d *model.Definition, group string) error {
+	if group == "" {
+		return nil
+	}
+	g, ok := tx.Groups.Get(group)
+	if !ok {
+		return routes.NotFound(v1.FailNotFoundResourceGroup, render.GroupName(group), "RscGrp", group)
+	}
+	d.Group = g.Name
+	return nil
+}
+
+func modifyLayers(tx *model.Tx, d *model.Definition, in *v1.ResourceDefinitionModify) error {
+	if in.DRBDPeerSlots != nil {
+		if f := name.CheckPeerSlots(int(*in.DRBDPeerSlots)); f != nil {
+			return f
+		}
+		d.DRBD.PeerSlots = int(*in.DRBDPeerSlots)
+	}
+	if in.DRBDPort != nil {
+		if err := drbdalloc.SetPort(tx, d, int(*in.DRBDPort)); err != nil {
+			return err
+		}
+		d.DRBD.Port = int(*in.DRBDPort)
+	}
+	if in.LayerStack == nil {
+		return nil
+	}
+	for range tx.Resources.Under(d.Name) {
+		return apierror.New(v1.FailInvalidLayerStack, "The layer stack of '%s' cannot be changed.", d.Name).
+			Because("it has resources already").Fix("Change it before the first resource is placed, or delete the resources.")
+	}
+	stack, _, err := definition.Stack(in.LayerStack)
+	if err != nil {
+		return err
+	}
+	d.Stack = stack
+	return nil
+}
+
+// cloneOf is the definition that is being made from a snapshot; nil for none.
+func cloneOf(w *model.World, s *model.SnapshotDefinition) *model.Definition {
+	for d := range w.Definitions.All {
+		if d.Clone != nil && model.Key(d.Clone.Source, d.Clone.Snapshot) == model.Key(s.Definition, s.Name) {
+			return d
+		}
+	}
+	return nil
+}
+
+// Remove marks a definition and its replicas for deletion; each satellite's report
+// takes one of them away, and the definition goes with the last.
+func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	n := r.Param("resource")
+	d, ok := tx.Definitions.Get(n)
+	if !ok {
+		return []v1.ApiCallRc{routes.Missing(render.DefinitionName(n), "RscDfn", n)}, nil
+	}
+	if t, ok := tx.TargetOf(d.Name); ok && t.Deleting == nil {
+		// The target would export, and later delete, the next resource of this name.
+		return nil, apierror.New(v1.FailInUse, "Resource definition '%s' belongs to a target.", d.Name).
+			Because("it holds the data of the %s target '%s'", t.Kind, t.ID).Fix("Delete the target with 'holdfast gateway'.").Ref("RscDfn", d.Name)
+	}
+	for s := range tx.Snapshots.Under(d.Name) {
+		f := apierror.New(v1.FailExistsSnapshotDefinition, "Resource definition '%s' has snapshots.", d.Name).Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
+		if s.Deleting != nil {
+			return nil, f.Because("snapshot '%s' is being deleted and not gone yet", s.Name).Fix("See 'holdfast explain resource %s' for what it waits for.", d.Name)
+		}
+		if c := cloneOf(tx.World, s); c != nil {
+			return nil, f.Because("resource '%s' is being cloned from it", c.Name).Fix("Repeat the command when the clone is complete, or delete that resource first.")
+		}
+		return nil, f.Because("snapshot '%s' exists", s.Name).Fix("Delete its snapshots first.")
+	}
+	now := tx.Now
+	for _, res := range slices.Collect(tx.Resources.Under(d.Name)) {
+		if st, ok := tx.ResourceStatus.Get(d.Name, res.Node); ok && st.InUse != nil && *st.InUse && render.Online(tx.World, res.Node) {
+			return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
+				Because("its device is open").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
+		}
+		if res.Deleting == nil {
+			next := *res
+			next.Deleting = &now
+			tx.PutResource(&next)
+		} else {
+			replica.DeleteAgain(tx, res)
+			r.AwaitReplicas = append(r.AwaitReplicas, [2]string{d.Name, res.Node})
+		}
+	}
+	next := *d
+	if next.Deleting == nil {
+		next.Deleting = &now
+	}
+	tx.PutDefinition(&next)
+	return []v1.ApiCallRc{routes.Deleted(render.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name)}, nil
+}
+
+func syncStatus(w *model.World, r *routes.Request) (any, error) {
+	d, err := Find(w, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	synced := true
+	for res := range w.Resources.Under(d.Name) {
+		if st, ok := w.ResourceStatus.Get(d.Name, res.Node); !ok || st.Progress != model.ProgressReady {
+			synced = false
+		}
+	}
+	return v1.ResourceDefinitionSyncStatus{SyncedOnAll: synced}, nil
+}

@@ -1,0 +1,232 @@
+package resourcedefinition
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+func volumeRoutes() []routes.Route {
+	const mask, vd = v1.MaskVolumeDefinition, path + "/{resource}/volume-definitions"
+	return []routes.Route{
+		{Method: "GET", Path: vd, Read: listVolumes},
+		{Method: "GET", Path: vd + "/{volume_number}", Read: getVolume},
+		{Method: "POST", Path: vd, Mask: mask | v1.MaskCreate, Body: routes.New[v1.VolumeDefinitionCreate], Write: CreateVolume},
+		{Method: "PUT", Path: vd + "/{volume_number}", Mask: mask | v1.MaskModify, Body: routes.New[v1.VolumeDefinitionModify], Write: ModifyVolume},
+		{Method: "PUT", Path: vd + "/{volume_number}/encryption-passphrase", Mask: mask | v1.MaskModify,
+			Body: routes.New[v1.VolumeDefinitionModifyPassphrase], Write: modifyPassphrase},
+		{Method: "DELETE", Path: vd + "/{volume_number}", Mask: mask | v1.MaskDelete, Write: RemoveVolume},
+		{Method: "GET", Path: vd + "/properties/info", Read: routes.Infos(prop.VolumeDefinition)},
+	}
+}
+
+func listVolumes(w *model.World, r *routes.Request) (any, error) {
+	d, err := Find(w, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	out := []v1.VolumeDefinition{}
+	for _, v := range d.Volumes {
+		out = append(out, render.VolumeDefinition(d, v))
+	}
+	return routes.Page(r, out), nil
+}
+
+func findVolume(w *model.World, r *routes.Request) (*model.Definition, model.VolumeDefinition, error) {
+	d, err := Find(w, r.Param("resource"))
+	if err != nil {
+		return nil, model.VolumeDefinition{}, err
+	}
+	nr, err := strconv.Atoi(r.Param("volume_number"))
+	if err != nil {
+		return nil, model.VolumeDefinition{}, apierror.New(v1.FailInvalidVolumeNumber, "'%s' is no volume number.", r.Param("volume_number")).
+			Because("a volume number is a whole number").Fix("Use a number from 0 to 65534.")
+	}
+	if f := name.CheckVolumeNumber(nr); f != nil {
+		return nil, model.VolumeDefinition{}, f
+	}
+	if v, ok := d.Volume(nr); ok {
+		return d, v, nil
+	}
+	return nil, model.VolumeDefinition{}, routes.NotFound(v1.FailNotFoundVolumeDefinition, render.VolumeDefinitionName(d.Name, nr), "RscDfn", d.Name, "VlmNr", strconv.Itoa(nr))
+}
+
+func getVolume(w *model.World, r *routes.Request) (any, error) {
+	d, v, err := findVolume(w, r)
+	if err != nil {
+		return nil, err
+	}
+	return render.VolumeDefinition(d, v), nil
+}
+
+// CreateVolume makes a volume definition, with volumes for the replicas that there are.
+func CreateVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.VolumeDefinitionCreate)
+	if in.VolumeDefinition == nil {
+		return nil, apierror.New(v1.FailInvalidRequest, "The volume definition is missing.").
+			Because("field 'volume_definition' is required").Fix(`Send {"volume_definition":{"size_kib":…}}.`)
+	}
+	vd := in.VolumeDefinition
+	nv := definition.NewVolume{SizeKiB: vd.SizeKiB, Props: vd.Props, Gross: definition.HasFlag(vd.Flags, "GROSS_SIZE"),
+		Encrypted: definition.HasFlag(vd.Flags, "ENCRYPTED"), Passphrase: in.Passphrase}
+	if vd.VolumeNumber != nil {
+		n := int(*vd.VolumeNumber)
+		nv.Number = &n
+	}
+	if in.DRBDMinorNumber != nil {
+		n := int(*in.DRBDMinorNumber)
+		if f := name.CheckMinor(n); f != nil {
+			return nil, f
+		}
+		nv.Minor = &n
+	}
+	if err := definition.CheckSize(vd.SizeKiB); err != nil {
+		return nil, err
+	}
+	if err := placement.CheckNewVolume(tx.World, r.Param("resource"), vd.SizeKiB); err != nil {
+		return nil, err
+	}
+	nv.PoolOn = func(node string) string {
+		d, _ := tx.Definitions.Get(r.Param("resource"))
+		return placement.UnnamedPool(tx.World, d, node, replica.Stack(tx.World, d, nil))
+	}
+	v, err := definition.Volume(tx, r.Param("resource"), nv)
+	if err != nil {
+		return nil, err
+	}
+	d, _ := tx.Definitions.Get(r.Param("resource"))
+	return []v1.ApiCallRc{routes.Created(render.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))}, nil
+}
+
+// ModifyVolume changes the properties, flags or size of a volume definition.
+func ModifyVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.VolumeDefinitionModify)
+	d, v, err := findVolume(tx.World, r)
+	if err != nil {
+		return nil, err
+	}
+	props, msgs, err := routes.ModifyProps(prop.VolumeDefinition, v.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	if err != nil {
+		return nil, err
+	}
+	v.Props = props
+	gross := v.Gross
+	if err := volumeFlags(&v, in.Flags); err != nil {
+		return nil, err
+	}
+	if v.Gross != gross {
+		if err := changeGross(tx.World, d, &v); err != nil {
+			return nil, err
+		}
+	}
+	if in.SizeKiB != nil && *in.SizeKiB != 0 || in.SizeKiB != nil && len(in.OverrideProps) == 0 {
+		rcs, err := resize(tx.World, d, &v, *in.SizeKiB)
+		if err != nil {
+			return nil, err
+		}
+		msgs = append(msgs, rcs...)
+	}
+	next := *d
+	next.Volumes = slices.Clone(d.Volumes)
+	for i := range next.Volumes {
+		if next.Volumes[i].Number == v.Number {
+			next.Volumes[i] = v
+		}
+	}
+	tx.PutDefinition(&next)
+	return append(msgs, routes.Modified(render.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))), nil
+}
+
+func volumeFlags(v *model.VolumeDefinition, flags []string) error {
+	for _, f := range flags {
+		switch strings.ToUpper(f) {
+		case "GROSS_SIZE":
+			v.Gross = true
+		case "-GROSS_SIZE":
+			v.Gross = false
+		default:
+			return apierror.New(v1.FailInvalidRequest, "Flag '%s' of a volume definition cannot be changed.", f).
+				Because("field 'flags' has another value than GROSS_SIZE or -GROSS_SIZE").Fix("Leave it out.")
+		}
+	}
+	return nil
+}
+
+// resize changes the wanted size. Growing is checked against every replica's pool;
+// a volume that has replicas is never made smaller.
+func resize(w *model.World, d *model.Definition, v *model.VolumeDefinition, kib int64) ([]v1.ApiCallRc, error) {
+	if err := definition.CheckSize(kib); err != nil {
+		return nil, err
+	}
+	if v.Deleting != nil || d.Deleting != nil {
+		return nil, apierror.New(v1.FailInUse, "The %s is being deleted.", render.VolumeDefinitionName(d.Name, v.Number)).
+			Because("its size cannot change any more").Fix("Create a new one with the size you need.").Ref("RscDfn", d.Name)
+	}
+	switch {
+	case kib == v.SizeKiB:
+		return []v1.ApiCallRc{{RetCode: v1.WarnVolumeDefinitionResizeSameSize,
+			Message: "The " + render.VolumeDefinitionName(d.Name, v.Number) + " already has that size."}}, nil
+	case kib < v.SizeKiB && !placed(w, d.Name):
+		v.SizeKiB = kib // there is nothing yet that could hold data
+		return nil, nil
+	case kib < v.SizeKiB:
+		return nil, apierror.New(v1.FailInvalidVolumeSize, "The %s cannot be made smaller.", render.VolumeDefinitionName(d.Name, v.Number)).
+			Because("it has %d KiB, wanted are %d KiB; the end of a volume may hold data", v.SizeKiB, kib).
+			Fix("Create a smaller volume and copy the data.")
+	}
+	if err := placement.CheckGrow(w, d, v.Number, kib-v.SizeKiB); err != nil {
+		return nil, err
+	}
+	if err := checkReplicated(w, d, *v); err != nil {
+		return nil, err
+	}
+	begin(w, d, v)
+	v.SizeKiB = kib
+	return nil, nil
+}
+
+// placed tells whether a definition has replicas, or some that are not gone yet.
+func placed(w *model.World, definition string) bool {
+	for range w.Resources.Under(definition) {
+		return true
+	}
+	return false
+}
+
+// RemoveVolume marks a volume definition for deletion.
+func RemoveVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	d, v, err := findVolume(tx.World, r)
+	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundVolumeDefinition {
+		return []v1.ApiCallRc{routes.Missing("volume definition", "RscDfn", r.Param("resource"), "VlmNr", r.Param("volume_number"))}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	for res := range tx.Resources.Under(d.Name) {
+		if st, ok := tx.ResourceStatus.Get(d.Name, res.Node); ok && st.InUse != nil && *st.InUse && render.Online(tx.World, res.Node) {
+			return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
+				Because("its device is open").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
+		}
+	}
+	now := tx.Now
+	next := *d
+	next.Volumes = slices.Clone(d.Volumes)
+	for i := range next.Volumes {
+		if next.Volumes[i].Number == v.Number && next.Volumes[i].Deleting == nil {
+			next.Volumes[i].Deleting = &now
+		}
+	}
+	tx.PutDefinition(&next)
+	return []v1.ApiCallRc{routes.Deleted(render.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))}, nil
+}

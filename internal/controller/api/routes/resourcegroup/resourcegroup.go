@@ -1,0 +1,244 @@
+// Package resourcegroup is the API of resource groups and volume groups: the
+// templates and placement policies from which resources are spawned.
+package resourcegroup
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+const path = "/resource-groups"
+
+// Routes lists the calls of the objects.
+func Routes() []routes.Route {
+	const mask = v1.MaskResourceGroup
+	routes := []routes.Route{
+		{Method: "GET", Path: path, Read: list},
+		{Method: "GET", Path: path + "/{resource_group}", Read: get},
+		{Method: "POST", Path: path, Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.ResourceGroup], Write: create},
+		{Method: "PUT", Path: path + "/{resource_group}", Mask: mask | v1.MaskModify, Body: routes.New[v1.ResourceGroupModify], Write: modify},
+		{Method: "DELETE", Path: path + "/{resource_group}", Mask: mask | v1.MaskDelete, Write: remove},
+		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.ResourceGroup)},
+		{Method: "POST", Path: path + "/{resource_group}/spawn", Success: 201, Mask: v1.MaskResourceDefinition | v1.MaskCreate, Body: routes.New[v1.ResourceGroupSpawn], Write: spawn},
+		{Method: "POST", Path: path + "/{resource_group}/adjust", Mask: mask | v1.MaskModify, Body: routes.New[v1.ResourceGroupAdjust], Optional: true, Write: adjust},
+		{Method: "POST", Path: path + "/adjustall", Mask: mask | v1.MaskModify, Body: routes.New[v1.ResourceGroupAdjust], Optional: true, Write: adjustAll},
+	}
+	return append(append(routes, volumeGroupRoutes()...), queryRoutes()...)
+}
+
+// Find finds a group by name or answers the fault for a missing one.
+func Find(w *model.World, n string) (*model.Group, error) {
+	if g, ok := w.Groups.Get(n); ok {
+		return g, nil
+	}
+	return nil, routes.NotFound(v1.FailNotFoundResourceGroup, render.GroupName(n), "RscGrp", n)
+}
+
+func list(w *model.World, r *routes.Request) (any, error) {
+	filter := routes.NameFilter(r, "resource_groups")
+	out := []v1.ResourceGroup{}
+	for g := range w.Groups.All {
+		if filter.Has(g.Name) && routes.HasProps(r, g.Props) {
+			out = append(out, render.Group(g))
+		}
+	}
+	return routes.Page(r, out), nil
+}
+
+func get(w *model.World, r *routes.Request) (any, error) {
+	g, err := Find(w, r.Param("resource_group"))
+	if err != nil {
+		return nil, err
+	}
+	return render.Group(g), nil
+}
+
+func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.ResourceGroup)
+	if f := name.CheckResourceGroup(in.Name); f != nil {
+		return nil, f
+	}
+	if _, ok := tx.Groups.Get(in.Name); ok {
+		return nil, routes.Exists(v1.FailExistsResourceGroup, render.GroupName(in.Name)).Ref("RscGrp", in.Name)
+	}
+	props, _, err := routes.ModifyProps(prop.ResourceGroup, nil, in.Props, nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	g := &model.Group{Name: in.Name, UUID: tx.NewUUID(), Description: in.Description, Props: props}
+	if in.SelectFilter != nil {
+		if err := checkGoal(tx.World, in.SelectFilter, 1); err != nil {
+			return nil, err
+		}
+		if g.Filter, err = placement.Overlay(v1.AutoSelectFilter{}, in.SelectFilter); err != nil {
+			return nil, err
+		}
+	}
+	if err := setPeerSlots(g, in.PeerSlots); err != nil {
+		return nil, err
+	}
+	if err := placement.CheckFilter(&g.Filter); err != nil {
+		return nil, err
+	}
+	tx.PutGroup(g)
+	if err := netoptions.Group(tx.Base(), tx.World, g.Name); err != nil {
+		return nil, err
+	}
+	out := []v1.ApiCallRc{routes.Created(render.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}
+	return slices.Concat(out, placement.UnknownPools(tx.World, &g.Filter), warnUnreplicated(g)), nil
+}
+
+// warnUnreplicated warns if a group places several disks that are not replicas of each other.
+func warnUnreplicated(g *model.Group) []v1.ApiCallRc {
+	isDRBD := func(layer string) bool { return strings.EqualFold(layer, string(v1.LayerTypeDrbd)) }
+	if g.PlaceCount() < 2 || len(g.Filter.LayerStack) == 0 || slices.ContainsFunc(g.Filter.LayerStack, isDRBD) {
+		return nil
+	}
+	return []v1.ApiCallRc{{RetCode: v1.WarnInvalidConfig, ObjRefs: map[string]string{"RscGrp": g.Name},
+		Message:    "Resources of group '" + g.Name + "' get disks on several nodes, but are not replicated.",
+		Cause:      "The layer list has no DRBD. Data that is written on one node does not reach the other nodes.",
+		Correction: "For redundancy, use --layer-list drbd,storage. Otherwise use --place-count 1."}}
+}
+
+// checkGoal checks what a group's filter names: a number of replicas, and nodes that there
+// are. Modifying a group by a place count of 0 clears it.
+func checkGoal(w *model.World, f *v1.AutoSelectFilter, least v1.FlexInt) error {
+	if f.PlaceCount != nil && *f.PlaceCount < least {
+		return apierror.New(v1.FailInvalidPlaceCount, "%d is no place count of a resource group.", *f.PlaceCount).
+			Because("field 'place_count' must be at least 1").Fix("Give the number of replicas with a disk.")
+	}
+	return placement.KnownNodes(w, f)
+}
+
+func setPeerSlots(g *model.Group, n *v1.FlexInt) error {
+	if n == nil {
+		return nil
+	}
+	if f := name.CheckPeerSlots(int(*n)); f != nil {
+		return f
+	}
+	g.PeerSlots = int(*n)
+	return nil
+}
+
+func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.ResourceGroupModify)
+	g, err := Find(tx.World, r.Param("resource_group"))
+	if err != nil {
+		return nil, err
+	}
+	props, msgs, err := routes.ModifyProps(prop.ResourceGroup, g.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	if err != nil {
+		return nil, err
+	}
+	next := *g
+	next.Props = props
+	if in.Description != nil {
+		next.Description = *in.Description
+	}
+	if in.SelectFilter != nil {
+		if err := checkGoal(tx.World, in.SelectFilter, 0); err != nil {
+			return nil, err
+		}
+		if next.Filter, err = placement.Overlay(g.Filter, in.SelectFilter); err != nil {
+			return nil, err
+		}
+	}
+	if err := setPeerSlots(&next, in.PeerSlots); err != nil {
+		return nil, err
+	}
+	if err := placement.CheckFilter(&next.Filter); err != nil {
+		return nil, err
+	}
+	tx.PutGroup(&next)
+	if err := netoptions.Group(tx.Base(), tx.World, g.Name); err != nil {
+		return nil, err
+	}
+	for d := range tx.DefinitionsOf(g.Name) {
+		if err := mixing.CheckExact(tx.Base(), tx.World, d); err != nil {
+			return nil, err
+		}
+	}
+	out := append([]v1.ApiCallRc{routes.Modified(render.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}, msgs...)
+	if in.SelectFilter != nil {
+		out = append(out, placement.UnknownPools(tx.World, in.SelectFilter)...)
+		out = append(out, warnUnreplicated(&next)...)
+	}
+	if in.SelectFilter != nil && in.SelectFilter.PlaceCount != nil && next.PlaceCount() > 0 {
+		out = append(out, adjustGroup(tx, r, &next, nil)...)
+	}
+	return out, nil
+}
+
+func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	n := r.Param("resource_group")
+	g, ok := tx.Groups.Get(n)
+	if !ok {
+		return []v1.ApiCallRc{routes.Missing(render.GroupName(n), "RscGrp", n)}, nil
+	}
+	used := 0
+	for range tx.DefinitionsOf(n) {
+		used++
+	}
+	if used > 0 {
+		return nil, apierror.New(v1.FailExistsResourceDefinition, "Resource group '%s' is in use.", g.Name).
+			Because("%d resource definitions belong to it", used).
+			Fix("Delete them, or move them with 'resource-definition modify --resource-group'.").Ref("RscGrp", g.Name)
+	}
+	tx.DeleteGroup(n)
+	return []v1.ApiCallRc{routes.Deleted(render.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}, nil
+}
+
+// adjustGroup adds missing replicas to each definition of a group.
+func adjustGroup(tx *model.Tx, r *routes.Request, g *model.Group, over *v1.AutoSelectFilter) []v1.ApiCallRc {
+	var defs []*model.Definition
+	for d := range tx.DefinitionsOf(g.Name) {
+		if d.Deleting == nil {
+			defs = append(defs, d)
+		}
+	}
+	var out []v1.ApiCallRc
+	for _, d := range defs {
+		out = append(out, placement.Adjust(tx, r, d.Name, over)...)
+	}
+	return out
+}
+
+func adjust(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	g, err := Find(tx.World, r.Param("resource_group"))
+	if err != nil {
+		return nil, err
+	}
+	out := []v1.ApiCallRc{routes.Info(v1.Modified, "Resource group '"+g.Name+"' adjusted.")}
+	return append(out, adjustGroup(tx, r, g, filterOf(r))...), nil
+}
+
+func filterOf(r *routes.Request) *v1.AutoSelectFilter {
+	if in, ok := r.Body.(*v1.ResourceGroupAdjust); ok && in != nil {
+		return in.SelectFilter
+	}
+	return nil
+}
+
+func adjustAll(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	var groups []*model.Group
+	for g := range tx.Groups.All {
+		groups = append(groups, g)
+	}
+	out := []v1.ApiCallRc{routes.Info(v1.Modified, "All resource groups adjusted.")}
+	for _, g := range groups {
+		out = append(out, adjustGroup(tx, r, g, filterOf(r))...)
+	}
+	return out, nil
+}

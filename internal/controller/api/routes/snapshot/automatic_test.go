@@ -1,0 +1,58 @@
+package snapshot
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// TestExpired takes a snapshot every hour for three weeks, and looks at what is left.
+func TestExpired(t *testing.T) {
+	begin := time.Date(2026, 3, 2, 0, 30, 0, 0, time.UTC)
+	for _, c := range []struct {
+		props map[string]string
+		want  int
+	}{
+		{nil, 10},
+		{map[string]string{keyKeep: "3"}, 3},
+		{map[string]string{keyKeep: "0"}, 21 * 24},
+		{map[string]string{keyKeep: "1", "AutoSnapshot/KeepHourly": "24"}, 24},
+		{map[string]string{keyKeep: "1", "AutoSnapshot/KeepDaily": "7"}, 7},
+		{map[string]string{keyKeep: "1", "AutoSnapshot/KeepWeekly": "2", "AutoSnapshot/KeepDaily": "2"}, 4},
+	} {
+		now, n := begin, 0
+		w := model.NewWorld()
+		env := func() model.Env {
+			return model.Env{Now: now, NewUUID: func() string { n++; return fmt.Sprint(n) }}
+		}
+		tx := w.Begin(env())
+		tx.PutDefinition(&model.Definition{Name: "data", Props: c.props})
+		w = tx.Commit(1)
+		for i := range 21 * 24 {
+			now = begin.Add(time.Duration(i) * time.Hour)
+			tx := w.Begin(env())
+			at := now
+			tx.PutSnapshot(&model.SnapshotDefinition{Definition: "data", Name: fmt.Sprintf("auto%05d", i), Automatic: &at})
+			d, _ := tx.Definitions.Get("data")
+			for _, s := range Expired(tx.World, d, now) {
+				tx.DeleteSnapshot("data", s.Name)
+			}
+			w = tx.Commit(uint64(i + 2))
+		}
+		left := automatics(w, "data")
+		if len(left) != c.want {
+			names := slices.Collect(func(yield func(string) bool) {
+				for _, s := range left {
+					if !yield(s.Automatic.Format("Mon 02 15h")) {
+						return
+					}
+				}
+			})
+			t.Errorf("%v: %d are left, want %d: %s", c.props, len(left), c.want, strings.Join(names, ", "))
+		}
+	}
+}

@@ -1,0 +1,129 @@
+package snapshot
+
+import (
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/cloning"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+// clone defines a copy of a resource and has a snapshot taken; the copy's replicas follow.
+func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.ResourceDefinitionCloneRequest)
+	source, err := resourcedefinition.Find(tx.World, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	var nodes []string
+	if in.Node != "" {
+		nodes = []string{in.Node}
+	} else if all := replica.Unreplicated(tx.World, source.Name); all != nil {
+		return nil, replica.NodeRequired(source.Name, all, "--node")
+	}
+	d, warnings, err := cloneDefinition(tx, source, in)
+	if err != nil {
+		return nil, err
+	}
+	next := *d
+	next.Clone = &model.Clone{Source: source.Name, Snapshot: snapshotting.FreeName(tx.World, source.Name, "CF_"+d.Name)}
+	tx.PutDefinition(&next)
+	r.TakeSnapshots = tx.NewUUID()
+	_, notes, err := Order(tx, v1.Snapshot{ResourceName: source.Name, Name: next.Clone.Snapshot, Nodes: nodes},
+		r.TakeSnapshots)
+	if err != nil {
+		return nil, err
+	}
+	r.Then = func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) { return fill(tx, d.Name, in) }
+	r.Undo = func(tx *model.Tx) error {
+		if now, ok := tx.Definitions.Get(d.Name); ok && now.UUID == d.UUID {
+			cloning.Abandon(tx, d.Name)
+		}
+		return nil
+	}
+	out := []v1.ApiCallRc{routes.Created(render.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", d.Group)}
+	return append(append(out, warnings...), notes...), nil
+}
+
+// cloneDefinition makes the definition of a copy: like the source where nothing else is asked
+// for.
+func cloneDefinition(tx *model.Tx, source *model.Definition, in *v1.ResourceDefinitionCloneRequest) (*model.Definition, []v1.ApiCallRc, error) {
+	props, _, err := routes.ModifyProps(prop.ResourceDefinition, restoring.OwnProps(prop.ResourceDefinition, source.Props), in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	if err != nil {
+		return nil, nil, err
+	}
+	delete(props, replica.KeyQuorumSetBy) // it is set anew with the value
+	nd := definition.New{Name: in.Name, External: in.ExternalName, Group: in.ResourceGroup, Props: props,
+		Stack: in.LayerList, PeerSlots: source.DRBD.PeerSlots, Transport: source.DRBD.Transport}
+	if nd.Group == "" {
+		nd.Group = source.Group
+	}
+	if len(nd.Stack) == 0 {
+		nd.Stack = source.Stack
+	}
+	return definition.Definition(tx, nd)
+}
+
+// fill makes the replicas of a copy from the snapshot that was taken for it.
+func fill(tx *model.Tx, name string, in *v1.ResourceDefinitionCloneRequest) ([]v1.ApiCallRc, error) {
+	d, ok := tx.Definitions.Get(name)
+	if !ok || d.Clone == nil {
+		return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' was not cloned.", name).
+			Because("it was deleted in the meantime").Fix("Repeat the command if it is still wanted.").Ref("RscDfn", name)
+	}
+	s, ok := tx.Snapshots.Get(d.Clone.Source, d.Clone.Snapshot)
+	if !ok {
+		return nil, apierror.New(v1.FailNotFoundSnapshot, "Resource '%s' was not cloned.", name).
+			Because("the snapshot that was taken for it was deleted in the meantime").Fix("Repeat the command.").Ref("RscDfn", name)
+	}
+	next, begun := *d, *d.Clone
+	begun.Copying = true
+	next.Clone = &begun
+	tx.PutDefinition(&next)
+	return restoring.Replicas(tx, restoring.Request{Snapshot: s, To: &next, Passphrases: in.VolumePassphrases})
+}
+
+// cloneStarted is what clients expect of a clone call.
+func cloneStarted(r *routes.Request, rcs []v1.ApiCallRc) any {
+	out := v1.ResourceDefinitionCloneStarted{SourceName: r.Param("resource"), CloneName: rcs[0].ObjRefs["RscDfn"]}
+	out.Location = "/v1/resource-definitions/" + out.SourceName + "/clone/" + out.CloneName
+	for i := range rcs {
+		out.Messages = append(out.Messages, &rcs[i])
+	}
+	return out
+}
+
+// full tells whether a node has no room for the data of a copy.
+func full(w *model.World, d *model.Definition) bool {
+	for r := range w.Resources.Under(d.Name) {
+		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok && st.Problem != nil && st.Problem.RetCode.Number() == v1.FailNotEnoughFreeSpace.Number() {
+			return true
+		}
+	}
+	return false
+}
+
+// cloneStatus tells how far a copy is. Without one the answer is 404, upon which clients make it.
+func cloneStatus(w *model.World, r *routes.Request) (any, error) {
+	source, name := r.Param("resource"), r.Param("clone")
+	d, ok := w.Definitions.Get(name)
+	if !ok || d.Clone == nil || model.Key(d.Clone.Source) != model.Key(source) {
+		return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' is no clone of '%s'.", name, source).
+			Because("there is no copy of that name").Fix("Make one with 'resource-definition clone %s %s'.", source, name).Ref("RscDfn", name)
+	}
+	out := v1.ResourceDefinitionCloneStatus{Status: "CLONING"}
+	switch {
+	case d.Clone.Failed, full(w, d):
+		out.Status = "FAILED"
+	case d.Clone.Snapshot == "" || cloning.Complete(w, d):
+		out.Status = "COMPLETE"
+	}
+	return out, nil
+}

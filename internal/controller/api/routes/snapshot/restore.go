@@ -1,0 +1,57 @@
+package snapshot
+
+import (
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// restoreVolumes makes the volume definitions of a snapshot in another resource definition.
+func restoreVolumes(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	s, to, err := restored(tx, r)
+	if err != nil {
+		return nil, err
+	}
+	return restoring.Volumes(tx, s, to)
+}
+
+// restoreResource makes replicas of another resource with the data of a snapshot.
+func restoreResource(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	s, to, err := restored(tx, r)
+	if err != nil {
+		return nil, err
+	}
+	in := r.Body.(*v1.SnapshotRestore)
+	return restoring.Replicas(tx, restoring.Request{Snapshot: s, To: to, Nodes: in.Nodes, Pools: in.StorPoolRename})
+}
+
+// restored finds the snapshot of a request, and the resource definition that it goes into.
+func restored(tx *model.Tx, r *routes.Request) (*model.SnapshotDefinition, *model.Definition, error) {
+	s, err := find(tx.World, r)
+	if err != nil {
+		return nil, nil, err
+	}
+	in := r.Body.(*v1.SnapshotRestore)
+	if in.ToResource == "" {
+		return nil, nil, apierror.New(v1.FailInvalidResourceName, "The request does not say what the snapshot is to be restored into.").
+			Because("field 'to_resource' is missing").Fix("Name a resource definition without resources.")
+	}
+	to, err := resourcedefinition.Find(tx.World, in.ToResource)
+	return s, to, err
+}
+
+func find(w *model.World, r *routes.Request) (*model.SnapshotDefinition, error) {
+	d, err := resourcedefinition.Find(w, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	name := r.Param("snapshot")
+	if s, ok := w.Snapshots.Get(d.Name, name); ok {
+		return s, nil
+	}
+	return nil, routes.NotFound(v1.FailNotFoundSnapshot, render.SnapshotName(d.Name, name), "RscDfn", d.Name, "Snapshot", name)
+}

@@ -1,0 +1,137 @@
+// Package snapshot is the API of snapshots: those there are, their creation, properties and
+// deletion, and what is made from them.
+package snapshot
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+const path = "/resource-definitions/{resource}/snapshots"
+
+// Routes lists the calls of the object.
+func Routes() []routes.Route {
+	return []routes.Route{
+		{Method: "GET", Path: "/view/snapshots", Read: view},
+		{Method: "GET", Path: path, Read: list},
+		{Method: "GET", Path: path + "/{snapshot}", Read: get},
+		{Method: "POST", Path: path, Success: 201, Mask: v1.MaskSnapshot | v1.MaskCreate, Body: routes.New[v1.Snapshot], Write: create},
+		{Method: "POST", Path: "/actions/snapshot/multi", Success: 201, Mask: v1.MaskSnapshot | v1.MaskCreate,
+			Body: routes.New[v1.CreateMultiSnapshotRequest], Write: createMulti},
+		{Method: "PUT", Path: path + "/{snapshot}", Mask: v1.MaskSnapshot | v1.MaskModify, Body: routes.New[v1.SnapshotModify], Write: modify},
+		{Method: "DELETE", Path: path + "/{snapshot}", Mask: v1.MaskSnapshot | v1.MaskDelete, Write: remove},
+		{Method: "POST", Path: "/resource-definitions/{resource}/snapshot-restore-volume-definition/{snapshot}", Mask: v1.MaskVolumeDefinition | v1.MaskCreate,
+			Body: routes.New[v1.SnapshotRestore], Write: restoreVolumes},
+		{Method: "POST", Path: "/resource-definitions/{resource}/snapshot-restore-resource/{snapshot}", Mask: v1.MaskResource | v1.MaskCreate,
+			Body: routes.New[v1.SnapshotRestore], Write: restoreResource},
+		{Method: "POST", Path: "/resource-definitions/{resource}/snapshot-rollback/{snapshot}", Mask: v1.MaskSnapshot | v1.MaskModify,
+			Body: routes.New[v1.SnapshotRollback], Optional: true, Write: rollBack},
+		{Method: "POST", Path: "/resource-definitions/{resource}/clone", Success: 201, Mask: v1.MaskResourceDefinition | v1.MaskCreate,
+			Body: routes.New[v1.ResourceDefinitionCloneRequest], Write: clone, Answer: cloneStarted},
+		{Method: "GET", Path: "/resource-definitions/{resource}/clone/{clone}", Read: cloneStatus},
+	}
+}
+
+func view(w *model.World, r *routes.Request) (any, error) {
+	nodes, names := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "resources")
+	out := []v1.Snapshot{}
+	for s := range w.Snapshots.All {
+		on := len(nodes) == 0 || slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool { return nodes.Has(n.Node) })
+		if on && names.Has(s.Definition) {
+			out = append(out, render.Snapshot(w, s))
+		}
+	}
+	return routes.Page(r, out), nil
+}
+
+func list(w *model.World, r *routes.Request) (any, error) {
+	d, err := resourcedefinition.Find(w, r.Param("resource"))
+	if err != nil {
+		return nil, err
+	}
+	out := []v1.Snapshot{}
+	for s := range w.Snapshots.Under(d.Name) {
+		out = append(out, render.Snapshot(w, s))
+	}
+	return routes.Page(r, out), nil
+}
+
+func get(w *model.World, r *routes.Request) (any, error) {
+	s, err := find(w, r)
+	if err != nil {
+		return nil, err
+	}
+	return render.Snapshot(w, s), nil
+}
+
+// remove marks the parts of a snapshot for deletion, all or those of some nodes; each
+// satellite's report takes one of them away, and the snapshot goes with the last.
+func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	rd, name := r.Param("resource"), r.Param("snapshot")
+	s, ok := tx.Snapshots.Get(rd, name)
+	if !ok {
+		return []v1.ApiCallRc{routes.Missing(render.SnapshotName(rd, name), "RscDfn", rd, "Snapshot", name)}, nil
+	}
+	var nodes []string
+	var out []v1.ApiCallRc
+	if asked := r.List("nodes"); len(asked) > 0 {
+		for _, n := range asked {
+			if part, has := s.On(n); has {
+				nodes = append(nodes, part.Node)
+				continue
+			}
+			out = append(out, routes.Missing(render.SnapshotName(s.Definition, s.Name, n), "RscDfn", s.Definition, "Snapshot", s.Name, "Node", n))
+		}
+	} else {
+		for _, n := range s.Nodes {
+			nodes = append(nodes, n.Node)
+		}
+	}
+	if len(nodes) == 0 {
+		return out, nil
+	}
+	if err := inUse(tx.World, s, nodes); err != nil {
+		return nil, err
+	}
+	snapshotting.GiveUp(tx, s, nodes...)
+	return append([]v1.ApiCallRc{routes.Deleted(render.SnapshotName(s.Definition, s.Name, nodes...), s.UUID, "RscDfn", s.Definition, "Snapshot", s.Name)}, out...), nil
+}
+
+// inUse says what needs the parts of a snapshot on some nodes; nil for nothing.
+func inUse(w *model.World, s *model.SnapshotDefinition, nodes []string) error {
+	if s.Group != "" {
+		return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is not deleted.", s.Name, s.Definition).
+			Because("it is still being taken").Fix("Repeat the command when 'snapshot list -r %s' shows it as Successful.", s.Definition).
+			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
+	}
+	for _, n := range nodes {
+		if to, copying := restoring.Copying(w, s, n); copying {
+			return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is not deleted.", s.Name, s.Definition).
+				Because("resource '%s' is being made from it on node '%s'", to.Definition, n).
+				Fix("Repeat the command when 'resource list -r %s' shows it as made, or delete that resource first.", to.Definition).
+				Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", n)
+		}
+	}
+	if t := snapshotting.Shipping(w, s); t != nil {
+		return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is not deleted.", s.Name, s.Definition).
+			Because("a %s with remote '%s' needs it", t.Kind, t.Remote).
+			Fix("Repeat the command when 'backup list %s' shows that as ended, or end it with 'backup abort %s %s'.", t.Remote, t.Remote, s.Definition).
+			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
+	}
+	if rollback.Needed(w, s) {
+		return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is not deleted.", s.Name, s.Definition).
+			Because("a rollback of the resource is under way, which needs it").
+			Fix("Repeat the command when 'resource list -r %s' shows the resource as made.", s.Definition).
+			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
+	}
+	return nil
+}

@@ -1,0 +1,102 @@
+package storagepool
+
+import (
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+func definitionRoutes() []routes.Route {
+	const path = "/storage-pool-definitions"
+	return []routes.Route{
+		{Method: "GET", Path: path, Read: listDefinitions},
+		{Method: "GET", Path: path + "/{storagepool}", Read: getDefinition},
+		{Method: "POST", Path: path, Success: 201, Mask: v1.MaskStoragePoolDefinition | v1.MaskCreate, Body: routes.New[v1.StoragePoolDefinition], Write: createDefinition},
+		{Method: "PUT", Path: path + "/{storagepool}", Mask: v1.MaskStoragePoolDefinition | v1.MaskModify, Body: routes.New[v1.StoragePoolDefinitionModify], Write: modifyDefinition},
+		{Method: "DELETE", Path: path + "/{storagepool}", Mask: v1.MaskStoragePoolDefinition | v1.MaskDelete, Write: removeDefinition},
+		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.StoragePoolDefinition)},
+	}
+}
+
+func listDefinitions(w *model.World, r *routes.Request) (any, error) {
+	out := []v1.StoragePoolDefinition{}
+	for p := range w.PoolDefinitions.All {
+		// LINSTOR does not list the pool of replicas without a disk, though it can be asked for.
+		if model.Key(p.Name) != model.Key(model.DefaultDisklessPool) {
+			out = append(out, render.PoolDefinition(p))
+		}
+	}
+	return routes.Page(r, out), nil
+}
+
+func findDefinition(w *model.World, p string) (*model.PoolDefinition, error) {
+	if got, ok := w.PoolDefinitions.Get(p); ok {
+		return got, nil
+	}
+	return nil, routes.NotFound(v1.FailNotFoundStoragePoolDefinition, render.PoolDefinitionName(p), "StorPoolDfn", p)
+}
+
+func getDefinition(w *model.World, r *routes.Request) (any, error) {
+	p, err := findDefinition(w, r.Param("storagepool"))
+	if err != nil {
+		return nil, err
+	}
+	return render.PoolDefinition(p), nil
+}
+
+func createDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.StoragePoolDefinition)
+	if f := name.CheckStoragePool(in.StoragePoolName); f != nil {
+		return nil, f
+	}
+	if _, ok := tx.PoolDefinitions.Get(in.StoragePoolName); ok {
+		return nil, routes.Exists(v1.FailExistsStoragePoolDefinition, render.PoolDefinitionName(in.StoragePoolName))
+	}
+	props, _, err := routes.ModifyProps(prop.StoragePoolDefinition, nil, in.Props, nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	p := &model.PoolDefinition{Name: in.StoragePoolName, UUID: tx.NewUUID(), Props: props}
+	tx.PutPoolDefinition(p)
+	return []v1.ApiCallRc{routes.Created(render.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)}, nil
+}
+
+func modifyDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	in := r.Body.(*v1.StoragePoolDefinitionModify)
+	p, err := findDefinition(tx.World, r.Param("storagepool"))
+	if err != nil {
+		return nil, err
+	}
+	props, msgs, err := routes.ModifyProps(prop.StoragePoolDefinition, p.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	if err != nil {
+		return nil, err
+	}
+	next := *p
+	next.Props = props
+	tx.PutPoolDefinition(&next)
+	return append([]v1.ApiCallRc{routes.Modified(render.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)}, msgs...), nil
+}
+
+func removeDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	n := r.Param("storagepool")
+	p, ok := tx.PoolDefinitions.Get(n)
+	if !ok {
+		return []v1.ApiCallRc{routes.Missing(render.PoolDefinitionName(n), "StorPoolDfn", n)}, nil
+	}
+	for o := range tx.Pools.All {
+		if model.Key(o.Name) == model.Key(n) {
+			return nil, apierror.New(v1.FailInUse, "Storage pool definition '%s' is in use.", p.Name).
+				Because("node '%s' has a storage pool of that name", o.Node).Fix("Delete the storage pools first.")
+		}
+	}
+	if isDefault(n) {
+		return nil, apierror.New(v1.FailInUse, "Storage pool definition '%s' cannot be deleted.", p.Name).
+			Because("every cluster has it").Fix("Nothing needs to be done.")
+	}
+	tx.DeletePoolDefinition(n)
+	return []v1.ApiCallRc{routes.Deleted(render.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)}, nil
+}

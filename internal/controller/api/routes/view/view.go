@@ -1,0 +1,88 @@
+// Package view is the API of the views over all nodes.
+package view
+
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Routes lists the views; that of storage pools belongs to the pools.
+func Routes() []routes.Route {
+	return []routes.Route{
+		{Method: "GET", Path: "/view/resources", Read: resources},
+		{Method: "GET", Path: "/stats/nodes", Read: count(func(w *model.World) int { return w.Nodes.Len() })},
+		{Method: "GET", Path: "/stats/storage-pools", Read: count(func(w *model.World) int { return w.Pools.Len() })},
+		{Method: "GET", Path: "/stats/resource-groups", Read: count(func(w *model.World) int { return w.Groups.Len() })},
+		{Method: "GET", Path: "/stats/resource-definitions", Read: count(func(w *model.World) int { return w.Definitions.Len() })},
+		{Method: "GET", Path: "/stats/resources", Read: count(func(w *model.World) int { return w.Resources.Len() })},
+	}
+}
+
+func count(n func(*model.World) int) func(*model.World, *routes.Request) (any, error) {
+	return func(w *model.World, _ *routes.Request) (any, error) {
+		return v1.NodeStats{Count: int64(n(w))}, nil
+	}
+}
+
+func resources(w *model.World, r *routes.Request) (any, error) {
+	return routes.Stream(func(yield func(any) bool) {
+		for res := range pick(w, r) {
+			if !yield(render.ResourceWithVolumes(w, res)) {
+				return
+			}
+		}
+	}), nil
+}
+
+// pick gives the replicas that a request asks for. A page costs a page wherever it lies, unless a
+// filter has to look at all that comes before it.
+func pick(w *model.World, r *routes.Request) iter.Seq[*model.Resource] {
+	nodes, names, pools := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "resources"), routes.NameFilter(r, "storage_pools")
+	if len(nodes)+len(names)+len(pools)+len(r.List("props")) == 0 {
+		offset, limit := routes.PageOf(r)
+		return routes.Cut(w.Resources.From(offset), 0, limit)
+	}
+	all := w.Resources.All
+	if len(names) > 0 {
+		all = named(w, names)
+	}
+	offset, limit := routes.PageOf(r)
+	return routes.Cut(func(yield func(*model.Resource) bool) {
+		for res := range all {
+			if nodes.Has(res.Node) && inPools(res, pools) && routes.HasProps(r, render.ResourceProps(res)) && !yield(res) {
+				return
+			}
+		}
+	}, offset, limit)
+}
+
+// named gives the replicas of some definitions, in the order of all.
+func named(w *model.World, names routes.Filter) iter.Seq[*model.Resource] {
+	return func(yield func(*model.Resource) bool) {
+		for _, name := range slices.Sorted(maps.Keys(names)) {
+			for res := range w.Resources.Under(name) {
+				if !yield(res) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func inPools(r *model.Resource, pools routes.Filter) bool {
+	if len(pools) == 0 {
+		return true
+	}
+	for _, v := range r.Volumes {
+		if pools.Has(v.Pool) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,66 @@
+package view
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// TestPages: a page has what the whole list has at its place, with and without filters.
+func TestPages(t *testing.T) {
+	tx := model.NewWorld().Begin(model.Env{})
+	for d := range 5 {
+		name := fmt.Sprintf("r%d", d)
+		tx.PutDefinition(&model.Definition{Name: name})
+		for n := range 2 {
+			tx.PutResource(&model.Resource{Definition: name, Node: fmt.Sprintf("n%d", n)})
+		}
+	}
+	w := tx.Commit(1)
+	for query, want := range map[string]string{
+		"":                                  "r0/n0 r0/n1 r1/n0 r1/n1 r2/n0 r2/n1 r3/n0 r3/n1 r4/n0 r4/n1",
+		"limit=3":                           "r0/n0 r0/n1 r1/n0",
+		"limit=3&offset=4":                  "r2/n0 r2/n1 r3/n0",
+		"limit=3&offset=9":                  "r4/n1",
+		"limit=3&offset=10":                 "",
+		"offset=4":                          "r0/n0 r0/n1 r1/n0 r1/n1 r2/n0 r2/n1 r3/n0 r3/n1 r4/n0 r4/n1",
+		"resources=R3&resources=r1":         "r1/n0 r1/n1 r3/n0 r3/n1",
+		"resources=r3&nodes=n1":             "r3/n1",
+		"resources=none":                    "",
+		"nodes=n1&limit=2&offset=1":         "r1/n1 r2/n1",
+		"resources=r1&resources=r2&limit=1": "r1/n0",
+		"resources=r1&resources=r2&offset=3&limit=5": "r2/n1",
+	} {
+		q, err := url.ParseQuery(query)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := resources(w, &routes.Request{Query: q})
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, err := json.Marshal(body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var rows []struct {
+			Name string `json:"name"`
+			Node string `json:"node_name"`
+		}
+		if err := json.Unmarshal(text, &rows); err != nil || rows == nil {
+			t.Fatalf("%s: %s, %v", query, text, err)
+		}
+		var got []string
+		for _, r := range rows {
+			got = append(got, r.Name+"/"+r.Node)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%q gives %q, want %q", query, strings.Join(got, " "), want)
+		}
+	}
+}

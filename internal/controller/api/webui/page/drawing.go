@@ -1,0 +1,104 @@
+package page
+
+import (
+	"math"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Drawing shows replicas as points and their connections as lines, in units of a view
+// box of 320 by 200.
+type Drawing struct {
+	Points []Point
+	Lines  []Line
+	// Words say the same to those who do not see it.
+	Words string
+}
+
+// Point is a replica in a drawing.
+type Point struct {
+	X, Y, TextY int
+	Node        string
+	Label       Label
+	HasDisk     bool
+}
+
+// Line is the connection of two replicas.
+type Line struct {
+	X1, Y1, X2, Y2 int
+	Tone           Tone
+}
+
+// mostPoints is how many replicas can be told apart in a drawing.
+const mostPoints = 8
+
+// draw is nil for what has no connections, or too many.
+func draw(w *model.World, d *model.Definition, h alerts.Health) *Drawing {
+	rs := replica.Replicas(w, d.Name)
+	if len(rs) < 2 || len(rs) > mostPoints {
+		return nil
+	}
+	out := &Drawing{}
+	for i, r := range rs {
+		angle := 2*math.Pi*float64(i)/float64(len(rs)) - math.Pi/2
+		if len(rs) == 2 {
+			angle += math.Pi / 2
+		}
+		p := Point{X: 160 + int(100*math.Cos(angle)), Y: 96 + int(62*math.Sin(angle)), Node: r.Node}
+		p.TextY = p.Y + 24
+		if p.Y < 90 {
+			p.TextY = p.Y - 14
+		}
+		c, ok := h.Copies[r.Node]
+		p.Label, p.HasDisk = disklessLabel(r), ok
+		if ok {
+			p.Label = copyLabel(c)
+		}
+		out.Points = append(out.Points, p)
+	}
+	var broken []string
+	for i, a := range rs {
+		for j := i + 1; j < len(rs); j++ {
+			l := Line{out.Points[i].X, out.Points[i].Y, out.Points[j].X, out.Points[j].Y, linkTone(w, a, rs[j])}
+			if l.Tone == ToneBad {
+				broken = append(broken, a.Node+" and "+rs[j].Node)
+			}
+			out.Lines = append(out.Lines, l)
+		}
+	}
+	out.Words = "All replicas are connected with each other."
+	if len(broken) > 0 {
+		out.Words = "Not connected: " + strings.Join(broken, ", ") + "."
+	}
+	return out
+}
+
+func linkTone(w *model.World, a, b *model.Resource) Tone {
+	tone := ToneUnknown
+	for _, pair := range [][2]*model.Resource{{a, b}, {b, a}} {
+		st, ok := w.ResourceStatus.Get(a.Definition, pair[0].Node)
+		if !ok || st.DRBD == nil || !render.Online(w, pair[0].Node) {
+			continue
+		}
+		for _, l := range st.DRBD.Links {
+			if model.Key(l.Peer) != model.Key(pair[1].Node) {
+				continue
+			}
+			if l.State != drbd.Connected {
+				return ToneBad
+			}
+			tone = ToneQuiet
+			for _, v := range l.Volumes {
+				if drbd.Receives(v.Replication) || v.Replication == drbd.SyncSource {
+					return ToneWorking
+				}
+			}
+		}
+	}
+	return tone
+}

@@ -1,0 +1,74 @@
+package page
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Storage is the page of all storage pools.
+type Storage struct {
+	Filter Filter
+	Pools  []PoolRow
+	Total  int
+	Found  int
+	Pages  Pages
+}
+
+// ShowStorage lists the pools, those first that somebody should look at.
+func ShowStorage(f Facts, filter Filter) Storage {
+	out := Storage{Filter: filter}
+	var all []PoolRow
+	for p := range f.World.Pools.All {
+		if p.Diskless() {
+			continue
+		}
+		out.Total++
+		if filter.Text == "" || strings.Contains(model.Key(p.Name, p.Node), model.Key(filter.Text)) {
+			all = append(all, poolRow(f.World, p))
+		}
+	}
+	slices.SortStableFunc(all, func(a, b PoolRow) int {
+		return cmp.Or(cmp.Compare(severity(a.Tone), severity(b.Tone)), cmp.Compare(b.Percent, a.Percent), strings.Compare(a.Name, b.Name))
+	})
+	out.Found = len(all)
+	first, last := out.Pages.cut(filter, len(all))
+	out.Pools = all[first:last]
+	return out
+}
+
+// Disks is the page of unused devices.
+type Disks struct {
+	// Node narrows the page to one node; empty for all.
+	Node string
+	Rows []Disk
+	// Refused says why the nodes could not be asked.
+	Refused []v1.ApiCallRc
+}
+
+// Disk is an unused device of a node.
+type Disk struct {
+	Node, Device, Model string
+	SizeKiB             int64
+	Rotational          bool
+}
+
+// ShowDisks lists what the nodes have said about their unused devices.
+func ShowDisks(found []v1.PhysicalStorage, on string) Disks {
+	out := Disks{Node: on}
+	for _, kind := range found {
+		for node, devices := range kind.Nodes {
+			if on != "" && model.Key(on) != model.Key(node) {
+				continue
+			}
+			for _, d := range devices {
+				out.Rows = append(out.Rows, Disk{Node: node, Device: d.Device, Model: d.Model, SizeKiB: kind.Size / 1024, Rotational: kind.Rotational})
+			}
+		}
+	}
+	slices.SortFunc(out.Rows, func(a, b Disk) int { return strings.Compare(a.Node+a.Device, b.Node+b.Device) })
+	return out
+}

@@ -1,0 +1,81 @@
+package page
+
+import (
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// eachOf has an action done for every value of a field.
+func eachOf(field string) func(url.Values) []url.Values {
+	return func(v url.Values) []url.Values {
+		if len(v[field]) == 0 {
+			return []url.Values{v}
+		}
+		out := make([]url.Values, 0, len(v[field]))
+		have := map[string]bool{}
+		for _, value := range v[field] {
+			// What is named twice would be planned once, and done twice.
+			if have[model.Key(value)] {
+				continue
+			}
+			have[model.Key(value)] = true
+			form := maps.Clone(v)
+			form[field] = []string{value}
+			out = append(out, form)
+		}
+		return out
+	}
+}
+
+// named is the object of an action in words, or the number of objects.
+func named(v url.Values, field, noun string) string {
+	if n := len(v[field]); n > 1 {
+		return Count(n, noun)
+	}
+	return v.Get(field)
+}
+
+func volumes(v url.Values) string { return named(v, "volume", "volume") }
+
+func toVolume(v url.Values) Link {
+	if len(v["volume"]) != 1 {
+		return Link{"Volumes", "/volumes"}
+	}
+	return Link{v.Get("volume"), "/volumes/" + url.PathEscape(v.Get("volume"))}
+}
+
+func toNode(v url.Values) Link { return Link{v.Get("node"), "/nodes/" + url.PathEscape(v.Get("node"))} }
+
+// Since are the changes that people have made to the objects of a form after a revision.
+func Since(w *model.World, journal []v1.JournalEntry, v url.Values, revision int64) []Change {
+	objects := map[string]bool{}
+	for field, kind := range map[string]string{"volume": "resource-definition", "node": "node", "group": "resource-group"} {
+		for _, name := range v[field] {
+			objects[kind+" "+model.Key(name)] = true
+		}
+	}
+	if v.Has("pool") {
+		objects["storage-pool "+model.Key(v.Get("node"), v.Get("pool"))] = true
+	}
+	if v.Get("on") == onController {
+		objects["controller CONTROLLER"] = true
+	}
+	var out []Change
+	for _, e := range journal {
+		if e.Revision <= revision {
+			break
+		}
+		if byPeople(e) && slices.ContainsFunc(e.Changes, func(c string) bool {
+			_, object, _ := strings.Cut(c, " ")
+			return objects[object]
+		}) {
+			out = append(out, change(w, e))
+		}
+	}
+	return out
+}

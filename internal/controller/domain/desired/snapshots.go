@@ -1,0 +1,97 @@
+package desired
+
+import (
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Instruction is what a node shall have under the name of an instruction: a replica, or
+// the snapshots of a resource; ok is false where it shall have nothing.
+func Instruction(w *model.World, name, node string) (out link.Resource, ok bool) {
+	definition, about := link.Subject(name)
+	if about {
+		return Snapshots(w, definition, node)
+	}
+	if r, ok := w.Resources.Get(definition, node); ok {
+		return Resource(w, r), true
+	}
+	return link.Resource{}, false
+}
+
+// Snapshots is the instruction about a node's part of a definition's snapshots; ok is
+// false where it has none.
+func Snapshots(w *model.World, definition, node string) (out link.Resource, ok bool) {
+	d, defined := w.Definitions.Get(definition)
+	if defined {
+		definition = d.Name
+	}
+	parts := snapshots(w, d, definition, node)
+	if len(parts) == 0 {
+		return link.Resource{}, false
+	}
+	out = link.Resource{Name: link.SnapshotsOf(definition), Snapshots: parts}
+	out.Fingerprint = fingerprint(out, &model.Resource{})
+	return out, true
+}
+
+// SnapshotsOn are the instructions of a node about snapshots.
+func SnapshotsOn(w *model.World, node string) []link.Resource {
+	var out []link.Resource
+	last := ""
+	for s := range w.Snapshots.All {
+		if _, has := s.On(node); !has || model.Key(s.Definition) == last {
+			continue
+		}
+		last = model.Key(s.Definition)
+		if in, ok := Snapshots(w, s.Definition, node); ok {
+			out = append(out, in)
+		}
+	}
+	return out
+}
+
+// snapshots are the parts of a definition's snapshots that a node holds.
+func snapshots(w *model.World, d *model.Definition, definition, node string) []link.Snapshot {
+	var out []link.Snapshot
+	for s := range w.Snapshots.Under(definition) {
+		n, has := s.On(node)
+		if !has || n.Incoming && n.Deleting == nil {
+			continue
+		}
+		one := link.Snapshot{Name: s.Name, UUID: n.UUID, Create: n.Created == nil && !n.TakeOver && n.Deleting == nil, TakeOver: n.TakeOver, Delete: n.Deleting != nil, Group: s.Group}
+		for _, dev := range n.Devices {
+			one.Volumes = append(one.Volumes, devices(w, d, node, dev, one.Create)...)
+		}
+		out = append(out, one)
+	}
+	return out
+}
+
+// devices are the data and the parts of one volume.
+func devices(w *model.World, d *model.Definition, node string, dev model.SnapshotDevice, create bool) []link.SnapshotVolume {
+	data := link.SnapshotVolume{Number: dev.Number, UUID: dev.UUID, Source: dev.Source, Pool: dev.Pool}
+	if create && d != nil {
+		data.Props = driverProps(w, d, node, dev.Number)
+	}
+	out := []link.SnapshotVolume{data}
+	for _, p := range dev.Parts {
+		part := data
+		part.Suffix, part.UUID, part.Source, part.Pool = p.Suffix, dev.UUID+p.Suffix, dev.Source+p.Suffix, p.Pool
+		out = append(out, part)
+	}
+	return out
+}
+
+// driverProps are the storage driver's properties in effect for the source.
+func driverProps(w *model.World, d *model.Definition, node string, number int) map[string]string {
+	r, ok := w.Resources.Get(d.Name, node)
+	if !ok {
+		return nil
+	}
+	vd, defined := d.Volume(number)
+	v, has := r.Volume(number)
+	if !defined || !has {
+		return nil
+	}
+	return namespaces([]string{"StorDriver/"}, volumeProps(w, d, vd, r, v))
+}

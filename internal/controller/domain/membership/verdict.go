@@ -1,0 +1,81 @@
+package membership
+
+import (
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Reason says why two replicas of a resource are apart.
+type Reason string
+
+// Reasons. All but Connected are about one replica of the pair and its peer.
+const (
+	// Connected: nothing keeps the two apart.
+	Connected Reason = ""
+	// NoDRBD: the replica has no DRBD that could connect.
+	NoDRBD Reason = "no DRBD"
+	// Leaving: the replica is being deleted, and its node lets go of it.
+	Leaving Reason = "leaving"
+	// Inactive: a user has deactivated the replica.
+	Inactive Reason = "inactive"
+	// NotKnown: the replica is joining, and not every node knows of it yet.
+	NotKnown Reason = "not known to all"
+	// NoDisks: neither of the two has a disk, so they have nothing to exchange.
+	NoDisks Reason = "no disks"
+	// NewCopy: a copy was added while the peer's node could not be reached. What is written on
+	// the peer would not reach that copy.
+	NewCopy = Reason(model.ApartNewCopy)
+	// LostDisk: the replica has lost its disk and the peer's node has not heard of it. DRBD
+	// there would count the vote of a disk, and could use old data with it.
+	LostDisk = Reason(model.ApartLostDisk)
+	// NewDisk: the peer is to get a disk and its node has not heard of it. The replica's node
+	// would count the vote of that disk, and could use old data with it.
+	NewDisk = Reason(model.ApartNewDisk)
+	// OldData: the replica's disk has failed, and the peer may lack what was written since.
+	// DRBD would count the vote of the failed disk for the peer's data.
+	OldData = Reason(model.ApartOldData)
+)
+
+// Verdict is the decision about two replicas.
+type Verdict struct {
+	Because Reason
+	// Node is that of the replica which the reason is about; empty for Connected.
+	Node string
+}
+
+// Connected tells whether the two replicas shall be connected.
+func (v Verdict) Connected() bool { return v.Because == Connected }
+
+// Between decides about two replicas of a resource. They are connected only where neither side has a
+// reason against it; the first replica's reason is named first.
+func Between(a, b *model.Resource) Verdict {
+	if why := Refuses(a, b); why != Connected {
+		return Verdict{Because: why, Node: a.Node}
+	}
+	if why := Refuses(b, a); why != Connected {
+		return Verdict{Because: why, Node: b.Node}
+	}
+	return Verdict{}
+}
+
+// Refuses is one side of Between: why the kernel of a replica's node is not to connect to a
+// peer, as far as that lies with the replica.
+func Refuses(r, peer *model.Resource) Reason {
+	switch {
+	case r.DRBD == nil:
+		return NoDRBD
+	case Leaves(r):
+		return Leaving
+	case r.Inactive:
+		return Inactive
+	case Joining(r):
+		return NotKnown
+	case peer.DRBD != nil && Bare(r) && DisklessFor(r, peer):
+		return NoDisks
+	}
+	for _, a := range r.DRBD.Membership.Apart {
+		if a.Node == peer.Node {
+			return Reason(a.Why)
+		}
+	}
+	return Connected
+}

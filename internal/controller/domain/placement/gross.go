@@ -1,0 +1,58 @@
+package placement
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// StorageKiB is the size of the storage that a volume definition needs below the
+// layers of a stack. The fault says that the layers cannot have that size.
+func StorageKiB(w *model.World, d *model.Definition, vd model.VolumeDefinition, stack []v1.LayerType) (int64, error) {
+	if vd.Gross {
+		return vd.SizeKiB, nil
+	}
+	kib := vd.SizeKiB
+	if model.HasLayer(stack, v1.LayerTypeDrbd) {
+		gross, err := drbd.GrossKiB(kib, drbd.MetaLayout{Peers: drbdalloc.PeerSlots(w, d, nil)})
+		if err != nil {
+			return 0, err
+		}
+		kib = gross
+	}
+	return kib + capability.HeadersKiB(stack), nil
+}
+
+// UsableKiB is the size of a volume whose storage has kib, below the layers of a stack;
+// 0 where nothing is left.
+func UsableKiB(w *model.World, d *model.Definition, kib int64, stack []v1.LayerType) int64 {
+	kib = max(0, kib-capability.HeadersKiB(stack))
+	if !model.HasLayer(stack, v1.LayerTypeDrbd) {
+		return kib
+	}
+	net, err := drbd.NetKiB(kib, drbd.MetaLayout{Peers: drbdalloc.PeerSlots(w, d, nil)})
+	if err != nil {
+		return 0
+	}
+	return net
+}
+
+// volumeSizes are the sizes of the storage of a definition's volumes.
+func volumeSizes(w *model.World, d *model.Definition, stack []v1.LayerType) ([]int64, error) {
+	var out []int64
+	for _, vd := range d.Volumes {
+		if vd.Deleting != nil {
+			continue
+		}
+		kib, err := StorageKiB(w, d, vd, stack)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, kib)
+	}
+	return slices.Clip(out), nil
+}

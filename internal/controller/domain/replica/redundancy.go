@@ -1,0 +1,111 @@
+package replica
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// This file decides which disks hold the same data. Only DRBD replicates: without that layer, every
+// disk of a resource is a separate volume that merely shares the name.
+
+// SameData reports whether two diskful replicas of a resource are meant to hold the same data: DRBD
+// replicates between them, or they are the same volumes in a shared pool.
+func SameData(w *model.World, a, b *model.Resource) bool {
+	if replicates(a.Stack) && replicates(b.Stack) {
+		return true
+	}
+	return slices.ContainsFunc(sharedpool.Siblings(w, a), func(o *model.Resource) bool { return o.Node == b.Node })
+}
+
+// Unreplicated returns the nodes on which a resource has disks, if these disks do not all hold the
+// same data. It returns nil for a replicated resource and for a resource with a single disk.
+func Unreplicated(w *model.World, definition string) []string {
+	var room [8]*model.Resource
+	return UnreplicatedAmong(w.Resources.AppendUnder(room[:0], definition))
+}
+
+// UnreplicatedAmong is Unreplicated for callers that have looked the replicas up already.
+func UnreplicatedAmong(replicas []*model.Resource) []string {
+	if !slices.ContainsFunc(replicas, func(r *model.Resource) bool { return !replicates(r.Stack) }) {
+		return nil
+	}
+	var disks disks
+	for _, r := range replicas {
+		// A standby and an EBS initiator use the storage of another replica.
+		ownStorage := r.Diskless == model.Diskful && r.Standby == "" && !r.EBSInitiator
+		if ownStorage && r.Deleting == nil {
+			disks.add(r.Node, r.Stack)
+		}
+	}
+	return disks.unreplicated()
+}
+
+// UnreplicatedSnapshot is Unreplicated for the nodes that hold a snapshot.
+func UnreplicatedSnapshot(s *model.SnapshotDefinition) []string {
+	var disks disks
+	for _, n := range s.Nodes {
+		if n.Deleting == nil {
+			disks.add(n.Node, n.Stack)
+		}
+	}
+	return disks.unreplicated()
+}
+
+// NodeRequired is the error of an operation that has to read one of several unreplicated disks and
+// was not told which. option is how the command line names the node.
+func NodeRequired(definition string, nodes []string, option string) *apierror.Fault {
+	return apierror.New(v1.FailInvalidRequest, "Resource '%s' is not replicated, so a node has to be named.", definition).
+		Because("its layer list has no DRBD: %s each have different data", render.NodeNames(nodes)).
+		Fix("Name the node that has the data with %s.", option).Ref("RscDfn", definition)
+}
+
+// CanReplicate reports whether a further disk of a resource would be a replica of its other disks.
+func CanReplicate(w *model.World, d *model.Definition) bool { return replicates(Stack(w, d, nil)) }
+
+// PlaceCommand returns the command that creates empty disks for a resource that has none.
+func PlaceCommand(w *model.World, d *model.Definition) string {
+	count := 1
+	if g, ok := w.Groups.Get(d.Group); ok && CanReplicate(w, d) {
+		count = max(g.PlaceCount(), 1)
+	}
+	return "resource create " + d.Name + " --auto-place " + strconv.Itoa(count)
+}
+
+// warnUnreplicated warns when a new disk is no replica of the resource's other disks.
+func warnUnreplicated(tx *model.Tx, r *model.Resource) {
+	if !slices.Contains(Unreplicated(tx.World, r.Definition), r.Node) {
+		return
+	}
+	tx.Note(v1.ApiCallRc{RetCode: v1.WarnInvalidConfig,
+		Message: "Resource '" + r.Definition + "' has disks on several nodes, but is not replicated.",
+		Cause:   "Its layer list has no DRBD. Data that is written on one node does not reach the other nodes.",
+		Correction: "For redundancy, create the resource with --layer-list drbd,storage. Otherwise use --place-count " +
+			"1.",
+		ObjRefs: map[string]string{"RscDfn": r.Definition}})
+}
+
+func replicates(stack []v1.LayerType) bool { return model.HasLayer(stack, v1.LayerTypeDrbd) }
+
+// disks collects the nodes that have a disk of one resource or snapshot.
+type disks struct {
+	nodes []string
+	// separate is set if one of the disks has no replication layer.
+	separate bool
+}
+
+func (d *disks) add(node string, stack []v1.LayerType) {
+	d.nodes, d.separate = append(d.nodes, node), d.separate || !replicates(stack)
+}
+
+func (d *disks) unreplicated() []string {
+	if !d.separate || len(d.nodes) < 2 {
+		return nil
+	}
+	return d.nodes
+}

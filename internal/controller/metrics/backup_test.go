@@ -1,0 +1,30 @@
+package metrics
+
+import (
+	"testing"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+func TestMayBeDamaged(t *testing.T) {
+	found := time.Unix(100, 0)
+	tx := model.NewWorld().Begin(model.Env{})
+	tx.PutRemote(&model.Remote{Name: "s3", Damage: []model.Damage{{Backup: "full", Resource: "db", Since: found}}})
+	before, after := found.Add(-time.Second), found.Add(time.Second)
+	for name, tc := range map[string]struct {
+		backup model.Transfer
+		want   bool
+	}{
+		"the damaged backup":     {model.Transfer{Definition: "db", Backup: "full", Begun: before}, true},
+		"an earlier incremental": {model.Transfer{Definition: "db", Backup: "b", BaseBackup: "a", Begun: before}, true},
+		"a later incremental":    {model.Transfer{Definition: "db", Backup: "b", BaseBackup: "a", Begun: after}, false},
+		"another full backup":    {model.Transfer{Definition: "db", Backup: "b", Begun: before}, false},
+		"another resource":       {model.Transfer{Definition: "web", Backup: "b", BaseBackup: "a", Begun: before}, false},
+	} {
+		tc.backup.Remote = "s3"
+		if got := mayBeDamaged(tx.World, &tc.backup); got != tc.want {
+			t.Errorf("%s: got %t, want %t", name, got, tc.want)
+		}
+	}
+}

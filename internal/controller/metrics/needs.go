@@ -1,0 +1,32 @@
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+)
+
+// needs counts what needs somebody, and how the data of resources is: the same list as
+// 'holdfast status' and the web page have.
+func (s *snapshot) needs(out chan<- prometheus.Metric) {
+	st := alerts.Status(s.world)
+	data := prometheus.NewDesc("holdfast_resources", "Number of resources by how their data is.", []string{"state"}, nil)
+	for state, n := range map[string]int{"whole": st.Resources.Whole, "awaited": st.Resources.Awaited, "syncing": st.Resources.Syncing,
+		"unreplicated": st.Resources.Unreplicated,
+		"degraded":     st.Resources.Degraded, "unreachable": st.Resources.Unreachable,
+		"unknown": st.Resources.Unknown} {
+		gauge(out, data, float64(n), state)
+	}
+	count := map[[2]string]int{}
+	for _, k := range v1.NeedKinds() {
+		count[[2]string{k, v1.NeedCritical}], count[[2]string{k, v1.NeedWarning}] = 0, 0
+	}
+	for _, n := range st.Needs {
+		count[[2]string{n.Kind, n.Severity}]++
+	}
+	need := prometheus.NewDesc("holdfast_needs", "Number of things that need somebody.", []string{"kind", "severity"}, nil)
+	for k, n := range count {
+		gauge(out, need, float64(n), k[0], k[1])
+	}
+}

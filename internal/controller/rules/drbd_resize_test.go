@@ -1,0 +1,188 @@
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+const (
+	oldKiB = int64(1 << 20)
+	newKiB = int64(2 << 20)
+)
+
+// replicatedPair is a volume on two nodes that grows; both nodes are online.
+func replicatedPair(t *testing.T) *model.World {
+	return after(t, model.NewWorld(), func(tx *model.Tx) {
+		tx.PutDefinition(&model.Definition{Name: "d", UUID: "d", Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+			Props: map[string]string{"DrbdOptions/auto-add-quorum-tiebreaker": "false"},
+			Volumes: []model.VolumeDefinition{{Number: 0, UUID: "vd", SizeKiB: newKiB, Minor: 1000, Initialized: true,
+				Resize: &model.Resize{FromKiB: oldKiB, NetKiB: oldKiB}}}})
+		for i, n := range []string{"a", "b"} {
+			tx.PutNode(&model.Node{Name: n, UUID: n, Type: model.NodeSatellite})
+			tx.SetNodeStatus(&model.NodeStatus{Node: n, State: model.ConnOnline})
+			tx.PutPool(&model.Pool{Node: n, Name: "p", Kind: v1.ProviderKindLvmThin})
+			tx.PutResource(&model.Resource{Definition: "d", Node: n, UUID: "r" + n, Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+				DRBD: &model.ReplicaDRBD{NodeID: i, Ports: []int{7000}, PeerSlots: 7}, Volumes: []model.Volume{{Number: 0, UUID: "v" + n, Pool: "p", Created: true}}})
+		}
+	})
+}
+
+// sizes reports a node's devices about its present instruction, or about an older one.
+func sizes(t *testing.T, w *model.World, node string, lower, device int64, inUse, fresh bool) *model.World {
+	return after(t, w, func(tx *model.Tx) {
+		r, _ := tx.Resources.Get("d", node)
+		fingerprint := "older"
+		if fresh {
+			fingerprint = desired.Resource(tx.World, r).Fingerprint
+		}
+		var grown link.GrowStep
+		if grow := desired.Resource(tx.World, r).DRBD.Volumes[0].Grow; fresh && grow != nil {
+			grown = grow.Step
+		}
+		tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: node, Fingerprint: fingerprint, Progress: model.ProgressReady, InUse: &inUse,
+			Volumes: []model.VolumeStatus{{Number: 0, UsableKiB: device, DiskState: drbd.DiskUpToDate, DRBD: &link.DRBDVolumeReport{Grown: grown}, Layers: []model.LayerStatus{
+				{Layer: v1.LayerTypeDrbd, UsableKiB: device}, {Layer: v1.LayerTypeStorage, UsableKiB: lower}}}}})
+	})
+}
+
+func resizeOf(t *testing.T, w *model.World) *model.Resize {
+	t.Helper()
+	d, ok := w.Definitions.Get("d")
+	if !ok {
+		t.Fatal("the definition is gone")
+	}
+	return d.Volumes[0].Resize
+}
+
+// stepOn is what a node is told to do for the change of size, with a star where it leads.
+func stepOn(w *model.World, node string) string {
+	r, _ := w.Resources.Get("d", node)
+	switch g := desired.Resource(w, r).DRBD.Volumes[0].Grow; {
+	case g == nil:
+		return ""
+	case g.Leads:
+		return string(g.Step) + "*"
+	default:
+		return string(g.Step)
+	}
+}
+
+// TestResizeSteps: a step begins only after every node has reported the one before, whatever
+// the order of the reports; what one node does for all is done where the volume is in use.
+func TestResizeSteps(t *testing.T) {
+	large := desired.LowerKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
+	for _, order := range [][]string{{"a", "b"}, {"b", "a"}} {
+		for _, user := range []string{"", "a", "b"} {
+			t.Run(fmt.Sprint(order, "used on ", user), func(t *testing.T) {
+				w := replicatedPair(t)
+				leader := cmp.Or(user, "a")
+				report := func(node string, lower, device int64, fresh bool) {
+					w = sizes(t, w, node, lower, device, node == user, fresh)
+				}
+				expect := func(step link.GrowStep, leads bool) {
+					t.Helper()
+					for _, n := range []string{"a", "b"} {
+						want := string(step)
+						if leads && n == leader {
+							want += "*"
+						}
+						if got := stepOn(w, n); got != want {
+							t.Fatalf("node %s is told %q, want %q", n, got, want)
+						}
+					}
+				}
+				report("a", large, oldKiB, false)
+				report("b", large, oldKiB, false)
+				report(order[0], large, oldKiB, true)
+				report(order[1], large-4, oldKiB, true)
+				expect(link.GrowStorage, false)
+				report(order[1], large, oldKiB, true)
+				for _, s := range []link.GrowStep{link.GrowMetadata, link.GrowZeroing, link.GrowZeroed} {
+					expect(s, s == link.GrowMetadata)
+					report(order[0], large, oldKiB, true)
+					expect(s, s == link.GrowMetadata)
+					report(order[1], large, oldKiB, true)
+				}
+				expect(link.GrowUse, true)
+				report(order[0], large, newKiB, true)
+				if resizeOf(t, w) == nil {
+					t.Fatal("done before both nodes have the new size")
+				}
+				report(order[1], large, newKiB, true)
+				if got := resizeOf(t, w); got != nil || stepOn(w, "a")+stepOn(w, "b") != "" {
+					t.Errorf("resize is %+v after both nodes have the new size", got)
+				}
+			})
+		}
+	}
+}
+
+// TestResizeAfterAnAnnouncedDisk: DRBD is not told to grow while a disk is announced, and
+// the order is taken back, for the disk waits until its peers have nothing left to do.
+func TestResizeAfterAnAnnouncedDisk(t *testing.T) {
+	large := desired.LowerKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
+	w := replicatedPair(t)
+	for range 2 {
+		for _, n := range []string{"a", "b"} {
+			w = sizes(t, w, n, large, oldKiB, false, true)
+		}
+	}
+	if stepOn(w, "a") == "" {
+		t.Fatal("nobody is told to grow")
+	}
+	announce := func(toggle model.Toggle) {
+		w = after(t, w, func(tx *model.Tx) {
+			tx.PutNode(&model.Node{Name: "c", UUID: "c", Type: model.NodeSatellite})
+			tx.SetNodeStatus(&model.NodeStatus{Node: "c", State: model.ConnOnline})
+			tx.PutPool(&model.Pool{Node: "c", Name: "p", Kind: v1.ProviderKindLvmThin})
+			tx.PutResource(&model.Resource{Definition: "d", Node: "c", UUID: "rc", Diskless: model.DRBDDiskless, Toggle: toggle,
+				Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+				DRBD:  &model.ReplicaDRBD{NodeID: 2, Ports: []int{7000}, PeerSlots: 7}, Volumes: []model.Volume{{Number: 0, UUID: "vc", Pool: "p"}}})
+		})
+	}
+	announce(model.ToggleAddRequested)
+	if got := resizeOf(t, w); got == nil || got.Node != "" || stepOn(w, "a") != "" {
+		t.Errorf("while a disk is announced the resize is %+v", got)
+	}
+	announce(model.ToggleNone)
+	for _, n := range []string{"a", "b"} {
+		w = sizes(t, w, n, large, oldKiB, false, true)
+	}
+	if got := resizeOf(t, w); got == nil || got.Node != "a" {
+		t.Errorf("afterwards the resize is %+v", got)
+	}
+}
+
+// TestResizeAfterAllMeet: a node that has been away is not told to grow before the others
+// meet it, which they do once it has nothing left to wait for.
+func TestResizeAfterAllMeet(t *testing.T) {
+	large := desired.LowerKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
+	w := replicatedPair(t)
+	w = after(t, w, func(tx *model.Tx) {
+		r, _ := tx.Resources.Get("d", "b")
+		next, own := *r, *r.DRBD
+		own.Membership.Apart, next.DRBD = []model.Apart{{Node: "a", Why: model.ApartNewCopy}}, &own
+		tx.PutResource(&next)
+		tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOffline})
+	})
+	w = sizes(t, w, "b", large, oldKiB, false, true)
+	w = after(t, w, func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOnline}) })
+	w = sizes(t, w, "a", large, oldKiB, true, true)
+	if got := resizeOf(t, w); got == nil || got.Node != "" {
+		t.Fatalf("resize is %+v before all meet", got)
+	}
+	if r, _ := w.Resources.Get("d", "b"); len(missCopy(r)) > 0 {
+		t.Fatalf("b still keeps from %v", missCopy(r))
+	}
+	w = sizes(t, w, "b", large, oldKiB, false, true)
+	if got := resizeOf(t, w); got == nil || got.Node != "a" {
+		t.Errorf("resize is %+v, want node a", got)
+	}
+}

@@ -1,0 +1,59 @@
+package rules
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Keys of the choice of DRBD's verify algorithm.
+const (
+	keyVerifyAlg     = "DrbdOptions/auto-verify-alg"
+	keyVerifyOff     = "DrbdOptions/auto-verify-algo-disable"
+	keyVerifyAllowed = "DrbdOptions/auto-verify-algo-allowed-list"
+	keyVerifyUser    = "DrbdOptions/auto-verify-algo-allowed-user-list"
+)
+
+// chooseVerify keeps the hash algorithm by which the replicas of a definition can be compared: the
+// first allowed algorithm that the kernels of all its nodes have.
+func chooseVerify(tx *model.Tx, d *model.Definition) {
+	alg, known := verifyAlg(tx.World, d)
+	if !known || d.Props[keyVerifyAlg] == alg {
+		return
+	}
+	next := *d
+	next.Props = replica.WithProp(d.Props, keyVerifyAlg, alg)
+	tx.PutDefinition(&next)
+}
+
+// verifyAlg finds the algorithm; empty for none. It is not known as long as a node has
+// not told what its kernel has.
+func verifyAlg(w *model.World, d *model.Definition) (string, bool) {
+	if v, ok := w.Prop(d, keyVerifyOff); ok && replica.IsTrue(v) {
+		return "", true
+	}
+	var kernels [][]string
+	for _, r := range replica.Replicas(w, d.Name) {
+		if n, ok := w.Nodes.Get(r.Node); r.Deleting != nil || !ok || n.Evicted {
+			continue
+		}
+		st, ok := w.NodeStatus.Get(r.Node)
+		if !ok || st.Host == nil || st.Host.Crypto == nil {
+			return "", false
+		}
+		kernels = append(kernels, st.Host.Crypto)
+	}
+	if len(kernels) == 0 {
+		return "", false
+	}
+	for alg := range strings.SplitSeq(w.Props()[keyVerifyAllowed]+";"+w.Props()[keyVerifyUser], ";") {
+		alg = strings.TrimSpace(alg)
+		everywhere := alg != "" && !slices.ContainsFunc(kernels, func(k []string) bool { return !slices.Contains(k, alg) })
+		if everywhere {
+			return alg, true
+		}
+	}
+	return "", true
+}

@@ -1,0 +1,44 @@
+package backuprunner
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// localCluster is this cluster as the receiver of its own snapshots.
+type localCluster struct{ engine *engine.Engine }
+
+// Receive implements Cluster.
+func (l localCluster) Receive(ctx context.Context, r v1.BackupReceive) error {
+	_, err := l.engine.Do(ctx, "backup", func(tx *model.Tx) error { _, err := backup.Receive(tx, &r); return err })
+	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundSnapshot {
+		return fmt.Errorf("%w: %w", ErrNoBase, refusal(err))
+	}
+	return refusal(err)
+}
+
+// Received implements Cluster.
+func (l localCluster) Received(_ context.Context, id string) (v1.BackupReceived, error) {
+	state, err := backup.Received(l.engine.World(), id)
+	return state, refusal(err)
+}
+
+// EndReceive implements Cluster.
+func (l localCluster) EndReceive(ctx context.Context, id string) error {
+	_, err := l.engine.Do(ctx, "backup", func(tx *model.Tx) error { backup.EndReceive(tx, id); return nil })
+	return err
+}
+
+// refusal marks a fault as a decision that asking again does not change.
+func refusal(err error) error {
+	if _, ok := apierror.As(err); ok && !engine.MayBeStored(err) {
+		return fmt.Errorf("%w: %w", ErrRefused, err)
+	}
+	return err
+}

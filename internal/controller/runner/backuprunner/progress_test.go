@@ -1,0 +1,24 @@
+package backuprunner
+
+import (
+	"testing"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
+)
+
+// TestProgress: rate and remaining time follow the last minute, not a fast beginning.
+func TestProgress(t *testing.T) {
+	var h history
+	h = h.add(time.Unix(0, 0), link.ShipReport{TotalKiB: 100_000})
+	for s := int64(1); s <= 100; s++ {
+		h = h.add(time.Unix(s, 0), link.ShipReport{TotalKiB: 100_000, ReadKiB: 50_000 + 100*s, MovedKiB: 25_000 + 50*s})
+	}
+	if got, want := h.progress(), (v1.BackupProgress{Percent: 60, RateKiB: 50, RemainingMS: 400_000}); got != want {
+		t.Errorf("progress = %+v, want %+v", got, want)
+	}
+	if got := h.add(time.Unix(101, 0), link.ShipReport{}).progress(); got != (v1.BackupProgress{}) {
+		t.Errorf("after a restart of the satellite: %+v", got)
+	}
+}

@@ -1,0 +1,196 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+const (
+	// heartbeatEvery is how often a standby contacts the leader.
+	heartbeatEvery = time.Second
+	// heartbeatTimeout is how long heartbeats may fail before a controller counts as unreachable.
+	heartbeatTimeout = 10 * time.Second
+	// queryStandby names the sender of a heartbeat.
+	queryStandby = "standby"
+)
+
+// memberStore is a database that the controllers hold themselves, and that therefore knows all of them.
+type memberStore interface {
+	Members() (self string, all []string)
+}
+
+// name identifies this controller across restarts.
+func (m *member) name() string {
+	if s, ok := m.db.(memberStore); ok {
+		self, _ := s.Members()
+		return self
+	}
+	name, _ := os.Hostname()
+	// Controllers on one host differ by their addresses.
+	if host, _, _ := net.SplitHostPort(m.cfg.HTTP); host != "" && !net.ParseIP(host).IsUnspecified() {
+		name += "/" + m.cfg.HTTP
+	}
+	return name
+}
+
+// pause waits for a duration or a wake-up, and reports whether the context is still alive.
+func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+	select {
+	case <-ctx.Done():
+	case <-wake:
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
+
+// sendHeartbeats lets the leader know that this standby could take over.
+func (m *member) sendHeartbeats(ctx context.Context) {
+	for {
+		news, now := m.changed(), time.Now()
+		n := m.leader.Load()
+		if n != nil && within(m.leaseSeen.Load(), now, m.cfg.leaseTTL()) && m.heartbeat(ctx, n) == nil {
+			m.leaderSeen.Store(&now)
+		}
+		if !pause(ctx, heartbeatEvery, news) {
+			return
+		}
+	}
+}
+
+func (m *member) heartbeat(ctx context.Context, n *notice) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*probing)
+	defer cancel()
+	base, way, err := m.find(ctx, n)
+	if err != nil {
+		return err
+	}
+	query := url.Values{queryStandby: {m.name()}, "nonce": {rand.Text()}}.Encode()
+	_, err = n.call(ctx, way, http.MethodGet, base.String()+pathLeader+"?"+query, nil)
+	return err
+}
+
+func within(at *time.Time, now time.Time, d time.Duration) bool { return at != nil && now.Sub(*at) < d }
+
+// standbyHealth returns nil while this standby can forward requests to a leader.
+func (m *member) standbyHealth(now time.Time) error {
+	switch {
+	case m.lapsed():
+		return engine.ErrRanOut
+	case !within(m.leaseSeen.Load(), now, m.cfg.leaseTTL()):
+		return errors.New("there is no leader, or this controller cannot reach its database")
+	case m.leader.Load() == nil:
+		return errors.New("the leader has not announced its address")
+	case !within(m.leaderSeen.Load(), now, m.cfg.leaseTTL()):
+		return errors.New("this controller cannot reach the leader")
+	}
+	return nil
+}
+
+// heartbeats records when each standby last contacted this controller.
+type heartbeats struct {
+	mu   sync.Mutex
+	last map[string]time.Time
+}
+
+func (h *heartbeats) note(name string, at time.Time) {
+	if name == "" {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.last == nil {
+		h.last = map[string]time.Time{}
+	}
+	h.last[name] = at
+}
+
+// alive lists the standbys whose heartbeats have not timed out.
+func (h *heartbeats) alive(now time.Time) []string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.last, func(_ string, at time.Time) bool { return now.Sub(at) >= heartbeatTimeout })
+	return slices.Collect(maps.Keys(h.last))
+}
+
+// watchControllers keeps the alerts about controllers up to date while this one leads.
+func (m *member) watchControllers(ctx context.Context, eng *engine.Engine) {
+	// A controller gets one timeout to report to a new leader, after joining, or after a lapse of the lease.
+	expected := map[string]time.Time{}
+	for pause(ctx, heartbeatEvery, nil) {
+		if eng.Current() != nil {
+			clear(expected)
+			continue
+		}
+		now := time.Now()
+		alive := append(m.heartbeats.alive(now), m.name())
+		var seen model.Controllers
+		if err := m.unannounced.Load(); err != nil {
+			seen.Unannounced = (*err).Error()
+		}
+		_, seen.Members = m.db.(memberStore)
+		for _, name := range m.knownControllers(ctx, eng, alive) {
+			if _, ok := expected[name]; !ok {
+				expected[name] = now
+			}
+			if !slices.Contains(alive, name) && now.Sub(expected[name]) >= heartbeatTimeout {
+				seen.Unreachable = append(seen.Unreachable, name)
+			}
+		}
+		if !seen.Equal(eng.World().Guard().Controllers) {
+			m.record(ctx, eng, func(tx *model.Tx) { tx.SetControllers(seen) })
+		}
+	}
+}
+
+// knownControllers returns the sorted names of all controllers that should be running. Controllers on a
+// database server are registered when they are first seen, so that every later leader expects them.
+func (m *member) knownControllers(ctx context.Context, eng *engine.Engine, alive []string) []string {
+	if s, ok := m.db.(memberStore); ok {
+		_, all := s.Members()
+		return slices.Sorted(slices.Values(all))
+	}
+	if m.cfg.InPod {
+		return nil
+	}
+	known := registered(eng.World())
+	missing := slices.ContainsFunc(alive, func(name string) bool { return known[name] == "" })
+	// A single controller needs no registry.
+	if missing && len(alive) > 1 {
+		m.record(ctx, eng, func(tx *model.Tx) {
+			next := registered(tx.World)
+			for _, name := range alive {
+				next[name] = "expected"
+			}
+			tx.PutKeyValueStore(&model.KeyValueStore{Name: model.ControllerRegistry, Props: next})
+		})
+	}
+	return slices.Sorted(maps.Keys(known))
+}
+
+// registered returns a copy of the registry.
+func registered(w *model.World) map[string]string {
+	out := map[string]string{}
+	if kv, ok := w.KeyValueStores.Get(model.ControllerRegistry); ok {
+		maps.Copy(out, kv.Props)
+	}
+	return out
+}
+
+func (m *member) record(ctx context.Context, eng *engine.Engine, change func(*model.Tx)) {
+	_, err := eng.Do(ctx, "", func(tx *model.Tx) error { change(tx); return nil })
+	if err != nil && ctx.Err() == nil {
+		m.cfg.Log.Error("cannot record the state of the controllers", "err", err)
+	}
+}

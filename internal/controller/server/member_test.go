@@ -1,0 +1,169 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// flakyStore is a shared database that can be cut off, or can refuse announcements.
+type flakyStore struct {
+	store.Store
+	cut, mute atomic.Bool
+}
+
+var errCut = errors.New("no route to the database")
+
+func (s *flakyStore) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
+	if s.cut.Load() {
+		return store.Lease{}, errCut
+	}
+	return s.Store.Lead(ctx, holder, now, ttl)
+}
+
+func (s *flakyStore) Leader(context.Context) (store.Lease, []byte, error) {
+	if s.cut.Load() {
+		return store.Lease{}, nil, errCut
+	}
+	return store.Lease{}, nil, nil
+}
+
+func (s *flakyStore) Announce(context.Context, store.Lease, []byte) error {
+	if s.mute.Load() {
+		return errors.New("address family not supported by protocol")
+	}
+	return nil
+}
+
+func (s *flakyStore) Advance(context.Context, store.Lease, uint64, uint64) (store.Lease, uint64, error) {
+	return store.Lease{}, 0, errors.ErrUnsupported
+}
+
+// runTestMember runs a member in simulated time until the test ends.
+func runTestMember(t *testing.T, db store.Shared) *member {
+	cfg := Config{Several: true, Log: slog.New(slog.DiscardHandler), Access: authn.Config{Mode: authz.Open}}
+	m := &member{cfg: cfg, db: db, news: make(chan struct{}), served: make(chan struct{}), intake: rest.NewIntake()}
+	close(m.served)
+	var g errgroup.Group
+	g.Go(func() error { return m.run(t.Context()) })
+	t.Cleanup(func() { _ = g.Wait() })
+	time.Sleep(leaseTTLSeveral)
+	return m
+}
+
+func statusOf(m *member, path string) int {
+	w := httptest.NewRecorder()
+	m.entrance(false).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://127.0.0.1"+path, nil))
+	return w.Code
+}
+
+func controllerAlerts(m *member) (text string) {
+	for _, n := range alerts.Status(m.leads().eng.World()).Needs {
+		if n.Kind == v1.NeedController {
+			text += n.What + n.Why
+		}
+	}
+	return text
+}
+
+func TestLeaderWithoutLeaseServesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := &flakyStore{Store: mem.New()}
+		m := runTestMember(t, db)
+		for _, want := range []int{http.StatusOK, http.StatusServiceUnavailable, http.StatusOK} {
+			db.cut.Store(want != http.StatusOK)
+			time.Sleep(leaseTTLSeveral)
+			began := time.Now()
+			for _, path := range []string{"/v1/nodes", "/health"} {
+				if got := statusOf(m, path); got != want || time.Since(began) > 0 {
+					t.Errorf("%s: %d after %s, want %d at once", path, got, time.Since(began), want)
+				}
+			}
+		}
+	})
+}
+
+func TestStreamEndsWithTheLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := &flakyStore{Store: mem.New()}
+		m := runTestMember(t, db)
+		var status atomic.Int64
+		go func() { status.Store(int64(statusOf(m, "/v1/events/nodes"))) }()
+		time.Sleep(time.Minute)
+		if status.Load() != 0 {
+			t.Fatalf("the stream has ended early with %d", status.Load())
+		}
+		db.cut.Store(true)
+		time.Sleep(2 * leaseTTLSeveral)
+		if status.Load() == 0 {
+			t.Error("the stream is still open")
+		}
+	})
+}
+
+func TestStandbyWithoutLeaderIsUnhealthy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := &flakyStore{Store: mem.New()}
+		db.cut.Store(true)
+		if got := statusOf(runTestMember(t, db), "/health"); got != http.StatusServiceUnavailable {
+			t.Errorf("/health: %d", got)
+		}
+	})
+}
+
+func TestFailedAnnouncementIsAnAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := &flakyStore{Store: mem.New()}
+		db.mute.Store(true)
+		m := runTestMember(t, db)
+		if text := controllerAlerts(m); !strings.Contains(text, "address family") {
+			t.Errorf("alerts: %q", text)
+		}
+		db.mute.Store(false)
+		time.Sleep(2 * announceEvery)
+		if text := controllerAlerts(m); text != "" {
+			t.Errorf("alerts after the announcement: %q", text)
+		}
+	})
+}
+
+func TestSilentStandbyIsAnAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := runTestMember(t, &flakyStore{Store: mem.New()})
+		m.heartbeats.note("bravo", time.Now())
+		time.Sleep(heartbeatTimeout / 2)
+		if text := controllerAlerts(m); text != "" {
+			t.Errorf("alerts with a live standby: %q", text)
+		}
+		time.Sleep(heartbeatTimeout)
+		if text := controllerAlerts(m); !strings.Contains(text, "bravo is unreachable") {
+			t.Errorf("alerts: %q", text)
+		}
+		// The correction of the alert.
+		w, body := httptest.NewRecorder(), strings.NewReader(`{"delete_props":["bravo"]}`)
+		r := httptest.NewRequest(http.MethodPut, "http://127.0.0.1/v1/key-value-store/"+model.ControllerRegistry, body)
+		m.entrance(false).ServeHTTP(w, r)
+		time.Sleep(2 * heartbeatEvery)
+		if text := controllerAlerts(m); text != "" {
+			t.Errorf("alerts after the removal (%s): %q", w.Body, text)
+		}
+	})
+}

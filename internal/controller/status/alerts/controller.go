@@ -1,0 +1,35 @@
+package alerts
+
+import (
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// controllers reports faults that reduce the high availability of the controller.
+func (f *finder) controllers() {
+	c := f.w.Guard().Controllers
+	if c.Unannounced != "" {
+		f.add("unannounced", "", func() v1.Need {
+			return v1.Need{Kind: v1.NeedController, Severity: v1.NeedWarning,
+				What: "The leader cannot announce its address, so standby controllers cannot forward requests.",
+				Why:  c.Unannounced, Command: "systemctl cat holdfast-controller",
+				Correction: "Fix the cause on the leader's host. Under systemd, RestrictAddressFamilies must " +
+					"include AF_NETLINK."}
+		})
+		return // no standby can send heartbeats
+	}
+	for _, name := range c.Unreachable {
+		remove := "linstor key-value-store modify " + model.ControllerRegistry + " " + name
+		if c.Members {
+			remove = "holdfast-controller member remove " + name
+		}
+		f.add("controller "+name, "", func() v1.Need {
+			return v1.Need{Kind: v1.NeedController, Severity: v1.NeedWarning,
+				What: "Controller " + name + " is unreachable.",
+				Why:  "it is not running, or cannot reach the database or the leader's API port",
+				Correction: "Start the controller on that host, or repair its network. If it is gone for good, " +
+					"run '" + remove + "'.",
+				Command: "systemctl status holdfast-controller"}
+		})
+	}
+}

@@ -1,0 +1,24 @@
+package alerts
+
+import (
+	"github.com/holdfast-storage/holdfast/api/v1"
+)
+
+// damagedBackups reports every backup that is known to be damaged, until it is deleted or passes a check.
+func (f *finder) damagedBackups() {
+	for r := range f.w.Remotes.All {
+		for _, d := range r.Damage {
+			resource := ""
+			if _, ok := f.w.Definitions.Get(d.Resource); ok {
+				resource = d.Resource
+			}
+			f.add("damage "+r.Name+" "+d.Backup, resource, func() v1.Need {
+				return v1.Need{Kind: v1.NeedBackup, Severity: v1.NeedWarning, Why: d.Why, Since: d.Since.UnixMilli(),
+					What: "Backup " + d.Backup + " at " + r.Name + " is damaged, and so are its incrementals.",
+					Correction: "Create a new backup; it will not be based on the damaged one. Then delete the " +
+						"damaged backup, or repair it and run 'backup verify'.",
+					Command: "linstor backup delete id --cascade " + r.Name + " " + d.Backup}
+			})
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package alerts
+
+import (
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// member is a replica with what is known of it.
+type member struct {
+	*model.Resource
+	// status is nil before the first report.
+	status *model.ResourceStatus
+	online bool
+}
+
+// membersOf looks up the replicas of one resource.
+func membersOf(w *model.World, definition string) []member {
+	var out []member
+	for r := range w.Resources.Under(definition) {
+		st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
+		out = append(out, member{r, st, render.Online(w, r.Node)})
+	}
+	return out
+}
+
+// allMembers gives the replicas of all resources, by how the first of each spells its definition.
+// Replicas and reports have the same order: walking beside each other saves a search for each.
+func allMembers(w *model.World) map[string][]member {
+	reports := make([]*model.ResourceStatus, 0, w.ResourceStatus.Len())
+	for st := range w.ResourceStatus.All {
+		reports = append(reports, st)
+	}
+	all, online := make([]member, 0, w.Resources.Len()), map[string]bool{}
+	for r := range w.Resources.All {
+		m, known := member{Resource: r}, false
+		if m.online, known = online[r.Node]; !known {
+			m.online = render.Online(w, r.Node)
+			online[r.Node] = m.online
+		}
+		m.status, reports = nextReport(w, r, reports)
+		all = append(all, m)
+	}
+	out := make(map[string][]member, w.Definitions.Len())
+	for len(all) > 0 {
+		n := 1
+		for n < len(all) && (all[n].Definition == all[0].Definition || strings.EqualFold(all[n].Definition, all[0].Definition)) {
+			n++
+		}
+		out[all[0].Definition], all = all[:n:n], all[n:]
+	}
+	return out
+}
+
+// nextReport finds the report of a replica, and answers the reports that come after it.
+func nextReport(w *model.World, r *model.Resource, reports []*model.ResourceStatus) (*model.ResourceStatus, []*model.ResourceStatus) {
+	if len(reports) > 0 && reports[0].Definition == r.Definition && reports[0].Node == r.Node {
+		return reports[0], reports[1:]
+	}
+	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
+	if !ok {
+		return nil, reports
+	}
+	for i, other := range reports {
+		if other == st {
+			return st, reports[i+1:]
+		}
+	}
+	return st, reports
+}

@@ -1,0 +1,51 @@
+package alerts
+
+import (
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// blockedRollback raises an alert for a rollback that cannot create its replicas.
+func (f *finder) blockedRollback(d *model.Definition) {
+	if d.Rollback != nil && d.Deleting != nil {
+		// Such a resource is not evaluated, because it has no replicas for the moment.
+		state := StateMaking
+		if d.Rollback.Blocked != "" {
+			state = StateUnreachable
+		}
+		tally(&f.out.Resources, state)
+	}
+	why := rollback.Blocked(f.w, d)
+	if why == "" {
+		return
+	}
+	alert := v1.Need{Kind: v1.NeedFailed, Severity: v1.NeedWarning, Why: why,
+		What:       "The rollback of " + d.Name + " to snapshot " + d.Rollback.Snapshot + " is waiting.",
+		Correction: "Fix the cause; the rollback then continues automatically.",
+		Command:    "holdfast explain resource " + d.Name}
+	if d.Deleting != nil {
+		alert.Kind, alert.Severity, alert.Since = v1.NeedUnreachable, v1.NeedCritical, d.Deleting.UnixMilli()
+	}
+	if rollback.Reversible(d) {
+		alert.Correction += " To cancel it and get the previous data back, roll back to the safety snapshot."
+		alert.Command = "linstor snapshot rollback " + d.Name + " " + d.Rollback.Safety
+	}
+	f.add("rollback "+d.Name, d.Name, func() v1.Need { return alert })
+}
+
+// failedRollbacks raises an alert for each failed rollback, until its safety snapshot is deleted.
+func (f *finder) failedRollbacks() {
+	for s := range f.w.Snapshots.All {
+		if !rollback.Failed(s) || s.Deleting != nil {
+			continue
+		}
+		f.add("failed rollback "+s.UUID, s.Definition, func() v1.Need {
+			return v1.Need{Kind: v1.NeedFailed, Severity: v1.NeedWarning, Why: s.Safety.Failure, Since: s.Safety.FailedAt.UnixMilli(),
+				What: "The rollback of " + s.Definition + " to snapshot " + s.Safety.Target + " failed.",
+				Correction: "Snapshot " + s.Name + " has the data from before the rollback. Check that the resource " +
+					"has this data, or restore it; then delete the snapshot to acknowledge the failure.",
+				Command: "linstor snapshot delete " + s.Definition + " " + s.Name}
+		})
+	}
+}

@@ -1,0 +1,87 @@
+package alerts
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
+)
+
+// services reports the gateway targets and promoter services that run on no node.
+func (f *finder) services() {
+	wanted := map[string]bool{}
+	for st := range f.w.NodeStatus.All {
+		for _, resource := range st.Services {
+			wanted[model.Key(resource)] = wanted[model.Key(resource)] || render.Online(f.w, st.Node)
+		}
+	}
+	for t := range f.w.Targets.All {
+		ready := !slices.ContainsFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == 0 && !v.Ready })
+		wanted[model.Key(t.Definition)] = t.Serves() && ready
+		f.ioPolicy(t)
+	}
+	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+		d, ok := f.w.Definitions.Get(name)
+		if !wanted[name] || !ok || !f.runsNowhere(d) {
+			continue
+		}
+		f.add("service", d.Name, func() v1.Need {
+			return v1.Need{Kind: v1.NeedService, Severity: v1.NeedCritical, What: "The service runs on no node.",
+				Why: "a node needs quorum, up-to-date data and services that start",
+				Correction: "See 'journalctl -u holdfast-satellite' on its nodes, and 'holdfast doctor " + d.Name +
+					"'.",
+				Command: "holdfast explain resource " + d.Name}
+		})
+	}
+}
+
+// runsNowhere reports whether a resource is known to be promoted on no node.
+func (f *finder) runsNowhere(d *model.Definition) bool {
+	h, ok := f.healths[d]
+	if !ok || slices.Contains([]State{StateAwaited, StateUnknown, StateMaking}, h.State) {
+		return false
+	}
+	return !slices.ContainsFunc(h.members, func(m member) bool {
+		return replica.InUse(f.w, m.Resource) || snapshotting.MayWrite(f.w, m.Resource)
+	})
+}
+
+// ioPolicy reports a target whose clients would get I/O errors in a failover.
+func (f *finder) ioPolicy(t *model.Target) {
+	d, ok := f.w.Definitions.Get(t.Definition)
+	if !ok || t.Deleting != nil || gatewayconf.SuspendsIO(f.w, d) {
+		return
+	}
+	f.add("io policy "+d.Name, d.Name, func() v1.Need {
+		return v1.Need{Kind: v1.NeedConfig, Severity: v1.NeedWarning,
+			What:       "Clients of the target get I/O errors if its node loses its replication links.",
+			Why:        "on-no-quorum or on-no-data-accessible is not suspend-io",
+			Correction: "Set both options to suspend-io.",
+			Command: "linstor resource-definition drbd-options --on-no-quorum suspend-io " +
+				"--on-no-data-accessible suspend-io " + d.Name}
+	})
+}
+
+// files reports the target files and external files that a node does not have as configured.
+func (f *finder) files(n *model.Node) {
+	st, ok := f.w.NodeStatus.Get(n.Name)
+	if !ok || !render.Online(f.w, n.Name) {
+		return
+	}
+	add := func(kind string, problems map[string]string, command string) {
+		for path, why := range problems {
+			f.add("file "+n.Name+" "+path, "", func() v1.Need {
+				return v1.Need{Kind: kind, Severity: v1.NeedWarning, Node: n.Name, Why: why, Command: command,
+					What:       "Node " + n.Name + " cannot apply " + path + ".",
+					Correction: "Fix the cause; the satellite retries automatically."}
+			})
+		}
+	}
+	add(v1.NeedService, st.TargetProblems, "holdfast gateway check-health")
+	add(v1.NeedConfig, st.FileProblems, "linstor file list")
+}

@@ -1,0 +1,44 @@
+package alerts
+
+import (
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// discountUnreplicated corrects the health of a resource whose disks have different data. They are not
+// replicas of each other, so that the resource is only as available as its worst disk.
+func (h *Health) discountUnreplicated() {
+	var room [8]*model.Resource
+	replicas := room[:0]
+	for _, m := range h.members {
+		replicas = append(replicas, m.Resource)
+	}
+	if h.Unreplicated = replica.UnreplicatedAmong(replicas); h.Unreplicated == nil || h.State == StateEmpty {
+		return
+	}
+	for _, node := range h.on(CopyGood) {
+		h.Copies[node] = CopyUnreplicated
+	}
+	h.Want, h.Good = 1, min(h.Good, 1)
+	switch h.State {
+	case StateWhole:
+		h.State = StateUnreplicated
+	case StateSyncing:
+		h.State = StateMaking
+	case StateDegraded:
+		h.State = withoutGoodCopy(*h)
+	case StateUnreplicated, StateAwaited, StateMaking, StateUnreachable, StateUnknown, StateEmpty:
+	}
+}
+
+func (f *finder) unreplicated(d *model.Definition) {
+	f.add("unreplicated", d.Name, func() v1.Need {
+		return v1.Need{Kind: v1.NeedUnreplicated, Severity: v1.NeedWarning,
+			What: "The disks on different nodes are not replicated.",
+			Why:  "the layer list has no DRBD, so each node has different data and none of it is redundant",
+			Correction: "Delete the disks that you do not use. For redundancy, clone the disk with the data: " +
+				"'resource-definition clone RESOURCE NEW --node NODE --layer-list drbd,storage', then add replicas.",
+			Command: "linstor volume list -r " + d.Name}
+	})
+}

@@ -1,0 +1,84 @@
+package render
+
+import (
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// SnapshotName is the inline form of a snapshot, with the nodes where that is of matter.
+func SnapshotName(definition, name string, nodes ...string) string {
+	out := "snapshot '" + name + "' of resource '" + definition + "'"
+	if len(nodes) > 0 {
+		out += " on nodes '" + strings.Join(nodes, "','") + "'"
+	}
+	return out
+}
+
+// SnapshotLost tells whether a node's part of a snapshot was taken, and is not found in its
+// storage any more.
+func SnapshotLost(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode) bool {
+	if n.Created == nil || n.Deleting != nil {
+		return false
+	}
+	st, _ := w.SnapshotStatus.Get(s.Definition, n.Node)
+	rep, _ := st.Snapshot(n.UUID)
+	return rep.Lost
+}
+
+// flagFailed marks a snapshot, or a node's part of it, whose data is not there.
+const flagFailed = "FAILED_DEPLOYMENT"
+
+// Snapshot renders a snapshot.
+func Snapshot(w *model.World, s *model.SnapshotDefinition) v1.Snapshot {
+	out := v1.Snapshot{Name: s.Name, ResourceName: s.Definition, UUID: s.UUID, Props: Props(s.Props), SnapshotDefinitionProps: Props(s.Props),
+		Nodes: []string{}, Snapshots: []v1.SnapshotNode{}, VolumeDefinitions: []v1.SnapshotVolumeDefinition{}}
+	if d, ok := w.Definitions.Get(s.Definition); ok {
+		out.ResourceName, out.ResourceDefinitionProps = d.Name, Props(d.Props)
+	}
+	made, lost := len(s.Nodes) > 0, 0
+	for _, n := range s.Nodes {
+		part := snapshotNode(s, n)
+		if SnapshotLost(w, s, n) {
+			part.Flags = append(part.Flags, flagFailed)
+			lost++
+		}
+		out.Nodes = append(out.Nodes, n.Node)
+		out.Snapshots = append(out.Snapshots, part)
+		made = made && n.Created != nil
+	}
+	switch {
+	case !made || s.Group != "":
+	case lost == len(s.Nodes):
+		out.Flags = append(out.Flags, flagFailed)
+	default:
+		// It can be restored from the other nodes.
+		out.Flags = append(out.Flags, "SUCCESSFUL")
+	}
+	if s.Deleting != nil {
+		out.Flags = append(out.Flags, "DELETE")
+	}
+	if s.Automatic != nil {
+		out.Flags = append(out.Flags, "AUTO_SNAPSHOT")
+	}
+	for _, v := range s.Volumes {
+		out.VolumeDefinitions = append(out.VolumeDefinitions, v1.SnapshotVolumeDefinition{VolumeNumber: int32(v.Number), SizeKiB: v.SizeKiB})
+	}
+	return out
+}
+
+func snapshotNode(s *model.SnapshotDefinition, n model.SnapshotNode) v1.SnapshotNode {
+	out := v1.SnapshotNode{SnapshotName: s.Name, NodeName: n.Node, UUID: n.UUID, SnapshotVolumes: []v1.SnapshotVolumeNode{}}
+	if n.Created != nil {
+		out.CreateTimestamp = n.Created.UnixMilli()
+	}
+	if n.Deleting != nil {
+		out.Flags = []string{"DELETE"}
+	}
+	for _, d := range n.Devices {
+		out.SnapshotVolumes = append(out.SnapshotVolumes, v1.SnapshotVolumeNode{UUID: d.UUID, VlmNr: int32(d.Number),
+			VolumeProps: map[string]string{model.KeyPool: d.Pool}})
+	}
+	return out
+}

@@ -1,0 +1,102 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
+)
+
+// Report is a text about what storage pools use now and by when they will be full, and what all
+// of them have used month by month.
+func Report(w *model.World, now time.Time) string {
+	if w.SpaceDays.Len() == 0 {
+		return "Nothing is known yet of the space that storage pools use; it is written down once an hour."
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "Space used in storage pools, %s\n\n", now.UTC().Format("2006-01-02 15:04 UTC"))
+	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	line := func(cells ...string) {
+		// A string builder takes everything.
+		_, _ = fmt.Fprintln(t, strings.Join(cells, "\t"))
+	}
+	line("Node", "Pool", "Size", "Used", "A day", "Full")
+	for p := range w.Pools.All {
+		d := last(w, p.Node, p.Name)
+		if d == nil {
+			continue
+		}
+		daily, full := "", ""
+		if o, ok := Ahead(w, p.Node, p.Name); ok {
+			daily = grown(o.DailyKiB)
+			if o.FullInDays > 0 {
+				full = fmt.Sprintf("in about %d days", o.FullInDays)
+			}
+		}
+		line(p.Node, p.Name, name.FormatKiB(d.TotalKiB), name.FormatKiB(d.UsedKiB[len(d.UsedKiB)-1]), daily, full)
+	}
+	line()
+	line("Month", "Used on average", "At most")
+	for _, m := range months(w) {
+		line(m.name, name.FormatKiB(m.average()), name.FormatKiB(m.most))
+	}
+	_ = t.Flush()
+	return strings.TrimRight(trimmed(b.String()), "\n")
+}
+
+// trimmed takes the spaces away that end lines whose last cells are empty.
+func trimmed(text string) string {
+	lines := strings.Split(text, "\n")
+	for i := range lines {
+		lines[i] = strings.TrimRight(lines[i], " ")
+	}
+	return strings.Join(lines, "\n")
+}
+
+func grown(kib int64) string {
+	if kib < 0 {
+		return "-" + name.FormatKiB(-kib)
+	}
+	return "+" + name.FormatKiB(kib)
+}
+
+// month is what all pools together have used in a month.
+type month struct {
+	name      string
+	sum, most int64
+	hours     int64
+}
+
+func (m month) average() int64 { return m.sum / max(1, m.hours) }
+
+// months adds up the pools hour by hour, oldest first.
+func months(w *model.World) []month {
+	hours := map[int]int64{}
+	for d := range w.SpaceDays.All {
+		for i, kib := range d.UsedKiB {
+			if kib != unknown {
+				hours[24*d.Day+d.First+i] += kib
+			}
+		}
+	}
+	found := map[string]*month{}
+	for h, kib := range hours {
+		key := time.Unix(int64(h)*3600, 0).UTC().Format("2006-01")
+		m, ok := found[key]
+		if !ok {
+			m = &month{name: key}
+			found[key] = m
+		}
+		m.sum, m.hours, m.most = m.sum+kib, m.hours+1, max(m.most, kib)
+	}
+	var out []month
+	for _, m := range found {
+		out = append(out, *m)
+	}
+	slices.SortFunc(out, func(a, b month) int { return strings.Compare(a.name, b.name) })
+	return out
+}

@@ -1,0 +1,75 @@
+package crd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+)
+
+// Apply implements store.Store.
+func (d *DB) Apply(ctx context.Context, l store.Lease, base uint64, changes []store.Change) (uint64, error) {
+	size, entries := 0, make([]entry, 0, len(changes))
+	for _, c := range changes {
+		if err := store.CheckChange(c); err != nil {
+			return 0, fmt.Errorf("write to database: %w", err)
+		}
+		entries = append(entries, entry{c.Kind, c.Key, base + 1, c.Data})
+		size += entries[len(entries)-1].size()
+	}
+	if err := ctx.Err(); err != nil {
+		return 0, err
+	}
+	sealed := false
+	err := d.change(ctx, func(ctx context.Context, h *head) error {
+		if err := store.Lease(h.Lease).Fence(l); err != nil {
+			return err
+		}
+		if h.Revision != base {
+			return fmt.Errorf("%w: it is at revision %d, not %d", store.ErrStale, h.Revision, base)
+		}
+		h.Revision++
+		total := size
+		for _, e := range h.tail {
+			total += e.size()
+		}
+		h.tail = append(h.tail, entries...)
+		if sealed = total > tailBytes; !sealed {
+			return nil
+		}
+		p, err := d.seal(ctx, h.tail)
+		h.Pieces, h.tail = append(h.Pieces, p), nil
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	if sealed {
+		d.mergeLater(l)
+	}
+	return base + 1, nil
+}
+
+// Load implements store.Store.
+func (d *DB) Load(ctx context.Context) (snap store.Snapshot, err error) {
+	err = d.persist(ctx, func(ctx context.Context) error {
+		h, err := d.readHead(ctx)
+		if err != nil {
+			return err
+		}
+		snap, err = d.content(ctx, h)
+		if !is(err, notFound) {
+			return err
+		}
+		now, readErr := d.readHead(ctx)
+		if readErr != nil {
+			return readErr
+		}
+		if !slices.Equal(now.chunks(), h.chunks()) {
+			return errAgain // the chunk may have been merged and collected meanwhile
+		}
+		return d.damaged("a chunk is missing: " + err.Error())
+	})
+	return snap, d.fault(err)
+}

@@ -1,0 +1,109 @@
+package crd
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+)
+
+const (
+	// collectEvery is the interval of the garbage collector.
+	collectEvery = time.Minute
+	// gracePeriod is how long a chunk must have been unreferenced before it is deleted.
+	gracePeriod = 10 * time.Minute
+)
+
+// chunkSuffix matches what seal appends to the name of the head.
+var chunkSuffix = regexp.MustCompile(`^-[a-z2-7]{26,}-[0-9]+$`)
+
+// orphan records when a chunk was first seen unreferenced, and by which version of the head.
+type orphan struct {
+	since   time.Time
+	version string
+}
+
+// isChunk reports whether an object is a chunk of this database, and not of another one in the namespace.
+func (d *DB) isChunk(name string) bool {
+	suffix, ok := strings.CutPrefix(name, d.name)
+	return ok && chunkSuffix.MatchString(suffix)
+}
+
+func (d *DB) runCollector(ctx context.Context) {
+	t := time.NewTicker(collectEvery)
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+		if err := d.collect(ctx, time.Now()); err != nil && ctx.Err() == nil {
+			d.log.Warn("garbage collection of the database failed and will be retried", "err", err)
+		}
+	}
+}
+
+// collect deletes unreferenced chunks after the grace period, provided that this controller holds the
+// lease and that all referenced chunks can be read.
+func (d *DB) collect(ctx context.Context, now time.Time) error {
+	lease := d.lease.Load()
+	if lease == nil {
+		return nil
+	}
+	d.maintenance.Lock()
+	defer d.maintenance.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, mergeLimit)
+	defer cancel()
+	// The list comes first, so that every listed chunk was written for this head or an older version.
+	names, err := d.api.names(ctx)
+	if err != nil {
+		return fmt.Errorf("list the chunks: %w", err)
+	}
+	h, err := d.readHead(ctx)
+	if err != nil {
+		return fmt.Errorf("read the head: %w", err)
+	}
+	if store.Lease(h.Lease).Fence(*lease) != nil {
+		d.lease.CompareAndSwap(lease, nil)
+		return nil // the new leader collects
+	}
+	expired := d.markOrphans(names, h, now)
+	if len(expired) == 0 {
+		return nil
+	}
+	if _, err := d.open(ctx, h.Pieces); err != nil {
+		return fmt.Errorf("verify the referenced chunks: %w", err)
+	}
+	for _, name := range expired {
+		if err := d.api.remove(ctx, name); err != nil {
+			return fmt.Errorf("delete chunk %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// markOrphans records the unreferenced chunks and returns those that may be deleted. A delayed write
+// can still reference a chunk until the head has a new version, however much time has passed.
+func (d *DB) markOrphans(names []string, h *head, now time.Time) (expired []string) {
+	referenced, orphans := h.chunks(), map[string]orphan{}
+	for _, name := range names {
+		if !d.isChunk(name) || slices.Contains(referenced, name) {
+			continue
+		}
+		o, known := d.orphans[name]
+		if !known {
+			o = orphan{since: now, version: h.version}
+		}
+		orphans[name] = o
+		if o.version != h.version && now.Sub(o.since) >= gracePeriod {
+			expired = append(expired, name)
+		}
+	}
+	d.orphans = orphans
+	return expired
+}

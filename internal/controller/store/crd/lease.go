@@ -1,0 +1,69 @@
+package crd
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+)
+
+// Lead implements store.Store.
+func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
+	var next store.Lease
+	err := d.change(ctx, func(_ context.Context, h *head) (err error) {
+		next, err = store.Lease(h.Lease).Next(holder, now, ttl)
+		h.Lease = stored(next)
+		return err
+	})
+	if err != nil {
+		return store.Lease{}, err
+	}
+	d.lease.Store(&next)
+	return next, nil
+}
+
+func stored(l store.Lease) lease {
+	l.Until = l.Until.UTC()
+	return lease(l)
+}
+
+// Resign implements store.Store.
+func (d *DB) Resign(ctx context.Context, l store.Lease) error {
+	return d.change(ctx, func(_ context.Context, h *head) error {
+		free, err := store.Lease(h.Lease).Resigned(l)
+		h.Lease = stored(free)
+		return err
+	})
+}
+
+// Leader implements store.Shared.
+func (d *DB) Leader(ctx context.Context) (store.Lease, []byte, error) {
+	var h *head
+	err := d.persist(ctx, func(ctx context.Context) (err error) { h, err = d.readHead(ctx); return err })
+	if err != nil {
+		return store.Lease{}, nil, d.fault(err)
+	}
+	return store.Lease(h.Lease), h.Notice.Of(store.Lease(h.Lease)), nil
+}
+
+// Announce implements store.Shared.
+func (d *DB) Announce(ctx context.Context, l store.Lease, notice []byte) error {
+	return d.change(ctx, func(_ context.Context, h *head) error {
+		h.Notice = store.Notice{Epoch: l.Epoch, Text: notice}
+		return store.Lease(h.Lease).Fence(l)
+	})
+}
+
+// Advance implements store.Shared.
+func (d *DB) Advance(ctx context.Context, l store.Lease, rev, epoch uint64) (next store.Lease, now uint64, err error) {
+	err = d.change(ctx, func(_ context.Context, h *head) error {
+		if err := store.Lease(h.Lease).Fence(l); err != nil {
+			return err
+		}
+		next, now = store.Lease(h.Lease), max(h.Revision, rev)+1
+		next.Epoch = max(next.Epoch, epoch) + 1
+		h.Lease, h.Revision = stored(next), now
+		return nil
+	})
+	return next, now, err
+}

@@ -1,0 +1,84 @@
+package repair
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// poolProblems reports the pools of a resource that are full or cannot be used.
+func poolProblems(w *model.World, d *model.Definition) []v1.DoctorFinding {
+	var out []v1.DoctorFinding
+	for r := range w.Resources.Under(d.Name) {
+		for _, pool := range poolsOf(r) {
+			st, ok := w.PoolStatus.Get(r.Node, pool)
+			if !ok || st.Problem == nil || !render.Online(w, r.Node) {
+				continue
+			}
+			out = append(out, v1.DoctorFinding{Kind: v1.DoctorStoragePool, Nodes: []string{r.Node},
+				Words:  fmt.Sprintf("On %s, %s: %s.", r.Node, st.Problem.Message, st.Problem.Cause),
+				Advice: []v1.DoctorAdvice{{Node: r.Node, Text: st.Problem.Correction}}})
+		}
+	}
+	return out
+}
+
+func poolsOf(r *model.Resource) []string {
+	var out []string
+	for _, v := range r.Volumes {
+		out = append(out, v.Pool)
+		for _, p := range v.Parts {
+			out = append(out, p.Pool)
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// detachedDisks reports replicas whose disks are not used after I/O errors, with the steps that attach
+// them again.
+func detachedDisks(w *model.World, d *model.Definition) []v1.DoctorFinding {
+	var nodes []string
+	var attach []v1.DoctorAdvice
+	for _, r := range members(w, d.Name) {
+		if r.Diskless != model.Diskful || !replica.IsTrue(r.Props[replica.KeySkipDisk]) {
+			continue
+		}
+		nodes = append(nodes, r.Node)
+		attach = append(attach, v1.DoctorAdvice{
+			Text:    "Once the storage of " + r.Node + " works and has free space, attach its disk again:",
+			Command: fmt.Sprintf("holdfast resource set-property %s %s %s", r.Node, d.Name, replica.KeySkipDisk)})
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []v1.DoctorFinding{{Kind: v1.DoctorDisk, Nodes: nodes, Advice: append(closeDevices(w, d), attach...),
+		Words: fmt.Sprintf("Property %s is set on %s, as it is after I/O errors from a failed disk or a full pool. "+
+			"If no replica is UpToDate, attach all disks before you use the volume: any may have the newest data.",
+			replica.KeySkipDisk, render.NodeNames(nodes))}}
+}
+
+// closeDevices is the advice for users of a resource without any UpToDate replica: DRBD attaches no disk
+// below a Primary that may have seen newer data.
+func closeDevices(w *model.World, d *model.Definition) []v1.DoctorAdvice {
+	all := members(w, d.Name)
+	if slices.ContainsFunc(all, func(r *model.Resource) bool { return replica.UpToDate(w, r) }) {
+		return nil
+	}
+	var out []v1.DoctorAdvice
+	for _, r := range all {
+		if !replica.InUse(w, r) {
+			continue
+		}
+		out = append(out,
+			v1.DoctorAdvice{Node: r.Node, Command: "drbdsetup secondary " + d.Name + " --force=yes",
+				Text: "No replica is UpToDate, and DRBD attaches no disk while the device is open. On " + r.Node +
+					", make the writes fail that are still waiting; none of them was acknowledged:"},
+			v1.DoctorAdvice{Node: r.Node, Text: "Close the device on " + r.Node + ": stop its users and unmount it."})
+	}
+	return out
+}

@@ -1,0 +1,41 @@
+package restoring
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// WarnGroup warns if a resource that is made from a snapshot does not get the storage pool or the
+// layers of its resource group. pool and stack are those that it gets.
+func WarnGroup(tx *model.Tx, d *model.Definition, pool string, stack []v1.LayerType) {
+	g, ok := tx.Groups.Get(d.Group)
+	if !ok {
+		return
+	}
+	warn := func(what, have, want, fix string) {
+		tx.Note(v1.ApiCallRc{RetCode: v1.WarnInvalidConfig, Correction: fix,
+			Message: fmt.Sprintf("Resource '%s' gets the %s '%s', although resource group '%s' asks for '%s'.",
+				d.Name, what, have, g.Name, want),
+			Cause:   "A clone or a restored resource has the " + what + " of its snapshot.",
+			ObjRefs: map[string]string{"RscDfn": d.Name, "RscGrp": g.Name}})
+	}
+	pools := g.Filter.StoragePoolList
+	if len(pools) == 0 && g.Props[model.KeyPool] != "" {
+		pools = []string{g.Props[model.KeyPool]}
+	}
+	if len(pools) > 0 && !slices.ContainsFunc(pools, func(p string) bool { return model.Key(p) == model.Key(pool) }) {
+		warn("storage pool", pool, strings.Join(pools, ", "), fmt.Sprintf("With DRBD, move each replica with "+
+			"'resource toggle-disk NODE %s --storage-pool %s --migrate-from OLD_NODE'. "+
+			"Otherwise restore a backup with --storpool-rename %s=%s.", d.Name, pools[0], pool, pools[0]))
+	}
+	// The storage layer is implied where a list leaves it out.
+	upper := func(list string) string { return strings.TrimSuffix(strings.ToLower(list), ",storage") }
+	if want := strings.Join(g.Filter.LayerStack, ","); want != "" && upper(want) != upper(joined(stack)) {
+		warn("layer list", joined(stack), strings.ToLower(want),
+			"To add or remove DRBD, clone the resource with --layer-list. Other layers cannot be changed.")
+	}
+}

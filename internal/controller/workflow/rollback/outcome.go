@@ -1,0 +1,177 @@
+package rollback
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Continue creates the replicas of a rollback as far as is possible now. If they cannot be created,
+// it stores the reason, and a later call retries. The messages contain an error only if the rollback
+// has failed permanently; that outcome is stored too, so the transaction must be committed.
+func Continue(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
+	d, ok := tx.Definitions.Get(definition)
+	if !ok || d.Rollback == nil {
+		return nil, nil
+	}
+	_, err := refill(tx.Trial(), definition)
+	if err == nil {
+		setBlocked(tx, d, "")
+		return refill(tx, definition)
+	}
+	if Reversible(d) && d.Deleting != nil && !recoverable(tx.World, d) {
+		failure := fail(tx, d, reason(err))
+		more, err := Continue(tx, definition)
+		return append([]v1.ApiCallRc{failure}, more...), err
+	}
+	setBlocked(tx, d, reason(err))
+	return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "The rollback of resource '" + d.Name + "' is waiting.",
+		Cause: reason(err), Correction: "It continues automatically once the cause is fixed; see 'holdfast status'."}}, nil
+}
+
+// Reversible reports whether a rollback is in progress that can still return to its safety snapshot.
+func Reversible(d *model.Definition) bool {
+	return d.Rollback != nil && d.Rollback.Safety != "" && d.Rollback.Snapshot != d.Rollback.Safety
+}
+
+// Cancel makes a reversible rollback start again from its safety snapshot. It fails if a replica that
+// already has the target's data is in use.
+func Cancel(tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition) error {
+	for r := range tx.Resources.Under(d.Name) {
+		if r.Deleting == nil && replica.InUse(tx.World, r) {
+			return refused(d, safety, v1.FailInUse, "it is in use on node '"+r.Node+"'", "Unmount it or stop what uses it.")
+		}
+	}
+	reverse(tx, d)
+	return nil
+}
+
+func reverse(tx *model.Tx, d *model.Definition) {
+	deleteReplicas(tx, d, model.Rollback{Snapshot: d.Rollback.Safety, Safety: d.Rollback.Safety, Lacking: d.Rollback.Lacking})
+}
+
+// Blocked returns why a rollback does not proceed; it is empty if nothing is known to block it.
+func Blocked(w *model.World, d *model.Definition) string {
+	if d.Rollback == nil {
+		return ""
+	}
+	if d.Rollback.Blocked != "" || d.Rollback.Safety == "" {
+		return d.Rollback.Blocked
+	}
+	for r := range w.Resources.Under(d.Name) {
+		restoring := slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil })
+		st, reported := w.ResourceStatus.Get(d.Name, r.Node)
+		switch online := render.Online(w, r.Node); {
+		case restoring && !online && r.Deleting == nil:
+			return "node '" + r.Node + "' is not online"
+		case online && reported && st.Progress == model.ProgressFailed && st.Problem != nil:
+			return "on node '" + r.Node + "': " + strings.TrimSuffix(st.Problem.Message, ".") + ": " + st.Problem.Cause
+		}
+	}
+	return ""
+}
+
+// hasRestoredReplica reports whether a replica that is created from the rollback's snapshot still exists.
+func hasRestoredReplica(w *model.World, d *model.Definition) bool {
+	for r := range w.Resources.Under(d.Name) {
+		if r.Deleting == nil && slices.Contains(d.Rollback.Restored, r.UUID) {
+			return true
+		}
+	}
+	return false
+}
+
+// Failed reports whether a snapshot is the record of a failed rollback.
+func Failed(s *model.SnapshotDefinition) bool { return s.Safety != nil && s.Safety.Failure != "" }
+
+// DiscardUnused deletes a safety snapshot whose rollback never began.
+func DiscardUnused(tx *model.Tx, s *model.SnapshotDefinition) {
+	if s.Safety != nil && s.Deleting == nil && !Failed(s) && !Needed(tx.World, s) {
+		snapshotting.Abandon(tx, s)
+	}
+}
+
+// clearFailures ends the alerts of earlier failures, which a new rollback supersedes.
+func clearFailures(tx *model.Tx, definition string) {
+	for _, s := range slices.Collect(tx.Snapshots.Under(definition)) {
+		if !Failed(s) {
+			continue
+		}
+		// The user may have a use for the data by now, so only the alert ends.
+		next := *s
+		next.Safety = nil
+		tx.PutSnapshot(&next)
+	}
+}
+
+// recordFailure stores why a rollback has failed in its safety snapshot, which is then kept.
+func recordFailure(tx *model.Tx, d *model.Definition, why string) {
+	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.Safety)
+	if !ok || Failed(s) {
+		return
+	}
+	next := *s
+	next.Safety = &model.Safety{Target: d.Rollback.Snapshot, Failure: why, FailedAt: tx.Now}
+	tx.PutSnapshot(&next)
+}
+
+// fail records the failure of a rollback and returns to its safety snapshot.
+func fail(tx *model.Tx, d *model.Definition, why string) v1.ApiCallRc {
+	recordFailure(tx, d, why)
+	reverse(tx, d)
+	return apierror.New(v1.FailNotFoundSnapshot, "The rollback of resource '%s' to snapshot '%s' failed.", d.Name, d.Rollback.Snapshot).
+		Because("%s", why).Fix("The resource gets its previous data back. Roll back to another snapshot, or restore a backup.").
+		Ref("RscDfn", d.Name).Ref("Snapshot", d.Rollback.Snapshot).RC()
+}
+
+// recoverable reports whether the target snapshot can still provide the data, now or when an offline
+// node returns. With DRBD one former disk suffices; without it each disk needs its own snapshot.
+func recoverable(w *model.World, d *model.Definition) bool {
+	s, ok := w.Snapshots.Get(d.Name, d.Rollback.Snapshot)
+	if !ok {
+		return false
+	}
+	found := false
+	for _, r := range formerDisks(w, d) {
+		_, held := s.On(r.Node)
+		_, _, err := restoring.Holders(w, s, []string{r.Node})
+		usable := held && (err == nil || !render.Online(w, r.Node))
+		if !usable && r.DRBD == nil {
+			return false
+		}
+		found = found || usable
+	}
+	return found
+}
+
+// formerDisks returns the diskful replicas that a rollback replaces, on nodes that still exist.
+func formerDisks(w *model.World, d *model.Definition) []model.Resource {
+	return slices.DeleteFunc(slices.Clone(d.Rollback.Lacking), func(r model.Resource) bool {
+		_, exists := w.Nodes.Get(r.Node)
+		return !exists || r.Diskless != model.Diskful
+	})
+}
+
+func setBlocked(tx *model.Tx, d *model.Definition, why string) {
+	if d.Rollback.Blocked == why {
+		return
+	}
+	next, rollback := *d, *d.Rollback
+	rollback.Blocked = why
+	next.Rollback = &rollback
+	tx.PutDefinition(&next)
+}
+
+func reason(err error) string {
+	if f, ok := apierror.As(err); ok && f.Cause != "" {
+		return strings.TrimSuffix(f.Message, ".") + ": " + f.Cause
+	}
+	return err.Error()
+}

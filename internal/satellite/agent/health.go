@@ -1,0 +1,36 @@
+package agent
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+)
+
+// healthInterval is how long a pool can be full before the controller is notified. Writes hang meanwhile.
+const healthInterval = 5 * time.Second
+
+// pollHealth starts a scan when the health of a pool changes, without waiting for the periodic scan.
+func (a *Agent) pollHealth(ctx context.Context) {
+	tick := time.NewTicker(healthInterval)
+	defer tick.Stop()
+	last := map[*scanner]string{}
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		for _, s := range a.scanners {
+			poller, ok := s.provider.(provider.HealthPoller)
+			if !ok {
+				continue
+			}
+			// A failed poll needs no report: the periodic scan still runs.
+			if health, err := poller.PollHealth(ctx, a.cfg.Host, s.pools()); err == nil && health != last[s] {
+				last[s] = health
+				a.lookAgain()
+			}
+		}
+	}
+}

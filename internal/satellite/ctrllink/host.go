@@ -1,0 +1,50 @@
+package ctrllink
+
+import (
+	"context"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
+)
+
+// Host does what concerns the host rather than its volumes.
+type Host interface {
+	// Files puts external files in place, or tells how they are.
+	Files(ctx context.Context, req wire.FilesRequest) (wire.FilesAnswer, error)
+	// Reactor runs a command about services.
+	Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorAnswer, error)
+	// Collect gathers logs and state, without secrets.
+	Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectAnswer, error)
+}
+
+// Files implements link.Peer.
+func (s *Service) Files(ctx context.Context, req wire.FilesRequest) (wire.FilesAnswer, error) {
+	if err := s.admit(ctx, req.Fence, false); err != nil {
+		return wire.FilesAnswer{}, err
+	}
+	return s.cfg.Host.Files(ctx, req)
+}
+
+// Reactor implements link.Peer.
+func (s *Service) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorAnswer, error) {
+	if err := s.admit(ctx, req.Fence, false); err != nil {
+		return wire.ReactorAnswer{}, err
+	}
+	return s.cfg.Host.Reactor(ctx, req)
+}
+
+// Collect implements link.Peer.
+func (s *Service) Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectAnswer, error) {
+	if err := s.admit(ctx, req.Fence, false); err != nil {
+		return wire.CollectAnswer{}, err
+	}
+	return s.cfg.Host.Collect(ctx, req)
+}
+
+// Extents implements link.Peer.
+func (s *Service) Extents(ctx context.Context, req wire.ExtentsRequest) (v1.SnapshotExtents, error) {
+	if err := s.admit(ctx, req.Fence, false); err != nil {
+		return v1.SnapshotExtents{}, err
+	}
+	return s.cfg.Agent.Extents(ctx, req)
+}

@@ -1,0 +1,216 @@
+package docker_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/internal/satellite/docker"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/simhost"
+)
+
+// host is a simulated machine with mount and umount.
+type host struct {
+	*simhost.Machine
+	mounts map[string]string
+}
+
+func (h host) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
+	last := c.Argv[len(c.Argv)-1]
+	var err error
+	switch c.Argv[0] {
+	case "mount":
+		device := c.Argv[len(c.Argv)-2]
+		if err = h.Mount(device, last); err == nil {
+			h.mounts[last] = device
+		}
+	case "umount":
+		err = h.Release(h.mounts[last])
+		delete(h.mounts, last)
+	}
+	if err != nil {
+		return hostio.Result{ExitCode: 32, Stderr: []byte(err.Error())}, nil
+	}
+	return hostio.Result{}, nil
+}
+
+func (h host) ReadFile(ctx context.Context, path string) ([]byte, error) {
+	if path != "/proc/self/mounts" {
+		return h.Machine.ReadFile(ctx, path)
+	}
+	var out []byte
+	for dir, device := range h.mounts {
+		out = fmt.Appendf(out, "%s %s ext4 rw 0 0\n", device, dir)
+	}
+	return out, nil
+}
+
+// api calls the controller without a network.
+type api struct{ c *cluster.Cluster }
+
+func (a api) RoundTrip(r *http.Request) (*http.Response, error) {
+	in := r.Clone(r.Context())
+	in.RequestURI, in.RemoteAddr = r.URL.RequestURI(), "192.0.2.2:1234"
+	if in.Body == nil {
+		in.Body = http.NoBody
+	}
+	w := httptest.NewRecorder()
+	a.c.Controller().API().ServeHTTP(w, in)
+	return w.Result(), nil
+}
+
+// daemon is Docker on one host.
+type daemon struct {
+	t *testing.T
+	h http.Handler
+}
+
+func newDaemon(t *testing.T, c *cluster.Cluster, node string) daemon {
+	t.Helper()
+	m := c.Node(node).Machine
+	m.MakeDir("/run/volumes")
+	calls, err := client.New(client.Config{Transport: api{c}, Timeout: -1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := docker.New(docker.Config{API: calls, Host: host{m, map[string]string{}}, Node: node, Root: "/run/volumes", Log: slog.New(slog.DiscardHandler)})
+	return daemon{t, d.Handler()}
+}
+
+// call sends one message and gives the answer as text.
+func (d daemon) call(method, body string) string {
+	d.t.Helper()
+	w := httptest.NewRecorder()
+	d.h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/"+method, strings.NewReader(body)))
+	text, _ := io.ReadAll(w.Body)
+	var out bytes.Buffer
+	if err := json.Compact(&out, text); err != nil {
+		d.t.Fatalf("%s answered %q", method, text)
+	}
+	return out.String()
+}
+
+func (d daemon) must(method, body, want string) {
+	d.t.Helper()
+	if got := d.call(method, body); !strings.Contains(got, want) || want == "{}" && got != want {
+		d.t.Errorf("%s %s answered %s, want %s", method, body, got, want)
+	}
+}
+
+// TestVolumeFollowsItsContainer: a volume is used by two containers of one host, then by one of
+// another host, and is gone after its deletion.
+func TestVolumeFollowsItsContainer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := cluster.New(t, nil)
+		defer c.Close()
+		c.Network = simhost.NewNetwork()
+		for _, n := range []string{"n1", "n2", "n3"} {
+			c.AddNode(n, 64<<20)
+		}
+		c.StartController()
+		for _, n := range []string{"n1", "n2", "n3"} {
+			c.Register(n)
+		}
+		c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "others"}})
+		one, other := newDaemon(t, c, "n1"), newDaemon(t, c, "n3")
+
+		one.must("Plugin.Activate", "", `"VolumeDriver"`)
+		one.must("VolumeDriver.Create", `{"Name":"web","Opts":{"size":"200","nodes":"n1,n2"}}`, "{}")
+		one.must("VolumeDriver.Create", `{"Name":"web"}`, "{}")
+		if vols := cluster.Get[[]v1.VolumeDefinition](c, "/v1/resource-definitions/web/volume-definitions"); len(vols) != 1 || vols[0].SizeKiB != 200<<10 {
+			t.Errorf("size without a unit: %+v", vols)
+		}
+		time.Sleep(time.Minute)
+		for _, id := range []string{"a", "b"} {
+			one.must("VolumeDriver.Mount", `{"Name":"web","ID":"`+id+`"}`, `"/run/volumes/web/data"`)
+		}
+		time.Sleep(time.Minute)
+		other.must("VolumeDriver.Mount", `{"Name":"web","ID":"c"}`, "in use on node n1")
+		one.must("VolumeDriver.Unmount", `{"Name":"web","ID":"a"}`, "{}")
+		one.must("VolumeDriver.Get", `{"Name":"web"}`, `"Mountpoint":"/run/volumes/web/data"`)
+		one.must("VolumeDriver.Unmount", `{"Name":"web","ID":"b"}`, "{}")
+		time.Sleep(time.Minute)
+		other.must("VolumeDriver.Mount", `{"Name":"web","ID":"c"}`, `"/run/volumes/web/data"`)
+		other.must("VolumeDriver.Unmount", `{"Name":"web","ID":"c"}`, "{}")
+		time.Sleep(time.Minute)
+
+		one.must("VolumeDriver.List", "{}", `{"Volumes":[{"Name":"web","Status":{"resource":"web"}}]}`)
+		one.must("VolumeDriver.Remove", `{"Name":"others"}`, "was not made for Docker")
+		one.must("VolumeDriver.Remove", `{"Name":"web"}`, "{}")
+		one.must("VolumeDriver.Get", `{"Name":"web"}`, "no such volume")
+	})
+}
+
+// TestBadOptions: nothing is left of a volume that cannot be made.
+func TestBadOptions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := cluster.New(t, nil)
+		defer c.Close()
+		c.Network = simhost.NewNetwork()
+		c.AddNode("n1", 1<<20)
+		c.StartController()
+		c.Register("n1")
+		d := newDaemon(t, c, "n1")
+		for opts, want := range map[string]string{
+			`{"size":"many"}`:       "option size",
+			`{"fs":"ntfs"}`:         "option fs",
+			`{"replicas":"0"}`:      "option replicas",
+			`{"colour":"red"}`:      "no option",
+			`{"replicas":"3"}`:      "node",
+			`{"nodes":"elsewhere"}`: "elsewhere",
+		} {
+			d.must("VolumeDriver.Create", `{"Name":"web","Opts":`+opts+`}`, want)
+		}
+		d.must("VolumeDriver.Create", `{"Name":"web","Opts":{"mountopts":"noatime,X-mount.subdir=a"}}`, "option mountopts")
+		long := strings.Repeat("0123456789abcdef", 4)
+		d.must("VolumeDriver.Create", `{"Name":"`+long+`","Opts":{"replicas":"1"}}`, "{}")
+		d.must("VolumeDriver.List", "{}", `"Name":"`+long+`"`)
+		if left := cluster.Get[[]v1.ResourceDefinition](c, "/v1/resource-definitions"); len(left) != 1 {
+			t.Errorf("definitions: %+v", left)
+		}
+	})
+}
+
+// TestNamesAndDeletion: names that differ in capitals are different volumes, and no volume is deleted
+// under its containers, neither at once nor after them.
+func TestNamesAndDeletion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := cluster.New(t, nil)
+		defer c.Close()
+		c.Network = simhost.NewNetwork()
+		c.AddNode("n1", 64<<20)
+		c.StartController()
+		c.Register("n1")
+		d := newDaemon(t, c, "n1")
+		for _, name := range []string{"Case", "case", "CASE"} {
+			d.must("VolumeDriver.Create", `{"Name":"`+name+`","Opts":{"replicas":"1"}}`, "{}")
+		}
+		time.Sleep(time.Minute)
+		d.must("VolumeDriver.Mount", `{"Name":"case","ID":"a"}`, `/data"`)
+		d.must("VolumeDriver.Remove", `{"Name":"case"}`, "in use on node n1")
+		d.must("VolumeDriver.Remove", `{"Name":"CASE"}`, "{}")
+		time.Sleep(time.Minute)
+		d.must("VolumeDriver.Mount", `{"Name":"case","ID":"b"}`, `/data"`)
+		for _, id := range []string{"a", "b"} {
+			d.must("VolumeDriver.Unmount", `{"Name":"case","ID":"`+id+`"}`, "{}")
+		}
+		time.Sleep(time.Minute)
+		for _, name := range []string{"Case", "case"} {
+			d.must("VolumeDriver.Get", `{"Name":"`+name+`"}`, `"Name":"`+name+`"`)
+		}
+		d.must("VolumeDriver.Get", `{"Name":"CASE"}`, "no such volume")
+	})
+}

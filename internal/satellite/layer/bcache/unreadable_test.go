@@ -1,0 +1,40 @@
+package bcache_test
+
+import (
+	"context"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// garbled replaces the values of one attribute in the output of commands.
+type garbled struct {
+	hostio.Host
+	attribute string
+}
+
+func (g garbled) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+	r, err := g.Host.Run(ctx, c)
+	r.Stdout = regexp.MustCompile("("+g.attribute+":).*").ReplaceAll(r.Stdout, []byte("${1}x"))
+	return r, err
+}
+
+func TestUnusableValueAffectsOnlyItsVolume(t *testing.T) {
+	for _, attribute := range []string{"dev/size", "dev/uevent"} {
+		b := newBench(t)
+		b.must(b.m, b.input(false, true))
+		h := garbled{b.m, attribute}
+		for _, down := range []bool{false, true} {
+			out, err := look(h, b.input(down, true))
+			if err == nil || !strings.Contains(err.Error(), "unknown") || len(out.Steps) > 0 || out.Released[0] {
+				t.Errorf("bad %s, down %v: %+v, %v", attribute, down, out, err)
+			}
+		}
+		b.uuid = "another"
+		if out, err := look(h, b.input(true, false)); err != nil || !out.Released[0] {
+			t.Errorf("bad %s, another volume: %+v, %v", attribute, out, err)
+		}
+	}
+}

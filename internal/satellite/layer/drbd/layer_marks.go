@@ -1,0 +1,120 @@
+package drbd
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// verifyLogs reads the kernel log for the marked volumes of a resource. The result is nil if there are
+// none, or if the log cannot be read; the marks are then reported as unresolved.
+func verifyLogs(ctx context.Context, h hostio.Host, s *State) map[peerVolume]verifyLog {
+	marked := markedVolumes(s)
+	if len(marked) == 0 {
+		return nil
+	}
+	log, err := kernelLog(ctx, h)
+	if err != nil {
+		return nil
+	}
+	out := map[peerVolume]verifyLog{}
+	for _, at := range marked {
+		out[at] = parseVerifyLog(log, s, at)
+	}
+	return out
+}
+
+// planMarks classifies the out-of-sync marks of a resource. It adds the steps that verify or clear them
+// only to a plan that has nothing else to do.
+func (l *Layer) planMarks(w *Wanted, s *State, logs map[peerVolume]verifyLog, out *Outcome) {
+	if s == nil || w.Foresee {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := time.Now()
+	idle := len(out.Steps) == 0 && len(out.Waiting) == 0 && !s.Suspended.Any()
+	out.Marks = map[peerVolume]link.Marks{}
+	for _, at := range markedVolumes(s) {
+		log, readable := logs[at]
+		if !readable {
+			out.Marks[at] = link.MarksUnresolved
+			continue
+		}
+		h := l.marksHistory(s.Name, at)
+		verifying := s.Connections[at.peer].Volumes[at.volume].Replication != drbd.Established
+		grace := marksGrace
+		if s.NodeID > at.peer {
+			grace += marksStagger
+		}
+		h.observe(log, verifying, now)
+		state, action := h.decide(log, verifying, grace, now)
+		if action == marksClear && !mayResync(w, s, at) {
+			state, action = link.MarksUnresolved, marksWait
+		}
+		out.Marks[at] = state
+		if idle && action != marksWait {
+			h.record(action, log, now)
+			out.Steps = append(out.Steps, marksStep(s, at, action))
+		}
+	}
+}
+
+// marksHistory finds or creates a history; the caller holds mu.
+func (l *Layer) marksHistory(resource string, at peerVolume) *marksHistory {
+	key := markedVolume{resource, at}
+	if l.marks == nil {
+		l.marks = map[markedVolume]*marksHistory{}
+	}
+	if l.marks[key] == nil {
+		l.marks[key] = &marksHistory{}
+	}
+	return l.marks[key]
+}
+
+type markedVolume struct {
+	resource string
+	peerVolume
+}
+
+// forgetMarks drops the history of marks that are gone, or whose connection is.
+func (l *Layer) forgetMarks(states map[string]State) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.marks, func(key markedVolume, _ *marksHistory) bool {
+		c := states[key.resource].Connections[key.peer]
+		return c.Connection != drbd.Connected || c.Volumes[key.volume].OutOfSyncKiB == 0
+	})
+}
+
+// mayResync reports whether one of two replicas can be Inconsistent for a moment without affecting users.
+func mayResync(w *Wanted, s *State, at peerVolume) bool {
+	bothPrimary := s.Role == drbd.RolePrimary && s.Connections[at.peer].PeerRole == drbd.RolePrimary
+	return !bothPrimary && !slices.ContainsFunc(w.Resource.Options, func(o Option) bool {
+		return o.Name == "quorum-minimum-redundancy" && o.Value != "off"
+	})
+}
+
+// marksStep is the command of an action. If DRBD refuses it, the replica has not failed: the marks remain,
+// and are reported as unresolved.
+func marksStep(s *State, at peerVolume, action marksAction) provider.Step {
+	peer, id, volume := s.Connections[at.peer], strconv.Itoa(at.peer), strconv.Itoa(at.volume)
+	why := "clear stale out-of-sync marks of volume " + volume + ", which was verified to equal that on " + peer.Name
+	cmd := hostio.Command("drbdsetup", "invalidate-remote", s.Name, id, volume, "--reset-bitmap=no")
+	switch {
+	case action == marksVerify:
+		why = "verify volume " + volume + " against " + peer.Name + ": blocks are marked out of sync"
+		cmd = hostio.Command("drbdsetup", "verify", s.Name, id, volume, "--start=0")
+	case peer.PeerRole == drbd.RolePrimary:
+		minor := strconv.Itoa(s.Devices[at.volume].Minor)
+		cmd = hostio.Command("drbdsetup", "invalidate", minor, "--sync-from-peer-node-id="+id, "--reset-bitmap=no")
+	}
+	return provider.Step{Cmd: &cmd, Why: why, Effect: provider.EffectModify, OKExit: []int{10, 11, 17}}
+}

@@ -1,0 +1,111 @@
+package drbd_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	drbdlayer "github.com/holdfast-storage/holdfast/internal/satellite/layer/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+)
+
+// optionFact is an option as users know it.
+type optionFact struct{ key, kind, rule, name string }
+
+// optionFacts are all that users can set of DRBD.
+func optionFacts(t *testing.T) []optionFact {
+	t.Helper()
+	data, err := os.ReadFile("../../../shared/model/prop/testdata/interface.tsv")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out []optionFact
+	for line := range strings.Lines(string(data)) {
+		if f := strings.Split(strings.TrimRight(line, "\n"), "\t"); len(f) == 6 && f[4] != "" {
+			out = append(out, optionFact{f[0], f[1], f[2], f[4]})
+		}
+	}
+	if len(out) != 91 {
+		t.Fatalf("the table has %d options", len(out))
+	}
+	return out
+}
+
+var sectionOf = map[string]string{"Handlers": "handlers", "Resource": "options", "Net": "net", "Disk": "disk", "PeerDevice": "peer-device"}
+
+// TestOptionsKnown compares the table with the properties that users can set.
+func TestOptionsKnown(t *testing.T) {
+	for _, f := range optionFacts(t) {
+		parts := strings.Split(f.key, "/")
+		got, why := newest.Take(drbd.Section(sectionOf[parts[1]]), parts[2], "")
+		if why != "" && !drbd.Reserved(f.name) {
+			t.Errorf("%s is not taken: %s", f.key, why)
+		}
+		if want := f.kind == "string" || f.kind == "symbol"; why == "" && got.Quoted != want {
+			t.Errorf("%s is quoted: %v, want %v", f.key, got.Quoted, want)
+		}
+	}
+}
+
+// TestOptionsReal lets drbdadm read each option that its version should know.
+func TestOptionsReal(t *testing.T) {
+	tools := realTools(t)
+	dir := t.TempDir()
+	for _, f := range optionFacts(t) {
+		if f.name == "resync-after" { // names another volume, which would have to exist
+			continue
+		}
+		r := threeNodes()
+		opts := []drbdlayer.Option{{Name: f.name, Value: sampleValue(f)}}
+		switch strings.Split(f.key, "/")[1] {
+		case "Handlers":
+			r.Handlers = opts
+		case "Resource":
+			r.Options = opts
+		case "Net":
+			r.Net = opts
+		case "Disk":
+			r.Nodes[1].VolumeOptions = map[int][]drbdlayer.Option{0: opts}
+		case "PeerDevice":
+			r.Connections = []drbdlayer.Connection{{A: "alpha", B: "beta", PeerDevice: opts}}
+		}
+		file := config(t, r, tools)
+		if _, why := admDryRun(t, dir, file, r); why != "" {
+			t.Errorf("%s: %s", f.key, why)
+		}
+		if !strings.Contains(string(file.Text), f.name) && len(file.Warnings) != 1 {
+			t.Errorf("%s is left out without a word", f.key)
+		}
+	}
+}
+
+// Numbers that older tools refuse are left out, and the user is told.
+func TestOptionsTooLarge(t *testing.T) {
+	for value, fits := range map[string]bool{"10485760": true, "10M": true, "10485761": false, "11M": false, "128m": false, "20481s": false,
+		"20480s": true, "1G": false, "0": true} {
+		for tools, want := range map[*drbd.Tools]bool{&debian: fits, &newest: true} {
+			r := threeNodes()
+			r.Net = []drbdlayer.Option{{Name: "sndbuf-size", Value: value}}
+			f := config(t, r, *tools)
+			if got := strings.Contains(string(f.Text), "sndbuf-size"); got != want || (len(f.Warnings) == 0) != want {
+				t.Errorf("%s for drbd-utils %s: written %v, warnings %q", value, tools.Utils, got, f.Warnings)
+			}
+		}
+	}
+}
+
+func sampleValue(f optionFact) string {
+	first, _, _ := strings.Cut(f.rule, "|")
+	switch f.kind {
+	case "boolean":
+		return "yes"
+	case "symbol":
+		return first
+	case "numeric-or-symbol":
+		return "majority"
+	case "range":
+		least, _, _ := strings.Cut(first, "..")
+		return least
+	}
+	return "abc"
+}

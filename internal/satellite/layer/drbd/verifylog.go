@@ -1,0 +1,56 @@
+package drbd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// verifyLog is what the kernel log says about online verifications of one volume with one peer. The log is
+// the only source: a verification never clears a mark, so the count of marks does not show its result.
+type verifyLog struct {
+	// start is the log line, with its timestamp, of the last verification that this node has started;
+	// previousStart is the line of the verification before it.
+	start, previousStart string
+	// equal reports that the verification of start has compared every block and found no difference.
+	equal bool
+	// differs reports that a verification has found differences, and no resync has followed.
+	differs bool
+}
+
+// kernelLog returns the kernel's log buffer.
+func kernelLog(ctx context.Context, h hostio.Host) (string, error) {
+	r, err := hostio.Must(ctx, h, hostio.Command("dmesg"))
+	if err != nil {
+		return "", fmt.Errorf("read the kernel log: %w", err)
+	}
+	return string(r.Stdout), nil
+}
+
+// parseVerifyLog reads the lines about one volume and peer of a resource.
+func parseVerifyLog(log string, s *State, at peerVolume) verifyLog {
+	prefix := fmt.Sprintf("drbd %s/%d drbd%d %s: ",
+		s.Name, at.volume, s.Devices[at.volume].Minor, s.Connections[at.peer].Name)
+	var out verifyLog
+	fromStart, found := false, false
+	for line := range strings.Lines(log) {
+		_, text, _ := strings.Cut(strings.TrimSpace(line), prefix)
+		switch {
+		case strings.HasPrefix(text, "Starting Online Verify from sector "):
+			out.start, out.previousStart, out.equal = strings.TrimSpace(line), out.start, false
+			fromStart, found = strings.HasSuffix(text, " 0"), false
+		case strings.HasPrefix(text, "Out of sync: start="):
+			out.differs, out.equal, found = true, false, true
+		case strings.HasPrefix(text, "Online verify done"):
+			out.differs, out.equal = found, fromStart && !found && !strings.Contains(text, "skipped")
+			fromStart, found = false, false
+		case strings.HasPrefix(text, "Began resync"):
+			out.differs, out.equal, fromStart, found = false, false, false, false
+		case strings.Contains(text, "-> Off )"):
+			out.equal, fromStart = false, false
+		}
+	}
+	return out
+}

@@ -1,0 +1,53 @@
+//go:build linux
+
+package oshost
+
+import (
+	"context"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// recorder is a machine that only notes the commands.
+type recorder struct {
+	hostio.Host
+	ran []string
+}
+
+func (r *recorder) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
+	r.ran = append(r.ran, c.String())
+	return hostio.Result{}, nil
+}
+
+func TestGuard(t *testing.T) {
+	const order = `{"AfterMS":3600000,"Argvs":[["drbdsetup","resume-io","1000"],["drbdsetup","resume-io","1001"]]}` + "\n"
+	const both = "drbdsetup resume-io 1000, drbdsetup resume-io 1001"
+	for name, tc := range map[string]struct{ in, want string }{
+		"the satellite has let the writes go": {order + released, ""},
+		"the satellite was killed":            {order, both},
+		"the satellite was killed in a word":  {order + "rele", both},
+		"the time is up":                      {strings.Replace(order, "3600000", "1", 1), both},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := &recorder{}
+			in := io.Reader(strings.NewReader(tc.in))
+			if strings.HasPrefix(name, "the time") {
+				still, end := io.Pipe()
+				defer end.Close()
+				in = io.MultiReader(in, still)
+			}
+			if err := RunGuard(in, h); err != nil {
+				t.Fatal(err)
+			}
+			if got := strings.Join(h.ran, ", "); got != tc.want {
+				t.Errorf("ran %q, want %q", got, tc.want)
+			}
+		})
+	}
+	if err := RunGuard(strings.NewReader("{"), &recorder{}); err == nil {
+		t.Error("half an order is taken for a whole one")
+	}
+}

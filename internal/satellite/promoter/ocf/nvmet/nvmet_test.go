@@ -1,0 +1,124 @@
+package nvmet
+
+import (
+	"context"
+	"io/fs"
+	"maps"
+	"path"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
+)
+
+// kernel has folders, links and files by their paths, and makes whatever change it is told.
+type kernel struct {
+	hostio.Host
+	paths map[string]string
+}
+
+func (k kernel) Glob(_ context.Context, pattern string) (out []string, err error) {
+	for p := range k.paths {
+		if ok, _ := path.Match(pattern, p); ok {
+			out = append(out, p)
+		}
+	}
+	return out, nil
+}
+
+func (k kernel) ReadFile(_ context.Context, name string) ([]byte, error) {
+	if text, ok := k.paths[name]; ok {
+		return []byte(text + "\n"), nil
+	}
+	return nil, fs.ErrNotExist
+}
+
+func (k kernel) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
+	_, changes, _ := strings.Cut(string(c.Stdin), "\n")
+	for line := range strings.Lines(changes) {
+		words := strings.Split(strings.Trim(line, "' \n"), "' '")
+		switch last := words[len(words)-1]; words[0] {
+		case "put":
+			k.paths[words[1]] = last
+		case "mkdir", "ln":
+			k.paths[last] = ""
+		default:
+			maps.DeleteFunc(k.paths, func(p, _ string) bool { return strings.HasPrefix(p+"/", last+"/") })
+		}
+	}
+	return hostio.Result{}, nil
+}
+
+func agent(kind string, params ...string) *reactor.Agent {
+	a := &reactor.Agent{Vendor: "heartbeat", Type: "nvmet-" + kind}
+	for _, p := range params {
+		name, value, _ := strings.Cut(p, "=")
+		a.Params = append(a.Params, reactor.Param{Name: name, Value: value})
+	}
+	return a
+}
+
+func target() []*reactor.Agent {
+	return []*reactor.Agent{agent("subsystem", "nqn=a:nvme:b", "serial=0a"),
+		agent("namespace", "nqn=a:nvme:b", "backing_path=/dev/drbd7", "uuid=u", "nguid=g"), agent("port", "nqns=a:nvme:b", "addr=10.0.0.9")}
+}
+
+func served(t *testing.T) kernel {
+	t.Helper()
+	k := kernel{paths: map[string]string{}}
+	for _, a := range target() {
+		if on, _ := Runs(t.Context(), k, a, ""); on {
+			t.Fatalf("%s runs before its start", a.Type)
+		}
+		if err := Start(t.Context(), k, a, ""); err != nil {
+			t.Fatal(err)
+		}
+		if on, err := Runs(t.Context(), k, a, ""); !on || err != nil {
+			t.Fatalf("%s does not run after its start: %v", a.Type, err)
+		}
+	}
+	return k
+}
+
+func TestTargetComesAndGoes(t *testing.T) {
+	k := served(t)
+	for file, want := range map[string]string{"subsystems/a:nvme:b/attr_serial": "0a", "subsystems/a:nvme:b/namespaces/1/device_uuid": "u",
+		"subsystems/a:nvme:b/namespaces/1/device_nguid": "g", "ports/0/addr_traddr": "10.0.0.9", "ports/0/addr_trsvcid": "4420"} {
+		if got := k.paths[root+"/"+file]; got != want {
+			t.Errorf("%s is %q, want %q", file, got, want)
+		}
+	}
+	for _, i := range []int{2, 1, 0, 2, 1, 0} {
+		if err := Stop(t.Context(), k, target()[i], ""); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(k.paths) > 0 {
+		t.Errorf("left behind: %v", k.paths)
+	}
+}
+
+func TestWhatServesSomethingElseStays(t *testing.T) {
+	k := served(t)
+	before := maps.Clone(k.paths)
+	for _, a := range []*reactor.Agent{agent("namespace", "nqn=a:nvme:b", "backing_path=/dev/drbd8"), agent("port", "nqns=a:nvme:c", "addr=10.0.0.8"),
+		agent("namespace", "nqn=a:nvme:missing", "backing_path=/dev/drbd8")} {
+		if err := Start(t.Context(), k, a, ""); err == nil {
+			t.Errorf("%v was started", a)
+		}
+		if err := Stop(t.Context(), k, a, ""); err != nil || !maps.Equal(before, k.paths) {
+			t.Errorf("%v has changed the kernel: %v, %v", a, k.paths, err)
+		}
+	}
+}
+
+func TestWhatIsNotUnderstoodIsLeftToTheAgent(t *testing.T) {
+	k := kernel{paths: map[string]string{"/sys/module/nvmet": ""}}
+	for a, want := range map[*reactor.Agent]bool{target()[0]: true, nil: false, agent("subsystem", "nqn=a", "allowed_initiators=b"): false,
+		agent("subsystem", "nqn=../ports/1"): false, agent("subsystem", "nqn=*"): false, agent("subsystem"): false, agent("port", "nqns=a b"): false} {
+		if does, err := Does(t.Context(), k, a); does != want || err != nil {
+			t.Errorf("%v: %v, %v", a, does, err)
+		}
+	}
+}

@@ -1,0 +1,50 @@
+package portblock
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
+)
+
+// Opens reports whether an agent opens a port for clients.
+func Opens(a *reactor.Agent) bool {
+	return a != nil && a.Type == "portblock" && a.Param("action") == unblock
+}
+
+// WithoutTickle returns the agent without the parameters that make it record connections on the
+// service's volume, so that it can be stopped while I/O is suspended.
+func WithoutTickle(a *reactor.Agent) *reactor.Agent {
+	out := *a
+	out.Params = slices.DeleteFunc(slices.Clone(a.Params), func(p reactor.Param) bool {
+		return p.Name == "tickle_dir" || p.Name == "sync_script"
+	})
+	return &out
+}
+
+// Abort resets the connections to the ports that an agent opens; it does nothing for other agents.
+// Closing a port only drops incoming packets: the server could still send an error response, at once
+// or as a retransmission when the address returns to this node.
+func Abort(ctx context.Context, h hostio.Host, a *reactor.Agent) error {
+	if !Opens(a) || a.Param("ip") == "" {
+		return nil
+	}
+	ip, err := netip.ParseAddr(a.Param("ip"))
+	if err != nil {
+		return fmt.Errorf("parameter ip of %s: %w", a.Instance, err)
+	}
+	for number := range strings.SplitSeq(a.Param("portno"), ",") {
+		kill := hostio.Command("ss", "--kill", "-Htn", "src", "["+ip.String()+"]:"+number)
+		if _, err := hostio.Must(ctx, h, kill); err != nil {
+			return err
+		}
+	}
+	if left := Clients(ctx, h, a); len(left) > 0 {
+		return fmt.Errorf("%s are still connected; the kernel needs CONFIG_INET_DIAG_DESTROY", strings.Join(left, ", "))
+	}
+	return nil
+}

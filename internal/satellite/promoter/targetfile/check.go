@@ -1,0 +1,35 @@
+package targetfile
+
+import (
+	"context"
+	"net/netip"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/satellite/promoter"
+	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ocf/ipaddr"
+	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ocf/portblock"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
+)
+
+// check finds out what is in the way of a target on this node.
+func (p Placer) check(ctx context.Context, c link.ServiceCheck) (out link.ServiceFindings) {
+	var entries []reactor.Entry
+	for _, line := range c.Entries {
+		e, err := snippet.Entry(line)
+		if err != nil {
+			return link.ServiceFindings{Lacks: err.Error()}
+		}
+		entries = append(entries, e)
+		out.Clients = append(out.Clients, portblock.Clients(ctx, p.host, e.Agent)...)
+	}
+	if err := promoter.Equipped(ctx, p.host, entries); err != nil {
+		out.Lacks = err.Error()
+	}
+	for _, text := range c.Probe {
+		if ip, err := netip.ParseAddr(text); err == nil && ipaddr.Answers(ctx, p.host, ip) {
+			out.InUse = append(out.InUse, text)
+		}
+	}
+	return out
+}

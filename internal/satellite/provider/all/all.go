@@ -1,0 +1,18 @@
+// Package all lists the storage providers. A new provider is one folder and one
+// line here.
+package all
+
+import (
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/diskless"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/ebs"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/file"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/lvm"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/spdk"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/zfs"
+)
+
+// Providers is every provider that a satellite can drive.
+func Providers() []provider.Provider {
+	return []provider.Provider{diskless.New(), file.New(), lvm.New(), zfs.New(), spdk.New(), ebs.New()}
+}

@@ -1,0 +1,64 @@
+package ebs
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/providertest"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/test/simhost"
+)
+
+func pool() provider.Pool {
+	return provider.Pool{Name: "cloud", Kind: v1.ProviderKindEbsInit, Backing: "aws",
+		Remote: &link.Remote{Endpoint: "https://ec2.example.com", Region: "eu-central-1", Zone: "eu-central-1a", AccessKey: "AKIA", SecretKey: "topsecret"}}
+}
+
+func TestContract(t *testing.T) {
+	clouds := map[*simhost.Machine]*simhost.EBS{}
+	plant := func(uuid string) func(*simhost.Machine, provider.Pool, string) error {
+		return func(m *simhost.Machine, p provider.Pool, name string) error {
+			clouds[m].Plant(p.Name, name, uuid, 1)
+			return nil
+		}
+	}
+	providertest.Run(t, providertest.Harness{
+		Kind: v1.ProviderKindEbsInit, Provider: New(),
+		Setup: func(testing.TB) (*simhost.Machine, provider.Pool) {
+			m := simhost.NewMachine("n1")
+			clouds[m] = simhost.NewEBS(m)
+			return m, pool()
+		},
+		Missing: func(p provider.Pool) provider.Pool { p.Remote = nil; return p },
+		Foreign: map[string]func(*simhost.Machine, provider.Pool, string) error{"volume without identity": plant(""), "other identity": plant("other")},
+		Linstor: func(p provider.Pool, name string, _ int64) []hostio.Cmd {
+			return []hostio.Cmd{command(p, "create", "--name", name, "--gib", "1")}
+		},
+		GuardsTakeOver: true,
+		UnitKiB:        gibKiB,
+	})
+}
+
+// TestCommands has the very command lines; the keys are in none of them.
+func TestCommands(t *testing.T) {
+	want := provider.Volume{UUID: "u1", Name: "r_00000", SizeKiB: 5<<20 + 1, Props: map[string]string{"EBS/VolumeType": "gp3", "EBS/Tags/owner": "shop"}}
+	steps, err := New().Plan(pool(), provider.PoolState{}, want, nil)
+	if err != nil || len(steps) != 1 {
+		t.Fatalf("%v, %v", steps, err)
+	}
+	const line = "holdfast-satellite ebs create --pool cloud --name r_00000 --uuid u1 --type gp3 --tag owner=shop --gib 6"
+	if got := steps[0].String(); got != line {
+		t.Errorf("got  %s\nwant %s", got, line)
+	}
+	if !strings.Contains(string(steps[0].Cmd.Stdin), "topsecret") {
+		t.Error("the command does not get the keys")
+	}
+	err = New().Explain(hostio.Cmd{}, hostio.Result{Stderr: []byte("ModifyVolume: VolumeModificationRateExceeded: wait")})
+	if f, is := apierror.As(err); !is || f.Code != v1.FailEBSCooldown {
+		t.Errorf("a second change within six hours is explained as %v", err)
+	}
+}

@@ -1,0 +1,110 @@
+package ec2
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// Name is the command of the satellite's program.
+const Name = "ebs"
+
+// boardFile tells the identity of an instance, without a call over the network.
+const boardFile = "/sys/class/dmi/id/board_asset_tag"
+
+var instanceShape = regexp.MustCompile(`^i-[0-9a-f]+$`)
+
+// ThisMachine is the instance that the program runs on.
+func ThisMachine() (Machine, error) {
+	data, err := os.ReadFile(boardFile)
+	id := strings.TrimSpace(string(data))
+	if err != nil || !instanceShape.MatchString(id) {
+		return Machine{}, errors.New("this host is no instance of EC2")
+	}
+	host, err := os.Hostname()
+	return Machine{Instance: id, Host: host, Find: findDevice, Pause: time.Second}, err
+}
+
+// findDevice knows the two ways in which instances show their volumes: as NVMe devices whose serial
+// number is the volume's identity, and under the name that they were attached as.
+func findDevice(id, device string) (string, bool, error) {
+	for _, name := range []string{"/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_" + strings.ReplaceAll(id, "-", ""), device,
+		strings.Replace(device, "/dev/sd", "/dev/xvd", 1)} {
+		path, err := filepath.EvalSymlinks(name)
+		if err != nil {
+			continue
+		}
+		f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_EXCL, 0)
+		if errors.Is(err, syscall.EBUSY) {
+			return path, true, nil
+		}
+		if err != nil {
+			return "", false, fmt.Errorf("look whether %s is used: %w", path, err)
+		}
+		return path, false, f.Close()
+	}
+	return "", false, nil
+}
+
+// Command runs one command line. What the service is reached with comes from the input.
+func Command(ctx context.Context, m Machine, args []string, in io.Reader, out io.Writer) error {
+	if len(args) == 0 {
+		return errors.New("a command is missing: list, create, attach, detach, grow, mark, delete or version")
+	}
+	w, f := Wish{Tags: map[string]string{}}, flag.NewFlagSet(Name, flag.ContinueOnError)
+	f.SetOutput(io.Discard)
+	f.StringVar(&w.Pool, "pool", "", "")
+	f.StringVar(&w.Name, "name", "", "")
+	f.StringVar(&w.UUID, "uuid", "", "")
+	f.StringVar(&w.Type, "type", "", "")
+	f.Int64Var(&w.GiB, "gib", 0, "")
+	f.Func("tag", "", func(text string) error {
+		key, value, _ := strings.Cut(text, "=")
+		w.Tags[key] = value
+		return nil
+	})
+	if err := f.Parse(args[1:]); err != nil {
+		return err
+	}
+	if args[0] == "version" {
+		_, err := fmt.Fprintln(out, "EC2", m.Instance)
+		return err
+	}
+	if err := json.NewDecoder(in).Decode(&m.Access); err != nil {
+		return fmt.Errorf("read from the standard input how the service is reached: %w", err)
+	}
+	switch args[0] {
+	case "list":
+		list, err := m.List(ctx, w.Pool)
+		if err != nil {
+			return err
+		}
+		return json.NewEncoder(out).Encode(list)
+	case "create":
+		return m.Create(ctx, w)
+	case "attach":
+		return m.Attach(ctx, w.Pool, w.Name, w.UUID)
+	case "grow":
+		return m.Grow(ctx, w.Pool, w.Name, w.UUID, w.GiB)
+	case "mark":
+		return m.Mark(ctx, w.Pool, w.Name, w.UUID)
+	case "detach":
+		if v, err := m.own(ctx, w.Pool, w.Name, w.UUID); err != nil || v == nil || !v.Borrowed {
+			return cmp.Or(err, errors.New("no EBS target has such a volume"))
+		}
+		return m.Delete(ctx, w.Pool, w.Name, w.UUID)
+	case "delete":
+		return m.Delete(ctx, w.Pool, w.Name, w.UUID)
+	}
+	return fmt.Errorf("there is no command %q", args[0])
+}

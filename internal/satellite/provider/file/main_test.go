@@ -1,0 +1,9 @@
+package file
+
+import (
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/fixedseed"
+)
+
+func TestMain(m *testing.M) { fixedseed.Cases(m) }

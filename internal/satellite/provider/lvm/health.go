@@ -1,0 +1,37 @@
+package lvm
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+var _ provider.HealthPoller = (*Provider)(nil)
+
+// PollHealth lists the thin pools that are not in their normal mode. It asks the device mapper, which
+// needs no LVM lock and reads no disk.
+func (*Provider) PollHealth(ctx context.Context, h hostio.Host, pools []provider.Pool) (string, error) {
+	if !slices.ContainsFunc(pools, func(p provider.Pool) bool { return p.Kind == v1.ProviderKindLvmThin }) {
+		return "", nil
+	}
+	r, err := hostio.Must(ctx, h, hostio.Command("dmsetup", "status", "--noflush", "--target", "thin-pool"))
+	if err != nil {
+		return "", fmt.Errorf("poll thin pools: %w", err)
+	}
+	var out []string
+	for line := range strings.Lines(string(r.Stdout)) {
+		words := strings.Fields(line)
+		for _, mode := range []string{"out_of_data_space", "ro", "needs_check", "Fail"} {
+			if slices.Contains(words, mode) {
+				out = append(out, words[0]+mode)
+			}
+		}
+	}
+	slices.Sort(out)
+	return strings.Join(out, " "), nil
+}

@@ -1,0 +1,73 @@
+package lvm
+
+import (
+	"fmt"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+)
+
+var _ provider.Continuer = (*Provider)(nil)
+
+// PlanRead activates a snapshot while it is read: others find nothing of it at other times.
+func (*Provider) PlanRead(pool provider.Pool, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
+	b, err := parseBacking(pool)
+	if err != nil {
+		return provider.Access{}, err
+	}
+	if have == nil {
+		return provider.Access{}, apierror.New(v1.FailNotFoundSnapshot, "logical volume %s cannot be read", b.lv(snap.Name)).
+			Because("it is not there").Fix("Take a new snapshot.")
+	}
+	if err := owned(b, snap, have); err != nil {
+		return provider.Access{}, err
+	}
+	return provider.Access{Path: "/dev/" + b.lv(snap.Name), Open: []provider.Step{activate(b, snap)}, Close: []provider.Step{deactivate(b, snap)}}, nil
+}
+
+func deactivate(b backing, v provider.Volume) provider.Step {
+	return step(provider.EffectDetach, fmt.Sprintf("deactivate volume %s", b.lv(v.Name)),
+		command("lvchange", "-qq", "--activate", "n", "--select", mark(v.UUID), b.lv(v.Name)))
+}
+
+// PlanReceive makes a thin volume, which reads as zeroes, and leaves it as a snapshot is left:
+// inactive, and not activated with the others.
+func (p *Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
+	b, err := parseBacking(pool)
+	if err != nil {
+		return provider.Access{}, err
+	}
+	if pool.Kind != v1.ProviderKindLvmThin {
+		return provider.Access{}, apierror.New(v1.FailSnapshotsNotSupported, "storage pool %s takes no backups", pool.Name).
+			Because("its volumes are thick").Fix("Use a pool of kind LVM_THIN.").Ref("StorPool", pool.Name)
+	}
+	steps, err := p.Plan(pool, state, snap, have)
+	if err != nil {
+		return provider.Access{}, err
+	}
+	return received(b, state, snap, steps), nil
+}
+
+// PlanContinue makes a thin volume that shares the blocks of an earlier snapshot.
+func (p *Provider) PlanContinue(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
+	if have != nil {
+		return p.PlanReceive(pool, state, snap, have)
+	}
+	b, err := parseBacking(pool)
+	if err != nil {
+		return provider.Access{}, err
+	}
+	steps, err := p.PlanRestore(pool, state, snap, nil, base, haveBase)
+	if err != nil {
+		return provider.Access{}, err
+	}
+	return received(b, state, snap, steps), nil
+}
+
+// received is the way to the content of a snapshot that steps bring up.
+func received(b backing, state provider.PoolState, snap provider.Volume, steps []provider.Step) provider.Access {
+	skip := step(provider.EffectModify, fmt.Sprintf("keep %s from being activated with other volumes", b.lv(snap.Name)),
+		command("lvchange", "-qq", "--setactivationskip", "y", "--select", mark(snap.UUID), b.lv(snap.Name)))
+	return provider.Access{Path: "/dev/" + b.lv(snap.Name), Open: steps, Close: []provider.Step{skip, deactivate(b, snap)}, UnzeroedChunk: state.UnzeroedChunkKiB * 1024}
+}

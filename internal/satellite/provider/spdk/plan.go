@@ -1,0 +1,76 @@
+package spdk
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+)
+
+// patience is how long the target may take for a change.
+const patience = 5 * time.Minute
+
+// Plan makes or grows the volume, and exports it; also after a restart of SPDK, which forgets its exports.
+func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+	found, err := owned(want, have)
+	if err := cmp.Or(state.Err, err); err != nil {
+		return nil, err
+	}
+	if need := want.SizeKiB - found.KiB; need > state.Space.FreeKiB {
+		return nil, apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool %s has too little space for volume %s.", pool.Name, want.Name).
+			Because("%d KiB are free, %d KiB are needed", state.Space.FreeKiB, need).Fix("Delete volumes of this pool, or use a different pool.")
+	}
+	var steps []provider.Step
+	switch mib := strconv.FormatInt((want.SizeKiB+1023)>>10, 10); {
+	case have == nil:
+		steps = append(steps, step(pool, want, provider.EffectCreate, "create", "--mib", mib))
+	case found.KiB < want.SizeKiB:
+		steps = append(steps, step(pool, want, provider.EffectModify, "grow", "--mib", mib))
+	}
+	switch x := want.Export; {
+	case x == nil && found.NQN != "":
+		steps = append(steps, step(pool, want, provider.EffectDetach, "unexport"))
+	case x != nil && !slices.Contains(found.Listeners, fmt.Sprintf("%s %s %d", x.Transport, x.Address, x.Port)):
+		steps = append(steps, step(pool, want, provider.EffectAttach, "export", "--nqn", x.Subsystem, "--serial", x.Serial(), "--nsid", strconv.Itoa(x.NSID()),
+			"--uuid", x.UUID(), "--transport", x.Transport, "--address", x.Address, "--port", strconv.Itoa(x.Port)))
+	}
+	return steps, nil
+}
+
+// PlanDelete ends the export of the volume and deletes it.
+func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+	if _, err := owned(want, have); err != nil || have == nil {
+		return nil, err
+	}
+	if have.Open {
+		return nil, apierror.New(v1.FailInUse, "Volume %s cannot be deleted.", have.Path).
+			Because("something else in SPDK has claimed it").Fix("Remove that subsystem or device first.")
+	}
+	remove := step(pool, want, provider.EffectDestroy, "delete")
+	remove.Destructive = true
+	return []provider.Step{step(pool, want, provider.EffectDetach, "unexport"), remove}, nil
+}
+
+func step(pool provider.Pool, want provider.Volume, e provider.Effect, verb string, args ...string) provider.Step {
+	name := want.Name[:min(len(want.Name), readable)] + "@" + want.UUID
+	c := command(pool, verb, append([]string{"--name", name}, args...)...)
+	c.Patience = patience
+	return provider.Step{Cmd: &c, Why: verb + " volume " + want.Name, Effect: e}
+}
+
+// owned gives what was found of the wanted volume, and refuses a foreign volume of its name.
+func owned(want provider.Volume, have *provider.Observed) (volume, error) {
+	if have == nil {
+		return volume{}, nil
+	}
+	if found, ok := have.Found.(volume); ok && have.UUID != "" && have.UUID == want.UUID {
+		return found, nil
+	}
+	return volume{}, apierror.New(v1.FailUUIDVolume, "Volume %s was not made by Holdfast.", have.Path).
+		Because("its name does not end with the identity %s", want.UUID).Fix("Rename it with bdev_lvol_rename, or use a different resource name.")
+}

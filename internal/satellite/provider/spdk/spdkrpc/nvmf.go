@@ -1,0 +1,120 @@
+package spdkrpc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// modelNumber marks the subsystems that Holdfast has made.
+const modelNumber = "Holdfast"
+
+type listener struct {
+	Transport string `json:"trtype"`
+	Family    string `json:"adrfam"`
+	Address   string `json:"traddr"`
+	Port      string `json:"trsvcid"`
+}
+
+func (l listener) String() string {
+	return strings.ToLower(l.Transport) + " " + l.Address + " " + l.Port
+}
+
+type subsystem struct {
+	NQN        string
+	Serial     string     `json:"serial_number"`
+	Model      string     `json:"model_number"`
+	Listeners  []listener `json:"listen_addresses"`
+	Namespaces []struct {
+		NSID int
+		Bdev string `json:"bdev_name"`
+	}
+}
+
+// export is a wanted namespace with its subsystem.
+type export struct {
+	listener
+	nqn, serial, uuid string
+	nsid              int
+}
+
+func (e Endpoint) subsystems(ctx context.Context) (all []subsystem, err error) {
+	err = e.call(ctx, "nvmf_get_subsystems", nil, &all)
+	return all, err
+}
+
+// exporter is the subsystem of Holdfast's that has a device, with the namespace; 0 for none.
+func exporter(all []subsystem, b bdev) (subsystem, int) {
+	for _, s := range all {
+		for _, n := range s.Namespaces {
+			if n.Bdev == b.Name && s.Model == modelNumber {
+				return s, n.NSID
+			}
+		}
+	}
+	return subsystem{}, 0
+}
+
+// export makes what is missing of subsystem, namespace, transport and listener.
+func (e Endpoint) export(ctx context.Context, alias string, x export) error {
+	b, err := e.bdev(ctx, alias)
+	if err != nil {
+		return err
+	}
+	s, err := e.ensureSubsystem(ctx, x)
+	if err != nil {
+		return err
+	}
+	if _, nsid := exporter([]subsystem{s}, b); nsid == 0 {
+		namespace := params{"bdev_name": b.Name, "nsid": x.nsid, "uuid": x.uuid}
+		if err := e.call(ctx, "nvmf_subsystem_add_ns", params{"nqn": x.nqn, "namespace": namespace}, nil); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(s.Listeners, func(l listener) bool { return l.String() == x.String() }) {
+		return nil
+	}
+	if x.Family = "IPv4"; strings.Contains(x.Address, ":") {
+		x.Family = "IPv6"
+	}
+	// This fails where the transport exists, which matters only if listening fails too.
+	transport := e.call(ctx, "nvmf_create_transport", params{"trtype": x.Transport}, nil)
+	if err := e.call(ctx, "nvmf_subsystem_add_listener", params{"nqn": x.nqn, "listen_address": x.listener}, nil); err != nil {
+		return errors.Join(transport, fmt.Errorf("listen at %s (properties NVMe/TRType, NVMe/PrefNic and NVMe/Port): %w", x.listener, err))
+	}
+	return nil
+}
+
+func (e Endpoint) ensureSubsystem(ctx context.Context, x export) (subsystem, error) {
+	all, err := e.subsystems(ctx)
+	if err != nil {
+		return subsystem{}, err
+	}
+	i := slices.IndexFunc(all, func(s subsystem) bool { return s.NQN == x.nqn })
+	if i < 0 {
+		return subsystem{}, e.call(ctx, "nvmf_create_subsystem", params{"nqn": x.nqn, "serial_number": x.serial, "model_number": modelNumber, "allow_any_host": true}, nil)
+	}
+	if all[i].Serial != x.serial {
+		return subsystem{}, fmt.Errorf("subsystem %s exists with a foreign serial number; remove it if nothing needs it, or rename the resource", x.nqn)
+	}
+	return all[i], nil
+}
+
+// unexport removes the namespace of a volume, and with the last namespace the subsystem.
+func (e Endpoint) unexport(ctx context.Context, alias string) error {
+	b, err := e.bdev(ctx, alias)
+	if err != nil {
+		return err
+	}
+	all, err := e.subsystems(ctx)
+	s, nsid := exporter(all, b)
+	switch {
+	case err != nil || nsid == 0:
+		return err
+	case len(s.Namespaces) == 1:
+		return e.call(ctx, "nvmf_delete_subsystem", params{"nqn": s.NQN}, nil)
+	}
+	return e.call(ctx, "nvmf_subsystem_remove_ns", params{"nqn": s.NQN, "nsid": nsid}, nil)
+}

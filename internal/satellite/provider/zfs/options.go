@@ -1,0 +1,69 @@
+package zfs
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
+)
+
+// defaultBlock is the volblocksize that is assumed where the user gives none. ZFS
+// takes 16 KiB since 2.2 and took 8 KiB before, so multiples fit both.
+const defaultBlock = 16 << 10
+
+// createOptions are the user's options for zfs create: the volume's property, else
+// the pool's.
+func createOptions(pool, volume map[string]string) (toolopt.Options, error) {
+	return options(KeyCreateOptions, toolopt.ZfsCreate(), pool, volume)
+}
+
+func options(key string, tool *toolopt.Grammar, pool, volume map[string]string) (toolopt.Options, error) {
+	opts, err := tool.Parse(cmp.Or(volume[key], pool[key]))
+	if err != nil {
+		return nil, badProperty(key, err.Error(), "Use only "+tool.Allowed()+".")
+	}
+	return opts, nil
+}
+
+// blockSize is the volblocksize in bytes that new volumes get.
+func blockSize(pool, volume map[string]string) (int64, error) {
+	opts, err := createOptions(pool, volume)
+	if err != nil {
+		return defaultBlock, err
+	}
+	size := int64(defaultBlock)
+	for _, o := range opts {
+		value, given := strings.CutPrefix(o.Value, "volblocksize=")
+		if !given && o.Name != "-b" {
+			continue
+		}
+		n, valid := parseSize(value)
+		if !valid || n < 512 || n > 16<<20 || n&(n-1) != 0 {
+			return defaultBlock, badProperty(KeyCreateOptions, fmt.Sprintf("%q is no volblocksize", value),
+				"Use a power of two from 512 to 16M, such as 16K.")
+		}
+		size = n
+	}
+	return size, nil
+}
+
+// parseSize reads a number with an optional binary suffix.
+func parseSize(s string) (int64, bool) {
+	s = strings.TrimSuffix(strings.ToUpper(s), "B")
+	shift := 0
+	for i, suffix := range []string{"K", "M"} {
+		if t, found := strings.CutSuffix(s, suffix); found {
+			s, shift = t, 10*(i+1)
+		}
+	}
+	n, err := strconv.ParseInt(s, 10, 32)
+	return n << shift, err == nil && n > 0
+}
+
+func badProperty(key, cause, fix string) error {
+	return apierror.New(v1.FailInvalidProp, "property %s cannot be used", key).Because("%s", cause).Fix("%s", fix)
+}

@@ -1,0 +1,29 @@
+package server
+
+import (
+	"context"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/satellite/agent"
+	"github.com/holdfast-storage/holdfast/internal/satellite/layer/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// inspector reads what DRBD on the node knows of a resource.
+type inspector struct {
+	host  hostio.Host
+	agent *agent.Agent
+}
+
+// Inspect implements sat.Inspector.
+func (i inspector) Inspect(ctx context.Context, resource string) (wire.InspectAnswer, error) {
+	for _, r := range i.agent.Holds().Resources {
+		if r.Name == resource {
+			return drbd.Inspect(ctx, i.host, &r)
+		}
+	}
+	return wire.InspectAnswer{}, apierror.New(v1.FailNotFoundResource, "The satellite was not told of resource '%s'.", resource).
+		Because("it has not received the newest instructions yet").Fix("Try again in a moment.")
+}

@@ -1,0 +1,19 @@
+package server
+
+import (
+	"context"
+	"log/slog"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/satellite/agent"
+	layers "github.com/holdfast-storage/holdfast/internal/satellite/layer/all"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// Differences compares a machine with what its node shall have, without a running satellite, and
+// changes nothing. handlers are those of Config.
+func Differences(ctx context.Context, host hostio.Host, handlers []string, set wire.Set) []wire.PlanStep {
+	return agent.New(agent.Config{Host: host, Providers: all.Providers(), Layers: layers.Layers(handlers...), Finishers: layers.Finishers(),
+		Log: slog.New(slog.DiscardHandler)}).Differences(ctx, set)
+}

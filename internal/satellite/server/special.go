@@ -1,0 +1,67 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"io/fs"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/platform/httplimit"
+	"github.com/holdfast-storage/holdfast/internal/satellite/agent"
+	"github.com/holdfast-storage/holdfast/internal/satellite/ctrllink"
+	layers "github.com/holdfast-storage/holdfast/internal/satellite/layer/all"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/ebs/ec2"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/spdk/spdkrpc"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// RunSpecial runs the satellite of a node that stands for a remote SPDK target or for EBS, until the
+// context ends. It keeps no state. The link is not guarded: only the controller may reach the listener.
+func RunSpecial(ctx context.Context, l net.Listener, node, version string, log *slog.Logger) error {
+	cfg := Config{Node: node, Version: version, Log: log, Level: new(slog.LevelVar), Host: services{}, special: true}
+	ag := agent.New(agent.Config{Host: cfg.Host, Providers: all.Providers(), Layers: layers.Layers(), Log: log, Workers: 4, Rescan: rescan, Node: node, Version: version})
+	srv := httplimit.Server(ctrllink.Handler(NewService(cfg, ag, nil)), 2*time.Minute, log)
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	wg.Go(func() { ag.Run(ctx) })
+	context.AfterFunc(ctx, func() { _ = srv.Close() })
+	return serve(srv, l)
+}
+
+// serviceLimit bounds a command about a storage service.
+const serviceLimit = 10 * time.Minute
+
+// services is a machine with nothing but the commands for storage services, so that no call of the
+// link reaches the programs or files of the controller's host.
+type services struct{}
+
+func (services) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, serviceLimit)
+	defer cancel()
+	var out bytes.Buffer
+	var err error
+	switch strings.Join(c.Argv[:min(2, len(c.Argv))], " ") {
+	case "holdfast-satellite " + spdkrpc.Name:
+		err = spdkrpc.Command(ctx, c.Argv[2:], bytes.NewReader(c.Stdin), &out)
+	case "holdfast-satellite " + ec2.Name:
+		err = ec2.Command(ctx, ec2.Machine{Host: ec2.TargetHost, Pause: time.Second}, c.Argv[2:], bytes.NewReader(c.Stdin), &out)
+	default:
+		return hostio.Result{}, fs.ErrNotExist
+	}
+	if err != nil {
+		return hostio.Result{ExitCode: 1, Stderr: []byte(err.Error())}, ctx.Err()
+	}
+	return hostio.Result{Stdout: out.Bytes()}, nil
+}
+
+func (services) ReadFile(context.Context, string) ([]byte, error) { return nil, fs.ErrNotExist }
+func (services) WriteFile(context.Context, hostio.File) error     { return fs.ErrPermission }
+func (services) Remove(context.Context, string) error             { return nil }
+func (services) Glob(context.Context, string) ([]string, error)   { return nil, nil }

@@ -1,0 +1,125 @@
+package server
+
+import (
+	"context"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider/all"
+	providers "github.com/holdfast-storage/holdfast/internal/satellite/provider/support"
+	"github.com/holdfast-storage/holdfast/internal/shared/capability"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// support tells what the host can do: a kind of storage needs its tools.
+func support(ctx context.Context, cfg Config) wire.Welcome {
+	w := wire.Welcome{Program: cfg.Version, Uname: uname(ctx, cfg), OS: osName(ctx, cfg.Host),
+		Layers: []v1.LayerType{v1.LayerTypeStorage}, UnsupportedProviders: map[string][]string{}, UnsupportedLayers: map[string][]string{}}
+	kinds, err := providers.Check(ctx, cfg.Host, all.Providers()...)
+	if err != nil {
+		w.Warnings = append(w.Warnings, err.Error())
+	}
+	for _, row := range capability.Pools(capability.Driven) {
+		switch k := kinds[row.Kind]; {
+		case (row.NodeType != "") != cfg.special:
+		case k.Supported:
+			w.Providers = append(w.Providers, row.Kind)
+		case err != nil:
+			w.UnsupportedProviders[string(row.Kind)] = []string{err.Error()}
+		default:
+			w.UnsupportedProviders[string(row.Kind)] = k.Reasons
+		}
+	}
+	supportLayers(ctx, cfg, &w)
+	w.Crypto = hashes(ctx, cfg.Host)
+	return w
+}
+
+// hashes lists the hash algorithms of the kernel, by the names of their drivers and of
+// the algorithms; nil where the kernel does not tell.
+func hashes(ctx context.Context, h hostio.Host) []string {
+	data, err := h.ReadFile(ctx, "/proc/crypto")
+	if err != nil {
+		return nil
+	}
+	found := map[string]bool{}
+	for block := range strings.SplitSeq(string(data), "\n\n") {
+		fields := map[string]string{}
+		for line := range strings.SplitSeq(block, "\n") {
+			if k, v, ok := strings.Cut(line, ":"); ok {
+				fields[strings.TrimSpace(k)] = strings.TrimSpace(v)
+			}
+		}
+		if fields["type"] == "shash" || fields["type"] == "ahash" {
+			found[fields["name"]], found[fields["driver"]] = true, true
+		}
+	}
+	delete(found, "")
+	return slices.Sorted(maps.Keys(found))
+}
+
+// supportLayers asks each layer whether the host can drive it.
+func supportLayers(ctx context.Context, cfg Config, w *wire.Welcome) {
+	known := map[v1.LayerType]layer.Layer{}
+	for _, l := range cfg.Layers {
+		known[l.Kind()] = l
+	}
+	for _, row := range capability.Layers() {
+		if row.Type == v1.LayerTypeStorage {
+			continue
+		}
+		l, ok := known[row.Type]
+		if !ok {
+			w.UnsupportedLayers[string(row.Type)] = []string{"this version of the satellite has no " + string(row.Type) + " layer"}
+			continue
+		}
+		s := l.Support(ctx, cfg.Host)
+		w.Warnings = append(w.Warnings, s.Warnings...)
+		for name, version := range s.Versions {
+			if w.Versions == nil {
+				w.Versions = map[string]string{}
+			}
+			w.Versions[name] = version
+		}
+		w.Running = append(w.Running, s.Running...)
+		if len(s.Reasons) > 0 {
+			w.UnsupportedLayers[string(row.Type)] = s.Reasons
+			continue
+		}
+		w.Layers = append(w.Layers, row.Type)
+	}
+}
+
+// uname is the host name that DRBD's tools go by: the kernel's, unless the node is
+// told another one.
+func uname(ctx context.Context, cfg Config) string {
+	if cfg.Node != "" {
+		return cfg.Node
+	}
+	if data, err := cfg.Host.ReadFile(ctx, "/proc/sys/kernel/hostname"); err == nil {
+		return strings.TrimSpace(string(data))
+	}
+	name, err := os.Hostname()
+	if err != nil {
+		return ""
+	}
+	return name
+}
+
+func osName(ctx context.Context, h hostio.Host) string {
+	data, err := h.ReadFile(ctx, "/etc/os-release")
+	if err != nil {
+		return ""
+	}
+	for line := range strings.SplitSeq(string(data), "\n") {
+		if v, ok := strings.CutPrefix(line, "PRETTY_NAME="); ok {
+			return strings.Trim(v, `"`)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,112 @@
+package prop
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// passedThrough are the namespaces whose keys take effect without the code naming each of them.
+var passedThrough = []string{
+	// Read by users and by clients such as CSI drivers.
+	"Aux/",
+	// Written to DRBD's configuration.
+	"DrbdOptions/Disk/", "DrbdOptions/Handlers/", "DrbdOptions/Net/", "DrbdOptions/PeerDevice/",
+	"DrbdOptions/Resource/", "DrbdOptions/Proxy/", "DrbdOptions/ProxyCompression/",
+}
+
+func allRows() []Property { return slices.Concat(append(tables(), namespaceTable())...) }
+
+// TestNoPropertyIsIgnored fails for a property that can be set, is read nowhere and gives no warning.
+func TestNoPropertyIsIgnored(t *testing.T) {
+	files := productLiterals(t)
+	for _, p := range allRows() {
+		declared := p.Deprecated != "" || p.Refused != "" || p.ReadOnly != ""
+		passed := slices.ContainsFunc(passedThrough, func(ns string) bool { return strings.HasPrefix(p.Key, ns) })
+		if !declared && !passed && !slices.ContainsFunc(files, func(f literals) bool { return f.name(p.Key) }) {
+			t.Errorf("no code reads %s: implement it, set Deprecated, or add it to passedThrough", p.Key)
+		}
+	}
+}
+
+func TestPropertiesWithoutEffectWarn(t *testing.T) {
+	for key, value := range map[string]string{
+		"ExtCmd/KillTimeout": "1", "ExtCmdWaitTimeout": "1", "StorDriver/DMStats": "true", "NetCom/Plain/Port": "1",
+		"Autoplacer/Weights/MaxThroughput": "1", "Autoplacer/Weights/Misspelled": "1", "CopyAllSnaps": "true",
+	} {
+		next, changes, f := Modify(Controller, nil, map[string]string{key: value}, nil, nil)
+		if f != nil || len(next) != 1 {
+			t.Fatalf("%s is not stored: %v", key, f)
+		}
+		if rc := changes[0].RC(); !rc.RetCode.IsWarning() || !strings.Contains(rc.Correction, "no effect") {
+			t.Errorf("%s gives %+v", key, rc)
+		}
+	}
+	_, changes, _ := Modify(Controller, nil, map[string]string{"Autoplacer/Weights/MaxFreeSpace": "2"}, nil, nil)
+	if len(changes) != 1 || changes[0].Op != Set {
+		t.Errorf("a weight that has an effect gives %+v", changes)
+	}
+	for _, p := range allRows() {
+		if p.Deprecated != "" && !strings.HasPrefix(p.Deprecated, "It has no effect") {
+			t.Errorf("the warning of %s does not say that it has no effect", p.Key)
+		}
+	}
+}
+
+// literals is the set of string literals in one file.
+type literals map[string]bool
+
+// name reports whether the file has the key, whole or as a namespace and a last element.
+func (l literals) name(key string) bool {
+	i := strings.LastIndexByte(key, '/') + 1
+	return l[key] || l[key[:i]] && l[key[i:]]
+}
+
+// productLiterals reads the controller and the satellite. It skips packages that only set, show or
+// copy properties.
+func productLiterals(t *testing.T) (files []literals) {
+	t.Helper()
+	skipped := []string{"adopt", "cli", "sim", "testdata", "web"}
+	err := filepath.WalkDir("../../..", func(path string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && slices.Contains(skipped, d.Name()):
+			return fs.SkipDir
+		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
+			return nil
+		}
+		f, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		if err == nil {
+			files = append(files, literalsOf(f))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+func literalsOf(f *ast.File) literals {
+	out := literals{}
+	ast.Inspect(f, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.FuncDecl:
+			// The catalogue's own tables do not count, but the constants that it exports do.
+			return f.Name.Name != "prop"
+		case *ast.BasicLit:
+			if text, err := strconv.Unquote(n.Value); err == nil {
+				out[text] = true
+			}
+		}
+		return true
+	})
+	return out
+}

@@ -1,0 +1,9 @@
+package prop
+
+import (
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/test/fixedseed"
+)
+
+func TestMain(m *testing.M) { fixedseed.Cases(m) }

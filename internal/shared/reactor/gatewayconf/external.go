@@ -1,0 +1,106 @@
+package gatewayconf
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// attachment is the property by which a resource definition has an external file put on its nodes.
+func attachment(t *model.Target) string { return "files" + Path(t) }
+
+// External is a target that LINSTOR Gateway keeps as an external file.
+type External struct {
+	*model.Target
+	// Fault is why it cannot be taken over; nil where it can.
+	Fault error
+}
+
+// Externals lists the targets in the cluster's external files, broken files included.
+func Externals(w *model.World) (out []External) {
+	for f := range w.Files.All {
+		t, err := Read(f.Path, f.Content)
+		if t == nil {
+			continue
+		}
+		t.UUID = f.UUID
+		d, ok := w.Definitions.Get(t.Definition)
+		if !ok {
+			err = fmt.Errorf("resource definition %s of %s does not exist", t.Definition, f.Path)
+		}
+		t.Stopped = !ok || !strings.EqualFold(d.Props[attachment(t)], "true")
+		out = append(out, External{t, err})
+	}
+	return out
+}
+
+// TakeOver stores a target in place of the external file that it was read from.
+func TakeOver(tx *model.Tx, t *model.Target) {
+	tx.DeleteFile(Path(t))
+	attach(tx, t, false, SuspendIO)
+	tx.PutTarget(t)
+}
+
+// HandBack stores an external file in place of a target, which makes it LINSTOR Gateway's. The
+// nodes have this very text already, so that nothing is restarted.
+func HandBack(tx *model.Tx, t *model.Target) {
+	d, ok := tx.Definitions.Get(t.Definition)
+	if !ok {
+		return
+	}
+	tx.PutFile(&model.ExternalFile{Path: Path(t), UUID: t.UUID, Content: []byte(File(t, d, Ready(t, d)))})
+	attach(tx, t, t.Serves(), failIO)
+	tx.DeleteTarget(t.Kind, t.ID)
+}
+
+// Ready lists the numbers of the volumes that can be served.
+func Ready(t *model.Target, d *model.Definition) (numbers []int) {
+	for _, v := range t.Volumes {
+		if vd, ok := d.Volume(v.Number); ok && vd.Deleting == nil && v.Ready {
+			numbers = append(numbers, v.Number)
+		}
+	}
+	return numbers
+}
+
+// SuspendIO sets the properties with which a node that loses its quorum or its data suspends I/O.
+// The satellite then disconnects the clients before it fails the I/O, so that they see no error.
+func SuspendIO(props map[string]string) { setIOPolicy(props, "suspend-io") }
+
+// failIO sets the properties that drbd-reactor needs: it cannot stop services whose I/O is suspended.
+func failIO(props map[string]string) { setIOPolicy(props, "io-error") }
+
+// SuspendsIO reports whether the properties of SuspendIO are in effect for a definition.
+func SuspendsIO(w *model.World, d *model.Definition) bool {
+	quorum, _ := w.Prop(d, keyNoQuorum)
+	data, _ := w.Prop(d, keyNoData)
+	// DRBD's defaults are suspend-io without quorum, and io-error without data.
+	return quorum != "io-error" && data == "suspend-io"
+}
+
+const (
+	keyNoQuorum = "DrbdOptions/Resource/on-no-quorum"
+	keyNoData   = "DrbdOptions/Resource/on-no-data-accessible"
+)
+
+func setIOPolicy(props map[string]string, policy string) {
+	props[keyNoQuorum], props[keyNoData] = policy, policy
+}
+
+func attach(tx *model.Tx, t *model.Target, attached bool, ioPolicy func(props map[string]string)) {
+	d, ok := tx.Definitions.Get(t.Definition)
+	if !ok {
+		return
+	}
+	next := *d
+	next.Props = map[string]string{}
+	maps.Copy(next.Props, d.Props)
+	ioPolicy(next.Props)
+	delete(next.Props, attachment(t))
+	if attached {
+		next.Props[attachment(t)] = "True"
+	}
+	tx.PutDefinition(&next)
+}

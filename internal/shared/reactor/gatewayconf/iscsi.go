@@ -1,0 +1,53 @@
+package gatewayconf
+
+import (
+	"cmp"
+	"crypto/md5"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+const iscsiPort = 3260
+
+// SerialOf is the SCSI serial number of a unit. VMware tells units apart by its first eight
+// characters.
+func SerialOf(iqn string, number int) string {
+	return fmt.Sprintf("%x", md5.Sum([]byte(iqn+"-"+strconv.Itoa(number))))[:8]
+}
+
+func iscsi(t *model.Target, dev device) []agent {
+	out := []agent{private(t, dev)}
+	var portals []string
+	for i, ip := range t.Addresses {
+		out = append(out, block(fmt.Sprintf("pblock%d", i), ip, iscsiPort))
+		portals = append(portals, portal(ip, iscsiPort))
+	}
+	for i, ip := range t.Addresses {
+		out = append(out, serviceIP(fmt.Sprintf("service_ip%d", i), ip))
+	}
+	target := agent{"iSCSITarget", "target", map[string]string{"iqn": t.ID, "portals": strings.Join(portals, " "), "incoming_username": t.Username,
+		"incoming_password": t.Password, "allowed_initiators": strings.Join(t.Allowed, " ")}}
+	out = append(out, with(t, target))
+	for _, v := range t.Volumes {
+		if v.Number == 0 {
+			continue
+		}
+		out = append(out, with(t, agent{"iSCSILogicalUnit", fmt.Sprintf("lu%d", v.Number), map[string]string{"target_iqn": t.ID,
+			"lun": strconv.Itoa(v.Number), "path": dev(v.Number), "product_id": cmp.Or(v.Product, v.Identity), "scsi_sn": v.Identity}}))
+	}
+	for i, ip := range t.Addresses {
+		out = append(out, unblock(t, fmt.Sprintf("portunblock%d", i), ip, iscsiPort))
+	}
+	return out
+}
+
+// with adds the kind of server that was chosen; else the agent takes the first that it finds.
+func with(t *model.Target, a agent) agent {
+	if t.Implementation != "" {
+		a.params["implementation"] = t.Implementation
+	}
+	return a
+}

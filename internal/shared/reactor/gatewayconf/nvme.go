@@ -1,0 +1,90 @@
+package gatewayconf
+
+import (
+	"crypto/sha1"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+const nvmePort = 4420
+
+// Names of the services, from which the identities of volumes are made.
+const (
+	nvmeSpace = "nvmeof.gateway.linstor.linbit.com"
+	nfsSpace  = "nfs.gateway.linstor.linbit.com"
+)
+
+// IdentityOf is what clients recognise a volume by, from what never changes: the protocol, the
+// target's name, and the UUIDs of the definition and of its volume.
+func IdentityOf(kind model.TargetKind, id, definition, volume string, number int) string {
+	switch kind {
+	case model.TargetISCSI:
+		return SerialOf(id, number)
+	case model.TargetNVMe:
+		return uuid5(uuid5(uuid5([16]byte{}, nvmeSpace), definition), volume).String()
+	}
+	return uuid5(uuid5(uuid5([16]byte{}, nfsSpace), definition), volume).String()
+}
+
+type uuid [16]byte
+
+// uuid5 is a name-based UUID, version 5 of RFC 9562.
+func uuid5(space uuid, name string) (out uuid) {
+	h := sha1.Sum(append(space[:], name...))
+	copy(out[:], h[:])
+	out[6], out[8] = out[6]&0x0f|0x50, out[8]&0x3f|0x80
+	return out
+}
+
+func (u uuid) String() string {
+	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
+}
+
+// portID numbers the NVMe target's ports, of which one node may have several. Zero is what
+// the agent takes where none is given.
+func portID(id string) string { return strconv.Itoa(1 + int(crc32.ChecksumIEEE([]byte(id))%65534)) }
+
+// PortIDs are the numbers of a target's NVMe ports. A node cannot serve two targets that share a number.
+func PortIDs(t *model.Target) (out []string) {
+	if t.Kind != model.TargetNVMe {
+		return nil
+	}
+	for _, a := range nvme(t, func(int) string { return "" }) {
+		if id := a.params["port_id"]; id != "" {
+			out = append(out, id)
+		}
+	}
+	return out
+}
+
+func nvme(t *model.Target, dev device) []agent {
+	serial := sha256.Sum256([]byte(t.ID))
+	blocks, addresses, unblocks := network(t, nvmePort)
+	out := slices.Concat(blocks, []agent{private(t, dev)}, addresses,
+		[]agent{{"nvmet-subsystem", "subsys", map[string]string{"nqn": t.ID, "serial": hex.EncodeToString(serial[:8])}}})
+	for _, v := range t.Volumes {
+		if v.Number == 0 {
+			continue
+		}
+		out = append(out, agent{"nvmet-namespace", fmt.Sprintf("ns_%d", v.Number), map[string]string{"nqn": t.ID, "namespace_id": strconv.Itoa(v.Number),
+			"backing_path": dev(v.Number), "uuid": v.Identity, "nguid": v.Identity}})
+	}
+	ports := perAddress(t, func(n, cidr string) agent {
+		ip, _ := address(cidr)
+		family := "ipv4"
+		if strings.Contains(ip, ":") {
+			family = "ipv6"
+		}
+		// No NQN has a blank, so that a further port never has the number of a similar target's.
+		id := portID(strings.TrimSpace(t.ID + " " + n))
+		return agent{"nvmet-port", "port" + n, map[string]string{"nqns": t.ID, "addr": ip, "type": "tcp", "addr_fam": family, "port_id": id}}
+	})
+	return slices.Concat(out, ports, unblocks)
+}

@@ -1,0 +1,144 @@
+package gatewayconf
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
+)
+
+var fileName = regexp.MustCompile(`^` + regexp.QuoteMeta(Folder) + `linstor-gateway-(iscsi|nfs|nvmeof)-([A-Za-z0-9_-]+)\.toml$`)
+
+// IsPath tells whether a path is that of a target's file.
+func IsPath(file string) bool { return fileName.MatchString(file) }
+
+// Read makes a target of a file that LINSTOR Gateway has written, with the identities that its clients
+// know. The target is nil where the path is no target's. With an error it is incomplete and good for
+// lists alone: the file is broken, or has settings that would be lost.
+func Read(file string, content []byte) (*model.Target, error) {
+	m := fileName.FindStringSubmatch(file)
+	if m == nil {
+		return nil, fmt.Errorf("%s is no file of a target", file)
+	}
+	t := &model.Target{Kind: model.TargetKind(strings.Replace(m[1], "nvmeof", "nvme-of", 1)), ID: m[2], Definition: m[2], Replaces: Checksum(string(content))}
+	parsed, err := snippet.Parse(file, content)
+	if err != nil {
+		return t, err
+	}
+	if len(parsed.Services) != 1 || parsed.Services[0].Resource != t.Definition || len(parsed.Others)+len(parsed.Exporters) > 0 {
+		return t, fmt.Errorf("%s is not about resource %s alone", file, t.Definition)
+	}
+	for _, e := range parsed.Services[0].Start {
+		if e.Agent == nil {
+			return t, fmt.Errorf("%s starts something that is no resource agent", file)
+		}
+		readAgent(t, e.Agent)
+	}
+	if len(t.Addresses) == 0 {
+		return t, fmt.Errorf("%s has no service address", file)
+	}
+	if err := lossless(t, parsed.Services[0]); err != nil {
+		return t, fmt.Errorf("%s: %w", file, err)
+	}
+	return t, nil
+}
+
+func readAgent(t *model.Target, a *reactor.Agent) {
+	switch a.Type {
+	case "IPaddr2":
+		t.Addresses = append(t.Addresses, a.Param("ip")+"/"+a.Param("cidr_netmask"))
+	case "Filesystem":
+		v := volume(t, strings.TrimPrefix(a.Instance, "fs_"))
+		v.Device, v.FileSystem = a.Param("device"), a.Param("fstype")
+		if v.Number != 0 {
+			v.Path = path.Clean("/" + strings.TrimPrefix(a.Param("directory"), exportFolder+t.Definition))
+		}
+	case "iSCSITarget":
+		t.ID, t.Implementation, t.Allowed = a.Param("iqn"), a.Param("implementation"), strings.Fields(a.Param("allowed_initiators"))
+		t.Username, t.Password = a.Param("incoming_username"), a.Param("incoming_password")
+	case "iSCSILogicalUnit":
+		v := volume(t, a.Param("lun"))
+		v.Device, v.Identity, v.Product = a.Param("path"), a.Param("scsi_sn"), a.Param("product_id")
+	case "nvmet-subsystem":
+		t.ID = a.Param("nqn")
+	case "nvmet-namespace":
+		v := volume(t, a.Param("namespace_id"))
+		v.Device, v.Identity = a.Param("backing_path"), a.Param("uuid")
+	case "exportfs":
+		number, _, _ := strings.Cut(strings.TrimPrefix(a.Instance, "export_"), "_")
+		volume(t, number).Identity = a.Param("fsid")
+		if c := prefixOf(a.Param("clientspec")); !slices.Contains(t.Allowed, c) {
+			t.Allowed = append(t.Allowed, c)
+		}
+	case "ganesha-nfs":
+		t.Implementation = Ganesha
+		for c := range strings.SplitSeq(a.Param("clients"), ",") {
+			t.Allowed = append(t.Allowed, prefixOf(c))
+		}
+	}
+}
+
+// prefixOf is an NFS server's notation for clients in CIDR notation.
+func prefixOf(clients string) string {
+	if strings.Contains(clients, ":") && !strings.Contains(clients, "/") {
+		return clients + "/128"
+	}
+	return strings.NewReplacer("[", "", "]", "", "/0.0.0.0", "/0", "*", "0.0.0.0/0").Replace(clients)
+}
+
+// volume finds or adds a volume; what has no number is volume 0.
+func volume(t *model.Target, number string) *model.TargetVolume {
+	n, _ := strconv.Atoi(number)
+	i := slices.IndexFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == n })
+	if i < 0 {
+		i, t.Volumes = len(t.Volumes), append(t.Volumes, model.TargetVolume{Number: n, Ready: true})
+	}
+	return &t.Volumes[i]
+}
+
+// lossless checks that the file written for a target says what the file read has said. Errors name
+// parameters without their values, which may be secrets.
+func lossless(t *model.Target, read reactor.Service) error {
+	var numbers []int
+	for _, v := range t.Volumes {
+		numbers = append(numbers, v.Number)
+	}
+	again, err := snippet.Parse(read.Path, []byte(File(t, &model.Definition{Name: t.Definition}, numbers)))
+	if err != nil {
+		return err
+	}
+	written := again.Services[0]
+	have, want := parameters(read), parameters(written)
+	for _, key := range slices.Concat(slices.Sorted(maps.Keys(have)), slices.Sorted(maps.Keys(want))) {
+		name, _, _ := strings.Cut(key, " ")
+		added := have[key] == "" && slices.Contains([]string{"port_id", "addr_fam", "tickle_dir"}, name)
+		if have[key] != want[key] && !added {
+			return fmt.Errorf("%s is not what a target has there", key)
+		}
+	}
+	read.Start, written.Start, read.StopOnExit = nil, nil, written.StopOnExit
+	if !reflect.DeepEqual(read, written) {
+		return errors.New("it has promoter settings that a target does not have")
+	}
+	return nil
+}
+
+func parameters(s reactor.Service) map[string]string {
+	out := map[string]string{}
+	for _, e := range s.Start {
+		out["agent "+e.Agent.Instance] = e.Agent.Vendor + ":" + e.Agent.Type
+		for _, p := range e.Agent.Params {
+			out[p.Name+" of "+e.Agent.Instance] = p.Value
+		}
+	}
+	return out
+}

@@ -1,0 +1,261 @@
+// Package snippet reads the configuration files of drbd-reactor's promoter, so that
+// files that exist go on doing their work.
+//
+// Invariant: nothing of a file becomes an option or a path of another kind: names of
+// units, agents and parameters are checked, and values reach agents as values only.
+package snippet
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pelletier/go-toml/v2"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
+)
+
+// File is what a configuration file asks for.
+type File struct {
+	// Services are sorted by resource.
+	Services []reactor.Service
+	// Exporters are the sections of the plugin prometheus.
+	Exporters []Exporter
+	// Others are the sections for drbd-reactor's other plugins, by name.
+	Others []string
+	// Folder is where the main file says that the others are; empty for the usual one.
+	Folder string
+	// Warnings are about keys that nobody knows.
+	Warnings []string
+}
+
+// Exporter asks for DRBD's metrics to be served.
+type Exporter struct {
+	// Address is HOST:PORT; empty for port 9942 of all addresses.
+	Address string `toml:"address" json:"address"`
+	// Enums adds a time series for every possible role and state.
+	Enums bool `toml:"enums" json:"enums"`
+	// ID is known and without effect, as in drbd-reactor.
+	ID string `toml:"id" json:"-"`
+}
+
+type document struct {
+	Promoter []struct {
+		ID        string              `toml:"id"`
+		Metadata  map[string]any      `toml:"metadata"`
+		Resources map[string]resource `toml:"resources"`
+	} `toml:"promoter"`
+
+	Prometheus []Exporter       `toml:"prometheus"`
+	UMH        []map[string]any `toml:"umh"`
+	AgentX     []map[string]any `toml:"agentx"`
+	Debugger   []map[string]any `toml:"debugger"`
+
+	// Keys of /etc/drbd-reactor.toml itself.
+	Log      []map[string]any `toml:"log"`
+	Snippets string           `toml:"snippets"`
+	Poll     any              `toml:"statistics-poll-interval"`
+	Monitor  any              `toml:"snippets-monitoring-interval"`
+}
+
+type resource struct {
+	Start           []string `toml:"start"`
+	Stop            []string `toml:"stop"`
+	Runner          string   `toml:"runner"`
+	DependenciesAs  string   `toml:"dependencies-as"`
+	TargetAs        string   `toml:"target-as"`
+	OnDemoteFailure string   `toml:"on-drbd-demote-failure"`
+	StopOnExit      bool     `toml:"stop-services-on-exit"`
+	SecondaryForce  *bool    `toml:"secondary-force"`
+	Preferred       []string `toml:"preferred-nodes"`
+	PreferredPolicy string   `toml:"preferred-nodes-policy"`
+	SleepFactor     *int     `toml:"sleep-before-promote-factor"`
+	OnQuorumLoss    string   `toml:"on-quorum-loss"`
+	OnDiskDetach    string   `toml:"on-disk-detach"`
+	FencingDelay    *int     `toml:"fencing-promote-delay"`
+	Adjust          *bool    `toml:"adjust-resource-on-start"`
+	// OnStopFailure is known and without effect, as in drbd-reactor.
+	OnStopFailure string `toml:"on-stop-failure"`
+}
+
+// GatewayKey is the key of the metadata by which LINSTOR Gateway and Holdfast know the files of
+// targets.
+const GatewayKey = "linstor-gateway-schema-version"
+
+// Parse reads a file. An error names the key, what is wrong with it and what would be
+// right; then none of the file's services is to be run.
+func Parse(path string, data []byte) (File, error) {
+	var doc document
+	var out File
+	err := toml.NewDecoder(strings.NewReader(string(data))).DisallowUnknownFields().Decode(&doc)
+	if strict, ok := errors.AsType[*toml.StrictMissingError](err); ok {
+		for _, e := range strict.Errors {
+			row, _ := e.Position()
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s:%d: %s has no effect: no such key is known", path, row, strings.Join(e.Key(), ".")))
+		}
+		doc = document{}
+		err = toml.Unmarshal(data, &doc)
+	}
+	if d, ok := errors.AsType[*toml.DecodeError](err); ok {
+		row, col := d.Position()
+		return out, fmt.Errorf("%s:%d:%d: %s", path, row, col, strings.TrimPrefix(d.Error(), "toml: "))
+	}
+	if err != nil {
+		return out, fmt.Errorf("%s: %w", path, err)
+	}
+	out.Others, out.Folder, out.Exporters = doc.others(), doc.Snippets, doc.Prometheus
+	for _, p := range doc.Promoter {
+		for _, name := range slices.Sorted(maps.Keys(p.Resources)) {
+			s, err := service(path, name, p.Resources[name])
+			if err != nil {
+				return File{Warnings: out.Warnings}, fmt.Errorf("%s: resource %s: %w", path, name, err)
+			}
+			if _, target := p.Metadata[GatewayKey]; target {
+				// Its clients go on while the satellite is restarted.
+				s.StopOnExit, s.Target = false, true
+			}
+			out.Services = append(out.Services, s)
+		}
+	}
+	return out, nil
+}
+
+func (d *document) others() (names []string) {
+	for name, n := range map[string]int{"umh": len(d.UMH), "agentx": len(d.AgentX), "debugger": len(d.Debugger)} {
+		if n > 0 {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Defaults of keys that are not given.
+const (
+	defaultFactor = 1
+	defaultGrace  = 5
+	maxSeconds    = 3600
+)
+
+func service(path, name string, r resource) (reactor.Service, error) {
+	s := reactor.Service{Resource: name, Path: path, StopOnExit: r.StopOnExit, StopWhenGone: r.StopOnExit, ForceSecondary: or(r.SecondaryForce, true), Preferred: r.Preferred,
+		PauseFactor: or(r.SleepFactor, defaultFactor), Adjust: or(r.Adjust, true)}
+	grace := or(r.FencingDelay, defaultGrace)
+	s.Grace = time.Duration(grace) * time.Second
+	if !resourceName.MatchString(name) {
+		return s, errors.New("DRBD has no resource of such a name; write letters, digits, dots, underscores and dashes")
+	}
+	if s.PauseFactor < 0 || s.PauseFactor > maxSeconds {
+		return s, fmt.Errorf("sleep-before-promote-factor is %d; write a number from 0 to %d", s.PauseFactor, maxSeconds)
+	}
+	if grace < 0 || grace > maxSeconds {
+		return s, fmt.Errorf("fencing-promote-delay is %d; write seconds from 0 to %d", grace, maxSeconds)
+	}
+	s.Failure = reactor.FailureAction(orText(r.OnDemoteFailure, string(reactor.FailureNone)))
+	if !slices.Contains(reactor.FailureActions(), s.Failure) {
+		return s, fmt.Errorf("on-drbd-demote-failure is %q; write one of %v", r.OnDemoteFailure, reactor.FailureActions())
+	}
+	dependencies := []string{"Requires", "Wants", "Requisite", "BindsTo"}
+	var runner int
+	for _, c := range []struct {
+		key, value string
+		allowed    []string
+		set        func(i int)
+	}{
+		{"runner", r.Runner, []string{"systemd", "shell"}, func(i int) { runner = i }},
+		{"dependencies-as", r.DependenciesAs, dependencies, func(i int) { s.GoOn = i == 1 }},
+		{"target-as", r.TargetAs, dependencies, func(i int) { s.Lenient = i == 1 }},
+		{"preferred-nodes-policy", r.PreferredPolicy, []string{"always", "start-only"}, func(i int) { s.PreferAtStart = i == 1 }},
+		{"on-quorum-loss", r.OnQuorumLoss, []string{"shutdown", "freeze"}, func(i int) { s.Freeze = i == 1 }},
+		{"on-disk-detach", r.OnDiskDetach, []string{"ignore", "fail-over"}, func(i int) { s.LeaveDisk = i == 1 }},
+	} {
+		i := slices.IndexFunc(c.allowed, func(a string) bool { return strings.EqualFold(a, orText(c.value, c.allowed[0])) })
+		if i < 0 {
+			return s, fmt.Errorf("%s is %q; write one of %s", c.key, c.value, strings.Join(c.allowed, ", "))
+		}
+		c.set(i)
+	}
+	var err error
+	if s.Start, err = entries("start", r.Start, runner == 1); err != nil {
+		return s, err
+	}
+	s.Stop, err = entries("stop", r.Stop, runner == 1)
+	return s, err
+}
+
+func or[T any](given *T, otherwise T) T {
+	if given == nil {
+		return otherwise
+	}
+	return *given
+}
+
+func orText(given, otherwise string) string {
+	if given == "" {
+		return otherwise
+	}
+	return given
+}
+
+var (
+	resourceName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+	unitName     = regexp.MustCompile(`^[A-Za-z0-9:_.\\@][A-Za-z0-9:_.\\@-]*\.(service|mount|target|socket|timer|path|swap|automount|scope|slice|device)$`)
+	agentName    = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+	paramName    = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+)
+
+func entries(key string, lines []string, shell bool) (out []reactor.Entry, err error) {
+	for i, line := range lines {
+		e := reactor.Entry{Script: line}
+		if !shell {
+			e, err = Entry(line)
+		}
+		if err == nil && strings.TrimSpace(line) == "" {
+			err = errors.New("it is empty; remove it")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("entry %d of %s: %w", i+1, key, err)
+		}
+		out = append(out, e)
+	}
+	return out, nil
+}
+
+// Entry reads a unit's name, or "ocf:VENDOR:AGENT INSTANCE key=value …". Errors never
+// show values: they may be secrets.
+func Entry(line string) (reactor.Entry, error) {
+	words, err := Split(line)
+	if err != nil {
+		return reactor.Entry{}, err
+	}
+	if len(words) == 0 {
+		return reactor.Entry{}, errors.New("it is empty; remove it")
+	}
+	agent, isAgent := strings.CutPrefix(words[0], "ocf:")
+	if !isAgent {
+		if len(words) > 1 || !unitName.MatchString(words[0]) {
+			return reactor.Entry{}, fmt.Errorf("%q is no unit of systemd; write its full name, such as nginx.service, or ocf:VENDOR:AGENT INSTANCE key=value", words[0])
+		}
+		return reactor.Entry{Unit: words[0]}, nil
+	}
+	vendor, kind, _ := strings.Cut(agent, ":")
+	if !agentName.MatchString(vendor) || !agentName.MatchString(kind) {
+		return reactor.Entry{}, fmt.Errorf("%q names no agent; write ocf:VENDOR:AGENT, such as ocf:heartbeat:IPaddr2", words[0])
+	}
+	if len(words) < 2 || !agentName.MatchString(words[1]) {
+		return reactor.Entry{}, fmt.Errorf("%s has no usable name of its own; write one of letters, digits, dots, underscores and dashes after it", words[0])
+	}
+	a := &reactor.Agent{Vendor: vendor, Type: kind, Instance: words[1]}
+	for _, w := range words[2:] {
+		name, value, ok := strings.Cut(w, "=")
+		if !ok || !paramName.MatchString(name) || strings.ContainsRune(value, 0) {
+			return reactor.Entry{}, fmt.Errorf("parameter %d of %s is not of the form key=value", len(a.Params)+1, words[1])
+		}
+		a.Params = append(a.Params, reactor.Param{Name: name, Value: value})
+	}
+	return reactor.Entry{Agent: a}, nil
+}

@@ -1,0 +1,101 @@
+package sosreport
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/redact"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+const (
+	// maxFile is how much is taken of one file or output in bytes, from its end.
+	maxFile = 4 << 20
+	// patience is how long a command may go without progress.
+	patience = 20 * time.Second
+)
+
+// command is one whose output goes into a file.
+type command struct {
+	name string
+	argv []string
+}
+
+// commands are those about the state of a node. None of them changes anything.
+func commands(since time.Time) []command {
+	from := "--since=@" + strconv.FormatInt(since.Unix(), 10)
+	journal := func(name string, more ...string) command {
+		return command{name, append([]string{"journalctl", "--no-pager", "-n", "20000", from}, more...)}
+	}
+	tail := func(name, file string) command {
+		return command{name, []string{"tail", "-c", strconv.Itoa(maxFile), file}}
+	}
+	return []command{
+		journal("journalctl", "-u", "holdfast-satellite", "-u", "holdfast-controller", "-u", "linstor-satellite", "-u", "linstor-controller"),
+		journal("journalctl-kernel-log", "-k"),
+		journal("journalctl-drbd-reactor", "-u", "drbd-reactor"),
+		tail("log-syslog", "/var/log/syslog"), tail("log-kern.log", "/var/log/kern.log"), tail("log-messages", "/var/log/messages"),
+		{"dmesg", []string{"dmesg"}}, {"uptime", []string{"uptime"}}, {"ip-a", []string{"ip", "address"}},
+		{"drbd-status", []string{"drbdsetup", "status", "--verbose", "--statistics"}},
+		{"drbd-events2", []string{"drbdsetup", "events2", "--now", "--timestamps"}},
+		{"drbdadm-version", []string{"drbdadm", "--version"}}, {"modinfo", []string{"modinfo", "drbd"}},
+		{"lsblk", []string{"lsblk"}}, {"lsblk.json", []string{"lsblk", "--json", "--output-all"}},
+		{"lvs", []string{"lvs", "-a", "-o", "+devices"}}, {"vgs", []string{"vgs"}}, {"pvs", []string{"pvs"}},
+		{"zfs-list", []string{"zfs", "list", "-t", "all"}}, {"zpool-list", []string{"zpool", "list"}}, {"zpool-status", []string{"zpool", "status"}},
+		{"drbd-reactorctl-status", []string{"drbd-reactorctl", "status"}},
+	}
+}
+
+// files are patterns of those that are taken whole, with the folder they go into.
+func files() map[string]string {
+	return map[string]string{
+		"/proc/drbd": "", "/proc/sys/kernel/tainted": "proc-sys-kernel", "/etc/lvm/lvm.conf": "", "/etc/os-release": "",
+		"/etc/linstor/linstor_satellite.toml": "", "/etc/drbd-reactor.toml": "", "/etc/drbd-reactor.d/*": "drbd-reactor.d",
+		"/etc/drbd.d/*": "drbd.d", "/var/lib/linstor.d/*.res": "res",
+	}
+}
+
+// Node collects what there is to know about a node.
+func Node(ctx context.Context, h hostio.Host, since time.Time) []link.CollectedFile {
+	var out []link.CollectedFile
+	add := func(name string, data []byte) {
+		if len(data) > 0 {
+			out = append(out, link.CollectedFile{Name: name, Data: redact.Text(data[max(0, len(data)-maxFile):])})
+		}
+	}
+	for _, c := range commands(since) {
+		if ctx.Err() != nil {
+			break
+		}
+		r, err := h.Run(ctx, hostio.Cmd{Argv: c.argv, Patience: patience})
+		if err != nil {
+			add(c.name+".io_exc", []byte(err.Error()+"\n"))
+			continue
+		}
+		add(c.name, r.Stdout)
+		add(c.name+".err", r.Stderr)
+	}
+	for pattern, folder := range files() {
+		found, err := h.Glob(ctx, pattern)
+		if err != nil {
+			add(path.Join(folder, path.Base(pattern)+".io_exc"), []byte(err.Error()+"\n"))
+		}
+		for _, file := range found {
+			name := path.Join(folder, path.Base(file))
+			data, err := h.ReadFile(ctx, file)
+			switch {
+			case errors.Is(err, fs.ErrNotExist):
+			case err != nil:
+				add(name+".io_exc", []byte(err.Error()+"\n"))
+			default:
+				add(name, data)
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,70 @@
+package ha
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+// status returns the HTTP status of a request to one controller; 0 if it does not respond.
+func (c *cluster) status(i int, path string) int {
+	resp, err := c.calls.Get(c.url(i) + path)
+	if err != nil {
+		return 0
+	}
+	defer resp.Body.Close()
+	return resp.StatusCode
+}
+
+func (c *cluster) eventually(what string, cond func() bool) {
+	c.t.Helper()
+	for end := time.Now().Add(2 * time.Minute); !cond(); {
+		if now := <-time.After(100 * time.Millisecond); now.After(end) {
+			c.logs()
+			c.t.Fatalf("never happened: %s", what)
+		}
+	}
+}
+
+// TestIsolatedLeader checks that a leader that is cut off serves no stale state, and that the others report it.
+func TestIsolatedLeader(t *testing.T) {
+	c := newCluster(t, network)
+	apart(t, c)
+	c.members()
+	old := c.leader()
+	others := []int{(old + 1) % controllers, (old + 2) % controllers}
+	for _, i := range others {
+		c.cut(old, i)
+	}
+	const fresh = "/v1/resource-definitions/fresh"
+	c.eventually("a new leader stores a change", func() bool {
+		body := strings.NewReader(`{"resource_definition":{"name":"fresh"}}`)
+		resp, err := c.calls.Post(c.url(others[0])+"/v1/resource-definitions", "application/json", body)
+		if err == nil {
+			_ = resp.Body.Close()
+		}
+		return c.status(others[0], fresh) == http.StatusOK
+	})
+	for _, path := range []string{fresh, "/health"} {
+		if got := c.status(old, path); got != http.StatusServiceUnavailable {
+			t.Errorf("%s at the isolated controller: %d", path, got)
+		}
+	}
+	alerts := func() int { return strings.Count(c.get(others[0], "/v1/status"), `"kind":"controller"`) }
+	c.eventually("one alert", func() bool { return alerts() == 1 })
+	for _, i := range others {
+		c.heal(old, i)
+	}
+	c.eventually("recovery", func() bool { return c.status(old, "/health") == http.StatusOK && alerts() == 0 })
+
+	const removed = 2
+	// etcd refuses to remove a member for a few seconds after a partition.
+	c.eventually("the removal", func() bool {
+		return c.program(0, "member", "remove", fmt.Sprintf("host-%d", removed)).Run() == nil
+	})
+	c.eventually("the removed controller is unhealthy", func() bool {
+		return c.status(removed, "/health") != http.StatusOK
+	})
+}

@@ -1,0 +1,41 @@
+package simhost
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// addPaths adds paths to a connection. A connection whose path is refused is left StandAlone, as
+// drbdadm disconnects it before it replaces the last path.
+func (l *drbdLink) addPaths(paths ...drbdPath) *hostio.Result {
+	defer l.res.d.m.changed()
+	for _, p := range paths {
+		if reason := l.res.pathConflict(p); reason != "" {
+			l.lose(linkStandAlone)
+			f := fail(10, "%s: Failure: %s", l.res.name, reason)
+			return &f
+		}
+		l.paths = append(l.paths, p)
+	}
+	return nil
+}
+
+// pathConflict is the kernel's reason to refuse a path: resources share neither a local nor a
+// remote endpoint.
+func (r *drbdRes) pathConflict(p drbdPath) string {
+	for _, other := range r.d.sorted() {
+		if other == r {
+			continue
+		}
+		for _, l := range other.sortedLinks() {
+			if slices.ContainsFunc(l.paths, func(q drbdPath) bool { return q.local == p.local }) {
+				return "(102) Local address(port) already in use."
+			}
+			if slices.ContainsFunc(l.paths, func(q drbdPath) bool { return q.remote == p.remote }) {
+				return "(103) Remote address(port) already in use."
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,100 @@
+package simhost
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// dd models reading and zeroing the first 4 KiB of a device, and zeroing a range of it that
+// is given in bytes.
+func dd(m *Machine, c hostio.Cmd) hostio.Result {
+	o := map[string]string{}
+	for _, a := range c.Argv[1:] {
+		k, v, _ := strings.Cut(a, "=")
+		o[k] = v
+	}
+	p := o["if"]
+	if p == "/dev/zero" {
+		p = o["of"]
+	}
+	d := m.lookDevice(p)
+	switch {
+	case d == nil:
+		return fail(1, "dd: failed to open '%s': No such file or directory", p)
+	case o["seek"] != "" && o["of"] == p:
+		return zeroRange(m, d, c, o)
+	case o["bs"] != "4096" || o["count"] != "1":
+		return usage(c, "the amount")
+	case o["of"] == "":
+		return hostio.Result{Stdout: headOf(d)}
+	}
+	for _, mark := range []string{markCacheSuper, MarkFS, MarkUUID} {
+		d.content().Set(mark, "")
+	}
+	m.changed()
+	return ok("")
+}
+
+// flock runs a command under the lock of a file, which it makes. Commands on a simulated
+// machine never overlap.
+func flock(m *Machine, c hostio.Cmd) hostio.Result {
+	if len(c.Argv) < 3 || m.tools[c.Argv[2]] == nil {
+		return usage(c, "a lock without a command")
+	}
+	if m.files.at(c.Argv[1]) == nil {
+		if err := m.writeFile(hostio.File{Path: c.Argv[1]}); err != nil {
+			return fail(66, "flock: cannot open lock file %s: %v", c.Argv[1], err)
+		}
+	}
+	c.Argv = c.Argv[2:]
+	return m.tools[c.Argv[0]](m, c)
+}
+
+func zeroRange(m *Machine, d *Device, c hostio.Cmd, o map[string]string) hostio.Result {
+	from, err1 := strconv.ParseInt(o["seek"], 10, 64)
+	count, err2 := strconv.ParseInt(o["count"], 10, 64)
+	if err1 != nil || err2 != nil || !strings.Contains(o["oflag"], "seek_bytes") || !strings.Contains(o["iflag"], "count_bytes") || !strings.Contains(o["conv"], "notrunc") {
+		return usage(c, "the range")
+	}
+	if m.zeroed != nil {
+		m.zeroed(d, from>>10, (from+count)>>10)
+	}
+	m.changed()
+	return ok("")
+}
+
+// unwrittenKiB at a volume's end hold no data: a volume is larger by that much, for a moment and
+// unknown to its users, while its metadata is moved.
+const unwrittenKiB = 4
+
+// zeroes is what becomes of DRBD's volumes where a range of a device below is zeroed: what
+// was the metadata of a smaller device goes, and so do data and metadata that are in it.
+func (d *DRBD) zeroes(dev *Device, fromKiB, toKiB int64) {
+	md, attached := readMD(dev), false
+	for _, r := range d.res {
+		for _, v := range r.vols {
+			if v.md != nil && d.m.lookDevice(v.lower) == dev {
+				md, attached = v.md, true
+			}
+		}
+	}
+	if md == nil {
+		return
+	}
+	if fromKiB < md.AgreedKiB-unwrittenKiB {
+		dev.content().Wipe()
+		return
+	}
+	if end := md.DeviceBytes >> 10; toKiB > end-md.metaKiB(end) {
+		dev.content().Set(markDRBD, "")
+		return
+	}
+	if toKiB >= md.FormerEndKiB {
+		md.FormerEndKiB = 0
+	}
+	if !attached {
+		writeMD(dev, md)
+	}
+}

@@ -1,0 +1,50 @@
+package simhost
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// mkfsTools make file systems: they leave a signature and nothing else.
+func mkfsTools() map[string]Tool {
+	return map[string]Tool{"mkfs.ext4": mkfs("ext4"), "mkfs.xfs": mkfs("xfs")}
+}
+
+// markFSBytes holds the size that mkfs gave a file system.
+const markFSBytes = "fs-bytes"
+
+// fileSystemFits reports whether a device's content is known to end within a number of bytes.
+func fileSystemFits(d *Device, bytes int64) bool {
+	size, err := strconv.ParseInt(d.content().Get(markFSBytes), 10, 64)
+	return err == nil && fsType(d) == d.content().Get(MarkFS) && size <= bytes
+}
+
+// mkfs takes any option, for users pass their own, and its device last.
+func mkfs(kind string) Tool {
+	return func(m *Machine, c hostio.Cmd) hostio.Result {
+		p := c.Argv[len(c.Argv)-1]
+		d := m.lookDevice(p)
+		switch {
+		case d == nil:
+			return fail(1, "mkfs.%s: %s: No such file or directory", kind, p)
+		case d.open():
+			return fail(1, "mkfs.%s: %s is apparently in use by the system; will not make a filesystem here!", kind, p)
+		case kind == "xfs" && fsType(d) != "" && !slices.ContainsFunc(c.Argv, func(a string) bool { return strings.HasPrefix(a, "-f") }):
+			return fail(1, "mkfs.xfs: %s appears to contain an existing filesystem (%s).", p, fsType(d))
+		}
+		err := d.use(func() {
+			d.content().Set(MarkFS, kind)
+			d.content().Set(markFSBytes, strconv.FormatInt(d.size(), 10))
+			d.content().Set(MarkUUID, fmt.Sprintf("%s-%s-%d", m.name, d.kname(), d.content().writes))
+		})
+		if err != nil {
+			return fail(1, "mkfs.%s: %v", kind, err)
+		}
+		m.changed()
+		return ok("")
+	}
+}

@@ -1,0 +1,152 @@
+package simhost
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping/zfsstream"
+)
+
+// Snapshot takes a snapshot of a volume as a user would.
+func (z *ZFS) Snapshot(volume, name string) {
+	z.m.do(func() { z.keep(volume, name, nil) })
+}
+
+func (z *ZFS) keep(volume, name string, props map[string]string) {
+	of := z.sets[volume]
+	z.sets[volume+"@"+name] = &zset{name: volume + "@" + name, kind: "snapshot", props: props, content: of.dev.Content.clone()}
+}
+
+// snapshot models zfs snapshot -o PROPERTY=VALUE VOLUME@NAME.
+func (z *ZFS) snapshot(c hostio.Cmd) hostio.Result {
+	o, bad := parseArgs(c, "o:")
+	if bad != nil {
+		return *bad
+	}
+	key, value, isProp := strings.Cut(o.set["o"], "=")
+	if len(o.rest) != 1 || !isProp || !strings.Contains(key, ":") {
+		return usage(c, "anything but one snapshot with one user property")
+	}
+	volume, name, at := strings.Cut(o.rest[0], "@")
+	switch of := z.sets[volume]; {
+	case !at:
+		return fail(2, "cannot create snapshot '%s': missing '@' delimiter in snapshot name", o.rest[0])
+	case of == nil:
+		return fail(1, "cannot open '%s': dataset does not exist", volume)
+	case of.kind != "volume":
+		return usage(c, "a snapshot of anything but a volume")
+	case z.sets[o.rest[0]] != nil:
+		return fail(1, "cannot create snapshot '%s': dataset already exists", o.rest[0])
+	case z.m.full:
+		return fail(1, "cannot create snapshot '%s': out of space", o.rest[0])
+	}
+	z.keep(volume, name, map[string]string{key: value})
+	z.m.changed()
+	return ok("")
+}
+
+// clone models zfs clone -o PROPERTY=VALUE… SNAPSHOT VOLUME.
+func (z *ZFS) clone(c hostio.Cmd) hostio.Result {
+	args, v := c.Argv[1:], &zset{kind: "volume", thin: true, props: map[string]string{}, unsettled: true}
+	for len(args) > 1 && args[0] == "-o" {
+		key, value, _ := strings.Cut(args[1], "=")
+		switch {
+		case key == "refreservation":
+			v.thin = false
+		case strings.Contains(key, ":"):
+			v.props[key] = value
+		default:
+			return usage(c, "a property")
+		}
+		args = args[2:]
+	}
+	if len(args) != 2 {
+		return usage(c, "anything but a snapshot and a new volume")
+	}
+	snap, volume := args[0], args[1]
+	of, _, _ := strings.Cut(snap, "@")
+	switch s := z.sets[snap]; {
+	case s == nil || s.kind != "snapshot":
+		return fail(1, "cannot open '%s': dataset does not exist", snap)
+	case z.sets[volume] != nil:
+		return fail(1, "cannot create '%s': dataset already exists", volume)
+	case z.m.full:
+		return fail(1, "cannot create '%s': out of space", volume)
+	}
+	v.name, v.origin, v.size, v.block = volume, snap, z.sets[of].size, z.sets[of].block
+	z.addVolume(v)
+	v.dev.Content = z.sets[snap].content.clone()
+	z.m.changed()
+	return ok("")
+}
+
+func (z *ZFS) renameSnapshot(s *zset, to string) hostio.Result {
+	was := s.name
+	switch {
+	case parent(to) != parent(was):
+		return fail(2, "cannot rename to '%s': snapshots must be part of same dataset", to)
+	case z.sets[to] != nil:
+		return fail(1, "cannot rename '%s': dataset already exists", was)
+	}
+	delete(z.sets, was)
+	s.name, z.sets[to] = to, s
+	for _, clone := range z.sets {
+		if clone.origin == was {
+			clone.origin = to
+		}
+	}
+	z.m.changed()
+	return ok("")
+}
+
+// showSnapshots models the property snapdev of a volume: its snapshots have devices, or none.
+func (z *ZFS) showSnapshots(volume string, show bool) hostio.Result {
+	if v := z.sets[volume]; v == nil || v.kind != "volume" {
+		return fail(1, "cannot open '%s': dataset does not exist", volume)
+	}
+	for name, s := range z.sets {
+		if of, _, at := strings.Cut(name, "@"); !at || of != volume {
+			continue
+		}
+		if show && s.dev == nil {
+			s.dev = z.m.addDevice(&Device{Path: "/dev/zvol/" + name, KName: fmt.Sprintf("zd%d", z.next*16), SizeBytes: z.sets[volume].size, Type: "disk", Content: s.content})
+			z.next++
+		} else if !show && s.dev != nil {
+			z.m.removeDevice(s.dev.Path)
+			s.dev = nil
+		}
+	}
+	z.m.changed()
+	return ok("")
+}
+
+// send models zfs send [-n -P] [-i BASE] SNAPSHOT. The stream has the marks as OpenDisk shows them.
+func (z *ZFS) send(c hostio.Cmd) hostio.Result {
+	o, bad := parseArgs(c, "n", "P", "i:")
+	if bad != nil {
+		return *bad
+	}
+	if len(o.rest) != 1 {
+		return usage(c, "anything but one snapshot")
+	}
+	snap, base := z.sets[o.rest[0]], z.sets[o.set["i"]]
+	switch {
+	case snap == nil || snap.kind != "snapshot":
+		return fail(1, "cannot open '%s': dataset does not exist", o.rest[0])
+	case o.has("i") && (base == nil || parent(base.name) != parent(snap.name)):
+		return fail(1, "cannot send '%s': not an earlier snapshot from the same fs", snap.name)
+	case o.has("n"):
+		return ok("%s", fmt.Sprintf("full\t%s\t%d\nsize\t%[2]d\n", snap.name, markBytes))
+	}
+	if base != nil && maps.Equal(base.content.all(), snap.content.all()) {
+		return hostio.Result{Stdout: zfsstream.Encode(true)}
+	}
+	text, err := json.Marshal(snap.content.all())
+	if err != nil || len(text) > markBytes {
+		return fail(1, "sim: the marks of %s do not fit", snap.name)
+	}
+	return hostio.Result{Stdout: zfsstream.Encode(base != nil, zfsstream.Change{Data: append(text, make([]byte, markBytes-len(text))...)})}
+}
