@@ -71,7 +71,7 @@ func (s *GatewayService) Upgrade(ctx context.Context, p GatewayProtocol, id stri
 
 // HandBack turns a target into the external file by which LINSTOR Gateway manages it.
 func (s *GatewayService) HandBack(ctx context.Context, p GatewayProtocol, id string, opts ...Option) (*Reply, error) {
-	return s.change(ctx, http.MethodPost, p.path(id, "hand-back"), nil, opts)
+	return s.change(ctx, http.MethodPost, p.path(id, "revert"), nil, opts)
 }
 
 // Health tells which nodes could serve which kinds of targets.

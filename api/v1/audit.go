@@ -9,9 +9,9 @@ import (
 type AuditEntry struct {
 	Time time.Time `json:"time"`
 	// Who is the caller's name and Role what it may do; From is its address.
-	Who  string `json:"who"`
+	Who  string `json:"user"`
 	Role string `json:"role"`
-	From string `json:"from"`
+	From string `json:"address"`
 	// Method, Path and Request are what was asked for; secrets are masked.
 	Method  string          `json:"method"`
 	Path    string          `json:"path"`

@@ -25,7 +25,7 @@ type Backup struct {
 	Restorable        bool            `json:"restorable,omitempty"`
 	S3                *BackupS3       `json:"s3,omitempty"`
 	BasedOnID         string          `json:"based_on_id,omitempty"`
-	Proof             *BackupProof    `json:"proof,omitempty"`
+	Proof             *BackupProof    `json:"verification,omitempty"`
 	Progress          *BackupProgress `json:"progress,omitempty"`
 	// AgeMS is set for this cluster's newest good backup of each resource: the changes of so many
 	// milliseconds would be lost with the resource.
@@ -38,7 +38,7 @@ type Backup struct {
 
 // BackupProgress tells how far a backup is that is being made, restored or checked.
 type BackupProgress struct {
-	// Kind is backup, restore, verify or drill.
+	// Kind is backup, restore, verify or restore-test.
 	Kind string `json:"kind"`
 	// RateKiB is what went over the network lately, in KiB a second.
 	RateKiB int64 `json:"rate_kib"`
@@ -52,7 +52,7 @@ type BackupProgress struct {
 type BackupProof struct {
 	// Timestamp is when that ended, TookMS how long it took; both in milliseconds.
 	Timestamp int64 `json:"timestamp"`
-	TookMS    int64 `json:"took_ms"`
+	TookMS    int64 `json:"duration_ms"`
 	// SizeKiB is how much was downloaded for it.
 	SizeKiB int64 `json:"size_kib,omitempty"`
 	// Restored tells that it was restored into a volume on trial, and not only read.

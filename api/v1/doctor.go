@@ -6,7 +6,7 @@ const (
 	DoctorSplitBrain = "split-brain"
 	// DoctorDoubtful: one node has newer data, but it is not certain that the other
 	// has no writes of its own.
-	DoctorDoubtful = "doubtful"
+	DoctorDoubtful = "possible-split-brain"
 	// DoctorUnrelated: two nodes have no data generation in common.
 	DoctorUnrelated = "unrelated"
 	// DoctorStandAlone: a connection is cut off, and no data is at risk.
@@ -22,13 +22,13 @@ const (
 	// DoctorDisk: a disk is not up to date and nothing makes it so.
 	DoctorDisk = "disk"
 	// DoctorNoGoodCopy: no node that answers has the data up to date.
-	DoctorNoGoodCopy = "no-good-copy"
+	DoctorNoGoodCopy = "no-up-to-date-replica"
 	// DoctorDistrust: a node without a disk takes no copy that it is connected to for good.
-	DoctorDistrust = "distrust"
+	DoctorDistrust = "diskless-mismatch"
 	// DoctorResync: DRBD is bringing a disk up to date.
 	DoctorResync = "resync"
 	// DoctorNoCopy: no node has a disk of the resource.
-	DoctorNoCopy = "no-copy"
+	DoctorNoCopy = "no-replica"
 	// DoctorUnreplicated: the resource has disks on several nodes, and nothing replicates between them.
 	DoctorUnreplicated = "unreplicated"
 	// DoctorError: a satellite cannot bring its replica to what is wanted.
@@ -50,7 +50,7 @@ const DoctorRestart = "restart"
 
 // DoctorTrust is the kind of action that has a node call its data up to date, where all
 // copies are there, connected and the same, and all of them are called outdated.
-const DoctorTrust = "trust"
+const DoctorTrust = "mark-up-to-date"
 
 // Diagnosis is what the doctor says about one replicated resource.
 type Diagnosis struct {
@@ -74,7 +74,7 @@ const (
 	DoctorPhaseSnapshot = "snapshot"
 	// DoctorPhaseUsed: the data may have changed since the snapshot; nothing happens
 	// until the choice is made again.
-	DoctorPhaseUsed = "used"
+	DoctorPhaseUsed = "modified"
 )
 
 // DoctorPending is a node that gives up its data once that is kept in a snapshot.
@@ -88,7 +88,7 @@ type DoctorPending struct {
 	// Since is when the choice was made, in milliseconds since 1970.
 	Since int64 `json:"since"`
 	// Waits says what has to happen first, Correction what helps if it does not.
-	Waits      string `json:"waits,omitempty"`
+	Waits      string `json:"waiting_for,omitempty"`
 	Correction string `json:"correction,omitempty"`
 }
 
@@ -98,7 +98,7 @@ type DoctorFinding struct {
 	Kind  string   `json:"kind"`
 	Nodes []string `json:"nodes"`
 	// Words say it to a person.
-	Words string `json:"words"`
+	Words string `json:"message"`
 	// Since is when the controller first saw the connection cut off, in milliseconds
 	// since 1970; DRBD does not know when data diverged.
 	Since int64 `json:"since,omitempty"`
@@ -124,11 +124,11 @@ type DoctorAction struct {
 	Node string `json:"node"`
 	Peer string `json:"peer"`
 	// Why is the proof that nothing gets lost.
-	Why string `json:"why"`
+	Why string `json:"reason"`
 	// Situation names what the two nodes are like. Futile tells that the action was taken in
 	// this very situation and did not help: Holdfast does not repeat it by itself.
 	Situation string `json:"situation,omitempty"`
-	Futile    bool   `json:"futile,omitempty"`
+	Futile    bool   `json:"ineffective,omitempty"`
 }
 
 // DoctorChoice keeps the data of one node and gives up that of others.
@@ -136,7 +136,7 @@ type DoctorChoice struct {
 	Survivor string `json:"survivor"`
 	// SameData are nodes with the same data as the survivor.
 	SameData []string `json:"same_data,omitempty"`
-	Losers   []string `json:"losers"`
+	Losers   []string `json:"victims"`
 	// InUse are the losers that are in use; that has to end first.
 	InUse []string `json:"in_use,omitempty"`
 	// NoSnapshot says of each loser that can have no snapshot why; what it gives up is

@@ -4,9 +4,9 @@ package v1
 // object, what is there, what is missing and why it is not done yet.
 type Explanation struct {
 	Object     string `json:"object"`
-	Wanted     string `json:"wanted,omitempty"`
-	Have       string `json:"have,omitempty"`
+	Wanted     string `json:"desired,omitempty"`
+	Have       string `json:"observed,omitempty"`
 	Missing    string `json:"missing,omitempty"`
-	Why        string `json:"why,omitempty"`
+	Why        string `json:"reason,omitempty"`
 	Correction string `json:"correction,omitempty"`
 }

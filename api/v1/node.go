@@ -31,7 +31,7 @@ type Node struct {
 	// 'holdfast-satellite status' shows it.
 	Cluster string `json:"cluster,omitempty"`
 	// Unguarded tells that the satellite answers without TLS, and so obeys anybody.
-	Unguarded bool `json:"unguarded,omitempty"`
+	Unguarded bool `json:"unauthenticated,omitempty"`
 	// OpenAPI tells that the controller asks nobody for credentials: whoever reaches its API
 	// commands this node.
 	OpenAPI bool `json:"open_api,omitempty"`

@@ -42,14 +42,14 @@ type NodePlan struct {
 	Node string `json:"node"`
 	// Reachable is false when the node could not be asked; Why says the reason.
 	Reachable bool       `json:"reachable"`
-	Why       string     `json:"why,omitempty"`
+	Why       string     `json:"reason,omitempty"`
 	Steps     []PlanStep `json:"steps,omitempty"`
 }
 
 // Comparison is what the nodes would do by the controller's definitions as they are.
 type Comparison struct {
 	// HeldBack is why the nodes get no orders; empty if they do.
-	HeldBack string     `json:"held_back,omitempty"`
+	HeldBack string     `json:"safe_mode,omitempty"`
 	Nodes    []NodePlan `json:"nodes"`
 }
 
@@ -59,7 +59,7 @@ type PlanStep struct {
 	Volume      *int32 `json:"volume,omitempty"`
 	Layer       string `json:"layer,omitempty"`
 	Command     string `json:"command"`
-	Why         string `json:"why,omitempty"`
+	Why         string `json:"reason,omitempty"`
 	Effect      string `json:"effect,omitempty"`
 	Destructive bool   `json:"destructive,omitempty"`
 }
@@ -76,7 +76,7 @@ type RedundancyChange struct {
 type PlacementVerdict struct {
 	Node        string  `json:"node"`
 	StoragePool string  `json:"storage_pool,omitempty"`
-	Verdict     string  `json:"verdict"`
+	Verdict     string  `json:"decision"`
 	Score       float64 `json:"score,omitempty"`
 	Reason      string  `json:"reason,omitempty"`
 	// Code is a stable short name of the reason, for programs.

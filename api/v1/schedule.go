@@ -50,7 +50,7 @@ type Schedule struct {
 	OnFailure    string `json:"on_failure,omitempty"`
 	MaxRetries   *int32 `json:"max_retries,omitempty"`
 	// DrillCron is when the newest backup is restored on trial.
-	DrillCron string `json:"drill_cron,omitempty"`
+	DrillCron string `json:"restore_test_cron,omitempty"`
 }
 
 // ScheduleModify changes a schedule.
@@ -61,5 +61,5 @@ type ScheduleModify struct {
 	KeepRemote *int32 `json:"keep_remote,omitempty"`
 	OnFailure  string `json:"on_failure,omitempty"`
 	MaxRetries *int32 `json:"max_retries,omitempty"`
-	DrillCron  string `json:"drill_cron,omitempty"`
+	DrillCron  string `json:"restore_test_cron,omitempty"`
 }

@@ -5,19 +5,19 @@ type ClusterStatus struct {
 	Resources ResourceTally `json:"resources"`
 	Nodes     NodeTally     `json:"nodes"`
 	// Needs are ordered: what is worst, and then what has lasted longest, comes first.
-	Needs []Need `json:"needs"`
+	Needs []Need `json:"alerts"`
 }
 
 // ResourceTally counts resource definitions that have replicas, by how their data is.
 type ResourceTally struct {
 	Total int `json:"total"`
 	// Whole resources have all copies of their data that they shall have.
-	Whole int `json:"whole"`
+	Whole int `json:"healthy"`
 	// Unreplicated resources have disks on several nodes, and no DRBD that gives them the same data.
 	Unreplicated int `json:"unreplicated"`
 	// Awaited resources have copies on nodes that the controller has yet to hear from since
 	// it was started; nothing is known to be wrong.
-	Awaited int `json:"awaited"`
+	Awaited int `json:"pending"`
 	// Syncing resources can be used while copies of them are being made or brought up to date.
 	Syncing int `json:"syncing"`
 	// Degraded resources can be used, and lack copies that nothing brings back now.
@@ -33,7 +33,7 @@ type NodeTally struct {
 	Total  int `json:"total"`
 	Online int `json:"online"`
 	// Awaited nodes have yet to be heard from since the controller was started.
-	Awaited int `json:"awaited"`
+	Awaited int `json:"pending"`
 }
 
 // Severities of a Need.
@@ -59,9 +59,9 @@ const (
 	// NeedSuspended: writes are held or refused.
 	NeedSuspended = "suspended"
 	// NeedHeldBack: nodes get no orders until an operator agrees.
-	NeedHeldBack = "held-back"
+	NeedHeldBack = "safe-mode"
 	// NeedOpen: strangers can command the cluster or a node.
-	NeedOpen = "open"
+	NeedOpen = "unauthenticated"
 	// NeedLocked: encrypted volumes wait for the master passphrase.
 	NeedLocked = "locked"
 	// NeedNode: a node is not heard from, or was given up.
@@ -77,7 +77,7 @@ const (
 	// NeedBackup: the last backup of a resource has failed, or is damaged.
 	NeedBackup = "backup"
 	// NeedCopies: resources have fewer copies than they shall have.
-	NeedCopies = "copies"
+	NeedCopies = "redundancy"
 	// NeedUnreplicated: a resource has disks on several nodes, and no DRBD.
 	NeedUnreplicated = "unreplicated"
 )
@@ -88,8 +88,8 @@ type Need struct {
 	Kind     string `json:"kind"`
 	Severity string `json:"severity"`
 	// What says it in a sentence, Why gives the reason, Correction what to do.
-	What       string `json:"what"`
-	Why        string `json:"why,omitempty"`
+	What       string `json:"message"`
+	Why        string `json:"cause,omitempty"`
 	Correction string `json:"correction,omitempty"`
 	// Command is a command line that helps or shows more.
 	Command string `json:"command,omitempty"`

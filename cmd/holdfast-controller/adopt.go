@@ -21,10 +21,10 @@ import (
 
 const adoptUsage = `Moves a running cluster from LINSTOR to Holdfast, and back; volumes stay in use.
 As root on the host of LINSTOR's controller, write one of
-  adopt look [FILE]      say what would be taken over, and what not; changes nothing
+  adopt inspect [FILE]   say what would be taken over, and what not; changes nothing
   adopt shadow [FILE]    compare each node with what Holdfast would want there, while LINSTOR runs
   adopt switch           stop LINSTOR's daemons and start Holdfast's, on all nodes
-  adopt back             write LINSTOR's database from Holdfast's, and start LINSTOR's daemons
+  adopt revert           write LINSTOR's database from Holdfast's, and start LINSTOR's daemons
   adopt status           say where the cluster stands, and how to go on
 FILE is LINSTOR's H2 file (*.mv.db), an SQL script of it, or the JSON of 'linstor-database export-db'.
 Without FILE the database that linstor.toml names is read, of whichever kind it is.
@@ -78,7 +78,7 @@ func adoptArguments(s *switchover.Switchover, args []string) (stage, file string
 		return "", "", errors.New("the stage is missing")
 	}
 	s.SSH = strings.Fields(cmp.Or(strings.TrimSpace(*ssh), defaultSSH))
-	if most := map[string]int{"look": 2, "shadow": 2, "switch": 1, "back": 1, "status": 1}[words[0]]; len(words) > most {
+	if most := map[string]int{"inspect": 2, "shadow": 2, "switch": 1, "revert": 1, "status": 1}[words[0]]; len(words) > most {
 		return "", "", fmt.Errorf("%q is not expected", words[most])
 	}
 	return words[0], strings.Join(words[1:], ""), nil
@@ -86,19 +86,19 @@ func adoptArguments(s *switchover.Switchover, args []string) (stage, file string
 
 func runStage(ctx context.Context, s *switchover.Switchover, db databases, stage, file string) (err error) {
 	switch stage {
-	case "look", "shadow":
+	case "inspect", "shadow":
 		t, err := readLinstor(ctx, cmp.Or(file, h2File(db.settings)), db.settings.MasterPassphrase)
 		if err != nil {
 			return err
 		}
-		if stage == "look" {
+		if stage == "inspect" {
 			t.tell(s.Out)
 			return nil
 		}
 		return s.Shadow(ctx, t.Cluster)
 	case "switch":
 		err = exclusively(db.dir, func() error { return s.Switch(ctx) })
-	case "back":
+	case "revert":
 		err = exclusively(db.dir, func() error { return s.Back(ctx) })
 	}
 	now, unknown := s.Stage()

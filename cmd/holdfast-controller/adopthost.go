@@ -83,9 +83,9 @@ func agree(ctx context.Context, unseen bool) error {
 	if err != nil {
 		return err
 	}
-	argv := []string{client, "--no-color", "controller", "compare", "--agree"}
+	argv := []string{client, "--no-color", "controller", "compare", "--confirm"}
 	if unseen {
-		argv = append(argv, "--unseen")
+		argv = append(argv, "--ignore-unreachable")
 	}
 	return succeed(ctx, argv...)
 }

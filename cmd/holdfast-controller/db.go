@@ -28,11 +28,13 @@ const dbUsage = `write one of
   db export [FILE]              write all records as JSON (default: standard output)
   db import [--force] FILE      put the records of an export in place ("-" reads standard input);
                                 FILE may also be what LINSTOR's 'linstor-database export-db' has written
-  db rewind [--force] TIME      put the state of a moment in place, such as "2026-12-24 18:00", from the
+  db restore-to-time [--force] TIME
+                                put the state of a moment in place, such as "2026-12-24 18:00", from the
                                 automatic copies beside the database and the changes since
   db move [--force]             take the running controller to the database that linstor.toml names by
                                 now; calls wait meanwhile
-  db give-back EXPORT FILE      write the records as LINSTOR's 'linstor-database import-db' takes them;
+  db export-linstor EXPORT FILE
+                                write the records as LINSTOR's 'linstor-database import-db' takes them;
                                 EXPORT is what LINSTOR wrote before the cluster was taken over
 The options of the daemon, such as -c DIR or --set db.path=FILE, come before FILE.`
 
@@ -91,11 +93,11 @@ func database(st daemon.Streams, args []string) int {
 		if err = d.restore(ctx); err == nil {
 			err = noteDatabase(c)
 		}
-	case "rewind":
+	case "restore-to-time":
 		err = d.rewind(ctx, filepath.Dir(c.DB.Path))
 	case "move":
 		err = d.move(ctx, c)
-	case "give-back":
+	case "export-linstor":
 		err = d.giveBack(ctx, c.MasterPassphrase)
 	default:
 		err = &config.UsageError{What: dbUsage}

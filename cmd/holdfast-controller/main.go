@@ -110,7 +110,7 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 	if c.DB.CopyToKubernetes {
 		backups, err := crd.OpenBackups()
 		if err != nil {
-			return cfg, fmt.Errorf("db.copy_to_kubernetes: %w", err)
+			return cfg, fmt.Errorf("db.backup_to_kubernetes: %w", err)
 		}
 		cfg.Archives = append(cfg.Archives, backups)
 	}

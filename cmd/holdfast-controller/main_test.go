@@ -173,7 +173,7 @@ func TestTakeOver(t *testing.T) {
 		return []string{"db", verb, "-c", dir, "--set", "db.path=" + filepath.Join(dir, "a.db"), linstor}
 	}
 	const found = "7 nodes, 17 storage pools, 7 resource groups, 19 resource definitions, 38 resources"
-	if code, out, errs := call(t, "adopt", "look", linstor); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "note: resource 'doomed' on node 'Delta'") {
+	if code, out, errs := call(t, "adopt", "inspect", linstor); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "note: resource 'doomed' on node 'Delta'") {
 		t.Errorf("look: exit code %d\n%s%s", code, out, errs)
 	}
 	if code, out, errs := call(t, at("import")...); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "will give the nodes no orders yet") {
@@ -181,10 +181,10 @@ func TestTakeOver(t *testing.T) {
 	}
 	noteInJournal(t, filepath.Join(dir, "a.db"))
 	back := filepath.Join(dir, "back.json")
-	if code, out, errs := call(t, append(at("give-back"), back)...); code != daemon.ExitOK || !strings.Contains(out, "7 nodes, 17 storage pools, 19 resource definitions, 38 resources") {
-		t.Errorf("give-back: exit code %d\n%s%s", code, out, errs)
+	if code, out, errs := call(t, append(at("export-linstor"), back)...); code != daemon.ExitOK || !strings.Contains(out, "7 nodes, 17 storage pools, 19 resource definitions, 38 resources") {
+		t.Errorf("export-linstor: exit code %d\n%s%s", code, out, errs)
 	}
-	if code, out, errs := call(t, "adopt", "look", back); code != daemon.ExitOK || !strings.Contains(out, found) {
+	if code, out, errs := call(t, "adopt", "inspect", back); code != daemon.ExitOK || !strings.Contains(out, found) {
 		t.Errorf("look at what was given back: exit code %d\n%s%s", code, out, errs)
 	}
 }

@@ -28,7 +28,7 @@ const memberUsage = `write one of
   member join                   join with an invitation, which is read from standard input
   member remove NAME            go on without a host; an invitation is withdrawn by its ADDRESS
   member list                   show the members
-  member alone                  go on where more than half of the members are lost for good
+  member force-new-cluster      go on where more than half of the members are lost for good
   member dissolve               take the last member, which runs, back to the file of SQLite
 ADDRESS is where the other controllers reach the host; without it they use its name.
 The options of the daemon, such as -c DIR, come before NAME.`
@@ -65,7 +65,7 @@ func membership(st daemon.Streams, args []string) int {
 		err = m.remove(ctx)
 	case verb == "list" && n == 0:
 		err = m.list(ctx)
-	case verb == "alone" && n == 0:
+	case verb == "force-new-cluster" && n == 0:
 		err = m.alone(ctx)
 	case verb == "dissolve" && n == 0:
 		err = m.dissolve(ctx)

@@ -1,10 +1,10 @@
-// Package deploy holds the manifests of the storage cluster, for kubectl and for the
-// operator.
+// Package deploy holds the Kubernetes manifests of the storage cluster. Both kubectl and the operator apply
+// them.
 package deploy
 
 import "embed"
 
-// Files are the manifests that the operator applies.
+// Files contains the manifests that the operator applies.
 //
 //go:embed base snapshots
 var Files embed.FS

@@ -10,26 +10,26 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
 
-// TestManifests: what 'kubectl apply -k' gets is made of fields that Kubernetes knows.
+// TestManifests checks that the output of kustomize contains only fields that Kubernetes knows.
 func TestManifests(t *testing.T) {
 	decoder := serializer.NewCodecFactory(clientgo.Scheme, serializer.EnableStrict).UniversalDeserializer()
-	for _, folder := range []string{"base", "snapshots", "operator", "scheduler", "monitoring", "monitoring-with-api-tls", "pools", "migration"} {
-		all, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), folder)
+	for _, dir := range []string{"base", "snapshots", "operator", "scheduler", "monitoring", "monitoring-with-api-tls", "pools", "migration"} {
+		all, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), dir)
 		if err != nil {
-			t.Errorf("%s: %v", folder, err)
+			t.Errorf("%s: %v", dir, err)
 			continue
 		}
 		for _, r := range all.Resources() {
 			group := r.GetGvk().Group
 			if group == "apiextensions.k8s.io" || strings.HasSuffix(group, "coreos.com") {
-				continue // no types of Kubernetes itself
+				continue // not a built-in Kubernetes type
 			}
 			text, err := r.AsYAML()
 			if err == nil {
 				_, _, err = decoder.Decode(text, nil, nil)
 			}
 			if err != nil {
-				t.Errorf("%s: %s %s: %v", folder, r.GetKind(), r.GetName(), err)
+				t.Errorf("%s: %s %s: %v", dir, r.GetKind(), r.GetName(), err)
 			}
 		}
 	}

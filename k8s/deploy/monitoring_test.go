@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-func read(t *testing.T, name string, into any) {
+func readYAML(t *testing.T, name string, into any) {
 	t.Helper()
 	data, err := os.ReadFile(name)
 	if err == nil {
@@ -33,8 +33,8 @@ func read(t *testing.T, name string, into any) {
 	}
 }
 
-// scrapes are the metrics of a healthy cluster, and of the same cluster after everything has gone wrong.
-func scrapes(t *testing.T) (healthy, broken string) {
+// scrapeMetrics returns the metrics of a healthy cluster, and of the same cluster after many failures.
+func scrapeMetrics(t *testing.T) (healthy, broken string) {
 	synctest.Test(t, func(t *testing.T) {
 		c := cluster.New(t, nil)
 		c.Network, c.Rescan = simhost.NewNetwork(), time.Minute
@@ -62,7 +62,7 @@ func scrapes(t *testing.T) (healthy, broken string) {
 
 		c.Must("DELETE", "/v1/resource-definitions/lost/resources/n2", nil)
 		c.Node("n3").DRBD.FailDisk("web", 0)
-		scrape() // the controller sets the disk aside, so that the satellite does not attach it again
+		scrape() // the controller marks the disk as failed, so the satellite does not reattach it
 		err := c.Node("n1").Machine.Hold("/dev/drbd1000")
 		c.Network.Isolate("n1")
 		if err = errors.Join(err, c.Node("n2").Machine.WriteThrough("/dev/drbd1001", 4096, "new")); err != nil {
@@ -71,38 +71,39 @@ func scrapes(t *testing.T) (healthy, broken string) {
 		c.Node("n2").Machine.Fill("/pool", 1<<20)
 		c.Node("n5").Machine.RemoveDir("/pool")
 		c.Node("n4").Stop()
-		// Only a defect makes an error report.
+		// Only a bug produces an error report, so fake the counter.
 		broken = strings.Replace(scrape(), "linstor_error_reports_count 0", "linstor_error_reports_count 1", 1)
 	})
 	return healthy, broken
 }
 
-// TestDashboard: whatever the dashboard asks for is among the controller's metrics.
+// TestDashboard checks that the controller exports every metric that the dashboard queries.
 func TestDashboard(t *testing.T) {
-	var board struct {
+	var dashboard struct {
 		Panels []struct{ Targets []struct{ Expr string } }
 	}
-	read(t, "monitoring/dashboard.json", &board)
-	healthy, _ := scrapes(t)
-	names := regexp.MustCompile(`(linstor|holdfast|drbd)_[a-z_]+`).FindAllString(fmt.Sprint(board), -1)
+	readYAML(t, "monitoring/dashboard.json", &dashboard)
+	healthy, _ := scrapeMetrics(t)
+	names := regexp.MustCompile(`(linstor|holdfast|drbd)_[a-z_]+`).FindAllString(fmt.Sprint(dashboard), -1)
 	if missing := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return strings.Contains(healthy, "\n"+n) }); len(missing) > 0 || len(names) == 0 {
-		t.Errorf("of the metrics %v there are no %v", names, missing)
+		t.Errorf("the dashboard queries %v; missing metrics: %v", names, missing)
 	}
 }
 
-// TestAlertsFire: Prometheus itself evaluates the rules on the controller's real metrics. No alert fires
-// in a healthy hour, and each fires in the broken hour after it, or when the controller is gone then.
+// TestAlertsFire has Prometheus evaluate the rules on the controller's real metrics. No alert may fire during
+// a healthy hour. Every alert must fire during the following hour of failures, or afterwards when the
+// controller is down.
 func TestAlertsFire(t *testing.T) {
 	tools.Need(t, "promtool")
 	type object = map[string]any
 	var rules struct{ Spec object }
-	read(t, "monitoring/rules.yaml", &rules)
-	healthy, broken := scrapes(t)
+	readYAML(t, "monitoring/rules.yaml", &rules)
+	healthy, broken := scrapeMetrics(t)
 	values := map[string]*[2]string{}
 	for hour, text := range []string{healthy, broken} {
 		for _, m := range regexp.MustCompile(`(?m)^((?:linstor|holdfast)_.*) (\S+)$`).FindAllStringSubmatch(text, -1) {
 			if strings.Contains(m[1], "_duration_") {
-				continue // hundreds of series, and no rule
+				continue // hundreds of series that no rule uses
 			}
 			values[m[1]] = cmp.Or(values[m[1]], &[2]string{"_x60", "_x60"})
 			values[m[1]][hour] = m[2] + "+0x59"

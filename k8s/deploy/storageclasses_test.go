@@ -15,7 +15,7 @@ import (
 
 type rule struct{ Name, Expression, Message, MessageExpression string }
 
-// evaluate gives an expression's value as Kubernetes would reckon it.
+// evaluate evaluates a CEL expression as the Kubernetes API server would.
 func evaluate(t *testing.T, expression string, object, variables map[string]any) any {
 	t.Helper()
 	env, err := cel.NewEnv(ext.Strings(), cel.Variable("object", cel.DynType), cel.Variable("variables", cel.DynType))
@@ -26,19 +26,19 @@ func evaluate(t *testing.T, expression string, object, variables map[string]any)
 	if issues.Err() != nil {
 		t.Fatalf("%s: %v", expression, issues.Err())
 	}
-	program, err := env.Program(ast)
+	prg, err := env.Program(ast)
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, _, err := program.Eval(map[string]any{"object": object, "variables": variables})
+	out, _, err := prg.Eval(map[string]any{"object": object, "variables": variables})
 	if err != nil {
 		t.Fatalf("%s: %v", expression, err)
 	}
 	return out.Value()
 }
 
-// TestStorageClassPolicy: Kubernetes refuses the storage classes that the driver would refuse
-// for their names of parameters, and no others.
+// TestStorageClassPolicy checks that the admission policy rejects exactly the storage classes whose parameter
+// names the driver would reject.
 func TestStorageClassPolicy(t *testing.T) {
 	data, err := os.ReadFile("operator/storageclasses.yaml")
 	if err != nil {
@@ -51,18 +51,18 @@ func TestStorageClassPolicy(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(first), &policy); err != nil {
 		t.Fatal(err)
 	}
-	for params, why := range map[string]string{
+	for params, wantErr := range map[string]string{
 		`{linstor.csi.linbit.com/autoPlace: "2", storagePool: a, csi.storage.k8s.io/fstype: xfs, DrbdOptions/Net/max-buffers: "1", property.linstor.csi.linbit.com/X: "1"}`: "",
 		`{linstor.csi.linbit.com/AutoPlace: "2", encryption: "true", layerList: "drbd storage"}`:                                                                            "",
 		`{storagePol: a}`:                         "unknown: storagepol; known are allowremotevolumeaccess,",
 		`{linstor.csi.linbit.com/autoPlace: two}`: "at least 1",
 		`{layerList: drbd}`:                       "ends with storage",
 	} {
-		var given map[string]string
-		if err := yaml.Unmarshal([]byte(params), &given); err != nil {
+		var parameters map[string]string
+		if err := yaml.Unmarshal([]byte(params), &parameters); err != nil {
 			t.Fatal(err)
 		}
-		object, variables := map[string]any{"parameters": given}, map[string]any{}
+		object, variables := map[string]any{"parameters": parameters}, map[string]any{}
 		for _, v := range policy.Spec.Variables {
 			variables[v.Name] = evaluate(t, v.Expression, object, variables)
 		}
@@ -76,11 +76,11 @@ func TestStorageClassPolicy(t *testing.T) {
 				got += evaluate(t, v.MessageExpression, object, variables).(string)
 			}
 		}
-		if (got == "") != (why == "") || !strings.Contains(got, why) {
-			t.Errorf("%s: %q, want %q", params, got, why)
+		if (got == "") != (wantErr == "") || !strings.Contains(got, wantErr) {
+			t.Errorf("%s: got %q, want %q", params, got, wantErr)
 		}
-		if _, err := class.Parse(class.Config{}, given); (err == nil) != (why == "") {
-			t.Errorf("%s: the driver says %v", params, err)
+		if _, err := class.Parse(class.Config{}, parameters); (err == nil) != (wantErr == "") {
+			t.Errorf("%s: the driver returned %v", params, err)
 		}
 	}
 	for _, v := range policy.Spec.Variables {
@@ -89,7 +89,7 @@ func TestStorageClassPolicy(t *testing.T) {
 		}
 		names := strings.Fields(strings.NewReplacer("[", "", "]", "", "'", "", ",", " ").Replace(v.Expression))
 		if !reflect.DeepEqual(names, class.Names()) {
-			t.Errorf("the policy knows %v, and the driver %v", names, class.Names())
+			t.Errorf("the policy knows the parameters %v, but the driver knows %v", names, class.Names())
 		}
 	}
 }

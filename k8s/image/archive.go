@@ -56,7 +56,8 @@ func writeArchive(to, name string, images []v1.Image) error {
 	return writeFile(to, func(w io.Writer) error { return packDirectory(w, os.DirFS(dir)) })
 }
 
-// writeDockerManifest adds the file that older versions of 'docker load' read. It has room for one architecture.
+// writeDockerManifest adds the file that older versions of 'docker load' read. It can describe only one
+// architecture.
 func writeDockerManifest(root layout.Path, name string, image v1.Image) error {
 	m, err := image.Manifest()
 	if err != nil {
@@ -125,7 +126,7 @@ func unpackArchive(archive, dir string) error {
 	}
 }
 
-// writeFile gives a file its name only when it is complete.
+// writeFile writes a file atomically, by renaming a temporary file once it is complete.
 func writeFile(path string, write func(io.Writer) error) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err

@@ -24,7 +24,7 @@ import (
 
 const searchPath = "/usr/sbin:/usr/bin:/sbin:/bin"
 
-// builder has the settings of the command build.
+// builder holds the settings of the build command.
 type builder struct{ bin, out, tag, cache, mirror string }
 
 // file is an entry of a layer: a symbolic link, or a regular file.
@@ -34,9 +34,9 @@ type file struct {
 	link string
 }
 
-// build writes an archive for each image, or for those named in only.
+// build writes an archive for each image named in only, or for all images if only is empty.
 func (b builder) build(ctx context.Context, architectures, only []string) error {
-	all, err := selected(only)
+	all, err := selectDefinitions(only)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (b builder) build(ctx context.Context, architectures, only []string) error 
 	for _, d := range all {
 		var images []v1.Image
 		for _, arch := range architectures {
-			files, err := d.ownFiles(filepath.Join(b.bin, arch), arch)
+			files, err := d.addedFiles(filepath.Join(b.bin, arch), arch)
 			if err != nil {
 				return fmt.Errorf("%s: %w", d.name, err)
 			}
@@ -62,14 +62,14 @@ func (b builder) build(ctx context.Context, architectures, only []string) error 
 		}
 		archive := filepath.Join(b.out, d.name+".tar")
 		if err := writeArchive(archive, d.name+":"+b.tag, images); err != nil {
-			return fmt.Errorf("write %s: %w", archive, err)
+			return fmt.Errorf("cannot write %s: %w", archive, err)
 		}
 		fmt.Println(archive)
 	}
 	return nil
 }
 
-func selected(only []string) ([]definition, error) {
+func selectDefinitions(only []string) ([]definition, error) {
 	if len(only) == 0 {
 		return definitions(), nil
 	}
@@ -88,8 +88,8 @@ func selected(only []string) ([]definition, error) {
 	return out, nil
 }
 
-// ownFiles returns the files that an image adds to its base, by path.
-func (d definition) ownFiles(bin, arch string) (map[string]file, error) {
+// addedFiles returns the files that an image adds to its base, by path.
+func (d definition) addedFiles(bin, arch string) (map[string]file, error) {
 	machine, ok := map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}[arch]
 	if !ok {
 		return nil, fmt.Errorf("architecture %q is not supported; use amd64 or arm64", arch)
@@ -117,13 +117,13 @@ func (d definition) ownFiles(bin, arch string) (map[string]file, error) {
 func (d definition) assemble(root rootFS, files map[string]file, arch string) (v1.Image, error) {
 	missing := slices.DeleteFunc(slices.Clone(d.tools), func(tool string) bool { return root.executables[tool] })
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("base %s lacks %s; add the packages to it", d.base.name, strings.Join(missing, ", "))
+		return nil, fmt.Errorf("base %s is missing %s; add the packages to it", d.base.name, strings.Join(missing, ", "))
 	}
-	own, err := layerOf(files)
+	top, err := layerOf(files)
 	if err != nil {
 		return nil, err
 	}
-	return imageOf(arch, "/usr/bin/"+d.binaries[0], d.env, root.layer, own)
+	return imageOf(arch, "/usr/bin/"+d.binaries[0], d.env, root.layer, top)
 }
 
 func imageOf(arch, entry string, env []string, layers ...v1.Layer) (v1.Image, error) {
@@ -131,12 +131,12 @@ func imageOf(arch, entry string, env []string, layers ...v1.Layer) (v1.Image, er
 	image, err := mutate.ConfigFile(image, &v1.ConfigFile{OS: "linux", Architecture: arch, RootFS: v1.RootFS{Type: "layers"},
 		Config: v1.Config{Entrypoint: []string{entry}, Env: append([]string{"PATH=" + searchPath}, env...)}})
 	if err != nil {
-		return nil, fmt.Errorf("configure the image: %w", err)
+		return nil, fmt.Errorf("cannot configure the image: %w", err)
 	}
 	return mutate.AppendLayers(image, layers...)
 }
 
-// layerOf packs files in the order of their paths and without times, so that builds are reproducible.
+// layerOf packs files sorted by path and without timestamps, so that builds are reproducible.
 func layerOf(files map[string]file) (v1.Layer, error) {
 	var packed bytes.Buffer
 	err := compressed(&packed, func(w io.Writer) error {
@@ -149,13 +149,13 @@ func layerOf(files map[string]file) (v1.Layer, error) {
 		return t.Close()
 	})
 	if err != nil {
-		return nil, fmt.Errorf("pack a layer: %w", err)
+		return nil, fmt.Errorf("cannot pack a layer: %w", err)
 	}
 	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(packed.Bytes())), nil }
 	return tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer))
 }
 
-// wrap makes an image of the binary at the first path, and of the files at the other paths.
+// wrap builds an image from the binary at the first path and the files at the other paths.
 func wrap(name, out string, paths []string) error {
 	if name == "" || len(paths) == 0 {
 		return errors.New("usage: image wrap -name NAME:TAG -out DIR BINARY [FILE...]")

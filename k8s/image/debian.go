@@ -24,11 +24,12 @@ const suite = "bookworm"
 // rootFS is a base that has been built for one architecture.
 type rootFS struct {
 	layer v1.Layer
-	// executables are the names in the directories of PATH.
+	// executables is the set of file names in the directories of PATH.
 	executables map[string]bool
 }
 
-// bootstrapArguments are those of mmdebstrap, which writes the root file system to standard output.
+// bootstrapArguments returns the arguments for mmdebstrap, which writes the root file system to standard
+// output.
 func bootstrapArguments(b base, arch, mirror string) []string {
 	return []string{
 		"--quiet", "--variant=essential", "--format=tar", "--skip=output/dev", "--architectures=" + arch,
@@ -36,7 +37,7 @@ func bootstrapArguments(b base, arch, mirror string) []string {
 		"--dpkgopt=path-exclude=/usr/share/doc/*", "--dpkgopt=path-include=/usr/share/doc/*/copyright",
 		"--dpkgopt=path-exclude=/usr/share/man/*", "--dpkgopt=path-exclude=/usr/share/info/*",
 		"--dpkgopt=path-exclude=/usr/share/locale/*",
-		// The first two come from the build host, and the others must differ between nodes.
+		// The first two files come from the build host, and the others must differ between nodes.
 		`--customize-hook=cd "$1/etc" && rm -f resolv.conf hostname machine-id hostid nvme/hostnqn nvme/hostid`,
 		suite, "-",
 		"deb " + mirror + "/debian " + suite + " main contrib",
@@ -45,7 +46,7 @@ func bootstrapArguments(b base, arch, mirror string) []string {
 	}
 }
 
-// bootstrap builds a base unless the cache has it.
+// bootstrap builds a base unless it is in the cache.
 func (b builder) bootstrap(ctx context.Context, from base, arch string) (rootFS, error) {
 	args := bootstrapArguments(from, arch, b.mirror)
 	key := sha256.Sum256([]byte(strings.Join(args, "\n")))
@@ -53,17 +54,16 @@ func (b builder) bootstrap(ctx context.Context, from base, arch string) (rootFS,
 	if _, err := os.Stat(file); err != nil {
 		fmt.Fprintf(os.Stderr, "image: installing the Debian packages of base %s for %s\n", from.name, arch)
 		if err := runBootstrap(ctx, args, file); err != nil {
-			return rootFS{}, fmt.Errorf("install base %s for %s: %w; this needs the package mmdebstrap, "+
-				"and qemu-user-static with binfmt_misc for a foreign architecture", from.name, arch, err)
+			return rootFS{}, fmt.Errorf("cannot install base %s for %s: %w; this needs the package mmdebstrap, and qemu-user-static with binfmt_misc for a foreign architecture", from.name, arch, err)
 		}
 	}
 	layer, err := tarball.LayerFromFile(file, tarball.WithMediaType(types.OCILayer))
 	if err != nil {
-		return rootFS{}, fmt.Errorf("read %s: %w", file, err)
+		return rootFS{}, fmt.Errorf("cannot read %s: %w", file, err)
 	}
 	names, err := executables(layer)
 	if err != nil {
-		return rootFS{}, fmt.Errorf("read %s: %w", file, err)
+		return rootFS{}, fmt.Errorf("cannot read %s: %w", file, err)
 	}
 	return rootFS{layer: layer, executables: names}, nil
 }

@@ -25,7 +25,8 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// sampleArchive writes an archive whose image for each architecture has a tool named after it.
+// sampleArchive writes an archive with one image per architecture. Each image has a tool named after its
+// architecture.
 func sampleArchive(t *testing.T) string {
 	t.Helper()
 	var images []v1.Image
@@ -78,16 +79,16 @@ func TestBadInput(t *testing.T) {
 	check(t, os.Symlink(self, filepath.Join(bin, "app")))
 	d := definition{name: "app", base: base{name: "small"}, binaries: []string{"app"}, tools: []string{"lvs", "lvextend"}}
 	foreign := map[string]string{"amd64": "arm64", "arm64": "amd64"}[runtime.GOARCH]
-	_, wrongBinary := d.ownFiles(bin, foreign)
-	_, wrongArchitecture := d.ownFiles(bin, "x86")
+	_, wrongBinary := d.addedFiles(bin, foreign)
+	_, wrongArchitecture := d.addedFiles(bin, "x86")
 	_, missingTool := d.assemble(rootFS{executables: map[string]bool{"lvs": true}}, nil, "amd64")
-	_, unknownImage := selected([]string{"satellite"})
+	_, unknownImage := selectDefinitions([]string{"satellite"})
 	for want, err := range map[string]error{
-		"is not a binary for " + foreign: wrongBinary,
-		"use amd64 or arm64":             wrongArchitecture,
-		"base small lacks lvextend;":     missingTool,
-		"use holdfast-affinity":          unknownImage,
-		"does not start with a host":     push(t.Context(), "storage", []string{"app.tar"}),
+		"is not a binary for " + foreign:  wrongBinary,
+		"use amd64 or arm64":              wrongArchitecture,
+		"base small is missing lvextend;": missingTool,
+		"use holdfast-affinity":           unknownImage,
+		"does not start with a host":      push(t.Context(), "storage", []string{"app.tar"}),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)

@@ -11,12 +11,13 @@ type base struct {
 type definition struct {
 	name string
 	base base
-	// binaries are Holdfast's own; the first is the entry point.
+	// binaries lists the Holdfast binaries in the image. The first is the entry point.
 	binaries []string
-	// links maps the paths of symbolic links to their targets, files the paths of files to their content.
+	// links maps the paths of symbolic links to their targets, and files maps the paths of files to their
+	// content.
 	links, files map[string]string
 	env          []string
-	// tools are the executables that the binaries run. The build fails if the base lacks one.
+	// tools are the executables that the binaries run. The build fails if any is missing from the base.
 	tools []string
 }
 
@@ -35,7 +36,8 @@ activation {
 }
 `
 
-// withoutUdev does the same for cryptsetup and dmsetup, which then create their device nodes themselves.
+// withoutUdev makes cryptsetup and dmsetup independent of udev. They then create their device nodes
+// themselves.
 const withoutUdev = "DM_DISABLE_UDEV=1"
 
 func definitions() []definition {
@@ -67,7 +69,8 @@ func definitions() []definition {
 	}
 }
 
-// satelliteTools is compared with the satellite's source by TestSatelliteTools.
+// satelliteTools returns the executables that the satellite runs. TestSatelliteTools compares them with the
+// satellite's source.
 func satelliteTools() []string {
 	return []string{
 		"blkid", "blockdev", "btrfs", "chattr", "cp", "cryptsetup", "dd", "df", "dmesg", "dmsetup", "drbdadm",

@@ -1,13 +1,13 @@
-// Command image builds Holdfast's container images from Debian packages, without a container engine,
-// and pushes them to a registry.
+// Command image builds Holdfast's container images from Debian packages, without a container engine, and
+// pushes them to a registry.
 //
 //	image build -bin DIR -out DIR [-tag TAG] [-arch amd64,arm64] [IMAGE...]
 //	image push -to REGISTRY ARCHIVE...
 //	image wrap -name NAME:TAG -out DIR BINARY [FILE...]
 //
-// build reads the binaries from a subdirectory of -bin for each architecture. wrap makes an image of
-// one static binary, for tests. The archives are OCI image layouts, which 'ctr images import',
-// 'podman load' and 'docker load' read.
+// The build command reads the binaries from one subdirectory of -bin per architecture. The wrap command
+// builds an image from one static binary, for tests. The archives are OCI image layouts, which 'ctr images
+// import', 'podman load' and 'docker load' read.
 package main
 
 import (
@@ -49,7 +49,7 @@ func run(ctx context.Context, args []string) error {
 		flags.StringVar(&b.tag, "tag", "dev", "tag of the images")
 		flags.StringVar(&b.cache, "cache", ".cache/images", "directory for the Debian layers; delete it to get updates")
 		flags.StringVar(&b.mirror, "mirror", "http://deb.debian.org", "Debian mirror")
-		architectures := flags.String("arch", runtime.GOARCH, "architectures, separated by commas")
+		architectures := flags.String("arch", runtime.GOARCH, "comma-separated list of architectures")
 		only := parse()
 		return b.build(ctx, strings.Split(*architectures, ","), only)
 	case "push":

@@ -21,11 +21,11 @@ func push(ctx context.Context, registry string, archives []string) error {
 		return fmt.Errorf("registry %q does not start with a host name; write it like registry.example/storage", registry)
 	}
 	if len(archives) == 0 {
-		return errors.New("no archive was named; 'make images' writes them to dist/images")
+		return errors.New("no archive specified; 'make images' writes them to dist/images")
 	}
 	for _, archive := range archives {
 		if err := pushArchive(ctx, strings.TrimSuffix(registry, "/"), archive); err != nil {
-			return fmt.Errorf("push %s: %w", archive, err)
+			return fmt.Errorf("cannot push %s: %w", archive, err)
 		}
 	}
 	return nil

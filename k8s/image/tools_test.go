@@ -30,7 +30,7 @@ func TestSatelliteTools(t *testing.T) {
 	}
 }
 
-// satelliteSource parses the packages of the satellite that use the port to the host.
+// satelliteSource parses the satellite packages that use the host interface.
 func satelliteSource(t *testing.T) []*ast.File {
 	t.Helper()
 	list := exec.Command("go", "list", "-deps", "-f",
@@ -48,14 +48,14 @@ func satelliteSource(t *testing.T) []*ast.File {
 	return files
 }
 
-// commandsIn returns a package for each literal that starts a command line. By convention, a command
-// line is a variable, field or parameter named argv, and its first word a parameter named tool.
+// commandsIn maps each literal that starts a command line to a package that contains it. By convention, a
+// command line is a variable, field or parameter named argv, and a command name is a parameter named tool.
 func commandsIn(files []*ast.File) map[string]string {
 	positions := commandParameters(files)
 	executable := regexp.MustCompile(`^[a-z][a-z0-9_.-]+$`)
 	found := map[string]string{}
 	for _, f := range files {
-		note := func(e ast.Expr) {
+		record := func(e ast.Expr) {
 			if word := firstWord(e); executable.MatchString(word) {
 				found[word] = f.Name.Name
 			}
@@ -64,15 +64,15 @@ func commandsIn(files []*ast.File) map[string]string {
 			switch n := n.(type) {
 			case *ast.CallExpr:
 				if i, ok := positions[qualified(f, n.Fun)]; ok && i < len(n.Args) {
-					note(n.Args[i])
+					record(n.Args[i])
 				}
 			case *ast.AssignStmt:
 				if isCommand(n.Lhs[0]) {
-					note(n.Rhs[0])
+					record(n.Rhs[0])
 				}
 			case *ast.KeyValueExpr:
 				if isCommand(n.Key) {
-					note(n.Value)
+					record(n.Value)
 				}
 			}
 			return true

@@ -90,7 +90,7 @@ var otherShape = []string{"GET /v1/encryption/passphrase", "GET /v1/remotes",
 	"GET /v1/resource-definitions/{resource}/resource-connections/{node_a}/{node_b}"}
 
 // ours are the fields that the document does not know.
-var ours = []string{"cluster", "connection_reason", "connection_since", "warnings", "role", "resource_groups", "reason", "proof", "progress", "drill_cron", "open_api", "versions", "fingerprint",
+var ours = []string{"cluster", "connection_reason", "connection_since", "warnings", "role", "resource_groups", "reason", "verification", "progress", "restore_test_cron", "open_api", "versions", "fingerprint",
 	"age_ms", "unreplicated", "failed_restores", "ca_certificate", "max_rate_kib", "max_concurrent"}
 
 // check compares an answer with the document and with what every client relies on.

@@ -138,7 +138,7 @@ func TestTargetTakenOver(t *testing.T) {
 			time.Sleep(5 * time.Second) // simulated time
 		}
 		node := c.mustTarget("POST", "iscsi", diskBody).Status.Primary
-		c.mustTarget("POST", call+"/hand-back", "")
+		c.mustTarget("POST", call+"/revert", "")
 		policy := func() string {
 			d, _ := c.World().Definitions.Get("disk1")
 			return d.Props["DrbdOptions/Resource/on-no-quorum"]

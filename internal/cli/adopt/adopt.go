@@ -10,7 +10,7 @@ import (
 
 // Command is adopt.
 func Command() *cli.Command {
-	return &cli.Command{Name: "adopt", Short: "Moves a running cluster from LINSTOR, and back: look, shadow, switch, back, status.", Local: true,
+	return &cli.Command{Name: "adopt", Short: "Moves a running cluster from LINSTOR, and back: inspect, shadow, switch, revert, status.", Local: true,
 		Verbatim: func(ctx context.Context, env *cli.Env, words []string) error {
 			return env.Controller(ctx, append([]string{"adopt"}, words...))
 		}}

@@ -150,7 +150,7 @@ func queue() *cli.Command {
 			s.Opt("-s,--snaps,--snapshots", "only of these snapshots").Any()
 			s.Opt("--rscs,--resources", "only of these resources").Any()
 			s.Opt("--remotes", "only to these remotes").Any()
-			s.Flag("--why", "add a column with what each shipment waits for")
+			s.Flag("--show-reason", "add a column with what each shipment waits for")
 			s.Flag("--snap-to-node,--stn,--s2n", "print the nodes per snapshot")
 			cli.Pastable(s)
 		},
@@ -166,7 +166,7 @@ func queue() *cli.Command {
 
 func showQueue(c *cli.Call, q v1.BackupQueues) error {
 	columns := []string{"Resource", "Snapshot", "Remote", "Based_On", "Created_at", "Preferred_Node"}
-	if c.V.Bool("why") {
+	if c.V.Bool("show-reason") {
 		columns = append(columns, "Reason")
 	}
 	snap := func(s v1.SnapQueue) []string {

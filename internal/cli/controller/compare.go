@@ -14,11 +14,11 @@ func compare() *cli.Command {
 	return &cli.Command{
 		Name: "compare", Short: "Says what the nodes would do by the controller's definitions, and lets them where their orders are held back.",
 		Args: func(s *args.Spec) {
-			s.Flag("--agree", "let the nodes get orders again")
-			s.Flag("--unseen", "with --agree: also if some nodes cannot be asked what they would do")
+			s.Flag("--confirm", "let the nodes get orders again")
+			s.Flag("--ignore-unreachable", "with --confirm: also if some nodes cannot be asked what they would do")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			if !c.V.Bool("agree") {
+			if !c.V.Bool("confirm") {
 				return showComparison(ctx, c)
 			}
 			api, err := c.API()
@@ -26,8 +26,8 @@ func compare() *cli.Command {
 				return err
 			}
 			opts := c.Opts()
-			if c.V.Bool("unseen") {
-				opts = append(opts, client.Query("unseen", "true"))
+			if c.V.Bool("ignore-unreachable") {
+				opts = append(opts, client.Query("ignore_unreachable", "true"))
 			}
 			return c.Change(api.Controller.Agree(ctx, opts...))
 		},
@@ -45,7 +45,7 @@ func showComparison(ctx context.Context, c *cli.Call) error {
 			c.PlanNode(n)
 		}
 		if got.HeldBack != "" {
-			c.Printf("\nIf that is right, '%s controller compare --agree' lets the nodes get their orders.\n"+
+			c.Printf("\nIf that is right, '%s controller compare --confirm' lets the nodes get their orders.\n"+
 				"If not, stop the controller and put a newer copy of its database in place.\n", c.Prog())
 		}
 		return nil

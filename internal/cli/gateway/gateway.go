@@ -28,7 +28,7 @@ func Protocols() []*cli.Command {
 	for _, p := range protocols {
 		sub := []*cli.Command{p.list(), p.create(), p.remove(), p.move("start", "Has targets served again.", (*client.GatewayService).Start),
 			p.move("stop", "Ends the service of targets and keeps their data.", (*client.GatewayService).Stop), p.putVolume(), p.deleteVolume(), p.modify(), p.upgrade(),
-			p.move("hand-back", "Leaves targets to LINSTOR Gateway, as external files.", (*client.GatewayService).HandBack)}
+			p.move("revert", "Leaves targets to LINSTOR Gateway, as external files.", (*client.GatewayService).HandBack)}
 		out = append(out, &cli.Command{Name: p.name, Short: p.short, Sub: sub})
 	}
 	return out
@@ -276,7 +276,7 @@ type step func(*client.GatewayService, context.Context, client.GatewayProtocol, 
 
 func (p protocol) move(name, short string, f step) *cli.Command {
 	return &cli.Command{Name: name, Short: short, Args: p.ids, Run: func(ctx context.Context, c *cli.Call) error {
-		return p.each(ctx, c, map[string]string{"start": "started", "stop": "stopped", "upgrade": "taken over", "hand-back": "handed back"}[name], func(g *client.GatewayService, id string, o ...client.Option) (*client.Reply, error) {
+		return p.each(ctx, c, map[string]string{"start": "started", "stop": "stopped", "upgrade": "taken over", "revert": "reverted"}[name], func(g *client.GatewayService, id string, o ...client.Option) (*client.Reply, error) {
 			return f(g, ctx, p.kind, id, o...)
 		})
 	}}

@@ -151,12 +151,12 @@ func scheduleArgs(s *args.Spec) {
 	s.Opt("-r,--keep-remote", "how many backups to keep, or all")
 	s.Opt("--on-failure", "what to do when a backup fails").Choose("RETRY", "SKIP").Fold()
 	s.Opt("--max-retries", "how often to try again, or forever")
-	s.Opt("--drill", "when to restore the newest backup on trial, as a cron expression")
+	s.Opt("--restore-test-cron", "when to restore the newest backup on trial, as a cron expression")
 	s.Pos("schedule_name", "name of the schedule")
 }
 
 func read(c *cli.Call) (v1.ScheduleModify, error) {
-	m := v1.ScheduleModify{IncCron: c.V.Str("incremental-cron"), OnFailure: c.V.Str("on-failure"), DrillCron: c.V.Str("drill")}
+	m := v1.ScheduleModify{IncCron: c.V.Str("incremental-cron"), OnFailure: c.V.Str("on-failure"), DrillCron: c.V.Str("restore-test-cron")}
 	var err error
 	if m.KeepLocal, err = keep(c, "keep-local", "all"); err != nil {
 		return m, err

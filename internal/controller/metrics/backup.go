@@ -15,7 +15,7 @@ import (
 func (s *snapshot) backups(out chan<- prometheus.Metric) {
 	labels := []string{"resource", "remote"}
 	age := prometheus.NewDesc("holdfast_backup_age_seconds", "Age of the newest good backup that was made here.", labels, nil)
-	proof := prometheus.NewDesc("holdfast_backup_proof_age_seconds", "Time since a backup was last read back or restored on trial with success.", labels, nil)
+	proof := prometheus.NewDesc("holdfast_backup_verification_age_seconds", "Time since a backup was last read back or restored on trial with success.", labels, nil)
 	active := prometheus.NewDesc("holdfast_backup_transfers", "Number of backups, restores and checks that have not ended.", nil, nil)
 	good, proven, n := map[[2]string]*model.Transfer{}, map[[2]string]*model.Transfer{}, 0
 	for t := range s.world.Transfers.All {

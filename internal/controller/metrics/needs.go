@@ -12,7 +12,7 @@ import (
 func (s *snapshot) needs(out chan<- prometheus.Metric) {
 	st := alerts.Status(s.world)
 	data := prometheus.NewDesc("holdfast_resources", "Number of resources by how their data is.", []string{"state"}, nil)
-	for state, n := range map[string]int{"whole": st.Resources.Whole, "awaited": st.Resources.Awaited, "syncing": st.Resources.Syncing,
+	for state, n := range map[string]int{"healthy": st.Resources.Whole, "pending": st.Resources.Awaited, "syncing": st.Resources.Syncing,
 		"unreplicated": st.Resources.Unreplicated,
 		"degraded":     st.Resources.Degraded, "unreachable": st.Resources.Unreachable,
 		"unknown": st.Resources.Unknown} {
@@ -25,7 +25,7 @@ func (s *snapshot) needs(out chan<- prometheus.Metric) {
 	for _, n := range st.Needs {
 		count[[2]string{n.Kind, n.Severity}]++
 	}
-	need := prometheus.NewDesc("holdfast_needs", "Number of things that need somebody.", []string{"kind", "severity"}, nil)
+	need := prometheus.NewDesc("holdfast_alerts", "Number of things that need somebody.", []string{"kind", "severity"}, nil)
 	for k, n := range count {
 		gauge(out, need, float64(n), k[0], k[1])
 	}

@@ -161,9 +161,9 @@ func (c *Controller) Settings() v1.ControllerConfig {
 func (c *Controller) Usage(w io.Writer) {
 	fmt.Fprint(w, `usage: holdfast-controller [options]
        holdfast-controller config show [--json] [options]
-       holdfast-controller db check|repair|export|import|move|rewind|give-back ... [options]
-       holdfast-controller member init|add|join|remove|list|alone|dissolve ... [options]
-       holdfast-controller adopt look|shadow|switch|back|status ...
+       holdfast-controller db check|repair|export|import|move|restore-to-time|export-linstor ... [options]
+       holdfast-controller member init|add|join|remove|list|force-new-cluster|dissolve ... [options]
+       holdfast-controller adopt inspect|shadow|switch|revert|status ...
 
 `)
 	c.writeOptions(w)

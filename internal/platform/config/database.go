@@ -53,9 +53,9 @@ func (d *Database) fields() []*field {
 		{key: "db.client_key_pkcs8_pem", alias: "db.client_key_pcks8_pem", ptr: &d.PEM.Key},
 		{key: "db.client_key_password", ptr: &d.KeyPassword, secret: true},
 		{key: "db.etcd.prefix", ptr: &d.EtcdPrefix},
-		{key: "db.copy_every", ptr: &d.CopyEvery},
-		{key: "db.copy_keep", ptr: &d.CopyKeep, check: inRange(&d.CopyKeep, 1, 10000)},
-		{key: "db.copy_to_kubernetes", ptr: &d.CopyToKubernetes},
+		{key: "db.backup_interval", ptr: &d.CopyEvery},
+		{key: "db.backup_keep", ptr: &d.CopyKeep, check: inRange(&d.CopyKeep, 1, 10000)},
+		{key: "db.backup_to_kubernetes", ptr: &d.CopyToKubernetes},
 	}
 }
 

@@ -22,7 +22,7 @@ type copied struct {
 func apart(steps []plannedStep) (ahead, rest []plannedStep) {
 	long := map[string]bool{}
 	for _, st := range steps {
-		long[st.snapshot] = long[st.snapshot] || st.Copies != ""
+		long[st.snapshot] = long[st.snapshot] || st.CopySource != ""
 	}
 	for _, st := range steps {
 		if long[st.snapshot] {
@@ -37,12 +37,12 @@ func apart(steps []plannedStep) (ahead, rest []plannedStep) {
 // copyAhead makes the whole copies, and notes how often their devices had been written to before.
 func (a *Agent) copyAhead(ctx context.Context, g *snapshotGroup, resource string, steps []plannedStep) error {
 	for _, st := range steps {
-		if st.Copies != "" {
-			n, err := a.writes(ctx, st.Copies)
+		if st.CopySource != "" {
+			n, err := a.writes(ctx, st.CopySource)
 			if err != nil {
 				return err
 			}
-			g.copied = append(g.copied, copied{st.Copies, n})
+			g.copied = append(g.copied, copied{st.CopySource, n})
 		}
 		if err := provider.Execute(ctx, a.cfg.Host, st.Step); err != nil {
 			return stepFault(resource, st, err)

@@ -23,9 +23,9 @@ type counted struct{ asked *[]string }
 
 func (counted) Name() string { return "counted" }
 
-func (c counted) Finish(_ context.Context, _ hostio.Host, f layer.Finish) (layer.Finished, error) {
+func (c counted) Finish(_ context.Context, _ hostio.Host, f layer.FinishInput) (layer.FinishResult, error) {
 	*c.asked = append(*c.asked, f.Resource.Fingerprint)
-	return layer.Finished{Done: true}, nil
+	return layer.FinishResult{Done: true}, nil
 }
 
 // TestFinishedOncePerInstruction: a finisher is asked once for an instruction, and

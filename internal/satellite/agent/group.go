@@ -267,7 +267,7 @@ func (a *Agent) hold(ctx context.Context, h held) ([]string, error) {
 		return nil, err
 	}
 	for {
-		quiet, same, err := h.layer.Quiet(ctx, a.cfg.Host, &h.spec)
+		quiet, same, err := h.layer.Quiesced(ctx, a.cfg.Host, &h.spec)
 		if err != nil || quiet {
 			return same, err
 		}

@@ -94,7 +94,7 @@ func poolReport(p provider.Pool, st provider.PoolState, err error) link.PoolRepo
 	rep := link.PoolReport{Name: p.Name, FreeKiB: st.Space.FreeKiB, TotalKiB: st.Space.TotalKiB,
 		DataPercent: st.Space.DataPercent, MetaPercent: st.Space.MetaPercent,
 		Identity: st.Identity, GranularityKiB: st.Space.GranularityKiB, MinIOSizeBytes: st.Space.MinIOSizeBytes,
-		CopiesWhole: st.CopiesWhole,
+		CopiesWhole: st.FullCopyReason,
 		Degraded:    st.Degraded}
 	if err == nil {
 		err = st.Err

@@ -117,7 +117,7 @@ func (a *Agent) announce(it *item, seen uint64, rep link.ResourceReport) *time.T
 // back, they may be gone rightly.
 func (it *item) forgetMade(spec link.Resource) {
 	for _, v := range spec.Volumes {
-		if layer.GoalOf(&spec, &v).Goes() {
+		if layer.GoalOf(&spec, &v).RemovesStorage() {
 			maps.DeleteFunc(it.made, func(key string, _ bool) bool { return strings.HasPrefix(key, v.UUID) })
 		}
 	}
@@ -231,7 +231,7 @@ func (a *Agent) execute(ctx context.Context, name string, p *resourcePlan, outda
 			return errOutdated
 		}
 		err := a.step(ctx, name, st)
-		if st.Lingers && ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded) {
+		if st.ContinuesAfterTimeout && ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded) {
 			a.cfg.Log.Warn("a step stands still; looking at how far it has come", "res", name, "vol", st.volume, "layer", st.layer, "why", st.Why, "err", err)
 			return nil
 		}

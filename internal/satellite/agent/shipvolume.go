@@ -220,12 +220,12 @@ func (w *shipWork) target(ctx context.Context, v link.ShipVolume, d shipDevice) 
 	if err != nil {
 		return provider.Access{}, err
 	}
-	able, ok := d.keeper.(provider.Continuer)
+	able, ok := d.keeper.(provider.IncrementalReceiver)
 	if !ok {
 		return provider.Access{}, apierror.New(v1.FailSnapshotsNotSupported, "Storage pool '%s' cannot take a part of a snapshot.", d.pool.Name).
 			Because("its kind is %s", d.pool.Kind).Fix("Send all of it: 'backup ship --full'.").Ref("StorPool", d.pool.Name)
 	}
-	return able.PlanContinue(d.pool, d.state, d.snap, d.have, base.snap, base.have)
+	return able.PlanReceiveIncremental(d.pool, d.state, d.snap, d.have, base.snap, base.have)
 }
 
 // writable is the target that a snapshot's disk is written through.

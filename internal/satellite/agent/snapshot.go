@@ -136,7 +136,7 @@ func (w *walk) forgoSnapshot(pc piece, prov provider.Provider, keeper provider.S
 		return nil, apierror.New(v1.FailResourceBusy, "Snapshot '%s' cannot be removed yet.", snap.Name).
 			Because("it is still being taken").Fix("Nothing needs to be done; it is removed then.")
 	}
-	if have != nil && have.UUID != snap.UUID && !have.Doubtful {
+	if have != nil && have.UUID != snap.UUID && !have.UUIDUnknown {
 		// What bears the name is not ours: our snapshot is gone, and this stays.
 		return nil, nil
 	}

@@ -102,7 +102,7 @@ func (w *walk) planPiece(pc piece) (layer.Device, *provider.Observed, []plannedS
 			Because("the satellite has just been told of it").Fix("Nothing needs to be done; the work goes on by itself.")
 	}
 	may := pc.create && !w.made[pc.uuid]
-	want := provider.Volume{UUID: pc.uuid, Name: StorageName(w.spec.Name, pc.suffix, pc.volume), SizeKiB: pc.sizeKiB, Props: pc.props, MayMake: may,
+	want := provider.Volume{UUID: pc.uuid, Name: StorageName(w.spec.Name, pc.suffix, pc.volume), SizeKiB: pc.sizeKiB, Props: pc.props, MayCreate: may,
 		TakeOver: pc.takeOver && !w.made[pc.uuid]}
 	if w.spec.NVMe != nil && !w.spec.Inactive {
 		want.Export = &provider.Export{NVMe: w.spec.NVMe, Volume: pc.volume}
@@ -168,7 +168,7 @@ func (w *walk) device(pc piece, pool provider.Pool, have *provider.Observed, pen
 	if have == nil || have.UUID != pc.uuid {
 		if pending && w.foresee && !pc.remove {
 			// Many providers learn the path only when the device is made.
-			d.Foreseen, d.SizeKiB, d.Path = true, pc.sizeKiB, fmt.Sprintf("/dev/storage-of/%s/%d%s", w.spec.Name, pc.volume, pc.suffix)
+			d.Planned, d.SizeKiB, d.Path = true, pc.sizeKiB, fmt.Sprintf("/dev/storage-of/%s/%d%s", w.spec.Name, pc.volume, pc.suffix)
 		}
 		return d
 	}
@@ -197,12 +197,12 @@ func (w *walk) pieceSteps(pc piece, pool provider.Pool, prov provider.Provider, 
 	if have == nil && want.TakeOver {
 		return nil, notThere(pc, w.spec.Name, pool, want.Name)
 	}
-	if have == nil && !want.MayMake {
+	if have == nil && !want.MayCreate {
 		return nil, apierror.New(v1.FailNotFoundVolume, "Volume %d of resource '%s' has vanished from storage pool '%s'.", pc.volume, w.spec.Name, pool.Name).
 			Because("'%s' was there before and is not found in %s any more; an empty volume in its place would hide the loss", want.Name, pool.Backing).
 			Fix("Bring the storage back (mount it, activate it, plug the disk in); if the data is really lost, delete the resource on this node and create it again.")
 	}
-	if pc.from != nil && want.MayMake {
+	if pc.from != nil && want.MayCreate {
 		steps, err := w.restoreSteps(pc, pool, prov, state, want, have)
 		if err != nil || len(steps) > 0 {
 			return steps, err
@@ -227,7 +227,7 @@ func (w *walk) restoreSteps(pc piece, pool provider.Pool, prov provider.Provider
 }
 
 func (w *walk) removeSteps(pc piece, pool provider.Pool, prov provider.Provider, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
-	if have != nil && have.UUID != want.UUID && !have.Doubtful {
+	if have != nil && have.UUID != want.UUID && !have.UUIDUnknown {
 		// What bears the name is not ours: our volume is gone, and this stays.
 		return nil, nil
 	}
@@ -241,8 +241,8 @@ func (w *walk) removeSteps(pc piece, pool provider.Pool, prov provider.Provider,
 		closed.Open = false
 		have = &closed
 	}
-	if f, ok := prov.(provider.Foreseer); ok && w.foresee {
-		return f.ForeseeDelete(pool, want, have)
+	if f, ok := prov.(provider.DeletePreviewer); ok && w.foresee {
+		return f.PreviewDelete(pool, want, have)
 	}
 	return prov.PlanDelete(pool, want, have)
 }

@@ -13,7 +13,7 @@ import (
 
 // taken tells whether a device that LINSTOR has made is taken over in this round.
 func taken(want provider.Volume, have *provider.Observed) bool {
-	takes, err := want.Takes(have)
+	takes, err := want.ShouldTakeOver(have)
 	return takes || err != nil
 }
 

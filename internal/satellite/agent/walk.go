@@ -68,14 +68,14 @@ func (a *Agent) planResource(ctx context.Context, spec link.Resource, foresee bo
 		return w.snapshots(resource)
 	}
 	p := w.all()
-	if kept := w.asked.With(layer.GoalKeep); len(kept) > 0 && !foresee {
+	if kept := w.asked.Filter(layer.GoalKeep); len(kept) > 0 && !foresee {
 		// The disk is brought up and used like any other, until others have the data.
 		again := &walk{a: a, ctx: ctx, spec: spec, view: v, made: made, goals: kept}
 		p = again.all()
 		// It goes in the end; nothing that is there now ends a later grant to make it.
 		p.made = nil
 	}
-	if drained := w.asked.With(layer.GoalDrain); len(drained) > 0 && (len(p.steps) == 0 || foresee) {
+	if drained := w.asked.Filter(layer.GoalDrain); len(drained) > 0 && (len(p.steps) == 0 || foresee) {
 		p = w.drain(drained)
 	}
 	return p
@@ -153,7 +153,7 @@ func (w *walk) meet() int {
 // reaches tells whether a layer gives a device without one below.
 func (w *walk) reaches(l stacked) bool {
 	n, ok := l.layer.(layer.Network)
-	return ok && n.Reaches(&w.spec)
+	return ok && n.AccessesRemotely(&w.spec)
 }
 
 // goal is what is to become of a volume in this round.
@@ -213,10 +213,10 @@ func (w *walk) up() {
 func (w *walk) finish(stay []link.Volume, top, data map[int]layer.Device) {
 	for i, v := range stay {
 		d := top[v.Number]
-		if !d.Present && !d.Foreseen {
+		if !d.Present && !d.Planned {
 			continue
 		}
-		f := layer.Finish{Resource: &w.spec, Volume: &stay[i], Top: d, Data: data[v.Number], Ready: !d.Unready, Foresee: w.foresee}
+		f := layer.FinishInput{Resource: &w.spec, Volume: &stay[i], Top: d, Data: data[v.Number], Ready: !d.NotReady, Preview: w.foresee}
 		if f.Data.Path == "" {
 			f.Data = d
 		}
@@ -227,7 +227,7 @@ func (w *walk) finish(stay []link.Volume, top, data map[int]layer.Device) {
 	}
 }
 
-func (w *walk) finishWith(fin layer.Finisher, f layer.Finish, rep *link.VolumeReport) {
+func (w *walk) finishWith(fin layer.Finisher, f layer.FinishInput, rep *link.VolumeReport) {
 	key := f.Volume.UUID + "/" + fin.Name() + "/" + w.spec.Fingerprint
 	if w.made[key] {
 		return
@@ -271,7 +271,7 @@ func (w *walk) absent(pc piece, have *provider.Observed) bool {
 	if err != nil || !looked || state.DeleteErr() != nil {
 		return false
 	}
-	return have == nil || have.Remnant || have.UUID != pc.uuid && !have.Doubtful
+	return have == nil || have.Remnant || have.UUID != pc.uuid && !have.UUIDUnknown
 }
 
 func (w *walk) isDiskless(pool string) bool {
@@ -342,11 +342,11 @@ func (w *walk) use(yes bool) {
 // layerUp plans one layer and answers what it offers.
 func (w *walk) layerUp(l stacked, stay []link.Volume, lower map[int]layer.Device) map[int]layer.Device {
 	kind := l.layer.Kind()
-	in := layer.Input{Resource: &w.spec, Volumes: stay, Lower: lower, MayMake: map[int]bool{}, Goals: w.goals, Broken: w.broken, Foresee: w.foresee}
+	in := layer.Input{Resource: &w.spec, Volumes: stay, Lower: lower, MayCreate: map[int]bool{}, Goals: w.goals, LowerFailed: w.broken, Preview: w.foresee}
 	for _, v := range stay {
 		// A diskless replica has nothing that could be made, but for the parts of an initiator.
 		has := !w.spec.Diskless || w.initiator() && len(v.Parts) > 0
-		in.MayMake[v.Number] = v.Create && has && !w.made[madeKey(v.UUID, kind)]
+		in.MayCreate[v.Number] = v.Create && has && !w.made[madeKey(v.UUID, kind)]
 	}
 	out, err := w.planLayer(l, in)
 	if f, refused := apierror.As(err); refused && len(w.goals) > 0 && f.Code == v1.FailUUIDVolume && !w.reaches(l) {
@@ -383,7 +383,7 @@ func (w *walk) noteLayer(kind v1.LayerType, stay []link.Volume, out layer.Output
 		if d := out.DRBDVolumes[v.Number]; d != nil {
 			rep.DRBD = d
 		}
-		if out.Made[v.Number] {
+		if out.Created[v.Number] {
 			w.plan.made = append(w.plan.made, madeKey(v.UUID, kind))
 		}
 	}
@@ -485,7 +485,7 @@ func (w *walk) drop(dropping []link.Volume) {
 // of them have released. Whole tells that nothing of the resource stays in them.
 func (w *walk) layersDown(layers []stacked, going []link.Volume, whole bool) []link.Volume {
 	for i, l := range slices.Backward(layers) {
-		in := layer.Input{Resource: &w.spec, Volumes: going, Down: true, Whole: whole, Foresee: w.foresee, Released: w.let(l, going), Revived: w.foresee && w.asker != ""}
+		in := layer.Input{Resource: &w.spec, Volumes: going, Down: true, EntireResource: whole, Preview: w.foresee, Released: w.let(l, going), Reactivated: w.foresee && w.asker != ""}
 		if i == 0 || w.initiator() {
 			in.Lower = w.lowest(going)
 		}

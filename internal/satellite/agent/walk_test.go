@@ -45,7 +45,7 @@ func (p *plain) Probe(context.Context, hostio.Host, layer.Input) (any, error) { 
 
 func (p *plain) Plan(in layer.Input) (layer.Output, error) {
 	there := slices.Contains(in.Observed.([]string), p.path(in.Resource))
-	out := layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{}, Released: map[int]bool{}, Made: map[int]bool{}}
+	out := layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{}, Released: map[int]bool{}, Created: map[int]bool{}}
 	step := func(s provider.Step) { out.Steps = append(out.Steps, layer.Step{Step: s}) }
 	for _, v := range in.Volumes {
 		switch low := in.Lower[v.Number]; {
@@ -55,15 +55,15 @@ func (p *plain) Plan(in layer.Input) (layer.Output, error) {
 			out.Released[v.Number] = true
 		case p.late != nil && p.late() != "":
 			out.Waiting = append(out.Waiting, p.late())
-		case !low.Present && !low.Foreseen:
+		case !low.Present && !low.Planned:
 			out.Waiting = append(out.Waiting, "no device below "+string(p.kind))
-		case !there && !in.MayMake[v.Number]:
+		case !there && !in.MayCreate[v.Number]:
 			return out, errors.New("no grant to make " + string(p.kind))
 		case !there:
 			step(provider.Step{Write: &hostio.File{Path: p.path(in.Resource), Data: []byte("x")}, Why: "make " + string(p.kind), Effect: provider.EffectCreate})
 		default:
 			d := layer.Device{Path: "/dev/" + string(p.kind), SizeKiB: low.SizeKiB - p.header, Present: true}
-			out.Devices[v.Number], out.Made[v.Number] = d, true
+			out.Devices[v.Number], out.Created[v.Number] = d, true
 			out.Volumes[v.Number] = link.LayerReport{DevicePath: d.Path, UsableKiB: d.SizeKiB, DiskState: "Up"}
 		}
 	}

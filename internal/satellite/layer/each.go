@@ -2,27 +2,27 @@ package layer
 
 import "github.com/holdfast-storage/holdfast/api/link/v1"
 
-// Each plans the volumes of an input one after the other into out: with up, or with down
-// where they are taken down. One volume's trouble does not keep the others from being
-// tended: it counts only where there is nothing to do. Busy tells whether something
-// uses the layer's device of a volume.
-func Each(in Input, out *Output, up, down func(*link.Volume) error, busy func(*link.Volume) bool) error {
+// PlanEach plans the volumes of in one at a time, calling up for each volume, or down if the volumes are
+// being taken down. The callbacks add their steps to out. An error for one volume does not block the others:
+// PlanEach returns the first error only if there are no steps to run. busy reports whether the layer's device
+// for a volume is in use.
+func PlanEach(in Input, out *Output, up, down func(*link.Volume) error, busy func(*link.Volume) bool) error {
 	plan := up
 	if in.Down {
 		plan = down
 	}
-	used := false
-	var first error
+	inUse := false
+	var firstErr error
 	for i := range in.Volumes {
 		v := &in.Volumes[i]
-		if err := plan(v); err != nil && first == nil {
-			first = err
+		if err := plan(v); err != nil && firstErr == nil {
+			firstErr = err
 		}
-		used = used || busy(v)
+		inUse = inUse || busy(v)
 	}
-	out.InUse = &used
+	out.InUse = &inUse
 	if len(out.Steps) > 0 {
 		return nil
 	}
-	return first
+	return firstErr
 }

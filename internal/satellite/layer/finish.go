@@ -7,35 +7,34 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Finisher does what is left to be done for a volume whose stack is up. It offers no
-// device, and nothing of it is taken down.
+// Finisher performs the remaining setup of a volume after its layer stack is up. It provides no device and
+// has nothing to take down.
 type Finisher interface {
-	// Name names it in logs and marks.
+	// Name identifies the finisher in logs and in the satellite's records.
 	Name() string
-	// Finish looks and plans: the steps that are left, and what it found out for the
-	// report. Done tells that it need not be asked again for this volume as long as
-	// nothing changes.
-	Finish(ctx context.Context, h hostio.Host, f Finish) (Finished, error)
+	// Finish inspects the volume and returns the remaining steps and its findings for the report. If the
+	// result has Done set, Finish need not be called again for this volume until something changes.
+	Finish(ctx context.Context, h hostio.Host, f FinishInput) (FinishResult, error)
 }
 
-// Finish is what a Finisher works on.
-type Finish struct {
+// FinishInput is the input of a Finisher.
+type FinishInput struct {
 	Resource *link.Resource
 	Volume   *link.Volume
-	// Top is the device that users see, Data the one that the storage gives; on a
-	// replica without storage both are the same.
+	// Top is the device that users see, and Data is the device that the storage provider supplies. They are
+	// the same on a diskless replica.
 	Top, Data Device
-	// Ready tells that Top may be written to: its data is up to date.
+	// Ready reports that Top may be written to because its data is UpToDate.
 	Ready bool
-	// Foresee asks what will be done once the devices are there, for a plan that is shown
-	// to a user: those that are not Present must not be looked at, and will be empty.
-	Foresee bool
+	// Preview requests the steps that will run once the devices exist, for a plan that is shown to a user.
+	// Devices that are not Present must not be accessed and are assumed to be empty.
+	Preview bool
 }
 
-// Finished is what a Finisher answers.
-type Finished struct {
+// FinishResult is the result of a Finisher.
+type FinishResult struct {
 	Steps []Step
 	Done  bool
-	// FileSystem is what is on the device, if that was asked for.
+	// FileSystem is the type of the file system on the device, if one was requested.
 	FileSystem string
 }

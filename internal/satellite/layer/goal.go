@@ -2,32 +2,33 @@ package layer
 
 import "github.com/holdfast-storage/holdfast/api/link/v1"
 
-// Goal is what is to become of a volume on its node.
+// Goal is the target state of a volume on its node.
 //
-// The controller's instruction says it in flags, which GoalOf reads. A layer that finds data
-// which would be lost asks for another goal first, see Output.Goals.
+// The controller's instruction encodes the goal in flags, which GoalOf decodes. If pursuing that goal would
+// lose data, a layer requests an intermediate goal; see Output.Goals.
 type Goal string
 
-// Goals.
+// The goals of a volume.
 const (
-	// GoalUp: the volume can be used, on a diskless replica over the network.
+	// GoalUp makes the volume usable. On a diskless replica, it is accessed over the network.
 	GoalUp Goal = "up"
-	// GoalSpare: the replica is without a disk, and the disk that it had stays as it is: it is
-	// about to be used again.
+	// GoalSpare runs the replica diskless but leaves its former disk untouched, because the disk is about to
+	// be used again.
 	GoalSpare Goal = "spare"
-	// GoalKeep: the disk is to go, but stays in use as long as no peer is known to have its data.
-	// Layers ask for it.
+	// GoalKeep keeps a disk that is due for removal in use until a peer is known to have its data. Only
+	// layers request this goal.
 	GoalKeep Goal = "keep"
-	// GoalDrop: the disk goes, with the layers below the network. The replica stays.
+	// GoalDrop removes the disk and the layers below the network layer. The replica remains, as a diskless
+	// replica.
 	GoalDrop Goal = "drop"
-	// GoalDrain: the volume is to go, but its layers are brought up once more, as a cache may hold
-	// data that has to get to another node. Layers ask for it.
+	// GoalDrain brings up the layers of a volume that is due for deletion once more, because a cache may hold
+	// data that must reach another node. Only layers request this goal.
 	GoalDrain Goal = "drain"
-	// GoalDestroy: all that the node has of the volume goes.
+	// GoalDestroy removes the volume from the node completely.
 	GoalDestroy Goal = "destroy"
 )
 
-// GoalOf is the goal that an instruction has for a volume.
+// GoalOf returns the goal that an instruction specifies for a volume.
 func GoalOf(r *link.Resource, v *link.Volume) Goal {
 	switch {
 	case r.Delete || v.Delete:
@@ -40,14 +41,14 @@ func GoalOf(r *link.Resource, v *link.Volume) Goal {
 	return GoalUp
 }
 
-// Goes tells whether the storage of the volume on this node is given up.
-func (g Goal) Goes() bool { return g == GoalDrop || g == GoalDestroy }
+// RemovesStorage reports whether the goal removes the volume's storage from this node.
+func (g Goal) RemovesStorage() bool { return g == GoalDrop || g == GoalDestroy }
 
-// Goals are goals by volume number.
+// Goals maps volume numbers to goals.
 type Goals map[int]Goal
 
-// With has the volumes of one goal.
-func (g Goals) With(goal Goal) Goals {
+// Filter returns the entries that have the given goal.
+func (g Goals) Filter(goal Goal) Goals {
 	out := Goals{}
 	for n, have := range g {
 		if have == goal {

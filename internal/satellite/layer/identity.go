@@ -6,14 +6,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Identifier is a layer that goes by an identity on the device, which LINSTOR has chosen at
-// random: a volume that is taken over gets that one as its own.
+// Identifier is implemented by layers that recognize their devices by an on-disk UUID. LINSTOR chooses that
+// UUID at random, so a volume that is taken over from LINSTOR adopts it as its own.
 type Identifier interface {
-	// Identity reads the identity that the device of a volume bears. lower is the device below
-	// it, and observed what Scan has answered. A device without one is a fault.
+	// Identity reads the on-disk UUID of a volume's device. lower is the path of the device below the layer,
+	// and observed is the result of Scan. It returns an error if the device has no UUID.
 	Identity(ctx context.Context, h hostio.Host, observed any, resource string, volume int, lower string) (string, error)
 }
 
-// Adopter is a layer whose devices bear no identity of the volume: it recognises by itself what
-// is taken over from LINSTOR.
+// Adopter is implemented by layers whose devices do not carry the volume's UUID. Such a layer recognizes
+// devices that are taken over from LINSTOR on its own.
 type Adopter interface{ Adopts() }

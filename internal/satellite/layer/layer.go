@@ -1,15 +1,14 @@
-// Package layer is the contract of the layers above the storage of a volume: DRBD,
-// LUKS, NVMe-oF and the caches. One folder below this one holds one layer; all/
-// lists them.
+// Package layer defines the interface of the layers that are stacked on a volume's storage: DRBD, LUKS,
+// NVMe-oF and the caches. Each layer lives in a subdirectory, and package all lists them.
 //
-// A layer observes (Scan, Probe) and plans (Plan, a pure function that turns wanted
-// and observed into steps). It never executes a change by itself, and reaches the
-// machine through run.Host alone. The satellite walks the stack of a resource:
+// A layer only observes (Scan, Probe) and plans. Plan is a pure function from the desired and the observed
+// state to a list of steps. A layer never executes a change, and accesses the node only through hostio.Host.
+// The satellite walks the layer stack of a resource in one of two directions:
 //
-//   - upwards to bring it up: the storage first, then layer by layer. A layer with
-//     steps ends the round; the machine is looked at anew before the next one.
-//   - downwards to take it away: a layer is asked only after all above it have
-//     released the devices, the storage last.
+//   - To bring a resource up, it starts with the storage and moves upward. The first layer that returns steps
+//     ends the round, and the node is scanned again before the next round.
+//   - To take a resource down, it moves downward and ends with the storage. A layer is called only after all
+//     layers above it have released its devices.
 package layer
 
 import (
@@ -21,156 +20,156 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Layer drives one kind of layer on a node.
+// Layer manages one type of layer on a node.
 type Layer interface {
 	Kind() v1.LayerType
-	// Support finds out whether the node can drive the layer.
+	// Support checks whether the node supports the layer.
 	Support(ctx context.Context, h hostio.Host) Support
-	// Scan observes everything of the layer on the node, with a number of commands
-	// that does not depend on the number of resources. An error means that nothing is
-	// known.
+	// Scan inspects all devices of the layer on the node. The number of commands that it runs does not depend
+	// on the number of resources. If it returns an error, the state of the layer is unknown.
 	Scan(ctx context.Context, h hostio.Host) (any, error)
-	// Probe looks at what Plan needs beyond the scan, volume by volume; it runs
-	// nothing where the scan says enough.
+	// Probe collects the per-volume details that Plan needs in addition to the scan. It runs no commands if
+	// the scan is sufficient.
 	Probe(ctx context.Context, h hostio.Host, in Input) (any, error)
-	// Plan gives the next steps from the observed to the wanted state of one
-	// resource. Pure. A device that is foreign or in an unknown state is a fault,
-	// never a step.
+	// Plan returns the next steps that move one resource from the observed to the desired state. For a device
+	// that is foreign or in an unknown state, it returns an error and never a step. Plan has no side effects.
 	Plan(in Input) (Output, error)
-	// LowerKiB is the size that the device below needs for a device of sizeKiB, and
-	// UpperKiB the usable size on top of a lower device. Pure.
+	// LowerKiB returns the size that the lower device needs to provide a device of sizeKiB. UpperKiB returns
+	// the usable size on top of a lower device of lowerKiB. Neither has side effects.
 	LowerKiB(r *link.Resource, v *link.Volume, sizeKiB int64) (int64, error)
 	UpperKiB(r *link.Resource, v *link.Volume, lowerKiB int64) (int64, error)
-	// Parts are the further devices that the layer needs for a volume of sizeKiB,
-	// with their sizes where the instruction leaves them open. Pure.
+	// Parts returns the auxiliary devices that the layer needs for a volume of sizeKiB, and computes any
+	// sizes that the instruction does not specify. It has no side effects.
 	Parts(r *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Part, error)
 }
 
-// Watcher is a layer that hears of changes without looking.
+// Watcher is implemented by layers that receive change events and need no polling.
 type Watcher interface {
-	// Watch calls changed with the name of a resource, or with "" for all, whenever
-	// something may have changed. It returns when the context ends or the source of
-	// the news is lost; nothing is assumed about what happened meanwhile.
+	// Watch calls changed whenever something may have changed, with the name of the resource or with "" for
+	// all resources. It returns when the context is done or the event source is lost. Callers must not assume
+	// anything about changes that happen while Watch is not running.
 	Watch(ctx context.Context, h hostio.Host, changed func(resource string)) error
 }
 
-// Suspender is a layer that can hold back all writes to a resource's devices, so that they
-// are the same on all nodes for the moment in which snapshots are taken.
+// Suspender is implemented by layers that can suspend all writes to a resource, so that its data is identical
+// on all nodes while snapshots are taken.
 type Suspender interface {
-	// Suspend gives the commands that hold writes back and let them go again; both may be
-	// repeated. It is false where the node has no device of the resource. Pure.
+	// Suspend returns the commands that suspend and resume I/O. Both are idempotent. ok is false if the node
+	// has no device for the resource. Suspend has no side effects.
 	Suspend(r *link.Resource) (suspend, resume hostio.Cmd, ok bool)
 	// Freezes reports whether the suspend command also freezes a mounted file system.
 	Freezes(ctx context.Context, h hostio.Host) bool
-	// Quiet tells whether the writes that were begun before have come to their end, and
-	// which nodes, this one included, hold the same data then.
-	Quiet(ctx context.Context, h hostio.Host, r *link.Resource) (quiet bool, same []string, err error)
+	// Quiesced reports whether all writes that started before the suspension have completed. It also returns
+	// the nodes, including this node, that then hold identical data.
+	Quiesced(ctx context.Context, h hostio.Host, r *link.Resource) (quiesced bool, inSync []string, err error)
 }
 
-// Explainer turns the complaint of a layer's tool into the user's words; nil knows none.
+// Explainer converts the error output of a layer's tool into an error for the user. Explain returns nil if it
+// does not recognize the output.
 type Explainer interface {
 	Explain(c hostio.Cmd, r hostio.Result) error
 }
 
-// Recoverer is a layer that can go back to what worked before, after a step failed.
+// Recoverer is implemented by layers that can roll back to the last working state after a step fails.
 type Recoverer interface {
-	// Recover gives the steps to be taken after a step of Plan with the same input has
-	// failed; none where there is nothing to go back to. Pure.
+	// Recover returns the steps to run after a step that Plan returned for the same input has failed. It
+	// returns no steps if there is nothing to roll back to, and has no side effects.
 	Recover(in Input) []Step
 }
 
-// Support says whether a node can drive a layer.
+// Support describes whether a node supports a layer.
 type Support struct {
-	// Reasons say why it cannot; none means that it can.
+	// Reasons explain why the layer is unsupported. If there are none, the layer is supported.
 	Reasons []string
-	// Warnings are what the user should know although it can.
+	// Warnings describe problems that do not prevent the use of the layer.
 	Warnings []string
-	// Versions are those of the layer's kernel module and tools by name, where others
-	// go by them.
+	// Versions maps the layer's kernel module and tools to their versions. It is set only if other components
+	// depend on those versions.
 	Versions map[string]string
-	// Running are the resources that the node's DRBD has.
+	// Running lists the DRBD resources that are up on the node.
 	Running []link.DRBDRunning
 }
 
-// Input is what a layer plans with.
+// Input is the input of Probe and Plan.
 type Input struct {
 	Resource *link.Resource
-	// Volumes are those to be planned: when bringing up, all that are not going away;
-	// when taking down, those that are.
+	// Volumes are the volumes to plan. When bringing up, they are all volumes that are not being removed.
+	// When taking down, they are the volumes that are being removed.
 	Volumes []link.Volume
-	// Down tells that the volumes are taken down. Whole tells that all of the resource
-	// is: it is deleted or deactivated.
-	Down, Whole bool
-	// Released has the volumes that the layer has released before under the same instruction:
-	// what it held is not looked at again while the storage goes.
+	// Down reports that the volumes are being taken down. EntireResource reports that the entire resource is
+	// being taken down, because it is deleted or deactivated.
+	Down, EntireResource bool
+	// Released contains the volumes that the layer has already released under the same instruction. Their
+	// devices are not inspected again while the storage is removed.
 	Released map[int]bool
-	// Revived tells, with Foresee, that the layer will have been brought up for one above
-	// before it is taken down.
-	Revived bool
-	// Lower has the devices below by volume number; one that is not there is missing
-	// or not Present. A layer on a diskless replica has none; on an NVMe initiator there
-	// are the parts, also when taking down.
+	// Reactivated is only used with Preview. It reports that the layer will have been brought up for a layer
+	// above it before it is taken down.
+	Reactivated bool
+	// Lower maps volume numbers to the devices below the layer. A device that does not exist either has no
+	// entry or is not Present. On a diskless replica, Lower is empty. On an NVMe initiator it contains the
+	// auxiliary devices (Parts), even when taking down.
 	Lower map[int]Device
-	// MayMake has the volumes that the layer may make anew: there is no data on them.
-	MayMake map[int]bool
-	// Goals are the goals that layers have asked for in place of the instruction's; see Output.
+	// MayCreate contains the volumes that the layer may initialize because they hold no data.
+	MayCreate map[int]bool
+	// Goals are the goals that layers have requested in place of the instruction's goals; see Output.Goals.
 	Goals Goals
-	// Broken tells that a layer below cannot bring up what is kept, and never will by itself.
-	Broken bool
-	// Observed and Probed are what Scan and Probe have answered.
+	// LowerFailed reports that a lower layer cannot bring up a disk that is to be kept, and will not recover
+	// without intervention.
+	LowerFailed bool
+	// Observed and Probed are the results of Scan and Probe.
 	Observed, Probed any
-	// Foresee asks for the whole way instead of the next round of steps, for a plan
-	// that is shown to a user.
-	Foresee bool
+	// Preview requests the steps of all rounds instead of only the next round, for a plan that is shown to a
+	// user.
+	Preview bool
 }
 
-// Device is a block device that a layer offers to the one above.
+// Device is a block device that a layer provides to the layer above it.
 type Device struct {
 	Path    string
 	SizeKiB int64
-	// Present tells that the device is there with the right identity.
+	// Present reports that the device exists and belongs to the volume.
 	Present bool
-	// Open tells that something above uses the device, as far as the tool tells.
+	// Open reports that the device is in use, as far as the tool can determine.
 	Open bool
-	// Unready tells that the device cannot be opened or written to now.
-	Unready bool
-	// Parts are the further devices of the volume by suffix.
+	// NotReady reports that the device cannot currently be opened or written to.
+	NotReady bool
+	// Parts maps name suffixes to the auxiliary devices of the volume.
 	Parts map[string]Device
-	// Thin and ZeroFilled are traits of the storage below.
+	// Thin and ZeroFilled are properties of the underlying storage.
 	Thin, ZeroFilled bool
-	// AllocatedKiB is the space taken in the pool.
+	// AllocatedKiB is the space that the device occupies in its pool.
 	AllocatedKiB int64
-	// Foreseen devices will be there once the steps below are done, empty; the path may
-	// not be known yet. There are some only in plans that are shown to a user.
-	Foreseen bool
+	// Planned reports that the device will exist, and be empty, once the steps of the lower layers have run.
+	// Its path may not be known yet. It is only set in plans that are shown to a user.
+	Planned bool
 }
 
-// Output is a plan with what is known.
+// Output is the result of Plan: the steps to run and the current state of the layer.
 type Output struct {
 	Steps []Step
-	// Devices are what the layer offers to the one above, by volume number.
+	// Devices maps volume numbers to the devices that the layer provides to the layer above it.
 	Devices map[int]Device
-	// Volumes are the reports about the volumes at this layer, by number.
+	// Volumes maps volume numbers to this layer's reports.
 	Volumes map[int]link.LayerReport
-	// Released has the volumes whose lower devices the layer has let go of. It counts
-	// when taking down.
+	// Released contains the volumes whose lower devices the layer no longer holds. It is only used when
+	// taking down.
 	Released map[int]bool
-	// Made has the volumes that need no grant to be made any more.
-	Made map[int]bool
-	// Goals has the volumes that need another goal first, because data would be lost: GoalKeep
-	// on the way up of a replica that is to be diskless, GoalDrain when taking down. The stack is
-	// brought up for them as far as needed, and the layer is asked again.
+	// Created contains the volumes that are initialized and no longer need a grant to be created.
+	Created map[int]bool
+	// Goals contains the volumes that need an intermediate goal to avoid data loss: GoalKeep when bringing up
+	// a replica that is becoming diskless, and GoalDrain when taking down. The satellite brings the stack up
+	// for these volumes as far as necessary and then calls the layer again.
 	Goals Goals
-	// Waiting says what has to happen elsewhere before more can be done.
+	// Waiting describes the external events that must occur before the layer can continue.
 	Waiting []string
-	// InUse tells whether something uses the resource; nil where the layer cannot tell.
+	// InUse reports whether the resource is in use. It is nil if the layer cannot determine that.
 	InUse *bool
 	// DRBD and DRBDVolumes are set by the DRBD layer.
 	DRBD        *link.DRBDReport
 	DRBDVolumes map[int]*link.DRBDVolumeReport
 }
 
-// Step is one step for a volume.
+// Step is a provider.Step that belongs to a specific volume.
 type Step struct {
 	provider.Step
 	Volume int

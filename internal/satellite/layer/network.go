@@ -2,10 +2,12 @@ package layer
 
 import "github.com/holdfast-storage/holdfast/api/link/v1"
 
-// Network is a layer that connects the nodes of a resource.
+// Network is implemented by layers that connect the nodes of a resource.
 type Network interface {
-	// Reaches tells whether the layer gives a device without one below it on this node.
-	Reaches(r *link.Resource) bool
-	// Exports tells whether the layers above run on the nodes that use the device.
+	// AccessesRemotely reports whether the layer can provide a device on this node without a local device
+	// below it.
+	AccessesRemotely(r *link.Resource) bool
+	// Exports reports whether the layers above this layer run on the nodes that use the device instead of on
+	// this node.
 	Exports(r *link.Resource) bool
 }

@@ -9,21 +9,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// ErrMalformedStep is a step that does not say exactly one thing to do. It is a
-// bug in the provider that planned it.
-var ErrMalformedStep = errors.New("a step needs exactly one of command, file to write and file to remove")
+// ErrMalformedStep is returned for a step that does not specify exactly one action. It indicates a bug in the
+// provider that planned the step.
+var ErrMalformedStep = errors.New("step must specify exactly one of: a command, a file to write, a file to remove")
 
-// Execute carries one step out. A command that exits with a code that is neither 0
-// nor one of OKExit gives an *run.ExitError; any other error leaves the outcome
-// unknown, and the caller has to observe again before it goes on.
+// Execute runs one step. If a command exits with a code that is neither 0 nor listed in OKExit, Execute
+// returns a *hostio.ExitError. After any other error the outcome of the step is unknown, and the caller must
+// scan again before it continues.
 func Execute(ctx context.Context, h hostio.Host, s Step) error {
-	kinds := 0
+	actions := 0
 	for _, set := range []bool{s.Cmd != nil, s.Write != nil, s.Remove != ""} {
 		if set {
-			kinds++
+			actions++
 		}
 	}
-	if kinds != 1 {
+	if actions != 1 {
 		return fmt.Errorf("%s: %w", s.Why, ErrMalformedStep)
 	}
 	if s.Precondition != nil {
@@ -33,7 +33,7 @@ func Execute(ctx context.Context, h hostio.Host, s Step) error {
 	}
 	switch {
 	case s.Cmd != nil:
-		return execute(ctx, h, s)
+		return executeCommand(ctx, h, s)
 	case s.Write != nil:
 		if err := h.WriteFile(ctx, *s.Write); err != nil {
 			return fmt.Errorf("%s: write %s: %w", s.Why, s.Write.Path, err)
@@ -46,7 +46,7 @@ func Execute(ctx context.Context, h hostio.Host, s Step) error {
 	return nil
 }
 
-func execute(ctx context.Context, h hostio.Host, s Step) error {
+func executeCommand(ctx context.Context, h hostio.Host, s Step) error {
 	res, err := h.Run(ctx, *s.Cmd)
 	if err != nil {
 		return fmt.Errorf("%s: run %s: %w", s.Why, s.Cmd.Argv[0], err)
@@ -57,8 +57,8 @@ func execute(ctx context.Context, h hostio.Host, s Step) error {
 	return nil
 }
 
-// String shows a step as a user would do it by hand. The content of a file is left
-// out, for it may hold a secret.
+// String describes the step as a user would perform it manually. It omits the content of a file, which may
+// contain a secret.
 func (s Step) String() string {
 	switch {
 	case s.Cmd != nil:

@@ -6,16 +6,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Explainer is a provider that knows what its tools complain about.
+// Explainer is implemented by providers that can interpret the error output of their tools.
 type Explainer interface {
-	// Explain turns a step that ended with an unexpected code into a fault with
-	// cause and correction; nil where the words of the tool mean nothing to it.
+	// Explain converts the result of a command that exited with an unexpected code into an error with a cause
+	// and a correction. It returns nil if it does not recognize the output.
 	Explain(c hostio.Cmd, r hostio.Result) error
 }
 
-// Unreadable is the fault of a device or pool whose line in a tool's output cannot be parsed.
-func Unreadable(tool, object string) error {
+// UnparsableError returns the error for a device or pool whose line in a tool's output cannot be parsed.
+func UnparsableError(tool, object string) error {
 	return apierror.New(v1.FailStoragePoolConfigurationError, "the state of %s is unknown", object).
-		Because("%s prints an unusable value for it", tool).
-		Fix("Run %s on the node and check its output for %s; the satellite retries.", tool, object)
+		Because("%s reports a value for it that cannot be parsed", tool).
+		Fix("Run %s on the node and check its output for %s. The satellite retries automatically.", tool, object)
 }

@@ -1,10 +1,10 @@
-// Package provider is the contract of a storage provider: how volumes of one kind
-// of pool (LVM, ZFS, files …) are observed and changed on a node. One folder
-// below this one holds one provider family; all/ lists them.
+// Package provider defines the interface of a storage provider, which inspects and changes the volumes of one
+// family of pools (LVM, ZFS, files and so on) on a node. Each provider lives in a subdirectory, and package
+// all lists them.
 //
-// A provider only observes (Scan) and plans (pure functions that turn wanted and
-// observed into Steps). It never executes a change by itself, never decides that
-// something may be destroyed, and reaches the machine through run.Host alone.
+// A provider only observes (Scan) and plans. Its Plan methods are pure functions from the desired and the
+// observed state to a list of Steps. A provider never executes a change, never decides that data may be
+// destroyed, and accesses the node only through hostio.Host.
 package provider
 
 import (
@@ -16,24 +16,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Kind is a kind of pool that a provider drives. What is known of it beside that is in the
-// catalogue, internal/shared/capability.
+// Kind is a kind of pool that a provider manages. The capabilities of each kind are listed in
+// internal/shared/capability.
 type Kind struct {
 	Kind v1.ProviderKind
-	// Tools are what a node must have for the kind.
+	// Tools are the tools that a node needs to support this kind.
 	Tools []Tool
 }
 
-// Tool is a program, or a part of the kernel of which a program tells.
+// Tool is a required binary, or a kernel component whose version a binary reports.
 type Tool struct {
 	Name string
-	// Argv asks for the version; Version finds it in the answer.
+	// Argv is the command that prints the version, and Version extracts the version from its output.
 	Argv    []string
 	Version *regexp.Regexp
-	// Package has the program.
+	// Package is the name of the software package that contains the binary.
 	Package string
-	// Module is what the kernel lacks where the program answers without a version; empty for
-	// a program alone.
+	// Module is the kernel module that is missing if the command runs but prints no version. It is empty if
+	// the tool needs no module.
 	Module string
 }
 
@@ -41,112 +41,115 @@ type Tool struct {
 type Pool struct {
 	Name string
 	Kind v1.ProviderKind
-	// Backing is StorDriver/StorPoolName: a VG, VG/thinpool, zpool[/dataset] or directory.
+	// Backing is the value of StorDriver/StorPoolName: a VG, VG/thinpool, zpool[/dataset] or directory.
 	Backing string
-	// Props are the effective properties of the pool (own, definition, node, controller).
+	// Props are the effective properties of the pool, merged from the pool, its definition, the node and the
+	// controller.
 	Props map[string]string
-	// Remote is the service that the pool's volumes are at, with its keys; nil for storage of the
-	// node's own, and while the keys are not known.
+	// Remote is the service that stores the pool's volumes, including its credentials. It is nil for local
+	// storage, and while the credentials are unavailable.
 	Remote *link.Remote
 }
 
-// KeyIdentity is the property that keeps the identity which a pool was first found with.
+// KeyIdentity is the property that records the identity that a pool had when it was first scanned.
 const KeyIdentity = "StorDriver/Identity"
 
-// Strange tells whether a pool lies on something else than it did: what is found there
-// says nothing about its volumes, and none may be made.
-func (p Pool) Strange(identity string) bool {
+// IdentityChanged reports whether the pool is now backed by different storage than the storage recorded in
+// KeyIdentity. If so, a scan says nothing about the pool's volumes, and no volume may be created.
+func (p Pool) IdentityChanged(identity string) bool {
 	known := p.Props[KeyIdentity]
 	return known != "" && known != identity
 }
 
-// Volume is one wanted volume of a pool.
+// Volume is the desired state of one volume in a pool.
 type Volume struct {
-	// UUID is the identity that is written onto the device; a device with another
-	// one, or none, is not ours.
+	// UUID is written to the device as its ownership tag. A device with a different UUID, or without one, is
+	// foreign.
 	UUID string
-	// Name is the on-disk name without suffix of the kind: rsc_00000.
+	// Name is the on-disk name without any provider-specific suffix, such as rsc_00000.
 	Name string
-	// SizeKiB is the size the device must at least have.
+	// SizeKiB is the minimum size of the device.
 	SizeKiB int64
 	Props   map[string]string
-	// MayMake tells that there is no data to be lost: what a deletion that was taken
-	// back has left of the volume is completed with an empty one.
-	MayMake bool
-	// TakeOver is the grant to put the identity onto a device of that name that has none: it
-	// was made by LINSTOR. What is on the device stays, also while it is in use.
+	// MayCreate reports that the volume has no data that could be lost. If a canceled deletion has left only
+	// part of the volume, the provider may complete it as an empty volume.
+	MayCreate bool
+	// TakeOver is the grant to tag an untagged device of this name, which LINSTOR created. The data on the
+	// device is preserved, and the device may be in use.
 	TakeOver bool
-	// Export is how a provider that is its own NVMe target offers the volume; nil for not at all.
+	// Export specifies how a provider that is its own NVMe target exports the volume. If it is nil, the
+	// volume is not exported.
 	Export *Export
 }
 
-// Observed is one device found on the node.
+// Observed is a device that a scan found on the node.
 type Observed struct {
 	Pool string
 	Name string
-	// UUID is the identity found on the device; empty means that it is not ours.
+	// UUID is the ownership tag found on the device. It is empty for a foreign device.
 	UUID string
-	// Doubtful tells that the identity could not be found out: a device without
-	// UUID may still be the wanted one.
-	Doubtful bool `json:",omitempty"`
-	// Err is why the tool's description of this device is unusable. Nothing is planned for such a device.
+	// UUIDUnknown reports that the ownership tag could not be determined, so the device may be the desired
+	// volume even though UUID is empty.
+	UUIDUnknown bool `json:"Doubtful,omitempty"`
+	// Err is set if the tool's description of this device is unusable. Nothing is planned for such a device.
 	Err error `json:"-"`
-	// Remnant tells that no data is there: it is what the making or the removal of a
-	// volume has left that was cut short.
+	// Remnant reports that the device holds no data: it is left over from an interrupted creation or removal
+	// of a volume.
 	Remnant bool `json:",omitempty"`
 	// SizeKiB is the usable size.
 	SizeKiB int64
-	// AllocatedKiB is the space it takes in its pool.
+	// AllocatedKiB is the space that the device occupies in its pool.
 	AllocatedKiB int64
-	// Path is the device path, empty while it is not active.
+	// Path is the device path. It is empty while the device is inactive.
 	Path string
-	// Open tells whether something uses the device now, as far as the tool tells.
+	// Open reports whether the device is in use, as far as the tool can determine.
 	Open bool
-	// Notes are what the provider needs to know about the device in its own plan
-	// functions, such as the loop device or the backing file.
+	// Notes pass provider-specific details, such as the loop device or the backing file, from Scan to the
+	// provider's Plan methods.
 	Notes map[string]string
-	// Found is the same for a provider that keeps it in a type of its own; nobody else
-	// looks into it or changes it.
-	Found any `json:"-"`
+	// Private is like Notes, for providers that use their own type. Only the provider may read or modify it.
+	Private any `json:"-"`
 }
 
 // Space is the capacity of a pool.
 type Space struct {
 	TotalKiB int64
 	FreeKiB  int64
-	// DataPercent and MetaPercent are the fill of a thin pool; −1 where unknown.
+	// DataPercent and MetaPercent are the data and metadata usage of a thin pool, or -1 if unknown.
 	DataPercent float64
 	MetaPercent float64
-	// GranularityKiB is what sizes are rounded up to.
+	// GranularityKiB is the unit to which volume sizes are rounded up.
 	GranularityKiB int64
-	// MinIOSizeBytes is the logical block size of the backing devices; 0 unknown.
+	// MinIOSizeBytes is the logical block size of the backing devices, or 0 if unknown.
 	MinIOSizeBytes int64
 }
 
-// PoolState is what a scan says about one pool.
+// PoolState is the scan result for one pool.
 type PoolState struct {
 	Space Space
-	// Err is why the pool cannot be used (VG missing, no such directory …); a fault.
+	// Err is set if the pool cannot be used, for example because its VG or directory is missing.
 	Err error
-	// Full reports that Err is only a lack of space for data: the list of devices is reliable, and
-	// deleting them works.
+	// Full reports that Err only means that the pool is out of data space. The list of devices is still
+	// reliable, and devices can still be deleted.
 	Full bool `json:",omitempty"`
-	// Identity is what the pool lies on, where that can be told: the mount point of its
-	// file system, or the UUID of its volume group.
+	// Identity identifies the storage that backs the pool, if it can be determined: the mount point of its
+	// file system or the UUID of its volume group.
 	Identity string `json:",omitempty"`
-	// CopiesWhole is why a snapshot in the pool is a copy of all data, which takes long; empty
-	// where it shares its blocks with the volume.
-	CopiesWhole string `json:",omitempty"`
-	// Degraded is set if the pool works but has lost redundancy; it says what to do.
+	// FullCopyReason explains why a snapshot in this pool is a slow, full copy of the data. It is empty if
+	// snapshots share blocks with their volume.
+	FullCopyReason string `json:"CopiesWhole,omitempty"`
+	// Degraded is set if the pool works but has lost redundancy. The text says how to fix it.
 	Degraded string `json:",omitempty"`
-	// Notes are what the provider needs to know about the pool in its own plan
-	// functions, such as the physical volumes to allocate from.
+	// Notes pass provider-specific details, such as the physical volumes to allocate from, from Scan to the
+	// provider's Plan methods.
 	Notes map[string]string
-	// UnzeroedChunkKiB is the size of the chunks of a thin pool that does not zero them; 0 for other pools.
+	// UnzeroedChunkKiB is the chunk size of a thin pool that does not zero new chunks. It is 0 for other
+	// pools.
 	UnzeroedChunkKiB int64 `json:",omitempty"`
 }
 
-// DeleteErr returns why nothing can be deleted in the pool, or be known to be absent from it.
+// DeleteErr returns the error, if any, that prevents deleting a device from the pool or concluding that a
+// device is absent.
 func (s PoolState) DeleteErr() error {
 	if s.Full {
 		return nil
@@ -154,17 +157,18 @@ func (s PoolState) DeleteErr() error {
 	return s.Err
 }
 
-// Observation is the outcome of one scan over all pools of a provider.
+// Observation is the result of one scan of all pools of a provider.
 type Observation struct {
 	Pools map[string]PoolState
-	// Devices by pool name, then device name; by identity where the name does not tell the volume.
+	// Devices is keyed by pool name and then by device name, or by UUID if the name does not identify the
+	// volume.
 	Devices map[string]map[string]Observed
 }
 
 // Effect classifies a step for plans and grants.
 type Effect string
 
-// Effects of a step.
+// The effects that a step can have.
 const (
 	EffectCreate  Effect = "create"
 	EffectModify  Effect = "modify"
@@ -173,8 +177,7 @@ const (
 	EffectDetach  Effect = "detach"
 )
 
-// Step is one idempotent change of the machine: a command, a file to write or a
-// file to remove; exactly one of the three.
+// Step is one idempotent change to the node. Exactly one of Cmd, Write and Remove must be set.
 type Step struct {
 	Cmd    *hostio.Cmd
 	Write  *hostio.File
@@ -182,70 +185,70 @@ type Step struct {
 	// Precondition is checked immediately before the step, for state that may have changed since the
 	// scan. An error prevents the step. It may be nil.
 	Precondition func(context.Context, hostio.Host) error
-	// Why tells the user what the step is for.
+	// Why describes the purpose of the step to the user.
 	Why    string
 	Effect Effect
-	// Destructive steps lose data and need an explicit grant.
+	// Destructive steps destroy data and require an explicit grant.
 	Destructive bool
-	// OKExit are exit codes besides 0 that mean the step's goal is reached.
+	// OKExit lists the nonzero exit codes that also mean that the step has reached its goal.
 	OKExit []int
-	// Lingers tells that the machine goes on with what the command has begun when the
-	// command is given up because it stands still: that is no failure, but a reason to
-	// look again.
-	Lingers bool
-	// Copies is a device whose content the step copies as a whole, which may take hours; empty
-	// for others. The copy is of one moment only if nothing is written to the device meanwhile.
-	Copies string
-	// Bookkeeping steps write or remove a record, such as an identity mark or a configuration file,
-	// and change no device by themselves.
+	// ContinuesAfterTimeout reports that the operation keeps running on the node if its command is aborted
+	// for making no progress. Such a timeout is not a failure, and the caller should scan again.
+	ContinuesAfterTimeout bool
+	// CopySource is the device that the step copies in full, which may take hours. It is empty for other
+	// steps. The copy is consistent only if nothing writes to the device in the meantime.
+	CopySource string
+	// Bookkeeping steps only write or remove a record, such as an ownership tag or a configuration file. They
+	// do not change a device.
 	Bookkeeping bool
-	// DryRun is a command that changes nothing and prints what Cmd would change, a line for each
-	// change, even before the earlier steps were taken; nil where the tool has no such mode.
+	// DryRun is a command that prints what Cmd would change, one line per change, without changing anything.
+	// It works even before the preceding steps have run. It is nil if the tool has no such mode.
 	DryRun *hostio.Cmd
 }
 
-// Foreseer is a provider whose PlanDelete takes several rounds, each after a new
-// look. ForeseeDelete tells the whole way, for plans that are shown to a user.
-type Foreseer interface {
-	ForeseeDelete(pool Pool, want Volume, have *Observed) ([]Step, error)
+// DeletePreviewer is implemented by providers whose PlanDelete takes several rounds with a scan between them.
+// PreviewDelete returns the steps of all rounds, for plans that are shown to a user.
+type DeletePreviewer interface {
+	PreviewDelete(pool Pool, want Volume, have *Observed) ([]Step, error)
 }
 
-// Releaser is a provider whose pools several nodes can share.
+// Releaser is implemented by providers whose pools can be shared by several nodes.
 type Releaser interface {
-	// PlanRelease gives the steps that deactivate a volume of Holdfast's on this node; none when it
-	// is not active. A volume in use is a fault. Pure.
+	// PlanRelease returns the steps that deactivate a Holdfast volume on this node, or no steps if the volume
+	// is inactive. It returns an error if the volume is in use, and has no side effects.
 	PlanRelease(pool Pool, have *Observed) ([]Step, error)
 }
 
-// Sweeper is a provider that puts a volume aside whose deletion was ordered and which
-// cannot be removed yet, because something of the user's depends on it.
+// Sweeper is implemented by providers that defer deletions: if a volume cannot be removed yet because one of
+// the user's objects depends on it, the provider sets the volume aside and removes it later.
 type Sweeper interface {
-	// PlanSweep gives the steps that remove what was put aside and has become free, a
-	// list for each device. Only what carries the marks that the provider itself has set
-	// when it carried out the deletion is removed, by a command that fails where anything
-	// depends on it after all. Pure.
+	// PlanSweep returns the steps that remove the set-aside volumes that no longer have dependents, one list
+	// per device. It only removes devices that carry the tags that the provider set when it deferred the
+	// deletion, and it uses a command that fails if a dependent still exists. It has no side effects.
 	PlanSweep(pools []Pool, obs Observation) [][]Step
 }
 
-// HealthPoller is a provider whose pools can fail suddenly, and that can detect it more cheaply than by a scan.
+// HealthPoller is implemented by providers whose pools can fail suddenly and that can detect a failure more
+// cheaply than with a scan.
 type HealthPoller interface {
-	// PollHealth returns a text that changes when the health of a pool does; empty while all are healthy.
+	// PollHealth returns a string that changes whenever the health of a pool changes. It is empty while all
+	// pools are healthy.
 	PollHealth(ctx context.Context, h hostio.Host, pools []Pool) (string, error)
 }
 
-// Provider drives all pools of one family of kinds on a node.
+// Provider manages all pools of one family of kinds on a node.
 type Provider interface {
-	// Kinds lists the kinds this provider drives.
+	// Kinds returns the kinds of pool that the provider manages.
 	Kinds() []Kind
-	// Scan observes all given pools with a number of commands that does not
-	// depend on the number of volumes. An error means that nothing is known.
+	// Scan inspects all given pools. The number of commands that it runs does not depend on the number of
+	// volumes. If it returns an error, the state of all pools is unknown.
 	Scan(ctx context.Context, h hostio.Host, pools []Pool) (Observation, error)
-	// Plan gives the next steps that bring one volume nearer to what is wanted;
-	// none when it is there. have is nil where no such device was observed. A
-	// device of that name that is not ours is a fault, never a step. Pure.
+	// Plan returns the next steps that move one volume toward the desired state, or no steps if the volume is
+	// in that state. have is nil if the scan found no such device. If a foreign device has the volume's name,
+	// Plan returns an error and never a step. Plan has no side effects.
 	Plan(pool Pool, state PoolState, want Volume, have *Observed) ([]Step, error)
-	// PlanDelete gives the steps that remove the volume; none when it is gone. Only
-	// a device that carries the wanted UUID is removed; anything else of that name
-	// is a fault. Pure.
+	// PlanDelete returns the steps that remove the volume, or no steps if it no longer exists. Only a device
+	// that carries the volume's UUID is removed; any other device of that name causes an error. PlanDelete
+	// has no side effects.
 	PlanDelete(pool Pool, want Volume, have *Observed) ([]Step, error)
 }

@@ -6,75 +6,76 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Snapshotter is a provider that can keep a volume as it is at a moment. A snapshot
-// shows among the observed devices of its pool, carries an identity of its own that is
-// set by the very step that makes it, and is only removed while that matches.
+// Snapshotter is implemented by providers that can take point-in-time snapshots of a volume. A snapshot
+// appears among the observed devices of its pool. It has its own UUID, which is set by the same step that
+// creates the snapshot, and it is only removed if that UUID matches.
 type Snapshotter interface {
-	// SnapshotName is the on-disk name of a snapshot of a volume, under which a scan
-	// shows it.
+	// SnapshotName returns the on-disk name under which a scan reports a snapshot of a volume.
 	SnapshotName(volume, snapshot string) string
-	// PlanSnapshot gives the steps that take a snapshot of a volume; none when it is
-	// complete. haveSource and have are nil where no such device was observed. The size
-	// of neither volume counts. A pool that takes no snapshots, a source that is not the
-	// wanted one, and a device in the snapshot's place that is not ours are faults. Pure.
+	// PlanSnapshot returns the steps that take a snapshot of a volume, or no steps if the snapshot is
+	// complete. haveSource and have are nil if the scan found no such device. The sizes in source and snap
+	// are ignored. It returns an error if the pool does not support snapshots, if the source device is not
+	// the expected volume, or if a foreign device has the snapshot's name. It has no side effects.
 	PlanSnapshot(pool Pool, state PoolState, source Volume, haveSource *Observed, snap Volume, have *Observed) ([]Step, error)
-	// PlanSnapshotDelete gives the steps that remove a snapshot; none when it is gone.
-	// Only a device that carries the wanted UUID is removed; anything else of that name
-	// is a fault. Pure.
+	// PlanSnapshotDelete returns the steps that remove a snapshot, or no steps if it no longer exists. Only a
+	// device that carries the snapshot's UUID is removed; any other device of that name causes an error. It
+	// has no side effects.
 	PlanSnapshotDelete(pool Pool, snap Volume, have *Observed) ([]Step, error)
-	// PlanRestore gives the steps that make a volume as a copy of a snapshot, with the
-	// identity of the volume; none once it is there, from when on Plan takes care of it.
-	// haveSnap is nil where no such device was observed. A device in the volume's place
-	// that is not ours, and a snapshot that is not the wanted one, are faults. Pure.
+	// PlanRestore returns the steps that create a volume, tagged with its own UUID, from the content of a
+	// snapshot. Once the volume exists, PlanRestore returns no steps and Plan takes over. haveSnap is nil if
+	// the scan found no such device. It returns an error if a foreign device has the volume's name or if the
+	// snapshot is not the expected one. It has no side effects.
 	PlanRestore(pool Pool, state PoolState, want Volume, have *Observed, snap Volume, haveSnap *Observed) ([]Step, error)
 }
 
-// Access is the way to the content of a snapshot: it can be read, or written, at a path
-// between two lists of steps.
+// Access describes how to read or write the content of a snapshot: run the Open steps, use the device at
+// Path, and then run the Close steps.
 type Access struct {
 	Path        string
 	Open, Close []Step
-	// UnzeroedChunk is the size in bytes of the chunks of a pool that does not zero them before their
-	// first use; 0 where what was never written reads as zeroes.
+	// UnzeroedChunk is the chunk size in bytes of a pool that does not zero chunks before their first use. It
+	// is 0 if unwritten ranges read as zeros.
 	UnzeroedChunk int64
 }
 
-// Shipper is a Snapshotter whose snapshots can be copied to other places and back.
+// Shipper is a Snapshotter whose snapshots can be shipped to and received from other locations.
 type Shipper interface {
 	Snapshotter
-	// PlanRead gives the way to read a snapshot. One that is not there, or is not the wanted
-	// one, is a fault. Pure.
+	// PlanRead returns the Access for reading a snapshot. It returns an error if the snapshot is missing or
+	// is not the expected one. It has no side effects.
 	PlanRead(pool Pool, snap Volume, have *Observed) (Access, error)
-	// PlanReceive gives the way to make a snapshot of a size whose content comes from
-	// elsewhere; have is what an earlier try has left, nil for nothing. It begins as zeroes,
-	// and is complete only with the steps after writing. One that is known to be complete has no
-	// path: it is not written again. A device in its place that is not
-	// ours is a fault. Pure.
+	// PlanReceive returns the Access for creating a snapshot of the given size and filling it with received
+	// data. have is the device left by an earlier attempt, or nil. The snapshot initially reads as zeros and
+	// is complete only after the Close steps have run. If the snapshot is known to be complete, Path is empty
+	// and the snapshot is not written again. PlanReceive returns an error if a foreign device has the
+	// snapshot's name. It has no side effects.
 	PlanReceive(pool Pool, state PoolState, snap Volume, have *Observed) (Access, error)
 }
 
-// Continuer is a Shipper whose snapshots can begin with the content of an earlier one, sharing its
-// space, so that only what differs has to come from elsewhere.
-type Continuer interface {
+// IncrementalReceiver is a Shipper that can start a received snapshot from the content of an earlier snapshot
+// and share its space, so that only the differences have to be transferred.
+type IncrementalReceiver interface {
 	Shipper
-	// PlanContinue is PlanReceive for a snapshot that begins like base. Pure.
-	PlanContinue(pool Pool, state PoolState, snap Volume, have *Observed, base Volume, haveBase *Observed) (Access, error)
+	// PlanReceiveIncremental is like PlanReceive, but the snapshot initially has the content of base. It has
+	// no side effects.
+	PlanReceiveIncremental(pool Pool, state PoolState, snap Volume, have *Observed, base Volume, haveBase *Observed) (Access, error)
 }
 
-// Differ is a Shipper whose storage knows where snapshots hold data, so that only that is read.
+// Differ is a Shipper whose storage knows which ranges of a snapshot hold data, so that only those ranges
+// need to be read.
 type Differ interface {
 	Shipper
-	// Differences lists the ranges in which a snapshot may differ from an earlier one, in order;
-	// those that may hold data where base is nil. An error only means that all has to be read.
-	// Two calls for one pool must not overlap.
+	// Differences returns, in order, the ranges in which snap may differ from the earlier snapshot base. If
+	// base is nil, it returns the ranges that may hold data. An error only means that the caller must read
+	// the entire snapshot. Calls for the same pool must not run concurrently.
 	Differences(ctx context.Context, h hostio.Host, pool Pool, snap, base *Observed) ([]hostio.Extent, error)
 }
 
-// Sender is a Shipper whose storage has a stream format of its own.
+// Sender is a Shipper whose storage has its own stream format.
 type Sender interface {
 	Shipper
-	// SendCommand gives the command that writes a snapshot to its standard output, and an estimate of
-	// the stream's length in bytes. With a base the stream is incremental; the command is nil where
-	// the storage cannot relate the two snapshots. The caller has checked their identities.
+	// SendCommand returns the command that writes a snapshot to standard output, and the estimated length of
+	// the stream in bytes. If base is not nil, the stream is incremental, and the command is nil if the
+	// storage cannot relate the two snapshots. The caller must have checked the UUIDs of both.
 	SendCommand(ctx context.Context, h hostio.Host, pool Pool, snap, base *Observed) (cmd *hostio.Cmd, bytes int64, err error)
 }

@@ -5,18 +5,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// NoteUnmarked is the note of a device that bears no mark of Holdfast's and is of the kind
-// that its pool makes: with the grant Volume.TakeOver it can be given one. The value is the
-// provider's own.
-const NoteUnmarked = "unmarked"
+// NoteUntagged is the key in Observed.Notes for a device that has no Holdfast ownership tag but is of the
+// type that its pool creates. Such a device may be tagged under the Volume.TakeOver grant. The value of the
+// note is provider-specific.
+const NoteUntagged = "unmarked"
 
-// Takes tells whether a device that LINSTOR has made is to get the mark of the wanted volume.
-// One that is too small is a fault: it could not hold what the controller says is there.
-func (v Volume) Takes(have *Observed) (bool, error) {
-	if !v.TakeOver || have == nil || have.UUID != "" || have.Doubtful {
+// ShouldTakeOver reports whether have is a device created by LINSTOR that should receive the ownership tag of
+// v. It returns an error if the device is too small to hold the data that the controller expects on it.
+func (v Volume) ShouldTakeOver(have *Observed) (bool, error) {
+	if !v.TakeOver || have == nil {
 		return false, nil
 	}
-	if _, can := have.Notes[NoteUnmarked]; !can {
+	if have.UUID != "" || have.UUIDUnknown {
+		return false, nil
+	}
+	if _, untagged := have.Notes[NoteUntagged]; !untagged {
 		return false, nil
 	}
 	if have.SizeKiB >= v.SizeKiB {
@@ -24,5 +27,5 @@ func (v Volume) Takes(have *Observed) (bool, error) {
 	}
 	return false, apierror.New(v1.FailInvalidVolumeSize, "The device %s is too small to be taken over from LINSTOR.", have.Name).
 		Because("it has %d KiB, the volume needs %d KiB", have.SizeKiB, v.SizeKiB).
-		Fix("Nothing was changed. Look whether it is the device that LINSTOR has made, and whether a change of its size was cut off there.")
+		Fix("Nothing was changed. Check that this is the device that LINSTOR created, and whether a resize was interrupted in LINSTOR.")
 }

@@ -5,8 +5,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// LinstorCluster is the storage cluster.
-//
+// LinstorCluster describes a storage cluster: its controller, its satellites and the CSI driver.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:scope=Cluster
@@ -22,16 +21,15 @@ type LinstorCluster struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// Spec is what is wanted.
+	// Spec is the desired state of the cluster.
 	// +optional
 	Spec LinstorClusterSpec `json:"spec,omitempty"`
-	// Status is what there is.
+	// Status is the observed state of the cluster.
 	// +optional
 	Status LinstorClusterStatus `json:"status,omitempty"`
 }
 
-// LinstorClusterList is a list of clusters.
-//
+// LinstorClusterList is a list of LinstorCluster objects.
 // +kubebuilder:object:root=true
 type LinstorClusterList struct {
 	metav1.TypeMeta `json:",inline"`
@@ -39,116 +37,118 @@ type LinstorClusterList struct {
 	Items           []LinstorCluster `json:"items"`
 }
 
-// LinstorClusterSpec is what is wanted of the cluster.
+// LinstorClusterSpec is the desired state of a LinstorCluster.
 type LinstorClusterSpec struct {
-	// Repository is where all images come from, instead of the usual one.
+	// Repository overrides the default repository of all container images.
 	// +optional
 	Repository string `json:"repository,omitempty"`
-	// NodeSelector limits the nodes that have storage and can use it.
+	// NodeSelector restricts the nodes that provide and use storage.
 	// +optional
 	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
-	// NodeAffinity limits them further.
+	// NodeAffinity further restricts the nodes that nodeSelector selects.
 	// +optional
 	NodeAffinity *corev1.NodeSelector `json:"nodeAffinity,omitempty"`
-	// Tolerations are those of everything that runs on the nodes.
+	// Tolerations apply to all pods that run on the storage nodes.
 	// +optional
 	Tolerations []corev1.Toleration `json:"tolerations,omitempty"`
-	// Properties of the controller.
+	// Properties are set on the controller.
 	// +listType=map
 	// +listMapKey=name
 	// +optional
 	Properties []Property `json:"properties,omitempty"`
-	// Patches of the objects that the operator makes for the cluster.
+	// Patches are applied to the objects that the operator creates for the cluster.
 	// +optional
 	Patches []Patch `json:"patches,omitempty"`
-	// LinstorPassphraseSecret is a secret with the key MASTER_PASSPHRASE, which protects the
-	// keys of encrypted volumes.
+	// LinstorPassphraseSecret names a secret with the key MASTER_PASSPHRASE. The passphrase protects the keys
+	// of encrypted volumes.
 	// +optional
 	LinstorPassphraseSecret string `json:"linstorPassphraseSecret,omitempty"`
-	// ExternalController is used instead of one in the cluster.
+	// ExternalController selects an existing controller instead of deploying a controller in the cluster.
 	// +optional
 	ExternalController *ExternalController `json:"externalController,omitempty"`
-	// Controller is the storage controller.
+	// Controller configures the storage controller.
 	// +optional
 	Controller *Component `json:"controller,omitempty"`
-	// CSIController makes and attaches volumes.
+	// CSIController configures the CSI controller, which creates and attaches volumes.
 	// +optional
 	CSIController *Component `json:"csiController,omitempty"`
-	// CSINode mounts volumes on every node.
+	// CSINode configures the CSI node plugin, which mounts volumes on every node.
 	// +optional
 	CSINode *Component `json:"csiNode,omitempty"`
-	// HighAvailabilityController moves pods away from nodes that have lost their storage.
+	// HighAvailabilityController configures the component that evicts pods from nodes that have lost their
+	// storage.
 	// +optional
 	HighAvailabilityController *Component `json:"highAvailabilityController,omitempty"`
-	// AffinityController keeps volumes' node affinity as their replicas are.
+	// AffinityController configures the component that updates the node affinity of persistent volumes when
+	// their replicas move.
 	// +optional
 	AffinityController *Component `json:"affinityController,omitempty"`
-	// NFSServer exports volumes to several nodes.
+	// NFSServer configures the NFS servers that export a volume to several nodes.
 	// +optional
 	NFSServer *Component `json:"nfsServer,omitempty"`
-	// InternalTLS protects the link to the satellites with certificates of your own.
+	// InternalTLS secures the connections to the satellites with user-provided certificates.
 	// +nullable
 	// +optional
 	InternalTLS *InternalTLS `json:"internalTLS,omitempty"`
-	// APITLS protects the API with certificates.
+	// APITLS secures the API with TLS certificates.
 	// +nullable
 	// +optional
 	APITLS *APITLS `json:"apiTLS,omitempty"`
-	// MaxConcurrentEvacuations limits how many nodes are emptied at once; 0 is no limit.
+	// MaxConcurrentEvacuations limits how many nodes are evacuated at the same time. 0 means no limit.
 	// +kubebuilder:validation:Minimum=0
 	// +optional
 	MaxConcurrentEvacuations int32 `json:"maxConcurrentEvacuations,omitempty"`
 }
 
-// ExternalController is a controller outside the cluster.
+// ExternalController is a controller that runs outside the Kubernetes cluster.
 type ExternalController struct {
-	// URL of the controller; several are separated by commas.
+	// URL is the address of the controller. Separate several URLs with commas.
 	// +kubebuilder:validation:MinLength=3
 	URL string `json:"url"`
 }
 
-// APITLS names the secrets of the API's server and of its clients.
+// APITLS names the secrets that hold the certificates of the API server and its clients.
 type APITLS struct {
-	// APISecretName is the server's.
+	// APISecretName names the secret with the server certificate.
 	// +optional
 	APISecretName string `json:"apiSecretName,omitempty"`
-	// ClientSecretName is that of the operator.
+	// ClientSecretName names the secret with the client certificate of the operator.
 	// +optional
 	ClientSecretName string `json:"clientSecretName,omitempty"`
-	// CSIControllerSecretName is that of the CSI controller.
+	// CSIControllerSecretName names the secret with the client certificate of the CSI controller.
 	// +optional
 	CSIControllerSecretName string `json:"csiControllerSecretName,omitempty"`
-	// CSINodeSecretName is that of the CSI driver on nodes.
+	// CSINodeSecretName names the secret with the client certificate of the CSI node plugin.
 	// +optional
 	CSINodeSecretName string `json:"csiNodeSecretName,omitempty"`
-	// AffinityControllerSecretName is that of the affinity controller.
+	// AffinityControllerSecretName names the secret with the client certificate of the affinity controller.
 	// +optional
 	AffinityControllerSecretName string `json:"affinityControllerSecretName,omitempty"`
-	// NFSServerSecretName is that of the NFS servers.
+	// NFSServerSecretName names the secret with the client certificate of the NFS servers.
 	// +optional
 	NFSServerSecretName string `json:"nfsServerSecretName,omitempty"`
-	// CertManager has the certificates made.
+	// CertManager names the cert-manager issuer that creates the certificates.
 	// +optional
 	CertManager *CertManager `json:"certManager,omitempty"`
-	// CAReference is the authority of all.
+	// CAReference names the certificate authority that signs the server and client certificates.
 	// +optional
 	CAReference *CAReference `json:"caReference,omitempty"`
 }
 
-// LinstorClusterStatus is what there is of the cluster.
+// LinstorClusterStatus is the observed state of a LinstorCluster.
 type LinstorClusterStatus struct {
 	Conditions `json:",inline"`
 	Usage      `json:",inline"`
-	// Version of the controller.
+	// Version is the version of the controller.
 	// +optional
 	Version string `json:"version,omitempty"`
-	// ScheduledSatellites is how many nodes shall have one.
+	// ScheduledSatellites is the number of nodes that should run a satellite.
 	// +optional
 	ScheduledSatellites int32 `json:"scheduledSatellites,omitempty"`
-	// RunningSatellites is how many are connected.
+	// RunningSatellites is the number of connected satellites.
 	// +optional
 	RunningSatellites int32 `json:"runningSatellites,omitempty"`
-	// Satellites shows both.
+	// Satellites shows the numbers of running and scheduled satellites, for display.
 	// +optional
 	Satellites string `json:"satellites,omitempty"`
 }

@@ -1,8 +1,7 @@
-// Package v1 has the objects by which a storage cluster is described in Kubernetes. Group,
-// names and fields are those that existing manifests use.
+// Package v1 defines the custom resources that describe a storage cluster in Kubernetes. The API group, kinds
+// and fields are those of the Piraeus operator, so that existing manifests keep working.
 //
-// Their definitions and the copying of objects are made by 'make generate'.
-//
+// Run 'make generate' to update the CRDs and the deepcopy functions.
 // +kubebuilder:object:generate=true
 // +groupName=piraeus.io
 package v1
@@ -13,12 +12,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// GroupVersion is that of all objects here.
+// GroupVersion returns the API group and version of all types in this package.
 func GroupVersion() schema.GroupVersion {
 	return schema.GroupVersion{Group: "piraeus.io", Version: "v1"}
 }
 
-// AddToScheme lets clients read and write the objects.
+// AddToScheme registers the types of this package with a scheme.
 func AddToScheme(s *runtime.Scheme) error {
 	s.AddKnownTypes(GroupVersion(), &LinstorCluster{}, &LinstorClusterList{}, &LinstorSatellite{}, &LinstorSatelliteList{},
 		&LinstorSatelliteConfiguration{}, &LinstorSatelliteConfigurationList{}, &LinstorNodeConnection{}, &LinstorNodeConnectionList{})
@@ -26,23 +25,23 @@ func AddToScheme(s *runtime.Scheme) error {
 	return nil
 }
 
-// Conditions of the objects.
+// Condition types.
 const (
-	// Applied tells that the objects of Kubernetes are as they should be.
+	// Applied reports whether the Kubernetes objects have been applied.
 	Applied = "Applied"
-	// Available tells that the controller or the satellite can be reached.
+	// Available reports whether the controller or the satellite is reachable.
 	Available = "Available"
-	// Configured tells that the storage cluster has the settings.
+	// Configured reports whether the settings have been applied to the storage cluster.
 	Configured = "Configured"
-	// SatelliteDeleted tells how far the removal of a satellite is.
+	// SatelliteDeleted reports the progress of the removal of a satellite.
 	SatelliteDeleted = "SatelliteDeleted"
-	// EvacuationCompleted tells that nothing is left on a node that is to go.
+	// EvacuationCompleted reports whether all replicas have left a node that is being removed.
 	EvacuationCompleted = "EvacuationCompleted"
-	// SatelliteEvacuated is the newer name of the same.
+	// SatelliteEvacuated is the newer name of EvacuationCompleted.
 	SatelliteEvacuated = "SatelliteEvacuated"
 )
 
-// Reasons of conditions.
+// Condition reasons.
 const (
 	ReasonAsExpected  = "AsExpected"
 	ReasonError       = "Error"

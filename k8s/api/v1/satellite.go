@@ -6,8 +6,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// LinstorSatelliteConfiguration says what satellites on some nodes shall be like.
-//
+// LinstorSatelliteConfiguration configures the satellites on a set of nodes.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:scope=Cluster
@@ -20,16 +19,15 @@ type LinstorSatelliteConfiguration struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// Spec is what is wanted.
+	// Spec is the desired configuration.
 	// +optional
 	Spec LinstorSatelliteConfigurationSpec `json:"spec,omitempty"`
-	// Status is what there is.
+	// Status is the observed state of the configuration.
 	// +optional
 	Status LinstorSatelliteConfigurationStatus `json:"status,omitempty"`
 }
 
-// LinstorSatelliteConfigurationList is a list of configurations.
-//
+// LinstorSatelliteConfigurationList is a list of LinstorSatelliteConfiguration objects.
 // +kubebuilder:object:root=true
 type LinstorSatelliteConfigurationList struct {
 	metav1.TypeMeta `json:",inline"`
@@ -37,17 +35,17 @@ type LinstorSatelliteConfigurationList struct {
 	Items           []LinstorSatelliteConfiguration `json:"items"`
 }
 
-// LinstorSatelliteConfigurationSpec selects nodes and says what their satellites are like.
+// LinstorSatelliteConfigurationSpec selects nodes and holds the settings for their satellites.
 type LinstorSatelliteConfigurationSpec struct {
-	// NodeSelector selects the nodes.
+	// NodeSelector selects the nodes to which the configuration applies.
 	// +optional
 	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
-	// NodeAffinity selects among them.
+	// NodeAffinity further restricts the nodes that nodeSelector selects.
 	// +optional
 	NodeAffinity *corev1.NodeSelector `json:"nodeAffinity,omitempty"`
 
 	SatelliteSettings `json:",inline"`
-	// PodTemplate is merged over that of the satellite.
+	// PodTemplate is merged into the pod template of the satellite.
 	// +kubebuilder:pruning:PreserveUnknownFields
 	// +kubebuilder:validation:Schemaless
 	// +kubebuilder:validation:Type=object
@@ -55,99 +53,102 @@ type LinstorSatelliteConfigurationSpec struct {
 	PodTemplate *runtime.RawExtension `json:"podTemplate,omitempty"`
 }
 
-// SatelliteSettings are what configurations and satellites have in common.
+// SatelliteSettings holds the fields that LinstorSatelliteConfiguration and LinstorSatellite have in common.
 type SatelliteSettings struct {
-	// Properties of the node in the storage cluster.
+	// Properties are set on the node in the storage cluster.
 	// +listType=map
 	// +listMapKey=name
 	// +kubebuilder:validation:MaxItems=256
 	// +optional
 	Properties []NodeProperty `json:"properties,omitempty"`
-	// StoragePools of the node.
+	// StoragePools are the storage pools of the node.
 	// +listType=map
 	// +listMapKey=name
 	// +kubebuilder:validation:MaxItems=64
 	// +optional
 	StoragePools []StoragePool `json:"storagePools,omitempty"`
-	// Patches of the objects that the operator makes for the satellite.
+	// Patches are applied to the objects that the operator creates for the satellite.
 	// +optional
 	Patches []Patch `json:"patches,omitempty"`
-	// InternalTLS protects the link to the controller with certificates of your own.
+	// InternalTLS secures the connection to the controller with user-provided certificates.
 	// +nullable
 	// +optional
 	InternalTLS *InternalTLS `json:"internalTLS,omitempty"`
-	// IPFamilies are those that replication uses.
+	// IPFamilies lists the IP families used for replication.
 	// +kubebuilder:validation:items:Enum=IPv4;IPv6
 	// +optional
 	IPFamilies []corev1.IPFamily `json:"ipFamilies,omitempty"`
-	// DeletionPolicy says what becomes of the node in the storage cluster when the satellite
-	// goes: Retain keeps it, Evacuate moves its replicas away first, Delete forgets it.
+	// DeletionPolicy determines what happens to the node in the storage cluster when the satellite is
+	// deleted. Retain keeps the node, Evacuate moves its replicas to other nodes first, and Delete removes it
+	// without an evacuation.
 	// +kubebuilder:validation:Enum=Evacuate;Retain;Delete
 	// +optional
 	DeletionPolicy string `json:"deletionPolicy,omitempty"`
-	// EvacuationStrategy says how long to wait for pods to move before the replicas do.
+	// EvacuationStrategy sets how long an evacuation waits for pods to move before it moves the replicas.
 	// +optional
 	EvacuationStrategy *EvacuationStrategy `json:"evacuationStrategy,omitempty"`
-	// ResourceNameSuffixSeparator stands between the satellite's name and those of its objects.
+	// ResourceNameSuffixSeparator separates the name of each generated object from the satellite's name,
+	// which is its suffix.
 	// +optional
 	ResourceNameSuffixSeparator string `json:"resourceNameSuffixSeparator,omitempty"`
 }
 
-// EvacuationStrategy are times; 0 skips the step.
+// EvacuationStrategy holds the timeouts of an evacuation. A timeout of 0 skips the step.
 type EvacuationStrategy struct {
-	// AttachedVolumeReattachTimeout is for volumes that are in use.
+	// AttachedVolumeReattachTimeout is how long to wait for a volume that is in use to be attached on another
+	// node.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="give a duration such as 5m"
 	// +optional
 	AttachedVolumeReattachTimeout *metav1.Duration `json:"attachedVolumeReattachTimeout,omitempty"`
-	// UnattachedVolumeAttachTimeout is for the others.
+	// UnattachedVolumeAttachTimeout is how long to wait for a volume that is not in use to be attached on
+	// another node.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="give a duration such as 5m"
 	// +optional
 	UnattachedVolumeAttachTimeout *metav1.Duration `json:"unattachedVolumeAttachTimeout,omitempty"`
 }
 
-// StoragePool is a place for volumes. Exactly one kind is set.
-//
+// StoragePool describes a storage pool. Exactly one pool type must be set.
 // +kubebuilder:validation:XValidation:rule="[has(self.lvmPool), has(self.lvmThinPool), has(self.filePool), has(self.fileThinPool), has(self.zfsPool), has(self.zfsThinPool)].exists_one(set, set)",message="set exactly one of lvmPool, lvmThinPool, filePool, fileThinPool, zfsPool, zfsThinPool"
 // +kubebuilder:validation:XValidation:rule="!has(self.source) || !(has(self.filePool) || has(self.fileThinPool))",message="a pool of files is not made from devices; remove source"
 // +kubebuilder:validation:XValidation:rule="has(self.lvmPool) == has(oldSelf.lvmPool) && has(self.lvmThinPool) == has(oldSelf.lvmThinPool) && has(self.filePool) == has(oldSelf.filePool) && has(self.fileThinPool) == has(oldSelf.fileThinPool) && has(self.zfsPool) == has(oldSelf.zfsPool) && has(self.zfsThinPool) == has(oldSelf.zfsThinPool)",message="the kind cannot be changed, since volumes may be in the pool; add a pool with a new name"
 type StoragePool struct {
-	// Name of the pool.
+	// Name is the name of the storage pool.
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9][A-Za-z0-9_-]{1,46}[A-Za-z0-9]$`
 	Name string `json:"name"`
-	// Properties of the pool.
+	// Properties are set on the storage pool.
 	// +listType=map
 	// +listMapKey=name
 	// +kubebuilder:validation:MaxItems=256
 	// +optional
 	Properties []NodeProperty `json:"properties,omitempty"`
-	// Source is what the pool is made from if it is not there.
+	// Source lists the devices from which the pool is created if it does not exist.
 	// +optional
 	Source *PoolSource `json:"source,omitempty"`
-	// LvmPool is a volume group.
+	// LvmPool configures a pool on an LVM volume group.
 	// +optional
 	LvmPool *LvmPool `json:"lvmPool,omitempty"`
-	// LvmThinPool is a thin pool in a volume group.
+	// LvmThinPool configures a pool on an LVM thin pool.
 	// +optional
 	LvmThinPool *LvmThinPool `json:"lvmThinPool,omitempty"`
-	// FilePool is a directory with files of full size.
+	// FilePool configures a pool of fully allocated files in a directory.
 	// +optional
 	FilePool *FilePool `json:"filePool,omitempty"`
-	// FileThinPool is a directory with files that take what is written.
+	// FileThinPool configures a pool of sparse files in a directory.
 	// +optional
 	FileThinPool *FilePool `json:"fileThinPool,omitempty"`
-	// ZfsPool is a zpool.
+	// ZfsPool configures a pool of fully reserved volumes in a zpool.
 	// +optional
 	ZfsPool *ZfsPool `json:"zfsPool,omitempty"`
-	// ZfsThinPool is a zpool whose volumes take what is written.
+	// ZfsThinPool configures a pool of sparse volumes in a zpool.
 	// +optional
 	ZfsThinPool *ZfsPool `json:"zfsThinPool,omitempty"`
 }
 
-// PoolSource are devices without content.
+// PoolSource lists the empty devices from which a pool is created.
 type PoolSource struct {
-	// HostDevices are paths below /dev.
+	// HostDevices are device paths below /dev.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=256
 	// +kubebuilder:validation:items:MaxLength=255
@@ -157,11 +158,10 @@ type PoolSource struct {
 	HostDevices []string `json:"hostDevices,omitempty"`
 }
 
-// LvmPool names a volume group.
-//
+// LvmPool is a storage pool on an LVM volume group.
 // +kubebuilder:validation:XValidation:rule="has(self.volumeGroup) ? has(oldSelf.volumeGroup) && self.volumeGroup == oldSelf.volumeGroup : !has(oldSelf.volumeGroup)",message="volumeGroup cannot be changed, since volumes may be in the pool; add a pool with a new name"
 type LvmPool struct {
-	// VolumeGroup is the pool's name if it is not set.
+	// VolumeGroup is the name of the volume group. It defaults to the name of the storage pool.
 	// +kubebuilder:validation:MaxLength=127
 	// +kubebuilder:validation:Pattern=`^([A-Za-z0-9.+_][A-Za-z0-9.+_-]*)?$`
 	// +optional
@@ -170,75 +170,72 @@ type LvmPool struct {
 	VolumeGroupArguments `json:",inline"`
 }
 
-// VolumeGroupArguments are options for making a volume group.
+// VolumeGroupArguments holds additional arguments for creating a volume group.
 type VolumeGroupArguments struct {
-	// PhysicalVolumeCreateArguments are given to pvcreate when the pool is made from devices.
+	// PhysicalVolumeCreateArguments are passed to pvcreate when the pool is created from devices.
 	// +optional
 	PhysicalVolumeCreateArguments []string `json:"physicalVolumeCreateArguments,omitempty"`
-	// VolumeGroupCreateArguments are given to vgcreate when the pool is made from devices.
+	// VolumeGroupCreateArguments are passed to vgcreate when the pool is created from devices.
 	// +optional
 	VolumeGroupCreateArguments []string `json:"volumeGroupCreateArguments,omitempty"`
 }
 
-// LvmThinPool names a thin pool.
-//
+// LvmThinPool is a storage pool on an LVM thin pool.
 // +kubebuilder:validation:XValidation:rule="has(self.volumeGroup) ? has(oldSelf.volumeGroup) && self.volumeGroup == oldSelf.volumeGroup : !has(oldSelf.volumeGroup)",message="volumeGroup cannot be changed, since volumes may be in the pool; add a pool with a new name"
 // +kubebuilder:validation:XValidation:rule="has(self.thinPool) ? has(oldSelf.thinPool) && self.thinPool == oldSelf.thinPool : !has(oldSelf.thinPool)",message="thinPool cannot be changed, since volumes may be in the pool; add a pool with a new name"
 type LvmThinPool struct {
-	// VolumeGroup is linstor_ and the thin pool's name if it is not set.
+	// VolumeGroup is the name of the volume group. It defaults to "linstor_" followed by the name of the thin
+	// pool.
 	// +kubebuilder:validation:MaxLength=127
 	// +kubebuilder:validation:Pattern=`^([A-Za-z0-9.+_][A-Za-z0-9.+_-]*)?$`
 	// +optional
 	VolumeGroup string `json:"volumeGroup,omitempty"`
-	// ThinPool is the pool's name if it is not set.
+	// ThinPool is the name of the thin pool. It defaults to the name of the storage pool.
 	// +kubebuilder:validation:MaxLength=127
 	// +kubebuilder:validation:Pattern=`^([A-Za-z0-9.+_][A-Za-z0-9.+_-]*)?$`
 	// +optional
 	ThinPool string `json:"thinPool,omitempty"`
-	// LogicalVolumeCreateArguments are given to lvcreate when the pool is made from devices.
+	// LogicalVolumeCreateArguments are passed to lvcreate when the pool is created from devices.
 	// +optional
 	LogicalVolumeCreateArguments []string `json:"logicalVolumeCreateArguments,omitempty"`
 
 	VolumeGroupArguments `json:",inline"`
 }
 
-// FilePool names a directory.
-//
+// FilePool is a storage pool in a directory.
 // +kubebuilder:validation:XValidation:rule="has(self.directory) ? has(oldSelf.directory) && self.directory == oldSelf.directory : !has(oldSelf.directory)",message="directory cannot be changed, since volumes may be in the pool; add a pool with a new name"
 type FilePool struct {
-	// Directory is /var/lib/linstor-pools/NAME if it is not set.
+	// Directory holds the volume files. It defaults to /var/lib/linstor-pools/NAME.
 	// +kubebuilder:validation:MaxLength=1024
 	// +kubebuilder:validation:XValidation:rule="self == '' || self.matches('^(/[^/]+)+$') && !self.matches('/[.][.]?(/|$)')",message="give an absolute path without . and .., such as /var/lib/linstor-pools/pool1"
 	// +optional
 	Directory string `json:"directory,omitempty"`
 }
 
-// ZfsPool names a zpool.
-//
+// ZfsPool is a storage pool on a zpool.
 // +kubebuilder:validation:XValidation:rule="has(self.zPool) ? has(oldSelf.zPool) && self.zPool == oldSelf.zPool : !has(oldSelf.zPool)",message="zPool cannot be changed, since volumes may be in the pool; add a pool with a new name"
 type ZfsPool struct {
-	// ZPool is the pool's name if it is not set.
+	// ZPool is the name of the zpool. It defaults to the name of the storage pool.
 	// +kubebuilder:validation:MaxLength=255
 	// +optional
 	ZPool string `json:"zPool,omitempty"`
-	// ZpoolCreateArguments are given to zpool create when the pool is made from devices.
+	// ZpoolCreateArguments are passed to zpool create when the pool is created from devices.
 	// +optional
 	ZpoolCreateArguments []string `json:"zpoolCreateArguments,omitempty"`
 }
 
-// LinstorSatelliteConfigurationStatus tells where a configuration holds.
+// LinstorSatelliteConfigurationStatus reports the satellites to which a configuration applies.
 type LinstorSatelliteConfigurationStatus struct {
 	Conditions `json:",inline"`
-	// Matched is the number of satellites.
+	// Matched is the number of satellites to which the configuration applies.
 	// +optional
 	Matched int64 `json:"matched,omitempty"`
-	// AppliedTo are their names.
+	// AppliedTo lists the names of the satellites to which the configuration applies.
 	// +optional
 	AppliedTo []string `json:"appliedTo,omitempty"`
 }
 
-// LinstorSatellite is the storage of a node. The operator makes it.
-//
+// LinstorSatellite describes the satellite on one node. The operator creates it.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:scope=Cluster
@@ -256,16 +253,15 @@ type LinstorSatellite struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// Spec is what is wanted.
+	// Spec is the desired state of the satellite.
 	// +optional
 	Spec LinstorSatelliteSpec `json:"spec,omitempty"`
-	// Status is what there is.
+	// Status is the observed state of the satellite.
 	// +optional
 	Status LinstorSatelliteStatus `json:"status,omitempty"`
 }
 
-// LinstorSatelliteList is a list of satellites.
-//
+// LinstorSatelliteList is a list of LinstorSatellite objects.
 // +kubebuilder:object:root=true
 type LinstorSatelliteList struct {
 	metav1.TypeMeta `json:",inline"`
@@ -273,41 +269,41 @@ type LinstorSatelliteList struct {
 	Items           []LinstorSatellite `json:"items"`
 }
 
-// LinstorSatelliteSpec is what all configurations of a node say together.
+// LinstorSatelliteSpec is the result of merging all configurations that apply to a node.
 type LinstorSatelliteSpec struct {
-	// ClusterRef is the cluster that the satellite is part of.
+	// ClusterRef refers to the cluster that the satellite belongs to.
 	ClusterRef ClusterReference `json:"clusterRef"`
-	// Repository is where images come from, instead of the usual one.
+	// Repository overrides the default repository of the container images.
 	// +optional
 	Repository string `json:"repository,omitempty"`
 
 	SatelliteSettings `json:",inline"`
 }
 
-// ClusterReference names a cluster and how its controller is reached.
+// ClusterReference names a cluster and describes how to reach its controller.
 type ClusterReference struct {
-	// Name of the LinstorCluster.
+	// Name is the name of the LinstorCluster.
 	// +optional
 	Name string `json:"name,omitempty"`
-	// ClientSecretName is the secret with the certificate for the API.
+	// ClientSecretName names the secret with the client certificate for the API.
 	// +optional
 	ClientSecretName string `json:"clientSecretName,omitempty"`
-	// CAReference is the authority of the API's certificate.
+	// CAReference names the certificate authority that signs the API server's certificate.
 	// +optional
 	CAReference *CAReference `json:"caReference,omitempty"`
-	// ExternalController is used instead of one in the cluster.
+	// ExternalController selects an existing controller instead of the controller in the cluster.
 	// +optional
 	ExternalController *ExternalController `json:"externalController,omitempty"`
 }
 
-// LinstorSatelliteStatus is what there is on the node.
+// LinstorSatelliteStatus is the observed state of a LinstorSatellite.
 type LinstorSatelliteStatus struct {
 	Conditions `json:",inline"`
 	Usage      `json:",inline"`
-	// StorageProviders that the node supports.
+	// StorageProviders lists the storage providers that the node supports.
 	// +optional
 	StorageProviders []string `json:"storageProviders,omitempty"`
-	// DeviceLayers that the node supports.
+	// DeviceLayers lists the device layers that the node supports.
 	// +optional
 	DeviceLayers []string `json:"deviceLayers,omitempty"`
 }

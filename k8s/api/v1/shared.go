@@ -5,34 +5,33 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// Property is a setting of the storage cluster.
+// Property is a key-value setting of an object in the storage cluster.
 type Property struct {
-	// Name of the property.
+	// Name is the property key.
 	// +kubebuilder:validation:MinLength=1
 	Name string `json:"name"`
-	// Value of the property.
+	// Value is the property value.
 	// +optional
 	Value string `json:"value,omitempty"`
 }
 
-// NodeProperty is a property whose value may come from the node. Exactly one of value,
-// valueFrom and expandFrom is set.
-//
+// NodeProperty is a property whose value can be taken from the Kubernetes node. Set only one of value,
+// valueFrom and expandFrom.
 // +kubebuilder:validation:XValidation:rule="(has(self.value) && size(self.value) > 0 ? 1 : 0) + (has(self.valueFrom) ? 1 : 0) + (has(self.expandFrom) ? 1 : 0) <= 1",message="set only one of value, valueFrom and expandFrom"
 type NodeProperty struct {
-	// Name of the property.
+	// Name is the property key.
 	// +kubebuilder:validation:MinLength=1
 	Name string `json:"name"`
-	// Value of the property.
+	// Value is the property value.
 	// +optional
 	Value string `json:"value,omitempty"`
 	// ValueFrom takes the value from a field of the node.
 	// +optional
 	ValueFrom *NodeSource `json:"valueFrom,omitempty"`
-	// ExpandFrom makes one property, or several, of all fields that a wildcard matches.
+	// ExpandFrom creates one or several properties from all node fields that match a wildcard.
 	// +optional
 	ExpandFrom *NodeExpansion `json:"expandFrom,omitempty"`
-	// Optional leaves the property out when its value is empty.
+	// Optional omits the property if its value is empty.
 	// +optional
 	Optional bool `json:"optional,omitempty"`
 }
@@ -44,18 +43,17 @@ type NodeSource struct {
 	NodeFieldRef string `json:"nodeFieldRef"`
 }
 
-// NodeExpansion names fields of a node by a wildcard.
-//
+// NodeExpansion selects fields of a node with a wildcard.
 // +kubebuilder:validation:XValidation:rule="!has(self.nameTemplate) || !has(self.delimiter)",message="set nameTemplate for a property per match or delimiter for a single property, not both"
 type NodeExpansion struct {
-	// NodeFieldRef is such as metadata.labels['topology/*'].
+	// NodeFieldRef is a field reference with a wildcard, for example metadata.labels['topology/*'].
 	// +kubebuilder:validation:Pattern=`^metadata\.(labels|annotations)(\['[^*']*\*[^*']*'\])?$`
 	NodeFieldRef string `json:"nodeFieldRef"`
-	// NameTemplate is added to the property's name; $1 is what the wildcard matched, $2 the
-	// field's value. There is then one property for each match.
+	// NameTemplate is appended to the property name, which creates one property per match. $1 expands to the
+	// text that the wildcard matched, and $2 to the value of the field.
 	// +optional
 	NameTemplate string `json:"nameTemplate,omitempty"`
-	// ValueTemplate is the value, with the same signs.
+	// ValueTemplate is the property value. $1 and $2 expand as in nameTemplate.
 	// +optional
 	ValueTemplate string `json:"valueTemplate,omitempty"`
 	// Delimiter joins the values of all matches into one property.
@@ -63,12 +61,12 @@ type NodeExpansion struct {
 	Delimiter string `json:"delimiter,omitempty"`
 }
 
-// Patch changes objects that the operator makes, in kustomize's format.
+// Patch is a kustomize patch for objects that the operator creates.
 type Patch struct {
 	// Patch is a strategic merge patch or a JSON patch.
 	// +kubebuilder:validation:MinLength=1
 	Patch string `json:"patch"`
-	// Target selects the objects; a merge patch that names its object needs none.
+	// Target selects the objects to patch. It can be omitted if a strategic merge patch names its object.
 	// +optional
 	Target *Selector `json:"target,omitempty"`
 	// Options allow a patch to change an object's name or kind.
@@ -76,21 +74,21 @@ type Patch struct {
 	Options map[string]bool `json:"options,omitempty"`
 }
 
-// Selector selects objects by what is set.
+// Selector selects the objects that match all of its non-empty fields.
 type Selector struct {
-	// Group of the API.
+	// Group is the API group of the object.
 	// +optional
 	Group string `json:"group,omitempty"`
-	// Version of the API.
+	// Version is the API version of the object.
 	// +optional
 	Version string `json:"version,omitempty"`
-	// Kind of the object.
+	// Kind is the kind of the object.
 	// +optional
 	Kind string `json:"kind,omitempty"`
-	// Name of the object.
+	// Name is the name of the object.
 	// +optional
 	Name string `json:"name,omitempty"`
-	// Namespace of the object.
+	// Namespace is the namespace of the object.
 	// +optional
 	Namespace string `json:"namespace,omitempty"`
 	// AnnotationSelector matches annotations.
@@ -101,17 +99,17 @@ type Selector struct {
 	LabelSelector string `json:"labelSelector,omitempty"`
 }
 
-// Component is a part of the cluster that can be left out or changed.
+// Component configures a component of the cluster, which can be disabled or customized.
 type Component struct {
-	// Enabled runs the part.
+	// Enabled determines whether the component is deployed.
 	// +kubebuilder:default:=true
 	// +optional
 	Enabled *bool `json:"enabled,omitempty"`
-	// Replicas is the number of pods, for parts that do not run on every node.
+	// Replicas is the number of pods, for components that do not run on every node.
 	// +kubebuilder:validation:Minimum=0
 	// +optional
 	Replicas *int32 `json:"replicas,omitempty"`
-	// PodTemplate is merged over the part's own template.
+	// PodTemplate is merged into the default pod template of the component.
 	// +kubebuilder:pruning:PreserveUnknownFields
 	// +kubebuilder:validation:Schemaless
 	// +kubebuilder:validation:Type=object
@@ -119,77 +117,78 @@ type Component struct {
 	PodTemplate *runtime.RawExtension `json:"podTemplate,omitempty"`
 }
 
-// CertManager names who issues certificates.
+// CertManager refers to a cert-manager issuer.
 type CertManager struct {
-	// Name of the issuer.
+	// Name is the name of the issuer.
 	// +kubebuilder:validation:MinLength=1
 	Name string `json:"name"`
 	// Kind is Issuer or ClusterIssuer.
 	// +optional
 	Kind string `json:"kind,omitempty"`
-	// Group of the issuer's API.
+	// Group is the API group of the issuer.
 	// +optional
 	Group string `json:"group,omitempty"`
 }
 
-// CAReference names the certificate authority that is trusted.
+// CAReference refers to the object that holds the certificate of a trusted certificate authority.
 type CAReference struct {
-	// Name of the object.
+	// Name is the name of the object.
 	// +kubebuilder:validation:MinLength=1
 	Name string `json:"name"`
-	// Kind of the object.
+	// Kind is the kind of the object.
 	// +kubebuilder:default:=Secret
 	// +kubebuilder:validation:Enum=ConfigMap;Secret
 	// +optional
 	Kind string `json:"kind,omitempty"`
-	// Key in the object.
+	// Key is the key under which the object stores the certificate.
 	// +kubebuilder:default:=ca.crt
 	// +optional
 	Key string `json:"key,omitempty"`
-	// Optional does without the object if it is missing.
+	// Optional allows the object to be missing.
 	// +optional
 	Optional *bool `json:"optional,omitempty"`
 }
 
-// InternalTLS protects the link between controller and satellites with certificates of
-// your own.
+// InternalTLS secures the connections between the controller and the satellites with user-provided
+// certificates.
 type InternalTLS struct {
-	// SecretName is the secret with the certificate.
+	// SecretName names the secret with the certificate.
 	// +optional
 	SecretName string `json:"secretName,omitempty"`
-	// CertManager has the certificate made.
+	// CertManager names the cert-manager issuer that creates the certificate.
 	// +optional
 	CertManager *CertManager `json:"certManager,omitempty"`
-	// CAReference is the authority of the other side.
+	// CAReference names the certificate authority that signs the peer's certificate.
 	// +optional
 	CAReference *CAReference `json:"caReference,omitempty"`
-	// TLSHandshakeDaemon is accepted without effect: satellites are in the host's network, where the host's tlshd serves DRBD.
+	// TLSHandshakeDaemon is accepted but has no effect. Satellites use the host network, where the host's
+	// tlshd serves DRBD.
 	// +optional
 	TLSHandshakeDaemon bool `json:"tlsHandshakeDaemon,omitempty"`
 }
 
-// Usage is how much storage there is and what uses it.
+// Usage reports the storage capacity and its use.
 type Usage struct {
-	// AvailableCapacityBytes is the size of all storage pools.
+	// AvailableCapacityBytes is the total size of all storage pools.
 	// +optional
 	AvailableCapacityBytes int64 `json:"availableCapacityBytes,omitempty"`
-	// FreeCapacityBytes is what is free of it.
+	// FreeCapacityBytes is the free space in all storage pools.
 	// +optional
 	FreeCapacityBytes int64 `json:"freeCapacityBytes,omitempty"`
-	// Capacity shows both.
+	// Capacity shows the used and total capacity, for display.
 	// +optional
 	Capacity string `json:"capacity,omitempty"`
-	// NumberOfVolumes counts the volumes.
+	// NumberOfVolumes is the number of volumes.
 	// +optional
 	NumberOfVolumes int32 `json:"numberOfVolumes,omitempty"`
-	// NumberOfSnapshots counts the snapshots.
+	// NumberOfSnapshots is the number of snapshots.
 	// +optional
 	NumberOfSnapshots int32 `json:"numberOfSnapshots,omitempty"`
 }
 
-// Conditions are what an object says of itself.
+// Conditions holds the status conditions of an object.
 type Conditions struct {
-	// Conditions of the object.
+	// Conditions describe the current state of the object.
 	// +listType=map
 	// +listMapKey=type
 	// +optional

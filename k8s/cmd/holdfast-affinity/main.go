@@ -1,5 +1,5 @@
-// Command holdfast-affinity keeps the node affinity of persistent volumes as their replicas
-// are. It runs once in a cluster.
+// Command holdfast-affinity updates the node affinity of persistent volumes when their replicas move. One
+// instance runs per cluster.
 package main
 
 import (
@@ -21,38 +21,38 @@ var version = "dev"
 
 func main() {
 	var (
-		level  slog.Level
-		cfg    follow.Config
-		access = connect.Settings{Agent: "holdfast-affinity/" + version}
+		level slog.Level
+		cfg   follow.Config
+		conn  = connect.Settings{UserAgent: "holdfast-affinity/" + version}
 	)
-	flag.StringVar(&access.Controllers, "linstor-endpoint", "", "controllers, separated by commas (LS_CONTROLLERS)")
-	flag.StringVar(&access.Token, "bearer-token", "", "file with the token for the controller")
-	flag.StringVar(&cfg.Namespace, "property-namespace", "Aux/topology", "node properties below it are topology keys, as for the CSI driver")
-	flag.DurationVar(&cfg.Every, "reconcile-rate", 15*time.Second, "time between two looks at the storage cluster")
-	flag.DurationVar(&cfg.Resync, "resync-rate", 15*time.Minute, "time after which volumes are looked at although no replica has moved")
+	flag.StringVar(&conn.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
+	flag.StringVar(&conn.TokenFile, "bearer-token", "", "file that contains the bearer token for the controller")
+	flag.StringVar(&cfg.Namespace, "property-namespace", "Aux/topology", "namespace of the node properties that are topology keys; must match the CSI driver")
+	flag.DurationVar(&cfg.Interval, "reconcile-rate", 15*time.Second, "interval between polls of the storage cluster")
+	flag.DurationVar(&cfg.Resync, "resync-rate", 15*time.Minute, "interval at which volumes are checked even if no replica has moved")
 	flag.TextVar(&level, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	for _, name := range []string{"timeout", "workers", "metrics-address", "leader-election", "leader-election-lease-name", "leader-election-namespace", "v"} {
-		flag.Func(name, "accepted for existing manifests, without effect", func(string) error { return nil })
+		flag.Func(name, "ignored; accepted for compatibility with existing manifests", func(string) error { return nil })
 	}
 	flag.Parse()
 	cfg.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
-	if err := run(ctx, cfg, access); err != nil {
-		cfg.Log.Error("the controller ends", "error", err)
+	if err := run(ctx, cfg, conn); err != nil {
+		cfg.Log.Error("affinity controller failed", "error", err)
 		stop()
 		os.Exit(1) //nolint:gocritic // stop was called
 	}
 }
 
-func run(ctx context.Context, cfg follow.Config, access connect.Settings) (err error) {
-	if cfg.Every <= 0 {
-		return fmt.Errorf("--reconcile-rate has to be above 0")
+func run(ctx context.Context, cfg follow.Config, conn connect.Settings) (err error) {
+	if cfg.Interval <= 0 {
+		return fmt.Errorf("--reconcile-rate must be greater than 0")
 	}
-	if cfg.Storage, err = connect.Client(access, os.Getenv); err != nil {
+	if cfg.Storage, err = connect.Client(conn, os.Getenv); err != nil {
 		return err
 	}
-	if cfg.Kube, err = kube.Client(access.Agent); err != nil {
+	if cfg.Kube, err = kube.Client(conn.UserAgent); err != nil {
 		return err
 	}
 	follow.New(cfg).Run(ctx)

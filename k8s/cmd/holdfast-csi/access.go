@@ -2,10 +2,10 @@ package main
 
 import "github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 
-// accessFlag reads an access policy from the command line.
+// accessFlag is a flag.Value that holds a remote access policy.
 type accessFlag access.Policy
 
-// String is the policy as it is written in a storage class.
+// String returns the policy in the syntax of a storage class parameter.
 func (a *accessFlag) String() string {
 	if len(*a) == 0 {
 		return "true"
@@ -13,7 +13,7 @@ func (a *accessFlag) String() string {
 	return access.Policy(*a).String()
 }
 
-// Set reads it.
+// Set parses the policy.
 func (a *accessFlag) Set(s string) error {
 	p, err := access.Parse(s)
 	*a = accessFlag(p)

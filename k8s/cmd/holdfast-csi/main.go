@@ -1,5 +1,5 @@
-// Command holdfast-csi is the CSI driver: Kubernetes makes volumes with it, and nodes
-// mount them. The same program serves both roles; its sidecars decide which is used.
+// Command holdfast-csi is the CSI driver. The same binary serves the controller service, which provisions
+// volumes, and the node service, which mounts them. Its sidecars determine which service is used.
 package main
 
 import (
@@ -31,14 +31,14 @@ import (
 var version = "dev"
 
 const (
-	retry  = 5 * time.Second
-	resync = time.Minute
+	retryInterval  = 5 * time.Second
+	resyncInterval = time.Minute
 )
 
 func main() {
 	s, err := parse(os.Args[1:], os.Stderr)
 	if err != nil {
-		os.Exit(2) // parse has said why
+		os.Exit(2) // parse has printed the error
 	}
 	if s.showVersion {
 		fmt.Println(version)
@@ -48,7 +48,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	if err := run(ctx, s, log); err != nil {
-		log.Error("the driver ends", "error", err)
+		log.Error("CSI driver failed", "error", err)
 		stop()
 		os.Exit(1) //nolint:gocritic // stop was called
 	}
@@ -63,13 +63,16 @@ func run(ctx context.Context, s settings, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	api := kubeapi.InCluster(os.Getenv)
+	api, err := kubeapi.InCluster()
+	if err != nil {
+		return err
+	}
 	if api == nil && s.consistencyGroups {
-		return errors.New("--enable-consistency-groups reads the labels of claims; run the driver in a pod with a service account")
+		return errors.New("--enable-consistency-groups must read the labels of claims; run the driver in a pod with a service account")
 	}
 	ctl := controller.New(controller.Config{Client: c, Kube: api, ConsistencyGroups: s.consistencyGroups, Class: class.Config{Namespace: s.namespace, Access: access.Policy(s.access)},
-		PoolLabels: s.poolLabels, SharedBlocks: s.sharedBlocks, NFSNamespace: s.served(), Version: version, Log: log})
-	nod := node.New(node.Config{Client: c, Mounter: mount.Host{}, Node: s.node, Namespace: s.namespace, PoolLabels: s.poolLabels})
+		PoolLabels: s.poolLabels, SharedBlocks: s.sharedBlocks, NFSNamespace: s.activeNFSNamespace(), Version: version, Log: log})
+	nodeServer := node.New(node.Config{Client: c, Mounter: mount.Host{}, Node: s.node, Namespace: s.namespace, PoolLabels: s.poolLabels})
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		return serve.Run(ctx, l, log, func(srv *grpc.Server) {
@@ -77,63 +80,66 @@ func run(ctx context.Context, s settings, log *slog.Logger) error {
 			csi.RegisterControllerServer(srv, ctl)
 			csi.RegisterGroupControllerServer(srv, ctl)
 			csi.RegisterSnapshotMetadataServer(srv, ctl)
-			csi.RegisterNodeServer(srv, nod)
+			csi.RegisterNodeServer(srv, nodeServer)
 		})
 	})
-	if s.registration != "" {
-		g.Go(func() error { return register(ctx, s, nod, log) })
+	if s.registrationDir != "" {
+		g.Go(func() error { return register(ctx, s, nodeServer, log) })
 	}
 	if api != nil && s.snapshotClasses {
-		go every(ctx, resync, func() {
-			if err := ctl.MakeRemotes(ctx); err != nil {
-				log.Warn("not all volume snapshot classes have their remotes", "error", err)
+		go runPeriodically(ctx, resyncInterval, func() {
+			if err := ctl.EnsureRemotes(ctx); err != nil {
+				log.Warn("failed to create the remotes of volume snapshot classes", "error", err)
 			}
 		})
 	}
-	if api != nil { // the nodes' pods have no service account
-		go every(ctx, resync, func() {
-			if err := ctl.ForgetDeleted(ctx); err != nil {
-				log.Warn("the definitions of some deleted volumes are left", "error", err)
+	if api != nil { // node pods have no service account
+		go runPeriodically(ctx, resyncInterval, func() {
+			if err := ctl.CleanUpDeleted(ctx); err != nil {
+				log.Warn("failed to clean up the resource definitions of deleted volumes", "error", err)
 			}
 		})
 	}
 	return g.Wait()
 }
 
-// every calls a function now and after each pause, until the context ends.
-func every(ctx context.Context, pause time.Duration, do func()) {
+// runPeriodically calls fn immediately and then after each interval, until ctx is done.
+func runPeriodically(ctx context.Context, interval time.Duration, fn func()) {
 	for ctx.Err() == nil {
-		do()
+		fn()
 		select {
 		case <-ctx.Done():
-		case <-time.After(pause):
+		case <-time.After(interval):
 		}
 	}
 }
 
-// register makes the driver known to the kubelet when the node is one of the storage cluster. It does so
-// again when the kubelet refuses it, and when the node has new topology keys: the kubelet asks only once.
-func register(ctx context.Context, s settings, nod *node.Server, log *slog.Logger) error {
+// register registers the driver with the kubelet once the node has joined the storage cluster. It registers
+// again if the kubelet rejects the driver or if the node's topology keys change, because the kubelet reads
+// them only once.
+func register(ctx context.Context, s settings, nodeServer *node.Server, log *slog.Logger) error {
 	keys := func(ctx context.Context) ([]string, error) {
-		info, err := nod.NodeGetInfo(ctx, nil)
+		info, err := nodeServer.NodeGetInfo(ctx, nil)
 		return slices.Sorted(maps.Keys(info.GetAccessibleTopology().GetSegments())), err
 	}
 	for ctx.Err() == nil {
-		var known []string
-		err := connect.Await(ctx, retry, func(ctx context.Context) (err error) { known, err = keys(ctx); return err },
-			func(err error) { log.Warn("waiting for the node in the storage cluster", "node", s.node, "error", err) })
+		var registeredKeys []string
+		err := connect.Retry(ctx, retryInterval, func(ctx context.Context) (err error) { registeredKeys, err = keys(ctx); return err },
+			func(err error) {
+				log.Warn("waiting for the node to join the storage cluster", "node", s.node, "error", err)
+			})
 		if err != nil {
-			return nil //nolint:nilerr // the program ends
+			return nil //nolint:nilerr // the process is shutting down
 		}
-		once, end := context.WithCancel(ctx)
-		go every(once, resync, func() {
-			if now, err := keys(once); err == nil && !slices.Equal(now, known) {
-				end()
+		runCtx, cancel := context.WithCancel(ctx)
+		go runPeriodically(runCtx, resyncInterval, func() {
+			if current, err := keys(runCtx); err == nil && !slices.Equal(current, registeredKeys) {
+				cancel()
 			}
 		})
-		k := &serve.Kubelet{Folder: s.registration, Socket: s.kubeletSocket, Log: log, Refused: func() { time.AfterFunc(retry, end) }}
-		err = k.Run(once)
-		end()
+		k := &serve.Registrar{Dir: s.registrationDir, Socket: s.kubeletSocket, Log: log, OnRejected: func() { time.AfterFunc(retryInterval, cancel) }}
+		err = k.Run(runCtx)
+		cancel()
 		if err != nil {
 			return err
 		}

@@ -1,5 +1,4 @@
-// Command holdfast-ha moves pods away from nodes that have died or lost their storage. It
-// runs on every node.
+// Command holdfast-ha evicts pods from nodes that have failed or lost their storage. It runs on every node.
 package main
 
 import (
@@ -33,7 +32,7 @@ type settings struct {
 func main() {
 	s, err := parse(os.Args[1:])
 	if err != nil {
-		os.Exit(2) // parse has said why
+		os.Exit(2) // parse has printed the error
 	}
 	if s.showVersion {
 		fmt.Println(version)
@@ -43,7 +42,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	if err := run(ctx, s); err != nil {
-		s.agent.Log.Error("the agent ends", "error", err)
+		s.agent.Log.Error("HA agent failed", "error", err)
 		stop()
 		os.Exit(1) //nolint:gocritic // stop was called
 	}
@@ -51,7 +50,7 @@ func main() {
 
 func run(ctx context.Context, s settings) error {
 	if s.agent.Node == "" {
-		return fmt.Errorf("the node's name is missing: give --node-name or NODE_NAME")
+		return fmt.Errorf("node name is missing: set --node-name or NODE_NAME")
 	}
 	var err error
 	if s.agent.Storage, err = connect.Client(s.connect, os.Getenv); err != nil {
@@ -60,7 +59,7 @@ func run(ctx context.Context, s settings) error {
 	if s.explain != "" {
 		return agent.New(s.agent).Explain(ctx, s.explain, os.Stdout)
 	}
-	if s.agent.Kube, err = kube.Client(s.connect.Agent); err != nil {
+	if s.agent.Kube, err = kube.Client(s.connect.UserAgent); err != nil {
 		return err
 	}
 	mux := http.NewServeMux()
@@ -75,28 +74,28 @@ func run(ctx context.Context, s settings) error {
 		_ = srv.Close()
 	}()
 	if err := <-failed; err != http.ErrServerClosed {
-		return fmt.Errorf("serve /healthz: %w", err)
+		return fmt.Errorf("cannot serve /healthz: %w", err)
 	}
 	return nil
 }
 
 func parse(args []string) (settings, error) {
-	s := settings{connect: connect.Settings{Agent: "holdfast-ha/" + version}}
+	s := settings{connect: connect.Settings{UserAgent: "holdfast-ha/" + version}}
 	f := flag.NewFlagSet("holdfast-ha", flag.ContinueOnError)
 	f.StringVar(&s.agent.Node, "node-name", os.Getenv("NODE_NAME"), "name of this node")
-	f.StringVar(&s.connect.Controllers, "linstor-endpoint", "", "controllers, separated by commas (LS_CONTROLLERS)")
-	f.StringVar(&s.connect.Token, "bearer-token", "", "file with the token for the controller")
-	f.DurationVar(&s.agent.Timeout, "fail-over-timeout", 5*time.Second, "how long a node has to be out of reach before its pods are moved")
-	f.Int64Var(&s.grace, "grace-period-seconds", 10, "how long pods have to end on a node that still answers")
-	f.DurationVar(&s.agent.Resync, "resync-interval", 15*time.Second, "time between two looks without an event")
-	f.BoolVar(&s.agent.NoTaints, "disable-node-taints", false, "leave the taints of nodes alone; detaching then takes up to a minute more")
-	f.BoolVar(&s.agent.Pods.Unsafe, "fail-over-unsafe-pods", false, "move also pods without an owner, and pods that use other storage")
-	f.StringVar(&s.health, "health-bind-address", ":8000", "address of /healthz")
-	f.StringVar(&s.explain, "explain", "", "print which volumes would be taken from this `node`, or why not, and end")
+	f.StringVar(&s.connect.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
+	f.StringVar(&s.connect.TokenFile, "bearer-token", "", "file that contains the bearer token for the controller")
+	f.DurationVar(&s.agent.Timeout, "fail-over-timeout", 5*time.Second, "how long a node must be unreachable before its pods are evicted")
+	f.Int64Var(&s.grace, "grace-period-seconds", 10, "termination grace period for pods on a node that is still reachable")
+	f.DurationVar(&s.agent.Resync, "resync-interval", 15*time.Second, "interval between checks when there are no events")
+	f.BoolVar(&s.agent.NoTaints, "disable-node-taints", false, "do not taint nodes; detaching volumes then takes up to a minute longer")
+	f.BoolVar(&s.agent.Pods.Unsafe, "fail-over-unsafe-pods", false, "also evict pods that have no owner or that use other storage")
+	f.StringVar(&s.health, "health-bind-address", ":8000", "listen address for /healthz")
+	f.StringVar(&s.explain, "explain", "", "print which volumes would fail over from this `node`, or why not, and exit")
 	f.TextVar(&s.level, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	f.BoolVar(&s.showVersion, "version", false, "print the version")
 	for _, name := range []string{"drbd-status-interval", "operations-timeout", "reconcile-interval", "request-timeout", "satellite-pod-label", "v"} {
-		f.Func(name, "accepted for existing manifests, without effect", func(string) error { return nil })
+		f.Func(name, "ignored; accepted for compatibility with existing manifests", func(string) error { return nil })
 	}
 	err := f.Parse(args)
 	s.agent.Pods = evict.Options{Unsafe: s.agent.Pods.Unsafe, Grace: time.Duration(s.grace) * time.Second}

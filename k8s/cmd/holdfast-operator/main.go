@@ -1,5 +1,5 @@
-// Command holdfast-operator runs a storage cluster in Kubernetes as a LinstorCluster and
-// its companions describe it.
+// Command holdfast-operator deploys and manages the storage cluster that a LinstorCluster and its related
+// custom resources describe.
 package main
 
 import (
@@ -31,14 +31,14 @@ import (
 var version = "dev"
 
 func main() {
-	namespace := flag.String("namespace", os.Getenv("POD_NAMESPACE"), "where the storage cluster runs")
-	health := flag.String("health-probe-bind-address", ":8081", "address of /healthz and /readyz")
-	metricsAt := flag.String("metrics-bind-address", "0", "address of /metrics; 0 for none")
-	leader := flag.Bool("leader-elect", false, "let one of several operators work")
+	namespace := flag.String("namespace", os.Getenv("POD_NAMESPACE"), "namespace in which the storage cluster runs")
+	healthAddr := flag.String("health-probe-bind-address", ":8081", "listen address for /healthz and /readyz")
+	metricsAddr := flag.String("metrics-bind-address", "0", "listen address for /metrics; 0 disables metrics")
+	leaderElect := flag.Bool("leader-elect", false, "enable leader election, so that only one of several operators is active")
 	var level slog.Level
 	flag.TextVar(&level, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	images := map[string]string{}
-	flag.Func("image", "image to use instead of the usual one, as NAME=IMAGE; may be repeated", func(s string) error {
+	flag.Func("image", "override a default image, as NAME=IMAGE; may be repeated", func(s string) error {
 		name, image, ok := strings.Cut(s, "=")
 		if !ok {
 			return fmt.Errorf("%q is not of the form NAME=IMAGE", s)
@@ -49,33 +49,33 @@ func main() {
 	flag.Parse()
 	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
 	ctrl.SetLogger(logr.FromSlogHandler(log.Handler()))
-	if err := run(*namespace, *health, *metricsAt, *leader, images); err != nil {
-		log.Error("the operator ends", "error", err)
+	if err := run(*namespace, *healthAddr, *metricsAddr, *leaderElect, images); err != nil {
+		log.Error("operator failed", "error", err)
 		os.Exit(1)
 	}
 }
 
-func run(namespace, health, metricsAt string, leader bool, images map[string]string) error {
+func run(namespace, healthAddr, metricsAddr string, leaderElect bool, images map[string]string) error {
 	if namespace == "" {
-		return fmt.Errorf("the namespace is missing: give --namespace or POD_NAMESPACE")
+		return fmt.Errorf("namespace is missing: set --namespace or POD_NAMESPACE")
 	}
 	scheme := runtime.NewScheme()
 	if err := clientgo.AddToScheme(scheme); err != nil {
-		return fmt.Errorf("register the types of Kubernetes: %w", err)
+		return fmt.Errorf("cannot register the Kubernetes types: %w", err)
 	}
 	if err := v1.AddToScheme(scheme); err != nil {
-		return fmt.Errorf("register the types of the operator: %w", err)
+		return fmt.Errorf("cannot register the operator's types: %w", err)
 	}
 	cfg, err := ctrl.GetConfig()
 	if err != nil {
-		return fmt.Errorf("find the Kubernetes API: %w", err)
+		return fmt.Errorf("cannot load the Kubernetes client configuration: %w", err)
 	}
 	m, err := ctrl.NewManager(cfg, ctrl.Options{
-		Scheme: scheme, HealthProbeBindAddress: health, Metrics: metrics.Options{BindAddress: metricsAt},
-		LeaderElection: leader, LeaderElectionID: "holdfast-operator", LeaderElectionNamespace: namespace, LeaderElectionReleaseOnCancel: true,
-		// Volumes do not wait for the operator, so its lease is renewed seldom.
+		Scheme: scheme, HealthProbeBindAddress: healthAddr, Metrics: metrics.Options{BindAddress: metricsAddr},
+		LeaderElection: leaderElect, LeaderElectionID: "holdfast-operator", LeaderElectionNamespace: namespace, LeaderElectionReleaseOnCancel: true,
+		// Volumes do not depend on the operator, so its lease is renewed infrequently.
 		LeaseDuration: new(time.Minute), RenewDeadline: new(40 * time.Second), RetryPeriod: new(15 * time.Second),
-		// Nodes and the operator's own objects are cluster-wide; all else is in the namespace.
+		// Nodes and the operator's custom resources are cluster-scoped; everything else is in the namespace.
 		Cache: cache.Options{DefaultNamespaces: map[string]cache.Config{namespace: {}}, DefaultTransform: cache.TransformStripManagedFields(), ByObject: map[client.Object]cache.ByObject{
 			&corev1.Node{}:             {Transform: reconcile.SlimNode},
 			&corev1.PersistentVolume{}: {Transform: reconcile.SlimVolume},
@@ -84,10 +84,10 @@ func run(namespace, health, metricsAt string, leader bool, images map[string]str
 		Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}},
 	})
 	if err != nil {
-		return fmt.Errorf("start: %w", err)
+		return fmt.Errorf("cannot create the controller manager: %w", err)
 	}
 	ctx := ctrl.SetupSignalHandler()
-	self, err := ownPod(ctx, m.GetAPIReader(), client.ObjectKey{Namespace: namespace, Name: os.Getenv("POD_NAME")})
+	self, err := inspectOperatorPod(ctx, m.GetAPIReader(), client.ObjectKey{Namespace: namespace, Name: os.Getenv("POD_NAME")})
 	if err != nil {
 		return err
 	}
@@ -99,22 +99,22 @@ func run(namespace, health, metricsAt string, leader bool, images map[string]str
 		return err
 	}
 	if err := m.AddHealthzCheck("ping", healthz.Ping); err != nil {
-		return fmt.Errorf("serve /healthz: %w", err)
+		return fmt.Errorf("cannot serve /healthz: %w", err)
 	}
 	if err := m.AddReadyzCheck("ping", healthz.Ping); err != nil {
-		return fmt.Errorf("serve /readyz: %w", err)
+		return fmt.Errorf("cannot serve /readyz: %w", err)
 	}
 	return m.Start(ctx)
 }
 
-// ownPod reads the operator's image and those of its pull secrets that exist.
-func ownPod(ctx context.Context, c client.Reader, key client.ObjectKey) (self manifest.Operator, err error) {
+// inspectOperatorPod returns the operator's image and the pull secrets of its pod that exist.
+func inspectOperatorPod(ctx context.Context, c client.Reader, key client.ObjectKey) (self manifest.Operator, err error) {
 	if key.Name == "" {
 		return self, nil
 	}
 	pod := &corev1.Pod{}
 	if err := c.Get(ctx, key, pod); err != nil {
-		return self, fmt.Errorf("read the operator's own pod: %w", err)
+		return self, fmt.Errorf("cannot get the operator's pod: %w", err)
 	}
 	for _, container := range pod.Spec.Containers {
 		if container.Name == "manager" {
@@ -124,7 +124,7 @@ func ownPod(ctx context.Context, c client.Reader, key client.ObjectKey) (self ma
 	for _, s := range pod.Spec.ImagePullSecrets {
 		err := c.Get(ctx, client.ObjectKey{Namespace: key.Namespace, Name: s.Name}, &corev1.Secret{})
 		if client.IgnoreNotFound(err) != nil {
-			return self, fmt.Errorf("look for the pull secret %s: %w", s.Name, err)
+			return self, fmt.Errorf("cannot get pull secret %s: %w", s.Name, err)
 		}
 		if err == nil {
 			self.PullSecrets = append(self.PullSecrets, s.Name)

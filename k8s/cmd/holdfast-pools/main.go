@@ -1,5 +1,5 @@
-// Command holdfast-pools makes storage pools of the volume groups and thin pools that have a
-// tag linstor-NAME. It runs on every node.
+// Command holdfast-pools creates storage pools from the volume groups and thin pools that have an LVM tag
+// linstor-NAME. It runs on every node.
 package main
 
 import (
@@ -23,40 +23,40 @@ var version = "dev"
 
 func main() {
 	var level slog.Level
-	cfg := offer.Config{Run: run}
-	access := connect.Settings{Agent: "holdfast-pools/" + version}
+	cfg := offer.Config{Run: runCommand}
+	conn := connect.Settings{UserAgent: "holdfast-pools/" + version}
 	flag.StringVar(&cfg.Node, "node-name", os.Getenv("NODE_NAME"), "name of this node")
-	flag.StringVar(&access.Controllers, "linstor-endpoint", "", "controllers, separated by commas (LS_CONTROLLERS)")
-	flag.StringVar(&access.Token, "bearer-token", "", "file with the token for the controller")
-	every := flag.Duration("interval", 30*time.Second, "time between two looks")
+	flag.StringVar(&conn.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
+	flag.StringVar(&conn.TokenFile, "bearer-token", "", "file that contains the bearer token for the controller")
+	interval := flag.Duration("interval", 30*time.Second, "interval between scans")
 	flag.TextVar(&level, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	flag.Parse()
 	cfg.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
-	if err := watch(ctx, cfg, access, *every); err != nil {
-		cfg.Log.Error("the program ends", "error", err)
+	if err := watch(ctx, cfg, conn, *interval); err != nil {
+		cfg.Log.Error("pool discovery failed", "error", err)
 		stop()
 		os.Exit(1) //nolint:gocritic // stop was called
 	}
 }
 
-func watch(ctx context.Context, cfg offer.Config, access connect.Settings, every time.Duration) (err error) {
-	if cfg.Node == "" || every <= 0 {
-		return fmt.Errorf("--node-name (or NODE_NAME) is missing, or --interval is not above 0")
+func watch(ctx context.Context, cfg offer.Config, conn connect.Settings, interval time.Duration) (err error) {
+	if cfg.Node == "" || interval <= 0 {
+		return fmt.Errorf("--node-name (or NODE_NAME) must be set, and --interval must be greater than 0")
 	}
-	if cfg.Storage, err = connect.Client(access, os.Getenv); err != nil {
+	if cfg.Storage, err = connect.Client(conn, os.Getenv); err != nil {
 		return err
 	}
-	if cfg.Kube, err = kube.Client(access.Agent); err != nil {
+	if cfg.Kube, err = kube.Client(conn.UserAgent); err != nil {
 		return err
 	}
 	w := offer.New(cfg)
-	tick := time.NewTicker(every)
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		if err := w.Pass(ctx); err != nil && ctx.Err() == nil {
-			cfg.Log.Warn("not all tags were looked at", "error", err)
+			cfg.Log.Warn("failed to process some LVM tags", "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -66,14 +66,14 @@ func watch(ctx context.Context, cfg offer.Config, access connect.Settings, every
 	return nil
 }
 
-// run runs a command of LVM, whose words are all the program's own.
-func run(ctx context.Context, words ...string) ([]byte, error) {
-	var complaint strings.Builder
-	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-	cmd.Stderr = &complaint
+// runCommand runs an LVM command and returns its output. No argument comes from user input.
+func runCommand(ctx context.Context, argv ...string) ([]byte, error) {
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w: %s", words[0], err, strings.TrimSpace(complaint.String()))
+		return nil, fmt.Errorf("%s: %w: %s", argv[0], err, strings.TrimSpace(stderr.String()))
 	}
 	return out, nil
 }

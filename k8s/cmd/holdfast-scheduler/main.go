@@ -1,5 +1,5 @@
-// Command holdfast-scheduler tells the scheduler of Kubernetes where a pod's volumes are: it
-// is an extender of the default one, or of one beside it.
+// Command holdfast-scheduler is a Kubernetes scheduler extender that prefers nodes close to the replicas of a
+// pod's volumes. It can extend the default scheduler or a secondary scheduler.
 package main
 
 import (
@@ -25,36 +25,36 @@ var version = "dev"
 func main() {
 	var level slog.Level
 	s := &extender.Server{}
-	access := connect.Settings{Agent: "holdfast-scheduler/" + version}
-	flag.StringVar(&access.Controllers, "linstor-endpoint", "", "controllers, separated by commas (LS_CONTROLLERS)")
-	flag.StringVar(&access.Token, "bearer-token", "", "file with the token for the controller")
-	flag.StringVar(&s.Namespace, "property-namespace", "Aux/topology", "node properties below it are topology keys, as for the CSI driver")
-	keys := flag.String("near", "rack,topology.kubernetes.io/zone,topology.kubernetes.io/region", "topology keys by which nodes are near to each other, the nearest first")
-	address := flag.String("address", ":8099", "address of /filter, /prioritize and /healthz")
+	conn := connect.Settings{UserAgent: "holdfast-scheduler/" + version}
+	flag.StringVar(&conn.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
+	flag.StringVar(&conn.TokenFile, "bearer-token", "", "file that contains the bearer token for the controller")
+	flag.StringVar(&s.Namespace, "property-namespace", "Aux/topology", "namespace of the node properties that are topology keys; must match the CSI driver")
+	keys := flag.String("near", "rack,topology.kubernetes.io/zone,topology.kubernetes.io/region", "topology keys that define the distance between nodes, narrowest first")
+	address := flag.String("address", ":8099", "listen address for /filter, /prioritize and /healthz")
 	flag.TextVar(&level, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	flag.Parse()
 	s.Keys = strings.Split(*keys, ",")
 	s.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
-	if err := run(ctx, s, access, *address); err != nil {
-		s.Log.Error("the extender ends", "error", err)
+	if err := run(ctx, s, conn, *address); err != nil {
+		s.Log.Error("scheduler extender failed", "error", err)
 		stop()
 		os.Exit(1) //nolint:gocritic // stop was called
 	}
 }
 
-func run(ctx context.Context, s *extender.Server, access connect.Settings, address string) (err error) {
-	if s.Storage, err = connect.Client(access, os.Getenv); err != nil {
+func run(ctx context.Context, s *extender.Server, conn connect.Settings, address string) (err error) {
+	if s.Storage, err = connect.Client(conn, os.Getenv); err != nil {
 		return err
 	}
-	if s.Kube, err = kube.Client(access.Agent); err != nil {
+	if s.Kube, err = kube.Client(conn.UserAgent); err != nil {
 		return err
 	}
 	srv := &http.Server{Addr: address, Handler: s.Handler(), ReadHeaderTimeout: 5 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = srv.Close() })()
 	if err := srv.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("serve the scheduler: %w", err)
+		return fmt.Errorf("cannot serve scheduler requests: %w", err)
 	}
 	return nil
 }

@@ -1,10 +1,10 @@
-// Command kubectl-linstor runs the storage cluster's command line where its controller is:
+// Command kubectl-linstor is a kubectl plugin that runs the linstor command line in the controller's pod:
 //
 //	kubectl linstor node list
 //	kubectl linstor resource list -r pvc:shop/data-db-0
 //
-// pvc:[NAMESPACE/]NAME stands for the volume of a claim, pod:[NAMESPACE/]NAME for those of
-// a pod.
+// The argument pvc:[NAMESPACE/]NAME expands to the volume of a claim, and pod:[NAMESPACE/]NAME to the volumes
+// of a pod.
 package main
 
 import (
@@ -17,7 +17,7 @@ import (
 )
 
 func main() {
-	args, err := command(kubectl, os.Args[1:], terminal())
+	args, err := execArgs(kubectl, os.Args[1:], isTerminal())
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "kubectl linstor:", err)
 		os.Exit(20)
@@ -35,7 +35,7 @@ func main() {
 	}
 }
 
-// kubectl asks the cluster that kubectl is set up for.
+// kubectl runs kubectl against its current context and returns the output.
 func kubectl(args ...string) (string, error) {
 	out, err := exec.Command("kubectl", args...).Output()
 	var exit *exec.ExitError
@@ -45,8 +45,8 @@ func kubectl(args ...string) (string, error) {
 	return string(out), err
 }
 
-// terminal tells whether somebody types and reads.
-func terminal() bool {
+// isTerminal reports whether both standard input and standard output are terminals.
+func isTerminal() bool {
 	for _, f := range []*os.File{os.Stdin, os.Stdout} {
 		if _, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS); err != nil {
 			return false

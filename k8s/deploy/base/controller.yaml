@@ -44,11 +44,11 @@ spec:
         - name: HOLDFAST_DB_CONNECTION_URL
           value: k8s
         # The pod's own directory does not outlive it. Backups of three days are kept.
-        - name: HOLDFAST_DB_COPY_TO_KUBERNETES
+        - name: HOLDFAST_DB_BACKUP_TO_KUBERNETES
           value: "true"
-        - name: HOLDFAST_DB_COPY_EVERY
+        - name: HOLDFAST_DB_BACKUP_INTERVAL
           value: 6h
-        - name: HOLDFAST_DB_COPY_KEEP
+        - name: HOLDFAST_DB_BACKUP_KEEP
           value: "12"
         - name: HOLDFAST_LOGGING_DIRECTORY
           value: /var/lib/holdfast/log

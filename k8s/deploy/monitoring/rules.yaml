@@ -106,7 +106,7 @@ spec:
         summary: "{{ $value }} volumes have fewer good copies than they should."
         description: "'holdfast status' lists them."
     - alert: holdfastNeedsSomebody
-      expr: sum by (kind) (holdfast_needs{severity="critical"}) > 0
+      expr: sum by (kind) (holdfast_alerts{severity="critical"}) > 0
       for: 2m
       labels: {severity: critical}
       annotations:

@@ -1,8 +1,8 @@
-// Package affinity says from which nodes a volume can be used, as Kubernetes wants to know
-// it: the node affinity of its persistent volume. Replicas move; that affinity cannot be
-// changed, so the persistent volume is replaced by another one that is the same otherwise.
+// Package affinity computes the node affinity of a persistent volume, that is, the nodes on which the volume
+// can be used. Replicas move, but the node affinity is immutable, so the persistent volume has to be replaced
+// by an otherwise identical object.
 //
-// The package is pure.
+// The package performs no I/O.
 package affinity
 
 import (
@@ -19,25 +19,25 @@ import (
 )
 
 const (
-	// Skip is an annotation of persistent volumes that are left as they are.
-	Skip = "piraeus.io/skip-affinity-controller"
+	// SkipAnnotation marks persistent volumes that the affinity controller must not change.
+	SkipAnnotation = "piraeus.io/skip-affinity-controller"
 
-	// PolicyAttribute says, at a persistent volume, who may use it.
+	// PolicyAttribute is the volume attribute that holds the remote access policy of a persistent volume.
 	PolicyAttribute = handle.Driver + "/remote-access-policy"
 
-	override = "override.piraeus.io/"
+	overridePrefix = "override.piraeus.io/"
 )
 
-// Policy is who may use a volume; fallback is that of its storage class, for volumes that do
-// not say it themselves.
+// Policy returns the remote access policy of a volume. If the volume does not specify a policy, Policy calls
+// fallback, which returns the policy of the storage class.
 func Policy(pv *corev1.PersistentVolume, fallback func() (access.Policy, error)) (access.Policy, error) {
 	for k, v := range pv.Annotations {
-		if strings.HasPrefix(k, override) && v == "true" {
+		if strings.HasPrefix(k, overridePrefix) && v == "true" {
 			return access.Anywhere(), nil
 		}
 	}
 	if pv.Spec.CSI.VolumeAttributes[share.Export] != "" {
-		return access.Anywhere(), nil // by NFS; the affinity is that of the server's volume
+		return access.Anywhere(), nil // exported over NFS; only the server's volume has an affinity
 	}
 	if text := pv.Spec.CSI.VolumeAttributes[PolicyAttribute]; text != "" {
 		p, err := access.Parse(text)
@@ -49,8 +49,8 @@ func Policy(pv *corev1.PersistentVolume, fallback func() (access.Policy, error))
 	return fallback()
 }
 
-// Wanted is the node affinity of a volume with these replicas; nil is every node.
-func Wanted(p access.Policy, replicas []access.Segments) *corev1.VolumeNodeAffinity {
+// Desired returns the node affinity for a volume with the given replicas. A nil result means all nodes.
+func Desired(p access.Policy, replicas []access.Segments) *corev1.VolumeNodeAffinity {
 	var terms []corev1.NodeSelectorTerm
 	for _, s := range p.Accessible(replicas) {
 		var term corev1.NodeSelectorTerm
@@ -66,31 +66,33 @@ func Wanted(p access.Policy, replicas []access.Segments) *corev1.VolumeNodeAffin
 	return &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: terms}}
 }
 
-// Same tells whether two affinities mean the same, whatever their order.
-func Same(a, b *corev1.VolumeNodeAffinity) bool { return slices.Equal(words(a), words(b)) }
+// Equal reports whether two affinities are equivalent, ignoring the order of their terms.
+func Equal(a, b *corev1.VolumeNodeAffinity) bool {
+	return slices.Equal(canonicalTerms(a), canonicalTerms(b))
+}
 
-func words(a *corev1.VolumeNodeAffinity) []string {
+func canonicalTerms(a *corev1.VolumeNodeAffinity) []string {
 	if a == nil || a.Required == nil {
 		return nil
 	}
 	var out []string
 	for _, t := range a.Required.NodeSelectorTerms {
-		var one []string
+		var requirements []string
 		for _, list := range [][]corev1.NodeSelectorRequirement{t.MatchExpressions, t.MatchFields} {
 			for _, e := range list {
 				values := slices.Sorted(slices.Values(e.Values))
-				one = append(one, fmt.Sprint(e.Key, " ", e.Operator, " ", values))
+				requirements = append(requirements, fmt.Sprint(e.Key, " ", e.Operator, " ", values))
 			}
 		}
-		slices.Sort(one)
-		out = append(out, strings.Join(one, ", "))
+		slices.Sort(requirements)
+		out = append(out, strings.Join(requirements, ", "))
 	}
 	slices.Sort(out)
 	return slices.Compact(out)
 }
 
-// Replacement is a persistent volume with another affinity. It keeps the old one's uid, by
-// which the old one is known until it is gone.
+// Replacement returns a copy of a persistent volume with a new affinity. The copy keeps the old UID, which
+// identifies the old object until it is deleted.
 func Replacement(old *corev1.PersistentVolume, a *corev1.VolumeNodeAffinity) *corev1.PersistentVolume {
 	out := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: old.Name, UID: old.UID, Labels: old.Labels, Annotations: old.Annotations, Finalizers: old.Finalizers}}
 	out.Spec = *old.Spec.DeepCopy()

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 )
 
-func read[T any](t *testing.T, text string) *T {
+func parseYAML[T any](t *testing.T, text string) *T {
 	t.Helper()
 	out := new(T)
 	if err := yaml.UnmarshalStrict([]byte(text), out); err != nil {
@@ -19,8 +19,8 @@ func read[T any](t *testing.T, text string) *T {
 	return out
 }
 
-// TestWanted: the affinity is the one that the CSI provisioner writes for a new volume.
-func TestWanted(t *testing.T) {
+// TestDesired checks that the affinity matches what the CSI provisioner writes for a new volume.
+func TestDesired(t *testing.T) {
 	a := access.Segments{access.HostnameKey: "a", "zone": "1"}
 	b := access.Segments{access.HostnameKey: "b", "zone": "1"}
 	for policy, want := range map[string]string{
@@ -32,13 +32,13 @@ func TestWanted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := Wanted(p, []access.Segments{a, b})
-		if w := read[corev1.VolumeNodeAffinity](t, want); !Same(got, w) {
-			t.Errorf("%s: %+v, want %+v", policy, got, w)
+		got := Desired(p, []access.Segments{a, b})
+		if w := parseYAML[corev1.VolumeNodeAffinity](t, want); !Equal(got, w) {
+			t.Errorf("%s: got %+v, want %+v", policy, got, w)
 		}
 	}
-	if Same(Wanted(access.Local(), []access.Segments{a}), Wanted(access.Local(), []access.Segments{b})) {
-		t.Error("two nodes are the same")
+	if Equal(Desired(access.Local(), []access.Segments{a}), Desired(access.Local(), []access.Segments{b})) {
+		t.Error("the affinities for two different nodes are equal")
 	}
 }
 
@@ -50,12 +50,12 @@ func TestPolicy(t *testing.T) {
 		`{spec: {csi: {}}}`: "false",
 		`{metadata: {annotations: {override.piraeus.io/n1: "true"}}, spec: {csi: {volumeAttributes: {linstor.csi.linbit.com/remote-access-policy: "false"}}}}`: "true",
 	} {
-		p, err := Policy(read[corev1.PersistentVolume](t, text), fromClass)
+		p, err := Policy(parseYAML[corev1.PersistentVolume](t, text), fromClass)
 		if err != nil || p.String() != want {
-			t.Errorf("%s: %s, %v; want %s", text, p, err, want)
+			t.Errorf("%s: got %s, %v; want %s", text, p, err, want)
 		}
 	}
-	if _, err := Policy(read[corev1.PersistentVolume](t, `{spec: {csi: {}}}`), func() (access.Policy, error) { return nil, errors.New("no class") }); err == nil {
-		t.Error("a volume whose policy is not known gets one")
+	if _, err := Policy(parseYAML[corev1.PersistentVolume](t, `{spec: {csi: {}}}`), func() (access.Policy, error) { return nil, errors.New("no class") }); err == nil {
+		t.Error("Policy succeeded for a volume with an unknown policy")
 	}
 }

@@ -1,5 +1,5 @@
-// Package connect finds the storage controller as all programs for Kubernetes do: by
-// flags and by the variables that existing installations set.
+// Package connect creates the storage controller client for all Kubernetes components. It is configured by
+// flags and by the environment variables that existing installations set.
 package connect
 
 import (
@@ -19,83 +19,85 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 )
 
-// Settings are what flags say.
+// Settings holds the connection flags.
 type Settings struct {
-	// Controllers is a list with commas; empty takes LS_CONTROLLERS.
+	// Controllers is a comma-separated list of controllers. It defaults to LS_CONTROLLERS.
 	Controllers string
-	// Token is the path of a file with a bearer token; empty takes LS_BEARER_TOKEN_FILE.
-	Token string
-	// PerSecond limits the calls, 0 for no limit; Burst may come at once.
+	// TokenFile is the path of a file with a bearer token. It defaults to LS_BEARER_TOKEN_FILE.
+	TokenFile string
+	// PerSecond limits the request rate; 0 means no limit. Burst is the number of requests that may be sent
+	// at once.
 	PerSecond float64
 	Burst     int
-	Agent     string
+	UserAgent string
 }
 
-// Client makes a client. It does not connect yet.
+// Client returns a client for the storage controller. It does not connect yet.
 func Client(s Settings, getenv func(string) string) (*client.Client, error) {
-	conf, err := certificates(getenv)
+	conf, err := tlsConfig(getenv)
 	if err != nil {
 		return nil, err
 	}
-	tokenFile := cmp.Or(s.Token, getenv(client.TokenFileEnv))
-	token, err := token(tokenFile)
+	tokenFile := cmp.Or(s.TokenFile, getenv(client.TokenFileEnv))
+	token, err := readToken(tokenFile)
 	if err != nil {
 		return nil, err
 	}
-	cfg := client.Config{Controllers: []string{cmp.Or(s.Controllers, getenv("LS_CONTROLLERS"))}, TLS: conf, Token: token, UserAgent: s.Agent,
+	cfg := client.Config{Controllers: []string{cmp.Or(s.Controllers, getenv("LS_CONTROLLERS"))}, TLS: conf, Token: token, UserAgent: s.UserAgent,
 		User: getenv("LS_USERNAME"), Password: getenv("LS_PASSWORD")}
 	base := http.DefaultTransport.(*http.Transport).Clone()
 	base.TLSClientConfig, base.MaxIdleConnsPerHost, base.DialContext = conf, 8, dial
 	cfg.Transport = base
 	if tokenFile != "" {
-		cfg.Transport = currentToken{base, tokenFile}
+		cfg.Transport = tokenTransport{base, tokenFile}
 	}
 	if s.PerSecond > 0 {
-		cfg.Transport = limited{cfg.Transport, rate.NewLimiter(rate.Limit(s.PerSecond), max(s.Burst, 1))}
+		cfg.Transport = rateLimitedTransport{cfg.Transport, rate.NewLimiter(rate.Limit(s.PerSecond), max(s.Burst, 1))}
 	}
 	return client.New(cfg)
 }
 
-// currentToken reads the token for every request, because the kubelet replaces the file when its secret changes.
-type currentToken struct {
+// tokenTransport rereads the token for every request, because the kubelet replaces the file when its secret
+// changes.
+type tokenTransport struct {
 	next http.RoundTripper
 	file string
 }
 
-func (c currentToken) RoundTrip(r *http.Request) (*http.Response, error) {
-	if text, err := token(c.file); err == nil && strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ") {
+func (c tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if text, err := readToken(c.file); err == nil && strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ") {
 		r = r.Clone(r.Context())
 		r.Header.Set("Authorization", "Bearer "+text)
 	}
 	return c.next.RoundTrip(r)
 }
 
-type limited struct {
+type rateLimitedTransport struct {
 	next  http.RoundTripper
 	limit *rate.Limiter
 }
 
-func (l limited) RoundTrip(r *http.Request) (*http.Response, error) {
+func (l rateLimitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := l.limit.Wait(r.Context()); err != nil {
-		return nil, fmt.Errorf("wait for the next allowed call: %w", err)
+		return nil, fmt.Errorf("cannot wait for the rate limiter: %w", err)
 	}
 	return l.next.RoundTrip(r)
 }
 
-func token(path string) (string, error) {
+func readToken(path string) (string, error) {
 	if path == "" {
 		return "", nil
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return "", fmt.Errorf("read the token: %w", err)
+		return "", fmt.Errorf("cannot read the token: %w", err)
 	}
 	return client.TokenIn(data), nil
 }
 
-// certificates reads the variables LS_ROOT_CA, LS_USER_CERTIFICATE and LS_USER_KEY, which
-// hold PEM text, or the same with _FILE, which hold paths.
-func certificates(getenv func(string) string) (*tls.Config, error) {
+// tlsConfig builds the TLS configuration from the variables LS_ROOT_CA, LS_USER_CERTIFICATE and LS_USER_KEY.
+// They hold PEM text; their variants with the suffix _FILE hold paths.
+func tlsConfig(getenv func(string) string) (*tls.Config, error) {
 	var pem [3][]byte
 	for i, name := range []string{"LS_ROOT_CA", "LS_USER_CERTIFICATE", "LS_USER_KEY"} {
 		pem[i] = []byte(getenv(name))
@@ -114,7 +116,7 @@ func certificates(getenv func(string) string) (*tls.Config, error) {
 	if len(pem[0]) > 0 {
 		conf.RootCAs = x509.NewCertPool()
 		if !conf.RootCAs.AppendCertsFromPEM(pem[0]) {
-			return nil, errors.New("LS_ROOT_CA holds no certificate in PEM format")
+			return nil, errors.New("LS_ROOT_CA contains no PEM certificate")
 		}
 	}
 	if len(pem[1])+len(pem[2]) > 0 {
@@ -127,19 +129,19 @@ func certificates(getenv func(string) string) (*tls.Config, error) {
 	return conf, nil
 }
 
-// Await calls until there is no error or the context ends; report hears of each error.
-func Await(ctx context.Context, pause time.Duration, call func(context.Context) error, report func(error)) error {
-	tick := time.NewTicker(pause)
+// Retry calls fn until it succeeds or ctx is done. It passes each error to report.
+func Retry(ctx context.Context, interval time.Duration, fn func(context.Context) error, report func(error)) error {
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
-		err := call(ctx)
+		err := fn(ctx)
 		if err == nil {
 			return nil
 		}
 		report(err)
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("given up: %w", errors.Join(ctx.Err(), err))
+			return fmt.Errorf("stopped retrying: %w", errors.Join(ctx.Err(), err))
 		case <-tick.C:
 		}
 	}

@@ -12,17 +12,18 @@ import (
 )
 
 const (
-	// silence is how long a controller's machine may leave packets unacknowledged.
-	silence  = 5 * time.Second
-	attempts = 6
+	// ackTimeout is how long the controller's host may leave packets unacknowledged.
+	ackTimeout   = 5 * time.Second
+	dialAttempts = 6
 )
 
-// dial connects so that the death of a controller's node is noticed within seconds. A Service goes on
-// choosing the dead pod until Kubernetes notices too, so several short attempts beat a long one.
+// dial connects with timeouts that detect the failure of the controller's node within seconds. A Service
+// keeps routing to the dead pod until Kubernetes notices the failure too, so several short attempts work
+// better than one long attempt.
 func dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
-	d := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: silence / 2, Interval: time.Second, Count: 3}, Control: limitSilence}
-	for attempt := range attempts {
-		d.Timeout = time.Second << (attempt / 2) // later attempts leave time for a slow DNS
+	d := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: ackTimeout / 2, Interval: time.Second, Count: 3}, Control: setUserTimeout}
+	for attempt := range dialAttempts {
+		d.Timeout = time.Second << (attempt / 2) // later attempts allow for slow DNS
 		conn, err = d.DialContext(ctx, network, address)
 		if !os.IsTimeout(err) && !errors.Is(err, syscall.EHOSTUNREACH) || ctx.Err() != nil {
 			break
@@ -31,10 +32,10 @@ func dial(ctx context.Context, network, address string) (conn net.Conn, err erro
 	return conn, err
 }
 
-func limitSilence(_, _ string, c syscall.RawConn) error {
-	var set error
+func setUserTimeout(_, _ string, c syscall.RawConn) error {
+	var sockoptErr error
 	err := c.Control(func(fd uintptr) {
-		set = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(silence.Milliseconds()))
+		sockoptErr = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(ackTimeout.Milliseconds()))
 	})
-	return errors.Join(err, set)
+	return errors.Join(err, sockoptErr)
 }

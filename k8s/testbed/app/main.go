@@ -1,5 +1,5 @@
-// Command app stands for a database in the testbed: it adds a line to a file on its
-// volume, shows all lines, and runs until it is stopped.
+// Command app simulates a database in the testbed. It appends a line to a file on its volume, prints all
+// lines, and runs until it is stopped.
 package main
 
 import (
@@ -16,7 +16,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage: app FILE")
 		os.Exit(2)
 	}
-	if err := note(os.Args[1]); err != nil {
+	if err := appendLine(os.Args[1]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -25,8 +25,8 @@ func main() {
 	<-c
 }
 
-// note makes the line durable before it shows it.
-func note(path string) error {
+// appendLine appends a line to the file, syncs it, and then prints the file.
+func appendLine(path string) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_RDWR, 0o644)
 	if err != nil {
 		return err

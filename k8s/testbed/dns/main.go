@@ -1,4 +1,4 @@
-// Command dns is CoreDNS with only what the testbed's cluster needs.
+// Command dns is a build of CoreDNS with only the plugins that the testbed needs.
 package main
 
 import (

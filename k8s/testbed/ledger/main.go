@@ -98,7 +98,7 @@ func appendRecords(ctx context.Context, f *os.File, name string, count int, witn
 			return err
 		}
 		count++
-		fmt.Fprintln(witness, name, count) // a lost datagram is made up for by the next
+		fmt.Fprintln(witness, name, count) // the next datagram supersedes a lost one
 		time.Sleep(interval)
 	}
 	return nil

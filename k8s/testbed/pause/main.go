@@ -1,5 +1,5 @@
-// Command pause keeps a pod's namespaces open and buries its orphans, as the sandbox
-// container of the testbed.
+// Command pause is the sandbox container of the testbed. It keeps a pod's namespaces open and reaps orphaned
+// processes.
 package main
 
 import (

@@ -54,7 +54,7 @@ func besideLinstorGateway(ctx context.Context, t *testing.T, l *vm.Lab) {
 	script(ctx, t, first, "rm /etc/drbd-reactor.d/metrics.toml")
 	c.standstill(ctx, t, initiator, "target taken over", func() { c.client(ctx, t, "gateway", "nvme", "upgrade", a.id) })
 	c.standstill(ctx, t, initiator, "target handed back", func() {
-		c.client(ctx, t, "gateway", "nvme", "hand-back", a.id)
+		c.client(ctx, t, "gateway", "nvme", "revert", a.id)
 		everywhere(ctx, t, l, startReactor)
 		c.awaitReactor(ctx, t, a.resource)
 	})

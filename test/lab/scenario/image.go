@@ -105,7 +105,7 @@ func (c cluster) awaitCreated(ctx context.Context, t *testing.T, resource, count
 	t.Helper()
 	c.await(ctx, t, "the creation of "+resource, func() (bool, string) {
 		out := c.client(ctx, t, "-m", "explain", "resource", resource)
-		return strconv.Itoa(strings.Count(out, `"have": "ready`)) == count, out
+		return strconv.Itoa(strings.Count(out, `"observed": "ready`)) == count, out
 	})
 }
 

@@ -51,7 +51,7 @@ func takenOver(ctx context.Context, t *testing.T, l *vm.Lab) {
 
 	c.switchOver(ctx, t)
 	c.client(ctx, t, "resource-definition", "create", "meanwhile")
-	t.Log(c.client(ctx, t, "adopt", "back", "--ssh", "labsh"))
+	t.Log(c.client(ctx, t, "adopt", "revert", "--ssh", "labsh"))
 	everywhere(ctx, t, l, "systemctl is-active -q linstor-satellite && ! pgrep '^holdfast' -r R,S")
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.switchOver(ctx, t)
@@ -86,7 +86,7 @@ func (c cluster) underLinstor(ctx context.Context, t *testing.T) {
 		do(t, n.KillDaemon(ctx, vm.BinarySatellite))
 	}
 	everywhere(ctx, t, c.lab, standIns+asLinstorLeaves)
-	script(ctx, t, c.lab.Node(1), `holdfast-controller db give-back /root/empty.json /root/linstor.json
+	script(ctx, t, c.lab.Node(1), `holdfast-controller db export-linstor /root/empty.json /root/linstor.json
 rm -r /var/lib/holdfast /var/lib/linstor.d/auth.json
 systemctl enable -q --now linstor-controller`)
 }

@@ -34,12 +34,12 @@ const (
 
 // Explain says what a stage means and how to go on; nothing for an unknown stage.
 func (s Stage) Explain() string {
-	const either = " Volumes go on. 'holdfast adopt switch' leads to Holdfast, 'holdfast adopt back' to LINSTOR."
+	const either = " Volumes go on. 'holdfast adopt switch' leads to Holdfast, 'holdfast adopt revert' to LINSTOR."
 	return map[Stage]string{
 		Linstor:   "The cluster is with LINSTOR, unless it was moved by hand. 'holdfast adopt shadow' compares, 'holdfast adopt switch' hands it to Holdfast.",
 		Switching: "The switch is unfinished; LINSTOR's database counts, and Holdfast has changed no volume." + either,
 		Agreeing:  "The switch is unfinished; Holdfast's database counts, and its orders may be held back." + either,
-		Holdfast:  "Holdfast manages the cluster. 'holdfast adopt back' hands it to LINSTOR.",
+		Holdfast:  "Holdfast manages the cluster. 'holdfast adopt revert' hands it to LINSTOR.",
 		Returning: "The way back is unfinished; Holdfast's database counts, so do not start LINSTOR by hand." + either,
 		Restoring: "The way back is unfinished; LINSTOR's database counts, and not all of its daemons were started." + either,
 	}[s]

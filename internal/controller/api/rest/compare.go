@@ -35,7 +35,7 @@ func (s *Server) refuseUnseen(w http.ResponseWriter, r *http.Request, mask v1.Co
 	}
 	s.fail(w, r, apierror.New(v1.FailNotConnected, "The nodes still get no orders.").
 		Because("it is not known what would change on %s, which cannot be asked", strings.Join(silent, ", ")).
-		Fix("Start their satellites and compare again; or agree unseen, with '--unseen'."), mask)
+		Fix("Start their satellites and compare again; or agree unseen, with '--ignore-unreachable'."), mask)
 	return true
 }
 
@@ -46,7 +46,7 @@ func (s *Server) agree(w http.ResponseWriter, r *http.Request) {
 	switch why := s.cfg.Engine.World().Guard().HeldBack; {
 	case why == "":
 		s.done(w, r, mask, routes.Info(v1.WarnNoEffect, "The nodes get their orders already; nothing was done."))
-	case r.URL.Query().Get("unseen") != "true" && s.refuseUnseen(w, r, mask):
+	case r.URL.Query().Get("ignore_unreachable") != "true" && s.refuseUnseen(w, r, mask):
 	case dryRun(r):
 		s.done(w, r, mask, routes.Info(v1.Modified, "The nodes would get orders again."))
 	default:

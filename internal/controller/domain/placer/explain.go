@@ -27,7 +27,7 @@ type Row struct {
 	NodeName     string          `json:"node_name"`
 	StoragePool  string          `json:"storage_pool"`
 	ProviderKind v1.ProviderKind `json:"provider_kind"`
-	Verdict      State           `json:"verdict"`
+	Verdict      State           `json:"decision"`
 	Code         Code            `json:"code"`
 	// Score is absent for rejected pools.
 	Score *float64 `json:"score,omitempty"`

@@ -167,10 +167,10 @@ func TestExplain(t *testing.T) {
 		t.Fatal(err)
 	}
 	const want = `{"resource":"r","class":"diskful","wanted":1,"deployed":0,"needed":1,"found":1,"exact":true,"score_sum":1,"rows":[` +
-		`{"node_name":"b","storage_pool":"p","provider_kind":"LVM","verdict":"chosen","code":"chosen","score":1,"usable_kib":94371840,"reason":"chosen"},` +
-		`{"node_name":"c","storage_pool":"p","provider_kind":"LVM","verdict":"eligible","code":"lower_score","score":0.8888888888888888,"usable_kib":83886080,"reason":"would serve, but others score higher"},` +
-		`{"node_name":"a","storage_pool":"p","provider_kind":"LVM","verdict":"rejected","code":"offline","usable_kib":104857600,"reason":"the node is offline"},` +
-		`{"node_name":"b","storage_pool":"none","provider_kind":"DISKLESS","verdict":"rejected","code":"wrong_class","reason":"not a pool for diskful replicas"}]}`
+		`{"node_name":"b","storage_pool":"p","provider_kind":"LVM","decision":"chosen","code":"chosen","score":1,"usable_kib":94371840,"reason":"chosen"},` +
+		`{"node_name":"c","storage_pool":"p","provider_kind":"LVM","decision":"eligible","code":"lower_score","score":0.8888888888888888,"usable_kib":83886080,"reason":"would serve, but others score higher"},` +
+		`{"node_name":"a","storage_pool":"p","provider_kind":"LVM","decision":"rejected","code":"offline","usable_kib":104857600,"reason":"the node is offline"},` +
+		`{"node_name":"b","storage_pool":"none","provider_kind":"DISKLESS","decision":"rejected","code":"wrong_class","reason":"not a pool for diskful replicas"}]}`
 	if diff := cmp.Diff(want, string(got)); diff != "" {
 		t.Error(diff)
 	}

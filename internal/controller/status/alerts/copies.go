@@ -26,7 +26,7 @@ const (
 	CopySyncing Copy = "syncing"
 	// CopyAwaited copies are on a node that the controller has yet to hear from since it
 	// was started, or that is just being told what it shall have.
-	CopyAwaited Copy = "awaited"
+	CopyAwaited Copy = "pending"
 	// CopySilent copies are on a node that nobody hears from.
 	CopySilent Copy = "silent"
 	// CopyFailed copies are on a node whose satellite could not do what is wanted.
@@ -40,11 +40,11 @@ type State string
 
 // States of a resource, from the best to the worst.
 const (
-	StateWhole State = "whole"
+	StateWhole State = "healthy"
 	// StateUnreplicated resources have usable disks on several nodes, each with different data.
 	StateUnreplicated State = "unreplicated"
 	// StateAwaited resources may be whole: not all of their nodes were heard yet.
-	StateAwaited     State = "awaited"
+	StateAwaited     State = "pending"
 	StateMaking      State = "making"
 	StateSyncing     State = "syncing"
 	StateDegraded    State = "degraded"

@@ -179,7 +179,7 @@ func TestStatus(t *testing.T) {
 			})
 		}, v1.ResourceTally{Syncing: 1}, nil},
 		"a copy stays old": {func(c *tx) { c.replica("n2", "Outdated", nil) }, v1.ResourceTally{Degraded: 1},
-			[]string{"warning copies: A copy on n2 is not up to date. (nothing brings it up to date now)"}},
+			[]string{"warning redundancy: A copy on n2 is not up to date. (nothing brings it up to date now)"}},
 		"nodes were cut off from each other": {func(c *tx) {
 			c.replica("n1", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) { st.Apart = map[string]time.Time{"n2": noon} })
 		}, v1.ResourceTally{Degraded: 1},
@@ -197,7 +197,7 @@ func TestStatus(t *testing.T) {
 			})
 		}, v1.ResourceTally{Degraded: 1}, []string{"warning failed: The volume could not be made. (no space)"}},
 		"there are fewer copies than asked for": {func(c *tx) { c.DeleteResource("web", "n2") }, v1.ResourceTally{Degraded: 1},
-			[]string{"warning copies: There are fewer copies than resource group g asks for. (it asks for 2)"}},
+			[]string{"warning redundancy: There are fewer copies than resource group g asks for. (it asks for 2)"}},
 		"pools fill up": {func(c *tx) { c.fill("n1", 86, 0); c.fill("n2", 50, 96) }, v1.ResourceTally{Whole: 1},
 			[]string{"critical space: The metadata of storage pool pool on n2 is 96 % full. (a thin pool that is full holds up all writes to it)",
 				"warning space: Storage pool pool on n1 is 86 % full. (a thin pool that is full holds up all writes to it)"}},

@@ -33,7 +33,7 @@ type Report struct {
 	Until    *time.Time     `json:"lease_until,omitempty"`
 	Damage   []string       `json:"damage,omitempty"`
 	Losses   []string       `json:"losses,omitempty"`
-	Unsolved []Problem      `json:"unsolved,omitempty"`
+	Unsolved []Problem      `json:"unresolved,omitempty"`
 	// Quarantined counts all that is kept aside, acknowledged or not.
 	Quarantined  int      `json:"quarantined"`
 	FileBytes    int64    `json:"file_bytes"`
@@ -48,7 +48,7 @@ type Report struct {
 type Problem struct {
 	Kind string `json:"kind,omitempty"`
 	Key  string `json:"key,omitempty"`
-	Why  string `json:"why"`
+	Why  string `json:"reason"`
 	// Lost tells that definitions are missing because of it.
 	Lost bool `json:"lost,omitempty"`
 }
@@ -94,7 +94,7 @@ type Repaired struct {
 	Acknowledged []Problem `json:"acknowledged,omitempty"`
 	// HeldBack is why nodes get no orders. Only whoever has seen what would change on the nodes
 	// can lift that.
-	HeldBack []Problem `json:"held_back,omitempty"`
+	HeldBack []Problem `json:"safe_mode,omitempty"`
 }
 
 // sort tells the reports that the command acknowledges from those that hold orders back.

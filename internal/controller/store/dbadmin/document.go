@@ -110,9 +110,9 @@ type Imported struct {
 	Rev     uint64 `json:"rev"`
 	Records int    `json:"records"`
 	// Copy is the database as it was before, if it was not empty.
-	Copy string `json:"copy,omitempty"`
+	Copy string `json:"backup,omitempty"`
 	// HeldBack says why the controller will give no orders until somebody agrees.
-	HeldBack string `json:"held_back,omitempty"`
+	HeldBack string `json:"safe_mode,omitempty"`
 }
 
 // Import puts the records of a document in place of those in the database. A

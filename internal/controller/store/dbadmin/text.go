@@ -70,7 +70,7 @@ func (r Repaired) WriteText(w io.Writer) error {
 	}
 	list(&b, "Done", r.Done)
 	list(&b, "Acknowledged (kept in quarantine)", lines(r.Acknowledged))
-	list(&b, "Nodes get no orders until 'linstor controller compare --agree'", lines(r.HeldBack))
+	list(&b, "Nodes get no orders until 'linstor controller compare --confirm'", lines(r.HeldBack))
 	_, err := b.WriteTo(w)
 	return err
 }

@@ -45,8 +45,8 @@ func (b *bench) input(down, mayMake bool) layer.Input {
 	v := link.Volume{Number: 0, UUID: b.uuid, SizeKiB: b.lowerKiB - 8, Props: b.props, Delete: b.deleting}
 	lower := layer.Device{Path: slow, SizeKiB: b.lowerKiB, Present: true, ZeroFilled: true,
 		Parts: map[string]layer.Device{".bcache": {Path: fast, SizeKiB: 1 << 20, Present: true}}}
-	return layer.Input{Resource: &link.Resource{Name: "r", UUID: "u", Volumes: []link.Volume{v}}, Volumes: []link.Volume{v}, Down: down, Whole: down,
-		Lower: map[int]layer.Device{0: lower}, MayMake: map[int]bool{0: mayMake}}
+	return layer.Input{Resource: &link.Resource{Name: "r", UUID: "u", Volumes: []link.Volume{v}}, Volumes: []link.Volume{v}, Down: down, EntireResource: down,
+		Lower: map[int]layer.Device{0: lower}, MayCreate: map[int]bool{0: mayMake}}
 }
 
 func look(h hostio.Host, in layer.Input) (layer.Output, error) {
@@ -82,8 +82,8 @@ func TestUpWriteDown(t *testing.T) {
 		b := newBench(t)
 		b.b.Udev = udev
 		out := b.must(b.m, b.input(false, true))
-		if d := out.Devices[0]; !out.Made[0] || !d.Present || d.Path != top || d.SizeKiB != sizeKiB {
-			t.Errorf("made %v, device %+v", out.Made[0], d)
+		if d := out.Devices[0]; !out.Created[0] || !d.Present || d.Path != top || d.SizeKiB != sizeKiB {
+			t.Errorf("made %v, device %+v", out.Created[0], d)
 		}
 		b.write("precious")
 		b.holds(slow, "")

@@ -26,9 +26,9 @@ func (Layer) Plan(in layer.Input) (layer.Output, error) {
 		return layer.Output{}, fmt.Errorf("plan layer BCACHE: nothing was observed")
 	}
 	p := &planner{in: in, seen: s, out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
-		Released: map[int]bool{}, Made: map[int]bool{}}}
+		Released: map[int]bool{}, Created: map[int]bool{}}}
 	p.heads, _ = in.Probed.(map[int]heads)
-	err := layer.Each(in, &p.out, p.up, p.down, func(v *link.Volume) bool {
+	err := layer.PlanEach(in, &p.out, p.up, p.down, func(v *link.Volume) bool {
 		set := s.sets[setUUID(v)]
 		return set != nil && set.slow != nil && set.slow.busy != ""
 	})
@@ -73,7 +73,7 @@ func (p *planner) up(v *link.Volume) error {
 		return p.running(v, set.slow, lower)
 	}
 	part := lower.Parts[suffix]
-	foreseen := lower.Foreseen || p.in.Foresee && part.Foreseen
+	foreseen := lower.Planned || p.in.Preview && part.Planned
 	switch {
 	case foreseen:
 	case !lower.Present:
@@ -94,7 +94,7 @@ func (p *planner) up(v *link.Volume) error {
 		return err
 	}
 	if foreseen {
-		p.out.Devices[v.Number] = layer.Device{SizeKiB: lower.SizeKiB, Foreseen: true, Parts: lower.Parts}
+		p.out.Devices[v.Number] = layer.Device{SizeKiB: lower.SizeKiB, Planned: true, Parts: lower.Parts}
 	}
 	// The quiet file takes what udev has registered a moment before as done.
 	const register = setDir + "/register_quiet"
@@ -114,10 +114,10 @@ func (p *planner) make(v *link.Volume, head heads, registered bool, lower layer.
 		return err
 	}
 	switch {
-	case needCache && (!needData || !p.in.MayMake[v.Number]):
+	case needCache && (!needData || !p.in.MayCreate[v.Number]):
 		return p.fault(v, "its cache %s has no superblock any more, and may have held data that was not written back", lower.Parts[suffix].Path).
 			Fix("Find out who has overwritten the cache. If the data is really lost, delete the resource on this node and create it again.")
-	case needData && !p.in.MayMake[v.Number]:
+	case needData && !p.in.MayCreate[v.Number]:
 		return p.fault(v, "the device %s has no superblock of this volume any more", lower.Path).
 			Fix("Nothing was changed. Restore the device; or delete the resource on this node and create it again.")
 	}
@@ -143,7 +143,7 @@ func (p *planner) make(v *link.Volume, head heads, registered bool, lower layer.
 
 // running looks after a device that is there.
 func (p *planner) running(v *link.Volume, s *slow, lower layer.Device) error {
-	p.out.Made[v.Number] = true
+	p.out.Created[v.Number] = true
 	if s.err != nil {
 		return s.err
 	}
@@ -210,11 +210,11 @@ func (p *planner) down(v *link.Volume) error {
 		return nil
 	}
 	if set.slow != nil {
-		if done, err := p.drain(v, set.slow); err != nil || !done && !p.in.Foresee {
+		if done, err := p.drain(v, set.slow); err != nil || !done && !p.in.Preview {
 			return err
 		}
 		p.set(v, provider.EffectDetach, "remove the cached device "+set.slow.device, set.slow.dir+"/stop", "1")
-		if !p.in.Foresee {
+		if !p.in.Preview {
 			return nil
 		}
 	}
@@ -227,11 +227,11 @@ func (p *planner) drain(v *link.Volume, s *slow) (bool, error) {
 	if s.err != nil {
 		return false, s.err
 	}
-	if s.busy != "" && !p.in.Foresee {
+	if s.busy != "" && !p.in.Preview {
 		return false, apierror.New(v1.FailInUse, "Volume %d of resource '%s' is in use on this node and is not taken down.", v.Number, p.in.Resource.Name).
 			Because("/dev/%s: %s", s.device, s.busy).Fix("Unmount it or stop what uses it; the work then goes on by itself.").Ref("RscDfn", p.in.Resource.Name)
 	}
-	given := layer.GoalOf(p.in.Resource, v).Goes()
+	given := layer.GoalOf(p.in.Resource, v).RemovesStorage()
 	switch {
 	case s.state == "clean", s.state == inconsistent && given:
 		return true, nil

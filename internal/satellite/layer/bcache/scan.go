@@ -125,7 +125,7 @@ func read(ctx context.Context, h hostio.Host, dir string, values map[string][]st
 	out := &slow{dir: dir, state: get("state"), mode: chosen(get("cache_mode")), percent: get("writeback_percent"), dirty: get("dirty_data")}
 	var err error
 	if out.sectors, err = strconv.ParseInt(get("dev/size"), 10, 64); err != nil || out.sectors < 0 {
-		out.err = provider.Unreadable("cat "+dir+"/dev/size", "the bcache device")
+		out.err = provider.UnparsableError("cat "+dir+"/dev/size", "the bcache device")
 	}
 	for _, l := range values[dir+"/dev/uevent"] {
 		if name, is := strings.CutPrefix(l, "DEVNAME="); is {
@@ -134,7 +134,7 @@ func read(ctx context.Context, h hostio.Host, dir string, values map[string][]st
 	}
 	if out.device == "" {
 		// Without its name, a mount of the device cannot be ruled out.
-		out.busy, out.err = "it may be mounted", provider.Unreadable("cat "+dir+"/dev/uevent", "the bcache device")
+		out.busy, out.err = "it may be mounted", provider.UnparsableError("cat "+dir+"/dev/uevent", "the bcache device")
 		return out, nil
 	}
 	holders, err := h.Glob(ctx, dir+"/dev/holders/*")

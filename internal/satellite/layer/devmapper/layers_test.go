@@ -59,7 +59,7 @@ func newBench(t *testing.T, l layer.Layer, top string, props, suffixes map[strin
 
 func (b *bench) input(down, mayMake bool) layer.Input {
 	v := link.Volume{Number: 0, UUID: "u-0", SizeKiB: b.lowerKiB, Props: b.props, Delete: b.deleting}
-	in := layer.Input{Resource: &link.Resource{Name: "r", UUID: "u", Volumes: []link.Volume{v}}, Volumes: []link.Volume{v}, Down: down, Whole: down}
+	in := layer.Input{Resource: &link.Resource{Name: "r", UUID: "u", Volumes: []link.Volume{v}}, Volumes: []link.Volume{v}, Down: down, EntireResource: down}
 	if down {
 		return in
 	}
@@ -67,7 +67,7 @@ func (b *bench) input(down, mayMake bool) layer.Input {
 	for s, p := range b.suffixes {
 		lower.Parts[s] = layer.Device{Path: p, SizeKiB: 1 << 20, Present: true}
 	}
-	in.Lower, in.MayMake = map[int]layer.Device{0: lower}, map[int]bool{0: mayMake}
+	in.Lower, in.MayCreate = map[int]layer.Device{0: lower}, map[int]bool{0: mayMake}
 	return in
 }
 
@@ -104,8 +104,8 @@ func TestUpWriteDown(t *testing.T) {
 	each(t, func(t *testing.T, b *bench) {
 		out := b.must(b.m, b.input(false, true))
 		d := out.Devices[0]
-		if !out.Made[0] || !d.Present || d.Path != b.top || d.SizeKiB != b.lowerKiB || d.ZeroFilled {
-			t.Errorf("made %v, device %+v", out.Made[0], d)
+		if !out.Created[0] || !d.Present || d.Path != b.top || d.SizeKiB != b.lowerKiB || d.ZeroFilled {
+			t.Errorf("made %v, device %+v", out.Created[0], d)
 		}
 		b.write("precious")
 		if got := b.m.Mark("/dev/vdb", simhost.MarkData); got != "" {

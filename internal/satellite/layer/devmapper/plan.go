@@ -96,9 +96,9 @@ func (k *Kind) Plan(in layer.Input) (layer.Output, error) {
 		return layer.Output{}, fmt.Errorf("plan layer %s: nothing was observed", k.Layer)
 	}
 	p := &planner{Kind: k, in: in, seen: seen, out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
-		Released: map[int]bool{}, Made: map[int]bool{}, Goals: layer.Goals{}}}
+		Released: map[int]bool{}, Created: map[int]bool{}, Goals: layer.Goals{}}}
 	p.heads, _ = in.Probed.(map[int]state)
-	err := layer.Each(in, &p.out, p.up, p.down, func(v *link.Volume) bool {
+	err := layer.PlanEach(in, &p.out, p.up, p.down, func(v *link.Volume) bool {
 		return p.seen[k.Name(in.Resource.Name, v.Number)].Open > 0
 	})
 	return p.out, err
@@ -150,7 +150,7 @@ func (p *planner) up(v *link.Volume) error {
 		}
 		return p.running(v, d, lower)
 	}
-	if lower.Foreseen || p.in.Foresee && p.foreseen(lower) {
+	if lower.Planned || p.in.Preview && p.foreseen(lower) {
 		return p.foresee(v, lower)
 	}
 	if missing := p.missing(lower); missing != "" {
@@ -174,7 +174,7 @@ func (p *planner) missing(lower layer.Device) string {
 }
 
 func (p *planner) foreseen(lower layer.Device) bool {
-	return slices.ContainsFunc(p.Suffixes, func(s string) bool { return lower.Parts[s].Foreseen })
+	return slices.ContainsFunc(p.Suffixes, func(s string) bool { return lower.Parts[s].Planned })
 }
 
 // foresee says how a device will be started whose storage is yet to be made.
@@ -185,7 +185,7 @@ func (p *planner) foresee(v *link.Volume, lower layer.Device) error {
 		return err
 	}
 	p.add(v, create(provider.EffectCreate, name, p.uuid(v), table))
-	p.out.Devices[v.Number] = layer.Device{Path: Dir + name, SizeKiB: lower.SizeKiB, Foreseen: true, Parts: lower.Parts}
+	p.out.Devices[v.Number] = layer.Device{Path: Dir + name, SizeKiB: lower.SizeKiB, Planned: true, Parts: lower.Parts}
 	return nil
 }
 
@@ -212,7 +212,7 @@ func (p *planner) start(v *link.Volume, name string, lower layer.Device) error {
 	}
 	effect := provider.EffectAttach
 	if head != used {
-		if !p.in.MayMake[v.Number] {
+		if !p.in.MayCreate[v.Number] {
 			return p.fault(v, "its cache %s has no superblock any more, and may have held data that was not written back",
 				lower.Parts[p.Suffixes[0]].Path).
 				Fix("Find out who has overwritten the cache. If the data is really lost, delete the resource on this node and create it again.")
@@ -225,7 +225,7 @@ func (p *planner) start(v *link.Volume, name string, lower layer.Device) error {
 	}
 	// Storage is made with zeroes at its beginning; further in may be what an
 	// earlier volume has left.
-	if head == other || sector > 0 && p.in.MayMake[v.Number] && head != blank {
+	if head == other || sector > 0 && p.in.MayCreate[v.Number] && head != blank {
 		effect = provider.EffectCreate
 		p.add(v, ZeroHead(lower.Parts[p.Suffixes[0]].Path, sector))
 	}
@@ -243,7 +243,7 @@ func (p *planner) running(v *link.Volume, d Device, lower layer.Device) error {
 		p.add(v, remove(d.Name))
 		return nil
 	}
-	p.out.Made[v.Number] = true
+	p.out.Created[v.Number] = true
 	rep := link.LayerReport{Layer: p.Layer, DevicePath: Dir + d.Name, BackingPath: lower.Path,
 		AllocatedKiB: lower.AllocatedKiB, UsableKiB: d.Sectors / 2, DiskState: "Created"}
 	trouble := p.Trouble(d)
@@ -265,7 +265,7 @@ func (p *planner) running(v *link.Volume, d Device, lower layer.Device) error {
 		if err != nil {
 			return err
 		}
-		if dev.Present = p.in.Foresee; dev.Present {
+		if dev.Present = p.in.Preview; dev.Present {
 			dev.SizeKiB = sectors(lower) / 2
 		}
 		p.out.Devices[v.Number] = dev

@@ -14,7 +14,7 @@ func (p *planner) down(v *link.Volume) error {
 	if !runs || d.UUID != p.uuid(v) {
 		return p.notRunning(v)
 	}
-	if d.Open > 0 && !p.in.Foresee {
+	if d.Open > 0 && !p.in.Preview {
 		return apierror.New(v1.FailInUse, "Volume %d of resource '%s' is in use on this node and is not taken down.", v.Number, p.in.Resource.Name).
 			Because("%s%s is open", Dir, d.Name).Fix("Unmount it or stop what uses it; the work then goes on by itself.").Ref("RscDfn", p.in.Resource.Name)
 	}
@@ -30,7 +30,7 @@ func (p *planner) down(v *link.Volume) error {
 	if err != nil {
 		return p.fault(v, "%v", err).Fix("Look at the kernel's log (dmesg). Nothing is removed as long as it is unknown whether data would be lost.")
 	}
-	if done.Clean || p.in.Foresee {
+	if done.Clean || p.in.Preview {
 		return p.giveUp(v, d.Name, done.Steps)
 	}
 	p.add(v, done.Steps...)
@@ -71,7 +71,7 @@ func (p *planner) notRunning(v *link.Volume) error {
 			Fix("Nothing is removed. Bring the storage pool back; the satellite then goes on by itself.")
 	case part.SizeKiB > 0 && (!part.Present || !read || head == used):
 		p.out.Goals[v.Number] = layer.GoalDrain
-		if p.in.Foresee && part.Present {
+		if p.in.Preview && part.Present {
 			return p.giveUp(v, p.Name(p.in.Resource.Name, v.Number), nil)
 		}
 		return nil
@@ -82,7 +82,7 @@ func (p *planner) notRunning(v *link.Volume) error {
 
 // drain writes back, unless the cache is broken and the data is to be destroyed.
 func (p *planner) drain(v *link.Volume, d Device) (Drained, error) {
-	if p.Trouble(d) != "" && layer.GoalOf(p.in.Resource, v).Goes() && !v.Elsewhere {
+	if p.Trouble(d) != "" && layer.GoalOf(p.in.Resource, v).RemovesStorage() && !v.Elsewhere {
 		return Drained{Clean: true}, nil
 	}
 	if n := p.in.Resource.NVMe; n != nil && n.Initiator && v.Delete && !p.in.Resource.Delete {

@@ -9,20 +9,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// Check finds out whether the resource can be written into a file at all.
+// Check validates that the resource can be rendered as a resource file.
 func (r *Resource) Check() error {
-	why := r.checkNodes()
-	if why == "" {
-		why = r.checkVolumes()
+	reason := r.checkNodes()
+	if reason == "" {
+		reason = r.checkVolumes()
 	}
-	if why == "" {
-		why = r.checkEndpoints()
+	if reason == "" {
+		reason = r.checkEndpoints()
 	}
-	if why == "" {
+	if reason == "" {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidConfig, "DRBD's configuration of resource '%s' cannot be written.", r.FullName()).
-		Because("%s", why).Fix("Correct the resource's definition; nothing on the node has been changed.").Ref("RscDfn", r.Name)
+	return apierror.New(v1.FailInvalidConfig, "Cannot generate the DRBD configuration of resource '%s'.", r.FullName()).
+		Because("%s", reason).Fix("Correct the resource definition. Nothing was changed on the node.").Ref("RscDfn", r.Name)
 }
 
 func (r *Resource) checkNodes() string {
@@ -39,17 +39,17 @@ func (r *Resource) checkNodes() string {
 	for _, n := range r.Nodes {
 		switch {
 		case n.NodeID < 0 || n.NodeID > drbd.MaxNodeID:
-			return fmt.Sprintf("node '%s' has the DRBD node id %d; allowed are 0 to %d", n.Name, n.NodeID, drbd.MaxNodeID)
+			return fmt.Sprintf("node '%s' has DRBD node ID %d; the valid range is 0 to %d", n.Name, n.NodeID, drbd.MaxNodeID)
 		case n.Uname == "":
 			return fmt.Sprintf("the host name of node '%s' is not known yet", n.Name)
 		case names[n.Name]:
-			return fmt.Sprintf("node '%s' is there twice", n.Name)
+			return fmt.Sprintf("node '%s' is listed twice", n.Name)
 		case ids[n.NodeID] != "":
-			return fmt.Sprintf("nodes '%s' and '%s' have the same DRBD node id %d", ids[n.NodeID], n.Name, n.NodeID)
+			return fmt.Sprintf("nodes '%s' and '%s' have the same DRBD node ID %d", ids[n.NodeID], n.Name, n.NodeID)
 		case unames[n.Uname] != "":
 			return fmt.Sprintf("nodes '%s' and '%s' have the same host name '%s'", unames[n.Uname], n.Name, n.Uname)
 		case n.Client && !n.Diskless:
-			return fmt.Sprintf("node '%s' is a client, but has a disk", n.Name)
+			return fmt.Sprintf("node '%s' is a client but has a disk", n.Name)
 		}
 		ids[n.NodeID], names[n.Name], unames[n.Uname] = n.Name, true, n.Name
 	}
@@ -64,21 +64,22 @@ func (r *Resource) checkVolumes() string {
 	numbers, minors := map[int]bool{}, map[int]int{}
 	for _, v := range r.Volumes {
 		other, taken := minors[v.Minor]
+		diskful := !me.Diskless && !v.NoDisk
 		switch {
 		case v.Number < 0 || v.Number > drbd.MaxVolumeNumber:
 			return fmt.Sprintf("volume number %d is not between 0 and %d", v.Number, drbd.MaxVolumeNumber)
 		case numbers[v.Number]:
-			return fmt.Sprintf("volume %d is there twice", v.Number)
+			return fmt.Sprintf("volume %d is listed twice", v.Number)
 		case v.Minor < 0:
 			return fmt.Sprintf("volume %d has no minor number", v.Number)
 		case v.Minor > drbd.MaxMinor:
-			return fmt.Sprintf("volume %d has the minor number %d; allowed are 0 to %d", v.Number, v.Minor, drbd.MaxMinor)
+			return fmt.Sprintf("volume %d has minor number %d; the valid range is 0 to %d", v.Number, v.Minor, drbd.MaxMinor)
 		case taken:
 			return fmt.Sprintf("volumes %d and %d have the same minor number %d", other, v.Number, v.Minor)
-		case !me.Diskless && !v.NoDisk && (v.BackingPath == "" || v.BackingPath[0] != '/'):
-			return fmt.Sprintf("the path of the lower device of volume %d is '%s', which is not absolute", v.Number, v.BackingPath)
+		case diskful && (v.BackingPath == "" || v.BackingPath[0] != '/'):
+			return fmt.Sprintf("the backing device path of volume %d, '%s', is not absolute", v.Number, v.BackingPath)
 		case v.MetaPath != "" && v.MetaPath[0] != '/':
-			return fmt.Sprintf("the path of the metadata device of volume %d is '%s', which is not absolute", v.Number, v.MetaPath)
+			return fmt.Sprintf("the metadata device path of volume %d, '%s', is not absolute", v.Number, v.MetaPath)
 		case v.SizeKiB < 0:
 			return fmt.Sprintf("volume %d has a negative size", v.Number)
 		}
@@ -92,41 +93,42 @@ func (r *Resource) checkEndpoints() string {
 	for _, c := range r.Connections {
 		pair := [2]string{min(c.A, c.B), max(c.A, c.B)}
 		if c.A == c.B || seen[pair] {
-			return fmt.Sprintf("the connection between '%s' and '%s' is there twice or leads to itself", c.A, c.B)
+			return fmt.Sprintf("the connection between '%s' and '%s' is listed twice or connects a node to itself", c.A, c.B)
 		}
 		seen[pair] = true
 	}
 	me, _ := r.local()
-	for _, p := range r.linked() {
+	for _, p := range r.linkedPeers() {
 		for _, path := range r.paths(me, p) {
-			if why := path.A.check(me.Name); why != "" {
-				return why
+			if reason := path.A.check(me.Name); reason != "" {
+				return reason
 			}
-			if why := path.B.check(p.Name); why != "" {
-				return why
+			if reason := path.B.check(p.Name); reason != "" {
+				return reason
 			}
 			if path.A.Addr.Unmap().Is4() != path.B.Addr.Unmap().Is4() {
-				return fmt.Sprintf("the path from '%s' to '%s' has an IPv4 and an IPv6 address", me.Name, p.Name)
+				return fmt.Sprintf("the path from '%s' to '%s' mixes an IPv4 and an IPv6 address", me.Name, p.Name)
 			}
 		}
 	}
 	return ""
 }
 
-// check says what is wrong with an endpoint.
+// check returns the reason why the endpoint is unusable, or "" if it is valid.
 func (e Endpoint) check(node string) string {
 	switch {
 	case !e.Addr.IsValid():
 		return fmt.Sprintf("node '%s' has no address for DRBD", node)
 	case e.Addr.IsUnspecified() || e.Addr.IsMulticast():
-		return fmt.Sprintf("the address %s of node '%s' cannot be connected to", e.Addr, node)
+		return fmt.Sprintf("address %s of node '%s' is not a unicast address that peers can connect to", e.Addr, node)
 	case e.Port == 0:
 		return fmt.Sprintf("node '%s' has no TCP port for DRBD", node)
 	}
 	return ""
 }
 
-// paths are the paths between two nodes: those of the connection, or the plain one.
+// paths returns the network paths between two nodes: the paths configured for their connection, or else the
+// default path between their endpoints.
 func (r *Resource) paths(a, b Node) []Path {
 	if c := r.connection(a.Name, b.Name); len(c.Paths) > 0 {
 		return c.Paths
@@ -134,8 +136,8 @@ func (r *Resource) paths(a, b Node) []Path {
 	return []Path{{A: a.Endpoint, B: b.Endpoint}}
 }
 
-// family writes an address with its port as drbdadm reads it.
-func family(a netip.Addr, port uint16) string {
+// formatAddress formats an address and a port in drbdadm's syntax.
+func formatAddress(a netip.Addr, port uint16) string {
 	a = a.Unmap()
 	if a.Is4() {
 		return fmt.Sprintf("ipv4 %s:%d", a, port)

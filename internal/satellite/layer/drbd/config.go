@@ -10,47 +10,46 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// fileMark is the first line of every file that is ours.
-const fileMark = "# Written by Holdfast; changes are lost."
+// managedFileHeader is the first line of every resource file that Holdfast writes.
+const managedFileHeader = "# Written by Holdfast; changes are lost."
 
-// dummyDisk stands for the lower devices of peers, whose paths are of no interest
-// to this node.
+// dummyDisk is the placeholder for the backing devices of peers, whose paths are irrelevant on this node.
 const dummyDisk = "/dev/drbd/this/is/not/used"
 
-// Header is what the comment at the head of a file tells.
+// Header identifies the generating software in the comment at the top of a resource file.
 type Header struct {
 	Program string
 	Version string
 }
 
-// File is a resource file.
+// File is a rendered resource file.
 type File struct {
 	Text []byte
-	// Warnings name the options that were left out, and why.
+	// Warnings list the options that were omitted, with the reasons.
 	Warnings []string
 }
 
-// Config writes the resource file for the local node of r.
+// Config renders the resource file for the local node of r.
 func Config(r *Resource, t drbd.Tools, h Header) (File, error) {
 	if err := r.Check(); err != nil {
 		return File{}, err
 	}
 	w := &writer{r: r, tools: t}
 	me, _ := r.local()
-	w.comment(fileMark[2:])
+	w.comment(managedFileHeader[2:])
 	w.comment(strings.TrimSpace(h.Program + " " + h.Version))
 	w.comment("node " + r.Local + ", host " + me.Uname)
 	w.line("")
-	w.open("resource " + w.text("the resource's name", r.FullName()))
+	w.open("resource " + w.quoted("the resource name", r.FullName()))
 	w.block(drbd.SectionHandlers, r.Handlers)
 	w.block(drbd.SectionOptions, r.Options)
 	w.block(drbd.SectionNet, netOptions(r))
 	w.block(drbd.SectionDisk, r.Disk)
-	w.member(me)
+	w.nodeSection(me)
 	for _, p := range r.peers() {
-		w.member(p)
+		w.nodeSection(p)
 	}
-	for _, p := range r.linked() {
+	for _, p := range r.linkedPeers() {
 		w.connection(me, p)
 	}
 	w.proxy()
@@ -61,7 +60,8 @@ func Config(r *Resource, t drbd.Tools, h Header) (File, error) {
 	return File{Text: w.out.Bytes(), Warnings: w.warnings}, nil
 }
 
-// netOptions puts the authentication first; a user's own choice replaces it.
+// netOptions returns the net options with the authentication options first. Values set by the user override
+// the default authentication options.
 func netOptions(r *Resource) []Option {
 	auth := []Option{{Name: "cram-hmac-alg", Value: "sha1"}, {Name: "shared-secret", Value: r.Secret}}
 	var rest []Option
@@ -78,7 +78,7 @@ func netOptions(r *Resource) []Option {
 	return append(auth, rest...)
 }
 
-// writer collects the file; its first error stays.
+// writer builds a resource file. It records only the first error.
 type writer struct {
 	r        *Resource
 	tools    drbd.Tools
@@ -107,7 +107,7 @@ func (w *writer) close() {
 	w.line("}")
 }
 
-// comment writes text that must not be able to end the comment.
+// comment writes s as a comment, replacing any character that could end the comment.
 func (w *writer) comment(s string) { w.line("# %s", oneLine(s)) }
 
 func oneLine(s string) string {
@@ -119,24 +119,24 @@ func oneLine(s string) string {
 	}, strings.ToValidUTF8(s, "?"))
 }
 
-func (w *writer) fail(what, why string) {
+func (w *writer) fail(subject, reason string) {
 	if w.err == nil {
-		w.err = badValue(w.r.FullName(), what, why)
+		w.err = invalidValueError(w.r.FullName(), subject, reason)
 	}
 }
 
-func (w *writer) text(what, s string) string {
-	out, why := quote(s)
+func (w *writer) quoted(subject, s string) string {
+	out, reason := quote(s)
 	if s == "" {
-		why = "it is empty"
+		reason = "it is empty"
 	}
-	if why != "" {
-		w.fail(what, why)
+	if reason != "" {
+		w.fail(subject, reason)
 	}
 	return out
 }
 
-// block writes a section unless it is empty.
+// block writes a section, unless it has no options.
 func (w *writer) block(s drbd.Section, opts []Option) {
 	lines := w.options(s, opts)
 	if len(lines) == 0 {
@@ -159,13 +159,13 @@ func (w *writer) options(s drbd.Section, opts []Option) []string {
 	for _, o := range opts {
 		if seen[o.Name] {
 			if w.err == nil {
-				w.err = apierror.New(v1.FailImplError, "DRBD's option %s of resource '%s' is there twice.", o.Name, w.r.FullName())
+				w.err = apierror.New(v1.FailImplError, "DRBD option %s of resource '%s' is specified twice.", o.Name, w.r.FullName())
 			}
 			continue
 		}
-		info, why := w.tools.Take(s, o.Name, o.Value)
-		if why != "" {
-			w.skip(s, o, why)
+		info, reason := w.tools.Take(s, o.Name, o.Value)
+		if reason != "" {
+			w.skip(s, o, reason)
 			continue
 		}
 		seen[o.Name] = true
@@ -174,18 +174,18 @@ func (w *writer) options(s drbd.Section, opts []Option) []string {
 	return lines
 }
 
-func (w *writer) skip(s drbd.Section, o Option, why string) {
-	w.warnings = append(w.warnings, fmt.Sprintf("DRBD's %s option %s is left out: %s.", s, oneLine(o.Name), why))
+func (w *writer) skip(s drbd.Section, o Option, reason string) {
+	w.warnings = append(w.warnings, fmt.Sprintf("DRBD %s option %s is omitted: %s.", s, oneLine(o.Name), reason))
 }
 
 func (w *writer) option(o Option, info drbd.OptionInfo) string {
-	write := bare
+	write := unquoted
 	if info.Quoted {
 		write = quote
 	}
-	val, why := write(o.Value)
-	if why != "" {
-		w.fail(o.Name, why)
+	val, reason := write(o.Value)
+	if reason != "" {
+		w.fail(o.Name, reason)
 	}
 	var line strings.Builder
 	line.WriteString(o.Name + " " + val + ";")
@@ -198,7 +198,7 @@ func (w *writer) option(o Option, info drbd.OptionInfo) string {
 	return line.String()
 }
 
-// Body is the part of a file that matters: all from the resource on.
+// Body returns the significant part of a resource file, which starts at the resource statement.
 func Body(text []byte) []byte {
 	if i := bytes.Index(text, []byte("resource \"")); i == 0 || i > 0 && text[i-1] == '\n' {
 		return text[i:]
@@ -206,5 +206,5 @@ func Body(text []byte) []byte {
 	return nil
 }
 
-// Ours tells whether a file was written by this package.
-func Ours(text []byte) bool { return bytes.HasPrefix(text, []byte(fileMark+"\n")) }
+// IsManaged reports whether a resource file was written by this package.
+func IsManaged(text []byte) bool { return bytes.HasPrefix(text, []byte(managedFileHeader+"\n")) }

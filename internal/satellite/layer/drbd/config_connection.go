@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// connection writes the connection of the local node to one peer.
+// connection writes the connection section for the local node and one peer.
 func (w *writer) connection(me, peer Node) {
 	c := w.r.connection(me.Name, peer.Name)
 	w.open("connection")
@@ -29,7 +29,7 @@ func (w *writer) connection(me, peer Node) {
 	w.close()
 }
 
-// peerVolumes writes what single volumes of a connection have of their own.
+// peerVolumes writes the per-volume options of a connection.
 func (w *writer) peerVolumes(c Connection) {
 	for _, v := range w.r.volumes() {
 		lines := w.options(drbd.SectionPeerDevice, c.VolumeOptions[v.Number])
@@ -47,26 +47,26 @@ func (w *writer) peerVolumes(c Connection) {
 }
 
 func (w *writer) host(n Node, e Endpoint, proxy bool) {
-	host := w.text("the host name of node "+n.Name, n.Uname)
+	host := w.quoted("the host name of node "+n.Name, n.Uname)
 	switch {
 	case proxy:
 		w.open(fmt.Sprintf("host %s address ipv4 127.0.0.1:%d via proxy on %s", host, e.Port, host))
 		w.line("inside ipv4 127.0.0.2:%d;", e.Port)
-		w.line("outside %s;", family(e.Addr, e.Port))
+		w.line("outside %s;", formatAddress(e.Addr, e.Port))
 		w.close()
 		return
 	case !e.Outside.IsValid():
 	case w.tools.Utils.AtLeast(drbd.SinceOutsideAddress):
-		w.line("host %s address %s via outside-address %s;", host, family(e.Addr, e.Port), family(e.Outside, e.Port))
+		w.line("host %s address %s via outside-address %s;", host, formatAddress(e.Addr, e.Port), formatAddress(e.Outside, e.Port))
 		return
 	default:
-		w.warnings = append(w.warnings, fmt.Sprintf("The outside address of node %s is left out: it needs drbd-utils %s, the node has %s.",
+		w.warnings = append(w.warnings, fmt.Sprintf("The outside address of node %s is omitted: it requires drbd-utils %s, but the node has %s.",
 			n.Name, drbd.SinceOutsideAddress, w.tools.Utils))
 	}
-	w.line("host %s address %s;", host, family(e.Addr, e.Port))
+	w.line("host %s address %s;", host, formatAddress(e.Addr, e.Port))
 }
 
-// proxyOptions and compressionOptions are what the proxy section may have.
+// These are the options and compression types that the proxy section accepts.
 var (
 	proxyOptions       = strings.Fields("memlimit read-loops sndbuf-size rcvbuf-size ping-timeout")
 	compressionOptions = strings.Fields("level dict-size lc lp pb nice-len mf mode depth contexts fallback-to-zlib numa-threshold")
@@ -81,7 +81,7 @@ func (w *writer) proxy() {
 	w.open("proxy")
 	for _, o := range p.Options {
 		if !slices.Contains(proxyOptions, o.Name) {
-			w.skip("proxy", o, "this version does not know it")
+			w.skip("proxy", o, "it is unknown to this version")
 			continue
 		}
 		w.line("%s", w.option(o, drbd.OptionInfo{}))
@@ -95,17 +95,17 @@ func (w *writer) plugin(p *Proxy) {
 		return
 	}
 	if !slices.Contains(compressions, p.Compression) {
-		w.fail("DrbdProxy/CompressionType", "it is none of zstd, zlib, lz4 and lzma")
+		w.fail("DrbdProxy/CompressionType", "it must be zstd, zlib, lz4 or lzma")
 		return
 	}
 	var line strings.Builder
 	line.WriteString(p.Compression)
 	for _, o := range p.CompressionOptions {
 		if !slices.Contains(compressionOptions, o.Name) {
-			w.skip("proxy", o, "this version does not know it")
+			w.skip("proxy", o, "it is unknown to this version")
 			continue
 		}
-		val, why := bare(o.Value)
+		val, why := unquoted(o.Value)
 		if why != "" {
 			w.fail(o.Name, why)
 		}

@@ -89,7 +89,7 @@ func TestConfig(t *testing.T) {
 			if len(f.Warnings) != c.warns {
 				t.Errorf("%d warnings, want %d: %q", len(f.Warnings), c.warns, f.Warnings)
 			}
-			if !drbdlayer.Ours(f.Text) || len(drbdlayer.Body(f.Text)) == 0 {
+			if !drbdlayer.IsManaged(f.Text) || len(drbdlayer.Body(f.Text)) == 0 {
 				t.Error("the file is not known as ours")
 			}
 		})

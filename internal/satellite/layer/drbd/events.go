@@ -10,39 +10,39 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// ErrEvent is a line of the event stream that says less than it must. The tree
-// is as before; whoever feeds it should start the stream anew.
-var ErrEvent = errors.New("broken line of drbdsetup events2")
+// ErrEvent is returned for a malformed or incomplete line of the event stream. The Tree is left unchanged,
+// and the caller should restart the stream.
+var ErrEvent = errors.New("malformed drbdsetup events2 line")
 
-// Event is what one line of drbdsetup events2 tells.
+// Event is one parsed line of drbdsetup events2.
 type Event struct {
 	// Action is exists, create, change, destroy, rename, call or response.
 	Action string
-	// Object is resource, device, connection, peer-device, path or helper; "-" ends
-	// the description of what is there.
+	// Object is resource, device, connection, peer-device, path or helper. The object "-" marks the end of
+	// the initial state dump.
 	Object string
-	// Fields are all key:value pairs; keys that nobody knows are here as well.
+	// Fields contains all key:value pairs of the line, including unknown keys.
 	Fields map[string]string
 }
 
-// Tree is the state of all resources as the event stream tells it. It belongs to
-// the one who feeds it; Clone states before handing them on.
+// Tree is the state of all resources according to the event stream. It is owned by the goroutine that calls
+// Apply, so states must be cloned before they are shared.
 type Tree struct {
 	Resources map[string]State
-	// Complete is set once the stream has told all that is there; before, what is
-	// missing from the tree may still come.
+	// Complete is set once the initial state dump has ended. Until then, an object that is missing from the
+	// tree may still be reported.
 	Complete bool
-	// Unreadable has the resources that ReadEvents has left out of Resources, with the reason. Their
-	// state is unknown, which is not the same as absent.
+	// Unreadable contains the resources that ReadEvents omitted from Resources, with the reason. Their state
+	// is unknown, which is not the same as absent.
 	Unreadable map[string]error
 }
 
-// NewTree is a tree before the first line.
+// NewTree returns an empty Tree.
 func NewTree() *Tree { return &Tree{Resources: map[string]State{}} }
 
-// Apply takes one line of drbdsetup events2 --full --statistics, with or without
-// timestamps. Empty lines are passed over; a line with an object that is not
-// known is an event that changes nothing.
+// Apply updates the tree from one line of drbdsetup events2 --full --statistics, with or without a timestamp.
+// Empty lines are skipped. A line about an unknown object type is returned as an event but does not change
+// the tree.
 func (t *Tree) Apply(line string) (Event, error) {
 	e, err := parseEvent(line)
 	if err != nil || e.Action == "" {
@@ -61,34 +61,34 @@ func (t *Tree) Apply(line string) (Event, error) {
 		err = t.rename(e)
 	}
 	if err != nil {
-		return e, fmt.Errorf("%w: %w: %q", ErrEvent, err, brief(line))
+		return e, fmt.Errorf("%w: %w: %q", ErrEvent, err, abbreviate(line))
 	}
 	return e, nil
 }
 
 func parseEvent(line string) (Event, error) {
-	words := strings.Fields(line)
-	if len(words) > 0 && words[0] != "" && words[0][0] >= '0' && words[0][0] <= '9' {
-		words = words[1:] // The timestamp.
+	tokens := strings.Fields(line)
+	if len(tokens) > 0 && tokens[0] != "" && isDigit(tokens[0][0]) {
+		tokens = tokens[1:] // Skip the timestamp.
 	}
-	if len(words) == 0 {
+	if len(tokens) == 0 {
 		return Event{}, nil
 	}
-	if len(words) < 2 {
-		return Event{}, fmt.Errorf("%w: %q", ErrEvent, brief(line))
+	if len(tokens) < 2 {
+		return Event{}, fmt.Errorf("%w: %q", ErrEvent, abbreviate(line))
 	}
-	e := Event{Action: words[0], Object: words[1], Fields: map[string]string{}}
-	for _, w := range words[2:] {
+	e := Event{Action: tokens[0], Object: tokens[1], Fields: map[string]string{}}
+	for _, w := range tokens[2:] {
 		key, val, ok := strings.Cut(w, ":")
 		if !ok || key == "" {
-			return Event{}, fmt.Errorf("%w: no value in %q: %q", ErrEvent, brief(w), brief(line))
+			return Event{}, fmt.Errorf("%w: missing value in %q: %q", ErrEvent, abbreviate(w), abbreviate(line))
 		}
 		e.Fields[key] = val
 	}
 	return e, nil
 }
 
-// fields reads the values of an event; its first error stays.
+// fields parses the values of an event. It records only the first error.
 type fields struct {
 	m   map[string]string
 	err error
@@ -96,12 +96,12 @@ type fields struct {
 
 func (f *fields) fail(key string) {
 	if f.err == nil {
-		f.err = fmt.Errorf("no usable %s", key)
+		f.err = fmt.Errorf("missing or invalid %s", key)
 	}
 }
 
-// must is a value that the event has to have.
-func (f *fields) must(key string) string {
+// required returns the value of a mandatory key.
+func (f *fields) required(key string) string {
 	v, ok := f.m[key]
 	if !ok || v == "" {
 		f.fail(key)
@@ -109,8 +109,8 @@ func (f *fields) must(key string) string {
 	return v
 }
 
-func (f *fields) mustInt(key string) int {
-	n, err := strconv.Atoi(f.must(key))
+func (f *fields) requiredInt(key string) int {
+	n, err := strconv.Atoi(f.required(key))
 	if err != nil || n < 0 {
 		f.fail(key)
 	}
@@ -132,7 +132,7 @@ func (f *fields) truth(key string, to *drbd.Truth) {
 	}
 }
 
-// statistic reads a counter. An unusable value is ignored: DRBD prints counters that have dropped
+// statistic parses a counter. It ignores an invalid value, because DRBD prints counters that have dropped
 // below zero as huge unsigned numbers.
 func (f *fields) statistic(key string, to *int64) {
 	if n, ok := parseCounter(f.m[key]); ok {
@@ -145,7 +145,7 @@ func parseCounter(text string) (int64, bool) {
 	return n, err == nil && n >= 0
 }
 
-// number reads a value that decisions depend on.
+// number parses a value that decisions depend on, so an invalid value is an error.
 func (f *fields) number(key string, to *int64) {
 	v, ok := f.m[key]
 	if !ok {
@@ -159,15 +159,15 @@ func (f *fields) number(key string, to *int64) {
 	*to = n
 }
 
-// put creates or changes an object. What an event does not tell stays. An event
-// may come before that of the object above it, so that is made where it is missing.
+// put creates or updates an object. Values that the event does not mention keep their state. An event may
+// arrive before the event of its parent object, so missing parents are created.
 func (t *Tree) put(e Event) error {
 	f := &fields{m: e.Fields}
-	s, old := t.Resources[f.must("name")]
+	s, exists := t.Resources[f.required("name")]
 	if f.err != nil {
 		return f.err
 	}
-	if old {
+	if exists {
 		s = s.Clone()
 	} else {
 		s = newState(e.Fields["name"])
@@ -191,7 +191,7 @@ func (t *Tree) put(e Event) error {
 
 func (t *Tree) destroy(e Event) error {
 	f := &fields{m: e.Fields}
-	name := f.must("name")
+	name := f.required("name")
 	s, ok := t.Resources[name]
 	if f.err == nil && ok {
 		s = s.Clone()
@@ -211,26 +211,26 @@ func (t *Tree) destroy(e Event) error {
 func remove(f *fields, s *State, object string) {
 	switch object {
 	case "device":
-		delete(s.Devices, f.mustInt("volume"))
+		delete(s.Devices, f.requiredInt("volume"))
 		return
 	case "connection":
-		delete(s.Connections, f.mustInt("peer-node-id"))
+		delete(s.Connections, f.requiredInt("peer-node-id"))
 		return
 	case "peer-device", "path":
 	default:
 		return
 	}
-	l := s.Connections[f.mustInt("peer-node-id")]
+	l := s.Connections[f.requiredInt("peer-node-id")]
 	if object == "path" {
-		delete(l.Paths, PathKey{f.must("local"), f.must("peer")})
+		delete(l.Paths, PathKey{f.required("local"), f.required("peer")})
 		return
 	}
-	delete(l.Volumes, f.mustInt("volume"))
+	delete(l.Volumes, f.requiredInt("volume"))
 }
 
 func (t *Tree) rename(e Event) error {
 	f := &fields{m: e.Fields}
-	from, to := f.must("name"), f.must("new_name")
+	from, to := f.required("name"), f.required("new_name")
 	if f.err != nil {
 		return f.err
 	}
@@ -242,7 +242,7 @@ func (t *Tree) rename(e Event) error {
 	return nil
 }
 
-// Clone is a copy of all states.
+// Clone returns a deep copy of all states.
 func (t *Tree) Clone() map[string]State {
 	out := maps.Clone(t.Resources)
 	for n, s := range out {

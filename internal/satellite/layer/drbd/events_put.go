@@ -24,8 +24,8 @@ func putResource(f *fields, s *State) {
 
 func parseSuspended(v string) Suspended {
 	var s Suspended
-	for why := range strings.SplitSeq(v, ",") {
-		switch why {
+	for reason := range strings.SplitSeq(v, ",") {
+		switch reason {
 		case "user":
 			s.User = true
 		case "no-data":
@@ -40,9 +40,9 @@ func parseSuspended(v string) Suspended {
 }
 
 func putDevice(f *fields, s *State) {
-	n := f.mustInt("volume")
+	n := f.requiredInt("volume")
 	d := s.Devices[n]
-	d.Minor = f.mustInt("minor")
+	d.Minor = f.requiredInt("minor")
 	f.text("disk", &d.Disk)
 	f.truth("client", &d.Client)
 	f.truth("open", &d.Open)
@@ -59,9 +59,9 @@ func putDevice(f *fields, s *State) {
 	s.Devices[n] = d
 }
 
-// putLink takes what belongs to a connection.
+// putLink applies an event about a connection, a peer device or a path.
 func putLink(f *fields, s *State, object string) {
-	id := f.mustInt("peer-node-id")
+	id := f.requiredInt("peer-node-id")
 	l, ok := s.Connections[id]
 	if !ok {
 		l = newLink()
@@ -77,7 +77,7 @@ func putLink(f *fields, s *State, object string) {
 	case "peer-device":
 		putPeerDevice(f, &l)
 	case "path":
-		key := PathKey{f.must("local"), f.must("peer")}
+		key := PathKey{f.required("local"), f.required("peer")}
 		if f.err == nil {
 			l.Paths[key] = f.m["established"] == "yes"
 		}
@@ -86,7 +86,7 @@ func putLink(f *fields, s *State, object string) {
 }
 
 func putPeerDevice(f *fields, l *Link) {
-	n := f.mustInt("volume")
+	n := f.requiredInt("volume")
 	d, ok := l.Volumes[n]
 	if !ok {
 		d.DonePercent = -1
@@ -110,7 +110,7 @@ func putPeerDevice(f *fields, l *Link) {
 	l.Volumes[n] = d
 }
 
-// parseOutOfSync returns −1 for an unusable value, which must not pass for "in sync".
+// parseOutOfSync returns -1 for an invalid value, which must not be mistaken for "in sync".
 func parseOutOfSync(text string) int64 {
 	if n, ok := parseCounter(text); ok {
 		return n

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// ReadEvents parses the output of drbdsetup events2 --now. A bad line makes only its own resource
+// ReadEvents parses the output of drbdsetup events2 --now. A malformed line only makes its own resource
 // unreadable.
 func ReadEvents(output string) *Tree {
 	t := NewTree()
@@ -29,10 +29,10 @@ func ReadEvents(output string) *Tree {
 	return t
 }
 
-// resourceOfLine is the resource that a line belongs to; empty for none. An object without a name
-// belongs to the resource of the previous line, unless it is a resource itself.
+// resourceOfLine returns the resource that a line belongs to, or "" if there is none. An object without a
+// name belongs to the resource of the previous line, unless the object is itself a resource.
 func resourceOfLine(line, previous string) string {
-	if _, names := news(line); len(names) > 0 {
+	if _, names := changedResources(line); len(names) > 0 {
 		return names[0]
 	}
 	if strings.Contains(line, "exists ") && !strings.Contains(line, "exists resource") {
@@ -41,10 +41,10 @@ func resourceOfLine(line, previous string) string {
 	return ""
 }
 
-// State returns the state of one resource, or why it is unknown.
+// State returns the state of one resource, or an error if the state is unknown.
 func (t *Tree) State(name string) (s State, running bool, err error) {
 	if err := t.Unreadable[name]; err != nil {
-		return State{}, false, fmt.Errorf("read the state of DRBD resource %s: %w", name, err)
+		return State{}, false, fmt.Errorf("cannot read the state of DRBD resource %s: %w", name, err)
 	}
 	s, running = t.Resources[name]
 	return s, running, nil

@@ -12,7 +12,7 @@ func (r *Resource) Expectation() (disks, peers int) {
 	if !n.Diskless {
 		disks = len(r.Volumes)
 	}
-	return disks, len(r.linked())
+	return disks, len(r.linkedPeers())
 }
 
 // WithNetKiB is metadata with so much space before it.

@@ -10,11 +10,11 @@ import (
 
 var giLine = regexp.MustCompile(`(?m)^((?:[0-9A-F]{16}:){2}[0-9A-F]{1,16}(?::[0-9A-F]{16})*)((?::[01])+)\s*$`)
 
-// ParseGI reads the output of get-gi or show-gi of drbdmeta and drbdsetup.
+// ParseGI parses the output of the get-gi and show-gi commands of drbdmeta and drbdsetup.
 func ParseGI(out string) (drbd.GI, error) {
 	m := giLine.FindStringSubmatch(out)
 	if m == nil {
-		return drbd.GI{}, fmt.Errorf("generation identifiers: no line of them in %q", brief(out))
+		return drbd.GI{}, fmt.Errorf("no generation identifiers found in %q", abbreviate(out))
 	}
 	var ids []drbd.UUID
 	for s := range strings.SplitSeq(m[1], ":") {

@@ -28,7 +28,7 @@ func TestGISample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if md.NodeID != 1 || md.MaxPeers != 7 || !md.Unclean || md.Moved || md.NetKiB() != 262052 || md.DataSectors != 524104 ||
+	if md.NodeID != 1 || md.MaxPeers != 7 || !md.Unclean || md.NeedsMove || md.NetKiB() != 262052 || md.DataSectors != 524104 ||
 		md.DeviceUUID != 0x62F7E5910853C288 || md.Current != 0xF71749D873628583 || md.Bitmap[31] != 0x4EBEF1B1BE827A9A {
 		t.Errorf("metadata %+v", md)
 	}
@@ -75,7 +75,7 @@ func TestStartReal(t *testing.T) {
 		return dumpMetadata(t, path)
 	}
 	winner, skip, full := make1(drbd.StartWinner, 3), make1(drbd.StartSkip, 5), make1(drbd.StartFull, 7)
-	if winner.Current != random || skip.Current != day0 || !full.Fresh() {
+	if winner.Current != random || skip.Current != day0 || !full.IsFresh() {
 		t.Fatalf("current identifiers %s, %s, %s", winner.Current, skip.Current, full.Current)
 	}
 	for _, id := range []int{5, 7} {
@@ -85,13 +85,13 @@ func TestStartReal(t *testing.T) {
 	}
 	// A replica that the winner did not know gets everything, and is no stranger.
 	late := make1(drbd.StartSkip, 9)
-	if got := drbd.Compare(winner.Of("w", 9), late.Of("l", 3)); got.Ahead != "w" || !got.Full {
+	if got := drbd.Compare(winner.ForPeer("w", 9), late.ForPeer("l", 3)); got.Ahead != "w" || !got.Full {
 		t.Errorf("winner and one that it did not know: %+v", got)
 	}
-	if got := drbd.Compare(winner.Of("w", 5), skip.Of("s", 3)); got.Ahead != "w" || got.Full {
+	if got := drbd.Compare(winner.ForPeer("w", 5), skip.ForPeer("s", 3)); got.Ahead != "w" || got.Full {
 		t.Errorf("winner and skip: %+v", got)
 	}
-	if got := drbd.Compare(winner.Of("w", 7), full.Of("f", 3)); got.Ahead != "w" || !got.Full {
+	if got := drbd.Compare(winner.ForPeer("w", 7), full.ForPeer("f", 3)); got.Ahead != "w" || !got.Full {
 		t.Errorf("winner and full: %+v", got)
 	}
 }

@@ -7,20 +7,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// handlers leaves out what DRBD may not run on this node: a handler is a command of root,
-// and those who set properties are not root here.
-func handlers(wanted []Option, programs []string) (kept []Option, barred []string) {
+// filterHandlers drops the handlers that DRBD may not run on this node, and returns a warning for each.
+// Handlers run as root, and a user who can set properties is not necessarily root on the node.
+func filterHandlers(wanted []Option, allowed []string) (kept []Option, warnings []string) {
 	for _, o := range wanted {
-		program, err := toolopt.Handler(o.Value)
+		binary, err := toolopt.Handler(o.Value)
 		switch {
 		case err != nil:
-			barred = append(barred, fmt.Sprintf("DRBD's handler %s is left out: %v.", oneLine(o.Name), err))
-		case !slices.Contains(programs, program):
-			barred = append(barred, fmt.Sprintf("DRBD's handler %s is left out: this node does not let DRBD run %s. "+
-				"To allow it, add the program to 'handlers' in the section [drbd] of the node's linstor_satellite.toml and restart the satellite.", oneLine(o.Name), program))
+			warnings = append(warnings, fmt.Sprintf("DRBD handler %s is omitted: %v.", oneLine(o.Name), err))
+		case !slices.Contains(allowed, binary):
+			warnings = append(warnings, fmt.Sprintf("DRBD handler %s is omitted: this node does not allow DRBD to run %s. To allow it, add it to 'handlers' in the [drbd] section of the node's linstor_satellite.toml and restart the satellite.", oneLine(o.Name), binary))
 		default:
 			kept = append(kept, o)
 		}
 	}
-	return kept, barred
+	return kept, warnings
 }

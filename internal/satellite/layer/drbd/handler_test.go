@@ -13,7 +13,7 @@ func TestTheOnlyCopyIsNotAdvisedAway(t *testing.T) {
 	w := &Wanted{Resource: Resource{Name: "web", Local: "n1", Nodes: []Node{{Name: "n1", NodeID: 0}}}}
 	s := &State{NodeID: 3, Devices: map[int]Device{0: {Disk: drbd.DiskUpToDate}}}
 	advice := func() string {
-		f, ok := apierror.As(identity(w, s))
+		f, ok := apierror.As(checkRunningIdentity(w, s))
 		if !ok {
 			t.Fatal("no fault")
 		}
@@ -31,7 +31,7 @@ func TestTheOnlyCopyIsNotAdvisedAway(t *testing.T) {
 func TestHandlersComeFromTheNodesOwnList(t *testing.T) {
 	const mine = "/opt/fence"
 	programs := New(mine).handlers
-	kept, barred := handlers([]Option{{Name: "split-brain", Value: "/usr/lib/drbd/notify-split-brain.sh root"}, {Name: "fence-peer", Value: mine},
+	kept, barred := filterHandlers([]Option{{Name: "split-brain", Value: "/usr/lib/drbd/notify-split-brain.sh root"}, {Name: "fence-peer", Value: mine},
 		{Name: "pri-lost", Value: "/opt/other"}, {Name: "quorum-lost", Value: mine + "; reboot"}}, programs)
 	if len(kept) != 2 || kept[1].Value != mine {
 		t.Errorf("kept %+v", kept)

@@ -134,11 +134,11 @@ func (n *labNode) storage() map[int]layer.Device {
 }
 
 func (n *labNode) input(down bool) layer.Input {
-	in := layer.Input{Resource: &n.spec, Lower: n.storage(), MayMake: map[int]bool{}, Down: down, Whole: n.spec.Delete}
+	in := layer.Input{Resource: &n.spec, Lower: n.storage(), MayCreate: map[int]bool{}, Down: down, EntireResource: n.spec.Delete}
 	for _, v := range n.spec.Volumes {
 		if down == (v.Delete || n.spec.Delete) {
 			in.Volumes = append(in.Volumes, v)
-			in.MayMake[v.Number] = v.Create && !n.made[v.Number]
+			in.MayCreate[v.Number] = v.Create && !n.made[v.Number]
 		}
 	}
 	return in
@@ -156,7 +156,7 @@ func (n *labNode) plan(in layer.Input) (layer.Input, layer.Output, error) {
 	}
 	out, err := n.layer.Plan(in)
 	n.noSecret(out, err)
-	for v := range out.Made {
+	for v := range out.Created {
 		n.made[v] = true
 	}
 	return in, out, err

@@ -13,24 +13,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// metaSuffix is that of the part that takes external metadata.
+// metaSuffix is the name suffix of the device that holds external metadata.
 const metaSuffix = ".meta"
 
-// Layer is the DRBD layer of a node. Its observations come from DRBD's tools, its
-// plans from Plan of this package.
+// Layer is the DRBD layer of a node. It observes the node with the DRBD tools and plans with the Plan
+// function of this package.
 type Layer struct {
 	mu     sync.Mutex
-	host   host
-	failed failures
-	// scans counts the scans that have begun.
+	host   hostInfo
+	failed diskFailures
+	// scans is the number of scans that have started.
 	scans  int
-	stalls stalls
-	// restarts has the last order to begin anew that was carried out, by resource.
-	restarts map[string]int64
-	rejoins  rejoins
-	forgets  forgets
-	marks    map[markedVolume]*marksHistory
-	handlers []string
+	stalls stallTimes
+	// restarts maps resource names to the last restart request that was carried out.
+	restarts       map[string]int64
+	reconnects     reconnectTimes
+	forgetRequests forgetRequests
+	marks          map[markedVolume]*marksHistory
+	handlers       []string
 }
 
 var (
@@ -43,36 +43,36 @@ var (
 	_ layer.Adopter   = (*Layer)(nil)
 )
 
-// New makes the layer; it finds out about the node when it is first asked. DRBD may run
-// the given programs as handlers beside those of drbd-utils.
+// New returns a DRBD layer, which inspects the node on first use. handlers lists the binaries that DRBD may
+// run as handlers in addition to those of drbd-utils.
 func New(handlers ...string) *Layer { return &Layer{handlers: append(toolopt.Handlers(), handlers...)} }
 
-// Kind is DRBD.
+// Kind returns v1.LayerTypeDrbd.
 func (l *Layer) Kind() v1.LayerType { return v1.LayerTypeDrbd }
 
-// Reaches implements layer.Network: a diskless replica has its peers' data.
-func (l *Layer) Reaches(*link.Resource) bool { return true }
+// AccessesRemotely implements layer.Network. A diskless replica accesses the data on its peers.
+func (l *Layer) AccessesRemotely(*link.Resource) bool { return true }
 
 // Exports implements layer.Network.
 func (l *Layer) Exports(*link.Resource) bool { return false }
 
-// Adopts implements layer.Adopter: a resource of LINSTOR's is known by its secret.
+// Adopts implements layer.Adopter. A resource created by LINSTOR is recognized by its shared secret.
 func (l *Layer) Adopts() {}
 
-// Explain turns a complaint of DRBD's tools into a fault; see the function Explain.
+// Explain implements layer.Explainer by calling the package-level Explain.
 func (l *Layer) Explain(c hostio.Cmd, r hostio.Result) error { return Explain(c, r) }
 
-// volumeOf finds a volume in the instruction for DRBD.
+// volumeOf returns the DRBD settings of a volume from the instruction.
 func volumeOf(r *link.Resource, number int) (link.DRBDVolume, error) {
 	if r.DRBD != nil {
 		if i := slices.IndexFunc(r.DRBD.Volumes, func(v link.DRBDVolume) bool { return v.Number == number }); i >= 0 {
 			return r.DRBD.Volumes[i], nil
 		}
 	}
-	return link.DRBDVolume{}, untold(r).Because("no numbers of DRBD are stored for its volume %d", number)
+	return link.DRBDVolume{}, missingSettingsError(r).Because("no DRBD settings are stored for volume %d", number)
 }
 
-// LowerKiB is the size of the lower device for a volume of sizeKiB.
+// LowerKiB returns the size of the backing device that a volume of sizeKiB needs.
 func (l *Layer) LowerKiB(r *link.Resource, v *link.Volume, sizeKiB int64) (int64, error) {
 	dv, err := volumeOf(r, v.Number)
 	if err != nil {
@@ -81,7 +81,7 @@ func (l *Layer) LowerKiB(r *link.Resource, v *link.Volume, sizeKiB int64) (int64
 	return drbd.GrossKiB(sizeKiB, drbd.LayoutOf(dv))
 }
 
-// UpperKiB is the usable size on a lower device of lowerKiB.
+// UpperKiB returns the usable size on a backing device of lowerKiB.
 func (l *Layer) UpperKiB(r *link.Resource, v *link.Volume, lowerKiB int64) (int64, error) {
 	dv, err := volumeOf(r, v.Number)
 	if err != nil {
@@ -90,7 +90,7 @@ func (l *Layer) UpperKiB(r *link.Resource, v *link.Volume, lowerKiB int64) (int6
 	return drbd.NetKiB(lowerKiB, drbd.LayoutOf(dv))
 }
 
-// Parts has the device for external metadata, where the volume is to have one.
+// Parts returns the external metadata device if the volume uses external metadata.
 func (l *Layer) Parts(r *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Part, error) {
 	dv, err := volumeOf(r, v.Number)
 	if err != nil || !dv.ExternalMeta {
@@ -106,5 +106,5 @@ func (l *Layer) Parts(r *link.Resource, v *link.Volume, sizeKiB int64) ([]link.P
 	return []link.Part{part}, err
 }
 
-// devicePath is where the kernel offers a volume.
+// devicePath returns the path of the DRBD device with the given minor number.
 func devicePath(minor int) string { return fmt.Sprintf("/dev/drbd%d", minor) }

@@ -11,22 +11,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// failures are the disks that the kernel has given up, by resource and volume. They
-// are kept until the instruction says that the disks are not to be used: whoever looks
-// a moment later could not tell them from disks that were never attached, and would
-// attach them again and again. The value is the number of the last scan that had begun
-// when the failure was heard of: what that one shows may be from before it.
-type failures map[string]map[int]int
+// diskFailures records the disks that the kernel has detached after a failure, by resource and volume number.
+// An entry is kept until the instruction says that the disk must not be used. Without it, a later scan could
+// not distinguish a failed disk from one that was never attached, and the layer would attach it over and
+// over.
+//
+// The value is the number of the last scan that had started when the failure was noticed. That scan may still
+// show the state from before the failure.
+type diskFailures map[string]map[int]int
 
-func (f failures) add(resource string, volume, scan int) {
+func (f diskFailures) add(resource string, volume, scan int) {
 	if f[resource] == nil {
 		f[resource] = map[int]int{}
 	}
 	f[resource][volume] = scan
 }
 
-// volumes are those of a resource that have failed.
-func (f failures) volumes(resource string) map[int]bool {
+// volumes returns the failed volumes of a resource.
+func (f diskFailures) volumes(resource string) map[int]bool {
 	out := map[int]bool{}
 	for n := range f[resource] {
 		out[n] = true
@@ -34,8 +36,8 @@ func (f failures) volumes(resource string) map[int]bool {
 	return out
 }
 
-// failedDisk reads a line of DRBD's events that tells of a disk that has failed.
-func failedDisk(line string) (resource string, volume int, ok bool) {
+// parseDiskFailure reports whether a line of the event stream announces a failed disk, and for which volume.
+func parseDiskFailure(line string) (resource string, volume int, ok bool) {
 	if !strings.Contains(line, " disk:"+drbd.DiskFailed) || !strings.Contains(line, " device ") {
 		return "", 0, false
 	}
@@ -53,44 +55,45 @@ func failedDisk(line string) (resource string, volume int, ok bool) {
 	return resource, volume, resource != "" && volume >= 0
 }
 
-// noteFailed remembers a disk that has failed.
-func (l *Layer) noteFailed(resource string, volume int) {
+// recordFailedDisk records that the disk of a volume has failed.
+func (l *Layer) recordFailedDisk(resource string, volume int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.failed == nil {
-		l.failed = failures{}
+		l.failed = diskFailures{}
 	}
 	l.failed.add(resource, volume, l.scans)
 }
 
-// failedOf answers the failed disks of a resource that nobody has dealt with yet. An
-// instruction that leaves the disks alone, or has none, deals with them; so does a
-// user who attaches one by hand.
-func (l *Layer) failedOf(in layer.Input, now *seen, idle bool) map[int]bool {
+// unhandledFailures returns the failed disks of a resource that have not been handled yet. A failure is
+// handled once the instruction skips the disks or has none, or once a user attaches the disk manually.
+func (l *Layer) unhandledFailures(in layer.Input, scanned *scanResult, disksUnused bool) map[int]bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	name := in.Resource.Name
-	if in.Foresee {
-		if idle {
+	if in.Preview {
+		if disksUnused {
 			return nil
 		}
 		return l.failed.volumes(name)
 	}
-	if idle {
+	if disksUnused {
 		delete(l.failed, name)
 	}
 	for n, scan := range l.failed[name] {
-		if d, there := now.states[name].Devices[n]; there && now.scan > scan && d.Disk != drbd.DiskDiskless && d.Disk != drbd.DiskFailed {
+		d, exists := scanned.states[name].Devices[n]
+		attached := exists && d.Disk != drbd.DiskDiskless && d.Disk != drbd.DiskFailed
+		if attached && scanned.scan > scan {
 			delete(l.failed[name], n)
 		}
 	}
 	return l.failed.volumes(name)
 }
 
-// failed are the volumes whose disks have failed, as long as they are not attached.
-func (v view) failed() []int {
+// failedVolumes returns the volumes whose disks have failed and are not attached.
+func (v view) failedVolumes() []int {
 	var out []int
-	for _, n := range slices.Sorted(maps.Keys(v.gone)) {
+	for _, n := range slices.Sorted(maps.Keys(v.failedDisks)) {
 		if d, running := v.device(n); running && (d.Disk == drbd.DiskDiskless || d.Disk == drbd.DiskFailed) {
 			out = append(out, n)
 		}
@@ -98,7 +101,7 @@ func (v view) failed() []int {
 	return out
 }
 
-// waitFailed says what a failed disk waits for.
-func waitFailed(volume int) string {
-	return fmt.Sprintf("The disk of volume %d has failed; it is left alone until the controller has taken note of that.", volume)
+// failedDiskMessage describes what a failed disk is waiting for.
+func failedDiskMessage(volume int) string {
+	return fmt.Sprintf("The disk of volume %d has failed. It is left untouched until the controller has recorded the failure.", volume)
 }

@@ -44,7 +44,7 @@ func TestLayerRemembersAFailedDisk(t *testing.T) {
 		// A plan that is only shown leaves the memory as it is.
 		l.each(func(d *link.DRBD) { d.SkipDisk = true })
 		in := n.input(false)
-		in.Foresee = true
+		in.Preview = true
 		if _, _, err := n.plan(in); err != nil {
 			t.Fatal(err)
 		}

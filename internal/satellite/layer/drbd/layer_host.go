@@ -14,53 +14,54 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Files of the node.
+// Paths and file contents on the node.
 const (
-	resourceDir = "/var/lib/linstor.d"
-	backupDir   = resourceDir + "/.backup"
-	includeFile = "/etc/drbd.d/linstor-resources.res"
-	includeText = "include \"" + resourceDir + "/*.res\";\n"
-	hostname    = "/proc/sys/kernel/hostname"
+	resourceDir  = "/var/lib/linstor.d"
+	backupDir    = resourceDir + "/.backup"
+	includeFile  = "/etc/drbd.d/linstor-resources.res"
+	includeText  = "include \"" + resourceDir + "/*.res\";\n"
+	hostnamePath = "/proc/sys/kernel/hostname"
 )
 
-// host is what the layer knows of its node for as long as it runs.
-type host struct {
+// hostInfo caches facts about the node for the lifetime of the layer.
+type hostInfo struct {
 	tools drbd.Tools
-	// uname is the host name in the kernel, which DRBD's tools go by.
+	// uname is the kernel's host name, by which the DRBD tools identify the node.
 	uname string
-	// modprobe is why a module could not be loaded; empty if nothing went wrong.
-	modprobe string
-	// laidOut tells that the folders are there; note is what is wrong beside that.
-	laidOut bool
-	note    string
+	// modprobeError explains why a module could not be loaded. It is empty if there was no failure.
+	modprobeError string
+	// dirsCreated reports that the directories exist. includeWarning describes a problem with the include
+	// file.
+	dirsCreated    bool
+	includeWarning string
 }
 
-// notInPath is the text of exec.ErrNotFound, which does not match fs.ErrNotExist;
-// layers do not import os/exec.
+// notInPath is the text of exec.ErrNotFound, which does not match fs.ErrNotExist. The text is compared
+// because layers do not import os/exec.
 const notInPath = "executable file not found"
 
-func notInstalled(err error) bool {
+func isNotInstalled(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || err != nil && strings.Contains(err.Error(), notInPath)
 }
 
-// Support finds out whether the node can have DRBD resources. It loads the module
-// and makes the folder for resource files where these are missing.
+// Support checks whether the node can run DRBD resources. If necessary, it loads the kernel module and
+// creates the directory for resource files.
 func (l *Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var out layer.Support
 	for _, name := range []string{"drbdadm", "drbdsetup", "drbdmeta"} {
 		_, err := h.Run(ctx, hostio.Command(name, "--version"))
-		if notInstalled(err) {
+		if isNotInstalled(err) {
 			out.Reasons = append(out.Reasons, fmt.Sprintf("%s is not installed (package drbd-utils)", name))
 		} else if err != nil {
-			out.Reasons = append(out.Reasons, fmt.Sprintf("%s could not be asked: %v", name, err))
+			out.Reasons = append(out.Reasons, fmt.Sprintf("cannot run %s: %v", name, err))
 		}
 	}
 	if len(out.Reasons) > 0 {
 		return out
 	}
-	if err := l.host.look(ctx, h, true); err != nil {
+	if err := l.host.refresh(ctx, h, true); err != nil {
 		return layer.Support{Reasons: []string{err.Error()}}
 	}
 	out.Versions = l.host.tools.Versions()
@@ -70,59 +71,60 @@ func (l *Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 			out.Warnings = append(out.Warnings, text)
 			continue
 		}
-		if l.host.modprobe != "" && !l.host.tools.Kernel.Known() {
-			text += " (" + l.host.modprobe + ")"
+		if l.host.modprobeError != "" && !l.host.tools.Kernel.Known() {
+			text += " (" + l.host.modprobeError + ")"
 		}
 		out.Reasons = append(out.Reasons, text)
 	}
-	if l.host.note != "" {
-		out.Warnings = append(out.Warnings, l.host.note)
+	if l.host.includeWarning != "" {
+		out.Warnings = append(out.Warnings, l.host.includeWarning)
 	}
-	if tree, err := kernel(ctx, h); len(out.Reasons) == 0 && err == nil && len(tree.Unreadable) == 0 {
-		out.Running = runningOf(tree.Resources)
+	if tree, err := readKernelState(ctx, h); len(out.Reasons) == 0 && err == nil && len(tree.Unreadable) == 0 {
+		out.Running = runningResources(tree.Resources)
 	}
 	return out
 }
 
-// know gives what is known of the node, and looks where something is not.
-func (l *Layer) know(ctx context.Context, h hostio.Host) (host, error) {
+// loadHostInfo returns the cached facts about the node, after collecting any that are missing.
+func (l *Layer) loadHostInfo(ctx context.Context, h hostio.Host) (hostInfo, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	err := l.host.look(ctx, h, false)
+	err := l.host.refresh(ctx, h, false)
 	return l.host, err
 }
 
-// look asks for the versions, unless they are known, and lays out the folders.
-func (n *host) look(ctx context.Context, h hostio.Host, anew bool) error {
-	if anew || !n.tools.Kernel.Known() || !n.tools.Utils.Known() {
-		if err := n.askTools(ctx, h); err != nil {
+// refresh reads the DRBD versions and the host name and creates the directories. Unless force is set, it
+// skips what it has done before.
+func (n *hostInfo) refresh(ctx context.Context, h hostio.Host, force bool) error {
+	if force || !n.tools.Kernel.Known() || !n.tools.Utils.Known() {
+		if err := n.detectTools(ctx, h); err != nil {
 			return err
 		}
 	}
-	if anew || n.uname == "" {
-		data, err := h.ReadFile(ctx, hostname)
+	if force || n.uname == "" {
+		data, err := h.ReadFile(ctx, hostnamePath)
 		if err != nil {
-			return fmt.Errorf("find out the host name: %w", err)
+			return fmt.Errorf("cannot read the host name: %w", err)
 		}
 		n.uname = strings.TrimSpace(string(data))
 	}
-	if anew || !n.laidOut {
-		return n.layOut(ctx, h)
+	if force || !n.dirsCreated {
+		return n.createDirs(ctx, h)
 	}
 	return nil
 }
 
-func (n *host) askTools(ctx context.Context, h hostio.Host) error {
-	tools, err := version(ctx, h)
+func (n *hostInfo) detectTools(ctx context.Context, h hostio.Host) error {
+	tools, err := readVersions(ctx, h)
 	if err != nil {
 		return err
 	}
-	n.modprobe = ""
+	n.modprobeError = ""
 	if !tools.Kernel.Known() {
-		if n.modprobe, err = load(ctx, h); err != nil {
+		if n.modprobeError, err = loadModules(ctx, h); err != nil {
 			return err
 		}
-		if tools, err = version(ctx, h); err != nil {
+		if tools, err = readVersions(ctx, h); err != nil {
 			return err
 		}
 	}
@@ -130,19 +132,19 @@ func (n *host) askTools(ctx context.Context, h hostio.Host) error {
 	return nil
 }
 
-func version(ctx context.Context, h hostio.Host) (drbd.Tools, error) {
+func readVersions(ctx context.Context, h hostio.Host) (drbd.Tools, error) {
 	r, err := h.Run(ctx, hostio.Command("drbdadm", "--version"))
-	if notInstalled(err) {
+	if isNotInstalled(err) {
 		return drbd.Tools{}, errors.New("drbdadm is not installed (package drbd-utils)")
 	}
 	if err != nil {
-		return drbd.Tools{}, fmt.Errorf("ask for DRBD's version: %w", err)
+		return drbd.Tools{}, fmt.Errorf("cannot determine the DRBD version: %w", err)
 	}
 	t, err := ParseAdmVersion(string(r.Stdout))
 	if err != nil || t.Kernel.Known() {
 		return t, err
 	}
-	// The tools may be too old to tell; the module does as long as it is there.
+	// Old tools do not report the kernel version. /proc/drbd does, as long as the module is loaded.
 	if text, err := h.ReadFile(ctx, "/proc/drbd"); err == nil {
 		if v, err := ParseProcDRBD(string(text)); err == nil {
 			t.Kernel = v
@@ -151,62 +153,63 @@ func version(ctx context.Context, h hostio.Host) (drbd.Tools, error) {
 	return t, nil
 }
 
-// load loads DRBD's modules; why says what the first one that failed complains about.
-func load(ctx context.Context, h hostio.Host) (why string, err error) {
+// loadModules loads the DRBD kernel modules. failure is the error output for the first module that could not
+// be loaded.
+func loadModules(ctx context.Context, h hostio.Host) (failure string, err error) {
 	for _, module := range []string{"drbd", "drbd_transport_tcp"} {
 		r, err := h.Run(ctx, hostio.Command("modprobe", module))
 		switch {
-		case notInstalled(err):
+		case isNotInstalled(err):
 			return "modprobe is not installed", nil
 		case err != nil:
-			return "", fmt.Errorf("load the kernel module %s: %w", module, err)
+			return "", fmt.Errorf("cannot load kernel module %s: %w", module, err)
 		case r.ExitCode != 0:
-			return fmt.Sprintf("modprobe %s: %s", module, brief(lastLine(strings.TrimSpace(string(r.Stderr))))), nil
+			return fmt.Sprintf("modprobe %s: %s", module, abbreviate(lastLine(strings.TrimSpace(string(r.Stderr))))), nil
 		}
 	}
 	return "", nil
 }
 
-// layOut makes the folders of the resource files, and lets drbdadm find them.
-func (n *host) layOut(ctx context.Context, h hostio.Host) error {
+// createDirs creates the directories for resource files and makes drbdadm include them.
+func (n *hostInfo) createDirs(ctx context.Context, h hostio.Host) error {
 	for _, dir := range []string{backupDir, filepath.Dir(includeFile)} {
 		found, err := h.Glob(ctx, dir)
 		if err != nil {
-			return fmt.Errorf("look for the folder %s: %w", dir, err)
+			return fmt.Errorf("cannot check for directory %s: %w", dir, err)
 		}
 		if len(found) > 0 {
 			continue
 		}
 		if _, err := hostio.Must(ctx, h, hostio.Command("mkdir", "-p", dir)); err != nil {
-			return fmt.Errorf("make the folder %s: %w", dir, err)
+			return fmt.Errorf("cannot create directory %s: %w", dir, err)
 		}
 	}
-	note, err := include(ctx, h)
+	note, err := ensureIncludeFile(ctx, h)
 	if err != nil {
 		return err
 	}
-	n.laidOut, n.note = true, note
+	n.dirsCreated, n.includeWarning = true, note
 	return nil
 }
 
 var includeLine = regexp.MustCompile(`(?m)^\s*include\s+"?` + regexp.QuoteMeta(resourceDir) + `/\*\.res"?\s*;`)
 
-// include writes the line that makes drbdadm read the resource files. A file that
-// is there already stays as it is.
-func include(ctx context.Context, h hostio.Host) (note string, err error) {
+// ensureIncludeFile creates the file that makes drbdadm read the resource files. It never modifies an
+// existing file, and returns a warning if that file does not have the include line.
+func ensureIncludeFile(ctx context.Context, h hostio.Host) (note string, err error) {
 	text, err := h.ReadFile(ctx, includeFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = h.WriteFile(ctx, hostio.File{Path: includeFile, Data: []byte(includeText), Mode: 0o644, Exclusive: true})
 		if err != nil && !errors.Is(err, fs.ErrExist) {
-			return "", fmt.Errorf("write %s: %w", includeFile, err)
+			return "", fmt.Errorf("cannot write %s: %w", includeFile, err)
 		}
 		return "", nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("read %s: %w", includeFile, err)
+		return "", fmt.Errorf("cannot read %s: %w", includeFile, err)
 	}
 	if !includeLine.Match(text) {
-		return fmt.Sprintf("The file %s has no line %s and is left as it is; drbdadm finds resources only with -c.", includeFile, strings.TrimSpace(includeText)), nil
+		return fmt.Sprintf("%s does not contain the line %s and was left unchanged. drbdadm will only find the resources with -c.", includeFile, strings.TrimSpace(includeText)), nil
 	}
 	return "", nil
 }

@@ -208,7 +208,7 @@ func TestLayerDropsAFailedDisk(t *testing.T) {
 func TestLayerAsksAboutADiskThatWasDown(t *testing.T) {
 	l, n := newerOnTheFirst(t)
 	in := n.input(false)
-	in.Down, in.Whole = true, true
+	in.Down, in.EntireResource = true, true
 	n.execute(in)
 	l.becomeDiskless()
 	l.net.HealAll()
@@ -232,7 +232,7 @@ func TestLayerDropsABrokenDisk(t *testing.T) {
 		if _, out, err := n.plan(in); err != nil || len(out.Goals) == 0 {
 			t.Fatalf("asks for %v, %v", out.Goals, err)
 		}
-		in.Goals, in.Broken, in.Lower = layer.Goals{0: layer.GoalKeep}, true, nil
+		in.Goals, in.LowerFailed, in.Lower = layer.Goals{0: layer.GoalKeep}, true, nil
 		return n.execute(in)
 	}
 	look()

@@ -13,8 +13,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// verifyLogs reads the kernel log for the marked volumes of a resource. The result is nil if there are
-// none, or if the log cannot be read; the marks are then reported as unresolved.
+// verifyLogs reads the kernel log for the volumes of a resource that have blocks marked out of sync. It
+// returns nil if there are no such volumes or if the log cannot be read. In the latter case, the marks are
+// reported as unresolved.
 func verifyLogs(ctx context.Context, h hostio.Host, s *State) map[peerVolume]verifyLog {
 	marked := markedVolumes(s)
 	if len(marked) == 0 {
@@ -31,10 +32,10 @@ func verifyLogs(ctx context.Context, h hostio.Host, s *State) map[peerVolume]ver
 	return out
 }
 
-// planMarks classifies the out-of-sync marks of a resource. It adds the steps that verify or clear them
-// only to a plan that has nothing else to do.
+// planMarks classifies the out-of-sync marks of a resource. It adds steps to verify or clear them only if the
+// plan has nothing else to do.
 func (l *Layer) planMarks(w *Wanted, s *State, logs map[peerVolume]verifyLog, out *Outcome) {
-	if s == nil || w.Foresee {
+	if s == nil || w.Preview {
 		return
 	}
 	l.mu.Lock()
@@ -67,7 +68,7 @@ func (l *Layer) planMarks(w *Wanted, s *State, logs map[peerVolume]verifyLog, ou
 	}
 }
 
-// marksHistory finds or creates a history; the caller holds mu.
+// marksHistory returns the history for a volume and peer, creating it if necessary. The caller must hold mu.
 func (l *Layer) marksHistory(resource string, at peerVolume) *marksHistory {
 	key := markedVolume{resource, at}
 	if l.marks == nil {
@@ -84,7 +85,7 @@ type markedVolume struct {
 	peerVolume
 }
 
-// forgetMarks drops the history of marks that are gone, or whose connection is.
+// forgetMarks drops the history of marks that were cleared or whose connection was lost.
 func (l *Layer) forgetMarks(states map[string]State) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,7 +95,8 @@ func (l *Layer) forgetMarks(states map[string]State) {
 	})
 }
 
-// mayResync reports whether one of two replicas can be Inconsistent for a moment without affecting users.
+// mayResync reports whether one of the two replicas can be Inconsistent briefly without affecting
+// applications.
 func mayResync(w *Wanted, s *State, at peerVolume) bool {
 	bothPrimary := s.Role == drbd.RolePrimary && s.Connections[at.peer].PeerRole == drbd.RolePrimary
 	return !bothPrimary && !slices.ContainsFunc(w.Resource.Options, func(o Option) bool {
@@ -102,11 +104,11 @@ func mayResync(w *Wanted, s *State, at peerVolume) bool {
 	})
 }
 
-// marksStep is the command of an action. If DRBD refuses it, the replica has not failed: the marks remain,
-// and are reported as unresolved.
+// marksStep returns the step that performs an action. If DRBD rejects the command, the replica has not
+// failed: the marks remain and are reported as unresolved.
 func marksStep(s *State, at peerVolume, action marksAction) provider.Step {
 	peer, id, volume := s.Connections[at.peer], strconv.Itoa(at.peer), strconv.Itoa(at.volume)
-	why := "clear stale out-of-sync marks of volume " + volume + ", which was verified to equal that on " + peer.Name
+	why := "clear stale out-of-sync marks of volume " + volume + ", which was verified to match the replica on " + peer.Name
 	cmd := hostio.Command("drbdsetup", "invalidate-remote", s.Name, id, volume, "--reset-bitmap=no")
 	switch {
 	case action == marksVerify:

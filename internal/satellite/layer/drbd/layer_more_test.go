@@ -59,7 +59,7 @@ func TestLayerForesees(t *testing.T) {
 	l := newLab(t, 2, 2, true)
 	n := l.nodes[1]
 	in := n.input(false)
-	in.Foresee, in.Lower = true, map[int]layer.Device{0: {Foreseen: true, SizeKiB: 65588}}
+	in.Preview, in.Lower = true, map[int]layer.Device{0: {Planned: true, SizeKiB: 65588}}
 	n.m.ForgetCommands()
 	_, out, err := n.plan(in)
 	if err != nil {
@@ -70,7 +70,7 @@ func TestLayerForesees(t *testing.T) {
 		fmt.Fprintf(&b, "%d %s # %s\n", s.Volume, s.Step, s.Why)
 	}
 	golden(t, "layer-foresee.txt", []byte(b.String()))
-	if d := out.Devices[0]; !d.Foreseen || d.Present || d.SizeKiB != labNetKiB {
+	if d := out.Devices[0]; !d.Planned || d.Present || d.SizeKiB != labNetKiB {
 		t.Errorf("%+v", d)
 	}
 	if got := n.commands(); len(got) > 4 {
@@ -119,7 +119,7 @@ func TestLayerWithoutNumbersGoes(t *testing.T) {
 		in := node.input(true)
 		r := node.spec
 		r.DRBD, r.Delete = nil, whole
-		in.Resource, in.Volumes, in.Whole = &r, r.Volumes, whole
+		in.Resource, in.Volumes, in.EntireResource = &r, r.Volumes, whole
 		return in
 	}
 	alone := going(false)
@@ -185,7 +185,7 @@ func TestLayerDropsTheLastVolume(t *testing.T) {
 	n := l.nodes[0]
 	n.spec.Volumes[0].Delete = true
 	in := n.input(true)
-	if n.execute(in); in.Whole {
+	if n.execute(in); in.EntireResource {
 		t.Fatal("the test is not about this")
 	}
 	if out := n.execute(n.input(true)); !out.Released[0] || len(out.Steps) > 0 {

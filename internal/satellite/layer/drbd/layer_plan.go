@@ -15,52 +15,52 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// Plan gives the next steps for one resource, and how it stands.
+// Plan returns the next steps for one resource, and its current state.
 func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
-	now, found, err := inputs(in)
+	scanned, found, err := scanAndProbeResults(in)
 	if err != nil {
 		return layer.Output{}, err
 	}
-	o := observed(in, now, found)
+	o := buildObserved(in, scanned, found)
 	switch {
-	case in.Down && (in.Whole || len(staying(in.Resource)) == 0):
-		return planGoing(in, now, found, o)
+	case in.Down && (in.EntireResource || len(remainingVolumes(in.Resource)) == 0):
+		return planTakeDown(in, scanned, found, o)
 	case in.Down:
-		// The configuration without these volumes is applied on the way up.
-		return layer.Output{Released: released(in.Volumes, o), InUse: inUse(o)}, nil
+		// The configuration without these volumes is applied when the stack is brought up.
+		return layer.Output{Released: releasedVolumes(in.Volumes, o), InUse: inUse(o)}, nil
 	}
-	w, err := wanted(in, now, found, false)
+	w, err := buildWanted(in, scanned, found, false)
 	if err != nil {
 		return layer.Output{}, err
 	}
-	v := view{in: in, w: &w, o: &o, gone: found.failed}
-	failed := v.failed()
-	w.SkipDisk, w.Foresee = w.SkipDisk || len(failed) > 0, in.Foresee
-	w.Restart = w.Restart && !l.restarted(in.Resource)
-	w.Refused = l.refused(in.Resource.Name)
-	w.Forget = l.toForget(in.Resource, &o, found, now.tools.Kernel)
+	v := view{in: in, w: &w, o: &o, failedDisks: found.failed}
+	failed := v.failedVolumes()
+	w.SkipDisk, w.Preview = w.SkipDisk || len(failed) > 0, in.Preview
+	w.Restart = w.Restart && !l.hasRestarted(in.Resource)
+	w.RecentReconnects = l.recentReconnects(in.Resource.Name)
+	w.Forget = l.peersToForget(in.Resource, &o, found, scanned.tools.Kernel)
 	out, err := Plan(w, o)
 	if err != nil {
 		return layer.Output{}, err
 	}
-	if out.Restarts && !in.Foresee {
-		l.noteRestart(in.Resource)
+	if out.Restarts && !in.Preview {
+		l.recordRestart(in.Resource)
 	}
-	if !in.Foresee {
-		l.noteRejoins(in.Resource.Name, out.Rejoins)
-		l.noteForgets(in.Resource, out.Forgets)
-		if out.Unstalls != nil {
-			l.forgetStall(in.Resource.Name, *out.Unstalls)
+	if !in.Preview {
+		l.recordReconnects(in.Resource.Name, out.Reconnects)
+		l.recordForgetRequests(in.Resource, out.Forgets)
+		if out.RestartedResync != nil {
+			l.resetStall(in.Resource.Name, *out.RestartedResync)
 		}
 	}
 	for _, n := range failed {
-		out.Waiting = append(out.Waiting, waitFailed(n))
+		out.Waiting = append(out.Waiting, failedDiskMessage(n))
 	}
-	for _, n := range w.Awaited {
-		out.Waiting = append(out.Waiting, fmt.Sprintf("Volume %d is added once its disk is made.", n))
+	for _, n := range w.PendingVolumes {
+		out.Waiting = append(out.Waiting, fmt.Sprintf("Volume %d will be added once its disk has been created.", n))
 	}
 	for _, n := range slices.Sorted(maps.Keys(in.Goals)) {
-		out.Waiting = append(out.Waiting, keptDisk(n))
+		out.Waiting = append(out.Waiting, keptDiskMessage(n))
 	}
 	l.planMarks(&w, o.State, found.verifyLogs, &out)
 	res := v.output(out)
@@ -68,42 +68,43 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	return res, nil
 }
 
-// Recover goes back to the last configuration that DRBD has accepted.
+// Recover rolls back to the last configuration that DRBD accepted.
 func (l *Layer) Recover(in layer.Input) []layer.Step {
-	now, found, err := inputs(in)
+	scanned, found, err := scanAndProbeResults(in)
 	if err != nil || in.Down {
 		return nil
 	}
-	w, err := wanted(in, now, found, false)
+	w, err := buildWanted(in, scanned, found, false)
 	if err != nil {
 		return nil
 	}
-	o := observed(in, now, found)
-	// The file is a newer one by now than that which the probe has read.
+	o := buildObserved(in, scanned, found)
+	// The resource file has been rewritten since Probe read it.
 	o.File = nil
-	return steps(w, append(Fallback(w, o), failAgain(&w, &o)...))
+	return layerSteps(w, append(Fallback(w, o), restoreIOPolicy(&w, &o)...))
 }
 
-func inputs(in layer.Input) (*seen, *probed, error) {
-	now, err := observedOf(in)
+func scanAndProbeResults(in layer.Input) (*scanResult, *probeResult, error) {
+	scanned, err := scanResultOf(in)
 	if err != nil {
 		return nil, nil, err
 	}
-	found, ok := in.Probed.(*probed)
+	found, ok := in.Probed.(*probeResult)
 	if !ok || found == nil {
 		return nil, nil, apierror.New(v1.FailImplError, "Resource '%s' was planned without having been probed.", in.Resource.Name)
 	}
-	return now, found, nil
+	return scanned, found, nil
 }
 
-var ownNodeID = regexp.MustCompile(`\n        node-id ([0-9]+);\n    }\n`)
+var localNodeIDPattern = regexp.MustCompile(`\n        node-id ([0-9]+);\n    }\n`)
 
-// observed puts together what is known of a resource.
-func observed(in layer.Input, now *seen, found *probed) Observed {
-	o := Observed{File: found.file, Good: found.good, RunningSecret: found.shown.Secret, Stalled: found.stalled, Zeroed: found.zeroed, Lower: map[int]Lower{}, Others: now.states}
-	if s, ok := now.states[in.Resource.Name]; ok {
-		// The kernel runs what the good copy says; the event stream leaves it out.
-		if id := ownNodeID.FindSubmatch(found.good); id != nil && Ours(found.good) && s.NodeID < 0 {
+// buildObserved combines the scan and probe results for a resource.
+func buildObserved(in layer.Input, scanned *scanResult, found *probeResult) Observed {
+	o := Observed{File: found.file, LastApplied: found.lastApplied, RunningSecret: found.shown.Secret, Stalled: found.stalled, Zeroed: found.zeroed, Lower: map[int]Lower{}, Others: scanned.states}
+	if s, ok := scanned.states[in.Resource.Name]; ok {
+		// The event stream omits the local node ID. The kernel runs the last applied configuration, so take
+		// the ID from there.
+		if id := localNodeIDPattern.FindSubmatch(found.lastApplied); id != nil && IsManaged(found.lastApplied) && s.NodeID < 0 {
 			s.NodeID, _ = strconv.Atoi(string(id[1]))
 		}
 		if s.NodeID < 0 {
@@ -111,63 +112,64 @@ func observed(in layer.Input, now *seen, found *probed) Observed {
 		}
 		o.State = &s
 	}
-	for _, v := range staying(in.Resource) {
+	for _, v := range remainingVolumes(in.Resource) {
 		disk, ok := found.lower[v.Number]
 		if !ok {
 			disk = lowerOf(in.Lower[v.Number], v)
 		}
-		_, disk.Stored = in.Lower[v.Number]
-		disk.Broken = in.Broken && in.Goals[v.Number] == layer.GoalKeep
+		_, disk.StorageExists = in.Lower[v.Number]
+		disk.Failed = in.LowerFailed && in.Goals[v.Number] == layer.GoalKeep
 		o.Lower[v.Number] = disk
 	}
 	return o
 }
 
-// planGoing takes the whole resource away.
-func planGoing(in layer.Input, now *seen, found *probed, o Observed) (layer.Output, error) {
-	w, err := wanted(in, now, found, true)
+// planTakeDown takes down the entire resource.
+func planTakeDown(in layer.Input, scanned *scanResult, found *probeResult, o Observed) (layer.Output, error) {
+	w, err := buildWanted(in, scanned, found, true)
 	if err != nil {
 		return layer.Output{}, err
 	}
-	if strange(&w, &o) {
-		return aside(in, o), nil
+	if isForeignResource(&w, &o) {
+		return skipForeignResource(in, o), nil
 	}
 	plan, err := Plan(w, o)
 	if err != nil {
 		return layer.Output{}, err
 	}
-	if only := o.onlyGood(in.Resource); only != "" && !in.Foresee {
-		return putOff(view{in: in, w: &w, o: &o}, only), nil
+	if blocker := o.deletionBlocker(in.Resource); blocker != "" && !in.Preview {
+		return deferDeletion(view{in: in, w: &w, o: &o}, blocker), nil
 	}
-	out := layer.Output{Steps: steps(w, plan.Steps), Waiting: plan.Waiting, Released: map[int]bool{}, InUse: inUse(o)}
+	out := layer.Output{Steps: layerSteps(w, plan.Steps), Waiting: plan.Waiting, Released: map[int]bool{}, InUse: inUse(o)}
 	if len(out.Steps) == 0 {
-		out.Released = released(in.Volumes, o)
+		out.Released = releasedVolumes(in.Volumes, o)
 	}
 	return out, nil
 }
 
-// strange tells that what runs under the name is another's resource: ours has no
-// files, so it is gone or never came up.
-func strange(w *Wanted, o *Observed) bool {
-	return o.State != nil && o.File == nil && o.Good == nil && foreign(w, o) != nil
+// isForeignResource reports whether the running resource of this name belongs to someone else. Holdfast's
+// resource then has no files, so it was either removed or never brought up.
+func isForeignResource(w *Wanted, o *Observed) bool {
+	hasNoFiles := o.File == nil && o.LastApplied == nil
+	return o.State != nil && hasNoFiles && checkOwnership(w, o) != nil
 }
 
-// aside leaves another's resource alone. The devices below are free unless it is
-// they that it uses.
-func aside(in layer.Input, o Observed) layer.Output {
+// skipForeignResource returns an output that leaves a foreign resource untouched. The backing devices count
+// as released unless the foreign resource uses them.
+func skipForeignResource(in layer.Input, o Observed) layer.Output {
 	out := layer.Output{Released: map[int]bool{}}
-	held := map[string]bool{}
+	inUse := map[string]bool{}
 	for _, d := range o.State.Devices {
-		held[d.Backing] = d.Backing != ""
+		inUse[d.Backing] = d.Backing != ""
 	}
 	for _, v := range in.Volumes {
 		dev := in.Lower[v.Number]
-		out.Released[v.Number] = !held[dev.Path] && !held[dev.Parts[metaSuffix].Path]
+		out.Released[v.Number] = !inUse[dev.Path] && !inUse[dev.Parts[metaSuffix].Path]
 	}
 	return out
 }
 
-func released(vols []link.Volume, o Observed) map[int]bool {
+func releasedVolumes(vols []link.Volume, o Observed) map[int]bool {
 	out := map[int]bool{}
 	for _, v := range vols {
 		out[v.Number] = Released(o, v.Number)
@@ -176,12 +178,12 @@ func released(vols []link.Volume, o Observed) map[int]bool {
 }
 
 func inUse(o Observed) *bool {
-	used := o.State != nil && o.State.Used()
+	used := o.State != nil && o.State.InUse()
 	return &used
 }
 
-// steps are those of a plan with the volumes that they are for; −1 is all of them.
-func steps(w Wanted, in []provider.Step) []layer.Step {
+// layerSteps assigns each step of a plan to its volume. Volume -1 means all volumes.
+func layerSteps(w Wanted, in []provider.Step) []layer.Step {
 	minors := map[string]int{}
 	for _, v := range w.Resource.Volumes {
 		minors[strconv.Itoa(v.Minor)] = v.Number

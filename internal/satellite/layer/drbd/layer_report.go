@@ -11,44 +11,46 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// view is a resource that shall be up, as the layer reports it.
+// view builds the layer's report for a resource that should be up.
 type view struct {
 	in layer.Input
 	w  *Wanted
 	o  *Observed
-	// gone are the volumes whose disks have failed and were not dealt with yet.
-	gone map[int]bool
+	// failedDisks contains the volumes with a disk failure that has not been handled yet.
+	failedDisks map[int]bool
 }
 
-// output lays the plan beside how things stand.
+// output combines the plan with the current state of the resource.
 func (v view) output(plan Outcome) layer.Output {
 	me, _ := v.w.Resource.local()
-	out := layer.Output{Steps: steps(*v.w, plan.Steps), Waiting: plan.Waiting, InUse: inUse(*v.o), DRBD: v.report(plan),
-		Goals: v.keep(plan), Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{}, Released: map[int]bool{}, Made: map[int]bool{},
+	out := layer.Output{Steps: layerSteps(*v.w, plan.Steps), Waiting: plan.Waiting, InUse: inUse(*v.o), DRBD: v.report(plan),
+		Goals: v.keepGoals(plan), Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{}, Released: map[int]bool{}, Created: map[int]bool{},
 		DRBDVolumes: map[int]*link.DRBDVolumeReport{}}
 	for _, vol := range v.w.Resource.volumes() {
 		n := vol.Number
 		d, running := v.device(n)
-		made := !me.Diskless && v.made(n)
-		out.Devices[n] = v.offer(vol, d, running)
+		metaReady := !me.Diskless && v.isMetadataReady(n)
+		out.Devices[n] = v.upperDevice(vol, d, running)
 		out.Volumes[n] = v.layerReport(vol, d, running)
-		rep := &link.DRBDVolumeReport{Minor: vol.Minor, Quorum: d.Quorum.Pointer(), Open: d.Open.Pointer(), MetaReady: made, Grown: plan.Grown[n]}
+		rep := &link.DRBDVolumeReport{Minor: vol.Minor, Quorum: d.Quorum.Pointer(), Open: d.Open.Pointer(), MetaReady: metaReady, Grown: plan.Grown[n]}
 		if meta := v.o.Lower[n].Meta; meta.Found {
 			rep.Current = meta.Current.String()
 		}
 		out.DRBDVolumes[n] = rep
-		if made {
-			out.Made[n] = true
+		if metaReady {
+			out.Created[n] = true
 		}
-		if me.Diskless && len(plan.Steps) == 0 && len(plan.Keep) == 0 && Released(*v.o, n) {
+		settled := len(plan.Steps) == 0 && len(plan.Keep) == 0
+		if me.Diskless && settled && Released(*v.o, n) {
 			out.Released[n] = true
 		}
 	}
 	return out
 }
 
-// keep asks for the volumes whose disk must stay in use, where the instruction tells enough.
-func (v view) keep(plan Outcome) layer.Goals {
+// keepGoals requests GoalKeep for the volumes whose disks must stay attached, if the instruction contains
+// enough information to use them.
+func (v view) keepGoals(plan Outcome) layer.Goals {
 	if !v.in.Resource.DRBD.MayKeep || len(plan.Keep) == 0 {
 		return nil
 	}
@@ -59,7 +61,7 @@ func (v view) keep(plan Outcome) layer.Goals {
 	return out
 }
 
-// device is a volume in the kernel, if it is the wanted one.
+// device returns the kernel's state of a volume, if the volume exists there.
 func (v view) device(number int) (Device, bool) {
 	if v.o.State == nil {
 		return Device{}, false
@@ -68,27 +70,30 @@ func (v view) device(number int) (Device, bool) {
 	return d, ok
 }
 
-// made tells that the metadata has been in use: no grant can be needed any more.
-func (v view) made(number int) bool {
+// isMetadataReady reports whether the volume's metadata has been in use, so that no grant to create it is
+// needed anymore.
+func (v view) isMetadataReady(number int) bool {
 	if d, ok := v.device(number); ok && d.Disk != drbd.DiskDiskless {
 		return true
 	}
 	lower := v.o.Lower[number]
-	if c := v.w.Meta[number].Create; c != nil && (c.Anew || c.KeepsData) {
-		// What is there may be that of the disk that was removed, or have come with the data.
+	if c := v.w.Meta[number].Create; c != nil && (c.Reinitialize || c.KeepsData) {
+		// The existing metadata may be left over from the removed disk, or may have been restored with the
+		// data.
 		me, _ := v.w.Resource.local()
-		return lower.own(me) || lower.Meta.Found && lower.Meta.NodeID >= 0 && listsDisk(v.o.File, me.Uname, number)
+		wasAttached := lower.Meta.Found && lower.Meta.NodeID >= 0
+		return lower.hasOwnMetadata(me) || wasAttached && listsDisk(v.o.File, me.Uname, number)
 	}
 	return lower.Meta.Found && lower.Meta.NodeID >= 0
 }
 
-// offer is the device for the layer above.
-func (v view) offer(vol Volume, d Device, running bool) layer.Device {
+// upperDevice returns the device that is provided to the layer above.
+func (v view) upperDevice(vol Volume, d Device, running bool) layer.Device {
 	lower := v.in.Lower[vol.Number]
 	out := layer.Device{Path: devicePath(vol.Minor), SizeKiB: d.SizeKiB, Present: running && d.SizeKiB > 0, Thin: lower.Thin, ZeroFilled: lower.ZeroFilled,
-		AllocatedKiB: lower.AllocatedKiB, Unready: running && (d.Disk != drbd.DiskUpToDate || d.Quorum == drbd.No), Open: d.Open == drbd.Yes || running && v.o.State.Role == drbd.RolePrimary}
-	if !out.Present && v.in.Foresee {
-		out.Foreseen, out.Unready = true, false
+		AllocatedKiB: lower.AllocatedKiB, NotReady: running && (d.Disk != drbd.DiskUpToDate || d.Quorum == drbd.No), Open: d.Open == drbd.Yes || running && v.o.State.Role == drbd.RolePrimary}
+	if !out.Present && v.in.Preview {
+		out.Planned, out.NotReady = true, false
 		if i := slices.IndexFunc(v.in.Volumes, func(o link.Volume) bool { return o.Number == vol.Number }); i >= 0 && !v.in.Volumes[i].Gross {
 			out.SizeKiB = v.in.Volumes[i].SizeKiB
 		}
@@ -100,23 +105,23 @@ func (v view) layerReport(vol Volume, d Device, running bool) link.LayerReport {
 	rep := link.LayerReport{Layer: v1.LayerTypeDrbd, AllocatedKiB: v.in.Lower[vol.Number].SizeKiB, BackingPath: v.in.Lower[vol.Number].Path}
 	if running {
 		rep.DevicePath, rep.UsableKiB, rep.DiskState = devicePath(vol.Minor), d.SizeKiB, d.Disk
-		if slices.Contains(v.failed(), vol.Number) {
+		if slices.Contains(v.failedVolumes(), vol.Number) {
 			rep.DiskState = drbd.DiskFailed
 		}
 	}
 	return rep
 }
 
-// report is the state of the resource as a whole.
+// report returns the resource-level state.
 func (v view) report(plan Outcome) *link.DRBDReport {
-	rep := &link.DRBDReport{Warnings: plan.Warnings, Follows: plan.Follows, Adjusting: plan.Adjusts, Stalled: plan.Stalled,
-		Forgotten: forgotten(v.in.Resource, v.o, v.w)}
+	rep := &link.DRBDReport{Warnings: plan.Warnings, Follows: plan.ConfigApplied, Adjusting: plan.Adjusts, Stalled: plan.Stalled,
+		Forgotten: completedForgetRequests(v.in.Resource, v.o, v.w)}
 	s := v.o.State
 	if s == nil {
 		return rep
 	}
 	rep.Role, rep.MayPromote, rep.PromotionScore = s.Role, s.MayPromote.Pointer(), s.PromotionScore
-	rep.Suspended = s.Suspended.words()
+	rep.Suspended = s.Suspended.reasons()
 	for _, id := range slices.Sorted(maps.Keys(s.Connections)) {
 		rep.Links = append(rep.Links, v.link(id, s.Connections[id], plan.Marks))
 	}
@@ -139,8 +144,8 @@ func (v view) link(id int, l Link, marks map[peerVolume]link.Marks) link.DRBDLin
 	return out
 }
 
-// words say why I/O is held.
-func (s Suspended) words() []string {
+// reasons returns the reasons why I/O is suspended.
+func (s Suspended) reasons() []string {
 	var out []string
 	for _, w := range []struct {
 		on   bool

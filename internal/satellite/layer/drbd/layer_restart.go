@@ -2,16 +2,17 @@ package drbd
 
 import "github.com/holdfast-storage/holdfast/api/link/v1"
 
-// restarted tells whether the order to begin anew was carried out: what comes of it does
-// not show before the peers have met, and then it may not have helped.
-func (l *Layer) restarted(r *link.Resource) bool {
+// hasRestarted reports whether the current restart request has already been carried out. The layer has to
+// remember this, because the effect of a restart is not visible until the peers have reconnected, and the
+// restart may not have helped.
+func (l *Layer) hasRestarted(r *link.Resource) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return r.DRBD != nil && l.restarts[r.Name] == r.DRBD.Restart
 }
 
-// noteRestart remembers that the order is being carried out.
-func (l *Layer) noteRestart(r *link.Resource) {
+// recordRestart records that the current restart request is being carried out.
+func (l *Layer) recordRestart(r *link.Resource) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.restarts == nil {

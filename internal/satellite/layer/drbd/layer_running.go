@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 )
 
-// runningOf has the numbers that the resources of a kernel take.
-func runningOf(states map[string]State) []link.DRBDRunning {
+// runningResources returns the minor numbers and TCP ports that the resources in the kernel occupy.
+func runningResources(states map[string]State) []link.DRBDRunning {
 	var out []link.DRBDRunning
 	for _, name := range slices.Sorted(maps.Keys(states)) {
 		r := link.DRBDRunning{Name: name}

@@ -18,42 +18,41 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// seen is what a scan has found: all resources in the kernel, and the node.
-type seen struct {
+// scanResult is the result of Scan: all resources in the kernel, and facts about the node.
+type scanResult struct {
 	states map[string]State
-	// unreadable has the resources whose state is unknown.
+	// unreadable contains the resources whose state is unknown.
 	unreadable map[string]error
 	tools      drbd.Tools
 	uname      string
-	// handlers are the programs that DRBD may run on this node.
+	// handlers are the binaries that DRBD may run as handlers on this node.
 	handlers []string
-	// scan is its number, counted from when it began.
+	// scan is the sequence number that the scan was assigned when it started.
 	scan int
 }
 
-// Scan asks the kernel for all resources with one command. The event stream is
-// asked, as it tells of lower devices, paths and the chances of a promotion, which
-// the status leaves out.
+// Scan reads the state of all resources from the kernel with a single command. It uses drbdsetup events2
+// rather than drbdsetup status, because status omits the backing devices, the paths and the promotion score.
 func (l *Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
-	node, err := l.know(ctx, h)
+	node, err := l.loadHostInfo(ctx, h)
 	if err != nil {
 		return nil, err
 	}
 	scan := l.beginScan()
-	tree, err := kernel(ctx, h)
+	tree, err := readKernelState(ctx, h)
 	if err != nil {
 		return nil, err
 	}
 	for name, s := range tree.Resources {
 		for n, d := range s.Devices {
 			if d.Disk == drbd.DiskFailed {
-				l.noteFailed(name, n)
+				l.recordFailedDisk(name, n)
 			}
 		}
 	}
-	l.noteStalls(tree.Resources)
+	l.recordStalls(tree.Resources)
 	l.forgetMarks(tree.Resources)
-	return &seen{states: tree.Resources, unreadable: tree.Unreadable, tools: node.tools, uname: node.uname,
+	return &scanResult{states: tree.Resources, unreadable: tree.Unreadable, tools: node.tools, uname: node.uname,
 		handlers: l.handlers, scan: scan}, nil
 }
 
@@ -64,76 +63,76 @@ func (l *Layer) beginScan() int {
 	return l.scans
 }
 
-// probed is what one resource has on the node beside the kernel.
-type probed struct {
-	file, good []byte
-	lower      map[int]Lower
-	// slots has the node ids that have a bitmap on one of the volumes.
+// probeResult is the result of Probe: the state of one resource that Scan does not cover.
+type probeResult struct {
+	file, lastApplied []byte
+	lower             map[int]Lower
+	// slots contains the node IDs that have a bitmap slot on at least one volume.
 	slots map[int]bool
-	// met has those that the metadata of a volume counts, with or without a bitmap.
-	met map[int]bool
-	// shown is the running resource where no file of ours tells of it. Its secret must not
-	// be shown.
-	shown Shown
-	// failed are the volumes whose disks have failed and were not dealt with yet.
+	// knownPeers contains the node IDs that the metadata of a volume knows, with or without a bitmap slot.
+	knownPeers map[int]bool
+	// shown is the running configuration. It is only read if Holdfast has no file for the resource. Its
+	// secret must never be displayed.
+	shown RunningConfig
+	// failed contains the volumes with a disk failure that has not been handled yet.
 	failed map[int]bool
-	// stalled are the steps of DRBD that have lasted for too long.
+	// stalled lists the DRBD operations that have exceeded their timeout.
 	stalled []Stall
-	// zeroed has the notes of which new parts of volumes were zeroed.
+	// zeroed contains, by volume number, the record of the range that was zeroed for a resize.
 	zeroed map[int][]byte
-	// verifyLogs has what the kernel log says about volumes with out-of-sync marks.
+	// verifyLogs contains the kernel log's verification results for volumes with out-of-sync marks.
 	verifyLogs map[peerVolume]verifyLog
 }
 
-// Probe reads the resource's files, and the metadata of devices that are to be
-// attached.
+// Probe reads the resource's files, and the metadata of the devices that are about to be attached.
 func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, error) {
-	now, err := observedOf(in)
+	scanned, err := scanResultOf(in)
 	if err != nil {
 		return nil, err
 	}
 	w := Wanted{Dir: resourceDir, Resource: Resource{Name: in.Resource.Name}}
-	p := &probed{lower: map[int]Lower{}, slots: map[int]bool{}, met: map[int]bool{}, shown: Shown{NodeID: -1}}
-	for path, to := range map[string]*[]byte{w.Path(): &p.file, w.GoodPath(): &p.good} {
+	p := &probeResult{lower: map[int]Lower{}, slots: map[int]bool{}, knownPeers: map[int]bool{}, shown: RunningConfig{NodeID: -1}}
+	for path, to := range map[string]*[]byte{w.Path(): &p.file, w.LastAppliedPath(): &p.lastApplied} {
 		if *to, err = readFile(ctx, h, path); err != nil {
 			return nil, err
 		}
 	}
-	if p.zeroed, err = notesOfZeroing(ctx, h, in, &w); err != nil {
+	if p.zeroed, err = readZeroingRecords(ctx, h, in, &w); err != nil {
 		return nil, err
 	}
-	state, running := now.states[in.Resource.Name]
-	if running && !Ours(p.file) && !Ours(p.good) {
+	state, running := scanned.states[in.Resource.Name]
+	if running && !IsManaged(p.file) && !IsManaged(p.lastApplied) {
 		if p.shown, err = show(ctx, h, in.Resource.Name); err != nil {
 			return nil, err
 		}
 	}
-	me, member := memberOf(in.Resource, now.uname)
-	idle := in.Down || !member || me.Diskless && !in.Resource.DRBD.MayKeep || in.Resource.DRBD.SkipDisk
-	p.failed = l.failedOf(in, now, idle)
-	p.stalled = l.stalled(in.Resource.Name, state)
+	me, member := memberOf(in.Resource, scanned.uname)
+	disksUnused := in.Down || !member || ignoresDisks(in.Resource.DRBD, me)
+	p.failed = l.unhandledFailures(in, scanned, disksUnused)
+	p.stalled = l.expiredStalls(in.Resource.Name, state)
 	p.verifyLogs = verifyLogs(ctx, h, &state)
-	if len(in.Goals) == 0 && (idle || len(p.failed) > 0 || me.Diskless) {
+	nothingToAttach := disksUnused || len(p.failed) > 0 || me.Diskless
+	if len(in.Goals) == 0 && nothingToAttach {
 		return p, nil
 	}
-	for _, v := range staying(in.Resource) {
+	for _, v := range remainingVolumes(in.Resource) {
 		if len(in.Goals) > 0 && in.Goals[v.Number] != layer.GoalKeep {
 			continue
 		}
-		d, there := state.Devices[v.Number]
-		attached := there && d.Disk != drbd.DiskDiskless
+		d, exists := state.Devices[v.Number]
+		attached := exists && d.Disk != drbd.DiskDiskless
 		if attached && len(in.Resource.DRBD.Forget) == 0 && v.Grow == nil {
 			continue
 		}
-		if err := p.look(ctx, h, in, v, attached); err != nil {
+		if err := p.inspectDisk(ctx, h, in, v, attached); err != nil {
 			return nil, err
 		}
 	}
 	return p, nil
 }
 
-// notesOfZeroing are those of volumes that grow, or that go.
-func notesOfZeroing(ctx context.Context, h hostio.Host, in layer.Input, w *Wanted) (map[int][]byte, error) {
+// readZeroingRecords reads the zeroing records of the volumes that are being resized or taken down.
+func readZeroingRecords(ctx context.Context, h hostio.Host, in layer.Input, w *Wanted) (map[int][]byte, error) {
 	out := map[int][]byte{}
 	if in.Resource.DRBD == nil {
 		return nil, nil
@@ -142,24 +141,24 @@ func notesOfZeroing(ctx context.Context, h hostio.Host, in layer.Input, w *Wante
 		if v.Grow == nil && !in.Down {
 			continue
 		}
-		note, err := readFile(ctx, h, w.ZeroedPath(v.Number))
+		record, err := readFile(ctx, h, w.ZeroedPath(v.Number))
 		if err != nil {
 			return nil, err
 		}
-		if note != nil {
-			out[v.Number] = note
+		if record != nil {
+			out[v.Number] = record
 		}
 	}
 	return out, nil
 }
 
-// look finds out what is on the lower device of one volume.
-func (p *probed) look(ctx context.Context, h hostio.Host, in layer.Input, v link.DRBDVolume, attached bool) error {
+// inspectDisk reads the metadata and the signatures on the backing device of one volume.
+func (p *probeResult) inspectDisk(ctx context.Context, h hostio.Host, in layer.Input, v link.DRBDVolume, attached bool) error {
 	dev := in.Lower[v.Number]
 	disk := lowerOf(dev, v)
-	disk.Own = !v.KeepsData && (blank(dev, v) || slices.Contains(in.Resource.Stack, v1.LayerTypeLuks))
+	disk.NoStaleData = !v.KeepsData && (isMetadataDeviceZeroed(dev, v) || slices.Contains(in.Resource.Stack, v1.LayerTypeLuks))
 	defer func() { p.lower[v.Number] = disk }()
-	if !disk.Present || dev.Foreseen {
+	if !disk.Present || dev.Planned {
 		return nil
 	}
 	path, index := dev.Path, "internal"
@@ -168,9 +167,9 @@ func (p *probed) look(ctx context.Context, h hostio.Host, in layer.Input, v link
 	}
 	r, err := h.Run(ctx, hostio.Command("drbdmeta", "--force", strconv.Itoa(v.Minor), "v09", path, index, "dump-md"))
 	if err != nil {
-		return fmt.Errorf("look for DRBD metadata on %s: %w", path, err)
+		return fmt.Errorf("cannot check for DRBD metadata on %s: %w", path, err)
 	}
-	// What cannot be read is not known, and the planner then keeps away from it.
+	// Metadata that cannot be parsed is unknown, and the planner will not touch the device.
 	if disk.Meta, err = ParseDumpMD(string(r.Stdout), string(r.Stderr), r.ExitCode); err != nil {
 		return nil
 	}
@@ -178,21 +177,22 @@ func (p *probed) look(ctx context.Context, h hostio.Host, in layer.Input, v link
 	for _, id := range disk.Meta.Slots {
 		p.slots[id] = true
 	}
-	for _, id := range disk.Meta.Met {
-		p.met[id] = true
+	for _, id := range disk.Meta.KnownPeers {
+		p.knownPeers[id] = true
 	}
-	if disk.Meta.Found || attached || !in.MayMake[v.Number] || v.KeepsData {
+	mustBeEmpty := in.MayCreate[v.Number] && !v.KeepsData
+	if disk.Meta.Found || attached || !mustBeEmpty {
 		return nil
 	}
-	disk.Signature, disk.SignatureKnown, err = signature(ctx, h, path)
+	disk.Signature, disk.SignatureKnown, err = probeSignature(ctx, h, path)
 	return err
 }
 
-// lowerOf is a lower device as the layer below tells of it. One that is only
-// foreseen will be there, and empty.
+// lowerOf converts the device that the lower layer reports. A device that is only planned counts as present
+// and empty.
 func lowerOf(dev layer.Device, v link.DRBDVolume) Lower {
-	present := func(d layer.Device) bool { return d.Present || d.Foreseen }
-	out := Lower{Present: present(dev), SizeKiB: dev.SizeKiB, InUse: dev.Open, MetaKnown: dev.Foreseen, SignatureKnown: dev.Foreseen}
+	present := func(d layer.Device) bool { return d.Present || d.Planned }
+	out := Lower{Present: present(dev), SizeKiB: dev.SizeKiB, InUse: dev.Open, MetaKnown: dev.Planned, SignatureKnown: dev.Planned}
 	if v.ExternalMeta {
 		part := dev.Parts[metaSuffix]
 		out.Present, out.InUse = out.Present && present(part), out.InUse || part.Open
@@ -200,27 +200,28 @@ func lowerOf(dev layer.Device, v link.DRBDVolume) Lower {
 	return out
 }
 
-// blank tells whether what holds the metadata is empty when it is new.
-func blank(dev layer.Device, v link.DRBDVolume) bool {
+// isMetadataDeviceZeroed reports whether the device that holds the metadata reads as zeros when it is new.
+func isMetadataDeviceZeroed(dev layer.Device, v link.DRBDVolume) bool {
 	if v.ExternalMeta {
 		return dev.Parts[metaSuffix].ZeroFilled
 	}
 	return dev.ZeroFilled
 }
 
-// signature searches a device for data of others; known tells whether that worked.
-func signature(ctx context.Context, h hostio.Host, path string) (found string, known bool, err error) {
+// probeSignature searches a device for signatures of foreign data. known reports whether the search was
+// conclusive.
+func probeSignature(ctx context.Context, h hostio.Host, path string) (found string, known bool, err error) {
 	r, err := h.Run(ctx, hostio.Command("blkid", "-p", "-o", "export", path))
 	if err != nil {
-		return "", false, fmt.Errorf("look for data on %s: %w", path, err)
+		return "", false, fmt.Errorf("cannot probe %s for signatures: %w", path, err)
 	}
 	switch {
 	case r.ExitCode == 2 && len(bytes.TrimSpace(r.Stderr)) == 0:
 		return "", true, nil
 	case r.ExitCode == 8:
-		return "several signatures that contradict each other", true, nil
+		return "multiple conflicting signatures", true, nil
 	case bytes.Contains(r.Stderr, []byte("Resource temporarily unavailable")):
-		return "", false, fmt.Errorf("look for data on %s: %s", path, bytes.TrimSpace(r.Stderr))
+		return "", false, fmt.Errorf("cannot probe %s for signatures: %s", path, bytes.TrimSpace(r.Stderr))
 	case r.ExitCode != 0:
 		return "", false, nil
 	}
@@ -233,14 +234,14 @@ func signature(ctx context.Context, h hostio.Host, path string) (found string, k
 	return "", false, nil
 }
 
-// readFile answers nil where there is no file.
+// readFile returns the content of a file, or nil if the file does not exist.
 func readFile(ctx context.Context, h hostio.Host, path string) ([]byte, error) {
 	data, err := h.ReadFile(ctx, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
+		return nil, fmt.Errorf("cannot read %s: %w", path, err)
 	}
 	if data == nil {
 		data = []byte{}
@@ -248,31 +249,37 @@ func readFile(ctx context.Context, h hostio.Host, path string) ([]byte, error) {
 	return data, nil
 }
 
-// show asks the kernel for a resource; nothing of the answer may get into an error.
-func show(ctx context.Context, h hostio.Host, name string) (Shown, error) {
-	none := Shown{NodeID: -1}
+// show reads the running configuration of a resource from the kernel. The output contains the shared secret,
+// so no part of it may appear in an error.
+func show(ctx context.Context, h hostio.Host, name string) (RunningConfig, error) {
+	none := RunningConfig{NodeID: -1}
 	r, err := h.Run(ctx, hostio.Command("drbdsetup", "show", "--json", name))
 	if err != nil {
-		return none, fmt.Errorf("look at the configuration of DRBD's resource %s: %w", name, err)
+		return none, fmt.Errorf("cannot read the configuration of DRBD resource %s: %w", name, err)
 	}
 	if r.ExitCode != 0 {
 		return none, nil
 	}
 	all, err := ParseShow(r.Stdout)
-	if s, there := all[name]; there && err == nil {
+	if s, exists := all[name]; exists && err == nil {
 		return s, nil
 	}
 	return none, err
 }
 
-func observedOf(in layer.Input) (*seen, error) {
-	now, ok := in.Observed.(*seen)
-	if !ok || now == nil {
-		return nil, apierror.New(v1.FailImplError, "DRBD was asked about resource '%s' without having been looked at.", in.Resource.Name)
+func scanResultOf(in layer.Input) (*scanResult, error) {
+	scanned, ok := in.Observed.(*scanResult)
+	if !ok || scanned == nil {
+		return nil, apierror.New(v1.FailImplError, "The DRBD layer was called for resource '%s' without a preceding scan.", in.Resource.Name)
 	}
-	if err := now.unreadable[in.Resource.Name]; err != nil {
+	if err := scanned.unreadable[in.Resource.Name]; err != nil {
 		return nil, apierror.New(v1.FailUnknownError, "The DRBD state of resource '%s' is unknown.", in.Resource.Name).
-			Because("%v", err).Fix("Check that drbd-utils matches the kernel module; the satellite retries.")
+			Because("%v", err).Fix("Check that drbd-utils matches the kernel module. The satellite retries automatically.")
 	}
-	return now, nil
+	return scanned, nil
+}
+
+// ignoresDisks reports whether the instruction tells the local node not to use any disks.
+func ignoresDisks(d *link.DRBD, me link.DRBDNode) bool {
+	return me.Diskless && !d.MayKeep || d.SkipDisk
 }

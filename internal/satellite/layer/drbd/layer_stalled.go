@@ -8,73 +8,73 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// diskNegotiating is the state of a disk that was attached while peers are connected,
-// until each of them has said how its data relates to that on the disk.
+// diskNegotiating is the state of a disk that was attached while peers are connected. It lasts until every
+// peer has reported how its data relates to the data on the disk.
 const diskNegotiating = "Negotiating"
 
-// How long DRBD may take for what it does in a moment. A bitmap has 32 MiB for each TiB of
-// the volume; it gets a second for each MiB, up to a limit, beside what any of them gets. A
-// resync moves at least a few times a second, however slow it is.
+// Timeouts for operations that DRBD normally completes almost instantly. A bitmap has 32 MiB per TiB of
+// volume size; its exchange gets bitmapBaseTimeout plus one second per MiB, up to maxStallTimeout. A resync
+// makes progress several times per second, no matter how slow it is.
 const (
-	negotiationPatience = 5 * time.Second
-	bitmapPatience      = 30 * time.Second
-	longestPatience     = 5 * time.Minute
-	resyncPatience      = time.Minute
+	negotiationTimeout = 5 * time.Second
+	bitmapBaseTimeout  = 30 * time.Second
+	maxStallTimeout    = 5 * time.Minute
+	resyncStallTimeout = time.Minute
 )
 
-// held stands for a resource whose I/O is suspended for want of data or quorum.
-var held = Stall{Volume: -1, Peer: ownDisk}
+// suspendedStall is the Stall of a resource whose I/O is suspended because it has no data or no quorum.
+var suspendedStall = Stall{Volume: -1, Peer: localDisk}
 
-// ownDisk stands for the volume itself in Stall.Peer.
-const ownDisk = -1
+// localDisk is the value of Stall.Peer for a stall of the local disk.
+const localDisk = -1
 
-// Stall is a step of DRBD that does not end by itself. DRBD 9 loses the answer of a
-// peer that comes before the own disk is ready for it: the disk stays Negotiating then,
-// its device blocked, and the peer waits for ever with its bitmap. DRBD 9.3.3 may also stop
-// asking for blocks where a resync from one peer takes over from that with another. Losing a
-// connection makes DRBD start over.
+// Stall is a DRBD operation that will not complete without intervention. DRBD 9 loses a peer's reply if it
+// arrives before the local disk is ready for it. The disk then stays Negotiating, its device is blocked, and
+// the peer waits forever in the bitmap exchange. DRBD 9.3.3 may also stop requesting blocks when a resync
+// switches from one peer to another. Dropping a connection makes DRBD start over.
 type Stall struct {
 	Volume int
-	// Peer is the node id of the peer whose bitmap does not come or go, or whose blocks do
-	// not come; −1 for a disk that negotiates.
+	// Peer is the node ID of the peer with which the bitmap exchange or the resync has stalled. It is
+	// localDisk for a disk that is stuck in Negotiating.
 	Peer int
-	// LeftKiB is what a resync still has to get, and has had to for all that time; 0 where
-	// it is about something else.
-	LeftKiB int64
+	// RemainingKiB is the amount of data that a stalled resync still has to receive, unchanged for the
+	// duration of the stall. It is 0 for other stalls.
+	RemainingKiB int64
 }
 
-// stalls remembers since when scans have seen what may be a stall, by resource.
-type stalls map[string]map[Stall]time.Time
+// stallTimes records, by resource, when each potential stall was first seen by a scan.
+type stallTimes map[string]map[Stall]time.Time
 
-// update takes over what a scan has seen; what it has not seen any more is over.
-func (s stalls) update(states map[string]State, now time.Time) stalls {
-	next := stalls{}
+// update returns the potential stalls of the latest scan with the times when they were first seen. Stalls
+// that the scan no longer shows are dropped.
+func (s stallTimes) update(states map[string]State, now time.Time) stallTimes {
+	next := stallTimes{}
 	for name, state := range states {
-		seen := passing(state)
-		maps.Copy(seen, resyncs(state))
-		for x := range seen {
-			since, known := s[name][x]
+		seen := transientStates(state)
+		maps.Copy(seen, incomingResyncs(state))
+		for stall := range seen {
+			since, known := s[name][stall]
 			if !known {
 				since = now
 			}
 			if next[name] == nil {
 				next[name] = map[Stall]time.Time{}
 			}
-			next[name][x] = since
+			next[name][stall] = since
 		}
 	}
 	return next
 }
 
-// passing are the states of a resource that do not last when all is well.
-func passing(s State) map[Stall]bool {
+// transientStates returns the states of a resource that are short-lived in normal operation.
+func transientStates(s State) map[Stall]bool {
 	out := map[Stall]bool{}
 	if s.Suspended.NoData || s.Suspended.Quorum {
-		out[held] = true
+		out[suspendedStall] = true
 	}
 	for n, d := range s.Devices {
 		if d.Disk == diskNegotiating {
-			out[Stall{Volume: n, Peer: ownDisk}] = true
+			out[Stall{Volume: n, Peer: localDisk}] = true
 		}
 	}
 	for id, l := range s.Connections {
@@ -87,42 +87,44 @@ func passing(s State) map[Stall]bool {
 	return out
 }
 
-// resyncs are the resyncs by which a resource gets data, and how far they are: what does not
-// move stays the same.
-func resyncs(s State) map[Stall]bool {
+// incomingResyncs returns the running resyncs for which this node is the target. Each key includes the
+// remaining amount, so it stays the same only if the resync makes no progress.
+func incomingResyncs(s State) map[Stall]bool {
 	out := map[Stall]bool{}
 	for id, l := range s.Connections {
 		for n, p := range l.Volumes {
-			if l.Connection == drbd.Connected && p.Replication == drbd.SyncTarget && p.ResyncSuspended == "no" && p.OutOfSyncKiB > 0 {
-				out[Stall{Volume: n, Peer: id, LeftKiB: p.OutOfSyncKiB}] = true
+			receiving := l.Connection == drbd.Connected && p.Replication == drbd.SyncTarget
+			if receiving && p.ResyncSuspended == "no" && p.OutOfSyncKiB > 0 {
+				out[Stall{Volume: n, Peer: id, RemainingKiB: p.OutOfSyncKiB}] = true
 			}
 		}
 	}
 	return out
 }
 
-// forgetStall waits with another try as long as with the first one.
-func (l *Layer) forgetStall(resource string, x Stall) {
+// resetStall restarts the timeout of a stall, so that the next recovery attempt waits as long as the first.
+func (l *Layer) resetStall(resource string, stall Stall) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.stalls[resource], x)
+	delete(l.stalls[resource], stall)
 }
 
-// noteStalls remembers what a scan has seen.
-func (l *Layer) noteStalls(states map[string]State) {
+// recordStalls records the potential stalls that a scan found.
+func (l *Layer) recordStalls(states map[string]State) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stalls = l.stalls.update(states, time.Now())
 }
 
-// stalled answers what has lasted for too long in a resource, disks first.
-func (l *Layer) stalled(resource string, state State) []Stall {
+// expiredStalls returns the stalls of a resource that have exceeded their timeout. Stalls of the local disk
+// come first.
+func (l *Layer) expiredStalls(resource string, state State) []Stall {
 	l.mu.Lock()
 	seen := maps.Clone(l.stalls[resource])
 	l.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(seen, func(x Stall, since time.Time) bool {
-		return now.Sub(since) < x.patience(state.Devices[x.Volume].SizeKiB)
+	maps.DeleteFunc(seen, func(stall Stall, since time.Time) bool {
+		return now.Sub(since) < stall.timeout(state.Devices[stall.Volume].SizeKiB)
 	})
 	return slices.SortedFunc(maps.Keys(seen), func(a, b Stall) int {
 		if a.Peer != b.Peer {
@@ -132,16 +134,16 @@ func (l *Layer) stalled(resource string, state State) []Stall {
 	})
 }
 
-// patience is how long a step may take in a volume of that size.
-func (x Stall) patience(sizeKiB int64) time.Duration {
+// timeout returns how long the operation may take on a volume of the given size.
+func (stall Stall) timeout(sizeKiB int64) time.Duration {
 	switch {
-	case x == held:
-		return longestPatience
-	case x.LeftKiB > 0:
-		return resyncPatience
-	case x.Peer == ownDisk:
-		return negotiationPatience
+	case stall == suspendedStall:
+		return maxStallTimeout
+	case stall.RemainingKiB > 0:
+		return resyncStallTimeout
+	case stall.Peer == localDisk:
+		return negotiationTimeout
 	}
 	bitmapMiB := sizeKiB / drbd.DefaultBitmapBlockKiB / 8 >> 20
-	return min(bitmapPatience+time.Duration(bitmapMiB)*time.Second, longestPatience)
+	return min(bitmapBaseTimeout+time.Duration(bitmapMiB)*time.Second, maxStallTimeout)
 }

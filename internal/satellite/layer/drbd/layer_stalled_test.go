@@ -69,7 +69,7 @@ func TestLayerEndsAStalledResync(t *testing.T) {
 
 // TestStalled: which connection is cut off, and when none is.
 func TestStalled(t *testing.T) {
-	disk, resync := []drbdlayer.Stall{{Volume: 0, Peer: -1}}, []drbdlayer.Stall{{Volume: 0, Peer: 1, LeftKiB: 4}}
+	disk, resync := []drbdlayer.Stall{{Volume: 0, Peer: -1}}, []drbdlayer.Stall{{Volume: 0, Peer: 1, RemainingKiB: 4}}
 	peer := func(w *drbdlayer.Observed, disk2, disk3 string) {
 		for id, disk := range map[int]string{1: disk2, 2: disk3} {
 			l := w.State.Connections[id]
@@ -184,7 +184,7 @@ func TestStalled(t *testing.T) {
 func TestUsersWaitForTheConnection(t *testing.T) {
 	w := wantWeb()
 	o := running(t, w)
-	o.Good, o.State.Role = nil, drbd.RolePrimary
+	o.LastApplied, o.State.Role = nil, drbd.RolePrimary
 	o.State.Suspended.NoData = true
 	plan := func(connection string) string {
 		o.State.Connections[1] = drbdlayer.Link{Name: "n2", Connection: connection, Volumes: map[int]drbdlayer.PeerDevice{0: {Disk: "DUnknown"}}}

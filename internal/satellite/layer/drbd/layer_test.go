@@ -32,8 +32,8 @@ func TestLayerBringsUpWithoutResync(t *testing.T) {
 		if v.DevicePath != labDevice || v.BackingPath != labLower || v.UsableKiB != d.SizeKiB || v.AllocatedKiB <= v.UsableKiB {
 			t.Errorf("n%d reports %+v", i+1, v)
 		}
-		if !o.Made[0] || !o.DRBDVolumes[0].MetaReady || o.DRBDVolumes[0].Minor != 1000 || *o.InUse {
-			t.Errorf("n%d: made %v, volume %+v", i+1, o.Made, o.DRBDVolumes[0])
+		if !o.Created[0] || !o.DRBDVolumes[0].MetaReady || o.DRBDVolumes[0].Minor != 1000 || *o.InUse {
+			t.Errorf("n%d: made %v, volume %+v", i+1, o.Created, o.DRBDVolumes[0])
 		}
 		if len(o.DRBD.Links) != 2 || !*o.DRBD.MayPromote || o.DRBD.PromotionScore == 0 || o.DRBD.Role != "Secondary" {
 			t.Fatalf("n%d: %+v", i+1, o.DRBD)
@@ -134,8 +134,8 @@ func TestLayerTogglesToDiskless(t *testing.T) {
 	}
 	l.net.HealAll()
 	out = n.settle()
-	if !out.Released[0] || out.Made[0] || out.Volumes[0].DiskState != "Diskless" || !out.Devices[0].Present {
-		t.Errorf("released %v, made %v, %+v", out.Released, out.Made, out.Volumes[0])
+	if !out.Released[0] || out.Created[0] || out.Volumes[0].DiskState != "Diskless" || !out.Devices[0].Present {
+		t.Errorf("released %v, made %v, %+v", out.Released, out.Created, out.Volumes[0])
 	}
 	n.must("lvremove", "--yes", "vg/web_00000")
 	n.spec.Volumes[0].Drop = false

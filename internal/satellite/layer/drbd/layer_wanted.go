@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// memberOf finds the own node by the name that DRBD's tools go by.
+// memberOf finds the local node by its host name, as the DRBD tools do.
 func memberOf(r *link.Resource, uname string) (link.DRBDNode, bool) {
 	if r.DRBD == nil {
 		return link.DRBDNode{}, false
@@ -26,8 +26,8 @@ func memberOf(r *link.Resource, uname string) (link.DRBDNode, bool) {
 	return r.DRBD.Nodes[i], true
 }
 
-// staying are DRBD's volumes without those that are being deleted.
-func staying(r *link.Resource) []link.DRBDVolume {
+// remainingVolumes returns the DRBD volumes that are not being deleted.
+func remainingVolumes(r *link.Resource) []link.DRBDVolume {
 	if r.DRBD == nil {
 		return nil
 	}
@@ -36,44 +36,44 @@ func staying(r *link.Resource) []link.DRBDVolume {
 	})
 }
 
-// wanted turns the instruction into what the planner knows.
-func wanted(in layer.Input, now *seen, found *probed, down bool) (Wanted, error) {
+// buildWanted converts the instruction into the planner's input.
+func buildWanted(in layer.Input, scanned *scanResult, found *probeResult, down bool) (Wanted, error) {
 	r, d := in.Resource, in.Resource.DRBD
-	if d == nil && down && in.Whole {
-		// Taking down goes by the name and by the file that we wrote, so that a replica
-		// without numbers can be deleted and made anew.
-		return Wanted{Tools: now.tools, Dir: resourceDir, Down: true, Resource: Resource{Name: r.Name}}, nil
+	if d == nil && down && in.EntireResource {
+		// Taking down needs only the name and the resource file, so a replica without stored DRBD settings
+		// can still be deleted and recreated.
+		return Wanted{Tools: scanned.tools, Dir: resourceDir, Down: true, Resource: Resource{Name: r.Name}}, nil
 	}
 	if d == nil {
-		return Wanted{}, untold(r).Because("no node id and no TCP port are stored for this replica")
+		return Wanted{}, missingSettingsError(r).Because("no node ID or TCP port is stored for this replica")
 	}
-	w := Wanted{Tools: now.tools, Header: Header{Program: "Holdfast"}, Dir: resourceDir, Down: down, SkipDisk: d.SkipDisk, Reconnect: d.Reconnect, Discard: d.Discard, Retract: d.Retract,
-		Restart: d.Restart != 0, Trust: d.Trust, Meta: map[int]MetaWanted{},
-		Resource: Resource{Name: r.Name, Secret: d.Secret, Options: options(d.Options), Net: options(d.Net),
-			Disk: options(d.Disk), Connections: connections(d.Connections), Proxy: proxy(d.Proxy)}}
-	w.Resource.Handlers, w.Barred = handlers(options(d.Handlers), now.handlers)
-	me, member := memberOf(r, now.uname)
-	w.MayKeep, w.Kept = d.MayKeep, len(in.Goals) > 0
+	w := Wanted{Tools: scanned.tools, Header: Header{Program: "Holdfast"}, Dir: resourceDir, Down: down, SkipDisk: d.SkipDisk, Reconnect: d.Reconnect, Discard: d.Discard, CancelDiscard: d.Retract,
+		Restart: d.Restart != 0, ForceUpToDate: d.Trust, Meta: map[int]MetaWanted{},
+		Resource: Resource{Name: r.Name, Secret: d.Secret, Options: convertOptions(d.Options), Net: convertOptions(d.Net),
+			Disk: convertOptions(d.Disk), Connections: convertConnections(d.Connections), Proxy: convertProxy(d.Proxy)}}
+	w.Resource.Handlers, w.HandlerWarnings = filterHandlers(convertOptions(d.Handlers), scanned.handlers)
+	me, member := memberOf(r, scanned.uname)
+	w.MayKeep, w.KeepingDisks = d.MayKeep, len(in.Goals) > 0
 	for _, n := range d.Nodes {
-		if w.Kept && n.Name == me.Name {
+		if w.KeepingDisks && n.Name == me.Name {
 			n.Diskless, n.Client, me.Diskless = false, false, false
 		}
-		w.Resource.Nodes = append(w.Resource.Nodes, node(n))
+		w.Resource.Nodes = append(w.Resource.Nodes, convertNode(n))
 	}
 	if down {
 		return w, nil
 	}
 	if !member {
-		return Wanted{}, notMember(r, now.uname)
+		return Wanted{}, notMemberError(r, scanned.uname)
 	}
 	w.Resource.Local = me.Name
-	w.Awaited = awaited(in, me, now, found)
-	for _, v := range staying(r) {
-		if slices.Contains(w.Awaited, v.Number) {
+	w.PendingVolumes = pendingVolumes(in, me, scanned, found)
+	for _, v := range remainingVolumes(r) {
+		if slices.Contains(w.PendingVolumes, v.Number) {
 			continue
 		}
-		w.Resource.Volumes = append(w.Resource.Volumes, volume(in, v, me, found))
-		meta, err := metaOf(v, in.MayMake[v.Number])
+		w.Resource.Volumes = append(w.Resource.Volumes, buildVolume(in, v, me, found))
+		meta, err := buildMetaWanted(v, in.MayCreate[v.Number])
 		if err != nil {
 			return Wanted{}, err
 		}
@@ -82,83 +82,85 @@ func wanted(in layer.Input, now *seen, found *probed, down bool) (Wanted, error)
 	return w, nil
 }
 
-// awaited are the volumes, added to a resource which is up, whose disks are yet to be
-// made. Without it, a primary node would show its users a volume without data, and DRBD
-// would let no peer call its disk up to date. Where another disk has failed, and the
-// controller has not heard of it, the new one would not be used either.
-func awaited(in layer.Input, me link.DRBDNode, now *seen, found *probed) []int {
+// pendingVolumes returns the volumes that are being added to a running resource and whose disks have not been
+// created yet. If such a volume were configured without its disk, a Primary would expose a volume without
+// data, and DRBD would not let any peer mark its disk UpToDate. A new volume is also pending while another
+// disk has a failure that the controller has not recorded, because the new disk would not be attached either.
+func pendingVolumes(in layer.Input, me link.DRBDNode, scanned *scanResult, found *probeResult) []int {
 	if me.Diskless || found.file == nil {
 		return nil
 	}
 	var out []int
-	skipped := len(found.failed) > 0 && !in.Resource.DRBD.SkipDisk
-	stay := staying(in.Resource)
-	for _, v := range stay {
+	unrecordedFailure := len(found.failed) > 0 && !in.Resource.DRBD.SkipDisk
+	remaining := remainingVolumes(in.Resource)
+	for _, v := range remaining {
 		dev := in.Lower[v.Number]
-		_, runs := now.states[in.Resource.Name].Devices[v.Number]
-		if in.MayMake[v.Number] && !runs && (skipped || !dev.Present && !dev.Foreseen) && !listsDisk(found.file, me.Uname, v.Number) {
+		_, running := scanned.states[in.Resource.Name].Devices[v.Number]
+		isNew := in.MayCreate[v.Number] && !running
+		cannotAttach := unrecordedFailure || !dev.Present && !dev.Planned
+		if isNew && cannotAttach && !listsDisk(found.file, me.Uname, v.Number) {
 			out = append(out, v.Number)
 		}
 	}
-	if len(out) == len(stay) {
-		return nil // nothing of it is up
+	if len(out) == len(remaining) {
+		return nil // No volume of the resource is up yet.
 	}
 	return out
 }
 
-func notMember(r *link.Resource, uname string) error {
+func notMemberError(r *link.Resource, uname string) error {
 	names := []string{}
 	for _, n := range r.DRBD.Nodes {
 		names = append(names, n.Uname)
 	}
-	return apierror.New(v1.FailInvalidConfig, "This host is no member of DRBD's resource '%s'.", r.Name).
-		Because("its name is '%s' (uname -n), the members are %s", uname, strings.Join(names, ", ")).
-		Fix("Give the host its former name back; if it was renamed on purpose, reconnect the node so that its new name is known.").Ref("RscDfn", r.Name)
+	return apierror.New(v1.FailInvalidConfig, "This host is not a member of DRBD resource '%s'.", r.Name).
+		Because("its host name (uname -n) is '%s', but the members are %s", uname, strings.Join(names, ", ")).
+		Fix("Restore the previous host name. If the host was renamed on purpose, reconnect the node so that the controller learns the new name.").Ref("RscDfn", r.Name)
 }
 
-// untold is the fault of a replica with DRBD in its stack for which DRBD's numbers lack.
-func untold(r *link.Resource) *apierror.Fault {
-	return apierror.New(v1.FailImplError, "DRBD cannot be started for resource '%s'.", r.Name).
-		Fix("If 'resource list -r %s' shows another replica that is UpToDate, run 'resource delete' and then 'resource create' for this node: "+
-			"the replica gets numbers then, and its data from the other one. If there is none, restore the controller's database from a backup "+
-			"('holdfast-controller db import'), for only its numbers fit the data. Nothing on the node has been changed.", r.Name).Ref("RscDfn", r.Name)
+// missingSettingsError returns the error for a replica that has DRBD in its layer stack but no stored DRBD
+// settings.
+func missingSettingsError(r *link.Resource) *apierror.Fault {
+	return apierror.New(v1.FailImplError, "Cannot start DRBD for resource '%s'.", r.Name).
+		Fix("If 'resource list -r %s' shows another replica that is UpToDate, run 'resource delete' and then 'resource create' for this node. The replica then gets new DRBD settings and syncs its data from the other replica. Otherwise, restore the controller's database from a backup ('holdfast-controller db import'), because only the original settings match the data. Nothing was changed on the node.", r.Name).Ref("RscDfn", r.Name)
 }
 
-// standIn begins the path of a device that no layer below has told yet.
-const standIn = "/dev/storage-of/"
+// placeholderPrefix starts the placeholder path of a device whose real path the lower layer has not reported
+// yet.
+const placeholderPrefix = "/dev/storage-of/"
 
-// volume takes the paths from the devices below. Where a device is missing, the
-// path is the one in the present file, so that the file stays as it is.
-func volume(in layer.Input, v link.DRBDVolume, me link.DRBDNode, found *probed) Volume {
+// buildVolume takes the paths of a volume from its lower devices. If a device is missing, it uses the path in
+// the existing resource file, so that the file does not change.
+func buildVolume(in layer.Input, v link.DRBDVolume, me link.DRBDNode, found *probeResult) Volume {
 	out := Volume{Number: v.Number, Minor: v.Minor, SizeKiB: v.ExactKiB}
 	if out.NoDisk = len(in.Goals) > 0 && in.Goals[v.Number] != layer.GoalKeep; out.NoDisk || me.Diskless {
 		return out
 	}
 	dev := in.Lower[v.Number]
-	disk, meta := listed(found.file, me.Uname, v.Number)
-	unknown := fmt.Sprintf("%s%s/%d", standIn, in.Resource.Name, v.Number)
-	out.BackingPath = firstOf(dev.Path, disk, unknown)
+	disk, meta := listedPaths(found.file, me.Uname, v.Number)
+	placeholder := fmt.Sprintf("%s%s/%d", placeholderPrefix, in.Resource.Name, v.Number)
+	out.BackingPath = firstNonEmpty(dev.Path, disk, placeholder)
 	if v.ExternalMeta {
-		out.MetaPath = firstOf(dev.Parts[metaSuffix].Path, meta, unknown+metaSuffix)
+		out.MetaPath = firstNonEmpty(dev.Parts[metaSuffix].Path, meta, placeholder+metaSuffix)
 	}
 	return out
 }
 
-func firstOf(words ...string) string {
-	i := slices.IndexFunc(words, func(s string) bool { return s != "" })
-	return words[i]
+func firstNonEmpty(values ...string) string {
+	i := slices.IndexFunc(values, func(s string) bool { return s != "" })
+	return values[i]
 }
 
-func metaOf(v link.DRBDVolume, mayMake bool) (MetaWanted, error) {
+func buildMetaWanted(v link.DRBDVolume, mayCreate bool) (MetaWanted, error) {
 	m := MetaWanted{Layout: drbd.LayoutOf(v), Grow: v.Grow}
-	if !mayMake {
+	if !mayCreate {
 		return m, nil
 	}
-	c := &Create{Start: drbd.Start(v.Start), Anew: v.Anew, KeepsData: v.KeepsData}
+	c := &Create{Start: drbd.Start(v.Start), Reinitialize: v.Anew, KeepsData: v.KeepsData}
 	switch c.Start {
 	case drbd.StartWinner, drbd.StartSkip, drbd.StartFull:
 	default:
-		return m, apierror.New(v1.FailImplError, "Volume %d is to begin in a way that is not known: '%s'.", v.Number, v.Start)
+		return m, apierror.New(v1.FailImplError, "Volume %d has the unknown initial sync mode '%s'.", v.Number, v.Start)
 	}
 	for text, to := range map[*string]*drbd.UUID{&v.Day0: &c.Day0, &v.Random: &c.Random} {
 		if *text == "" {
@@ -174,8 +176,8 @@ func metaOf(v link.DRBDVolume, mayMake bool) (MetaWanted, error) {
 	return m, nil
 }
 
-// addr leaves an address that cannot be read invalid; Check says so.
-func addr(s string) netip.Addr {
+// parseAddr returns the zero Addr if s cannot be parsed. Resource.Check reports that later.
+func parseAddr(s string) netip.Addr {
 	a, err := netip.ParseAddr(s)
 	if err != nil {
 		return netip.Addr{}
@@ -184,23 +186,23 @@ func addr(s string) netip.Addr {
 }
 
 func endpointOf(address string, port int, outside string) Endpoint {
-	e := Endpoint{Addr: addr(address), Outside: addr(outside)}
+	e := Endpoint{Addr: parseAddr(address), Outside: parseAddr(outside)}
 	if port > 0 && port <= math.MaxUint16 {
 		e.Port = uint16(port)
 	}
 	return e
 }
 
-func node(n link.DRBDNode) Node {
+func convertNode(n link.DRBDNode) Node {
 	out := Node{Name: n.Name, Uname: n.Uname, NodeID: n.NodeID, Diskless: n.Diskless, Client: n.Client,
 		Endpoint: endpointOf(n.Address, n.Port, n.Outside), VolumeOptions: map[int][]Option{}}
 	for nr, opts := range n.VolumeOptions {
-		out.VolumeOptions[nr] = options(opts)
+		out.VolumeOptions[nr] = convertOptions(opts)
 	}
 	return out
 }
 
-func options(in []link.DRBDOption) []Option {
+func convertOptions(in []link.DRBDOption) []Option {
 	var out []Option
 	for _, o := range in {
 		next := Option{Name: o.Name, Value: o.Value}
@@ -212,15 +214,15 @@ func options(in []link.DRBDOption) []Option {
 	return out
 }
 
-func connections(in []link.DRBDConnection) []Connection {
+func convertConnections(in []link.DRBDConnection) []Connection {
 	var out []Connection
 	for _, c := range in {
-		next := Connection{A: c.A, B: c.B, Net: options(c.Net), PeerDevice: options(c.PeerDevice), Proxy: c.Proxy}
+		next := Connection{A: c.A, B: c.B, Net: convertOptions(c.Net), PeerDevice: convertOptions(c.PeerDevice), Proxy: c.Proxy}
 		for nr, opts := range c.Volumes {
 			if next.VolumeOptions == nil {
 				next.VolumeOptions = map[int][]Option{}
 			}
-			next.VolumeOptions[nr] = options(opts)
+			next.VolumeOptions[nr] = convertOptions(opts)
 		}
 		for _, p := range c.Paths {
 			next.Paths = append(next.Paths, Path{Name: p.Name, A: endpointOf(p.AddressA, p.PortA, p.OutsideA), B: endpointOf(p.AddressB, p.PortB, p.OutsideB)})
@@ -230,16 +232,16 @@ func connections(in []link.DRBDConnection) []Connection {
 	return out
 }
 
-func proxy(p *link.DRBDProxy) *Proxy {
+func convertProxy(p *link.DRBDProxy) *Proxy {
 	if p == nil {
 		return nil
 	}
-	return &Proxy{Options: options(p.Options), Compression: p.Compression, CompressionOptions: options(p.CompressionOptions)}
+	return &Proxy{Options: convertOptions(p.Options), Compression: p.Compression, CompressionOptions: convertOptions(p.CompressionOptions)}
 }
 
-// listed are the paths that a file of ours gives a host for a volume; empty where
-// it has none.
-func listed(text []byte, uname string, number int) (disk, meta string) {
+// listedPaths returns the disk and metadata paths that a resource file written by this package lists for a
+// host's volume. They are empty if the file lists none.
+func listedPaths(text []byte, uname string, number int) (disk, meta string) {
 	if !listsDisk(text, uname, number) {
 		return "", ""
 	}

@@ -9,50 +9,50 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// ErrNoStream is a host that cannot follow a command that does not end.
-var ErrNoStream = errors.New("DRBD's events cannot be followed: the host has no way to follow a command")
+// ErrNoStream is returned by Watch if the host cannot stream the output of a long-running command.
+var ErrNoStream = errors.New("cannot watch DRBD events: the host does not support streaming commands")
 
-// Watch follows DRBD's events. A new stream begins with all that is there, which
-// counts as one change of everything.
+// Watch follows the DRBD event stream. A new stream starts with a dump of the current state, which is
+// reported as a single change to all resources.
 func (l *Layer) Watch(ctx context.Context, h hostio.Host, changed func(resource string)) error {
 	s, ok := h.(hostio.Streamer)
 	if !ok {
 		return ErrNoStream
 	}
-	told := false
+	initialDumpDone := false
 	err := s.Stream(ctx, hostio.Command("drbdsetup", "events2", "--statistics"), func(line string) {
-		if resource, volume, failed := failedDisk(line); failed {
-			l.noteFailed(resource, volume)
+		if resource, volume, failed := parseDiskFailure(line); failed {
+			l.recordFailedDisk(resource, volume)
 		}
-		action, names := news(line)
+		action, names := changedResources(line)
 		switch {
 		case action == "":
-		case told:
+		case initialDumpDone:
 			for _, n := range names {
 				changed(n)
 			}
 		case action == "exists" && len(names) == 0:
-			told = true
+			initialDumpDone = true
 			changed("")
 		}
 	})
 	if err != nil {
-		return fmt.Errorf("follow DRBD's events: %w", err)
+		return fmt.Errorf("cannot watch DRBD events: %w", err)
 	}
-	return errors.New("follow DRBD's events: the stream has ended")
+	return errors.New("cannot watch DRBD events: the stream has ended")
 }
 
-// news are the resources that a line tells of; action is empty where nothing has
-// changed. Only what is needed here is read of it, because many lines come.
-func news(line string) (action string, names []string) {
+// changedResources returns the action of an event line and the resources that it affects. action is empty if
+// nothing changed. Because events are frequent, it parses only as much of the line as necessary.
+func changedResources(line string) (action string, names []string) {
 	for w := range strings.FieldsSeq(line) {
 		switch {
 		case action == "" && w[0] >= '0' && w[0] <= '9':
-			// The timestamp.
+			// Skip the timestamp.
 		case action == "":
 			action = w
 			if action == "call" || action == "response" {
-				return "", nil // a handler ran
+				return "", nil // A handler was invoked.
 			}
 		default:
 			for _, key := range []string{"name:", "new_name:"} {

@@ -9,59 +9,60 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// Metadata is what dump-md tells of a volume's metadata.
+// Metadata is the on-disk metadata of a volume, as printed by drbdmeta dump-md.
 type Metadata struct {
-	// Found is false where the device has none; then nothing else counts.
+	// Found is false if the device has no metadata. All other fields are then meaningless.
 	Found bool
-	// Moved tells that the device has grown while it was not attached: the metadata
-	// is still where the device's end was.
-	Moved bool
-	// Unclean metadata needs its activity log applied, which drbdadm does.
+	// NeedsMove reports that the device has grown while it was detached, so the metadata is still at the
+	// former end of the device.
+	NeedsMove bool
+	// Unclean reports that the activity log must be applied, which drbdadm does.
 	Unclean bool
-	// Unfinished tells that the disk has never got all data, or lost it to a resync that did
-	// not end. It is false where the metadata does not say.
-	Unfinished bool
-	// NodeID is −1 until it was attached for the first time.
+	// Inconsistent reports that the disk has never completed its initial sync, or that a later resync was
+	// interrupted. It is false if the metadata does not say.
+	Inconsistent bool
+	// NodeID is -1 until the disk is attached for the first time.
 	NodeID     int
 	MaxPeers   int
 	Current    drbd.UUID
 	DeviceUUID drbd.UUID
 	History    []drbd.UUID
-	// Bitmap has the bitmap identifiers by node id.
+	// Bitmap maps node IDs to bitmap UUIDs.
 	Bitmap map[int]drbd.UUID
-	// Slots has the node ids that have a bitmap of their own.
+	// Slots lists the node IDs that have a bitmap slot.
 	Slots []int
-	// Met has the node ids that were once in the cluster, or that a peer has told of: they
-	// count as voters, also without a bitmap, until they are forgotten.
-	Met []int
-	// DataSectors is the size that the peers agreed on; 0 before the first attach.
+	// KnownPeers lists the node IDs that were once in the cluster or that a peer has reported. Until they are
+	// forgotten, they count as voters even if they have no bitmap slot.
+	KnownPeers []int
+	// DataSectors is the size that the peers agreed on. It is 0 before the first attach.
 	DataSectors      int64
 	BitmapBlockBytes int64
 	bmOffset         int64
 }
 
-// NetKiB is the space before internal metadata.
+// NetKiB returns the size of the data area in front of internal metadata.
 func (m Metadata) NetKiB() int64 { return m.bmOffset >> 10 }
 
-// Fresh tells that the metadata was made and never used.
-func (m Metadata) Fresh() bool { return m.Found && m.NodeID < 0 && m.Current == drbd.JustCreated }
+// IsFresh reports whether the metadata was just created and has never been used.
+func (m Metadata) IsFresh() bool { return m.Found && m.NodeID < 0 && m.Current == drbd.JustCreated }
 
-// Identity tells one metadata from another on the same device.
+// Identity distinguishes different instances of metadata on the same device.
 type Identity struct {
 	Current    drbd.UUID
 	DeviceUUID drbd.UUID
 }
 
-// Identity of the metadata. The role's bit is left out: it changes with use.
+// Identity returns the identity of the metadata. It masks the role bit of the current UUID, which changes
+// during use.
 func (m Metadata) Identity() Identity { return Identity{m.Current.Plain(), m.DeviceUUID} }
 
-// Of takes the identifiers towards a peer from metadata.
-func (m Metadata) Of(node string, peerID int) drbd.Replica {
+// ForPeer returns the generation identifiers that the metadata holds for a peer.
+func (m Metadata) ForPeer(node string, peerID int) drbd.Replica {
 	return drbd.Replica{Node: node, GI: drbd.GI{Current: m.Current, Bitmap: m.Bitmap[peerID], History: m.History}}
 }
 
-// Flags in the metadata: the disk's data is that of one moment; a peer had a disk, or it was
-// there at all.
+// Metadata flags. diskConsistent means that the disk holds consistent data, peerSeen that a peer was seen
+// with a disk, and peerExists that a peer was known at all.
 const (
 	diskConsistent = 1 << 0
 
@@ -71,18 +72,17 @@ const (
 
 const noMetadata = "No valid meta data found"
 
-// ParseDumpMD reads the outcome of drbdmeta dump-md, or of get-gi where only the
-// presence counts. Any outcome but metadata, or the clear word that there is
-// none, is an error.
+// ParseDumpMD parses the result of drbdmeta dump-md, or of get-gi if only the presence of metadata matters.
+// Any result other than valid metadata or an explicit report that there is none is an error.
 func ParseDumpMD(stdout, stderr string, code int) (Metadata, error) {
 	if strings.Contains(stderr, noMetadata) || strings.Contains(stdout, noMetadata) {
 		return Metadata{}, nil
 	}
 	if code != 0 {
-		return Metadata{}, fmt.Errorf("drbdmeta dump-md: exit code %d: %s", code, brief(stderr))
+		return Metadata{}, fmt.Errorf("drbdmeta dump-md: exit code %d: %s", code, abbreviate(stderr))
 	}
 	m := Metadata{Found: true, NodeID: -1, Bitmap: map[int]drbd.UUID{}}
-	d := dump{md: &m, peer: -1}
+	d := dumpParser{md: &m, peer: -1}
 	for line := range strings.Lines(stdout) {
 		if err := d.line(strings.TrimSpace(line)); err != nil {
 			return Metadata{}, fmt.Errorf("drbdmeta dump-md: %w", err)
@@ -90,7 +90,7 @@ func ParseDumpMD(stdout, stderr string, code int) (Metadata, error) {
 	}
 	for _, k := range []string{"version", "max-peers", "node-id", "current-uuid", "device-uuid"} {
 		if !d.seen[k] {
-			return Metadata{}, fmt.Errorf("drbdmeta dump-md: no %s in %q", k, brief(stdout))
+			return Metadata{}, fmt.Errorf("drbdmeta dump-md: missing %s in %q", k, abbreviate(stdout))
 		}
 	}
 	return m, nil
@@ -101,25 +101,25 @@ var (
 	plainLine = regexp.MustCompile(`^(?:# ?)?([a-z_-]+) +("?[-0-9A-Za-zx]+"?);?(?: *#.*)?$`)
 )
 
-// dump reads a dump line by line.
-type dump struct {
+// dumpParser parses the output of dump-md line by line.
+type dumpParser struct {
 	md *Metadata
-	// peer is the node id of the block being read; −1 outside of one.
+	// peer is the node ID of the peer block being parsed, or -1 outside a peer block.
 	peer    int
 	history bool
 	seen    map[string]bool
 }
 
-func (d *dump) line(l string) error {
+func (d *dumpParser) line(l string) error {
 	switch {
 	case strings.HasPrefix(l, "### Device seems to have been resized"):
-		d.md.Moved = true
+		d.md.NeedsMove = true
 	case strings.HasPrefix(l, "This_is_an_unclean_meta_data_dump"):
 		d.md.Unclean = true
 	case strings.HasPrefix(l, "peer["):
 		m := peerLine.FindStringSubmatch(l)
 		if m == nil {
-			return fmt.Errorf("unknown line %q", brief(l))
+			return fmt.Errorf("unexpected line %q", abbreviate(l))
 		}
 		d.peer, _ = strconv.Atoi(m[1])
 	case strings.HasPrefix(l, "history-uuids"):
@@ -134,7 +134,7 @@ func (d *dump) line(l string) error {
 	return nil
 }
 
-func (d *dump) historyLine(l string) error {
+func (d *dumpParser) historyLine(l string) error {
 	for s := range strings.SplitSeq(l, ";") {
 		if strings.TrimSpace(s) == "" {
 			continue
@@ -150,7 +150,7 @@ func (d *dump) historyLine(l string) error {
 	return nil
 }
 
-func (d *dump) keyValue(l string) error {
+func (d *dumpParser) keyValue(l string) error {
 	m := plainLine.FindStringSubmatch(l)
 	if m == nil {
 		return nil
@@ -164,7 +164,7 @@ func (d *dump) keyValue(l string) error {
 	switch md := d.md; key {
 	case "version":
 		if val != `"v09"` {
-			return fmt.Errorf("metadata of format %s, want v09", val)
+			return fmt.Errorf("metadata has format %s, want v09", val)
 		}
 	case "max-peers":
 		md.MaxPeers, err = strconv.Atoi(val)
@@ -188,9 +188,9 @@ func (d *dump) keyValue(l string) error {
 		switch {
 		case err != nil:
 		case d.peer < 0:
-			md.Unfinished = flags&diskConsistent == 0
+			md.Inconsistent = flags&diskConsistent == 0
 		case flags&(peerSeen|peerExists) != 0:
-			md.Met = append(md.Met, d.peer)
+			md.KnownPeers = append(md.KnownPeers, d.peer)
 		}
 	case "bitmap-index":
 		if !strings.HasPrefix(val, "-") {

@@ -30,7 +30,7 @@ type machine struct {
 }
 
 func (m *machine) observe() drbdlayer.Observed {
-	o := drbdlayer.Observed{File: m.files[m.want.Path()], Good: m.files[m.want.GoodPath()], Lower: map[int]drbdlayer.Lower{}, Zeroed: map[int][]byte{}}
+	o := drbdlayer.Observed{File: m.files[m.want.Path()], LastApplied: m.files[m.want.LastAppliedPath()], Lower: map[int]drbdlayer.Lower{}, Zeroed: map[int][]byte{}}
 	for _, v := range m.want.Resource.Volumes {
 		if note := m.files[m.want.ZeroedPath(v.Number)]; note != nil {
 			o.Zeroed[v.Number] = note
@@ -42,7 +42,7 @@ func (m *machine) observe() drbdlayer.Observed {
 	}
 	for n, l := range m.lower {
 		seen := *l
-		seen.Stored = true
+		seen.StorageExists = true
 		seen.Meta.Bitmap = maps.Clone(l.Meta.Bitmap)
 		seen.Meta = seen.Meta.WithNetKiB(room(l))
 		o.Lower[n] = seen
@@ -113,7 +113,7 @@ func (m *machine) drbdmeta(argv []string, cut bool) {
 	}
 	switch argv[6] {
 	case "create-md":
-		if l.Meta.Found && !l.Meta.Fresh() && !m.mayReplace[n] || l.Signature != "" {
+		if l.Meta.Found && !l.Meta.IsFresh() && !m.mayReplace[n] || l.Signature != "" {
 			m.rt.Fatalf("metadata of volume %d is overwritten", n)
 		}
 		l.Meta = drbdlayer.Metadata{}
@@ -129,7 +129,7 @@ func (m *machine) drbdmeta(argv []string, cut bool) {
 			m.setGI(l, id, argv[7])
 		}
 	case "check-resize":
-		l.Meta.Moved = l.Meta.Moved && cut
+		l.Meta.NeedsMove = l.Meta.NeedsMove && cut
 	default:
 		m.rt.Fatalf("unknown command %q", argv)
 	}
@@ -246,7 +246,7 @@ func (m *machine) inSync(l *drbdlayer.Lower) {
 // checkMetadata makes sure that nothing half made is ever attached.
 func (m *machine) checkMetadata(n int) {
 	l := m.lower[n]
-	if l == nil || !l.Present || !l.Meta.Found || l.Meta.Moved {
+	if l == nil || !l.Present || !l.Meta.Found || l.Meta.NeedsMove {
 		m.rt.Fatalf("volume %d is attached without metadata in place", n)
 	}
 	c := m.want.Meta[n].Create
@@ -285,7 +285,7 @@ func (m *machine) resize(argv []string, cut bool) {
 		m.rt.Fatalf("volume %d is to have %d KiB of %d KiB", n, to, room(l))
 	}
 	if to != d.SizeKiB && m.some(cut, "resize") {
-		d.SizeKiB, l.Meta.DataSectors, l.Meta.Moved = to, 2*to, false
+		d.SizeKiB, l.Meta.DataSectors, l.Meta.NeedsMove = to, 2*to, false
 		m.kernel.Devices[n] = d
 	}
 }
@@ -305,7 +305,7 @@ func (m *machine) zero(argv []string) {
 		if !slices.Contains(argv, "of="+m.want.Resource.Volumes[n].BackingPath) {
 			continue
 		}
-		if !m.attached(n) || l.Meta.Moved || from>>10 < m.kernel.Devices[n].SizeKiB || (from+count)>>10 > room(l) {
+		if !m.attached(n) || l.Meta.NeedsMove || from>>10 < m.kernel.Devices[n].SizeKiB || (from+count)>>10 > room(l) {
 			m.rt.Fatalf("data or metadata of volume %d is zeroed: %q", n, argv)
 		}
 	}
@@ -320,7 +320,7 @@ func (m *machine) detach(argv []string, cut bool) {
 }
 
 func (m *machine) down(cut bool) {
-	if m.kernel.Used() {
+	if m.kernel.InUse() {
 		m.rt.Fatal("a resource in use is taken down")
 	}
 	if !cut {

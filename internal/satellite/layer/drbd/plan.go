@@ -1,36 +1,35 @@
 package drbd
 
-// # Crashes
+// # Crash safety
 //
-// A plan is a list of steps, each of which may be the last one before a crash, and
-// may itself be cut off in the middle. Planning again from what is then observed
-// leads to the same end, because each intermediate state can be told apart:
+// A crash can happen after any step of a plan, or in the middle of a step. Planning again from the state
+// observed after the crash converges on the same result, because every intermediate state is distinguishable.
+// The "last-applied file" is the copy of the resource file that DRBD most recently accepted. For a crash
+// during or after each step:
 //
-//	cut off in or after        observed then                    the next plan
-//	create-md                  no metadata, or metadata that    begins with create-md, or
-//	                           has never been used              with set-gi
-//	set-gi of peers' ids       metadata that was never used     writes all identifiers again
-//	set-gi of the own id       the wanted current identifier    goes on with the file
-//	detach                     no disk in the kernel            goes on with the file, or
-//	                                                            attaches it again where no
-//	                                                            peer had the data, or waits
-//	write of the file          the file, not yet applied        adjusts
-//	removal of the good copy   the file, not yet applied        adjusts
-//	adjust                     the file, not yet applied        adjusts once more
-//	write of the good copy     all as wanted                    has no steps
-//	down                       the files, nothing in the kernel removes the files
-//	removal of the good copy   the file, nothing in the kernel  removes the file
+//   - create-md: there is no metadata, or metadata that was never used. The next plan starts with create-md
+//     or set-gi.
+//   - set-gi for the peers' node IDs: the metadata was never used. The next plan writes all identifiers
+//     again.
+//   - set-gi for the local node ID: the current UUID is the desired one. The next plan continues with the
+//     resource file.
+//   - detach: the kernel has no disk. The next plan continues with the resource file, or reattaches the disk
+//     if no peer had the data, or waits.
+//   - Writing the resource file, removing the last-applied file, or adjust: the resource file is not yet
+//     applied. The next plan runs adjust.
+//   - Writing the last-applied file: everything is in the desired state. The next plan is empty.
+//   - down: the files exist, but the resource is not in the kernel. The next plan removes the files.
+//   - Removing the last-applied file after down: only the resource file exists. The next plan removes it.
 //
-// "Not yet applied" is that the good copy is missing or differs: it is removed
-// before every adjust of a file that it equals, and written after adjust was
-// successful. So a connection or a disk that an adjust has not reached is never
-// taken for one that an administrator has disconnected or detached.
+// "Not yet applied" means that the last-applied file is missing or differs from the resource file. It is
+// removed before every adjust of an identical resource file, and written after adjust succeeds. As a result,
+// a connection or disk that an interrupted adjust did not reach is never mistaken for one that an
+// administrator disconnected or detached.
 //
-// Identifiers of new metadata are written before the file that names the disk. So
-// DRBD never attaches metadata that is half made, and a file that lists a disk
-// without metadata on it means that metadata was lost, which is an error, however
-// many grants are left over. Only a path that stands in for storage which nobody had
-// seen yet tells of none.
+// The generation identifiers of new metadata are written before the resource file that lists the disk, so
+// DRBD never attaches half-initialized metadata. If the file lists a disk that has no metadata, the metadata
+// was lost, which is an error regardless of any remaining grants. The only exception is a placeholder path
+// for storage that had not been observed yet.
 
 import (
 	"bytes"
@@ -46,156 +45,155 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Wanted is what a node shall have of one resource.
+// Wanted is the desired state of one resource on a node.
 type Wanted struct {
 	Resource Resource
 	Tools    drbd.Tools
 	Header   Header
-	// Dir is where the resource files are; it has a folder .backup.
+	// Dir is the directory of the resource files. It has a .backup subdirectory.
 	Dir string
-	// Down takes the resource out of the kernel and removes its file: it is being
-	// deleted or deactivated. Storage is left as it is.
+	// Down removes the resource from the kernel and removes its files, because it is being deleted or
+	// deactivated. The storage is left untouched.
 	Down bool
-	// SkipDisk leaves lower devices alone, after they failed.
+	// SkipDisk leaves the backing devices untouched after they have failed.
 	SkipDisk bool
-	// MayKeep tells that a disk may still have to be let go of, although the resource is to
-	// be diskless. Kept tells that such disks are in use until a peer has the data: one that
-	// cannot be used must not keep the node from its peers.
-	MayKeep, Kept bool
-	// Meta says by volume number how metadata is to be.
+	// MayKeep reports that the replica should be diskless but may still have a disk to detach. KeepingDisks
+	// reports that such disks stay attached until a peer has their data. If one of them is unusable, that
+	// must not prevent the node from connecting to its peers.
+	MayKeep, KeepingDisks bool
+	// Meta is the desired metadata by volume number.
 	Meta map[int]MetaWanted
-	// Forget has the node ids of peers that are gone for good, and are to be forgotten now.
+	// Forget lists the node IDs of permanently removed peers that should be forgotten now.
 	Forget []int
-	// Awaited has the volumes that are left out until their disks are made.
-	Awaited []int
-	// Reconnect and Discard have the node ids of peers to which a connection that was
-	// cut off is to be made again; with Discard by giving up the own data.
+	// PendingVolumes lists the volumes that are omitted until their disks have been created.
+	PendingVolumes []int
+	// Reconnect and Discard list the node IDs of peers whose StandAlone connection should be reestablished.
+	// Discard does so by discarding the local data.
 	Reconnect, Discard []int
-	// Refused has the node ids of peers to which a connection was made again just now.
-	Refused []int
-	// Retract has the node ids of peers towards which data is no longer to be given up.
-	Retract []int
-	// Barred says which handlers are left out, and why.
-	Barred []string
-	// Trust orders to call the own disks up to date, where all disks are outdated.
-	Trust bool
-	// Restart orders a node without a disk to begin anew, if nobody uses it.
+	// RecentReconnects lists the node IDs of peers that were reconnected a moment ago.
+	RecentReconnects []int
+	// CancelDiscard lists the node IDs of peers for which an earlier Discard is canceled.
+	CancelDiscard []int
+	// HandlerWarnings name the handlers that were omitted, with the reasons.
+	HandlerWarnings []string
+	// ForceUpToDate requests that the local disks be marked UpToDate if the disks of all replicas are
+	// Outdated.
+	ForceUpToDate bool
+	// Restart requests that a diskless replica be taken down and brought up again if it is not in use.
 	Restart bool
-	// Foresee asks for the whole way: steps that wait for what others show are given too.
-	Foresee bool
+	// Preview requests the steps of all rounds, including steps that normally wait for a change on other
+	// nodes.
+	Preview bool
 }
 
-// MetaWanted is the metadata of one volume, with what may be done for it.
+// MetaWanted is the desired metadata of one volume, with the grants that apply to it.
 type MetaWanted struct {
 	Layout drbd.MetaLayout
-	// Create is the grant to make metadata on a device that has none; nil for a
-	// volume that was made before.
+	// Create is the grant to create metadata on a device that has none. It is nil for a volume that was
+	// created earlier.
 	Create *Create
-	// Grow is this node's part in making the volume larger; nil for none.
+	// Grow is this node's part in growing the volume, or nil if the volume is not being grown.
 	Grow *link.DRBDGrow
 }
 
-// Create is the grant to make metadata.
+// Create is the grant to create metadata.
 type Create struct {
 	Start  drbd.Start
 	Day0   drbd.UUID
 	Random drbd.UUID
-	// Replace allows to overwrite metadata that has this very identity, such as that
-	// which a snapshot has brought along; nil allows none.
+	// Replace allows overwriting metadata with exactly this identity, such as metadata restored from a
+	// snapshot. If it is nil, no identity is granted.
 	Replace *Identity
-	// Anew allows to overwrite metadata of a disk that was about to be removed.
-	Anew bool
-	// KeepsData tells that the device has data that is meant to be there, such as
-	// that of a restored snapshot, so that signatures are no obstacle.
+	// Reinitialize allows overwriting the metadata of a disk that was about to be removed.
+	Reinitialize bool
+	// KeepsData reports that the device is expected to contain data, such as a restored snapshot, so existing
+	// signatures do not prevent creating metadata.
 	KeepsData bool
 }
 
-// Observed is what a node has of one resource, and what could be in its way.
+// Observed is the current state of one resource on a node, plus anything that could conflict with it.
 type Observed struct {
-	// File and Good are the resource file and its good copy; nil where missing.
-	File, Good []byte
-	// State is the resource in the kernel; nil where it is not there.
+	// File and LastApplied are the contents of the resource file and of its last-applied copy. Each is nil if
+	// the file does not exist.
+	File, LastApplied []byte
+	// State is the kernel's state of the resource, or nil if the resource is not running.
 	State *State
 	// Others are the other resources in the kernel, by name.
 	Others map[string]State
-	// RunningSecret is the secret that the kernel has, from drbdsetup show; empty
-	// where it is not known.
+	// RunningSecret is the kernel's shared secret according to drbdsetup show, or empty if it is unknown.
 	RunningSecret string
-	// Stalled are the steps of DRBD that do not end by themselves.
+	// Stalled lists the DRBD operations that will not complete without intervention.
 	Stalled []Stall
-	// Zeroed has by volume number the notes of which new part was zeroed last.
+	// Zeroed contains, by volume number, the record of the range that was last zeroed for a resize.
 	Zeroed map[int][]byte
-	// Lower has the lower devices by volume number.
+	// Lower maps volume numbers to backing devices.
 	Lower map[int]Lower
 }
 
-// Lower is a lower device with the metadata on it or beside it.
+// Lower is a backing device together with its internal or external metadata.
 type Lower struct {
-	// Present tells that the device is there, with the identity that its storage
-	// layer has checked. Stored tells that the storage is, whether or not it can be used
-	// just now.
-	Present, Stored bool
-	// Broken tells that the layers below refuse to make a device of the storage.
-	Broken  bool
+	// Present reports that the device exists and that its storage provider has verified its identity.
+	// StorageExists reports that the storage exists, even if it is not usable right now.
+	Present, StorageExists bool
+	// Failed reports that the lower layers refuse to provide a device for the storage.
+	Failed  bool
 	SizeKiB int64
-	// InUse tells that something has the device open; nothing does before DRBD.
+	// InUse reports that the device is open. Nothing should open it before DRBD does.
 	InUse bool
-	// Own tells that all that is on the device was written since it was made: nothing of
-	// an earlier one can shine through.
-	Own bool
-	// MetaKnown tells that Meta says what is there; an attached device need not be
-	// looked at.
+	// NoStaleData reports that everything on the device was written after the device was created, so no data
+	// of an earlier device can be visible.
+	NoStaleData bool
+	// MetaKnown reports that Meta is valid. The metadata of an attached device does not have to be read.
 	MetaKnown bool
 	Meta      Metadata
-	// SignatureKnown tells that the device that takes the metadata was searched for
-	// signatures other than DRBD's. Signature is what was found, such as ext4.
+	// SignatureKnown reports that the metadata device was searched for signatures other than DRBD's.
+	// Signature is the signature found, such as ext4.
 	SignatureKnown bool
 	Signature      string
 }
 
-// Outcome is a plan with what cannot be planned now.
+// Outcome is the result of Plan: the steps to run, and the work that cannot be planned yet.
 type Outcome struct {
 	Steps []provider.Step
-	// Keep has the volumes whose disk cannot be let go of yet, although the resource is to
-	// be diskless here.
+	// Keep lists the volumes whose disks cannot be detached yet although the replica should be diskless.
 	Keep []int
-	// Waiting says what has to happen elsewhere before more can be done.
+	// Waiting describes the external events that must occur before the plan can continue.
 	Waiting []string
-	// Warnings are what the user should know.
+	// Warnings are problems to report to the user.
 	Warnings []string
-	// Restarts tells that the order to begin anew is carried out.
+	// Restarts reports that the steps carry out the restart request.
 	Restarts bool
-	// Rejoins has the node ids of peers to which a connection is made again.
-	Rejoins []int
-	// Forgets has the node ids of peers that are forgotten.
+	// Reconnects lists the node IDs of the peers that the steps reconnect.
+	Reconnects []int
+	// Forgets lists the node IDs of the peers that the steps forget.
 	Forgets []int
-	// Stalled reports that a handshake or resync of DRBD has stopped. The steps restart it,
-	// unless that would suspend the I/O of a volume in use.
+	// Stalled reports that a DRBD handshake or resync has stalled. The steps restart it, unless that would
+	// suspend I/O on a volume that is in use.
 	Stalled bool
-	// Unstalls is the resync that is begun anew as it stands still; nil for none.
-	Unstalls *Stall
-	// Follows tells that the kernel has the wanted configuration.
-	Follows bool
+	// RestartedResync is the stalled resync that the steps restart, or nil.
+	RestartedResync *Stall
+	// ConfigApplied reports that the kernel runs the desired configuration.
+	ConfigApplied bool
 	// Marks classifies the out-of-sync blocks of connected, UpToDate peers.
 	Marks map[peerVolume]link.Marks
 	// Adjusts reports that the steps apply the configuration.
 	Adjusts bool
-	// Grown has by volume number the steps of growing that are done here.
+	// Grown maps volume numbers to the resize step that is complete on this node.
 	Grown map[int]link.GrowStep
 }
 
-// Path is where the resource file is.
+// Path returns the path of the resource file.
 func (w *Wanted) Path() string { return filepath.Join(w.Dir, w.Resource.FullName()+".res") }
 
-// GoodPath is where the copy of the last file is that was applied.
-func (w *Wanted) GoodPath() string {
+// LastAppliedPath returns the path of the copy of the resource file that was last applied.
+func (w *Wanted) LastAppliedPath() string {
 	return filepath.Join(w.Dir, ".backup", w.Resource.FullName()+".res")
 }
 
-// Plan gives the steps from the observed to the wanted state, none when it is
-// there. Whatever is foreign, in the way or unknown is a fault, and no step.
+// Plan returns the steps from the observed to the desired state, or no steps if the resource is in the
+// desired state. Anything foreign, conflicting or unknown results in an error and never in a step.
 func Plan(w Wanted, o Observed) (Outcome, error) {
-	if err := foreign(&w, &o); err != nil {
+	if err := checkOwnership(&w, &o); err != nil {
 		return Outcome{}, err
 	}
 	if w.Down {
@@ -204,15 +202,15 @@ func Plan(w Wanted, o Observed) (Outcome, error) {
 	if err := w.Resource.Check(); err != nil {
 		return Outcome{}, err
 	}
-	if err := conflicts(&w, &o); err != nil {
+	if err := checkConflicts(&w, &o); err != nil {
 		return Outcome{}, err
 	}
 	p := &planner{w: &w, o: &o}
-	if volume := untaken(&w, &o); volume >= 0 {
-		p.wait("DRBD's configuration of the resource stays as it is until the disk of volume %d is known to be the right one.", volume)
+	if volume := unverifiedVolume(&w, &o); volume >= 0 {
+		p.wait("The DRBD configuration is left unchanged until the identity of the disk of volume %d has been verified.", volume)
 		return p.out, nil
 	}
-	for _, stage := range []func() error{p.disks, p.configure, p.detach, p.rejoin, p.resume, p.unstall, p.apply, p.grow, p.forget} {
+	for _, stage := range []func() error{p.prepareDisks, p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended, p.recoverFromStall, p.apply, p.grow, p.forgetPeers} {
 		if err := stage(); err != nil {
 			return Outcome{}, err
 		}
@@ -220,29 +218,29 @@ func Plan(w Wanted, o Observed) (Outcome, error) {
 			break
 		}
 	}
-	p.remarks()
-	p.out.Follows = p.text != nil && bytes.Equal(Body(o.File), Body(p.text)) && p.applied()
+	p.addWarnings()
+	p.out.ConfigApplied = p.text != nil && bytes.Equal(Body(o.File), Body(p.text)) && p.isApplied()
 	return p.out, nil
 }
 
-// planner collects the steps for a resource that shall be up.
+// planner collects the steps for a resource that should be up.
 type planner struct {
 	w    *Wanted
 	o    *Observed
 	text []byte
 	out  Outcome
-	// skipDisk leaves the disks alone in this round.
+	// skipDisk leaves the disks untouched in this round.
 	skipDisk bool
-	// unready has the volumes whose metadata is not known to be complete; the file
-	// must not name their disks.
-	unready []int
-	// anew applies the configuration although DRBD follows it.
-	anew bool
-	// stop ends the plan: the rest has to wait.
+	// firstUnreadyPeer lists the volumes whose metadata is not known to be complete. The resource file must not list
+	// their disks.
+	notReady []int
+	// forceAdjust applies the configuration even if DRBD already runs it.
+	forceAdjust bool
+	// stop ends the plan early. The remaining stages have to wait for a later round.
 	stop bool
 }
 
-func (p *planner) cmd(effect provider.Effect, why string, argv ...string) {
+func (p *planner) addCommand(effect provider.Effect, why string, argv ...string) {
 	c := hostio.Command(argv...)
 	p.out.Steps = append(p.out.Steps, provider.Step{Cmd: &c, Why: why, Effect: effect})
 }
@@ -251,27 +249,27 @@ func (p *planner) wait(format string, args ...any) {
 	p.out.Waiting = append(p.out.Waiting, fmt.Sprintf(format, args...))
 }
 
-func (p *planner) me() Node {
+func (p *planner) localNode() Node {
 	n, _ := p.w.Resource.local()
 	return n
 }
 
-// configure writes the file, without the disks that are not ready.
-func (p *planner) configure() error {
+// renderConfig renders the resource file, omitting the disks that are not ready.
+func (p *planner) renderConfig() error {
 	r := p.w.Resource
-	p.orderable(&r)
-	p.keepLeft(&r)
+	p.dropInvalidResyncAfter(&r)
+	p.keepPeersIsolated(&r)
 	r.Volumes = slices.Clone(r.Volumes)
 	for i, v := range r.Volumes {
-		r.Volumes[i].NoDisk = v.NoDisk || slices.Contains(p.unready, v.Number)
+		r.Volumes[i].NoDisk = v.NoDisk || slices.Contains(p.notReady, v.Number)
 	}
 	file, err := Config(&r, p.w.Tools, p.w.Header)
 	p.text = file.Text
-	p.out.Warnings = append(append(p.out.Warnings, p.w.Barred...), file.Warnings...)
+	p.out.Warnings = append(append(p.out.Warnings, p.w.HandlerWarnings...), file.Warnings...)
 	return err
 }
 
-// device is a volume in the kernel.
+// device returns the kernel's state of a volume.
 func (p *planner) device(number int) (Device, bool) {
 	if p.o.State == nil {
 		return Device{}, false
@@ -280,46 +278,45 @@ func (p *planner) device(number int) (Device, bool) {
 	return d, ok
 }
 
-// attached tells whether the kernel holds a disk of the volume.
-func (p *planner) attached(number int) bool {
+// isAttached reports whether the volume has a disk in the kernel.
+func (p *planner) isAttached(number int) bool {
 	d, ok := p.device(number)
 	return ok && d.Disk != drbd.DiskDiskless
 }
 
-// remarks tell what is in a state that no step may mend.
-func (p *planner) remarks() {
+// addWarnings reports states that the planner must not repair on its own.
+func (p *planner) addWarnings() {
 	s := p.o.State
 	if s == nil {
 		return
 	}
-	for _, n := range p.w.Resource.linked() {
+	for _, n := range p.w.Resource.linkedPeers() {
 		if l, ok := s.Connections[n.NodeID]; ok && l.Connection == drbd.StandAlone && !p.out.Adjusts {
 			p.out.Warnings = append(p.out.Warnings, fmt.Sprintf(
-				"The connection to %s is cut off on purpose (StandAlone): an administrator has disconnected it, or DRBD found a split brain.", n.Name))
+				"The connection to %s is StandAlone: an administrator disconnected it, or DRBD detected a split brain.", n.Name))
 		}
 	}
 	if s.Suspended.Quorum {
-		p.out.Warnings = append(p.out.Warnings, "I/O is suspended, because too few nodes see each other (quorum).")
+		p.out.Warnings = append(p.out.Warnings, "I/O is suspended because too few nodes are connected for quorum.")
 	}
 }
 
-// forget has the kernel give up the votes and the bitmaps of peers that are gone. It is no
-// loss to do it once more.
-func (p *planner) forget() error {
+// forgetPeers makes the kernel drop the votes and bitmap slots of removed peers. Repeating it is harmless.
+func (p *planner) forgetPeers() error {
 	if p.o.State == nil {
 		return nil
 	}
 	for _, id := range slices.Sorted(slices.Values(p.w.Forget)) {
 		if _, linked := p.o.State.Connections[id]; linked {
-			p.wait("Node id %d can be forgotten once its connection is gone.", id)
+			p.wait("Node ID %d can be forgotten once its connection has been removed.", id)
 			continue
 		}
 		if slices.ContainsFunc(p.w.Resource.Nodes, func(n Node) bool { return n.NodeID == id }) {
-			return apierror.New(v1.FailImplError, "Node id %d of resource '%s' is both a member and to be forgotten.", id, p.w.Resource.FullName())
+			return apierror.New(v1.FailImplError, "Node ID %d of resource '%s' is still a member and cannot be forgotten.", id, p.w.Resource.FullName())
 		}
-		p.cmd(provider.EffectModify, fmt.Sprintf("forget the deleted peer with node id %d, so that its vote is missed no more", id),
+		p.addCommand(provider.EffectModify, fmt.Sprintf("forget the deleted peer with node ID %d so that it no longer counts toward quorum", id),
 			"drbdsetup", "forget-peer", p.w.Resource.FullName(), fmt.Sprint(id))
-		// 10: the peer is not known any more, as older kernels say.
+		// Older kernels exit with 10 if the peer has already been forgotten.
 		p.out.Steps[len(p.out.Steps)-1].OKExit = []int{10}
 		p.out.Forgets = append(p.out.Forgets, id)
 	}

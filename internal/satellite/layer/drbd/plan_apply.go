@@ -14,16 +14,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// detach lets go of disks that a diskless replica still has.
+// detach detaches the disks that a diskless replica still has.
 func (p *planner) detach() error {
-	if !p.me().Diskless {
+	if !p.localNode().Diskless {
 		return nil
 	}
-	var held []int
+	var withDisk []int
 	keep := false
 	for _, v := range p.w.Resource.volumes() {
-		attached := p.attached(v.Number)
-		if !attached && !p.unasked(v.Number) {
+		attached := p.isAttached(v.Number)
+		if !attached && !p.isRemovalPending(v.Number) {
 			continue
 		}
 		if d, _ := p.device(v.Number); d.Disk == "Detaching" {
@@ -31,120 +31,120 @@ func (p *planner) detach() error {
 			p.stop = true
 			continue
 		}
-		held = append(held, v.Number)
-		if !p.unfinished(v.Number) && (!attached || !p.o.peerHas(v.Number)) {
+		withDisk = append(withDisk, v.Number)
+		if !p.isInconsistent(v.Number) && (!attached || !p.o.peerHasData(v.Number)) {
 			keep = true
-			p.wait("%s", keptDisk(v.Number))
+			p.wait("%s", keptDiskMessage(v.Number))
 		}
 	}
 	if keep && !p.stop {
-		p.out.Keep = held
+		p.out.Keep = withDisk
 	}
 	if p.stop = p.stop || keep; p.stop {
 		return nil
 	}
-	if len(held) > 0 {
-		p.leave()
+	if len(withDisk) > 0 {
+		p.isolateOfflinePeers()
 	}
 	for _, v := range p.w.Resource.volumes() {
-		if p.attached(v.Number) {
-			p.cmd(provider.EffectDetach, fmt.Sprintf("detach the disk of volume %d; data is with the peers from now on", v.Number),
+		if p.isAttached(v.Number) {
+			p.addCommand(provider.EffectDetach, fmt.Sprintf("detach the disk of volume %d; from now on the data is accessed on the peers", v.Number),
 				"drbdsetup", "detach", strconv.Itoa(v.Minor), "--diskless=yes")
-			// The file names the disk until its metadata tells that it is not the last one.
-			p.stop = p.w.MayKeep && !p.w.Foresee
+			// The file keeps listing the disk until its metadata shows that a peer also has the data.
+			p.stop = p.w.MayKeep && !p.w.Preview
 		}
 	}
 	return nil
 }
 
-// unfinished tells whether a disk has never got all data. There is nothing on it that no other
-// one has, and where DRBD refuses to fill it, no peer will ever be connected.
-func (p *planner) unfinished(volume int) bool {
-	if p.attached(volume) {
+// isInconsistent reports whether a disk never received all data. Such a disk holds nothing that another disk
+// does not have, and if DRBD refuses to sync it, no peer will ever connect.
+func (p *planner) isInconsistent(volume int) bool {
+	if p.isAttached(volume) {
 		d, _ := p.device(volume)
 		return d.Disk == drbd.DiskInconsistent
 	}
-	return p.o.Lower[volume].MetaKnown && p.o.Lower[volume].Meta.Unfinished
+	return p.o.Lower[volume].MetaKnown && p.o.Lower[volume].Meta.Inconsistent
 }
 
-// unasked tells whether a disk that the kernel does not have was never let go of, which
-// shows in the file: after a restart of the host, say, nobody knows whether peers have
-// what is on it before DRBD has compared that.
-func (p *planner) unasked(volume int) bool {
-	return p.w.MayKeep && p.o.Lower[volume].Stored && !listsNone(p.o.File, p.me().Uname, volume)
+// isRemovalPending reports whether a disk that is not in the kernel was never deliberately detached, which
+// the resource file shows. After a reboot, for example, it is unknown whether the peers have the disk's data
+// until DRBD has compared it.
+func (p *planner) isRemovalPending(volume int) bool {
+	return p.w.MayKeep && p.o.Lower[volume].StorageExists && !listsNoDisk(p.o.File, p.localNode().Uname, volume)
 }
 
-// keptDisk says what a disk waits for that is to be let go of.
-func keptDisk(volume int) string {
-	return fmt.Sprintf("The disk of volume %d is kept: no connected peer has its data up to date.", volume)
+// keptDiskMessage describes what a disk that is due to be detached is waiting for.
+func keptDiskMessage(volume int) string {
+	return fmt.Sprintf("The disk of volume %d is kept because no connected peer has UpToDate data.", volume)
 }
 
-// peerHas tells whether a connected peer has all data of a volume. What the metadata of
-// a disk says that is not attached counts as far as it can be read: a peer for which it
-// has noted writes does not have them.
-func (o *Observed) peerHas(volume int) bool {
+// peerHasData reports whether a connected peer has all data of a volume. If the local disk is detached, its
+// metadata is consulted as far as it is readable: a peer for which it has a bitmap UUID has missed writes.
+func (o *Observed) peerHasData(volume int) bool {
 	if o.State == nil {
 		return false
 	}
-	lacks := map[int]drbd.UUID{}
-	if d, there := o.State.Devices[volume]; !there || d.Disk == drbd.DiskDiskless {
-		lacks = o.Lower[volume].Meta.Bitmap
+	bitmapUUIDs := map[int]drbd.UUID{}
+	if d, exists := o.State.Devices[volume]; !exists || d.Disk == drbd.DiskDiskless {
+		bitmapUUIDs = o.Lower[volume].Meta.Bitmap
 	}
-	for _, id := range o.State.goodPeers(volume) {
-		if lacks[id] == 0 {
+	for _, id := range o.State.upToDatePeers(volume) {
+		if bitmapUUIDs[id] == 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// apply writes the file and lets DRBD follow it.
+// apply writes the resource file and runs drbdadm adjust.
 func (p *planner) apply() error {
 	if !bytes.Equal(Body(p.o.File), Body(p.text)) {
-		p.write(p.w.Path(), "write DRBD's configuration of the resource")
-	} else if p.applied() && !p.anew {
+		p.writeConfig(p.w.Path(), "write the DRBD resource file")
+	} else if p.isApplied() && !p.forceAdjust {
 		return nil
 	}
-	if !p.anew {
-		p.forgetApplied()
+	if !p.forceAdjust {
+		p.removeLastApplied()
 	}
 	p.out.Adjusts = true
-	if vols := p.joinsInUse(); len(vols) > 0 {
-		p.joinInUse(vols)
+	if vols := p.volumesToAttachInUse(); len(vols) > 0 {
+		p.attachInUse(vols)
 		return nil
 	}
 	argv := []string{"adjust"}
-	why := "make DRBD follow the configuration"
+	why := "apply the DRBD configuration"
 	if p.skipDisk {
-		argv, why = append(argv, "--skip-disk"), why+", without its disks"
+		argv, why = append(argv, "--skip-disk"), why+" without attaching disks"
 	}
 	argv = append(argv, p.w.Resource.FullName())
-	p.cmd(provider.EffectAttach, why, append(p.adm(), argv...)...)
+	p.addCommand(provider.EffectAttach, why, append(p.drbdadm(), argv...)...)
 	p.out.Steps[len(p.out.Steps)-1].DryRun = &hostio.Cmd{Argv: append([]string{"drbdadm", "--dry-run", "-c", "-"}, argv...), Stdin: p.text}
-	if p.joins() {
-		p.mayStall()
+	if p.attachesWhileRunning() {
+		p.setAttachTimeout()
 	}
-	p.write(p.w.GoodPath(), "keep a copy of the configuration that DRBD has accepted")
+	p.writeConfig(p.w.LastAppliedPath(), "save a copy of the applied DRBD configuration")
 	return nil
 }
 
-func (p *planner) write(path, why string) {
+func (p *planner) writeConfig(path, why string) {
 	p.out.Steps = append(p.out.Steps, provider.Step{Write: &hostio.File{Path: path, Data: p.text, Mode: 0o600}, Why: why, Effect: provider.EffectModify, Bookkeeping: true})
 }
 
-// applied tells whether the kernel follows the file.
-func (p *planner) applied() bool {
+// isApplied reports whether the kernel runs the configuration in the resource file.
+func (p *planner) isApplied() bool {
 	s, r := p.o.State, &p.w.Resource
-	if s == nil || !bytes.Equal(Body(p.o.Good), Body(p.text)) || len(s.Devices) != len(r.Volumes) {
+	if s == nil || !bytes.Equal(Body(p.o.LastApplied), Body(p.text)) || len(s.Devices) != len(r.Volumes) {
 		return false
 	}
 	for _, v := range r.Volumes {
 		d, ok := s.Devices[v.Number]
-		if !ok || d.Disk == drbd.DiskDiskless && !p.me().Diskless && !v.NoDisk && !p.skipDisk && !slices.Contains(p.unready, v.Number) {
+		needsAttach := d.Disk == drbd.DiskDiskless && !v.NoDisk && p.mayAttach(v.Number)
+		if !ok || needsAttach {
 			return false
 		}
 	}
-	linked := r.linked()
+	linked := r.linkedPeers()
 	if len(linked) != len(s.Connections) {
 		return false
 	}
@@ -156,20 +156,20 @@ func (p *planner) applied() bool {
 	return true
 }
 
-// adm begins a call of drbdadm. It reads the resource's own file alone, because a
-// broken file of another resource is none of this one's business.
-func (p *planner) adm() []string {
+// drbdadm returns the start of a drbdadm command line. If possible, it reads only this resource's file, so
+// that a broken file of another resource cannot affect this resource.
+func (p *planner) drbdadm() []string {
 	if p.refersToOthers() {
 		return []string{"drbdadm"}
 	}
 	return []string{"drbdadm", "-c", p.w.Path()}
 }
 
-// refersToOthers tells that the file names volumes of other resources.
+// refersToOthers reports whether the resource file refers to volumes of other resources.
 func (p *planner) refersToOthers() bool { return bytes.Contains(p.text, []byte(" resync-after ")) }
 
-// notReady is the first peer with a disk that a resize has to wait for.
-func (p *planner) notReady(volume int) string {
+// firstUnreadyPeer returns the first diskful peer that a resize has to wait for, or "" if there is none.
+func (p *planner) firstUnreadyPeer(volume int) string {
 	for _, n := range p.diskfulPeers() {
 		l := p.o.State.Connections[n.NodeID]
 		if l.Connection != drbd.Connected || l.Volumes[volume].Disk != drbd.DiskUpToDate {
@@ -179,39 +179,39 @@ func (p *planner) notReady(volume int) string {
 	return ""
 }
 
-// leaveUsers ends the connections with nodes that use the resource. Such a node refuses to
-// lose the only copy that it reaches: it is asked before the nodes that are to have the data
-// are left, as they would get nothing of it any more.
-func (p *planner) leaveUsers() {
+// disconnectPrimaries disconnects from the Primary peers first. A Primary rejects the disconnect if it would
+// lose its only reachable replica. That must happen before this node disconnects from the peers that are
+// meant to receive the data, because they could no longer sync from it afterward.
+func (p *planner) disconnectPrimaries() {
 	for _, id := range slices.Sorted(maps.Keys(p.o.State.Connections)) {
 		if l := p.o.State.Connections[id]; l.Connection == drbd.Connected && l.PeerRole == drbd.RolePrimary {
-			p.cmd(provider.EffectModify, "leave "+l.Name+", which uses the resource, before the others", "drbdsetup", "disconnect", p.w.Resource.FullName(), fmt.Sprint(id))
+			p.addCommand(provider.EffectModify, "disconnect from "+l.Name+" first because it is Primary", "drbdsetup", "disconnect", p.w.Resource.FullName(), fmt.Sprint(id))
 		}
 	}
 }
 
-// planDown takes the resource out of the kernel, and its files away.
+// planDown removes the resource from the kernel and removes its files.
 func planDown(w *Wanted, o *Observed) (Outcome, error) {
 	p := &planner{w: w, o: o}
 	name := w.Resource.FullName()
 	if o.State != nil {
-		if o.State.Used() {
+		if o.State.InUse() {
 			return Outcome{}, apierror.New(v1.FailInUse, "Resource '%s' is in use on this node.", name).
 				Because("it is %s, or one of its devices is open", drbd.RolePrimary).
-				Fix("Unmount it or stop what uses it.").Ref("RscDfn", w.Resource.Name)
+				Fix("Unmount it or stop the processes that use it.").Ref("RscDfn", w.Resource.Name)
 		}
-		p.leaveUsers()
-		p.cmd(provider.EffectDetach, "take the resource out of the kernel", "drbdsetup", "down", name)
+		p.disconnectPrimaries()
+		p.addCommand(provider.EffectDetach, "take the DRBD resource down", "drbdsetup", "down", name)
 	}
 	for _, nr := range slices.Sorted(maps.Keys(o.Zeroed)) {
-		p.removeZeroed(nr)
+		p.removeZeroingRecord(nr)
 	}
-	// The file goes last: it is what shows that the resource is ours.
+	// Remove the resource file last, because it proves that Holdfast owns the resource.
 	for _, f := range []struct {
 		path string
 		text []byte
 		why  string
-	}{{w.GoodPath(), o.Good, "remove the copy of DRBD's configuration"}, {w.Path(), o.File, "remove DRBD's configuration of the resource"}} {
+	}{{w.LastAppliedPath(), o.LastApplied, "remove the copy of the applied DRBD configuration"}, {w.Path(), o.File, "remove the DRBD resource file"}} {
 		if f.text != nil {
 			p.out.Steps = append(p.out.Steps, provider.Step{Remove: f.path, Why: f.why, Effect: provider.EffectDestroy})
 		}
@@ -219,8 +219,8 @@ func planDown(w *Wanted, o *Observed) (Outcome, error) {
 	return p.out, nil
 }
 
-// Released tells whether DRBD has let go of a volume's lower devices, so that the
-// layers below may be taken away or changed.
+// Released reports whether DRBD has released the backing devices of a volume, so that the lower layers may be
+// removed or changed.
 func Released(o Observed, volume int) bool {
 	if o.State == nil {
 		return true
@@ -229,13 +229,18 @@ func Released(o Observed, volume int) bool {
 	return !ok || d.Disk == drbd.DiskDiskless
 }
 
-// Fallback brings back the last configuration that DRBD has accepted, for when
-// the present one is refused: then the resource at least comes up again after a
-// restart. None where there is no such copy.
+// Fallback returns the steps that restore the last configuration that DRBD accepted. It is used when DRBD
+// rejects the current configuration, so that the resource at least comes up again after a reboot. It returns
+// no steps if there is no last-applied file.
 func Fallback(w Wanted, o Observed) []provider.Step {
-	if !Ours(o.Good) || bytes.Equal(o.File, o.Good) {
+	if !IsManaged(o.LastApplied) || bytes.Equal(o.File, o.LastApplied) {
 		return nil
 	}
-	return []provider.Step{{Write: &hostio.File{Path: w.Path(), Data: o.Good, Mode: 0o600}, Effect: provider.EffectModify,
-		Why: "go back to the last configuration that DRBD has accepted"}}
+	return []provider.Step{{Write: &hostio.File{Path: w.Path(), Data: o.LastApplied, Mode: 0o600}, Effect: provider.EffectModify,
+		Why: "restore the last configuration that DRBD accepted"}}
+}
+
+// mayAttach reports whether the disk of a volume may be attached in this round.
+func (p *planner) mayAttach(volume int) bool {
+	return !p.localNode().Diskless && !p.skipDisk && !slices.Contains(p.notReady, volume)
 }

@@ -12,38 +12,40 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// minSecret is the shortest secret that proves anything.
-const minSecret = 8
+// minSecretLen is the minimum length of a shared secret that is accepted as proof of ownership.
+const minSecretLen = 8
 
-// foreign refuses a resource of the same name that is not ours. It is ours by the
-// file that we wrote for it, or by the secret that only its nodes know: that is
-// how a cluster that was managed by something else before is taken over.
-func foreign(w *Wanted, o *Observed) error {
+// checkOwnership rejects a resource of the same name that Holdfast does not own. Ownership is proven by a
+// resource file that Holdfast wrote, or by the shared secret, which only the resource's nodes know. The
+// secret allows taking over a cluster that other software managed before.
+func checkOwnership(w *Wanted, o *Observed) error {
 	name := w.Resource.FullName()
-	for path, text := range map[string][]byte{w.Path(): o.File, w.GoodPath(): o.Good} {
-		if text != nil && !Ours(text) && !carriesSecret(text, w.Resource.Secret) {
-			return apierror.New(v1.FailExistsResource, "The file %s is not Holdfast's.", path).
-				Because("it does not begin with Holdfast's mark, and does not have the resource's secret").
-				Fix("Move the file away if resource '%s' on this node is not needed as it is.", name).Ref("RscDfn", w.Resource.Name)
+	for path, text := range map[string][]byte{w.Path(): o.File, w.LastAppliedPath(): o.LastApplied} {
+		if text != nil && !IsManaged(text) && !containsSecret(text, w.Resource.Secret) {
+			return apierror.New(v1.FailExistsResource, "The file %s does not belong to Holdfast.", path).
+				Because("it neither starts with Holdfast's header nor contains the resource's shared secret").
+				Fix("If the existing resource '%s' on this node is not needed, move the file elsewhere.", name).Ref("RscDfn", w.Resource.Name)
 		}
 	}
-	if o.State == nil || o.File != nil || o.Good != nil {
+	if o.State == nil || o.File != nil || o.LastApplied != nil {
 		return nil
 	}
-	if len(w.Resource.Secret) >= minSecret && o.RunningSecret == w.Resource.Secret {
+	if len(w.Resource.Secret) >= minSecretLen && o.RunningSecret == w.Resource.Secret {
 		return nil
 	}
-	return apierror.New(v1.FailExistsResource, "DRBD on this node has a resource '%s' that is not Holdfast's.", name).
-		Because("it is in the kernel, there is no file %s for it, and its secret is not that of the resource", w.Path()).
-		Fix("Use another name; or run drbdsetup down %s if it is not needed.", name).Ref("RscDfn", w.Resource.Name)
+	return apierror.New(v1.FailExistsResource, "This node runs a DRBD resource '%s' that does not belong to Holdfast.", name).
+		Because("it is in the kernel, but %s does not exist and its shared secret does not match", w.Path()).
+		Fix("Use another name, or run drbdsetup down %s if the existing resource is not needed.", name).Ref("RscDfn", w.Resource.Name)
 }
 
-// untaken is a volume of a resource that runs by the files of others, such as LINSTOR's, whose
-// lower device is not known to be the wanted one; −1 for none. Our file could not name the
-// device, and DRBD would let go of a disk that is in use.
-func untaken(w *Wanted, o *Observed) int {
+// unverifiedVolume applies to a resource that is running from files written by other software, such as
+// LINSTOR. It returns a volume whose backing device has not been verified as the desired device, or -1 if
+// there is none. Holdfast's resource file could not list such a device, so DRBD would detach a disk that is
+// in use.
+func unverifiedVolume(w *Wanted, o *Observed) int {
 	me, _ := w.Resource.local()
-	if o.State == nil || me.Diskless || Ours(o.File) || Ours(o.Good) {
+	managed := IsManaged(o.File) || IsManaged(o.LastApplied)
+	if o.State == nil || me.Diskless || managed {
 		return -1
 	}
 	for _, v := range w.Resource.volumes() {
@@ -54,19 +56,20 @@ func untaken(w *Wanted, o *Observed) int {
 	return -1
 }
 
-// carriesSecret tells whether a file that we did not write is for this resource.
-func carriesSecret(text []byte, secret string) bool {
+// containsSecret reports whether a resource file written by other software contains the given shared secret,
+// and therefore describes this resource.
+func containsSecret(text []byte, secret string) bool {
 	q, why := quote(secret)
-	if why != "" || len(secret) < minSecret {
+	if why != "" || len(secret) < minSecretLen {
 		return false
 	}
 	return regexp.MustCompile(`\sshared-secret\s+` + regexp.QuoteMeta(q) + `\s*;`).Match(Body(text))
 }
 
-// conflicts refuses what DRBD would refuse half way: another identity of the
-// running resource, and minors and ports of others.
-func conflicts(w *Wanted, o *Observed) error {
-	if err := identity(w, o.State); err != nil {
+// checkConflicts rejects changes that DRBD would reject only after applying them in part: a different node ID
+// or minor number for a running resource, and devices, minor numbers and ports that other resources use.
+func checkConflicts(w *Wanted, o *Observed) error {
+	if err := checkRunningIdentity(w, o.State); err != nil {
 		return err
 	}
 	for _, other := range slices.Sorted(maps.Keys(o.Others)) {
@@ -83,36 +86,35 @@ func conflicts(w *Wanted, o *Observed) error {
 	return nil
 }
 
-func identity(w *Wanted, s *State) error {
+func checkRunningIdentity(w *Wanted, s *State) error {
 	if s == nil {
 		return nil
 	}
 	me, _ := w.Resource.local()
 	why := ""
 	if s.NodeID >= 0 && s.NodeID != me.NodeID {
-		why = fmt.Sprintf("it runs with node id %d, wanted is %d", s.NodeID, me.NodeID)
+		why = fmt.Sprintf("it runs with node ID %d instead of %d", s.NodeID, me.NodeID)
 	}
 	for _, v := range w.Resource.Volumes {
 		if d, ok := s.Devices[v.Number]; ok && d.Minor != v.Minor {
-			why = fmt.Sprintf("volume %d runs with minor number %d, wanted is %d", v.Number, d.Minor, v.Minor)
+			why = fmt.Sprintf("volume %d runs with minor number %d instead of %d", v.Number, d.Minor, v.Minor)
 		}
 	}
 	if why == "" {
 		return nil
 	}
-	f := apierror.New(v1.FailInvalidResourceState, "Resource '%s' in the kernel is not as it should be.", w.Resource.FullName()).
-		Because("%s, and DRBD cannot change that while it runs", why).Ref("RscDfn", w.Resource.Name)
-	if s.onlyCopy() {
-		return f.Fix("Leave it running: it has the newest data that is known, and no peer has it. If the controller's database was put back from an older copy, " +
-			"put back the newest one; else connect a peer first and let it become UpToDate.")
+	f := apierror.New(v1.FailInvalidResourceState, "The running resource '%s' does not match its configuration.", w.Resource.FullName()).
+		Because("%s, and DRBD cannot change this while the resource is up", why).Ref("RscDfn", w.Resource.Name)
+	if s.hasOnlyUpToDateReplica() {
+		return f.Fix("Leave it running: it has the newest known data, which no peer has. If the controller's database was restored from an older backup, restore the newest backup. Otherwise, first connect a peer and wait until it is UpToDate.")
 	}
-	return f.Fix("Stop what uses it, and run drbdsetup down %s; it is then brought up as wanted.", w.Resource.FullName())
+	return f.Fix("Stop the processes that use it and run drbdsetup down %s. It is then brought up with the desired configuration.", w.Resource.FullName())
 }
 
-// onlyCopy tells whether a volume is up to date here and on no peer that is connected.
-func (s *State) onlyCopy() bool {
+// hasOnlyUpToDateReplica reports whether some volume is UpToDate on this node but not on any connected peer.
+func (s *State) hasOnlyUpToDateReplica() bool {
 	for number, d := range s.Devices {
-		if d.Disk == drbd.DiskUpToDate && len(s.goodPeers(number)) == 0 {
+		if d.Disk == drbd.DiskUpToDate && len(s.upToDatePeers(number)) == 0 {
 			return true
 		}
 	}
@@ -123,32 +125,32 @@ func deviceConflict(w *Wanted, other State) error {
 	for _, v := range w.Resource.Volumes {
 		for _, d := range other.Devices {
 			if d.Backing != "" && (d.Backing == v.BackingPath || d.Backing == v.MetaPath) {
-				return apierror.New(v1.FailInvalidResourceState, "The lower device %s of volume %d of resource '%s' cannot be used.",
+				return apierror.New(v1.FailInvalidResourceState, "Cannot use backing device %s of volume %d of resource '%s'.",
 					d.Backing, v.Number, w.Resource.FullName()).
-					Because("DRBD's resource '%s' has it", other.Name).
-					Fix("Look why two resources have one device; nothing is changed until this is cleared up.").Ref("RscDfn", w.Resource.Name)
+					Because("DRBD resource '%s' uses it", other.Name).
+					Fix("Find out why two resources use the same device. Nothing is changed until the conflict is resolved.").Ref("RscDfn", w.Resource.Name)
 			}
 			if d.Minor != v.Minor {
 				continue
 			}
-			return apierror.New(v1.FailInvalidMinorNumber, "Volume %d of resource '%s' cannot have the minor number %d on this node.",
+			return apierror.New(v1.FailInvalidMinorNumber, "Volume %d of resource '%s' cannot use minor number %d on this node.",
 				v.Number, w.Resource.FullName(), v.Minor).
-				Because("resource '%s' has it", other.Name).
-				Fix("If '%s' is not needed, run drbdsetup down %s; else exclude its minor numbers with the property MinorNrAutoRange.", other.Name, other.Name).
+				Because("resource '%s' uses it", other.Name).
+				Fix("If '%s' is not needed, run drbdsetup down %s. Otherwise, exclude its minor numbers with the property MinorNrAutoRange.", other.Name, other.Name).
 				Ref("RscDfn", w.Resource.Name)
 		}
 	}
 	return nil
 }
 
-// portConflict compares local addresses. Resources cannot share an address and
-// port, even on different paths.
+// portConflict checks whether another resource uses one of the local addresses. Resources cannot share an
+// address and port, even on different paths.
 func portConflict(w *Wanted, other State) error {
 	me, _ := w.Resource.local()
 	local := map[string]bool{}
-	for _, p := range w.Resource.linked() {
+	for _, p := range w.Resource.linkedPeers() {
 		for _, path := range w.Resource.paths(me, p) {
-			local[strings.Replace(family(path.A.Addr, path.A.Port), " ", ":", 1)] = true
+			local[strings.Replace(formatAddress(path.A.Addr, path.A.Port), " ", ":", 1)] = true
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(other.Connections)) {
@@ -158,7 +160,7 @@ func portConflict(w *Wanted, other State) error {
 			}
 			return apierror.New(v1.FailInvalidTCPPort, "Resource '%s' cannot use the address %s on this node.", w.Resource.FullName(), key.Local).
 				Because("resource '%s' uses it", other.Name).
-				Fix("If '%s' is not needed, run drbdsetup down %s; else block its port with the property TcpPortsBlocked.", other.Name, other.Name).
+				Fix("If '%s' is not needed, run drbdsetup down %s. Otherwise, block its port with the property TcpPortsBlocked.", other.Name, other.Name).
 				Ref("RscDfn", w.Resource.Name)
 		}
 	}

@@ -1,29 +1,28 @@
 package drbd
 
-// # Growing
+// # Growing a volume
 //
-// When the devices below have grown, DRBD's internal metadata still is where they ended. It
-// differs between the nodes, and DRBD would make it a part of the volume as it is. A resync
-// is no way out: DRBD 9.3.3 ends that of a resize too early, and what is written meanwhile
-// does not reach all peers. So the metadata moves first, then each node zeroes what it has
-// left, and only then the volume grows, without a resync.
+// After the backing devices have grown, DRBD's internal metadata is still at their former end. That area
+// differs between the nodes, and DRBD would add it to the volume as it is. A resync does not solve this: DRBD
+// 9.3.3 ends the resync of a resize too early, and concurrent writes do not reach all peers. Therefore the
+// metadata is moved first, then each node zeroes the area that it vacated, and only then does the volume
+// grow, without a resync.
 //
-// DRBD moves metadata with a change of size alone. The volume grows by the least possible
-// and shrinks again at once; nobody has been told of a new size yet. From then on all kernels
-// hold on to the old size, so that the volume does not grow by itself when nodes meet again.
+// DRBD moves metadata only as part of a size change. So the volume grows by the smallest possible amount and
+// immediately shrinks again, before the new size has been reported to any user. From then on all kernels pin
+// the old size, so that the volume does not grow automatically when nodes reconnect.
 //
-// Each step shows in what is observed, and may be repeated after a crash:
+// Every step is visible in the observed state and can be repeated. For a crash during or after each step:
 //
-//	cut off in or after        observed then                      the next plan
-//	growing by the least       a volume larger by MoveKiB         shrinks it
-//	shrinking                  metadata at the end of the device  has no steps
-//	zeroing                    no note of it                      zeroes once more
-//	note of the zeroing        the note                           has no steps
+//   - The minimal growth: the volume is larger by MoveKiB. The next plan shrinks it.
+//   - Shrinking: the metadata is at the end of the device. The next plan is empty.
+//   - Zeroing: there is no zeroing record. The next plan zeroes again.
+//   - Writing the zeroing record: the record exists. The next plan is empty.
 //
-// A node zeroes only what is beyond the volume and before its metadata, both as they are
-// observed. The controller takes the order back from all nodes before it lets one of them
-// make DRBD grow, so that no order from before meets a volume that is in use there. A late
-// order may meet the volume while it is larger by MoveKiB; these are no part of anybody's data.
+// A node zeroes only the area between the observed end of the volume and the observed start of its metadata.
+// The controller withdraws the zeroing request from all nodes before it lets one node grow the volume, so
+// that a stale request can never zero an area that is in use. A late request may find the volume larger by
+// MoveKiB, but that area holds no user data.
 
 import (
 	"bytes"
@@ -37,9 +36,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// grow does this node's part in making volumes larger.
+// grow performs this node's part in growing volumes.
 func (p *planner) grow() error {
-	if p.me().Diskless {
+	if p.localNode().Diskless {
 		return nil
 	}
 	for _, v := range p.w.Resource.volumes() {
@@ -53,92 +52,96 @@ func (p *planner) grow() error {
 		case link.GrowMetadata:
 			done = !g.Leads || p.moveMetadata(v, d, g)
 		case link.GrowZeroing:
-			done = p.zeroNew(v, d, g)
+			done = p.zeroNewArea(v, d, g)
 		case link.GrowZeroed:
-			p.removeZeroed(v.Number)
+			p.removeZeroingRecord(v.Number)
 		case link.GrowUse:
-			done = !g.Leads || p.useNew(v, d, g)
+			done = !g.Leads || p.growVolume(v, d, g)
 		}
 		if done {
-			p.grown(v.Number, g.Step)
+			p.markGrowStepDone(v.Number, g.Step)
 		}
 	}
 	return nil
 }
 
-func (p *planner) grown(volume int, step link.GrowStep) {
+func (p *planner) markGrowStepDone(volume int, step link.GrowStep) {
 	if p.out.Grown == nil {
 		p.out.Grown = map[int]link.GrowStep{}
 	}
 	p.out.Grown[volume] = step
 }
 
-// moveMetadata lets DRBD move the metadata of all nodes to the new ends of their devices.
+// moveMetadata makes DRBD move the metadata on all nodes to the new end of their devices. It reports whether
+// the move is complete.
 func (p *planner) moveMetadata(v Volume, d Device, g *link.DRBDGrow) bool {
-	if d.SizeKiB == g.FromKiB && p.metadataMoved(v) && (v.MetaPath != "" || !p.w.Foresee) {
+	previewsMove := v.MetaPath == "" && p.w.Preview
+	if d.SizeKiB == g.FromKiB && p.isMetadataMoved(v) && !previewsMove {
 		return true
 	}
 	if d.SizeKiB != g.FromKiB && d.SizeKiB != g.FromKiB+drbd.MoveKiB {
-		p.wait("Volume %d has %d KiB, and not %d KiB any more: its growth begins anew.", v.Number, d.SizeKiB, g.FromKiB)
+		p.wait("Volume %d now has %d KiB instead of %d KiB, so the resize starts over.", v.Number, d.SizeKiB, g.FromKiB)
 		return false
 	}
 	if !p.mayResize(v.Number, d) {
 		return false
 	}
 	if d.SizeKiB == g.FromKiB {
-		p.resize(v.Number, fmt.Sprintf("have the metadata of volume %d moved to the new ends of the devices, which takes a change of size", v.Number),
+		p.resize(v.Number, fmt.Sprintf("grow volume %d slightly so that DRBD moves its metadata to the new end of the devices", v.Number),
 			fmt.Sprintf("--size=%dK", g.FromKiB+drbd.MoveKiB), "--assume-clean")
 	}
-	p.resize(v.Number, fmt.Sprintf("take that change of size back: volume %d has %d KiB until all nodes are ready", v.Number, g.FromKiB),
+	p.resize(v.Number, fmt.Sprintf("undo the temporary size change: volume %d keeps %d KiB until all nodes are ready", v.Number, g.FromKiB),
 		fmt.Sprintf("--size=%dK", g.FromKiB))
 	return false
 }
 
-// metadataMoved tells whether internal metadata is where the lower device ends now. External
-// metadata is in nobody's way.
-func (p *planner) metadataMoved(v Volume) bool {
+// isMetadataMoved reports whether internal metadata is at the current end of the backing device. External
+// metadata never has to move.
+func (p *planner) isMetadataMoved(v Volume) bool {
 	lower := p.o.Lower[v.Number]
-	return v.MetaPath != "" || lower.MetaKnown && lower.Meta.Found && !lower.Meta.Moved
+	atEnd := lower.MetaKnown && lower.Meta.Found && !lower.Meta.NeedsMove
+	return v.MetaPath != "" || atEnd
 }
 
-// zeroNew zeroes what is to become a part of the volume on the own lower device.
-func (p *planner) zeroNew(v Volume, d Device, g *link.DRBDGrow) bool {
+// zeroNewArea zeroes the area of the local backing device that is about to become part of the volume. It
+// reports whether the area has been zeroed.
+func (p *planner) zeroNewArea(v Volume, d Device, g *link.DRBDGrow) bool {
 	if d.SizeKiB != g.FromKiB {
-		p.wait("Volume %d has %d KiB, and not %d KiB any more: its growth begins anew.", v.Number, d.SizeKiB, g.FromKiB)
+		p.wait("Volume %d now has %d KiB instead of %d KiB, so the resize starts over.", v.Number, d.SizeKiB, g.FromKiB)
 		return false
 	}
-	if !p.metadataMoved(v) && !p.w.Foresee {
-		// DRBD has not moved it here, as this node was not connected then, say. That there is nothing
-		// to do and the step is not done tells the controller, which has it moved once more.
+	if !p.isMetadataMoved(v) && !p.w.Preview {
+		// DRBD has not moved the metadata on this node, perhaps because the node was disconnected at the
+		// time. A report with nothing to do and an incomplete step makes the controller repeat the move.
 		return false
 	}
 	if !p.mayResize(v.Number, d) {
-		return false // nodes that meet while this one zeroes could let the volume grow
+		return false // A reconnect during zeroing could grow the volume.
 	}
-	to := p.endOfNew(v, g)
+	to := p.newAreaEnd(v, g)
 	if to <= g.FromKiB {
 		return true
 	}
-	note := fmt.Appendf(nil, "%s from %d KiB to %d KiB\n", p.o.Lower[v.Number].Meta.DeviceUUID, g.FromKiB, to)
-	if bytes.Equal(p.o.Zeroed[v.Number], note) {
+	record := fmt.Appendf(nil, "%s from %d KiB to %d KiB\n", p.o.Lower[v.Number].Meta.DeviceUUID, g.FromKiB, to)
+	if bytes.Equal(p.o.Zeroed[v.Number], record) {
 		return true
 	}
-	// What zeroes outlives a satellite that is killed; the lock has the next one wait for its end.
-	c := hostio.Command("flock", p.w.zeroingPath(v.Number), "dd", "if=/dev/zero", "of="+v.BackingPath, "bs=1M", "iflag=fullblock,count_bytes", "oflag=direct,seek_bytes",
+	// dd outlives a satellite that is killed. The lock makes the next dd wait until it has finished.
+	c := hostio.Command("flock", p.w.zeroingLockPath(v.Number), "dd", "if=/dev/zero", "of="+v.BackingPath, "bs=1M", "iflag=fullblock,count_bytes", "oflag=direct,seek_bytes",
 		"conv=notrunc,fsync", "seek="+strconv.FormatInt(g.FromKiB<<10, 10), "count="+strconv.FormatInt((to-g.FromKiB)<<10, 10), "status=none")
 	p.out.Steps = append(p.out.Steps,
-		provider.Step{Cmd: &c, Effect: provider.EffectModify, Why: fmt.Sprintf("zero what lies behind volume %d, from %d KiB to %d KiB, before it grows over it", v.Number, g.FromKiB, to)},
-		provider.Step{Write: &hostio.File{Path: p.w.ZeroedPath(v.Number), Data: note, Mode: 0o600}, Effect: provider.EffectModify, Why: "note that this is done"})
+		provider.Step{Cmd: &c, Effect: provider.EffectModify, Why: fmt.Sprintf("zero the area after volume %d, from %d KiB to %d KiB, before the volume grows into it", v.Number, g.FromKiB, to)},
+		provider.Step{Write: &hostio.File{Path: p.w.ZeroedPath(v.Number), Data: record, Mode: 0o600}, Effect: provider.EffectModify, Why: "record that the area has been zeroed"})
 	return false
 }
 
-// endOfNew is where on the lower device ends what has to be zeroed: its metadata is never
-// reached.
-func (p *planner) endOfNew(v Volume, g *link.DRBDGrow) int64 {
+// newAreaEnd returns the offset on the backing device, in KiB, at which zeroing ends. It never extends into
+// the metadata.
+func (p *planner) newAreaEnd(v Volume, g *link.DRBDGrow) int64 {
 	lower := p.o.Lower[v.Number]
 	to := lower.SizeKiB
 	switch {
-	case p.w.Foresee:
+	case p.w.Preview:
 		to = g.ToKiB
 	case v.MetaPath == "":
 		to = lower.Meta.NetKiB()
@@ -149,50 +152,50 @@ func (p *planner) endOfNew(v Volume, g *link.DRBDGrow) int64 {
 	return to
 }
 
-// useNew lets the volume grow on all nodes.
-func (p *planner) useNew(v Volume, d Device, g *link.DRBDGrow) bool {
+// growVolume grows the volume on all nodes. It reports whether the volume has reached its new size.
+func (p *planner) growVolume(v Volume, d Device, g *link.DRBDGrow) bool {
 	if d.SizeKiB >= g.ToKiB {
 		return true
 	}
 	if p.mayResize(v.Number, d) {
-		p.resize(v.Number, fmt.Sprintf("let volume %d grow to %d KiB; its new part is the same on all nodes", v.Number, g.ToKiB), "--assume-clean")
+		p.resize(v.Number, fmt.Sprintf("grow volume %d to %d KiB; the new area is identical on all nodes", v.Number, g.ToKiB), "--assume-clean")
 	}
 	return false
 }
 
-// mayResize tells whether all nodes with a disk can follow a change of size.
+// mayResize reports whether all diskful nodes are ready for a size change.
 func (p *planner) mayResize(volume int, d Device) bool {
 	if d.Disk != drbd.DiskUpToDate {
-		p.wait("Volume %d can grow once its disk is up to date; it is %s.", volume, d.Disk)
+		p.wait("Volume %d can grow once its disk is UpToDate; it is currently %s.", volume, d.Disk)
 		return false
 	}
-	if late := p.notReady(volume); late != "" {
-		p.wait("Volume %d can grow once %s is connected and up to date.", volume, late)
+	if peer := p.firstUnreadyPeer(volume); peer != "" {
+		p.wait("Volume %d can grow once %s is connected and UpToDate.", volume, peer)
 		return false
 	}
 	return true
 }
 
 func (p *planner) resize(volume int, why string, options ...string) {
-	argv := append(append(p.adm(), "--"), options...)
-	p.cmd(provider.EffectModify, why, append(argv, "resize", fmt.Sprintf("%s/%d", p.w.Resource.FullName(), volume))...)
+	argv := append(append(p.drbdadm(), "--"), options...)
+	p.addCommand(provider.EffectModify, why, append(argv, "resize", fmt.Sprintf("%s/%d", p.w.Resource.FullName(), volume))...)
 }
 
-// ZeroedPath is where it is noted which new part of a volume was zeroed.
+// ZeroedPath returns the path of the record of which area of a volume has been zeroed.
 func (w *Wanted) ZeroedPath(volume int) string {
 	return filepath.Join(w.Dir, ".backup", fmt.Sprintf("%s.%d.zeroed", w.Resource.FullName(), volume))
 }
 
-// zeroingPath is the lock of those who zero a new part of a volume.
-func (w *Wanted) zeroingPath(volume int) string {
+// zeroingLockPath returns the path of the lock file that serializes the zeroing of a volume.
+func (w *Wanted) zeroingLockPath(volume int) string {
 	return filepath.Join(w.Dir, ".backup", fmt.Sprintf("%s.%d.zeroing", w.Resource.FullName(), volume))
 }
 
-func (p *planner) removeZeroed(volume int) {
+func (p *planner) removeZeroingRecord(volume int) {
 	if p.o.Zeroed[volume] == nil {
 		return
 	}
 	p.out.Steps = append(p.out.Steps,
-		provider.Step{Remove: p.w.zeroingPath(volume), Effect: provider.EffectModify, Why: fmt.Sprintf("remove the lock of the zeroing of volume %d", volume)},
-		provider.Step{Remove: p.w.ZeroedPath(volume), Effect: provider.EffectModify, Why: fmt.Sprintf("forget which new part of volume %d was zeroed", volume)})
+		provider.Step{Remove: p.w.zeroingLockPath(volume), Effect: provider.EffectModify, Why: fmt.Sprintf("remove the zeroing lock of volume %d", volume)},
+		provider.Step{Remove: p.w.ZeroedPath(volume), Effect: provider.EffectModify, Why: fmt.Sprintf("remove the zeroing record of volume %d", volume)})
 }

@@ -88,7 +88,7 @@ func change(rt *rapid.T, m *machine) {
 	case what == "grow" && !me.Diskless && !w.SkipDisk:
 		nextGrow(m)
 	case what == "offline grow" && !me.Diskless:
-		m.kernel, m.lower[0].Meta.Moved = nil, true
+		m.kernel, m.lower[0].Meta.NeedsMove = nil, true
 	default:
 		w.Resource.Options = []drbdlayer.Option{{Name: "quorum", Value: rapid.SampledFrom([]string{"off", "majority", "3"}).Draw(rt, "quorum")}}
 	}
@@ -101,7 +101,7 @@ func nextGrow(m *machine) {
 	order := []link.GrowStep{link.GrowMetadata, link.GrowZeroing, link.GrowZeroed, link.GrowUse}
 	if g == nil || g.Step == link.GrowUse {
 		l.SizeKiB *= 2
-		l.Meta.Moved = true
+		l.Meta.NeedsMove = true
 		g = &link.DRBDGrow{Step: order[0], FromKiB: d.SizeKiB, ToKiB: room(l), Leads: true}
 	} else {
 		next := *g
@@ -173,7 +173,7 @@ func plan(rt *rapid.T, m *machine) drbdlayer.Outcome {
 // kept is what is wanted as long as disks cannot be let go of.
 func kept(w *drbdlayer.Wanted, volumes []int) *drbdlayer.Wanted {
 	out := *w
-	out.Kept = true
+	out.KeepingDisks = true
 	out.Resource.Nodes = slices.Clone(w.Resource.Nodes)
 	out.Resource.Nodes[0].Diskless = false
 	out.Resource.Volumes = slices.Clone(w.Resource.Volumes)

@@ -36,8 +36,8 @@ func TestRejoin(t *testing.T) {
 		{name: "discard in use", state: drbd.StandAlone, role: drbd.RolePrimary, change: order(nil, []int{1}), refuse: v1.FailInUse},
 		{name: "connected", state: drbd.Connected, change: order([]int{1}, []int{1})},
 		{name: "connected and in use", state: drbd.Connected, role: drbd.RolePrimary, change: order([]int{1}, []int{1})},
-		{name: "cut off again", state: drbd.StandAlone, change: func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Reconnect, w.Refused = []int{1}, []int{1} }},
-		{name: "discard, cut off again", state: drbd.StandAlone, change: func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Discard, w.Refused = []int{1}, []int{1} }, want: []string{discard}},
+		{name: "cut off again", state: drbd.StandAlone, change: func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Reconnect, w.RecentReconnects = []int{1}, []int{1} }},
+		{name: "discard, cut off again", state: drbd.StandAlone, change: func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Discard, w.RecentReconnects = []int{1}, []int{1} }, want: []string{discard}},
 		{name: "connecting", state: "Connecting", change: order([]int{1}, []int{1})},
 		{name: "before the disk is attached", state: drbd.StandAlone, change: func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
 			w.Reconnect = []int{1}
@@ -87,7 +87,7 @@ func TestRetract(t *testing.T) {
 		"":              "",
 	} {
 		w := wantWeb()
-		w.Retract = []int{1}
+		w.CancelDiscard = []int{1}
 		o := running(t, w)
 		o.State.Connections[1] = drbdlayer.Link{Name: "n2", Connection: state, Volumes: map[int]drbdlayer.PeerDevice{0: {Disk: "DUnknown"}}}
 		if state == "" {

@@ -11,114 +11,120 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// attachPatience is how long attaching a disk with peers connected may stand still; see
-// Stall. Giving up looking does no harm: what DRBD does goes on.
-const attachPatience = 15 * time.Second
+// attachTimeout is how long attaching a disk may make no progress while peers are connected; see Stall.
+// Aborting the command is harmless, because DRBD continues the attach.
+const attachTimeout = 15 * time.Second
 
-// unstall waits for what DRBD does by itself with a disk or a bitmap. Where it waits for
-// what will not come, one connection is cut off and the configuration applied anew, which
-// makes the connection again. DRBD refuses that where a primary would lose its quorum.
-func (p *planner) unstall() error {
+// recoverFromStall waits for DRBD to finish negotiating a disk or exchanging a bitmap. If such an operation
+// has stalled, it drops one connection and applies the configuration again, which reconnects the peer. DRBD
+// rejects the disconnect if a Primary would lose quorum.
+func (p *planner) recoverFromStall() error {
 	if p.o.State == nil {
 		return nil
 	}
-	for _, x := range p.o.Stalled {
+	for _, stall := range p.o.Stalled {
 		switch {
-		case x == held:
-		case p.bearable(x):
+		case stall == suspendedStall:
+		case p.shouldTolerate(stall):
 			p.out.Stalled = true
-			p.wait("The resync of volume %d from %s stands still, and the volume is in use here. The connection is made anew once it is not, or once another node has all its data.",
-				x.Volume, p.o.State.Connections[x.Peer].Name)
+			p.wait("The resync of volume %d from %s has stalled, and the volume is in use on this node. The peer will be reconnected once the volume is no longer in use, or once another node has all of its data.",
+				stall.Volume, p.o.State.Connections[stall.Peer].Name)
 		default:
 			p.out.Stalled = true
-			p.connectAnew(x)
+			p.reconnectStalled(stall)
 			return nil
 		}
 	}
-	p.awaitPassing()
+	p.waitForTransientStates()
 	return nil
 }
 
-// bearable tells whether a resync that stands still is left alone, as users would have to wait
-// for the connection that it needs, while they have all they need as it is.
-func (p *planner) bearable(x Stall) bool {
-	return x.LeftKiB > 0 && p.o.State.Used() && !p.servedWithout(x.Peer)
+// shouldTolerate reports whether a stalled resync is left as it is. This is the case if applications depend
+// on its connection: a reconnect would suspend their I/O, whereas the stall does not affect them.
+func (p *planner) shouldTolerate(stall Stall) bool {
+	return stall.RemainingKiB > 0 && p.o.State.InUse() && !p.hasDataWithout(stall.Peer)
 }
 
-// connectAnew loses the connection that a stall depends on.
-func (p *planner) connectAnew(x Stall) {
-	id, what := x.Peer, fmt.Sprintf("a bitmap of volume %d does not come", x.Volume)
+// reconnectStalled drops the connection that a stall depends on.
+func (p *planner) reconnectStalled(stall Stall) {
+	id, reason := stall.Peer, fmt.Sprintf("the bitmap exchange of volume %d has stalled", stall.Volume)
 	switch {
-	case x.LeftKiB > 0:
-		what, p.out.Unstalls = fmt.Sprintf("the resync of volume %d stands still", x.Volume), &x
-	case x.Peer == ownDisk:
-		id, what = p.dispensable(), fmt.Sprintf("the disk of volume %d waits for an answer that was lost", x.Volume)
+	case stall.RemainingKiB > 0:
+		reason, p.out.RestartedResync = fmt.Sprintf("the resync of volume %d has stalled", stall.Volume), &stall
+	case stall.Peer == localDisk:
+		id, reason = p.leastNeededPeer(), fmt.Sprintf("the disk of volume %d is waiting for a reply that was lost", stall.Volume)
 	}
 	l, ok := p.o.State.Connections[id]
 	if !ok {
-		p.awaitPassing()
+		p.waitForTransientStates()
 		return
 	}
-	if p.o.State.Used() && !p.servedWithout(id) {
-		p.cutInUse(id, l.Name, what)
+	if p.o.State.InUse() && !p.hasDataWithout(id) {
+		p.reconnectInUse(id, l.Name, reason)
 		return
 	}
-	p.again()
+	p.requestAdjust()
 	argv := []string{"drbdsetup", "disconnect", p.w.Resource.FullName(), fmt.Sprint(id)}
-	// An ordinary disconnect is a cluster-wide state change. A stalled node cannot answer one, so
-	// a concurrent promotion, demotion or disconnect blocks it indefinitely (DRBD 9.3.3). It is
-	// still used with a Primary, because DRBD refuses it if the Primary would lose data or quorum.
-	if !p.o.State.Used() && l.PeerRole != drbd.RolePrimary {
+	// A normal disconnect is a cluster-wide state change. A stalled node cannot respond to one, so a
+	// concurrent promotion, demotion or disconnect blocks it indefinitely (DRBD 9.3.3). It is still used if
+	// either side is Primary, because DRBD rejects it if the Primary would lose data or quorum.
+	if !p.o.State.InUse() && l.PeerRole != drbd.RolePrimary {
 		argv = append(argv, "--force")
 	}
-	p.cmd(provider.EffectModify, fmt.Sprintf("reconnect to %s: %s", l.Name, what), argv...)
+	p.addCommand(provider.EffectModify, fmt.Sprintf("reconnect to %s: %s", l.Name, reason), argv...)
 }
 
-// cutInUse makes the connection anew that the users of a resource depend on. They wait
-// for that moment instead of failing: DRBD is told so first. Applying the configuration
-// again, once the connection is there, takes that back.
-func (p *planner) cutInUse(id int, peer, what string) {
+// reconnectInUse reconnects a peer that running applications depend on. It first configures DRBD to suspend
+// I/O instead of failing it during the interruption. Applying the configuration again, once the peer is
+// connected, restores the configured behavior.
+func (p *planner) reconnectInUse(id int, peer, reason string) {
 	name, node := p.w.Resource.FullName(), fmt.Sprint(id)
-	p.forgetApplied()
-	p.userWaits("let the users wait while the connection to " + peer + " is made anew")
-	p.cmd(provider.EffectModify, fmt.Sprintf("cut the connection to %s off: %s", peer, what), "drbdsetup", "disconnect", name, node, "--force")
-	p.cmd(provider.EffectModify, "connect to "+peer+" again", "drbdsetup", "connect", name, node)
+	p.removeLastApplied()
+	p.suspendInsteadOfFailing("suspend I/O instead of failing it while the connection to " + peer + " is reestablished")
+	p.addCommand(provider.EffectModify, fmt.Sprintf("disconnect from %s: %s", peer, reason), "drbdsetup", "disconnect", name, node, "--force")
+	p.addCommand(provider.EffectModify, "reconnect to "+peer, "drbdsetup", "connect", name, node)
 	p.stop = true
 }
 
-// userWaits has the users of a resource wait for data and quorum instead of failing. Applying
-// the configuration again takes that back.
-func (p *planner) userWaits(why string) {
-	p.cmd(provider.EffectModify, why, "drbdsetup", "resource-options", p.w.Resource.FullName(), "--on-no-data-accessible=suspend-io", "--on-no-quorum=suspend-io")
+// suspendInsteadOfFailing makes DRBD suspend I/O instead of failing it when data or quorum is lost. Applying
+// the configuration again restores the configured behavior.
+func (p *planner) suspendInsteadOfFailing(why string) {
+	p.addCommand(provider.EffectModify, why, "drbdsetup", "resource-options", p.w.Resource.FullName(), "--on-no-data-accessible=suspend-io", "--on-no-quorum=suspend-io")
 }
 
-// resume is for a resource whose users wait because a connection was cut off and the
-// configuration is yet to be applied again: that would make them fail, so the connections
-// come first. Where nobody waits the configuration comes at once: it may be what lacks, as
-// after a first 'adjust' that was cut off. It also comes if the connections do not help.
-func (p *planner) resume() error {
-	s, linked := p.o.State, p.w.Resource.linked()
-	if s == nil || !s.Used() || !s.Suspended.NoData && !s.Suspended.Quorum || !bytes.Equal(Body(p.o.File), Body(p.text)) || bytes.Equal(Body(p.o.Good), Body(p.text)) ||
-		slices.Contains(p.o.Stalled, held) {
+// reconnectSuspended handles a resource whose I/O is suspended because a connection was dropped and whose
+// configuration has yet to be applied again. Applying it would fail the suspended I/O, so the peers are
+// reconnected first. If no I/O is suspended, the configuration is applied immediately, because it may be the
+// missing piece, for example after an interrupted first adjust. It is also applied if reconnecting does not
+// help.
+func (p *planner) reconnectSuspended() error {
+	s, linked := p.o.State, p.w.Resource.linkedPeers()
+	if s == nil || !s.InUse() {
+		return nil
+	}
+	suspended := s.Suspended.NoData || s.Suspended.Quorum
+	adjustPending := bytes.Equal(Body(p.o.File), Body(p.text)) && !bytes.Equal(Body(p.o.LastApplied), Body(p.text))
+	if !suspended || !adjustPending || slices.Contains(p.o.Stalled, suspendedStall) {
 		return nil
 	}
 	for _, n := range linked {
-		if _, there := s.Connections[n.NodeID]; !there {
+		if _, exists := s.Connections[n.NodeID]; !exists {
 			return nil
 		}
 	}
 	for _, n := range linked {
 		if s.Connections[n.NodeID].Connection == drbd.StandAlone {
-			p.cmd(provider.EffectModify, "connect to "+n.Name+" again, for which the users wait", "drbdsetup", "connect", p.w.Resource.FullName(), fmt.Sprint(n.NodeID))
+			p.addCommand(provider.EffectModify, "reconnect to "+n.Name+" so that I/O can resume", "drbdsetup", "connect", p.w.Resource.FullName(), fmt.Sprint(n.NodeID))
 		}
 	}
-	p.wait("I/O waits until a peer with the data is connected again.")
+	p.wait("I/O is suspended until a peer with the data reconnects.")
 	p.stop = true
 	return nil
 }
 
-// awaitPassing waits for states that pass. A disk that is on its way is not touched.
-func (p *planner) awaitPassing() {
+// waitForTransientStates waits for short-lived states to end. A disk that is attaching or negotiating is left
+// untouched.
+func (p *planner) waitForTransientStates() {
 	s := p.o.State
 	for _, n := range slices.Sorted(maps.Keys(s.Devices)) {
 		switch s.Devices[n].Disk {
@@ -126,22 +132,22 @@ func (p *planner) awaitPassing() {
 			p.wait("The disk of volume %d is being attached.", n)
 			p.stop = true
 		case diskNegotiating:
-			p.wait("The data of volume %d is being compared with that of its peers.", n)
+			p.wait("The data of volume %d is being compared with the data on its peers.", n)
 			p.stop = true
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.Connections)) {
 		for _, n := range slices.Sorted(maps.Keys(s.Connections[id].Volumes)) {
-			if passing(*s)[Stall{Volume: n, Peer: id}] {
-				p.wait("Volume %d and its copy on %s exchange what differs.", n, s.Connections[id].Name)
+			if transientStates(*s)[Stall{Volume: n, Peer: id}] {
+				p.wait("Volume %d is exchanging bitmaps with its replica on %s.", n, s.Connections[id].Name)
 			}
 		}
 	}
 }
 
-// dispensable returns the connected peer that is needed least, or −1 if no peer has a disk. The loss
-// of any connection ends the negotiation of a disk.
-func (p *planner) dispensable() int {
+// leastNeededPeer returns the connected peer whose loss matters least, or -1 if no peer has a disk. Losing
+// any connection ends the negotiation of a disk.
+func (p *planner) leastNeededPeer() int {
 	links := maps.Clone(p.o.State.Connections)
 	maps.DeleteFunc(links, func(_ int, l Link) bool { return l.Connection != drbd.Connected })
 	ids := slices.Sorted(maps.Keys(links))
@@ -153,8 +159,8 @@ func (p *planner) dispensable() int {
 		case links[id].PeerRole == drbd.RolePrimary:
 			return 3
 		case !hasDisk(links[id]):
-			return 2 // the stalled exchange with a diskful peer would remain
-		case !p.servedWithout(id):
+			return 2 // The stalled exchange with a diskful peer would remain.
+		case !p.hasDataWithout(id):
 			return 1
 		}
 		return 0
@@ -171,31 +177,31 @@ func hasDisk(l Link) bool {
 	return false
 }
 
-// servedWithout tells whether all volumes keep good data when a connection is cut off.
-func (p *planner) servedWithout(id int) bool {
+// hasDataWithout reports whether all volumes still have access to UpToDate data without the given peer.
+func (p *planner) hasDataWithout(id int) bool {
 	rest := p.o.State.Clone()
 	delete(rest.Connections, id)
 	for n, d := range rest.Devices {
-		if d.Disk != drbd.DiskUpToDate && len(rest.goodPeers(n)) == 0 {
+		if d.Disk != drbd.DiskUpToDate && len(rest.upToDatePeers(n)) == 0 {
 			return false
 		}
 	}
 	return true
 }
 
-// again has the configuration applied although DRBD follows it.
-func (p *planner) again() {
-	if !p.anew {
-		p.forgetApplied()
+// requestAdjust makes the plan apply the configuration even if DRBD already runs it.
+func (p *planner) requestAdjust() {
+	if !p.forceAdjust {
+		p.removeLastApplied()
 	}
-	p.anew = true
+	p.forceAdjust = true
 }
 
-// forgetApplied notes, so that a crash cannot hide it, that DRBD does not follow the
-// configuration until it has been applied again.
-func (p *planner) forgetApplied() {
-	if p.o.Good != nil && bytes.Equal(Body(p.o.Good), Body(p.text)) {
-		p.out.Steps = append(p.out.Steps, provider.Step{Remove: p.w.GoodPath(), Effect: provider.EffectModify,
-			Bookkeeping: true, Why: "note that DRBD has yet to follow the configuration"})
+// removeLastApplied removes the last-applied file, so that even after a crash it is evident that the
+// configuration must be applied again.
+func (p *planner) removeLastApplied() {
+	if p.o.LastApplied != nil && bytes.Equal(Body(p.o.LastApplied), Body(p.text)) {
+		p.out.Steps = append(p.out.Steps, provider.Step{Remove: p.w.LastAppliedPath(), Effect: provider.EffectModify,
+			Bookkeeping: true, Why: "mark the DRBD configuration as not yet applied"})
 	}
 }

@@ -38,7 +38,7 @@ func running(t testing.TB, w drbdlayer.Wanted) drbdlayer.Observed {
 			1: {Name: "n2", Connection: drbd.Connected, Volumes: map[int]drbdlayer.PeerDevice{0: {Disk: drbd.DiskUpToDate}}},
 			2: {Name: "n3", Connection: drbd.Connected, Volumes: map[int]drbdlayer.PeerDevice{0: {Disk: drbd.DiskDiskless}}},
 		}}
-	return drbdlayer.Observed{File: text, Good: text, State: &state, Lower: map[int]drbdlayer.Lower{0: {Present: true, SizeKiB: 8192}}}
+	return drbdlayer.Observed{File: text, LastApplied: text, State: &state, Lower: map[int]drbdlayer.Lower{0: {Present: true, SizeKiB: 8192}}}
 }
 
 func show(out drbdlayer.Outcome) []byte {
@@ -71,7 +71,7 @@ func show(out drbdlayer.Outcome) []byte {
 // growing is a volume of 8000 KiB on a device that has 16384 KiB now.
 func growing(w *drbdlayer.Wanted, o *drbdlayer.Observed, step link.GrowStep, moved bool) {
 	w.Meta[0] = drbdlayer.MetaWanted{Grow: &link.DRBDGrow{Step: step, Leads: true, FromKiB: 8000, ToKiB: 16000}}
-	meta := drbdlayer.Metadata{Found: true, MaxPeers: 7, DeviceUUID: 0x77, Moved: moved}
+	meta := drbdlayer.Metadata{Found: true, MaxPeers: 7, DeviceUUID: 0x77, NeedsMove: moved}
 	o.Lower[0] = drbdlayer.Lower{Present: true, SizeKiB: 16384, MetaKnown: true, Meta: meta.WithNetKiB(16200)}
 }
 
@@ -130,7 +130,7 @@ var planCases = map[string]func(*drbdlayer.Wanted, *drbdlayer.Observed){
 	"grown-while-down": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
 		o.State, o.Lower = nil, known(o.Lower)
 		l := o.Lower[0]
-		l.Meta.Moved = true
+		l.Meta.NeedsMove = true
 		o.Lower[0] = l
 	},
 	"down":         func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Down = true },
@@ -192,8 +192,8 @@ func TestPlanTellsWhetherDRBDFollows(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if out.Follows != tc.want {
-			t.Errorf("%s: follows %v; %+v", name, out.Follows, out)
+		if out.ConfigApplied != tc.want {
+			t.Errorf("%s: follows %v; %+v", name, out.ConfigApplied, out)
 		}
 	}
 }
@@ -232,8 +232,8 @@ var planRefusals = map[string]func(*drbdlayer.Wanted, *drbdlayer.Observed){
 		o.Others = other(func(s *drbdlayer.State) { s.Devices[0] = drbdlayer.Device{Minor: 7, Backing: "/dev/vg/web_00000"} })
 	},
 	"does not begin with":  func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { o.File = []byte("resource \"web\" {}\n") },
-	"its secret is not":    func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { o.File, o.Good = nil, nil },
-	"in the kernel, there": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) { w.Down, o.File, o.Good = true, nil, nil },
+	"its secret is not":    func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { o.File, o.LastApplied = nil, nil },
+	"in the kernel, there": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) { w.Down, o.File, o.LastApplied = true, nil, nil },
 	"runs with node id 4":  func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { o.State.NodeID = 4 },
 	"runs with minor":      func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Resource.Volumes[0].Minor = 1001 },
 	"resource 'old' has it": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
@@ -323,7 +323,7 @@ func otherPort(s *drbdlayer.State) {
 func TestPlanKnowsItsOwnBySecret(t *testing.T) {
 	w := wantWeb()
 	o := running(t, w)
-	o.File, o.Good, o.RunningSecret = nil, nil, w.Resource.Secret
+	o.File, o.LastApplied, o.RunningSecret = nil, nil, w.Resource.Secret
 	if out, err := drbdlayer.Plan(w, o); err != nil || len(out.Steps) == 0 {
 		t.Errorf("%d steps, %v", len(out.Steps), err)
 	}
@@ -334,7 +334,7 @@ func TestPlanTakesOver(t *testing.T) {
 	w := wantWeb()
 	w.Meta = nil
 	o := running(t, w)
-	o.Good, o.File = nil, []byte("# by something else\n\nresource \"web\"\n{\n  net {\n shared-secret   \""+w.Resource.Secret+"\";\n}\n}\n")
+	o.LastApplied, o.File = nil, []byte("# by something else\n\nresource \"web\"\n{\n  net {\n shared-secret   \""+w.Resource.Secret+"\";\n}\n}\n")
 	out, err := drbdlayer.Plan(w, o)
 	if err != nil || len(out.Steps) == 0 || out.Steps[0].Write == nil {
 		t.Errorf("%s, %v", show(out), err)
@@ -348,7 +348,7 @@ func TestFallback(t *testing.T) {
 		t.Errorf("%d steps where all is well", len(steps))
 	}
 	o.File = slices.Concat(o.File, []byte("# broken"))
-	if steps := drbdlayer.Fallback(w, o); len(steps) != 1 || string(steps[0].Write.Data) != string(o.Good) {
+	if steps := drbdlayer.Fallback(w, o); len(steps) != 1 || string(steps[0].Write.Data) != string(o.LastApplied) {
 		t.Errorf("%+v", steps)
 	}
 }
@@ -391,7 +391,7 @@ func TestPlanReal(t *testing.T) {
 		l := o.Lower[0]
 		l.Meta = dumpMetadata(t, disk)
 		o.Lower[0] = l
-		o.File, o.Good = read(t, w.Path()), read(t, w.GoodPath())
+		o.File, o.LastApplied = read(t, w.Path()), read(t, w.LastAppliedPath())
 		out, err = drbdlayer.Plan(w, o)
 		if err != nil {
 			t.Fatal(err)
@@ -494,7 +494,7 @@ func TestPlanReplacesUnusedMetadata(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w, o := wantWeb(), emptyDisk()
 			l := o.Lower[0]
-			l.Own, l.Meta = c.own, c.meta
+			l.NoStaleData, l.Meta = c.own, c.meta
 			o.Lower[0] = l
 			out, _ := drbdlayer.Plan(w, o)
 			if got := strings.Contains(string(show(out)), "create-md"); got != c.want {
@@ -550,7 +550,7 @@ func TestReplaceReal(t *testing.T) {
 // only where it is allowed; a disk that is in use already is kept.
 func TestPlanAnew(t *testing.T) {
 	w := wantWeb()
-	w.Meta[0] = drbdlayer.MetaWanted{Create: &drbdlayer.Create{Start: drbd.StartFull, Anew: true}}
+	w.Meta[0] = drbdlayer.MetaWanted{Create: &drbdlayer.Create{Start: drbd.StartFull, Reinitialize: true}}
 	left := drbdlayer.Metadata{Found: true, Current: 0xABCDEF0123456780, NodeID: 0, MaxPeers: 7}
 	o := emptyDisk()
 	lower(&o, func(l *drbdlayer.Lower) { l.Meta = left })
@@ -583,13 +583,13 @@ func TestPlanAnew(t *testing.T) {
 		t.Errorf("metadata of a disk that is in use is made anew %d times", n)
 	}
 	o.File = nil
-	w.Meta[0].Create.Anew = false
+	w.Meta[0].Create.Reinitialize = false
 	// On a device that was empty when it was made it can only be its own.
-	lower(&o, func(l *drbdlayer.Lower) { l.Meta, l.Own = left, true })
+	lower(&o, func(l *drbdlayer.Lower) { l.Meta, l.NoStaleData = left, true })
 	if n := created(o); n != 0 {
 		t.Errorf("metadata that is the replica's own is made anew %d times", n)
 	}
-	lower(&o, func(l *drbdlayer.Lower) { l.Meta, l.Own = left, false })
+	lower(&o, func(l *drbdlayer.Lower) { l.Meta, l.NoStaleData = left, false })
 	if _, err := drbdlayer.Plan(w, o); err == nil {
 		t.Error("without being allowed to, metadata of another time is used")
 	}

@@ -52,7 +52,7 @@ func TestTrust(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := wantWeb()
 			o := running(t, w)
-			w.Trust = !c.not
+			w.ForceUpToDate = !c.not
 			for i := range w.Resource.Nodes {
 				n := &w.Resource.Nodes[i]
 				n.Diskless = n.Diskless || c.bare && n.Name != w.Resource.Local

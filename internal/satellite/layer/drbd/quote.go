@@ -9,32 +9,31 @@ import (
 )
 
 const (
-	// maxString is the longest quoted text, with its escapes, that drbdadm reads.
+	// maxString is the maximum length of a quoted string that drbdadm accepts, including escapes.
 	maxString = 255
-	// maxWord is the longest text without quotes.
+	// maxWord is the maximum length of an unquoted value.
 	maxWord = 128
 )
 
-// quote writes a text so that drbdadm reads exactly it; why says what is wrong
-// with one that cannot be written.
-func quote(s string) (out, why string) {
+// quote quotes s so that drbdadm reads it back unchanged. If s cannot be represented, reason explains why.
+func quote(s string) (out, reason string) {
 	if !utf8.ValidString(s) {
-		return "", "it is not valid text"
+		return "", "it is not valid UTF-8"
 	}
 	if strings.ContainsFunc(s, func(c rune) bool { return c < ' ' || c == 0x7f }) {
 		return "", "it contains a control character"
 	}
-	if strings.ContainsAny(s, `\"`) { // seldom, and making a replacer takes its time
+	if strings.ContainsAny(s, `\"`) { // Rare, and building a Replacer is expensive.
 		s = strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s)
 	}
 	if len(s) > maxString {
-		return "", "it is longer than 255 bytes, which is the most that drbdadm reads"
+		return "", "it exceeds drbdadm's limit of 255 bytes"
 	}
 	return `"` + s + `"`, ""
 }
 
-// bare checks a number, a truth or a symbol that is written without quotes.
-func bare(s string) (out, why string) {
+// unquoted validates a number, boolean or keyword that is written without quotes.
+func unquoted(s string) (out, reason string) {
 	if s == "" {
 		return "", "it is empty"
 	}
@@ -43,16 +42,25 @@ func bare(s string) (out, why string) {
 	}
 	for i := range len(s) {
 		c := s[i]
-		if (c < '0' || c > '9') && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && c != '-' && c != '_' && c != '.' {
-			return "", "it contains something else than letters, digits, '-', '_' and '.'"
+		isPunct := c == '-' || c == '_' || c == '.'
+		if !isDigit(c) && !isLetter(c) && !isPunct {
+			return "", "it contains characters other than letters, digits, '-', '_' and '.'"
 		}
 	}
 	return s, ""
 }
 
-// badValue is the fault for a value that cannot be written into the file.
-func badValue(res, what, why string) error {
-	return apierror.New(v1.FailInvalidProp, "DRBD's configuration of resource '%s' cannot be written.", res).
-		Because("the value of %s cannot be used: %s", what, why).
-		Fix("Set %s to another value, or delete the property.", what).Ref("RscDfn", res)
+// invalidValueError returns the error for a value that cannot be written to the resource file.
+func invalidValueError(res, subject, reason string) error {
+	return apierror.New(v1.FailInvalidProp, "Cannot generate the DRBD configuration of resource '%s'.", res).
+		Because("the value of %s is invalid: %s", subject, reason).
+		Fix("Set %s to another value, or delete the property.", subject).Ref("RscDfn", res)
+}
+
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
+
+func isLetter(c byte) bool {
+	lower := c >= 'a' && c <= 'z'
+	upper := c >= 'A' && c <= 'Z'
+	return lower || upper
 }

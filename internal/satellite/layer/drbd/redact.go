@@ -5,15 +5,14 @@ import (
 	"strings"
 )
 
-var secretWords = regexp.MustCompile(`(shared-secret"?(?:=|:?\s+))("(?:[^"\\\n]|\\.)*"?|(?:\\.|[^\s;,\\])+)`)
+var secretPattern = regexp.MustCompile(`(shared-secret"?(?:=|:?\s+))("(?:[^"\\\n]|\\.)*"?|(?:\\.|[^\s;,\\])+)`)
 
-// Redact hides shared secrets in what DRBD's tools print: they repeat whole
-// command lines when something fails. Whatever of it may reach a log, a report or
-// an error has to go through here first.
-func Redact(text string) string { return secretWords.ReplaceAllString(text, "${1}…") }
+// Redact hides shared secrets in the output of the DRBD tools, which echo entire command lines on failure.
+// All tool output must pass through Redact before it reaches a log, a report or an error.
+func Redact(text string) string { return secretPattern.ReplaceAllString(text, "${1}…") }
 
-// brief keeps a message readable whatever a tool printed.
-func brief(s string) string {
+// abbreviate redacts and truncates tool output for use in a message.
+func abbreviate(s string) string {
 	const limit = 120
 	s = Redact(s)
 	if len(s) > limit {

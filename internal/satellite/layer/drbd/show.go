@@ -5,17 +5,17 @@ import (
 	"fmt"
 )
 
-// Shown is what drbdsetup show --json tells of a resource beside its state.
-type Shown struct {
-	// NodeID is −1 where it is not told.
+// RunningConfig is the part of a resource's configuration that is read from drbdsetup show --json.
+type RunningConfig struct {
+	// NodeID is -1 if it is not reported.
 	NodeID int
-	// Secret is for comparing alone: the caller must not keep or show it. A resource
-	// without peers has none.
+	// Secret may only be used for comparison: the caller must not store or display it. It is empty for a
+	// resource without peers.
 	Secret string
 }
 
-// ParseShow reads the resources of drbdsetup show --json by name.
-func ParseShow(data []byte) (map[string]Shown, error) {
+// ParseShow parses the output of drbdsetup show --json and returns the resources by name.
+func ParseShow(data []byte) (map[string]RunningConfig, error) {
 	var in []struct {
 		Resource string `json:"resource"`
 		Host     struct {
@@ -28,12 +28,12 @@ func ParseShow(data []byte) (map[string]Shown, error) {
 		} `json:"connections"`
 	}
 	if err := json.Unmarshal(data, &in); err != nil {
-		// The text of the error may quote what it stumbled over.
-		return nil, fmt.Errorf("drbdsetup show: the output is no JSON of the expected form")
+		// Drop err, because its text may quote the input, including the secret.
+		return nil, fmt.Errorf("drbdsetup show: the output is not the expected JSON")
 	}
-	out := map[string]Shown{}
+	out := map[string]RunningConfig{}
 	for i := range in {
-		s := Shown{NodeID: -1}
+		s := RunningConfig{NodeID: -1}
 		if in[i].Host.NodeID != nil {
 			s.NodeID = *in[i].Host.NodeID
 		}

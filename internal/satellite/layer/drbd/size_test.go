@@ -30,7 +30,7 @@ func TestSizeReal(t *testing.T) {
 	}
 }
 
-// makeMetadata makes internal metadata on a file; false if drbdmeta refuses.
+// createMetadata makes internal metadata on a file; false if drbdmeta refuses.
 func makeMetadata(t *testing.T, path string, grossKiB int64, m drbd.MetaLayout) (drbdlayer.Metadata, bool) {
 	t.Helper()
 	if err := os.WriteFile(path, nil, 0o600); err != nil {

@@ -7,16 +7,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// Suspended says why I/O is held.
+// Suspended holds the reasons why I/O is suspended.
 type Suspended struct{ User, NoData, Fencing, Quorum bool }
 
-// Any tells whether I/O is held at all.
+// Any reports whether I/O is suspended for any reason.
 func (s Suspended) Any() bool { return s != Suspended{} }
 
-// State is one resource in the kernel.
+// State is the kernel's state of one resource.
 type State struct {
 	Name string
-	// NodeID is −1 where it is not told.
+	// NodeID is -1 if it is not reported.
 	NodeID         int
 	Role           string
 	Suspended      Suspended
@@ -24,13 +24,13 @@ type State struct {
 	WriteOrdering  string
 	MayPromote     drbd.Truth
 	PromotionScore int
-	// Devices by volume number.
+	// Devices is keyed by volume number.
 	Devices map[int]Device
-	// Connections by the peer's node id.
+	// Connections is keyed by the peer's node ID.
 	Connections map[int]Link
 }
 
-// Device is one volume in the kernel.
+// Device is the kernel's state of one volume.
 type Device struct {
 	Minor     int
 	Disk      string
@@ -55,13 +55,13 @@ type Link struct {
 	Congested  drbd.Truth
 	APInFlight int64
 	RSInFlight int64
-	// Volumes by number.
+	// Volumes is keyed by volume number.
 	Volumes map[int]PeerDevice
-	// Paths by local and peer address, such as ipv4:10.0.0.1:7000.
+	// Paths is keyed by the local and the peer address, such as ipv4:10.0.0.1:7000.
 	Paths map[PathKey]bool
 }
 
-// PathKey names a path; the value in Link.Paths tells whether it is established.
+// PathKey identifies a path. Its value in Link.Paths reports whether the path is established.
 type PathKey struct{ Local, Peer string }
 
 // PeerDevice is one volume of a peer.
@@ -70,11 +70,11 @@ type PeerDevice struct {
 	Disk            string
 	Client          drbd.Truth
 	ResyncSuspended string
-	// DonePercent is the progress of a resync or verification; −1 while none runs.
+	// DonePercent is the progress of a resync or verification, or -1 if none is running.
 	DonePercent float64
 	ReceivedKiB int64
 	SentKiB     int64
-	// OutOfSyncKiB is −1 where it is unknown.
+	// OutOfSyncKiB is -1 if it is unknown.
 	OutOfSyncKiB int64
 	Pending      int64
 	Unacked      int64
@@ -88,7 +88,7 @@ func newLink() Link {
 	return Link{Volumes: map[int]PeerDevice{}, Paths: map[PathKey]bool{}}
 }
 
-// Clone is a copy that shares nothing.
+// Clone returns a deep copy of s.
 func (s State) Clone() State {
 	s.Devices = maps.Clone(s.Devices)
 	links := make(map[int]Link, len(s.Connections))
@@ -100,11 +100,11 @@ func (s State) Clone() State {
 	return s
 }
 
-// Used tells whether something on this node uses the resource.
-func (s State) Used() bool { return s.Role == drbd.RolePrimary || s.open() }
+// InUse reports whether the resource is Primary or open on this node.
+func (s State) InUse() bool { return s.Role == drbd.RolePrimary || s.isOpen() }
 
-// open tells whether something has a device of the resource open.
-func (s State) open() bool {
+// isOpen reports whether any device of the resource is open.
+func (s State) isOpen() bool {
 	for _, d := range s.Devices {
 		if d.Open == drbd.Yes {
 			return true
@@ -113,8 +113,8 @@ func (s State) open() bool {
 	return false
 }
 
-// goodPeers are the node ids of connected peers that have the volume up to date.
-func (s State) goodPeers(volume int) []int {
+// upToDatePeers returns the node IDs of the connected peers on which the volume is UpToDate.
+func (s State) upToDatePeers(volume int) []int {
 	var out []int
 	for _, id := range slices.Sorted(maps.Keys(s.Connections)) {
 		l := s.Connections[id]

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// statusResource is one resource of drbdsetup status --json; only what is read.
+// statusResource is one resource in the output of drbdsetup status --json. It declares only the fields that
+// are used.
 type statusResource struct {
 	Name             string         `json:"name"`
 	NodeID           *int           `json:"node-id"`
@@ -78,7 +79,7 @@ type statusPeerDevice struct {
 	ResyncDone      statistic `json:"percent-resync-done"`
 }
 
-// statistic is the text of a counter, which may be unusable; see fields.statistic.
+// statistic is the raw text of a counter, which may be invalid; see fields.statistic.
 type statistic string
 
 // UnmarshalJSON accepts any value.
@@ -94,11 +95,12 @@ func (s statistic) value() int64 {
 	return 0
 }
 
-// notFinite matches what drbdsetup prints for a rate after a division by zero; it is not valid JSON.
+// notFinite matches the value that drbdsetup prints for a rate after a division by zero, which is not valid
+// JSON.
 var notFinite = regexp.MustCompile(`": *-?(nan|inf)\b`)
 
-// ParseStatus reads drbdsetup status --json --verbose --statistics. Unknown keys
-// are passed over; a resource without a name is an error.
+// ParseStatus parses the output of drbdsetup status --json --verbose --statistics. Unknown keys are ignored.
+// A resource without a name is an error.
 func ParseStatus(data []byte) (map[string]State, error) {
 	var in []statusResource
 	if err := json.Unmarshal(notFinite.ReplaceAll(data, []byte(`": null`)), &in); err != nil {
@@ -153,7 +155,7 @@ func (in *statusPeerDevice) peerDevice() PeerDevice {
 	return d
 }
 
-// key is the address as the event stream spells it.
+// key formats the address as the event stream does.
 func (h statusHost) key() string {
 	if h.Family == "ipv6" {
 		return fmt.Sprintf("%s:[%s]:%d", h.Family, h.Address, h.Port)

@@ -60,7 +60,7 @@ func TestEventsAreStatus(t *testing.T) {
 
 func TestStatusSamples(t *testing.T) {
 	for name, check := range map[string]func(drbdlayer.State) bool{
-		"status-healthy-primary.json": func(s drbdlayer.State) bool { return s.Role == drbd.RolePrimary && s.Used() && !s.Suspended.Any() },
+		"status-healthy-primary.json": func(s drbdlayer.State) bool { return s.Role == drbd.RolePrimary && s.InUse() && !s.Suspended.Any() },
 		"status-quorum-lost.json": func(s drbdlayer.State) bool {
 			return s.Devices[0].Quorum == drbd.No && s.Connections[2].Volumes[0].OutOfSyncKiB == 10264
 		},
@@ -94,7 +94,7 @@ func TestStatusNewerKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := got["r"]
-	if !r.Used() || !r.Connections[1].Paths[drbdlayer.PathKey{Local: "ipv6:[::1]:7000", Peer: "ipv6:[::2]:7001"}] {
+	if !r.InUse() || !r.Connections[1].Paths[drbdlayer.PathKey{Local: "ipv6:[::1]:7000", Peer: "ipv6:[::2]:7001"}] {
 		t.Errorf("%+v", r)
 	}
 	for _, bad := range []string{"", "{", "[{}]", `[{"name":1}]`} {

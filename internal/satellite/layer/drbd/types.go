@@ -8,48 +8,48 @@ import (
 
 // Resource is one DRBD resource as seen from one node.
 type Resource struct {
-	// Name and Suffix together are the name that DRBD knows.
+	// Name and Suffix together form the DRBD resource name.
 	Name   string
 	Suffix string
 	// Secret authenticates the nodes of this resource to each other.
 	Secret string
-	// Handlers, Options, Net and Disk are the sections of the resource as a whole.
+	// Handlers, Options, Net and Disk are the resource-level sections.
 	Handlers []Option
 	Options  []Option
 	Net      []Option
 	Disk     []Option
-	// Local is the name of the node that the file is for; Nodes has it too.
+	// Local is the name of the node that the file is rendered for. That node is also in Nodes.
 	Local string
-	// Nodes are all nodes that DRBD shall know; leave out those that are being
-	// deleted or are inactive.
+	// Nodes are all nodes that DRBD should know. Nodes that are inactive or being deleted must be omitted.
 	Nodes   []Node
 	Volumes []Volume
-	// Connections have what differs from the plain connection of a pair of nodes.
+	// Connections holds the settings of node pairs that differ from the default connection.
 	Connections []Connection
-	// Proxy has the settings of DRBD Proxy; nil for none.
+	// Proxy holds the DRBD Proxy settings, or nil if there are none.
 	Proxy *Proxy
 }
 
 // Node is one member of a resource.
 type Node struct {
-	// Name is the node's name in the cluster; it gives the order in the file.
+	// Name is the node's name in the cluster. It determines the order of nodes in the file.
 	Name string
-	// Uname is the host name that the node's kernel reports; DRBD goes by it.
+	// Uname is the host name that the node's kernel reports. DRBD identifies the node by it.
 	Uname    string
 	NodeID   int
 	Diskless bool
-	// Client is a diskless node that has no vote.
+	// Client marks a diskless node that has no quorum vote.
 	Client   bool
 	Endpoint Endpoint
 	// VolumeOptions are the disk options of this node by volume number.
 	VolumeOptions map[int][]Option
 }
 
-// Endpoint is where a node listens.
+// Endpoint is the address on which a node listens.
 type Endpoint struct {
 	Addr netip.Addr
 	Port uint16
-	// Outside is the address under which peers reach Addr; invalid if it is the same.
+	// Outside is the address at which peers reach Addr. It is the zero Addr if there is no address
+	// translation.
 	Outside netip.Addr
 }
 
@@ -57,25 +57,25 @@ type Endpoint struct {
 type Volume struct {
 	Number int
 	Minor  int
-	// BackingPath is the local lower device; unused on a diskless node.
+	// BackingPath is the local backing device. It is unused on a diskless node.
 	BackingPath string
-	// MetaPath is the local device for external metadata; empty for internal metadata.
+	// MetaPath is the local external metadata device. It is empty for internal metadata.
 	MetaPath string
-	// NoDisk leaves the local disk of this volume out of the file.
+	// NoDisk omits the local disk of this volume from the file.
 	NoDisk bool
-	// SizeKiB fixes DRBD's size where it is to be exact; 0 uses the whole device.
+	// SizeKiB sets the exact size of the DRBD device. If it is 0, DRBD uses the entire backing device.
 	SizeKiB int64
 }
 
-// Connection has the settings of a pair of nodes.
+// Connection holds the settings for a pair of nodes.
 type Connection struct {
-	// A and B are node names; the order is of no matter.
+	// A and B are node names, in any order.
 	A, B       string
 	Net        []Option
 	PeerDevice []Option
-	// VolumeOptions are the peer-device options of single volumes by number.
+	// VolumeOptions are the per-volume peer-device options by volume number.
 	VolumeOptions map[int][]Option
-	// Paths replace the default path from endpoint to endpoint.
+	// Paths replace the default path between the endpoints of the two nodes.
 	Paths []Path
 	// Proxy sends the traffic through DRBD Proxy on both hosts.
 	Proxy bool
@@ -87,32 +87,32 @@ type Path struct {
 	A, B Endpoint
 }
 
-// Proxy has the settings of DRBD Proxy.
+// Proxy holds the DRBD Proxy settings.
 type Proxy struct {
 	Options []Option
-	// Compression is zstd, zlib, lz4 or lzma; empty for none.
+	// Compression is zstd, zlib, lz4, lzma, or empty for no compression.
 	Compression        string
 	CompressionOptions []Option
 }
 
-// Option is one setting with the value that counts.
+// Option is a DRBD option with its effective value.
 type Option struct {
 	Name  string
 	Value string
-	// Overrides are values of objects further away that this one hides.
+	// Overrides are the values set on less specific objects that Value takes precedence over.
 	Overrides []Override
 }
 
-// Override is a hidden value and the object it is set on, such as RD (web).
+// Override is an overridden value and the object on which it is set, such as "RD (web)".
 type Override struct {
 	Value string
 	From  string
 }
 
-// FullName is the name under which DRBD knows the resource.
+// FullName returns the DRBD resource name.
 func (r *Resource) FullName() string { return r.Name + r.Suffix }
 
-// local finds the node that the resource is seen from.
+// local returns the local node.
 func (r *Resource) local() (Node, bool) { return r.node(r.Local) }
 
 func (r *Resource) node(name string) (Node, bool) {
@@ -124,7 +124,7 @@ func (r *Resource) node(name string) (Node, bool) {
 	return Node{}, false
 }
 
-// peers are all nodes but the local one, by name.
+// peers returns all nodes except the local node, sorted by name.
 func (r *Resource) peers() []Node {
 	var out []Node
 	for i := range r.Nodes {
@@ -136,30 +136,30 @@ func (r *Resource) peers() []Node {
 	return out
 }
 
-// linked are the peers that the local node has a connection to: two diskless
-// nodes have nothing to tell each other.
-func (r *Resource) linked() []Node {
+// linkedPeers returns the peers to which the local node has a configured connection. Two diskless nodes are
+// never connected to each other.
+func (r *Resource) linkedPeers() []Node {
 	me, _ := r.local()
 	return slices.DeleteFunc(r.peers(), func(n Node) bool { return n.Diskless && me.Diskless })
 }
 
-// volumes are the volumes by number.
+// volumes returns the volumes sorted by number.
 func (r *Resource) volumes() []Volume {
 	return slices.SortedFunc(slices.Values(r.Volumes), func(a, b Volume) int { return cmp.Compare(a.Number, b.Number) })
 }
 
-// connection finds the settings of a pair, with its paths turned to start at a.
+// connection returns the settings for a pair of nodes, with the paths oriented from a to b.
 func (r *Resource) connection(a, b string) Connection {
 	for _, c := range r.Connections {
 		switch {
 		case c.A == a && c.B == b:
 			return c
 		case c.A == b && c.B == a:
-			turned := make([]Path, len(c.Paths))
+			reversed := make([]Path, len(c.Paths))
 			for i, p := range c.Paths {
-				turned[i] = Path{Name: p.Name, A: p.B, B: p.A}
+				reversed[i] = Path{Name: p.Name, A: p.B, B: p.A}
 			}
-			c.A, c.B, c.Paths = a, b, turned
+			c.A, c.B, c.Paths = a, b, reversed
 			return c
 		}
 	}

@@ -8,15 +8,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// verifyLog is what the kernel log says about online verifications of one volume with one peer. The log is
-// the only source: a verification never clears a mark, so the count of marks does not show its result.
+// verifyLog summarizes the kernel log's messages about online verifications of one volume with one peer. The
+// log is the only source for the result: a verification never clears a mark, so the number of marks does not
+// reveal it.
 type verifyLog struct {
-	// start is the log line, with its timestamp, of the last verification that this node has started;
-	// previousStart is the line of the verification before it.
+	// start is the timestamped log line of the last verification that this node started, and previousStart is
+	// the line of the verification before that.
 	start, previousStart string
-	// equal reports that the verification of start has compared every block and found no difference.
+	// equal reports that the verification identified by start compared every block and found no differences.
 	equal bool
-	// differs reports that a verification has found differences, and no resync has followed.
+	// differs reports that a verification found differences and that no resync has run since.
 	differs bool
 }
 
@@ -24,12 +25,12 @@ type verifyLog struct {
 func kernelLog(ctx context.Context, h hostio.Host) (string, error) {
 	r, err := hostio.Must(ctx, h, hostio.Command("dmesg"))
 	if err != nil {
-		return "", fmt.Errorf("read the kernel log: %w", err)
+		return "", fmt.Errorf("cannot read the kernel log: %w", err)
 	}
 	return string(r.Stdout), nil
 }
 
-// parseVerifyLog reads the lines about one volume and peer of a resource.
+// parseVerifyLog evaluates the log lines about one volume and peer of a resource.
 func parseVerifyLog(log string, s *State, at peerVolume) verifyLog {
 	prefix := fmt.Sprintf("drbd %s/%d drbd%d %s: ",
 		s.Name, at.volume, s.Devices[at.volume].Minor, s.Connections[at.peer].Name)

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// ParseAdmVersion reads the output of drbdadm --version. The kernel's version is
-// unknown while the module is not loaded.
+// ParseAdmVersion parses the output of drbdadm --version. The kernel version is unknown while the module is
+// not loaded.
 func ParseAdmVersion(out string) (drbd.Tools, error) {
 	var t drbd.Tools
 	for line := range strings.Lines(out) {
@@ -21,12 +21,12 @@ func ParseAdmVersion(out string) (drbd.Tools, error) {
 		}
 	}
 	if !t.Utils.Known() {
-		return t, fmt.Errorf("drbdadm --version: no line DRBDADM_VERSION in %q", brief(out))
+		return t, fmt.Errorf("drbdadm --version: missing DRBDADM_VERSION line in %q", abbreviate(out))
 	}
 	return t, nil
 }
 
-// ParseProcDRBD reads the module's version from /proc/drbd.
+// ParseProcDRBD parses the module version from the content of /proc/drbd.
 func ParseProcDRBD(text string) (drbd.Version, error) {
 	for line := range strings.Lines(text) {
 		if rest, ok := strings.CutPrefix(line, "version:"); ok {
@@ -35,5 +35,5 @@ func ParseProcDRBD(text string) (drbd.Version, error) {
 			}
 		}
 	}
-	return drbd.Version{}, fmt.Errorf("/proc/drbd: no line with a version in %q", brief(text))
+	return drbd.Version{}, fmt.Errorf("/proc/drbd: missing version line in %q", abbreviate(text))
 }

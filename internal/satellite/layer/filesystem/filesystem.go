@@ -47,7 +47,7 @@ type State struct {
 // Probe looks at a volume's top device; it gives nil where there is nothing to do. A
 // device that is only foreseen is not looked at: it will be empty.
 func Probe(ctx context.Context, h hostio.Host, v *link.Volume, top layer.Device) (*State, error) {
-	if !v.Format || !top.Present && !top.Foreseen {
+	if !v.Format || !top.Present && !top.Planned {
 		return nil, nil
 	}
 	st := &State{UID: -1, GID: -1}

@@ -14,14 +14,14 @@ type Finisher struct{}
 func (Finisher) Name() string { return "file-system" }
 
 // Finish implements layer.Finisher.
-func (Finisher) Finish(ctx context.Context, h hostio.Host, f layer.Finish) (layer.Finished, error) {
+func (Finisher) Finish(ctx context.Context, h hostio.Host, f layer.FinishInput) (layer.FinishResult, error) {
 	if !f.Ready {
-		return layer.Finished{}, nil
+		return layer.FinishResult{}, nil
 	}
 	st, err := Probe(ctx, h, f.Volume, f.Top)
 	if err != nil {
-		return layer.Finished{}, err
+		return layer.FinishResult{}, err
 	}
 	steps, found, err := Plan(f.Resource.Name, f.Volume, f.Top, st)
-	return layer.Finished{Steps: steps, FileSystem: found}, err
+	return layer.FinishResult{Steps: steps, FileSystem: found}, err
 }

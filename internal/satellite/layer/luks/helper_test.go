@@ -73,7 +73,7 @@ func (b *bench) activate() { b.lvm("lvchange", "--activate", "y", "vg/web_00000"
 
 func (b *bench) input() layer.Input {
 	b.resource.Volumes = []link.Volume{b.volume}
-	return layer.Input{Resource: &b.resource, Volumes: b.resource.Volumes, Down: b.down, Whole: b.down, MayMake: map[int]bool{0: b.mayMake},
+	return layer.Input{Resource: &b.resource, Volumes: b.resource.Volumes, Down: b.down, EntireResource: b.down, MayCreate: map[int]bool{0: b.mayMake},
 		Lower: map[int]layer.Device{0: {Path: lv, SizeKiB: b.lowKiB, Present: true, AllocatedKiB: b.lowKiB, Thin: true,
 			Parts: map[string]layer.Device{".meta": {Path: "/dev/vg/web.meta_00000"}}}}}
 }
@@ -92,7 +92,7 @@ func (b *bench) plan() (layer.Output, error) {
 	}
 	out, err := l.Plan(in)
 	b.quiet(out, err)
-	if out.Made[0] {
+	if out.Created[0] {
 		b.mayMake = false
 	}
 	return out, err

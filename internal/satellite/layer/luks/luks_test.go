@@ -22,8 +22,8 @@ func TestLifecycle(t *testing.T) {
 	if d.Path != mapped || d.SizeKiB != lowKiB-headKiB || !d.Present || d.Open || d.ZeroFilled || !d.Thin || len(d.Parts) != 1 {
 		t.Errorf("device %+v", d)
 	}
-	if r := out.Volumes[0]; !r.Opened || r.DevicePath != mapped || r.BackingPath != lv || !out.Made[0] {
-		t.Errorf("report %+v, made %v", r, out.Made)
+	if r := out.Volumes[0]; !r.Opened || r.DevicePath != mapped || r.BackingPath != lv || !out.Created[0] {
+		t.Errorf("report %+v, made %v", r, out.Created)
 	}
 	// What is there stays as it is: nothing is done, and nothing is tried.
 	b.m.ForgetCommands()

@@ -27,7 +27,7 @@ type volume struct {
 
 // Plan implements layer.Layer.
 func (l Layer) Plan(in layer.Input) (layer.Output, error) {
-	out := layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{}, Released: map[int]bool{}, Made: map[int]bool{}}
+	out := layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{}, Released: map[int]bool{}, Created: map[int]bool{}}
 	seen, ok := in.Observed.(scanned)
 	if !ok {
 		return out, fmt.Errorf("plan the LUKS layer of %s: nothing was observed", in.Resource.Name)
@@ -45,11 +45,11 @@ func (l Layer) Plan(in layer.Input) (layer.Output, error) {
 			p.down()
 		case p.lower.Present && p.lower.Path != "":
 			err = p.up()
-		case p.lower.Foreseen && !p.open && in.MayMake[v.Number] && v.From != nil:
+		case p.lower.Planned && !p.open && in.MayCreate[v.Number] && v.From != nil:
 			p.adopt()
 			p.foresee()
 			err = p.unlock()
-		case p.lower.Foreseen && !p.open && in.MayMake[v.Number]:
+		case p.lower.Planned && !p.open && in.MayCreate[v.Number]:
 			err = p.format()
 		}
 		if err != nil {
@@ -66,7 +66,7 @@ func (p *volume) down() {
 	case !p.open || p.m.uuid != plain(p.v.UUID):
 		p.out.Released[p.v.Number] = true
 		return
-	case p.in.Foresee:
+	case p.in.Preview:
 		p.out.Released[p.v.Number] = true
 	}
 	p.report()
@@ -90,9 +90,9 @@ func (p *volume) up() error {
 	case p.v.LUKS != nil && p.v.LUKS.Corrupt:
 		return p.corrupt()
 	case ours && !p.head.empty:
-		p.out.Made[p.v.Number] = true
+		p.out.Created[p.v.Number] = true
 		return p.unlock()
-	case !p.in.MayMake[p.v.Number], p.v.From != nil:
+	case !p.in.MayCreate[p.v.Number], p.v.From != nil:
 		return p.lost()
 	}
 	return p.format()
@@ -101,7 +101,7 @@ func (p *volume) up() error {
 // copied tells that the device is the new copy of a snapshot and still has the identity of
 // the volume that the snapshot was taken of.
 func (p *volume) copied() bool {
-	return p.in.MayMake[p.v.Number] && p.v.From != nil && p.v.From.Source != "" && p.head.uuid == plain(p.v.From.Source)
+	return p.in.MayCreate[p.v.Number] && p.v.From != nil && p.v.From.Source != "" && p.head.uuid == plain(p.v.From.Source)
 }
 
 // adopt gives the copy its own identity; its passphrase stays the same.
@@ -137,7 +137,7 @@ func (p *volume) format() error {
 	argv := []string{"cryptsetup", "--batch-mode", "luksFormat", "--type", "luks2", "--uuid", p.v.UUID}
 	argv = append(argv, o.words...)
 	p.step(provider.EffectCreate, "encrypt the new volume", p.key(), append(argv, "--key-file", "-", p.lower.Path)...)
-	if p.in.Foresee {
+	if p.in.Preview {
 		p.foresee()
 		return p.unlock()
 	}
@@ -153,7 +153,7 @@ func (p *volume) foresee() {
 	}
 	d, there := p.out.Devices[p.v.Number]
 	if !there {
-		d = layer.Device{Path: mapperDir + p.name, Foreseen: true, Parts: p.lower.Parts, Thin: p.lower.Thin}
+		d = layer.Device{Path: mapperDir + p.name, Planned: true, Parts: p.lower.Parts, Thin: p.lower.Thin}
 	}
 	d.SizeKiB = upper
 	p.out.Devices[p.v.Number] = d
@@ -165,7 +165,7 @@ func (p *volume) unlock() error {
 		p.wait("stays locked")
 		return nil
 	}
-	if p.rekey() && !p.in.Foresee {
+	if p.rekey() && !p.in.Preview {
 		return nil
 	}
 	words, _, err := openOptions(p.v.Props)
@@ -203,7 +203,7 @@ func (p *volume) tend() error {
 	if p.m.uuid != plain(p.v.UUID) {
 		return p.foreign("the device " + mapperDir + p.name + " is open with another header")
 	}
-	p.out.Made[p.v.Number] = true
+	p.out.Created[p.v.Number] = true
 	p.report()
 	p.out.Devices[p.v.Number] = layer.Device{Path: mapperDir + p.name, SizeKiB: p.m.sizeKiB, Present: true, Open: p.m.open > 0,
 		Parts: p.lower.Parts, Thin: p.lower.Thin, AllocatedKiB: p.lower.AllocatedKiB}
@@ -228,7 +228,7 @@ func (p *volume) tend() error {
 		return p.wrongKey()
 	}
 	if grow {
-		if p.in.Foresee {
+		if p.in.Preview {
 			p.foresee()
 		}
 		p.step(provider.EffectModify, "let the encrypted volume use the larger device", p.key(), "cryptsetup", "resize", "--key-file", "-", p.name)

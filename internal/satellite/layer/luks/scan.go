@@ -119,7 +119,7 @@ func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, err
 			return nil, err
 		}
 		if head.uuid == plain(v.UUID) {
-			if in.MayMake[v.Number] && !open {
+			if in.MayCreate[v.Number] && !open {
 				if head.empty, err = hasNoKey(ctx, h, lower.Path); err != nil {
 					return nil, err
 				}

@@ -65,10 +65,10 @@ func (p *planner) remoteVolume(v *link.Volume, c *connection) error {
 	if r.sizeKiB < v.SizeKiB && !v.Gross {
 		p.wait("Volume %d has %d KiB on the NVMe target, %d KiB are wanted.", v.Number, r.sizeKiB, v.SizeKiB)
 	}
-	p.out.Made[v.Number] = true
+	p.out.Created[v.Number] = true
 	dev := "/dev/" + r.device
 	d := layer.Device{Path: dev, SizeKiB: r.sizeKiB, Present: true, Parts: p.in.Lower[v.Number].Parts}
-	if p.in.Foresee && !v.Gross {
+	if p.in.Preview && !v.Gross {
 		// The target will have grown by then.
 		d.SizeKiB = max(d.SizeKiB, v.SizeKiB)
 	}
@@ -79,25 +79,25 @@ func (p *planner) remoteVolume(v *link.Volume, c *connection) error {
 
 // foresee tells the layers above of a device that will be there, in a plan that is shown.
 func (p *planner) foresee(v *link.Volume) {
-	if !p.in.Foresee {
+	if !p.in.Preview {
 		return
 	}
 	p.out.Devices[v.Number] = layer.Device{Path: fmt.Sprintf("/dev/storage-of/%s/%d.nvme", p.in.Resource.Name, v.Number),
-		SizeKiB: v.SizeKiB, Foreseen: true, Parts: p.in.Lower[v.Number].Parts}
+		SizeKiB: v.SizeKiB, Planned: true, Parts: p.in.Lower[v.Number].Parts}
 }
 
 // initiatorDown disconnects once all volumes go. A single one goes with its target.
 func (p *planner) initiatorDown() error {
 	c := p.seen.connected[p.n.Subsystem]
-	if c != nil && p.owns(c) || p.in.Revived {
+	if c != nil && p.owns(c) || p.in.Reactivated {
 		for _, v := range p.in.Volumes {
 			r, there := p.namespace(c, v.Number)
-			if why := p.busy(r.device); there && why != "" && !p.in.Foresee {
+			if why := p.busy(r.device); there && why != "" && !p.in.Preview {
 				return apierror.New(v1.FailInUse, "Volume %d of resource '%s' is in use on this node and is not disconnected.", v.Number, p.in.Resource.Name).
 					Because("/dev/%s: %s", r.device, why).Fix("Unmount it or stop what uses it; the work then goes on by itself.").Ref("RscDfn", p.in.Resource.Name)
 			}
 		}
-		if p.in.Whole {
+		if p.in.EntireResource {
 			p.step(0, provider.EffectDetach, "disconnect from the NVMe target", "", "nvme", "disconnect", "--nqn="+p.n.Subsystem)
 			return nil
 		}

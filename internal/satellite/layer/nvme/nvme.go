@@ -30,8 +30,8 @@ func New() *Layer { return &Layer{} }
 
 var _ layer.Network = (*Layer)(nil)
 
-// Reaches implements layer.Network: an initiator has the target's device.
-func (*Layer) Reaches(r *link.Resource) bool { return r.Initiator() }
+// AccessesRemotely implements layer.Network: an initiator has the target's device.
+func (*Layer) AccessesRemotely(r *link.Resource) bool { return r.Initiator() }
 
 // Exports implements layer.Network: what is above a target runs on its initiators.
 func (*Layer) Exports(r *link.Resource) bool { return r.NVMe != nil && !r.NVMe.Initiator }
@@ -92,7 +92,7 @@ func (*Layer) Plan(in layer.Input) (layer.Output, error) {
 			Because("the controller has not sent them").Fix("Use a controller that knows the layer NVME.")
 	}
 	p := &planner{in: in, n: n, seen: s, out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
-		Released: map[int]bool{}, Made: map[int]bool{}}}
+		Released: map[int]bool{}, Created: map[int]bool{}}}
 	p.probed, _ = in.Probed.(*probed)
 	if err := p.check(); err != nil && !in.Down {
 		return p.out, err

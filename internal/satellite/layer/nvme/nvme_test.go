@@ -43,7 +43,7 @@ func newPair(t *testing.T) *pair {
 
 func (p *pair) input(initiator, down bool) layer.Input {
 	r := &link.Resource{Name: "r", UUID: "u", NVMe: &link.NVMe{Subsystem: testNQN, Initiator: initiator, Transport: "tcp", Address: "10.0.0.1", Port: 4420, Identity: p.identity}}
-	in := layer.Input{Resource: r, Down: down, Whole: down, Lower: map[int]layer.Device{}}
+	in := layer.Input{Resource: r, Down: down, EntireResource: down, Lower: map[int]layer.Device{}}
 	for i := range p.volumes {
 		in.Volumes = append(in.Volumes, link.Volume{Number: i, UUID: "v", SizeKiB: p.sizeKiB})
 		if !initiator {
@@ -205,7 +205,7 @@ func TestVolumeGoes(t *testing.T) {
 	p.must(p.target, p.input(false, false))
 	p.must(p.client, p.input(true, false))
 	in := p.input(false, true)
-	in.Volumes, in.Whole = in.Volumes[1:], false
+	in.Volumes, in.EntireResource = in.Volumes[1:], false
 	p.must(p.target, in)
 	p.volumes = 1
 	p.must(p.target, p.input(false, false))

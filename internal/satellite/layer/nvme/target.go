@@ -40,7 +40,7 @@ func (p *planner) targetUp() error {
 	p.out.InUse = &no
 	if !p.seen.loaded {
 		p.step(0, provider.EffectAttach, "load the kernel's NVMe target", "", "modprobe", "nvmet")
-		if !p.in.Foresee {
+		if !p.in.Preview {
 			return nil
 		}
 	}
@@ -87,7 +87,7 @@ func (p *planner) linked() bool {
 
 func (p *planner) namespaceUp(v *link.Volume, have *namespace) {
 	lower := p.in.Lower[v.Number]
-	if !lower.Present && !lower.Foreseen {
+	if !lower.Present && !lower.Planned {
 		p.wait("The device below the layer NVME of volume %d is not there yet.", v.Number)
 		return
 	}
@@ -114,7 +114,7 @@ func (p *planner) namespaceUp(v *link.Volume, have *namespace) {
 	if *have != want {
 		return
 	}
-	p.out.Made[v.Number] = true
+	p.out.Created[v.Number] = true
 	p.out.Volumes[v.Number] = link.LayerReport{Layer: v1.LayerTypeNvme, DevicePath: lower.Path, BackingPath: lower.Path,
 		AllocatedKiB: lower.AllocatedKiB, UsableKiB: lower.SizeKiB, DiskState: "Created"}
 	p.out.Devices[v.Number] = layer.Device{Path: lower.Path, SizeKiB: lower.SizeKiB, Present: true, Parts: lower.Parts,
@@ -202,13 +202,13 @@ func (p *planner) leavePorts(keep int) {
 func (p *planner) targetDown() error {
 	sub := p.seen.subsystems[p.n.Subsystem]
 	if sub != nil && p.foreign(sub) == nil {
-		if p.in.Whole {
+		if p.in.EntireResource {
 			p.leavePorts(-1)
 		}
 		for _, v := range p.in.Volumes {
 			p.namespaceDown(v.Number, sub.namespaces[nsid(v.Number)])
 		}
-		if p.in.Whole && len(p.out.Steps) == 0 || p.in.Foresee {
+		if p.in.EntireResource && len(p.out.Steps) == 0 || p.in.Preview {
 			p.subsystemDown(sub)
 		}
 		if len(p.out.Steps) > 0 {

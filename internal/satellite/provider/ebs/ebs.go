@@ -119,7 +119,7 @@ func devices(p provider.Pool, list []volume) map[string]provider.Observed {
 			continue
 		}
 		if v.UUID == "" && v.Elsewhere == "" {
-			d.Notes[provider.NoteUnmarked] = v.ID
+			d.Notes[provider.NoteUntagged] = v.ID
 		}
 		if first, twice := out[v.Name]; twice {
 			d.UUID, d.Notes = "", map[string]string{noteID: first.Notes[noteID] + " and " + v.ID}

@@ -36,7 +36,7 @@ func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider
 	if have == nil {
 		return []provider.Step{step(pool, want, provider.EffectCreate, "make and attach a volume of "+strconv.FormatInt(gib(want.SizeKiB), 10)+" GiB", "create", options(pool, want)...)}, nil
 	}
-	if takes, err := want.Takes(have); takes || err != nil {
+	if takes, err := want.ShouldTakeOver(have); takes || err != nil {
 		if err != nil {
 			return nil, err
 		}

@@ -124,7 +124,7 @@ func TestWholeCopiesWithoutReflinks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if why := obs.Pools["p1"].CopiesWhole; (why == "") != can {
+		if why := obs.Pools["p1"].FullCopyReason; (why == "") != can {
 			t.Errorf("%s: %q", kind, why)
 		}
 	}

@@ -43,9 +43,9 @@ func planDelete(v volume, im image) ([]provider.Step, error) {
 	return removal(v, im), nil
 }
 
-// ForeseeDelete tells both rounds of PlanDelete. A device that is said not to be open
+// PreviewDelete tells both rounds of PlanDelete. A device that is said not to be open
 // will have been let go of by then, whatever uses it now.
-func (Provider) ForeseeDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (Provider) PreviewDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	v, err := newVolume(pool, want)
 	if err != nil || have == nil {
 		return nil, err

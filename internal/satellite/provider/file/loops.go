@@ -152,7 +152,7 @@ func (l loopDevice) backing() (file string, deleted bool) {
 // gone by now gives nil.
 func attached(ctx context.Context, h hostio.Host, l loopDevice, users map[string]bool) (*attachment, error) {
 	if l.Unreadable {
-		return &attachment{Device: l.Name, Err: provider.Unreadable("losetup --list", l.Name)}, nil
+		return &attachment{Device: l.Name, Err: provider.UnparsableError("losetup --list", l.Name)}, nil
 	}
 	file := "/sys/class/block/" + path.Base(l.Name) + "/size"
 	data, err := h.ReadFile(ctx, file)
@@ -164,7 +164,7 @@ func attached(ctx context.Context, h hostio.Host, l loopDevice, users map[string
 	}
 	sectors, err := strconv.ParseInt(strings.TrimSpace(string(data)), 10, 64)
 	if err != nil || sectors < 0 {
-		return &attachment{Device: l.Name, Err: provider.Unreadable("cat "+file, l.Name)}, nil
+		return &attachment{Device: l.Name, Err: provider.UnparsableError("cat "+file, l.Name)}, nil
 	}
 	_, deleted := l.backing()
 	return &attachment{Device: l.Name, SizeKiB: sectors / 2, Deleted: deleted, Leaving: bool(l.AutoClear),

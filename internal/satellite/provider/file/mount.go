@@ -61,7 +61,7 @@ func (v volume) whileMounted() func(context.Context, hostio.Host) error {
 			return err
 		}
 		dir := path.Dir(v.img)
-		if mount := mountOf(dir, mounts); v.pool.Strange(mount) {
+		if mount := mountOf(dir, mounts); v.pool.IdentityChanged(mount) {
 			return faultNotMounted(v.pool, dir, mount)
 		}
 		return nil

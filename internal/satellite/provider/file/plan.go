@@ -54,14 +54,14 @@ func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider
 		}
 		return v.create(state), nil
 	}
-	if takes, err := want.Takes(have); takes || err != nil {
+	if takes, err := want.ShouldTakeOver(have); takes || err != nil {
 		return v.takeOver(have, takes), err
 	}
 	im, err := v.own(have)
 	if err != nil {
 		return nil, err
 	}
-	if im.Phase == phaseReady && im.Kind == "" && v.MayMake && im.deletedLoop() == nil {
+	if im.Phase == phaseReady && im.Kind == "" && v.MayCreate && im.deletedLoop() == nil {
 		// The deletion was taken back between the removal of the image and the sidecar's.
 		im.Phase = phaseAllocating
 	}

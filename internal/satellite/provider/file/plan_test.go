@@ -30,7 +30,7 @@ func healthy(freeKiB int64) provider.PoolState {
 }
 
 func seen(uuid string, im image) *provider.Observed {
-	return &provider.Observed{Name: "rsc_00000", UUID: uuid, Found: &im}
+	return &provider.Observed{Name: "rsc_00000", UUID: uuid, Private: &im}
 }
 
 func on(devices ...string) (out []attachment) {
@@ -229,10 +229,10 @@ func TestExplain(t *testing.T) {
 func TestForeseenDeletionLeavesTheObservation(t *testing.T) {
 	have := seen(ours, whole(attachment{Device: "/dev/loop3", SizeKiB: 1024, Open: true}))
 	want := provider.Volume{Name: "rsc_00000", UUID: ours, SizeKiB: 1024}
-	if _, err := New().ForeseeDelete(thick, want, have); err != nil {
+	if _, err := New().PreviewDelete(thick, want, have); err != nil {
 		t.Fatal(err)
 	}
-	if im := have.Found.(*image); !im.Loops[0].Open {
+	if im := have.Private.(*image); !im.Loops[0].Open {
 		t.Error("the preview changed what was observed: the device counts as unused")
 	}
 }

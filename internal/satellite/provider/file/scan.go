@@ -117,7 +117,7 @@ func (s *scan) addEntries(ctx context.Context, h hostio.Host, dir string, entrie
 			f := s.at(dir, name)
 			f.Kind, f.Bytes, f.allocated, f.dev, f.ino = e.kind, e.bytes, e.allocated, e.dev, e.ino
 			if e.unreadable {
-				f.err = provider.Unreadable("find", path.Join(dir, e.name))
+				f.err = provider.UnparsableError("find", path.Join(dir, e.name))
 			}
 		}
 	}
@@ -209,13 +209,13 @@ func (s *scan) poolState(p provider.Pool, dir string) provider.PoolState {
 	_, exists := s.list.entries[dir]
 	complaint := s.list.complaints[dir]
 	fsys, measured := s.space[dir]
-	st := provider.PoolState{Space: fsys.space, Identity: mountOf(dir, s.mounts), CopiesWhole: noReflink(fsys.kind), Notes: map[string]string{noteFileSystem: fsys.kind,
+	st := provider.PoolState{Space: fsys.space, Identity: mountOf(dir, s.mounts), FullCopyReason: noReflink(fsys.kind), Notes: map[string]string{noteFileSystem: fsys.kind,
 		noteFree: strconv.FormatInt(fsys.space.FreeKiB, 10)}}
 	if !isThin(p) {
 		st.Space.FreeKiB = promisable(fsys.space.FreeKiB)
 	}
 	switch {
-	case s.mounts != nil && p.Strange(st.Identity):
+	case s.mounts != nil && p.IdentityChanged(st.Identity):
 		st.Err = faultNotMounted(p, dir, st.Identity)
 	case exists && complaint != "":
 		st.Err = faultUnreadable(p, dir, complaint)
@@ -233,20 +233,20 @@ func (s *scan) devices(pool, dir string) map[string]provider.Observed {
 	out := make(map[string]provider.Observed, len(s.images[dir]))
 	for name, f := range s.images[dir] {
 		if f.err != nil {
-			out[name] = provider.Observed{Pool: pool, Name: name, UUID: f.uuid, Doubtful: f.uuid == "", Err: f.err}
+			out[name] = provider.Observed{Pool: pool, Name: name, UUID: f.uuid, UUIDUnknown: f.uuid == "", Err: f.err}
 			continue
 		}
 		if f.Kind == "" && f.uuid == "" && f.BadSidecar == "" && len(f.Loops) == 0 {
 			continue
 		}
 		o := provider.Observed{Pool: pool, Name: name, UUID: f.uuid, SizeKiB: f.Bytes / 1024,
-			AllocatedKiB: f.allocated / 1024, Found: &f.image, Doubtful: f.BadSidecar != "", Remnant: f.remnant()}
+			AllocatedKiB: f.allocated / 1024, Private: &f.image, UUIDUnknown: f.BadSidecar != "", Remnant: f.remnant()}
 		if d := f.device(); d != nil {
 			o.Path, o.SizeKiB = d.Device, d.SizeKiB
 		}
 		o.Open = f.openLoop() != nil
 		if f.unmarked() {
-			o.Notes = map[string]string{provider.NoteUnmarked: "true"}
+			o.Notes = map[string]string{provider.NoteUntagged: "true"}
 		}
 		out[name] = o
 	}

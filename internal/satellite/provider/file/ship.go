@@ -2,7 +2,7 @@ package file
 
 import "github.com/holdfast-storage/holdfast/internal/satellite/provider"
 
-var _ provider.Continuer = Provider{}
+var _ provider.IncrementalReceiver = Provider{}
 
 // PlanRead gives the path of a snapshot's image: it is a file that nobody changes.
 func (Provider) PlanRead(pool provider.Pool, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
@@ -56,9 +56,9 @@ func (Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap p
 	return a, nil
 }
 
-// PlanContinue makes the image as a copy of an earlier snapshot's, sharing its blocks. One that was
+// PlanReceiveIncremental makes the image as a copy of an earlier snapshot's, sharing its blocks. One that was
 // cut off is copied anew.
-func (p Provider) PlanContinue(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
+func (p Provider) PlanReceiveIncremental(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
 	dst, err := newVolume(pool, snap)
 	if err != nil {
 		return provider.Access{}, err

@@ -31,7 +31,7 @@ func (Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, sourc
 	if err != nil {
 		return nil, err
 	}
-	if takes, err := snap.Takes(have); takes || err != nil {
+	if takes, err := snap.ShouldTakeOver(have); takes || err != nil {
 		return dst.takeOver(have, takes), err
 	}
 	im := image{Phase: phaseReserved}
@@ -102,11 +102,11 @@ func (v volume) lost(im image) error {
 
 // roomFor refuses a copy that does not fit into the pool before it is begun.
 func roomFor(pool provider.Pool, state provider.PoolState, source *provider.Observed) error {
-	if state.CopiesWhole == "" || source.AllocatedKiB <= state.Space.FreeKiB {
+	if state.FullCopyReason == "" || source.AllocatedKiB <= state.Space.FreeKiB {
 		return nil
 	}
 	return apierror.New(v1.FailNotEnoughFreeSpace, "There is no room for a copy of '%s' in storage pool '%s'.", source.Name, pool.Name).
-		Because("it takes %d MiB and %d MiB are free; %s", source.AllocatedKiB>>10, state.Space.FreeKiB>>10, state.CopiesWhole).
+		Because("it takes %d MiB and %d MiB are free; %s", source.AllocatedKiB>>10, state.Space.FreeKiB>>10, state.FullCopyReason).
 		Fix("Free or add space in the pool's directory.").Ref("StorPool", pool.Name)
 }
 
@@ -119,18 +119,18 @@ const copyPace = 100 << 10
 // therefore never holds part of the data, and a cp that outlives a killed satellite writes to a
 // file that no longer has a name.
 func (v volume) copying(state provider.PoolState, from string, source *provider.Observed) []provider.Step {
-	if state.CopiesWhole == "" {
+	if state.FullCopyReason == "" {
 		cmd := hostio.Command("cp", "--reflink=always", "--no-target-directory", from, v.img)
 		return []provider.Step{{Cmd: &cmd, Why: "copy the image, sharing its blocks", Effect: provider.EffectModify}}
 	}
 	seconds := time.Duration(max(1, source.AllocatedKiB/copyPace)) * time.Second
 	why := fmt.Sprintf("copy all data of the image, %d MiB; that takes about %s, as %s",
-		source.AllocatedKiB>>10, seconds, state.CopiesWhole)
+		source.AllocatedKiB>>10, seconds, state.FullCopyReason)
 	cp := hostio.Command("cp", "--sparse=always", "--no-target-directory", from, v.partial)
 	mv := hostio.Command("mv", "--no-target-directory", v.partial, v.img)
 	return []provider.Step{
 		v.removePartial(),
-		{Cmd: &cp, Why: why, Effect: provider.EffectModify, Copies: source.Path},
+		{Cmd: &cp, Why: why, Effect: provider.EffectModify, CopySource: source.Path},
 		{Cmd: &mv, Why: "give the complete copy its name", Effect: provider.EffectModify},
 	}
 }

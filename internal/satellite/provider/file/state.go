@@ -34,7 +34,7 @@ func imageOf(o *provider.Observed) (image, error) {
 	if o.Err != nil {
 		return image{}, o.Err
 	}
-	im, ok := o.Found.(*image)
+	im, ok := o.Private.(*image)
 	if !ok {
 		return image{}, faultNoNotes(o)
 	}

@@ -75,7 +75,7 @@ func TestUnusableValueAffectsOnlyItsVolume(t *testing.T) {
 					t.Errorf("planned %v, %v", steps, err)
 				}
 			}
-			want := provider.Volume{UUID: ours, Name: bad.Name, SizeKiB: 2048, MayMake: true}
+			want := provider.Volume{UUID: ours, Name: bad.Name, SizeKiB: 2048, MayCreate: true}
 			snap := provider.Volume{UUID: "s", Name: bad.Name + "_s", SizeKiB: 1}
 			refused(New().Plan(n.pool, state, want, &bad))
 			refused(New().PlanDelete(n.pool, want, &bad))

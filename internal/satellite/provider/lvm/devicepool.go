@@ -58,7 +58,7 @@ func (*Provider) ScanDevicePool(ctx context.Context, h hostio.Host, kind v1.Prov
 	}
 	s = provider.DevicePoolState{Exists: true, Devices: g.pvs}
 	for _, t := range g.Tags {
-		s.Ours = s.Ours || t == tagPool+name
+		s.Owned = s.Owned || t == tagPool+name
 	}
 	if l, ok := f.lvs[b.vg][b.thin]; ok && b.thin != "" {
 		s.Notes = map[string]string{noteThin: "other"}
@@ -81,7 +81,7 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 		return nil, err
 	}
 	b := poolNames(want.Kind, want.Name)
-	if have.Exists && !have.Ours {
+	if have.Exists && !have.Owned {
 		return nil, apierror.New(v1.FailExistsStoragePool, "volume group %s exists", b.vg).
 			Because("it carries no tag %s%s, so this request has not made it", tagPool, want.Name).
 			Fix("Use another pool name, or create the storage pool on the volume group as it is.")

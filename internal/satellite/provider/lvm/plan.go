@@ -23,7 +23,7 @@ func (*Provider) Plan(pool provider.Pool, state provider.PoolState, want provide
 	if have == nil {
 		return create(pool, b, state, want, size)
 	}
-	if takes, err := want.Takes(have); takes || err != nil {
+	if takes, err := want.ShouldTakeOver(have); takes || err != nil {
 		return takeOver(b, want, have, takes), err
 	}
 	if err := owned(b, want, have); err != nil {

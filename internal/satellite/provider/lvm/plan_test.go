@@ -214,7 +214,7 @@ func TestDevicePool(t *testing.T) {
 		}
 		return out
 	}
-	mine := provider.DevicePoolState{Exists: true, Ours: true}
+	mine := provider.DevicePoolState{Exists: true, Owned: true}
 	var b strings.Builder
 	for _, tc := range []struct {
 		name string
@@ -230,9 +230,9 @@ func TestDevicePool(t *testing.T) {
 		{name: "done LVM", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Devices: disks(gib)}, have: mine},
 		{name: "half done LVM_THIN", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(gib)}, have: mine},
 		{name: "done LVM_THIN", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(gib)},
-			have: provider.DevicePoolState{Exists: true, Ours: true, Notes: map[string]string{"thin": "pool"}}},
+			have: provider.DevicePoolState{Exists: true, Owned: true, Notes: map[string]string{"thin": "pool"}}},
 		{name: "other volume in the way", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(gib)},
-			have: provider.DevicePoolState{Exists: true, Ours: true, Notes: map[string]string{"thin": "other"}}},
+			have: provider.DevicePoolState{Exists: true, Owned: true, Notes: map[string]string{"thin": "other"}}},
 		{name: "foreign group", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Devices: disks(gib)}, have: provider.DevicePoolState{Exists: true}},
 		{name: "bad name", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "a b", Devices: disks(gib)}},
 		{name: "reserved name", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "snapshots", Devices: disks(gib)}},
@@ -263,7 +263,7 @@ func TestScanDevicePool(t *testing.T) {
 		{name: "none", pool: "x", vgs: `{"report":[{"vg":[]}]}`, exit: 5, stderr: `  Volume group "linstor_x" not found`},
 		{name: "unreadable", pool: "x", vgs: `{"report":[{"vg":[]}]}`, exit: 5, stderr: "  Can't get lock for linstor_x.", fails: true},
 		{name: "ours", pool: "pool", vgs: strings.ReplaceAll(file(t, "vgs.json"), `"lab"`, `"linstor_pool"`),
-			want: provider.DevicePoolState{Exists: true, Ours: true, Devices: []string{"/dev/vdc", "/dev/vdb"}, Notes: map[string]string{"thin": "pool"}}},
+			want: provider.DevicePoolState{Exists: true, Owned: true, Devices: []string{"/dev/vdc", "/dev/vdb"}, Notes: map[string]string{"thin": "pool"}}},
 		{name: "not ours", pool: "r0_00000", vgs: strings.ReplaceAll(file(t, "vgs.json"), `"lab"`, `"linstor_r0_00000"`),
 			want: provider.DevicePoolState{Exists: true, Devices: []string{"/dev/vdc", "/dev/vdb"}, Notes: map[string]string{"thin": "other"}}},
 	} {

@@ -212,14 +212,14 @@ func observed(p provider.Pool, b backing, l lvRow) provider.Observed {
 	case uuid == "":
 		o.Notes[noteForeign] = "it carries no tag " + tagUUID + "*"
 		if makes(p.Kind, l) {
-			o.Notes[provider.NoteUnmarked] = asSeen(l)
+			o.Notes[provider.NoteUntagged] = asSeen(l)
 		}
 	default:
 		o.UUID = uuid
 	}
-	o.Doubtful = several
+	o.UUIDUnknown = several
 	if l.Size < 0 {
-		o.Err = provider.Unreadable("lvs", b.lv(l.Name))
+		o.Err = provider.UnparsableError("lvs", b.lv(l.Name))
 	}
 	return o
 }

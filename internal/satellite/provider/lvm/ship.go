@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-var _ provider.Continuer = (*Provider)(nil)
+var _ provider.IncrementalReceiver = (*Provider)(nil)
 
 // PlanRead activates a snapshot while it is read: others find nothing of it at other times.
 func (*Provider) PlanRead(pool provider.Pool, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
@@ -49,8 +49,8 @@ func (p *Provider) PlanReceive(pool provider.Pool, state provider.PoolState, sna
 	return received(b, state, snap, steps), nil
 }
 
-// PlanContinue makes a thin volume that shares the blocks of an earlier snapshot.
-func (p *Provider) PlanContinue(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
+// PlanReceiveIncremental makes a thin volume that shares the blocks of an earlier snapshot.
+func (p *Provider) PlanReceiveIncremental(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
 	if have != nil {
 		return p.PlanReceive(pool, state, snap, have)
 	}

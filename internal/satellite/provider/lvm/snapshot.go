@@ -32,7 +32,7 @@ func (*Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, sour
 	if err := checkWant(pool, b, provider.Volume{Name: snap.Name, UUID: snap.UUID, SizeKiB: 1}); err != nil {
 		return nil, err
 	}
-	if takes, err := snap.Takes(have); takes || err != nil {
+	if takes, err := snap.ShouldTakeOver(have); takes || err != nil {
 		return takeOver(b, snap, have, takes), err
 	}
 	if have != nil {

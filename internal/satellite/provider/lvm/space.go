@@ -17,11 +17,11 @@ func poolState(p provider.Pool, b backing, f facts) provider.PoolState {
 	if !ok {
 		return provider.PoolState{Space: unknownSpace(), Err: missingVG(p, b, f.complaint)}
 	}
-	if p.Strange(g.UUID) {
+	if p.IdentityChanged(g.UUID) {
 		return provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: otherVG(p, b, g)}
 	}
 	if min(g.Size, g.Free, g.Extent) < 0 || g.MissingPV < 0 {
-		return provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: provider.Unreadable("vgs", b.vg)}
+		return provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: provider.UnparsableError("vgs", b.vg)}
 	}
 	if b.thin != "" {
 		return thinState(p, b, g, f)
@@ -46,7 +46,7 @@ func thinState(p provider.Pool, b backing, g volumeGroup, f facts) provider.Pool
 	}
 	if l.Size < 0 || l.Chunk < 0 {
 		return provider.PoolState{Space: unknownSpace(), Identity: g.UUID,
-			Err: provider.Unreadable("lvs", b.lv(b.thin))}
+			Err: provider.UnparsableError("lvs", b.lv(b.thin))}
 	}
 	s := provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: groupFault(p, g)}
 	s.Space.TotalKiB = l.Size.kib()

@@ -17,7 +17,7 @@ func takeOver(b backing, want provider.Volume, have *provider.Observed, takes bo
 		return nil
 	}
 	mark := step(provider.EffectModify, fmt.Sprintf("take volume %s over from LINSTOR", b.lv(want.Name)),
-		command("lvchange", "-qq", "--addtag", tagUUID+want.UUID, "--select", have.Notes[provider.NoteUnmarked], b.lv(want.Name)))
+		command("lvchange", "-qq", "--addtag", tagUUID+want.UUID, "--select", have.Notes[provider.NoteUntagged], b.lv(want.Name)))
 	mark.Bookkeeping = true
 	return []provider.Step{mark}
 }

@@ -16,14 +16,14 @@ import (
 
 // Maker makes device pools with the providers that can.
 type Maker struct {
-	makers map[v1.ProviderKind]provider.PoolMaker
+	makers map[v1.ProviderKind]provider.PoolCreator
 }
 
 // NewMaker takes the providers of a node; those that make no pools are left out.
 func NewMaker(providers ...provider.Provider) *Maker {
-	m := &Maker{makers: map[v1.ProviderKind]provider.PoolMaker{}}
+	m := &Maker{makers: map[v1.ProviderKind]provider.PoolCreator{}}
 	for _, p := range providers {
-		pm, ok := p.(provider.PoolMaker)
+		pm, ok := p.(provider.PoolCreator)
 		if !ok {
 			continue
 		}
@@ -130,7 +130,7 @@ func (m *Maker) PlanCreate(req v1.PhysicalStorageCreate, o Observed) ([]provider
 	if want.Args, err = args(req); err != nil {
 		return nil, err
 	}
-	started := o.Pool.Exists && o.Pool.Ours
+	started := o.Pool.Exists && o.Pool.Owned
 	taken := map[string]string{}
 	for _, p := range req.DevicePaths {
 		d := o.find(p)
@@ -145,7 +145,7 @@ func (m *Maker) PlanCreate(req v1.PhysicalStorageCreate, o Observed) ([]provider
 		}
 		taken[d.Path] = p
 		want.Devices = append(want.Devices, provider.BlockDevice{Path: p, SizeBytes: d.SizeBytes,
-			Names: append([]string{d.Path}, d.Names...)})
+			Aliases: append([]string{d.Path}, d.Names...)})
 	}
 	if started {
 		if err := sameDevices(want, o.Pool); err != nil {
@@ -160,7 +160,7 @@ func sameDevices(want provider.DevicePool, have provider.DevicePoolState) error 
 	rest := slices.Clone(have.Devices)
 	for _, d := range want.Devices {
 		n := len(rest)
-		rest = slices.DeleteFunc(rest, func(p string) bool { return p == d.Path || slices.Contains(d.Names, p) })
+		rest = slices.DeleteFunc(rest, func(p string) bool { return p == d.Path || slices.Contains(d.Aliases, p) })
 		if len(rest) == n {
 			return otherDevices(want, have)
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 // check refuses requests that are wrong whatever is on the node.
-func (m *Maker) check(req v1.PhysicalStorageCreate) (provider.PoolMaker, error) {
+func (m *Maker) check(req v1.PhysicalStorageCreate) (provider.PoolCreator, error) {
 	pm, ok := m.makers[req.ProviderKind]
 	bad := func(field, cause, fix string) error {
 		return apierror.New(v1.FailInvalidRequest, "field %s cannot be used", field).Because("%s", cause).Fix("%s", fix)

@@ -17,7 +17,7 @@ type restoreBench struct {
 func (h SnapshotHarness) restoring(t *testing.T) *restoreBench {
 	t.Helper()
 	b := &restoreBench{h.bench(t), vol("copy_00000", smallKiB)}
-	b.copy.UUID, b.copy.MayMake = snapUUID(3), true
+	b.copy.UUID, b.copy.MayCreate = snapUUID(3), true
 	if err := b.reach(false); err != nil {
 		t.Fatal(err)
 	}

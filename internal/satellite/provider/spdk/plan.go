@@ -68,7 +68,7 @@ func owned(want provider.Volume, have *provider.Observed) (volume, error) {
 	if have == nil {
 		return volume{}, nil
 	}
-	if found, ok := have.Found.(volume); ok && have.UUID != "" && have.UUID == want.UUID {
+	if found, ok := have.Private.(volume); ok && have.UUID != "" && have.UUID == want.UUID {
 		return found, nil
 	}
 	return volume{}, apierror.New(v1.FailUUIDVolume, "Volume %s was not made by Holdfast.", have.Path).

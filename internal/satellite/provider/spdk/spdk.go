@@ -69,7 +69,7 @@ func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) 
 		for _, v := range s.Volumes {
 			name, id, _ := strings.Cut(v.Name, "@")
 			obs.Devices[p.Name][cmp.Or(id, name)] = provider.Observed{Pool: p.Name, Name: name, UUID: id, SizeKiB: v.KiB, AllocatedKiB: v.KiB,
-				Path: "spdk:" + p.Backing + "/" + v.Name, Open: v.Busy, Found: v}
+				Path: "spdk:" + p.Backing + "/" + v.Name, Open: v.Busy, Private: v}
 		}
 	}
 	return obs, nil
@@ -81,7 +81,7 @@ func poolFault(p provider.Pool, s store, r hostio.Result) error {
 	case r.ExitCode != 0:
 		return f.Because("%s", strings.TrimSpace(string(r.Stderr))).
 			Fix("See whether SPDK runs and has this store; for a remote target check the node's properties StorDriver/RemoteSpdk.")
-	case p.Strange(s.UUID):
+	case p.IdentityChanged(s.UUID):
 		return f.Because("it is a different store of the same name").Fix("Bring the former store back, or remove the pool's property %s.", provider.KeyIdentity)
 	}
 	return nil

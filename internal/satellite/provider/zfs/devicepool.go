@@ -45,7 +45,7 @@ func (*Provider) ScanDevicePool(ctx context.Context, h hostio.Host, _ v1.Provide
 	if err != nil {
 		return s, fmt.Errorf("read mark of ZFS pool %s: %w", name, err)
 	}
-	s.Ours = strings.TrimSpace(string(r.Stdout)) == name
+	s.Owned = strings.TrimSpace(string(r.Stdout)) == name
 	return s, nil
 }
 
@@ -58,7 +58,7 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 	if err != nil {
 		return nil, err
 	}
-	if have.Exists && !have.Ours {
+	if have.Exists && !have.Owned {
 		return nil, apierror.New(v1.FailExistsStoragePool, "ZFS pool %s exists", want.Name).
 			Because("its property %s is not %s, so this request has not made it", propPool, want.Name).
 			Fix("Use another pool name, or create the storage pool on the ZFS pool as it is.")

@@ -21,7 +21,7 @@ func (*Provider) Plan(pool provider.Pool, state provider.PoolState, want provide
 	if have == nil {
 		return create(pool, state, want)
 	}
-	if takes, err := want.Takes(have); takes || err != nil {
+	if takes, err := want.ShouldTakeOver(have); takes || err != nil {
 		return takeOver(pool, want, takes), err
 	}
 	if err := owned(pool, want, have); err != nil {

@@ -162,7 +162,7 @@ func TestDevicePool(t *testing.T) {
 		{name: "plain", want: pool("tank")},
 		{name: "mirror with options", want: pool("tank", "-o", "ashift=12", "mirror", "-O", "compression=lz4", "-m", "/tank")},
 		{name: "raidz with mount point as property", want: pool("tank", "raidz2", "-O", "mountpoint=legacy")},
-		{name: "done", want: pool("tank"), have: provider.DevicePoolState{Exists: true, Ours: true}},
+		{name: "done", want: pool("tank"), have: provider.DevicePoolState{Exists: true, Owned: true}},
 		{name: "foreign", want: pool("tank"), have: provider.DevicePoolState{Exists: true}},
 		{name: "force", want: pool("tank", "-f")},
 		{name: "hidden force", want: pool("tank", "-df")},
@@ -191,7 +191,7 @@ func TestScanDevicePool(t *testing.T) {
 		{name: "none", answers: []plantest.Answer{{Tool: "zpool", Exit: 1, Stderr: "cannot open 'tank': no such pool\n"}}},
 		{name: "unknown", answers: []plantest.Answer{{Tool: "zpool", Exit: 1, Stderr: "internal error\n"}}, fails: true},
 		{name: "ours", answers: []plantest.Answer{{Tool: "zpool", Stdout: vdevs}, {Tool: "zfs", Stdout: "tank\n"}},
-			want: provider.DevicePoolState{Exists: true, Ours: true, Devices: []string{"/dev/vdb1", "/dev/vdc1"}}},
+			want: provider.DevicePoolState{Exists: true, Owned: true, Devices: []string{"/dev/vdb1", "/dev/vdc1"}}},
 		{name: "not ours", answers: []plantest.Answer{{Tool: "zpool", Stdout: vdevs}, {Tool: "zfs", Stdout: "-\n"}},
 			want: provider.DevicePoolState{Exists: true, Devices: []string{"/dev/vdb1", "/dev/vdc1"}}},
 	} {

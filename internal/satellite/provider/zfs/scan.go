@@ -208,7 +208,7 @@ func observed(p provider.Pool, name string, r row, f facts) provider.Observed {
 		o.Notes[noteForeign] = "it is a " + r.kind + ", no volume"
 		return o
 	case r.uuid == "":
-		o.Notes[noteForeign], o.Notes[provider.NoteUnmarked] = "it has no property "+propUUID, "true"
+		o.Notes[noteForeign], o.Notes[provider.NoteUntagged] = "it has no property "+propUUID, "true"
 	case r.uuid == f.rows[p.Backing].uuid:
 		o.Notes[noteForeign] = "it inherits the property " + propUUID + " from " + p.Backing
 	default:
@@ -230,7 +230,7 @@ func observed(p provider.Pool, name string, r row, f facts) provider.Observed {
 // unreadable returns why nothing can be planned for a dataset; nil if its line is usable.
 func (r row) unreadable() error {
 	if r.volsize < 0 || r.blockSize < 0 {
-		return provider.Unreadable("zfs list", r.name)
+		return provider.UnparsableError("zfs list", r.name)
 	}
 	return nil
 }
@@ -250,13 +250,13 @@ func poolState(p provider.Pool, f facts) provider.PoolState {
 	r, found := f.rows[p.Backing]
 	if name := f.malformedIn(p); name != "" {
 		// The line may describe any volume or snapshot, so nothing in this pool is known to be absent.
-		s.Err = provider.Unreadable("zfs list", name)
+		s.Err = provider.UnparsableError("zfs list", name)
 	}
 	if !found {
 		return s
 	}
 	if r.used < 0 || r.available < 0 {
-		s.Err = provider.Unreadable("zfs list", r.name)
+		s.Err = provider.UnparsableError("zfs list", r.name)
 		return s
 	}
 	s.Space.TotalKiB, s.Space.FreeKiB = (r.used+r.available)/1024, r.available/1024

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-var _ provider.Continuer = (*Provider)(nil)
+var _ provider.IncrementalReceiver = (*Provider)(nil)
 
 // A ZFS snapshot cannot be without its volume. One that comes from elsewhere therefore gets a
 // volume of its own, its carrier: that is written to, and the snapshot is taken of it last, so that
@@ -114,9 +114,9 @@ func (*Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap 
 	return way, nil
 }
 
-// PlanContinue makes the carrier as a clone of an earlier snapshot. The space of that snapshot stays
+// PlanReceiveIncremental makes the carrier as a clone of an earlier snapshot. The space of that snapshot stays
 // in use until both are deleted.
-func (p *Provider) PlanContinue(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
+func (p *Provider) PlanReceiveIncremental(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
 	way, err := p.PlanReceive(pool, state, snap, have)
 	if err != nil || have != nil {
 		return way, err

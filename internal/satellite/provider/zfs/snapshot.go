@@ -24,7 +24,7 @@ func (*Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, sour
 	if err := checkSnapshot(pool, snap); err != nil {
 		return nil, err
 	}
-	if takes, err := snap.Takes(have); takes || err != nil {
+	if takes, err := snap.ShouldTakeOver(have); takes || err != nil {
 		return takeOver(pool, snap, takes), err
 	}
 	if have != nil {
@@ -154,9 +154,9 @@ func snapshotsOf(p provider.Pool, r row, f facts) map[string]provider.Observed {
 		}
 		switch s.uuid {
 		case "":
-			o.Notes[noteForeign], o.Notes[provider.NoteUnmarked] = "it has no property "+propUUID, "true"
+			o.Notes[noteForeign], o.Notes[provider.NoteUntagged] = "it has no property "+propUUID, "true"
 		case r.uuid:
-			o.Notes[noteForeign], o.Notes[provider.NoteUnmarked] = "it inherits the property "+propUUID+" from its volume", "true"
+			o.Notes[noteForeign], o.Notes[provider.NoteUntagged] = "it inherits the property "+propUUID+" from its volume", "true"
 		default:
 			o.UUID = s.uuid
 		}

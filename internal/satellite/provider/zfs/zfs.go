@@ -34,9 +34,9 @@ type Provider struct{}
 func New() *Provider { return &Provider{} }
 
 var (
-	_ provider.Provider  = (*Provider)(nil)
-	_ provider.PoolMaker = (*Provider)(nil)
-	_ provider.Explainer = (*Provider)(nil)
+	_ provider.Provider    = (*Provider)(nil)
+	_ provider.PoolCreator = (*Provider)(nil)
+	_ provider.Explainer   = (*Provider)(nil)
 )
 
 // Kinds lists ZFS and ZFS_THIN.

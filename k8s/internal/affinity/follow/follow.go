@@ -1,6 +1,7 @@
-// Package follow keeps the node affinity of persistent volumes as their replicas are.
+// Package follow implements the affinity controller, which updates the node affinity of persistent volumes to
+// follow their replicas.
 //
-// While nothing moves it asks the storage controller alone.
+// As long as no replica moves, it polls only the storage controller and not the Kubernetes API.
 package follow
 
 import (
@@ -25,37 +26,37 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
 
-// Config is what the controller works with.
+// Config holds the dependencies and settings of a Controller.
 type Config struct {
-	// Kube reads from the API itself.
+	// Kube is an uncached Kubernetes client.
 	Kube    client.Client
 	Storage *storage.Client
 	Log     *slog.Logger
-	// Namespace is that of the node properties that are topology keys.
+	// Namespace is the namespace of the node properties that are topology keys.
 	Namespace string
-	// Every is the time between two looks at the storage cluster, Resync the one after which
-	// persistent volumes are looked at although no replica has moved.
-	Every, Resync time.Duration
+	// Interval is the time between polls of the storage cluster. Resync is the time after which persistent
+	// volumes are checked even if no replica has moved.
+	Interval, Resync time.Duration
 }
 
-// Controller follows the replicas.
+// Controller keeps the node affinity of persistent volumes in sync with their replicas.
 type Controller struct {
 	cfg Config
-	// seen are the replicas that the persistent volumes were last compared with.
-	seen string
-	at   time.Time
+	// lastPlacement is the replica placement with which the persistent volumes were last compared.
+	lastPlacement string
+	lastSync      time.Time
 }
 
-// New makes a controller.
+// New returns a Controller.
 func New(cfg Config) *Controller { return &Controller{cfg: cfg} }
 
-// Run works until the context ends.
+// Run reconciles periodically until ctx is done.
 func (c *Controller) Run(ctx context.Context) {
-	tick := time.NewTicker(c.cfg.Every)
+	tick := time.NewTicker(c.cfg.Interval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
-		if err := c.Pass(ctx, time.Now()); err != nil && ctx.Err() == nil {
-			c.cfg.Log.Warn("not all volumes can be compared with their replicas", "error", err)
+		if err := c.Reconcile(ctx, time.Now()); err != nil && ctx.Err() == nil {
+			c.cfg.Log.Warn("failed to reconcile the node affinity of some volumes", "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -65,17 +66,18 @@ func (c *Controller) Run(ctx context.Context) {
 }
 
 const (
-	saved = "Aux/affinity-updater-saved-pv"
-	skip  = "Aux/affinity-updater-skip"
+	savedVolumeProp = "Aux/affinity-updater-saved-pv"
+	skipProp        = "Aux/affinity-updater-skip"
 )
 
-// Pass compares once.
-func (c *Controller) Pass(ctx context.Context, now time.Time) error {
-	replicas, seen, err := c.replicas(ctx)
+// Reconcile compares all persistent volumes with their replicas once, and replaces those whose affinity is
+// outdated.
+func (c *Controller) Reconcile(ctx context.Context, now time.Time) error {
+	replicas, placement, err := c.replicas(ctx)
 	if err != nil {
 		return err
 	}
-	if seen == c.seen && now.Sub(c.at) < c.cfg.Resync {
+	if placement == c.lastPlacement && now.Sub(c.lastSync) < c.cfg.Resync {
 		return nil
 	}
 	if err := c.resume(ctx); err != nil {
@@ -83,50 +85,54 @@ func (c *Controller) Pass(ctx context.Context, now time.Time) error {
 	}
 	volumes := &corev1.PersistentVolumeList{}
 	if err := c.cfg.Kube.List(ctx, volumes); err != nil {
-		return fmt.Errorf("list the volumes: %w", err)
+		return fmt.Errorf("cannot list persistent volumes: %w", err)
 	}
 	var errs []error
 	for i := range volumes.Items {
 		pv := &volumes.Items[i]
-		if !follows(pv) {
+		if !isManaged(pv) {
 			continue
 		}
-		if err := c.compare(ctx, pv, replicas); err != nil {
+		if err := c.reconcileVolume(ctx, pv, replicas); err != nil {
 			errs = append(errs, fmt.Errorf("volume %s: %w", pv.Name, err))
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	c.seen, c.at = seen, now
+	c.lastPlacement, c.lastSync = placement, now
 	return nil
 }
 
-// follows tells whether a persistent volume is kept as its replicas are. Who deletes one that
-// nobody claims any more is not disturbed.
-func follows(pv *corev1.PersistentVolume) bool {
-	return pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver && pv.DeletionTimestamp == nil && pv.Annotations[affinity.Skip] == "" &&
-		pv.Status.Phase != corev1.VolumeReleased && pv.Status.Phase != corev1.VolumeFailed
+// isManaged reports whether the controller maintains the affinity of a persistent volume. It skips volumes
+// that are no longer claimed, so as not to interfere with their deletion.
+func isManaged(pv *corev1.PersistentVolume) bool {
+	if pv.Spec.CSI == nil || pv.Spec.CSI.Driver != handle.Driver {
+		return false
+	}
+	unclaimed := pv.Status.Phase == corev1.VolumeReleased || pv.Status.Phase == corev1.VolumeFailed
+	return pv.DeletionTimestamp == nil && pv.Annotations[affinity.SkipAnnotation] == "" && !unclaimed
 }
 
-// replicas gives the topology of each resource's replicas with a disk, and all of it as text.
+// replicas returns the topology of the diskful replicas of each resource, and the same data as a string for
+// detecting changes.
 func (c *Controller) replicas(ctx context.Context) (map[string][]access.Segments, string, error) {
 	nodes, err := c.cfg.Storage.Nodes.List(ctx)
 	if err != nil {
-		return nil, "", fmt.Errorf("list the nodes: %w", err)
+		return nil, "", fmt.Errorf("cannot list nodes: %w", err)
 	}
-	where := map[string]access.Segments{}
+	topologyByNode := map[string]access.Segments{}
 	for _, n := range nodes {
-		where[strings.ToLower(n.Name)] = topology.Of(n, c.cfg.Namespace, nil)
+		topologyByNode[strings.ToLower(n.Name)] = topology.Of(n, c.cfg.Namespace, nil)
 	}
 	all, err := c.cfg.Storage.Resources.View(ctx)
 	if err != nil {
-		return nil, "", fmt.Errorf("list the replicas: %w", err)
+		return nil, "", fmt.Errorf("cannot list replicas: %w", err)
 	}
 	out := map[string][]access.Segments{}
 	var text []string
 	for _, r := range all {
-		if s := where[strings.ToLower(r.NodeName)]; s != nil && topology.HasDisk(r.Resource) {
+		if s := topologyByNode[strings.ToLower(r.NodeName)]; s != nil && topology.HasDisk(r.Resource) {
 			out[r.Name] = append(out[r.Name], s)
 			text = append(text, fmt.Sprint(r.Name, s))
 		}
@@ -135,28 +141,27 @@ func (c *Controller) replicas(ctx context.Context) (map[string][]access.Segments
 	return out, strings.Join(text, "\n"), nil
 }
 
-func (c *Controller) compare(ctx context.Context, pv *corev1.PersistentVolume, replicas map[string][]access.Segments) error {
+func (c *Controller) reconcileVolume(ctx context.Context, pv *corev1.PersistentVolume, replicas map[string][]access.Segments) error {
 	resource := handle.Resource(pv.Spec.CSI.VolumeHandle)
 	if len(replicas[resource]) == 0 {
-		return nil // the volume is not there or about to go
+		return nil // the resource does not exist or is being deleted
 	}
 	policy, err := affinity.Policy(pv, func() (access.Policy, error) { return c.classPolicy(ctx, pv.Spec.StorageClassName) })
 	if err != nil || policy == nil {
 		return err
 	}
-	want := affinity.Wanted(policy, replicas[resource])
-	if affinity.Same(pv.Spec.NodeAffinity, want) {
+	want := affinity.Desired(policy, replicas[resource])
+	if affinity.Equal(pv.Spec.NodeAffinity, want) {
 		return nil
 	}
 	d, err := c.cfg.Storage.ResourceDefinitions.Get(ctx, resource)
-	if err != nil || d.Props[skip] != "" {
+	if err != nil || d.Props[skipProp] != "" {
 		return err
 	}
 	return c.replace(ctx, resource, affinity.Replacement(pv, want))
 }
 
-// classPolicy is the policy of the storage class that a volume was made from; nil if the
-// class is no longer there.
+// classPolicy returns the remote access policy of a storage class, or nil if the class no longer exists.
 func (c *Controller) classPolicy(ctx context.Context, name string) (access.Policy, error) {
 	sc := &storagev1.StorageClass{}
 	err := c.cfg.Kube.Get(ctx, client.ObjectKey{Name: name}, sc)
@@ -164,7 +169,7 @@ func (c *Controller) classPolicy(ctx context.Context, name string) (access.Polic
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("look for its access policy in the storage class: %w", err)
+		return nil, fmt.Errorf("cannot read the access policy from the storage class: %w", err)
 	}
 	p, err := class.Parse(class.Config{Namespace: c.cfg.Namespace}, sc.Parameters)
 	if err != nil {

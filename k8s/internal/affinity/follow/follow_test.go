@@ -31,9 +31,9 @@ spec:
   nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: linbit.com/hostname, operator: In, values: [n1]}]}]}}
 `
 
-// TestMoved: a volume whose replica has moved can be used at its new place, also when any of
-// the steps has failed the first time.
-func TestMoved(t *testing.T) {
+// TestAffinityFollowsMovedReplica checks that a volume can be used on the new node of its replica, even if
+// any one step of the replacement fails once.
+func TestAffinityFollowsMovedReplica(t *testing.T) {
 	c := cluster.New(t, nil)
 	c.StartController()
 	defer c.Close()
@@ -50,11 +50,11 @@ func TestMoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for broken := range 6 {
+	for failingStep := range 6 {
 		calls := 0
 		step := func() error {
-			if calls++; calls == broken {
-				return errors.New("the API is away")
+			if calls++; calls == failingStep {
+				return errors.New("the API is unavailable")
 			}
 			return nil
 		}
@@ -81,15 +81,15 @@ func TestMoved(t *testing.T) {
 				}
 				return c.Patch(ctx, o, p, opts...)
 			}}).Build()
-		ctl := New(Config{Kube: kubetest.Allowed(t, kube, "../../../deploy/base/affinity-rbac.yaml"), Storage: s, Log: slog.New(slog.DiscardHandler), Namespace: "Aux/topology", Resync: time.Hour})
+		ctl := New(Config{Kube: kubetest.EnforceRBAC(t, kube, "../../../deploy/base/affinity-rbac.yaml"), Storage: s, Log: slog.New(slog.DiscardHandler), Namespace: "Aux/topology", Resync: time.Hour})
 		for range 2 {
-			if err := ctl.Pass(t.Context(), time.Now()); err != nil && broken == 0 {
+			if err := ctl.Reconcile(t.Context(), time.Now()); err != nil && failingStep == 0 {
 				t.Fatal(err)
 			}
 		}
 		got := &corev1.PersistentVolume{}
 		if err := kube.Get(t.Context(), client.ObjectKey{Name: "pv"}, got); err != nil {
-			t.Fatalf("with step %d broken: %v", broken, err)
+			t.Fatalf("step %d failed once: %v", failingStep, err)
 		}
 		text, err := yaml.Marshal(got)
 		if err != nil {
@@ -97,12 +97,12 @@ func TestMoved(t *testing.T) {
 		}
 		for _, w := range []string{"- n2\n", "uid: claim", "persistentVolumeReclaimPolicy: Delete", "kubernetes.io/pv-protection", "provisioned-by"} {
 			if !strings.Contains(string(text), w) {
-				t.Errorf("with step %d broken, %q is missing in\n%s", broken, w, text)
+				t.Errorf("step %d failed once: %q is missing from\n%s", failingStep, w, text)
 			}
 		}
 		d, err := s.VolumeDefinitions.Get(t.Context(), "web", 0)
-		if err != nil || d.Props[saved] != "" {
-			t.Errorf("with step %d broken the copy is left: %v, %v", broken, d.Props, err)
+		if err != nil || d.Props[savedVolumeProp] != "" {
+			t.Errorf("step %d failed once: the saved persistent volume was not removed: %v, %v", failingStep, d.Props, err)
 		}
 	}
 }

@@ -16,38 +16,39 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube"
 )
 
-// replace puts a persistent volume in the place of the old one. The storage controller keeps
-// it until it is there, so that a crash between loses nothing.
+// replace replaces a persistent volume with next. It first saves next in a property on the storage
+// controller, so that a crash between the deletion and the creation loses nothing.
 func (c *Controller) replace(ctx context.Context, resource string, next *corev1.PersistentVolume) error {
 	data, err := json.Marshal(next)
 	if err != nil {
-		return fmt.Errorf("save the persistent volume: %w", err)
+		return fmt.Errorf("cannot save the persistent volume: %w", err)
 	}
-	_, err = c.cfg.Storage.VolumeDefinitions.Modify(ctx, resource, number(next), v1.VolumeDefinitionModify{OverrideProps: map[string]string{saved: string(data)}})
+	_, err = c.cfg.Storage.VolumeDefinitions.Modify(ctx, resource, volumeNumber(next), v1.VolumeDefinitionModify{OverrideProps: map[string]string{savedVolumeProp: string(data)}})
 	if err != nil {
-		return fmt.Errorf("save the persistent volume: %w", err)
+		return fmt.Errorf("cannot save the persistent volume: %w", err)
 	}
 	return c.finish(ctx, resource, next)
 }
 
-// resume finishes what was broken off.
+// resume completes replacements that were interrupted.
 func (c *Controller) resume(ctx context.Context) error {
 	all, err := c.cfg.Storage.ResourceDefinitions.List(ctx, storage.WithVolumeDefinitions())
 	if err != nil {
-		return fmt.Errorf("look for persistent volumes that were being replaced: %w", err)
+		return fmt.Errorf("cannot list interrupted replacements of persistent volumes: %w", err)
 	}
 	var errs []error
 	for _, d := range all {
 		for _, vd := range d.VolumeDefinitions {
-			if vd.Props[saved] == "" {
+			if vd.Props[savedVolumeProp] == "" {
 				continue
 			}
 			next := &corev1.PersistentVolume{}
-			if err := json.Unmarshal([]byte(vd.Props[saved]), next); err != nil {
-				errs = append(errs, fmt.Errorf("volume %s: property %s: %w", d.Name, saved, err))
+			if err := json.Unmarshal([]byte(vd.Props[savedVolumeProp]), next); err != nil {
+				errs = append(errs, fmt.Errorf("volume %s: property %s: %w", d.Name, savedVolumeProp, err))
 				continue
 			}
-			// Clones inherit the property, and whoever may set it must not make arbitrary persistent volumes.
+			// Clones inherit the property, and a user who can set it must not be able to create arbitrary
+			// persistent volumes.
 			if csi := next.Spec.CSI; csi != nil && csi.Driver == handle.Driver && handle.Resource(csi.VolumeHandle) == d.Name {
 				errs = append(errs, c.finish(ctx, d.Name, next))
 			}
@@ -56,38 +57,37 @@ func (c *Controller) resume(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// finish removes the old persistent volume, if it is still there, and makes the new one.
+// finish deletes the old persistent volume if it still exists, and creates the new one.
 func (c *Controller) finish(ctx context.Context, resource string, next *corev1.PersistentVolume) error {
-	now := &corev1.PersistentVolume{}
-	err := c.cfg.Kube.Get(ctx, client.ObjectKey{Name: next.Name}, now)
-	if err == nil && now.UID == next.UID {
-		if err = c.remove(ctx, now); err == nil {
+	current := &corev1.PersistentVolume{}
+	err := c.cfg.Kube.Get(ctx, client.ObjectKey{Name: next.Name}, current)
+	if err == nil && current.UID == next.UID {
+		if err = c.remove(ctx, current); err == nil {
 			err = apierrors.NewNotFound(corev1.Resource("persistentvolumes"), next.Name)
 		}
 	}
 	if apierrors.IsNotFound(err) {
-		made := next.DeepCopy()
-		made.UID = ""
-		if err = c.cfg.Kube.Create(ctx, made); err == nil {
-			c.cfg.Log.Info("the volume's node affinity follows its replicas", "volume", next.Name)
-			c.tell(ctx, made)
+		created := next.DeepCopy()
+		created.UID = ""
+		if err = c.cfg.Kube.Create(ctx, created); err == nil {
+			c.cfg.Log.Info("updated the node affinity of a volume", "volume", next.Name)
+			c.recordEvent(ctx, created)
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("replace persistent volume %s: %w", next.Name, err)
+		return fmt.Errorf("cannot replace persistent volume %s: %w", next.Name, err)
 	}
-	_, err = c.cfg.Storage.VolumeDefinitions.Modify(ctx, resource, number(next), v1.VolumeDefinitionModify{DeleteProps: []string{saved}})
+	_, err = c.cfg.Storage.VolumeDefinitions.Modify(ctx, resource, volumeNumber(next), v1.VolumeDefinitionModify{DeleteProps: []string{savedVolumeProp}})
 	return err
 }
 
-// remove takes a persistent volume away from Kubernetes; its data stays, whatever the
-// reclaim policy says.
+// remove deletes a persistent volume from Kubernetes. The data is retained regardless of the reclaim policy.
 func (c *Controller) remove(ctx context.Context, pv *corev1.PersistentVolume) error {
 	if pv.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain {
 		before := pv.DeepCopy()
 		pv.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimRetain
 		if err := c.cfg.Kube.Patch(ctx, pv, client.MergeFrom(before)); err != nil {
-			return fmt.Errorf("keep the data: %w", err)
+			return fmt.Errorf("cannot set the reclaim policy to Retain: %w", err)
 		}
 	}
 	if err := c.cfg.Kube.Delete(ctx, pv, client.Preconditions{UID: &pv.UID}); err != nil {
@@ -98,20 +98,20 @@ func (c *Controller) remove(ctx context.Context, pv *corev1.PersistentVolume) er
 	return client.IgnoreNotFound(c.cfg.Kube.Patch(ctx, pv, client.MergeFrom(before)))
 }
 
-func (c *Controller) tell(ctx context.Context, pv *corev1.PersistentVolume) {
+func (c *Controller) recordEvent(ctx context.Context, pv *corev1.PersistentVolume) {
 	ref := pv.Spec.ClaimRef
 	if ref == nil {
 		return
 	}
-	err := kube.Tell(ctx, c.cfg.Kube, kube.Event{By: "holdfast-affinity", Type: corev1.EventTypeNormal, Reason: "VolumeAffinityUpdated",
-		Message: "the volume can be used where its replicas are now",
-		About:   corev1.ObjectReference{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: ref.Namespace, Name: ref.Name, UID: ref.UID}})
+	err := kube.RecordEvent(ctx, c.cfg.Kube, kube.Event{Component: "holdfast-affinity", Type: corev1.EventTypeNormal, Reason: "VolumeAffinityUpdated",
+		Message: "the node affinity was updated to match the volume's replicas",
+		Object:  corev1.ObjectReference{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: ref.Namespace, Name: ref.Name, UID: ref.UID}})
 	if err != nil {
-		c.cfg.Log.Warn("an event is missing", "error", err)
+		c.cfg.Log.Warn("failed to record an event", "error", err)
 	}
 }
 
-func number(pv *corev1.PersistentVolume) int32 {
+func volumeNumber(pv *corev1.PersistentVolume) int32 {
 	_, n := handle.Split(pv.Spec.CSI.VolumeHandle)
 	return n
 }

@@ -1,7 +1,7 @@
-// Package access holds the rules of where a volume can be used: which nodes reach
-// which replicas, and the topology that Kubernetes is told.
+// Package access implements remote access policies. A policy determines which nodes can use which replicas,
+// and thereby the topology that is reported to Kubernetes.
 //
-// The package is pure: nodes and rules in, segments out.
+// The package performs no I/O.
 package access
 
 import (
@@ -13,15 +13,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// HostnameKey is the topology key that every node has: its own name.
+// HostnameKey is the topology key that holds the name of a node. Every node has it.
 const HostnameKey = "linbit.com/hostname"
 
-// Segments are topology keys with their values, as a node has them or as they are
-// asked for.
+// Segments maps topology keys to values. It describes either a node or a requested topology.
 type Segments map[string]string
 
-// Within tells whether all of these segments are also those of a node.
-func (s Segments) Within(node Segments) bool {
+// SubsetOf reports whether node has all the keys of s, with the same values.
+func (s Segments) SubsetOf(node Segments) bool {
 	for k, v := range s {
 		if have, ok := node[k]; !ok || have != v {
 			return false
@@ -30,37 +29,37 @@ func (s Segments) Within(node Segments) bool {
 	return true
 }
 
-// Rule lets a node use a replica that is on another one when both have the same
-// values of these topology keys. No key is every node.
+// Rule allows a node to use a replica on another node if both nodes have the same values for the topology
+// keys in FromSame. A rule without keys allows every node.
 type Rule struct {
 	FromSame []string `yaml:"fromSame,omitempty"`
 }
 
-// Policy are rules of which one is enough.
+// Policy is a list of rules. It allows access if any rule does.
 type Policy []Rule
 
-// Anywhere lets every node use the volume.
+// Anywhere returns the policy that allows every node to use the volume.
 func Anywhere() Policy { return Policy{{}} }
 
-// Local lets only nodes with a replica use the volume.
+// Local returns the policy that allows only nodes with a replica to use the volume.
 func Local() Policy { return Policy{{FromSame: []string{HostnameKey}}} }
 
-// Parse reads the parameter allowRemoteVolumeAccess: true, false, or rules in YAML.
+// Parse parses the parameter allowRemoteVolumeAccess, which is true, false, or a list of rules in YAML.
 func Parse(s string) (Policy, error) {
-	if yes, err := strconv.ParseBool(s); err == nil {
-		if yes {
+	if allowed, err := strconv.ParseBool(s); err == nil {
+		if allowed {
 			return Anywhere(), nil
 		}
 		return Local(), nil
 	}
 	var p Policy
 	if err := yaml.Unmarshal([]byte(s), &p); err != nil || len(p) == 0 {
-		return nil, fmt.Errorf("%q is neither true, false nor a list of rules such as \"- fromSame: [topology.kubernetes.io/zone]\"", s)
+		return nil, fmt.Errorf(`%q must be true, false or a list of rules such as "- fromSame: [topology.kubernetes.io/zone]"`, s)
 	}
 	return p, nil
 }
 
-// String is what Parse reads.
+// String returns the policy in the syntax that Parse accepts.
 func (p Policy) String() string {
 	switch {
 	case p.equal(Anywhere()):
@@ -70,7 +69,7 @@ func (p Policy) String() string {
 	}
 	text, err := yaml.Marshal([]Rule(p))
 	if err != nil {
-		return "false" // strings can always be written
+		return "false" // unreachable: marshaling strings cannot fail
 	}
 	return string(text)
 }
@@ -79,7 +78,7 @@ func (p Policy) equal(q Policy) bool {
 	return slices.EqualFunc(p, q, func(a, b Rule) bool { return slices.Equal(a.FromSame, b.FromSame) })
 }
 
-// From gives the topologies that reach a replica on a node.
+// From returns the topologies from which a replica on the given node can be used.
 func (p Policy) From(node Segments) []Segments {
 	out := make([]Segments, 0, len(p))
 	for _, r := range p {
@@ -94,13 +93,13 @@ func (p Policy) From(node Segments) []Segments {
 	return out
 }
 
-// Reaches tells whether a node can use a replica on another one.
-func (p Policy) Reaches(user, replica Segments) bool {
-	return slices.ContainsFunc(p.From(replica), func(s Segments) bool { return s.Within(user) })
+// Allows reports whether the consumer node may use a replica on the replica node.
+func (p Policy) Allows(consumer, replica Segments) bool {
+	return slices.ContainsFunc(p.From(replica), func(s Segments) bool { return s.SubsetOf(consumer) })
 }
 
-// Accessible gives the topologies from which a volume with these replicas can be
-// used; nil is everywhere. What a wider one covers is left out.
+// Accessible returns the topologies from which a volume with the given replicas can be used, or nil if it can
+// be used everywhere. It omits topologies that a broader topology covers.
 func (p Policy) Accessible(replicas []Segments) []Segments {
 	var all []Segments
 	for _, n := range replicas {
@@ -112,7 +111,7 @@ func (p Policy) Accessible(replicas []Segments) []Segments {
 		if len(s) == 0 {
 			return nil
 		}
-		if !slices.ContainsFunc(out, func(wider Segments) bool { return wider.Within(s) }) {
+		if !slices.ContainsFunc(out, func(wider Segments) bool { return wider.SubsetOf(s) }) {
 			out = append(out, maps.Clone(s))
 		}
 	}

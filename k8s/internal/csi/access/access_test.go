@@ -10,11 +10,11 @@ func TestPolicy(t *testing.T) {
 	b := Segments{HostnameKey: "b", "zone": "1", "region": "x"}
 	c := Segments{HostnameKey: "c", "zone": "2", "region": "x"}
 	for _, tt := range []struct {
-		text     string
-		again    string
-		replicas []Segments
-		want     []Segments
-		fromC    bool
+		text      string
+		formatted string
+		replicas  []Segments
+		want      []Segments
+		allowsC   bool
 	}{
 		{"true", "true", []Segments{a, b}, nil, true},
 		{"false", "false", []Segments{a, b}, []Segments{{HostnameKey: "a"}, {HostnameKey: "b"}}, false},
@@ -27,19 +27,19 @@ func TestPolicy(t *testing.T) {
 			t.Errorf("%q: %v", tt.text, err)
 			continue
 		}
-		if p.String() != tt.again {
-			t.Errorf("%q is written as %q, want %q", tt.text, p, tt.again)
+		if p.String() != tt.formatted {
+			t.Errorf("%q is formatted as %q, want %q", tt.text, p, tt.formatted)
 		}
 		if got := p.Accessible(tt.replicas); !reflect.DeepEqual(got, tt.want) {
 			t.Errorf("%q: accessible from %v, want %v", tt.text, got, tt.want)
 		}
-		if got := p.Reaches(c, a); got != tt.fromC {
-			t.Errorf("%q: node c reaches the replica on a: %v", tt.text, got)
+		if got := p.Allows(c, a); got != tt.allowsC {
+			t.Errorf("%q: Allows(c, a) = %v", tt.text, got)
 		}
 	}
 	for _, bad := range []string{"", "maybe", "[]", "a: b"} {
 		if p, err := Parse(bad); err == nil {
-			t.Errorf("%q is read as %v", bad, p)
+			t.Errorf("Parse(%q) = %v, want an error", bad, p)
 		}
 	}
 }

@@ -1,5 +1,5 @@
-// Package busy lets one call at a time work on a volume. Kubernetes gives up waiting and
-// calls again while the earlier call still runs.
+// Package busy ensures that only one request at a time operates on a volume. Kubernetes retries a request
+// after a timeout, even if the first attempt is still running.
 package busy
 
 import (
@@ -9,27 +9,27 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Names are those of what calls are working on; the zero value has none.
-type Names struct {
-	mu  sync.Mutex
-	now map[string]bool
+// Set holds the names on which an operation is in progress. The zero value is an empty set.
+type Set struct {
+	mu     sync.Mutex
+	active map[string]bool
 }
 
-// Take marks a name until release is called; a name that is taken is an error, after which
-// the caller comes again.
-func (n *Names) Take(name string) (release func(), err error) {
+// Acquire marks a name as busy until release is called. If the name is already busy, Acquire returns an
+// Aborted error, which makes the CSI caller retry.
+func (n *Set) Acquire(name string) (release func(), err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.now[name] {
-		return nil, status.Errorf(codes.Aborted, "an earlier call about %s is still running", name)
+	if n.active[name] {
+		return nil, status.Errorf(codes.Aborted, "an operation on %s is already in progress", name)
 	}
-	if n.now == nil {
-		n.now = map[string]bool{}
+	if n.active == nil {
+		n.active = map[string]bool{}
 	}
-	n.now[name] = true
+	n.active[name] = true
 	return func() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		delete(n.now, name)
+		delete(n.active, name)
 	}, nil
 }

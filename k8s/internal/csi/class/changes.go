@@ -8,22 +8,22 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Changes are what a volume attributes class says: settings that a volume can change while it
-// is in use.
+// Changes holds the parameters of a volume attributes class, which can be applied to a volume while it is in
+// use.
 type Changes struct {
-	// Replicas is the number of those with a disk; 0 leaves it.
+	// Replicas is the number of diskful replicas. 0 leaves the number unchanged.
 	Replicas int
-	// Props are properties of the resource: limits of I/O and options of DRBD among them.
+	// Props are properties of the resource, including I/O limits and DRBD options.
 	Props map[string]string
 }
 
-// ParseChanges reads the parameters of a volume attributes class. They are called as in a
-// storage class.
+// ParseChanges parses the parameters of a volume attributes class. They have the same names as in a storage
+// class.
 func ParseChanges(params map[string]string) (Changes, error) {
 	c := Class{Props: map[string]string{}, Limits: map[string]string{}}
 	known := map[string]setter{"autoplace": placeCount, "placementcount": placeCount}
 	for _, key := range slices.Sorted(maps.Keys(params)) {
-		if err := c.read(known, key, params[key]); err != nil {
+		if err := c.setParameter(known, key, params[key]); err != nil {
 			return Changes{}, fmt.Errorf("parameter %s: %w (and qos.linbit.com/…, DrbdOptions/…, property.linstor.csi.linbit.com/…)", key, err)
 		}
 	}
@@ -35,19 +35,20 @@ func ParseChanges(params map[string]string) (Changes, error) {
 	return out, nil
 }
 
-// Surplus chooses the replicas to delete so that some are left: those that lack data first,
-// and none that is in use. All that are left have to be up to date, or none is deleted.
-func Surplus(diskful []v1.ResourceWithVolumes, left int) ([]string, error) {
-	n := len(diskful) - left
+// Surplus returns the nodes whose replicas should be deleted so that keep replicas remain. It chooses
+// replicas that are not IsUpToDate first. It returns an error if a replica in use would be deleted, or if a
+// remaining replica is not IsUpToDate.
+func Surplus(diskful []v1.ResourceWithVolumes, keep int) ([]string, error) {
+	n := len(diskful) - keep
 	if n <= 0 {
 		return nil, nil
 	}
-	used := func(r v1.ResourceWithVolumes) bool { return r.State != nil && r.State.InUse != nil && *r.State.InUse }
+	inUse := func(r v1.ResourceWithVolumes) bool { return r.State != nil && r.State.InUse != nil && *r.State.InUse }
 	rank := func(r v1.ResourceWithVolumes) int {
 		switch {
-		case used(r):
+		case inUse(r):
 			return 2
-		case UpToDate(r):
+		case IsUpToDate(r):
 			return 1
 		}
 		return 0
@@ -56,18 +57,18 @@ func Surplus(diskful []v1.ResourceWithVolumes, left int) ([]string, error) {
 	var out []string
 	for i, r := range sorted {
 		switch {
-		case i < n && used(r):
-			return nil, fmt.Errorf("it is in use on node %s with a disk", r.NodeName)
+		case i < n && inUse(r):
+			return nil, fmt.Errorf("the diskful replica on node %s is in use", r.NodeName)
 		case i < n:
 			out = append(out, r.NodeName)
-		case !UpToDate(r):
+		case !IsUpToDate(r):
 			return nil, fmt.Errorf("the replica on node %s is not up to date yet", r.NodeName)
 		}
 	}
 	return out, nil
 }
 
-// UpToDate tells whether all volumes of a replica have the newest data.
-func UpToDate(r v1.ResourceWithVolumes) bool {
+// IsUpToDate reports whether all volumes of a replica are IsUpToDate.
+func IsUpToDate(r v1.ResourceWithVolumes) bool {
 	return len(r.Volumes) > 0 && !slices.ContainsFunc(r.Volumes, func(v v1.Volume) bool { return v.State == nil || v.State.DiskState != "UpToDate" })
 }

@@ -10,20 +10,21 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-func TestChanges(t *testing.T) {
+func TestParseChanges(t *testing.T) {
 	got, err := ParseChanges(map[string]string{"linstor.csi.linbit.com/autoPlace": "3", "DrbdOptions/Net/max-buffers": "36k", "qos.linbit.com/riops": "500"})
 	want := Changes{Replicas: 3, Props: map[string]string{"DrbdOptions/Net/max-buffers": "36k", "Aux/qos.linbit.com/riops": "500", "sys/fs/blkio_throttle_read_iops": "500"}}
 	if err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("the changes are %+v, %v", got, err)
+		t.Errorf("ParseChanges = %+v, %v", got, err)
 	}
 	for key, value := range map[string]string{"storagePool": "fast", "autoPlace": "0", "qos.linbit.com/speed": "1"} {
 		if got, err := ParseChanges(map[string]string{key: value}); err == nil || !strings.Contains(err.Error(), key) {
-			t.Errorf("%s=%s gives %+v, %v", key, value, got, err)
+			t.Errorf("%s=%s: got %+v, %v; want an error that names the parameter", key, value, got, err)
 		}
 	}
 }
 
-// TestSurplus: n1 uses the volume, n2 has a good copy, and n3 is still behind.
+// TestSurplus uses a replica that is in use (n1), an IsUpToDate replica (n2), and two replicas without current
+// data (n3, n4).
 func TestSurplus(t *testing.T) {
 	const (
 		n1 = `{node_name: n1, state: {in_use: true}, volumes: [{state: {disk_state: UpToDate}}]}`
@@ -33,9 +34,9 @@ func TestSurplus(t *testing.T) {
 	)
 	for _, tt := range []struct {
 		replicas string
-		left     int
+		keep     int
 		want     []string
-		why      string
+		wantErr  string
 	}{
 		{n1 + "," + n2, 3, nil, ""},
 		{n1 + "," + n2 + "," + n3, 2, []string{"n3"}, ""},
@@ -47,9 +48,17 @@ func TestSurplus(t *testing.T) {
 		if err := yaml.UnmarshalStrict([]byte("["+tt.replicas+"]"), &all); err != nil {
 			t.Fatal(err)
 		}
-		got, err := Surplus(all, tt.left)
-		if !reflect.DeepEqual(got, tt.want) || (err == nil) != (tt.why == "") || err != nil && !strings.Contains(err.Error(), tt.why) {
-			t.Errorf("of %s, %d left: %v, %v; want %v, %q", tt.replicas, tt.left, got, err, tt.want, tt.why)
+		got, err := Surplus(all, tt.keep)
+		if !reflect.DeepEqual(got, tt.want) || !errorMatches(err, tt.wantErr) {
+			t.Errorf("Surplus(%s, %d) = %v, %v; want %v, %q", tt.replicas, tt.keep, got, err, tt.want, tt.wantErr)
 		}
 	}
+}
+
+// errorMatches reports whether err contains want. An empty want matches only a nil error.
+func errorMatches(err error, want string) bool {
+	if want == "" {
+		return err == nil
+	}
+	return err != nil && strings.Contains(err.Error(), want)
 }

@@ -1,8 +1,8 @@
-// Package class reads the parameters of storage classes: what a volume shall be
-// like, and the resource group that says so to the controller.
+// Package class parses the parameters of storage classes, volume attributes classes and volume snapshot
+// classes, and derives the resource group of a storage class.
 //
-// The package is pure. Existing storage classes go on as they are, so no parameter
-// changes its meaning here.
+// The package performs no I/O. Existing storage classes must keep working, so no parameter may change its
+// meaning.
 package class
 
 import (
@@ -17,99 +17,100 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// Class is what the parameters say.
+// Class holds the parsed parameters of a storage class.
 type Class struct {
 	// Group is the resource group of the class's volumes.
 	Group string
-	// Filter says where replicas go. Only what the parameters name is set.
+	// Filter constrains the placement of replicas. Only the fields that the parameters specify are set.
 	Filter v1.AutoSelectFilter
-	// Props are the group's properties, Limits those of every volume.
+	// Props are the properties of the resource group. Limits are the I/O limits, which are set on each
+	// volume.
 	Props, Limits map[string]string
 	Layers        []v1.LayerType
 	Access        access.Policy
-	// Nodes get a replica with a disk, Clients one without; then nothing is placed
-	// automatically.
+	// Nodes get a diskful replica and Clients a diskless replica. If either is set, automatic placement is
+	// disabled.
 	Nodes, Clients []string
-	// Anywhere tells not to prefer the node that Kubernetes has chosen.
-	Anywhere bool
-	// FSOpts are for mkfs, MountOpts (with commas) for mount, XFSCommands for xfs_io after
-	// each mount.
+	// IgnoreTopology disables the preference for the node that Kubernetes has selected.
+	IgnoreTopology bool
+	// FSOpts are passed to mkfs, and MountOpts (comma-separated) to mount. XFSCommands are run with xfs_io
+	// after each mount.
 	FSOpts, MountOpts, XFSCommands string
-	// ClaimNamespace and ClaimName are those of the volume's claim, if they are known.
+	// ClaimNamespace and ClaimName identify the volume's claim, if it is known.
 	ClaimNamespace, ClaimName string
-	// NameByClaim gives the volume the name of its claim.
+	// NameByClaim names the volume after its claim.
 	NameByClaim bool
-	// OverProvision limits the capacity that is reported to so many times the size of the pools; 0 is no limit.
+	// OverProvision limits the reported capacity to this multiple of the pool size. 0 means no limit.
 	OverProvision float64
-	// NFS is how the volume is served if several nodes use it at once.
+	// NFS configures the export of a ReadWriteMany file system.
 	NFS NFS
 
 	encrypted bool
 }
 
-// Config is what the driver's administrator has set.
+// Config holds the driver's settings that affect the parsing of classes.
 type Config struct {
-	// Namespace is put before topology keys that are no properties' names.
+	// Namespace is the prefix that turns a topology key into the name of a node property.
 	Namespace string
-	// Access is the policy of classes that name none.
+	// Access is the default remote access policy.
 	Access access.Policy
 }
 
 const (
-	own        = handle.Driver + "/"
-	property   = "property." + handle.Driver + "/"
-	drbd       = "DrbdOptions/"
-	qos        = "qos.linbit.com/"
-	claimName  = "csi.storage.k8s.io/pvc/name"
-	claimSpace = "csi.storage.k8s.io/pvc/namespace"
+	driverPrefix      = handle.Driver + "/"
+	propertyPrefix    = "property." + handle.Driver + "/"
+	drbdPrefix        = "DrbdOptions/"
+	qosPrefix         = "qos.linbit.com/"
+	claimNameKey      = "csi.storage.k8s.io/pvc/name"
+	claimNamespaceKey = "csi.storage.k8s.io/pvc/namespace"
 )
 
-// Parse reads the parameters of a storage class.
+// Parse parses the parameters of a storage class.
 func Parse(cfg Config, params map[string]string) (Class, error) {
 	c := Class{Props: map[string]string{}, Limits: map[string]string{}, NFS: NFS{Squash: "no_root_squash", StateKiB: 300 << 10}, Layers: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
-		ClaimName: params[claimName], ClaimNamespace: params[claimSpace]}
+		ClaimName: params[claimNameKey], ClaimNamespace: params[claimNamespaceKey]}
 	known := parameters(cfg)
 	for _, key := range slices.Sorted(maps.Keys(params)) {
-		if err := c.read(known, key, params[key]); err != nil {
+		if err := c.setParameter(known, key, params[key]); err != nil {
 			return Class{}, fmt.Errorf("parameter %s: %w", key, err)
 		}
 	}
-	if err := c.settle(cfg); err != nil {
+	if err := c.resolve(cfg); err != nil {
 		return Class{}, err
 	}
 	return c, nil
 }
 
-func (c *Class) read(known map[string]setter, key, value string) error {
+func (c *Class) setParameter(known map[string]setter, key, value string) error {
 	switch {
-	case strings.HasPrefix(key, drbd):
+	case strings.HasPrefix(key, drbdPrefix):
 		c.Props[key] = value
 		return nil
-	case strings.HasPrefix(key, property):
-		c.Props[strings.TrimPrefix(key, property)] = value
+	case strings.HasPrefix(key, propertyPrefix):
+		c.Props[strings.TrimPrefix(key, propertyPrefix)] = value
 		return nil
-	case strings.HasPrefix(key, qos):
-		return c.limit(key, value)
+	case strings.HasPrefix(key, qosPrefix):
+		return c.setLimit(key, value)
 	}
-	plain := strings.TrimPrefix(key, own)
-	if strings.Contains(plain, "/") {
-		return nil // somebody else's
+	name := strings.TrimPrefix(key, driverPrefix)
+	if strings.Contains(name, "/") {
+		return nil // the parameter belongs to another component
 	}
-	set, ok := known[strings.ToLower(plain)]
+	set, ok := known[strings.ToLower(name)]
 	if !ok {
-		return fmt.Errorf("unknown; known are %s", strings.Join(slices.Sorted(maps.Keys(known)), ", "))
+		return fmt.Errorf("unknown parameter; valid parameters are %s", strings.Join(slices.Sorted(maps.Keys(known)), ", "))
 	}
 	return set(c, value)
 }
 
-// settle fills in what follows from the other parameters.
-func (c *Class) settle(cfg Config) error {
+// resolve derives the settings that depend on other parameters, and rejects contradictions.
+func (c *Class) resolve(cfg Config) error {
 	if c.encrypted && !slices.Contains(c.Layers, v1.LayerTypeLuks) {
 		at := len(c.Layers) - 1
 		c.Layers = slices.Insert(slices.Clone(c.Layers), at, v1.LayerTypeLuks)
-		c.Filter.LayerStack = texts(c.Layers)
+		c.Filter.LayerStack = layerNames(c.Layers)
 	}
-	remote := c.Remote()
+	remote := c.SupportsRemoteAccess()
 	switch {
 	case !remote:
 		c.Access = access.Local()
@@ -120,10 +121,11 @@ func (c *Class) settle(cfg Config) error {
 		c.Access = access.Anywhere()
 	}
 	if !remote && len(c.Clients) > 0 {
-		return fmt.Errorf("parameter clientList: volumes of the layers %s cannot be used without a replica; add drbd to layerList", strings.Join(texts(c.Layers), " "))
+		return fmt.Errorf("parameter clientList: volumes with the layers %s cannot be used without a local replica; add drbd to layerList", strings.Join(layerNames(c.Layers), " "))
 	}
-	if n := c.Filter.PlaceCount; !remote && (n != nil && *n > 1 || len(c.Nodes) > 1) {
-		return fmt.Errorf("parameter autoPlace: volumes of the layers %s are not replicated, so there can be one copy only; add drbd to layerList", strings.Join(texts(c.Layers), " "))
+	severalPlaced := c.Filter.PlaceCount != nil && *c.Filter.PlaceCount > 1
+	if !remote && (severalPlaced || len(c.Nodes) > 1) {
+		return fmt.Errorf("parameter autoPlace: volumes with the layers %s are not replicated, so there can be only one replica; add drbd to layerList", strings.Join(layerNames(c.Layers), " "))
 	}
 	if n := c.Filter.PlaceCount; n != nil && len(c.Nodes) > 0 && int(*n) > len(c.Nodes) {
 		return fmt.Errorf("parameter autoPlace: %d replicas do not fit on the %d nodes of nodeList; add nodes to it, or remove autoPlace", *n, len(c.Nodes))
@@ -133,51 +135,51 @@ func (c *Class) settle(cfg Config) error {
 	}
 	settings, err := json.Marshal(c.NewGroup())
 	if err != nil {
-		return fmt.Errorf("name the resource group: %w", err)
+		return fmt.Errorf("cannot compute the name of the resource group: %w", err)
 	}
 	c.Group = "sc-" + handle.Hashed(handle.Driver, string(settings))
 	return nil
 }
 
-// NewGroup is the resource group when there is none yet.
+// NewGroup returns the resource group to create for the class.
 func (c Class) NewGroup() v1.ResourceGroup {
 	f := c.Filter
-	if f.PlaceCount == nil && !c.Manual() {
+	if f.PlaceCount == nil && !c.IsManual() {
 		f.PlaceCount = new(v1.FlexInt(1))
 	}
 	if f.LayerStack == nil {
-		f.LayerStack = texts(c.Layers)
+		f.LayerStack = layerNames(c.Layers)
 	}
 	return v1.ResourceGroup{Name: c.Group, Props: c.Props, SelectFilter: &f}
 }
 
-// Remote tells whether nodes without a replica can use the volume, and whether there can
-// be several replicas.
-func (c Class) Remote() bool {
+// SupportsRemoteAccess reports whether nodes without a replica can use the volume. Only such volumes can have
+// several replicas.
+func (c Class) SupportsRemoteAccess() bool {
 	return slices.Contains(c.Layers, v1.LayerTypeDrbd) || slices.Contains(c.Layers, v1.LayerTypeNvme)
 }
 
-// Manual tells whether the class names the nodes.
-func (c Class) Manual() bool { return len(c.Nodes)+len(c.Clients) > 0 }
+// IsManual reports whether the class lists the nodes explicitly.
+func (c Class) IsManual() bool { return len(c.Nodes)+len(c.Clients) > 0 }
 
-// Complete gives what an existing group lacks, nil for nothing. Only what the
-// parameters name is compared. A property that has another value is refused: volumes
-// that others have made depend on it.
-func (c Class) Complete(g v1.ResourceGroup) (*v1.ResourceGroupModify, error) {
+// GroupChanges returns the modification that makes an existing resource group match the class, or nil if none
+// is needed. It compares only the settings that the parameters specify. A property with a conflicting value
+// is an error, because existing volumes depend on it.
+func (c Class) GroupChanges(g v1.ResourceGroup) (*v1.ResourceGroupModify, error) {
 	m := v1.ResourceGroupModify{OverrideProps: map[string]string{}}
 	for k, want := range c.Props {
 		switch have, ok := g.Props[k]; {
 		case !ok:
 			m.OverrideProps[k] = want
 		case have != want:
-			return nil, fmt.Errorf("resource group %q has the property %s=%s, and the storage class says %s; change one of them, or use another resource group", g.Name, k, have, want)
+			return nil, fmt.Errorf("resource group %q has the property %s=%s, but the storage class specifies %s; change one of them, or use another resource group", g.Name, k, have, want)
 		}
 	}
 	var have v1.AutoSelectFilter
 	if g.SelectFilter != nil {
 		have = *g.SelectFilter
 	}
-	changed, err := adds(have, c.Filter)
+	changed, err := changesFilter(have, c.Filter)
 	if err != nil {
 		return nil, err
 	}
@@ -190,30 +192,30 @@ func (c Class) Complete(g v1.ResourceGroup) (*v1.ResourceGroupModify, error) {
 	return &m, nil
 }
 
-// adds tells whether a filter that is laid over another one changes anything.
-func adds(have, over v1.AutoSelectFilter) (bool, error) {
-	var was, is map[string]any
+// changesFilter reports whether applying overlay to have would change any field.
+func changesFilter(have, overlay v1.AutoSelectFilter) (bool, error) {
+	var haveFields, overlayFields map[string]any
 	for _, x := range []struct {
 		from v1.AutoSelectFilter
 		to   *map[string]any
-	}{{have, &was}, {over, &is}} {
+	}{{have, &haveFields}, {overlay, &overlayFields}} {
 		data, err := json.Marshal(x.from)
 		if err != nil {
-			return false, fmt.Errorf("compare the filters of a resource group: %w", err)
+			return false, fmt.Errorf("cannot compare the filters of a resource group: %w", err)
 		}
 		if err := json.Unmarshal(data, x.to); err != nil {
-			return false, fmt.Errorf("compare the filters of a resource group: %w", err)
+			return false, fmt.Errorf("cannot compare the filters of a resource group: %w", err)
 		}
 	}
-	for k, v := range is {
-		if fmt.Sprint(was[k]) != fmt.Sprint(v) {
+	for k, v := range overlayFields {
+		if fmt.Sprint(haveFields[k]) != fmt.Sprint(v) {
 			return true, nil
 		}
 	}
 	return false, nil
 }
 
-func texts(layers []v1.LayerType) []string {
+func layerNames(layers []v1.LayerType) []string {
 	out := make([]string, len(layers))
 	for i, l := range layers {
 		out[i] = string(l)

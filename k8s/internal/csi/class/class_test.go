@@ -11,11 +11,11 @@ import (
 
 func config() Config { return Config{Namespace: "Aux/topology"} }
 
-// TestParameters: each row is one parameter, and where its value is then found.
+// TestParameters checks, for each parameter, that its value ends up in the right field.
 func TestParameters(t *testing.T) {
 	for _, tt := range []struct {
 		key, value string
-		found      func(Class) any
+		field      func(Class) any
 		want       any
 	}{
 		{"autoPlace", "2", func(c Class) any { return *c.Filter.PlaceCount }, v1.FlexInt(2)},
@@ -26,13 +26,13 @@ func TestParameters(t *testing.T) {
 		{"layerList", "drbd,storage", func(c Class) any { return c.Layers }, []v1.LayerType{"DRBD", "STORAGE"}},
 		{"layerList", "storage", func(c Class) any { return c.Access }, access.Local()},
 		{"encryption", "true", func(c Class) any { return c.Filter.LayerStack }, []string{"DRBD", "LUKS", "STORAGE"}},
-		{"placementPolicy", "AutoPlace", func(c Class) any { return c.Anywhere }, true},
+		{"placementPolicy", "AutoPlace", func(c Class) any { return c.IgnoreTopology }, true},
 		{"allowRemoteVolumeAccess", "false", func(c Class) any { return c.Access }, access.Local()},
 		{"fsOpts", "-N 1000", func(c Class) any { return c.FSOpts }, "-N 1000"},
 		{"mountOpts", "noatime,discard", func(c Class) any { return c.MountOpts }, "noatime,discard"},
 		{"replicasOnDifferent", "topology.kubernetes.io/zone Aux/rack=1", func(c Class) any { return c.Filter.ReplicasOnDifferent }, []string{"Aux/topology/topology.kubernetes.io/zone", "Aux/rack=1"}},
 		{"xReplicasOnDifferent", "zone: 2", func(c Class) any { return c.Filter.XReplicasOnDifferentMap }, map[string]v1.FlexInt{"Aux/topology/zone": 2}},
-		{"nodeList", "a b", func(c Class) any { return c.Manual() }, true},
+		{"nodeList", "a b", func(c Class) any { return c.IsManual() }, true},
 		{"DrbdOptions/Net/max-buffers", "36k", func(c Class) any { return c.Props["DrbdOptions/Net/max-buffers"] }, "36k"},
 		{"property.linstor.csi.linbit.com/StorPoolNameDrbdMeta", "meta", func(c Class) any { return c.Props["StorPoolNameDrbdMeta"] }, "meta"},
 		{"qos.linbit.com/rbps", "20Mi", func(c Class) any { return c.Limits["sys/fs/blkio_throttle_read"] }, "20971520"},
@@ -48,8 +48,8 @@ func TestParameters(t *testing.T) {
 			t.Errorf("%s=%s: %v", tt.key, tt.value, err)
 			continue
 		}
-		if got := tt.found(c); !reflect.DeepEqual(got, tt.want) {
-			t.Errorf("%s=%s gives %v, want %v", tt.key, tt.value, got, tt.want)
+		if got := tt.field(c); !reflect.DeepEqual(got, tt.want) {
+			t.Errorf("%s=%s: got %v, want %v", tt.key, tt.value, got, tt.want)
 		}
 	}
 }
@@ -63,14 +63,14 @@ func TestBadParameters(t *testing.T) {
 		"postMountXfsOpts": "extsize 2m; open -t /dev/sda", "postmountxfsopts": "extsize 2m\npwrite 0 1",
 	} {
 		if _, err := Parse(config(), map[string]string{key: value}); err == nil || !strings.Contains(err.Error(), key) {
-			t.Errorf("%s=%s answers %v; the error must name the parameter", key, value, err)
+			t.Errorf("%s=%s: got %v; want an error that names the parameter", key, value, err)
 		}
 	}
 }
 
-// TestGroup: classes that say the same share a group; an existing one is completed,
-// and never turned round.
-func TestGroup(t *testing.T) {
+// TestResourceGroup checks that classes with equal settings share a resource group, and that an existing
+// group gains missing settings but keeps its properties.
+func TestResourceGroup(t *testing.T) {
 	parse := func(params map[string]string) Class {
 		c, err := Parse(config(), params)
 		if err != nil {
@@ -79,37 +79,37 @@ func TestGroup(t *testing.T) {
 		return c
 	}
 	two := parse(map[string]string{"autoPlace": "2", "DrbdOptions/Net/protocol": "C"})
-	if again := parse(map[string]string{"linstor.csi.linbit.com/autoplace": "2", "DrbdOptions/Net/protocol": "C", "mountOpts": "noatime"}); again.Group != two.Group {
-		t.Errorf("the same settings are in the groups %s and %s", two.Group, again.Group)
+	if same := parse(map[string]string{"linstor.csi.linbit.com/autoplace": "2", "DrbdOptions/Net/protocol": "C", "mountOpts": "noatime"}); same.Group != two.Group {
+		t.Errorf("equal settings got different groups: %s and %s", two.Group, same.Group)
 	}
 	if other := parse(map[string]string{"autoPlace": "3"}); other.Group == two.Group {
 		t.Errorf("different settings share the group %s", other.Group)
 	}
-	if m, err := two.Complete(two.NewGroup()); m != nil || err != nil {
-		t.Errorf("a group that was just made is changed: %+v, %v", m, err)
+	if m, err := two.GroupChanges(two.NewGroup()); m != nil || err != nil {
+		t.Errorf("a newly created group needs changes: %+v, %v", m, err)
 	}
-	given := v1.ResourceGroup{Name: "given", SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(3))}}
-	if m, err := parse(map[string]string{"resourceGroup": "given"}).Complete(given); m != nil || err != nil {
+	existing := v1.ResourceGroup{Name: "given", SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(3))}}
+	if m, err := parse(map[string]string{"resourceGroup": "given"}).GroupChanges(existing); m != nil || err != nil {
 		t.Errorf("a class that only names its group changes it: %+v, %v", m, err)
 	}
-	m, err := two.Complete(given)
+	m, err := two.GroupChanges(existing)
 	if err != nil || m.OverrideProps["DrbdOptions/Net/protocol"] != "C" || *m.SelectFilter.PlaceCount != 2 {
-		t.Errorf("the group is completed by %+v, %v", m, err)
+		t.Errorf("GroupChanges = %+v, %v", m, err)
 	}
-	given.Props = map[string]string{"DrbdOptions/Net/protocol": "A"}
-	if m, err := two.Complete(given); err == nil {
-		t.Errorf("another protocol for existing volumes is accepted: %+v", m)
+	existing.Props = map[string]string{"DrbdOptions/Net/protocol": "A"}
+	if m, err := two.GroupChanges(existing); err == nil {
+		t.Errorf("a conflicting protocol for existing volumes was accepted: %+v", m)
 	}
 }
 
-// TestContradictions covers classes that would give less protection than they ask for.
+// TestContradictions covers classes that would provide less protection than they request.
 func TestContradictions(t *testing.T) {
 	for _, params := range []map[string]string{{"autoPlace": "2", "placementCount": "1"}, {"autoPlace": "3", "nodeList": "n1 n2"}} {
 		if _, err := Parse(config(), params); err == nil || !strings.Contains(err.Error(), "autoPlace") {
 			t.Errorf("storage class %v: %v", params, err)
 		}
 	}
-	for _, key := range []string{ofSnapshots + "s3-bucket", own + "type", "type"} {
+	for _, key := range []string{snapshotPrefix + "s3-bucket", driverPrefix + "type", "type"} {
 		if _, err := ParseSnapshots(map[string]string{key: "S3"}); err == nil || !strings.Contains(err.Error(), "type") {
 			t.Errorf("snapshot class with only %s: %v", key, err)
 		}

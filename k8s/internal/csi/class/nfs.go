@@ -8,24 +8,25 @@ import (
 	"strings"
 )
 
-// NFS is how a volume is served that several nodes use at once.
+// NFS configures the NFS export of a volume that several nodes use at the same time.
 type NFS struct {
-	// Squash says which users of the clients the server takes for nobody.
+	// Squash selects the client users that the server maps to the anonymous user.
 	Squash string
-	// ConfigTemplate is a file in the server's pod from which its configuration is made; empty for
-	// the usual configuration.
+	// ConfigTemplate is the path of a configuration template in the server's pod. If it is empty, the default
+	// template is used.
 	ConfigTemplate string
-	// StateKiB is the size of the volume for what a server has to know of its clients after a move.
+	// StateKiB is the size of the volume for the client recovery state, which the server needs after a
+	// failover.
 	StateKiB int64
 }
 
-// leastState is what the smallest journal of ext4 and some files need, in bytes.
-const leastState = 64 << 20
+// minStateBytes is the space needed for the smallest ext4 journal and a few files.
+const minStateBytes = 64 << 20
 
 func nfsSquash(c *Class, v string) error {
 	known := []string{"no_root_squash", "root_squash", "root_id_squash", "all_squash"}
 	if !slices.Contains(known, strings.ToLower(v)) {
-		return fmt.Errorf("unknown way %q; known are %s", v, strings.Join(known, ", "))
+		return fmt.Errorf("unknown squash mode %q; valid modes are %s", v, strings.Join(known, ", "))
 	}
 	c.NFS.Squash = strings.ToLower(v)
 	return nil
@@ -33,12 +34,13 @@ func nfsSquash(c *Class, v string) error {
 
 var configPath = regexp.MustCompile(`^/etc/[A-Za-z0-9._/-]+$`)
 
-// defaultTemplate is the one that LINSTOR's driver has; here it is built in.
+// defaultTemplate is the path of the default template in LINSTOR's CSI driver. Holdfast has this template
+// built in.
 const defaultTemplate = "/etc/nfs-helper/default-config.tmpl"
 
 func nfsConfig(c *Class, v string) error {
 	if !configPath.MatchString(v) || path.Clean(v) != v {
-		return fmt.Errorf("%q is not the path of a file below /etc in the servers' pods; put it there by nfsServer.podTemplate of the LinstorCluster", v)
+		return fmt.Errorf("%q is not the path of a file below /etc in the server pods; mount the file there with nfsServer.podTemplate of the LinstorCluster", v)
 	}
 	if v != defaultTemplate {
 		c.NFS.ConfigTemplate = v

@@ -16,43 +16,44 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/mount"
 )
 
-// Names are those of all parameters, in lower case and in order.
+// Names returns the sorted names of all storage class parameters, in lower case.
 func Names() []string { return slices.Sorted(maps.Keys(parameters(Config{}))) }
 
-// setter takes over the value of one parameter.
+// setter applies the value of one parameter to a class.
 type setter func(*Class, string) error
 
-// parameters are those of storage classes, in lower case: their case does not count.
+// parameters returns the setters of all storage class parameters by lower-case name. Parameter names are
+// case-insensitive.
 func parameters(cfg Config) map[string]setter {
-	nowhere := func(*Class, string) error { return nil }
+	ignore := func(*Class, string) error { return nil }
 	return map[string]setter{
 		"autoplace":            placeCount,
 		"placementcount":       placeCount,
-		"storagepool":          words(func(c *Class, v []string) { c.Filter.StoragePoolList = v }),
-		"resourcegroup":        text(func(c *Class, v string) { c.Group = v }),
+		"storagepool":          listParam(func(c *Class, v []string) { c.Filter.StoragePoolList = v }),
+		"resourcegroup":        stringParam(func(c *Class, v string) { c.Group = v }),
 		"layerlist":            layerList,
 		"placementpolicy":      placementPolicy,
-		"replicasonsame":       words(func(c *Class, v []string) { c.Filter.ReplicasOnSame = cfg.properties(v) }),
-		"replicasondifferent":  words(func(c *Class, v []string) { c.Filter.ReplicasOnDifferent = cfg.properties(v) }),
-		"xreplicasondifferent": cfg.atMostOnDifferent,
-		"nodelist":             words(func(c *Class, v []string) { c.Nodes = v }),
-		"clientlist":           words(func(c *Class, v []string) { c.Clients = v }),
+		"replicasonsame":       listParam(func(c *Class, v []string) { c.Filter.ReplicasOnSame = cfg.properties(v) }),
+		"replicasondifferent":  listParam(func(c *Class, v []string) { c.Filter.ReplicasOnDifferent = cfg.properties(v) }),
+		"xreplicasondifferent": cfg.xReplicasOnDifferent,
+		"nodelist":             listParam(func(c *Class, v []string) { c.Nodes = v }),
+		"clientlist":           listParam(func(c *Class, v []string) { c.Clients = v }),
 		"donotplacewithregex":  doNotPlaceWith,
-		"disklessonremaining":  yes(func(c *Class, v bool) { c.Filter.DisklessOnRemaining = &v }),
-		"disklessstoragepool":  nowhere, // the controller knows the node's own
-		"encryption":           yes(func(c *Class, v bool) { c.encrypted = v }),
-		"fsopts":               text(func(c *Class, v string) { c.FSOpts = v }),
-		"mountopts":            text(func(c *Class, v string) { c.MountOpts = v }),
+		"disklessonremaining":  boolParam(func(c *Class, v bool) { c.Filter.DisklessOnRemaining = &v }),
+		"disklessstoragepool":  ignore, // the controller selects the node's diskless pool
+		"encryption":           boolParam(func(c *Class, v bool) { c.encrypted = v }),
+		"fsopts":               stringParam(func(c *Class, v string) { c.FSOpts = v }),
+		"mountopts":            stringParam(func(c *Class, v string) { c.MountOpts = v }),
 		"postmountxfsopts":     xfsSettings,
-		"usepvcname":           yes(func(c *Class, v bool) { c.NameByClaim = v }),
-		"sizekib":              nowhere, // the claim says the size
+		"usepvcname":           boolParam(func(c *Class, v bool) { c.NameByClaim = v }),
+		"sizekib":              ignore, // the claim determines the size
 		"overprovision":        overProvision,
-		"nfsservicename":       nowhere, // every shared volume has a service of its own
+		"nfsservicename":       ignore, // every shared volume has its own Service
 		"nfsconfigtemplate":    nfsConfig,
 		"nfssquash":            nfsSquash,
 		"nfsrecoveryvolumesize": func(c *Class, v string) error {
 			q, err := resource.ParseQuantity(v)
-			if err != nil || q.Value() < leastState {
+			if err != nil || q.Value() < minStateBytes {
 				return fmt.Errorf("%q is not a size of at least 64Mi", v)
 			}
 			c.NFS.StateKiB = (q.Value() + 1023) / 1024
@@ -65,29 +66,29 @@ func parameters(cfg Config) map[string]setter {
 	}
 }
 
-func text(set func(*Class, string)) setter {
+func stringParam(set func(*Class, string)) setter {
 	return func(c *Class, v string) error { set(c, v); return nil }
 }
 
-func words(set func(*Class, []string)) setter {
+func listParam(set func(*Class, []string)) setter {
 	return func(c *Class, v string) error {
-		if list := split(v); len(list) > 0 {
+		if list := splitList(v); len(list) > 0 {
 			set(c, list)
 		}
 		return nil
 	}
 }
 
-// split takes spaces and commas: both are in use.
-func split(v string) []string {
+// splitList splits a list at spaces and commas. Existing storage classes use both.
+func splitList(v string) []string {
 	return strings.FieldsFunc(v, func(r rune) bool { return r == ' ' || r == ',' })
 }
 
-func yes(set func(*Class, bool)) setter {
+func boolParam(set func(*Class, bool)) setter {
 	return func(c *Class, v string) error {
 		b, err := strconv.ParseBool(v)
 		if err != nil {
-			return fmt.Errorf("%q is neither true nor false", v)
+			return fmt.Errorf("%q must be true or false", v)
 		}
 		set(c, b)
 		return nil
@@ -100,10 +101,10 @@ func placeCount(c *Class, v string) error {
 	}
 	n, err := strconv.ParseInt(v, 10, 32)
 	if err != nil || n < 1 {
-		return fmt.Errorf("%q is not a number of replicas, at least 1", v)
+		return fmt.Errorf("%q must be a replica count of at least 1", v)
 	}
 	if other := c.Filter.PlaceCount; other != nil && int64(*other) != n {
-		return fmt.Errorf("it is %d, but autoPlace or placementCount is also given as %d; keep one of them", n, *other)
+		return fmt.Errorf("value %d conflicts with the value %d of autoPlace or placementCount; specify only one of them", n, *other)
 	}
 	c.Filter.PlaceCount = new(v1.FlexInt(n))
 	return nil
@@ -118,7 +119,7 @@ func xfsSettings(c *Class, v string) error {
 func overProvision(c *Class, v string) error {
 	factor, err := strconv.ParseFloat(v, 64)
 	if err != nil || !(factor > 0 && factor <= 1e6) {
-		return fmt.Errorf("%q is not a factor above 0, such as 1.5", v)
+		return fmt.Errorf("%q must be a factor greater than 0, such as 1.5", v)
 	}
 	c.OverProvision = factor
 	return nil
@@ -127,27 +128,27 @@ func overProvision(c *Class, v string) error {
 func layerList(c *Class, v string) error {
 	known := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage, v1.LayerTypeLuks, v1.LayerTypeNvme, v1.LayerTypeCache, v1.LayerTypeWritecache}
 	var out []v1.LayerType
-	for _, w := range split(v) {
+	for _, w := range splitList(v) {
 		l := v1.LayerType(strings.ToUpper(w))
 		if !slices.Contains(known, l) {
-			return fmt.Errorf("unknown layer %q; known are %s", w, strings.ToLower(strings.Join(texts(known), ", ")))
+			return fmt.Errorf("unknown layer %q; valid layers are %s", w, strings.ToLower(strings.Join(layerNames(known), ", ")))
 		}
 		out = append(out, l)
 	}
 	if len(out) == 0 || out[len(out)-1] != v1.LayerTypeStorage {
 		return fmt.Errorf("%q does not end with storage", v)
 	}
-	c.Layers, c.Filter.LayerStack = out, texts(out)
+	c.Layers, c.Filter.LayerStack = out, layerNames(out)
 	return nil
 }
 
 func placementPolicy(c *Class, v string) error {
 	switch strings.ToLower(v) {
 	case "autoplace":
-		c.Anywhere = true
+		c.IgnoreTopology = true
 	case "autoplacetopology", "followtopology", "balanced", "manual", "":
 	default:
-		return fmt.Errorf("unknown policy %q; known are AutoPlaceTopology, AutoPlace, FollowTopology, Balanced, Manual", v)
+		return fmt.Errorf("unknown policy %q; valid policies are AutoPlaceTopology, AutoPlace, FollowTopology, Balanced, Manual", v)
 	}
 	return nil
 }
@@ -160,7 +161,7 @@ func doNotPlaceWith(c *Class, v string) error {
 	return nil
 }
 
-// properties puts the property namespace before names that have none.
+// properties prepends the property namespace to names that have no namespace.
 func (cfg Config) properties(names []string) []string {
 	out := make([]string, len(names))
 	for i, n := range names {
@@ -176,7 +177,7 @@ func (cfg Config) property(name string) string {
 	return cfg.Namespace + "/" + name
 }
 
-func (cfg Config) atMostOnDifferent(c *Class, v string) error {
+func (cfg Config) xReplicasOnDifferent(c *Class, v string) error {
 	var in map[string]int64
 	if err := yaml.Unmarshal([]byte(v), &in); err != nil || len(in) == 0 {
 		return fmt.Errorf("%q is not a map of topology keys to numbers, such as \"topology.kubernetes.io/zone: 2\"", v)
@@ -188,12 +189,12 @@ func (cfg Config) atMostOnDifferent(c *Class, v string) error {
 	return nil
 }
 
-// limit takes a limit of I/O: bytes (rbps, wbps) or operations (riops, wiops) a second.
-func (c *Class) limit(key, v string) error {
+// setLimit sets an I/O limit in bytes per second (rbps, wbps) or operations per second (riops, wiops).
+func (c *Class) setLimit(key, v string) error {
 	throttle := map[string]string{"rbps": "read", "wbps": "write", "riops": "read_iops", "wiops": "write_iops"}
-	name, ok := throttle[strings.TrimPrefix(key, qos)]
+	name, ok := throttle[strings.TrimPrefix(key, qosPrefix)]
 	if !ok {
-		return fmt.Errorf("unknown limit; known are rbps, wbps, riops and wiops")
+		return fmt.Errorf("unknown limit; valid limits are rbps, wbps, riops and wiops")
 	}
 	q, err := resource.ParseQuantity(v)
 	if err != nil || q.Value() < 0 {

@@ -11,37 +11,39 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// Snapshots is what a volume snapshot class says.
+// Snapshots holds the parsed parameters of a volume snapshot class.
 type Snapshots struct {
-	// Kind is where snapshots are kept: handle.InCluster, handle.S3 or handle.Linstor.
+	// Kind selects where snapshots are stored: handle.InCluster, handle.S3 or handle.Linstor.
 	Kind string
-	// Remote is the bucket of those in S3, without its keys.
+	// Remote is the bucket for snapshots of the kind S3, without its credentials.
 	Remote v1.S3Remote
-	// Target is the cluster that gets snapshots of the kind Linstor, and TargetPool its storage pool.
+	// Target is the cluster that receives snapshots of the kind Linstor, and TargetPool is the storage pool
+	// there.
 	Target     v1.LinstorRemote
 	TargetPool string
-	// DeleteLocal deletes the snapshot in the cluster once it is in the bucket.
+	// DeleteLocal deletes the local snapshot once it has been uploaded to the bucket.
 	DeleteLocal bool
-	// Incremental sends only what has changed since the last one.
+	// Incremental sends only the changes since the previous backup.
 	Incremental bool
-	// MaxIncrements and FullAfter force a full one now and then; 0 is never.
+	// MaxIncrements and FullAfter force a full backup after a number of incrementals or after a time. 0 means
+	// no limit.
 	MaxIncrements int
 	FullAfter     time.Duration
 }
 
-const ofSnapshots = "snap." + handle.Driver + "/"
+const snapshotPrefix = "snap." + handle.Driver + "/"
 
-// ParseSnapshots reads the parameters of a volume snapshot class.
+// ParseSnapshots parses the parameters of a volume snapshot class.
 func ParseSnapshots(params map[string]string) (Snapshots, error) {
 	s := Snapshots{Kind: handle.InCluster}
 	var err error
 	for key, v := range params {
-		name, own := strings.CutPrefix(key, ofSnapshots)
-		if !own && (!strings.Contains(key, "/") || strings.Contains(key, "linstor")) {
-			return s, fmt.Errorf("parameter %s: the parameters of snapshot classes begin with %s", key, ofSnapshots)
+		name, hasPrefix := strings.CutPrefix(key, snapshotPrefix)
+		if !hasPrefix && (!strings.Contains(key, "/") || strings.Contains(key, "linstor")) {
+			return s, fmt.Errorf("parameter %s: snapshot class parameters must start with %s", key, snapshotPrefix)
 		}
-		if !own {
-			continue // the sidecar's, or somebody else's
+		if !hasPrefix {
+			continue // belongs to the sidecar or another component
 		}
 		switch name {
 		case "type":
@@ -80,11 +82,11 @@ func ParseSnapshots(params map[string]string) (Snapshots, error) {
 		}
 	}
 	if s.Kind != handle.InCluster && s.Remote.RemoteName == "" {
-		return s, fmt.Errorf("parameter %sremote-name is missing: it names the remote in the storage cluster", ofSnapshots)
+		return s, fmt.Errorf("parameter %sremote-name is missing: it names the remote in the storage cluster", snapshotPrefix)
 	}
 	namesRemote := s.Remote.RemoteName+s.Remote.Bucket+s.Target.URL != ""
-	if namesRemote && params[ofSnapshots+"type"] == "" {
-		return s, fmt.Errorf("parameter %stype is missing, so nothing would reach the remote; set it to S3 or Linstor", ofSnapshots)
+	if namesRemote && params[snapshotPrefix+"type"] == "" {
+		return s, fmt.Errorf("parameter %stype is missing, so no snapshot would be sent to the remote; set it to S3 or Linstor", snapshotPrefix)
 	}
 	return s, nil
 }
@@ -98,16 +100,19 @@ func snapshotKind(v string) (string, error) {
 	return "", fmt.Errorf("type %q is not supported; use InCluster, S3 or Linstor", v)
 }
 
-// Next tells whether the next backup of a volume may be an incremental one, after those that there are.
-func (s Snapshots) Next(have []v1.Backup, now time.Time) bool {
-	if !s.Incremental || len(have) == 0 {
+// AllowsIncremental reports whether the next backup of a volume may be incremental, given its existing
+// backups.
+func (s Snapshots) AllowsIncremental(backups []v1.Backup, now time.Time) bool {
+	if !s.Incremental || len(backups) == 0 {
 		return s.Incremental
 	}
-	slices.SortFunc(have, func(a, b v1.Backup) int { return int(b.StartTimestamp - a.StartTimestamp) })
-	increments := slices.IndexFunc(have, func(b v1.Backup) bool { return b.BasedOnID == "" })
+	slices.SortFunc(backups, func(a, b v1.Backup) int { return int(b.StartTimestamp - a.StartTimestamp) })
+	increments := slices.IndexFunc(backups, func(b v1.Backup) bool { return b.BasedOnID == "" })
 	if increments < 0 {
-		return false // the full one is gone
+		return false // the full backup was deleted
 	}
-	full := time.UnixMilli(have[increments].StartTimestamp)
-	return (s.MaxIncrements == 0 || increments < s.MaxIncrements) && (s.FullAfter == 0 || now.Sub(full) < s.FullAfter)
+	full := time.UnixMilli(backups[increments].StartTimestamp)
+	belowMaxCount := s.MaxIncrements == 0 || increments < s.MaxIncrements
+	belowMaxAge := s.FullAfter == 0 || now.Sub(full) < s.FullAfter
+	return belowMaxCount && belowMaxAge
 }

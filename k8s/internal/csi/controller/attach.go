@@ -16,136 +16,137 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
 
-// ControllerPublishVolume makes a volume usable on a node: where there is no replica it
-// is reached over the network.
+// ControllerPublishVolume makes a volume available on a node. A node without a diskful replica accesses the
+// volume over the network.
 func (s *Server) ControllerPublishVolume(ctx context.Context, r *csi.ControllerPublishVolumeRequest) (*csi.ControllerPublishVolumeResponse, error) {
 	id, node := r.GetVolumeId(), r.GetNodeId()
 	switch {
 	case id == "":
-		return nil, status.Error(codes.InvalidArgument, "the volume's id is missing")
+		return nil, status.Error(codes.InvalidArgument, "volume ID is missing")
 	case node == "":
-		return nil, status.Error(codes.InvalidArgument, "the node's id is missing")
+		return nil, status.Error(codes.InvalidArgument, "node ID is missing")
 	case r.GetVolumeCapability() == nil:
-		return nil, status.Error(codes.InvalidArgument, "the volume capability is missing")
+		return nil, status.Error(codes.InvalidArgument, "volume capability is missing")
 	}
 	if _, err := s.fileSystem([]*csi.VolumeCapability{r.GetVolumeCapability()}); err != nil {
 		return nil, err
 	}
-	id, server := share.Server(id)
+	id, isServer := share.ParseServerHandle(id)
 	id, number := handle.Split(id)
-	release, err := s.busy.Take(id)
+	release, err := s.busy.Acquire(id)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	if r.GetVolumeContext()[share.Export] != "" && !server {
-		return s.client(ctx, id, node)
+	if r.GetVolumeContext()[share.Export] != "" && !isServer {
+		return s.publishToClient(ctx, id, node)
 	}
-	if err := s.reachable(ctx, id, node); err != nil {
+	if err := s.checkReachable(ctx, id, node); err != nil {
 		return nil, err
 	}
 	if r.GetVolumeCapability().GetBlock() != nil && r.GetVolumeCapability().GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER {
-		if err := s.twoWriters(ctx, r.GetVolumeId(), node); err != nil {
+		if err := s.allowTwoPrimaries(ctx, r.GetVolumeId(), node); err != nil {
 			return nil, err
 		}
 	}
-	if _, err := s.noteAttachment(ctx, id, number, node, true); err != nil {
+	if _, err := s.recordAttachment(ctx, id, number, node, true); err != nil {
 		return nil, err
 	}
 	if _, err := s.cfg.Client.Resources.MakeAvailable(ctx, id, node, v1.ResourceMakeAvailable{}); err != nil {
-		return nil, failed(err, "make volume %s available on node %s", id, node)
+		return nil, rpcError(err, "make volume %s available on node %s", id, node)
 	}
 	v, err := s.cfg.Client.Resources.Volume(ctx, id, node, number)
 	if err != nil {
-		return nil, failed(err, "look for the device of volume %s on node %s", id, node)
+		return nil, rpcError(err, "look for the device of volume %s on node %s", id, node)
 	}
 	if v.DevicePath == "" {
 		return nil, status.Errorf(codes.Unavailable, "volume %s has no device on node %s yet", id, node)
 	}
 	out := map[string]string{contextPublished: "true", ContextDevice: v.DevicePath}
-	if server {
-		err = s.server(ctx, id, node, out)
+	if isServer {
+		err = s.publishToServer(ctx, id, node, out)
 	}
 	return &csi.ControllerPublishVolumeResponse{PublishContext: out}, err
 }
 
-// reachable tells whether the node can get at the volume's data. Without this a new and
-// empty replica might be made in the place of one that is lost or elsewhere.
-func (s *Server) reachable(ctx context.Context, id, node string) error {
+// checkReachable returns an error if the node cannot reach the volume's data. Without this check, a new,
+// empty replica might be created in place of a replica that is lost or on another node.
+func (s *Server) checkReachable(ctx context.Context, id, node string) error {
 	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, id)
 	if err != nil {
-		return failed(err, "look for volume %s", id)
+		return rpcError(err, "look for volume %s", id)
 	}
 	n, err := s.cfg.Client.Nodes.Get(ctx, node)
 	if err != nil {
-		return failed(err, "look for node %s", node)
+		return rpcError(err, "look for node %s", node)
 	}
 	if n.ConnectionStatus != "ONLINE" {
 		return status.Errorf(codes.Unavailable, "the satellite of node %s is %s: %s", node, n.ConnectionStatus, n.ConnectionReason)
 	}
 	replicas, err := s.cfg.Client.Resources.List(ctx, id)
 	if err != nil {
-		return failed(err, "list the replicas of volume %s", id)
+		return rpcError(err, "list the replicas of volume %s", id)
 	}
-	var on []string
+	var diskfulNodes []string
 	for _, r := range replicas {
 		if topology.HasDisk(r) {
-			on = append(on, r.NodeName)
+			diskfulNodes = append(diskfulNodes, r.NodeName)
 		}
 	}
 	remote := slices.ContainsFunc(rd.LayerData, func(l v1.ResourceDefinitionLayer) bool {
 		return l.Type == v1.LayerTypeDrbd || l.Type == v1.LayerTypeNvme
 	})
 	switch {
-	case len(on) == 0:
-		return status.Errorf(codes.FailedPrecondition, "volume %s has no replica with its data on any node", id)
-	case !remote && !slices.ContainsFunc(on, func(s string) bool { return strings.EqualFold(s, node) }):
-		return status.Errorf(codes.FailedPrecondition, "volume %s is not replicated and its data is on node %s, so it cannot be used on node %s", id, on[0], node)
+	case len(diskfulNodes) == 0:
+		return status.Errorf(codes.FailedPrecondition, "volume %s has no diskful replica on any node", id)
+	case !remote && !slices.ContainsFunc(diskfulNodes, func(s string) bool { return strings.EqualFold(s, node) }):
+		return status.Errorf(codes.FailedPrecondition, "volume %s is not replicated and its data is on node %s, so it cannot be used on node %s", id, diskfulNodes[0], node)
 	}
 	return nil
 }
 
-// ControllerUnpublishVolume takes a volume away from a node that has no data of it.
+// ControllerUnpublishVolume detaches a volume from a node by deleting the node's diskless replica.
 func (s *Server) ControllerUnpublishVolume(ctx context.Context, r *csi.ControllerUnpublishVolumeRequest) (*csi.ControllerUnpublishVolumeResponse, error) {
 	id, node := r.GetVolumeId(), r.GetNodeId()
 	if id == "" {
-		return nil, status.Error(codes.InvalidArgument, "the volume's id is missing")
+		return nil, status.Error(codes.InvalidArgument, "volume ID is missing")
 	}
-	id, server := share.Server(id)
+	id, isServer := share.ParseServerHandle(id)
 	id, number := handle.Split(id)
-	release, err := s.busy.Take(id)
+	release, err := s.busy.Acquire(id)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	if needed, err := s.noteAttachment(ctx, id, number, node, false); err != nil || needed {
+	if stillAttached, err := s.recordAttachment(ctx, id, number, node, false); err != nil || stillAttached {
 		return &csi.ControllerUnpublishVolumeResponse{}, err
 	}
-	if may, err := s.leaves(ctx, id, node, server); err != nil || !may {
+	if allowed, err := s.prepareDetach(ctx, id, node, isServer); err != nil || !allowed {
 		return &csi.ControllerUnpublishVolumeResponse{}, err
 	}
 	replicas, err := s.cfg.Client.Resources.List(ctx, id)
 	if err != nil && !client.IsNotFound(err) {
-		return nil, failed(err, "list the replicas of volume %s", id)
+		return nil, rpcError(err, "list the replicas of volume %s", id)
 	}
 	for _, res := range replicas {
-		if node != "" && !strings.EqualFold(res.NodeName, node) || !justUses(res) {
+		if node != "" && !strings.EqualFold(res.NodeName, node) || !isDisklessClient(res) {
 			continue
 		}
 		_, err := s.cfg.Client.Resources.Delete(ctx, id, res.NodeName, client.KeepTieBreaker())
-		// Whoever still uses it is told by the node; the next attachment elsewhere is refused
-		// by the storage itself.
+		// A replica that is still in use is not an error here. The node reports it to the user, and the
+		// storage layer rejects the next attachment on another node.
 		if err != nil && !client.IsNotFound(err) && !client.HasCode(err, v1.FailInUse) {
-			return nil, failed(err, "take volume %s away from node %s", id, res.NodeName)
+			return nil, rpcError(err, "detach volume %s from node %s", id, res.NodeName)
 		}
 	}
-	if err := s.oneWriter(ctx, id); err != nil {
+	if err := s.disallowTwoPrimaries(ctx, id); err != nil {
 		return nil, err
 	}
 	return &csi.ControllerUnpublishVolumeResponse{}, nil
 }
 
-// justUses tells whether a replica has no disk and is there only to be used.
-func justUses(r v1.Resource) bool {
+// isDisklessClient reports whether a replica is diskless and exists only to give its node access to the
+// volume.
+func isDisklessClient(r v1.Resource) bool {
 	return !topology.HasDisk(r) && !slices.Contains(r.Flags, "TIE_BREAKER") && !slices.Contains(r.Flags, "DELETE")
 }

@@ -16,44 +16,44 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
 
-// anyGroup is the resource group that every cluster has.
-const anyGroup = "DfltRscGrp"
+// defaultGroup is the resource group that exists in every cluster.
+const defaultGroup = "DfltRscGrp"
 
-// GetCapacity answers how much space there is for volumes that can be used in a
-// topology, and how large one may be. The controller reckons it as when it places one.
+// GetCapacity returns the space available for volumes that are accessible from a topology, and the maximum
+// volume size. The storage controller computes both with the rules that it uses for placement.
 func (s *Server) GetCapacity(ctx context.Context, r *csi.GetCapacityRequest) (*csi.GetCapacityResponse, error) {
 	c, err := class.Parse(s.cfg.Class, r.GetParameters())
 	if err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "storage class: %v", err)
 	}
-	ns, err := s.nodes(ctx)
+	ns, err := s.listNodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	there := access.Segments(r.GetAccessibleTopology().GetSegments())
-	var from []string
+	requested := access.Segments(r.GetAccessibleTopology().GetSegments())
+	var nodeNames []string
 	for _, n := range ns {
-		if slices.ContainsFunc(ns, func(user host) bool {
-			return there.Within(user.segments) && c.Access.Reaches(user.segments, n.segments)
+		if slices.ContainsFunc(ns, func(consumer nodeInfo) bool {
+			return requested.SubsetOf(consumer.segments) && c.Access.Allows(consumer.segments, n.segments)
 		}) {
-			from = append(from, n.name)
+			nodeNames = append(nodeNames, n.name)
 		}
 	}
-	if len(from) == 0 {
+	if len(nodeNames) == 0 {
 		return &csi.GetCapacityResponse{}, nil
 	}
 	f := *c.NewGroup().SelectFilter
-	f.NodeNameList, f.PlaceCount = from, new(v1.FlexInt(1))
-	info, err := s.cfg.Client.ResourceGroups.QuerySizeInfo(ctx, anyGroup, v1.QuerySizeInfoRequest{SelectFilter: &f})
+	f.NodeNameList, f.PlaceCount = nodeNames, new(v1.FlexInt(1))
+	info, err := s.cfg.Client.ResourceGroups.QuerySizeInfo(ctx, defaultGroup, v1.QuerySizeInfoRequest{SelectFilter: &f})
 	if err != nil {
-		return nil, failed(err, "ask for the free space")
+		return nil, rpcError(err, "query the free space")
 	}
 	if info.SpaceInfo == nil {
 		return &csi.GetCapacityResponse{}, nil
 	}
 	available, largest := info.SpaceInfo.AvailableSizeInKiB, info.SpaceInfo.MaxVlmSizeInKiB
 	if c.OverProvision > 0 {
-		limit, err := s.unreserved(ctx, c, from)
+		limit, err := s.unreservedKiB(ctx, c, nodeNames)
 		if err != nil {
 			return nil, err
 		}
@@ -62,22 +62,23 @@ func (s *Server) GetCapacity(ctx context.Context, r *csi.GetCapacityRequest) (*c
 	return &csi.GetCapacityResponse{AvailableCapacity: available * 1024, MaximumVolumeSize: wrapperspb.Int64(largest * 1024)}, nil
 }
 
-// unreserved is the size of a class's pools on some nodes, times overProvision, less the size of their volumes, in KiB.
-func (s *Server) unreserved(ctx context.Context, c class.Class, on []string) (int64, error) {
-	only := []client.Option{client.Filter("nodes", on...), client.Filter("storage_pools", c.Filter.StoragePoolList...), client.Cached()}
-	pools, err := s.cfg.Client.StoragePools.View(ctx, only...)
+// unreservedKiB returns the size of the class's pools on the given nodes, multiplied by overProvision, minus
+// the size of their volumes.
+func (s *Server) unreservedKiB(ctx context.Context, c class.Class, nodeNames []string) (int64, error) {
+	filters := []client.Option{client.Filter("nodes", nodeNames...), client.Filter("storage_pools", c.Filter.StoragePoolList...), client.Cached()}
+	pools, err := s.cfg.Client.StoragePools.View(ctx, filters...)
 	if err != nil {
-		return 0, failed(err, "list the storage pools")
+		return 0, rpcError(err, "list the storage pools")
 	}
-	replicas, err := s.cfg.Client.Resources.View(ctx, only...)
+	replicas, err := s.cfg.Client.Resources.View(ctx, filters...)
 	if err != nil {
-		return 0, failed(err, "list the replicas")
+		return 0, rpcError(err, "list the replicas")
 	}
 	definitions, err := s.cfg.Client.ResourceDefinitions.List(ctx, client.WithVolumeDefinitions())
 	if err != nil {
-		return 0, failed(err, "list the volumes")
+		return 0, rpcError(err, "list the volumes")
 	}
-	left, sizes := int64(0), map[string]int64{}
+	remaining, sizes := int64(0), map[string]int64{}
 	for _, rd := range definitions {
 		for _, vd := range rd.VolumeDefinitions {
 			sizes[rd.Name] += vd.SizeKiB
@@ -85,13 +86,13 @@ func (s *Server) unreserved(ctx context.Context, c class.Class, on []string) (in
 	}
 	for _, p := range pools {
 		if p.ProviderKind != v1.ProviderKindDiskless && p.TotalCapacity != nil {
-			left += int64(float64(*p.TotalCapacity) * c.OverProvision)
+			remaining += int64(float64(*p.TotalCapacity) * c.OverProvision)
 		}
 	}
 	for _, r := range replicas {
 		if topology.HasDisk(r.Resource) {
-			left -= sizes[r.Name]
+			remaining -= sizes[r.Name]
 		}
 	}
-	return max(left, 0), nil
+	return max(remaining, 0), nil
 }

@@ -17,85 +17,87 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// The claims of a consistency group are volumes of one resource, so that DRBD keeps the order of writes
+// The claims of a consistency group are volumes of one resource, so that DRBD preserves the write order
 // across all of them.
 const (
-	// propMember is on the volume definitions of a group, with the name that Kubernetes has requested.
+	// propMember is set on each volume definition of a group and holds the name that Kubernetes requested.
 	propMember = "Aux/csi-volume-name"
-	// propOrigin is on a group's resource that was restored, with the resource and the snapshot.
+	// propOrigin is set on the resource of a restored group and holds the source resource and snapshot.
 	propOrigin = "Aux/csi-restored-from"
-	// propAttached, followed by NODE/NUMBER, is on a group's resource while that member is attached there.
+	// propAttached, followed by NODE/NUMBER, is set on the resource of a group while that member is attached
+	// to that node.
 	propAttached = "Aux/csi-attached/"
-	// memberNumbers bounds the volume numbers of members.
-	memberNumbers = 32000
+	// maxMemberNumber is the upper bound for the derived volume numbers of members.
+	maxMemberNumber = 32000
 )
 
-var groupName = regexp.MustCompile(`^cg-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+var consistencyGroupName = regexp.MustCompile(`^cg-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-func isGroup(resource string) bool { return groupName.MatchString(resource) }
+func isConsistencyGroup(resource string) bool { return consistencyGroupName.MatchString(resource) }
 
-// withGroup directs an order to the resource of its claim's consistency group, if the claim has one.
-func (s *Server) withGroup(ctx context.Context, o order, requested string) (order, error) {
+// withConsistencyGroup redirects a volume spec to the resource of the claim's consistency group, if the claim
+// belongs to a group.
+func (s *Server) withConsistencyGroup(ctx context.Context, spec volumeSpec, requested string) (volumeSpec, error) {
 	group := ""
-	if s.cfg.ConsistencyGroups && o.class.ClaimName != "" {
+	if s.cfg.ConsistencyGroups && spec.class.ClaimName != "" {
 		var err error
-		if group, err = s.cfg.Kube.ConsistencyGroup(ctx, o.class.ClaimNamespace, o.class.ClaimName); err != nil {
-			return o, status.Errorf(codes.Unavailable, "look for the claim's consistency group: %v", err)
+		if group, err = s.cfg.Kube.ConsistencyGroup(ctx, spec.class.ClaimNamespace, spec.class.ClaimName); err != nil {
+			return spec, status.Errorf(codes.Unavailable, "cannot get the claim's consistency group: %v", err)
 		}
 	}
-	from, _ := handle.ParseSnapshot(o.source.GetSnapshot().GetSnapshotId()) // a bad id is refused when it is looked up
+	from, _ := handle.ParseSnapshot(spec.source.GetSnapshot().GetSnapshotId()) // an invalid ID is rejected when it is looked up
 	switch {
-	case group == "" && isGroup(o.id):
-		return o, status.Errorf(codes.InvalidArgument, "the name %s is reserved for consistency groups", o.id)
-	case isGroup(handle.Resource(o.source.GetVolume().GetVolumeId())), o.source != nil && (group != "") != isGroup(from.Resource):
-		return o, status.Error(codes.InvalidArgument, "a consistency group is copied as a whole: take a VolumeGroupSnapshot of it, and restore its snapshots to claims with a new label linstor.csi.linbit.com/consistency-group")
+	case group == "" && isConsistencyGroup(spec.id):
+		return spec, status.Errorf(codes.InvalidArgument, "the name %s is reserved for consistency groups", spec.id)
+	case isConsistencyGroup(handle.Resource(spec.source.GetVolume().GetVolumeId())), spec.source != nil && (group != "") != isConsistencyGroup(from.Resource):
+		return spec, status.Error(codes.InvalidArgument, "a consistency group can only be copied in its entirety: take a VolumeGroupSnapshot of it, and restore its snapshots to claims with a new label linstor.csi.linbit.com/consistency-group")
 	case group == "":
-		return o, nil
-	case o.shared:
-		return o, status.Error(codes.InvalidArgument, "a file system with the access mode ReadWriteMany cannot be in a consistency group; remove the claim's label")
+		return spec, nil
+	case spec.shared:
+		return spec, status.Error(codes.InvalidArgument, "a file system with the access mode ReadWriteMany cannot be in a consistency group; remove the claim's label")
 	}
-	o.id, o.member, o.number = handle.ConsistencyGroup(o.class.ClaimNamespace, group), requested, from.Number
-	if o.source != nil {
-		o.origin = from.Resource + "/" + from.Name
+	spec.id, spec.member, spec.number = handle.ConsistencyGroup(spec.class.ClaimNamespace, group), requested, from.Number
+	if spec.source != nil {
+		spec.origin = from.Resource + "/" + from.Name
 	}
-	return o, nil
+	return spec, nil
 }
 
-// ensureMember makes a volume in its group, and the group with its first member. It sets the order's
-// volume number, and answers the size in KiB.
-func (s *Server) ensureMember(ctx context.Context, o *order) (int64, error) {
-	rd, err := s.withVolumes(ctx, o.id)
+// ensureMember creates a volume in its consistency group, and creates the group if this is its first member.
+// It sets the volume number in spec and returns the size in KiB.
+func (s *Server) ensureMember(ctx context.Context, spec *volumeSpec) (int64, error) {
+	rd, err := s.getDefinitionWithVolumes(ctx, spec.id)
 	if err != nil && status.Code(err) != codes.NotFound {
 		return 0, err
 	}
-	complete := rd.Props[propDone] != ""
+	complete := rd.Props[propCompleted] != ""
 	switch {
 	case err != nil:
-	case rd.Props[propOrigin] != o.origin && (o.origin != "" || !complete):
-		return 0, status.Errorf(codes.FailedPrecondition, "consistency group %s is made from a different source; restore all claims from one group snapshot, with a new label", o.id)
-	case rd.ResourceGroupName != o.class.Group && (rd.Props[propBegun] != "" || !strings.HasPrefix(o.class.Group, "sc-")): // linstor-csi derives other names
-		return 0, status.Errorf(codes.InvalidArgument, "consistency group %s was made with a different storage class; give all its claims the same class", o.id)
+	case rd.Props[propOrigin] != spec.origin && (spec.origin != "" || !complete):
+		return 0, status.Errorf(codes.FailedPrecondition, "consistency group %s was created from a different source; restore all claims from one group snapshot, with a new label", spec.id)
+	case rd.ResourceGroupName != spec.class.Group && (rd.Props[propStarted] != "" || !strings.HasPrefix(spec.class.Group, "sc-")): // linstor-csi derives different group names
+		return 0, status.Errorf(codes.InvalidArgument, "consistency group %s was created with a different storage class; use the same class for all its claims", spec.id)
 	}
-	if o.source == nil {
-		o.number = memberNumber(rd.VolumeDefinitions, o.member)
+	if spec.source == nil {
+		spec.number = memberNumber(rd.VolumeDefinitions, spec.member)
 	}
 	switch {
 	case !complete:
-		_, err = s.ensure(ctx, *o)
-	case o.source == nil:
-		err = s.empty(ctx, *o, true)
+		_, err = s.ensureVolume(ctx, *spec)
+	case spec.source == nil:
+		err = s.createEmpty(ctx, *spec, true)
 	}
 	if err == nil {
-		err = s.claimMember(ctx, *o)
+		err = s.claimMember(ctx, *spec)
 	}
 	if err != nil {
 		return 0, err
 	}
-	return s.atLeast(ctx, *o)
+	return s.ensureSize(ctx, *spec)
 }
 
-// memberNumber derives a new member's number from its name. Counting would give it the handle of a
-// deleted member, whose deletion Kubernetes may repeat.
+// memberNumber derives the volume number of a new member from its name. Sequential numbers could reuse the
+// handle of a deleted member, and Kubernetes may repeat that deletion.
 func memberNumber(have []v1.VolumeDefinition, member string) int32 {
 	taken := map[int32]bool{}
 	for _, vd := range have {
@@ -104,52 +106,54 @@ func memberNumber(have []v1.VolumeDefinition, member string) int32 {
 		}
 		taken[numberOf(vd)] = true
 	}
-	n := 1 + int32(crc32.ChecksumIEEE([]byte(member))%memberNumbers)
+	n := 1 + int32(crc32.ChecksumIEEE([]byte(member))%maxMemberNumber)
 	for taken[n] {
 		n++
 	}
 	return n
 }
 
-// claimMember hands a restored volume to one claim.
-func (s *Server) claimMember(ctx context.Context, o order) error {
-	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, o.id, o.number)
+// claimMember assigns a restored volume to exactly one claim.
+func (s *Server) claimMember(ctx context.Context, spec volumeSpec) error {
+	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, spec.id, spec.number)
 	switch owner := vd.Props[propMember]; {
 	case err != nil:
 	case owner == "":
-		_, err = s.cfg.Client.VolumeDefinitions.Modify(ctx, o.id, o.number, v1.VolumeDefinitionModify{OverrideProps: map[string]string{propMember: o.member}})
-	case owner != o.member:
-		return status.Errorf(codes.AlreadyExists, "the snapshot was restored in this consistency group already, as %s; use a new label", owner)
+		_, err = s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, spec.number, v1.VolumeDefinitionModify{OverrideProps: map[string]string{propMember: spec.member}})
+	case owner != spec.member:
+		return status.Errorf(codes.AlreadyExists, "the snapshot was already restored in this consistency group as %s; use a new label", owner)
 	}
 	if err != nil {
-		return failed(err, "claim volume %d of consistency group %s", o.number, o.id)
+		return rpcError(err, "claim volume %d of consistency group %s", spec.number, spec.id)
 	}
 	return nil
 }
 
-// disown takes from a group that was just restored the names and attachments of its source.
-func (s *Server) disown(ctx context.Context, o order) error {
-	rd, err := s.withVolumes(ctx, o.id)
+// clearSourceProps removes the member names and attachments that a newly restored group inherited from its
+// source.
+func (s *Server) clearSourceProps(ctx context.Context, spec volumeSpec) error {
+	rd, err := s.getDefinitionWithVolumes(ctx, spec.id)
 	if err != nil {
 		return err
 	}
 	for _, vd := range rd.VolumeDefinitions {
-		if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, o.id, numberOf(vd), v1.VolumeDefinitionModify{DeleteProps: []string{propMember}}); err != nil {
-			return failed(err, "prepare the volumes of consistency group %s", o.id)
+		if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, numberOf(vd), v1.VolumeDefinitionModify{DeleteProps: []string{propMember}}); err != nil {
+			return rpcError(err, "prepare the volumes of consistency group %s", spec.id)
 		}
 	}
-	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, o.id, v1.ResourceDefinitionModify{OverrideProps: map[string]string{propOrigin: o.origin},
+	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, spec.id, v1.ResourceDefinitionModify{OverrideProps: map[string]string{propOrigin: spec.origin},
 		DeleteNamespaces: []string{strings.TrimSuffix(propAttached, "/")}})
 	if err != nil {
-		return failed(err, "prepare consistency group %s", o.id)
+		return rpcError(err, "prepare consistency group %s", spec.id)
 	}
 	return nil
 }
 
-// deleteMember deletes one volume of a resource. last tells that the whole resource has to go instead;
-// restored volumes that no claim has asked for go with it.
+// deleteMember deletes one volume of a resource. If it is the last member, deleteMember deletes nothing and
+// returns true, and the caller must delete the resource. Restored volumes that were never claimed do not
+// count as members.
 func (s *Server) deleteMember(ctx context.Context, resource string, number int32) (last bool, err error) {
-	rd, err := s.withVolumes(ctx, resource)
+	rd, err := s.getDefinitionWithVolumes(ctx, resource)
 	if err != nil || !slices.ContainsFunc(rd.VolumeDefinitions, func(vd v1.VolumeDefinition) bool { return numberOf(vd) == number }) {
 		return false, err
 	}
@@ -159,15 +163,15 @@ func (s *Server) deleteMember(ctx context.Context, resource string, number int32
 		return true, nil
 	}
 	if _, err := s.cfg.Client.VolumeDefinitions.Delete(ctx, resource, number); err != nil && !client.IsNotFound(err) {
-		return false, failed(err, "delete volume %d of consistency group %s", number, resource)
+		return false, rpcError(err, "delete volume %d of consistency group %s", number, resource)
 	}
 	return false, nil
 }
 
-// noteAttachment records that a member of a group is attached to a node or not, and tells whether
-// any member is attached there then: they share the node's replica.
-func (s *Server) noteAttachment(ctx context.Context, resource string, number int32, node string, attached bool) (needed bool, err error) {
-	if !isGroup(resource) || node == "" {
+// recordAttachment records whether a member of a group is attached to a node. It reports whether any member
+// is attached there afterwards, because the members share the node's replica.
+func (s *Server) recordAttachment(ctx context.Context, resource string, number int32, node string, attached bool) (anyAttached bool, err error) {
+	if !isConsistencyGroup(resource) || node == "" {
 		return false, nil
 	}
 	prefix := propAttached + node + "/"
@@ -180,14 +184,15 @@ func (s *Server) noteAttachment(ctx context.Context, resource string, number int
 		rd, err = s.cfg.Client.ResourceDefinitions.Get(ctx, resource)
 	}
 	if err != nil && !client.IsNotFound(err) {
-		return false, failed(err, "note the attachments of consistency group %s", resource)
+		return false, rpcError(err, "record the attachments of consistency group %s", resource)
 	}
 	return slices.ContainsFunc(slices.Collect(maps.Keys(rd.Props)), func(key string) bool { return strings.HasPrefix(key, prefix) }), nil
 }
 
-// perVolume gives a snapshot once for each of its CSI volumes, with that volume's definition first.
-func perVolume(snap v1.Snapshot) []v1.Snapshot {
-	if !isGroup(snap.ResourceName) {
+// splitByVolume returns one copy of a snapshot for each of its CSI volumes, with that volume's definition
+// first.
+func splitByVolume(snap v1.Snapshot) []v1.Snapshot {
+	if !isConsistencyGroup(snap.ResourceName) {
 		return []v1.Snapshot{snap}
 	}
 	var out []v1.Snapshot
@@ -198,7 +203,7 @@ func perVolume(snap v1.Snapshot) []v1.Snapshot {
 	return out
 }
 
-// sourceOf is the handle of the volume that an element of perVolume was taken of.
+// sourceOf returns the handle of the source volume for an element returned by splitByVolume.
 func sourceOf(snap v1.Snapshot) string {
 	if len(snap.VolumeDefinitions) == 0 {
 		return snap.ResourceName

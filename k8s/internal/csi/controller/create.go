@@ -14,225 +14,226 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// order is a volume that is wanted.
-type order struct {
-	id      string
-	class   class.Class
-	size    *csi.CapacityRange
-	sizeKiB int64
-	fs      string
-	source  *csi.VolumeContentSource
-	where   *csi.TopologyRequirement
-	// shared tells that several nodes shall use its file system at once.
+// volumeSpec describes the volume that a CreateVolume request asks for.
+type volumeSpec struct {
+	id       string
+	class    class.Class
+	size     *csi.CapacityRange
+	sizeKiB  int64
+	fs       string
+	source   *csi.VolumeContentSource
+	topology *csi.TopologyRequirement
+	// shared is set if several nodes use the file system at the same time.
 	shared bool
-	// changes are those of the volume attributes class, if there is one.
+	// changes holds the parameters of the volume attributes class, if any.
 	changes class.Changes
-	// member is the requested name of a volume in a consistency group, whose resource is id; number is its
-	// volume number, and origin the snapshot that the group is restored from.
+	// member is the requested name of a volume in a consistency group; id is then the resource of the group.
+	// number is the member's volume number, and origin is the snapshot from which the group is restored.
 	member, origin string
 	number         int32
 }
 
-// CreateVolume makes a volume, empty or with the content of a snapshot or another volume.
+// CreateVolume creates a volume that is empty or has the content of a snapshot or of another volume.
 func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (*csi.CreateVolumeResponse, error) {
-	o, err := s.order(r)
+	spec, err := s.parseVolumeSpec(r)
 	if err == nil {
-		o, err = s.withGroup(ctx, o, r.GetName())
+		spec, err = s.withConsistencyGroup(ctx, spec, r.GetName())
 	}
 	if err != nil {
 		return nil, err
 	}
-	if o.class, err = s.withGroupSettings(ctx, o.class); err != nil {
+	if spec.class, err = s.withGroupSettings(ctx, spec.class); err != nil {
 		return nil, err
 	}
-	release, err := s.busy.Take(o.id)
+	release, err := s.busy.Acquire(spec.id)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
 	var size int64
-	if o.member != "" {
-		size, err = s.ensureMember(ctx, &o)
-	} else if err = s.nameIsFree(ctx, o, r.GetName()); err == nil {
-		size, err = s.ensure(ctx, o)
+	if spec.member != "" {
+		size, err = s.ensureMember(ctx, &spec)
+	} else if err = s.checkNameAvailable(ctx, spec, r.GetName()); err == nil {
+		size, err = s.ensureVolume(ctx, spec)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if len(r.GetMutableParameters()) > 0 {
-		rd, err := s.withVolumes(ctx, o.id)
+		rd, err := s.getDefinitionWithVolumes(ctx, spec.id)
 		if err == nil {
-			err = s.change(ctx, rd, o.changes)
+			err = s.applyChanges(ctx, rd, spec.changes)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	replicas, err := s.cfg.Client.Resources.List(ctx, o.id)
+	replicas, err := s.cfg.Client.Resources.List(ctx, spec.id)
 	if err != nil {
-		return nil, failed(err, "list the replicas of volume %s", o.id)
+		return nil, rpcError(err, "list the replicas of volume %s", spec.id)
 	}
-	nodes, err := s.nodes(ctx)
+	nodes, err := s.listNodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	out := &csi.Volume{VolumeId: handle.Join(o.id, o.number), CapacityBytes: size * 1024, VolumeContext: volumeContext(o.class), ContentSource: o.source}
-	if o.shared {
-		s.shareContext(o, out.VolumeContext)
-		return &csi.CreateVolumeResponse{Volume: out}, nil // every node reaches the server
+	out := &csi.Volume{VolumeId: handle.Join(spec.id, spec.number), CapacityBytes: size * 1024, VolumeContext: volumeContext(spec.class), ContentSource: spec.source}
+	if spec.shared {
+		s.addShareContext(spec, out.VolumeContext)
+		return &csi.CreateVolumeResponse{Volume: out}, nil // every node can reach the NFS server
 	}
-	for _, seg := range o.class.Access.Accessible(nodes.of(replicas)) {
+	for _, seg := range spec.class.Access.Accessible(nodes.diskfulTopology(replicas)) {
 		out.AccessibleTopology = append(out.AccessibleTopology, &csi.Topology{Segments: seg})
 	}
 	return &csi.CreateVolumeResponse{Volume: out}, nil
 }
 
-func (s *Server) order(r *csi.CreateVolumeRequest) (order, error) {
-	o := order{size: r.GetCapacityRange(), source: r.GetVolumeContentSource(), where: r.GetAccessibilityRequirements()}
+func (s *Server) parseVolumeSpec(r *csi.CreateVolumeRequest) (volumeSpec, error) {
+	spec := volumeSpec{size: r.GetCapacityRange(), source: r.GetVolumeContentSource(), topology: r.GetAccessibilityRequirements()}
 	if r.GetName() == "" {
-		return o, status.Error(codes.InvalidArgument, "the volume's name is missing")
+		return spec, status.Error(codes.InvalidArgument, "volume name is missing")
 	}
 	var err error
-	if o.changes, err = class.ParseChanges(r.GetMutableParameters()); err != nil {
-		return o, status.Errorf(codes.InvalidArgument, "volume attributes class: %v", err)
+	if spec.changes, err = class.ParseChanges(r.GetMutableParameters()); err != nil {
+		return spec, status.Errorf(codes.InvalidArgument, "volume attributes class: %v", err)
 	}
-	if o.fs, err = s.fileSystem(r.GetVolumeCapabilities()); err != nil {
-		return o, err
+	if spec.fs, err = s.fileSystem(r.GetVolumeCapabilities()); err != nil {
+		return spec, err
 	}
-	o.shared = shared(r.GetVolumeCapabilities()...)
-	if o.class, err = class.Parse(s.cfg.Class, r.GetParameters()); err != nil {
-		return o, status.Errorf(codes.InvalidArgument, "storage class: %v", err)
+	spec.shared = isShared(r.GetVolumeCapabilities()...)
+	if spec.class, err = class.Parse(s.cfg.Class, r.GetParameters()); err != nil {
+		return spec, status.Errorf(codes.InvalidArgument, "storage class: %v", err)
 	}
-	if o.sizeKiB, err = sizeKiB(o.size, o.fs); err != nil {
-		return o, err
+	if spec.sizeKiB, err = sizeKiB(spec.size, spec.fs); err != nil {
+		return spec, err
 	}
-	o.id = handle.Volume(r.GetName())
-	if claim := o.class.ClaimNamespace + "-" + o.class.ClaimName; o.class.NameByClaim && handle.Valid(claim) {
-		o.id = claim
+	spec.id = handle.Volume(r.GetName())
+	if claim := spec.class.ClaimNamespace + "-" + spec.class.ClaimName; spec.class.NameByClaim && handle.Valid(claim) {
+		spec.id = claim
 	}
-	return o, nil
+	return spec, nil
 }
 
-// ensure makes the volume or what it still lacks, and answers its size in KiB.
-func (s *Server) ensure(ctx context.Context, o order) (int64, error) {
-	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, o.id)
+// ensureVolume creates the volume, or completes a partially created volume, and returns its size in KiB.
+func (s *Server) ensureVolume(ctx context.Context, spec volumeSpec) (int64, error) {
+	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, spec.id)
 	if err != nil && !client.IsNotFound(err) {
-		return 0, failed(err, "look for volume %s", o.id)
+		return 0, rpcError(err, "look for volume %s", spec.id)
 	}
-	if err == nil && rd.Props[propDone] != "" {
-		return s.compare(ctx, o, rd)
+	if err == nil && rd.Props[propCompleted] != "" {
+		return s.checkExisting(ctx, spec, rd)
 	}
-	if err == nil && rd.Props[propBegun] == "" {
-		return 0, status.Errorf(codes.AlreadyExists, "resource %s is there and was not made for this claim, so its data is left alone; delete the resource with its snapshots if nobody needs it, or choose another name", o.id)
+	if err == nil && rd.Props[propStarted] == "" {
+		return 0, status.Errorf(codes.AlreadyExists, "resource %s already exists and was not created for this claim, so its data is left untouched; delete the resource and its snapshots if they are no longer needed, or choose another name", spec.id)
 	}
-	size, err := s.fill(ctx, o, err == nil)
-	if err == nil && o.origin != "" {
-		err = s.disown(ctx, o)
+	size, err := s.provision(ctx, spec, err == nil)
+	if err == nil && spec.origin != "" {
+		err = s.clearSourceProps(ctx, spec)
 	}
 	if err == nil {
-		err = s.finish(ctx, o)
+		err = s.markComplete(ctx, spec)
 	}
 	if err != nil {
-		s.takeBack(ctx, o, err)
+		s.rollBack(ctx, spec, err)
 		return 0, err
 	}
 	return size, nil
 }
 
-// compare tells whether a volume that is there is the one that is asked for.
-func (s *Server) compare(ctx context.Context, o order, rd v1.ResourceDefinition) (int64, error) {
-	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, o.id, 0)
+// checkExisting verifies that an existing volume matches the request, and returns its size in KiB.
+func (s *Server) checkExisting(ctx context.Context, spec volumeSpec, rd v1.ResourceDefinition) (int64, error) {
+	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, spec.id, 0)
 	if err != nil {
-		return 0, failed(err, "look at volume %s", o.id)
+		return 0, rpcError(err, "look at volume %s", spec.id)
 	}
-	made := func(group string) bool { return strings.HasPrefix(group, "sc-") }
+	isGenerated := func(group string) bool { return strings.HasPrefix(group, "sc-") }
 	switch {
-	case !fits(vd.SizeKiB, o.size, o.fs):
-		return 0, status.Errorf(codes.AlreadyExists, "volume %s is there with %d KiB, and %d KiB are asked for", o.id, vd.SizeKiB, o.sizeKiB)
-	case vd.Props[propFS] != o.fs && vd.Props[propFS] != "":
-		return 0, status.Errorf(codes.AlreadyExists, "volume %s is there with the file system %q, and %q is asked for", o.id, vd.Props[propFS], o.fs)
-	case rd.ResourceGroupName != o.class.Group && !(made(rd.ResourceGroupName) && made(o.class.Group)):
-		return 0, status.Errorf(codes.AlreadyExists, "volume %s is there in the resource group %s, and %s is asked for", o.id, rd.ResourceGroupName, o.class.Group)
+	case !satisfiesRange(vd.SizeKiB, spec.size, spec.fs):
+		return 0, status.Errorf(codes.AlreadyExists, "volume %s already exists with %d KiB, but %d KiB were requested", spec.id, vd.SizeKiB, spec.sizeKiB)
+	case vd.Props[propFS] != spec.fs && vd.Props[propFS] != "":
+		return 0, status.Errorf(codes.AlreadyExists, "volume %s already exists with the file system %q, but %q was requested", spec.id, vd.Props[propFS], spec.fs)
+	case rd.ResourceGroupName != spec.class.Group && !(isGenerated(rd.ResourceGroupName) && isGenerated(spec.class.Group)):
+		return 0, status.Errorf(codes.AlreadyExists, "volume %s already exists in the resource group %s, but %s was requested", spec.id, rd.ResourceGroupName, spec.class.Group)
 	}
 	return vd.SizeKiB, nil
 }
 
-// finish notes that the volume is complete: only then is it handed out.
-func (s *Server) finish(ctx context.Context, o order) error {
-	props := map[string]string{propDone: "holdfast-csi/" + s.cfg.Version}
-	if o.class.ClaimName != "" {
-		props[propClaim], props[propClaimSpace] = o.class.ClaimName, o.class.ClaimNamespace
+// markComplete records that the volume is complete. Only complete volumes are returned to Kubernetes.
+func (s *Server) markComplete(ctx context.Context, spec volumeSpec) error {
+	props := map[string]string{propCompleted: "holdfast-csi/" + s.cfg.Version}
+	if spec.class.ClaimName != "" {
+		props[propClaim], props[propClaimNamespace] = spec.class.ClaimName, spec.class.ClaimNamespace
 	}
-	for k, v := range o.class.Limits {
+	for k, v := range spec.class.Limits {
 		props[k] = v
 	}
-	_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, o.id, v1.ResourceDefinitionModify{OverrideProps: props})
+	_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, spec.id, v1.ResourceDefinitionModify{OverrideProps: props})
 	if err != nil {
-		return failed(err, "complete volume %s", o.id)
+		return rpcError(err, "complete volume %s", spec.id)
 	}
 	return nil
 }
 
-// takeBack removes a volume that cannot be made. It has never been handed out, so there
-// is no data in it. After errors that another try may mend it stays, to go on from.
-func (s *Server) takeBack(ctx context.Context, o order, cause error) {
+// rollBack deletes a volume that cannot be created. The volume was never returned to Kubernetes, so it holds
+// no data. After a transient error the volume is kept, so that a retry can resume.
+func (s *Server) rollBack(ctx context.Context, spec volumeSpec, cause error) {
 	switch status.Code(cause) {
 	case codes.ResourceExhausted, codes.InvalidArgument, codes.NotFound, codes.OutOfRange, codes.AlreadyExists:
 	default:
 		return
 	}
-	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, o.id)
-	if err != nil || rd.Props[propBegun] == "" || rd.Props[propDone] != "" {
+	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, spec.id)
+	if err != nil || rd.Props[propStarted] == "" || rd.Props[propCompleted] != "" {
 		return
 	}
-	if _, err := s.cfg.Client.ResourceDefinitions.Delete(ctx, o.id); err != nil {
-		s.cfg.Log.Warn("a volume that could not be made was not removed", "volume", o.id, "error", err)
+	if _, err := s.cfg.Client.ResourceDefinitions.Delete(ctx, spec.id); err != nil {
+		s.cfg.Log.Warn("failed to delete an incomplete volume", "volume", spec.id, "error", err)
 		return
 	}
-	s.dropGroup(ctx, rd.ResourceGroupName)
+	s.deleteGroupIfUnused(ctx, rd.ResourceGroupName)
 }
 
-// begin makes the resource group complete, and then the definition in it.
-func (s *Server) begin(ctx context.Context, o order, define func(props map[string]string) error) error {
-	s.groups.Lock()
-	defer s.groups.Unlock()
-	g, err := s.cfg.Client.ResourceGroups.Get(ctx, o.class.Group)
+// defineInGroup creates or updates the resource group, and then calls define to create the resource
+// definition in it.
+func (s *Server) defineInGroup(ctx context.Context, spec volumeSpec, define func(props map[string]string) error) error {
+	s.groupMu.Lock()
+	defer s.groupMu.Unlock()
+	g, err := s.cfg.Client.ResourceGroups.Get(ctx, spec.class.Group)
 	switch {
 	case client.IsNotFound(err):
-		_, err = s.cfg.Client.ResourceGroups.Create(ctx, o.class.NewGroup())
+		_, err = s.cfg.Client.ResourceGroups.Create(ctx, spec.class.NewGroup())
 		if client.HasCode(err, v1.FailExistsResourceGroup) {
 			err = nil
 		}
 	case err == nil:
-		var lacks *v1.ResourceGroupModify
-		if lacks, err = o.class.Complete(g); err != nil {
+		var changes *v1.ResourceGroupModify
+		if changes, err = spec.class.GroupChanges(g); err != nil {
 			return status.Errorf(codes.InvalidArgument, "storage class: %v", err)
 		}
-		if lacks != nil {
-			_, err = s.cfg.Client.ResourceGroups.Modify(ctx, o.class.Group, *lacks)
+		if changes != nil {
+			_, err = s.cfg.Client.ResourceGroups.Modify(ctx, spec.class.Group, *changes)
 		}
 	}
 	if err != nil {
-		return failed(err, "prepare resource group %s", o.class.Group)
+		return rpcError(err, "prepare resource group %s", spec.class.Group)
 	}
-	props := map[string]string{propBegun: "holdfast-csi/" + s.cfg.Version}
-	if o.origin != "" {
-		props[propOrigin] = o.origin
+	props := map[string]string{propStarted: "holdfast-csi/" + s.cfg.Version}
+	if spec.origin != "" {
+		props[propOrigin] = spec.origin
 	}
-	if o.class.ClaimName != "" {
-		props[propClaim], props[propClaimSpace] = o.class.ClaimName, o.class.ClaimNamespace
+	if spec.class.ClaimName != "" {
+		props[propClaim], props[propClaimNamespace] = spec.class.ClaimName, spec.class.ClaimNamespace
 	}
 	return define(props)
 }
 
-// dropGroup removes a group that the driver has made, if nothing is in it any more.
-func (s *Server) dropGroup(ctx context.Context, name string) {
+// deleteGroupIfUnused deletes a resource group that the driver created, if the group is empty.
+func (s *Server) deleteGroupIfUnused(ctx context.Context, name string) {
 	if !strings.HasPrefix(name, "sc-") {
 		return
 	}
-	s.groups.Lock()
-	defer s.groups.Unlock()
+	s.groupMu.Lock()
+	defer s.groupMu.Unlock()
 	if _, err := s.cfg.Client.ResourceGroups.Delete(ctx, name); err != nil {
-		s.cfg.Log.Debug("the resource group stays", "group", name, "why", err)
+		s.cfg.Log.Debug("resource group was not deleted", "group", name, "error", err)
 	}
 }

@@ -15,14 +15,14 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
 
-// DeleteVolume removes a volume with its data. Its snapshots stay, and its definition
-// with them.
+// DeleteVolume deletes a volume and its data. If the volume has snapshots, they are kept, and so is its
+// resource definition.
 func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (*csi.DeleteVolumeResponse, error) {
 	id, number := handle.Split(r.GetVolumeId())
 	if id == "" {
-		return nil, status.Error(codes.InvalidArgument, "the volume's id is missing")
+		return nil, status.Error(codes.InvalidArgument, "volume ID is missing")
 	}
-	release, err := s.busy.Take(id)
+	release, err := s.busy.Acquire(id)
 	if err != nil {
 		return nil, err
 	}
@@ -32,19 +32,19 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 		return &csi.DeleteVolumeResponse{}, nil
 	}
 	if err != nil {
-		return nil, failed(err, "look for volume %s", id)
+		return nil, rpcError(err, "look for volume %s", id)
 	}
-	if isGroup(id) || number != 0 {
+	if isConsistencyGroup(id) || number != 0 {
 		if last, err := s.deleteMember(ctx, id, number); !last {
 			return &csi.DeleteVolumeResponse{}, err
 		}
 	}
 	replicas, err := s.cfg.Client.Resources.List(ctx, id)
 	if err != nil {
-		return nil, failed(err, "list the replicas of volume %s", id)
+		return nil, rpcError(err, "list the replicas of volume %s", id)
 	}
-	if on := rd.Props[propServed]; on != "" {
-		return nil, status.Errorf(codes.FailedPrecondition, "volume %s is still served by NFS on node %s; its server is being stopped", id, on)
+	if node := rd.Props[propExportNode]; node != "" {
+		return nil, status.Errorf(codes.FailedPrecondition, "volume %s is still exported over NFS on node %s; its server is being stopped", id, node)
 	}
 	for _, r := range replicas {
 		if r.State != nil && r.State.InUse != nil && *r.State.InUse {
@@ -53,10 +53,10 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 	}
 	snaps, err := s.cfg.Client.Snapshots.List(ctx, id)
 	if err != nil {
-		return nil, failed(err, "list the snapshots of volume %s", id)
+		return nil, rpcError(err, "list the snapshots of volume %s", id)
 	}
 	if len(snaps) > 0 {
-		err = s.leaveSnapshots(ctx, id, replicas)
+		err = s.deleteKeepingSnapshots(ctx, id, replicas)
 	} else {
 		err = s.deleteDefinition(ctx, rd)
 	}
@@ -66,19 +66,20 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 	return &csi.DeleteVolumeResponse{}, nil
 }
 
-// ForgetDeleted removes the definitions of deleted volumes whose last snapshot or replica has gone without a
-// call of Kubernetes: its node was away then, or somebody else has deleted it.
-func (s *Server) ForgetDeleted(ctx context.Context) error {
+// CleanUpDeleted removes the resource definitions of deleted volumes whose last snapshot or replica
+// disappeared without a CSI request. This happens if the node was offline at the time, or if another client
+// deleted it.
+func (s *Server) CleanUpDeleted(ctx context.Context) error {
 	all, err := s.cfg.Client.ResourceDefinitions.List(ctx)
 	if err != nil {
-		return failed(err, "list the volumes")
+		return rpcError(err, "list the volumes")
 	}
 	for _, rd := range all {
 		if rd.Props[propDeleted] == "" {
 			continue
 		}
-		if release, busy := s.busy.Take(rd.Name); busy == nil {
-			err = errors.Join(err, s.forget(ctx, rd.Name))
+		if release, busyErr := s.busy.Acquire(rd.Name); busyErr == nil {
+			err = errors.Join(err, s.cleanUpDefinition(ctx, rd.Name))
 			release()
 		}
 	}
@@ -87,20 +88,20 @@ func (s *Server) ForgetDeleted(ctx context.Context) error {
 
 func (s *Server) deleteDefinition(ctx context.Context, rd v1.ResourceDefinition) error {
 	if _, err := s.cfg.Client.ResourceDefinitions.Delete(ctx, rd.Name); err != nil && !client.IsNotFound(err) {
-		return failed(err, "delete volume %s", rd.Name)
+		return rpcError(err, "delete volume %s", rd.Name)
 	}
-	s.dropGroup(ctx, rd.ResourceGroupName)
+	s.deleteGroupIfUnused(ctx, rd.ResourceGroupName)
 	return nil
 }
 
-// leaveSnapshots deletes the replicas only, those without a disk first: they use the
-// others.
-func (s *Server) leaveSnapshots(ctx context.Context, id string, replicas []v1.Resource) error {
-	// From now on this is no volume any more, also if the rest has to be tried again.
+// deleteKeepingSnapshots deletes only the replicas of a volume. Diskless replicas are deleted first, because
+// they depend on the diskful replicas.
+func (s *Server) deleteKeepingSnapshots(ctx context.Context, id string, replicas []v1.Resource) error {
+	// From here on the resource no longer counts as a volume, even if the remaining steps have to be retried.
 	_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, id, v1.ResourceDefinitionModify{
-		OverrideProps: map[string]string{propDeleted: "true"}, DeleteProps: []string{propDone, propBegun}})
+		OverrideProps: map[string]string{propDeleted: "true"}, DeleteProps: []string{propCompleted, propStarted}})
 	if err != nil {
-		return failed(err, "mark volume %s as deleted", id)
+		return rpcError(err, "mark volume %s as deleted", id)
 	}
 	slices.SortStableFunc(replicas, func(a, b v1.Resource) int {
 		switch {
@@ -113,7 +114,7 @@ func (s *Server) leaveSnapshots(ctx context.Context, id string, replicas []v1.Re
 	})
 	for _, r := range replicas {
 		if _, err := s.cfg.Client.Resources.Delete(ctx, id, r.NodeName); err != nil && !client.IsNotFound(err) {
-			return failed(err, "delete volume %s on node %s", id, r.NodeName)
+			return rpcError(err, "delete volume %s on node %s", id, r.NodeName)
 		}
 	}
 	return nil

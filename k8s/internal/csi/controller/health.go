@@ -12,21 +12,21 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
 )
 
-// ControllerGetVolumeHealth tells whether all replicas of a volume are usable.
+// ControllerGetVolumeHealth reports whether all replicas of a volume are usable.
 func (s *Server) ControllerGetVolumeHealth(ctx context.Context, r *csi.ControllerGetVolumeHealthRequest) (*csi.ControllerGetVolumeHealthResponse, error) {
-	id, _ := share.Server(r.GetVolumeId())
-	rd, err := s.volume(ctx, id)
+	id, _ := share.ParseServerHandle(r.GetVolumeId())
+	rd, err := s.getVolume(ctx, id)
 	if err != nil {
 		return nil, err
 	}
 	replicas, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", rd.Name))
 	if err != nil {
-		return nil, failed(err, "list the replicas of volume %s", id)
+		return nil, rpcError(err, "list the replicas of volume %s", id)
 	}
 	return &csi.ControllerGetVolumeHealthResponse{VolumeHealth: health.Volume(r.GetVolumeId(), replicas)}, nil
 }
 
-// ControllerListVolumeHealth tells the same of all volumes.
+// ControllerListVolumeHealth reports the health of all volumes.
 func (s *Server) ControllerListVolumeHealth(ctx context.Context, r *csi.ControllerListVolumeHealthRequest) (*csi.ControllerListVolumeHealthResponse, error) {
 	page, err := s.ListVolumes(ctx, &csi.ListVolumesRequest{MaxEntries: r.GetMaxEntries(), StartingToken: r.GetStartingToken()})
 	if err != nil {
@@ -34,7 +34,7 @@ func (s *Server) ControllerListVolumeHealth(ctx context.Context, r *csi.Controll
 	}
 	all, err := s.cfg.Client.Resources.View(ctx)
 	if err != nil {
-		return nil, failed(err, "list the replicas")
+		return nil, rpcError(err, "list the replicas")
 	}
 	replicas := map[string][]v1.ResourceWithVolumes{}
 	for _, replica := range all {

@@ -30,7 +30,7 @@ func (s *Server) GetMetadataAllocated(r *csi.GetMetadataAllocatedRequest, stream
 // GetMetadataDelta streams the ranges in which two snapshots of a volume differ.
 func (s *Server) GetMetadataDelta(r *csi.GetMetadataDeltaRequest, stream csi.SnapshotMetadata_GetMetadataDeltaServer) error {
 	if r.GetBaseSnapshotId() == "" {
-		return status.Error(codes.InvalidArgument, "the id of the base snapshot is missing")
+		return status.Error(codes.InvalidArgument, "base snapshot ID is missing")
 	}
 	extents, err := s.extents(stream.Context(), r.GetTargetSnapshotId(), r.GetBaseSnapshotId())
 	if err != nil {
@@ -43,7 +43,7 @@ func (s *Server) GetMetadataDelta(r *csi.GetMetadataDeltaRequest, stream csi.Sna
 
 func (s *Server) extents(ctx context.Context, id, baseID string) (out v1.SnapshotExtents, err error) {
 	if id == "" {
-		return out, status.Error(codes.InvalidArgument, "the snapshot's id is missing")
+		return out, status.Error(codes.InvalidArgument, "snapshot ID is missing")
 	}
 	snap, err := s.findSnapshot(ctx, id)
 	if err != nil {
@@ -56,18 +56,19 @@ func (s *Server) extents(ctx context.Context, id, baseID string) (out v1.Snapsho
 			return out, err
 		}
 		if sourceOf(base) != sourceOf(snap) {
-			return out, status.Errorf(codes.InvalidArgument, "the snapshots are of different volumes, %s and %s", sourceOf(base), sourceOf(snap))
+			return out, status.Errorf(codes.InvalidArgument, "the snapshots belong to different volumes, %s and %s", sourceOf(base), sourceOf(snap))
 		}
 		options = append(options, client.Query("base", base.Name))
 	}
 	_, number := handle.Split(sourceOf(snap))
 	if out, err = s.cfg.Client.Snapshots.Extents(ctx, snap.ResourceName, snap.Name, number, options...); err != nil {
-		return out, failed(err, "read the block metadata of snapshot %s", id)
+		return out, rpcError(err, "read the block metadata of snapshot %s", id)
 	}
 	return out, nil
 }
 
-// sendBlocks sends the extents that end behind an offset. Even without any, one message tells the volume's size.
+// sendBlocks sends the extents that end after the offset from. It always sends at least one message, which
+// carries the size of the volume.
 func sendBlocks(all v1.SnapshotExtents, from int64, limit int32, send func([]*csi.BlockMetadata) error) error {
 	if limit < 0 {
 		return status.Error(codes.InvalidArgument, "max_results is negative")

@@ -16,14 +16,13 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
 
-// propChanged lists the properties that a volume has from its volume attributes class, so
-// that the next class takes back what it does not name.
-const propChanged = "Aux/csi-volume-attributes-class"
+// propClassKeys lists the properties that a volume got from its volume attributes class, so that the next
+// class can remove the properties that it does not set.
+const propClassKeys = "Aux/csi-volume-attributes-class"
 
-// ControllerModifyVolume gives a volume, which may be in use, the settings of another volume
-// attributes class.
+// ControllerModifyVolume applies a volume attributes class to a volume, which may be in use.
 func (s *Server) ControllerModifyVolume(ctx context.Context, r *csi.ControllerModifyVolumeRequest) (*csi.ControllerModifyVolumeResponse, error) {
-	rd, err := s.volume(ctx, r.GetVolumeId())
+	rd, err := s.getVolume(ctx, r.GetVolumeId())
 	if err != nil {
 		return nil, err
 	}
@@ -31,21 +30,21 @@ func (s *Server) ControllerModifyVolume(ctx context.Context, r *csi.ControllerMo
 	if err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "volume attributes class: %v", err)
 	}
-	release, err := s.busy.Take(rd.Name)
+	release, err := s.busy.Acquire(rd.Name)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	if err := s.change(ctx, rd, c); err != nil {
+	if err := s.applyChanges(ctx, rd, c); err != nil {
 		return nil, err
 	}
 	return &csi.ControllerModifyVolumeResponse{}, nil
 }
 
-func (s *Server) change(ctx context.Context, rd v1.ResourceDefinition, c class.Changes) error {
+func (s *Server) applyChanges(ctx context.Context, rd v1.ResourceDefinition, c class.Changes) error {
 	if m := propertyChanges(rd.Props, c.Props); len(m.OverrideProps)+len(m.DeleteProps) > 0 {
 		if _, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, rd.Name, m); err != nil {
-			return failed(err, "change the settings of volume %s", rd.Name)
+			return rpcError(err, "change the settings of volume %s", rd.Name)
 		}
 	}
 	if c.Replicas == 0 {
@@ -53,16 +52,16 @@ func (s *Server) change(ctx context.Context, rd v1.ResourceDefinition, c class.C
 	}
 	all, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", rd.Name))
 	if err != nil {
-		return failed(err, "list the replicas of volume %s", rd.Name)
+		return rpcError(err, "list the replicas of volume %s", rd.Name)
 	}
 	all = slices.DeleteFunc(all, func(r v1.ResourceWithVolumes) bool { return !topology.HasDisk(r.Resource) })
 	if c.Replicas > 1 && !slices.ContainsFunc(rd.LayerData, func(l v1.ResourceDefinitionLayer) bool { return l.Type == v1.LayerTypeDrbd }) {
-		return status.Errorf(codes.InvalidArgument, "volume attributes class: parameter autoPlace: volume %s is not replicated, so there can be one copy only", rd.Name)
+		return status.Errorf(codes.InvalidArgument, "volume attributes class: parameter autoPlace: volume %s is not replicated, so there can be only one replica", rd.Name)
 	}
 	if len(all) < c.Replicas {
 		_, err := s.cfg.Client.Resources.Autoplace(ctx, rd.Name, v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(c.Replicas))}})
 		if err != nil {
-			return failed(err, "place %d replicas of volume %s", c.Replicas, rd.Name)
+			return rpcError(err, "place %d replicas of volume %s", c.Replicas, rd.Name)
 		}
 		return nil
 	}
@@ -72,14 +71,14 @@ func (s *Server) change(ctx context.Context, rd v1.ResourceDefinition, c class.C
 	}
 	for _, node := range surplus {
 		if _, err := s.cfg.Client.Resources.Delete(ctx, rd.Name, node); err != nil && !client.IsNotFound(err) {
-			return failed(err, "take the replica of volume %s from node %s", rd.Name, node)
+			return rpcError(err, "delete the replica of volume %s on node %s", rd.Name, node)
 		}
 	}
 	return nil
 }
 
-// propertyChanges is what gives a volume the properties of a class, and takes those of the
-// one before away.
+// propertyChanges returns the modification that sets the properties of a class and removes those of the
+// previous class.
 func propertyChanges(have, want map[string]string) v1.ResourceDefinitionModify {
 	m := v1.ResourceDefinitionModify{OverrideProps: map[string]string{}}
 	for k, v := range want {
@@ -87,20 +86,20 @@ func propertyChanges(have, want map[string]string) v1.ResourceDefinitionModify {
 			m.OverrideProps[k] = v
 		}
 	}
-	var before []string
-	// What cannot be read was not written here, and then nothing is taken away.
-	_ = json.Unmarshal([]byte(have[propChanged]), &before)
-	for _, k := range before {
+	var previousKeys []string
+	// A value that cannot be parsed was not written by this driver, so no property is removed.
+	_ = json.Unmarshal([]byte(have[propClassKeys]), &previousKeys)
+	for _, k := range previousKeys {
 		if _, ok := want[k]; !ok && have[k] != "" {
 			m.DeleteProps = append(m.DeleteProps, k)
 		}
 	}
 	names := slices.Sorted(maps.Keys(want))
-	if slices.Equal(names, before) {
+	if slices.Equal(names, previousKeys) {
 		return m
 	}
 	if data, err := json.Marshal(names); err == nil {
-		m.OverrideProps[propChanged] = string(data)
+		m.OverrideProps[propClassKeys] = string(data)
 	}
 	return m
 }

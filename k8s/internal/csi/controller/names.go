@@ -9,33 +9,34 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 )
 
-// nameIsFree refuses a volume that is named after its claim while that name means other data. Tenants choose
-// these names, and the claims shop/db-1 and shop-db/1 give the same.
-func (s *Server) nameIsFree(ctx context.Context, o order, requested string) error {
-	if !o.class.NameByClaim {
+// checkNameAvailable rejects a volume that is named after its claim if that name already refers to other
+// data. Tenants choose these names, and the claims shop/db-1 and shop-db/1 map to the same name.
+func (s *Server) checkNameAvailable(ctx context.Context, spec volumeSpec, requested string) error {
+	if !spec.class.NameByClaim {
 		return nil
 	}
-	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, o.id)
+	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, spec.id)
 	if client.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
-		return failed(err, "look for volume %s", o.id)
+		return rpcError(err, "look for volume %s", spec.id)
 	}
-	if rd.Props[propClaimSpace] != o.class.ClaimNamespace || rd.Props[propClaim] != o.class.ClaimName {
-		return status.Errorf(codes.AlreadyExists, "parameter usePvcName: volume %s was not made for this claim, so its data is left alone; give the claim another name", o.id)
+	if rd.Props[propClaimNamespace] != spec.class.ClaimNamespace || rd.Props[propClaim] != spec.class.ClaimName {
+		return status.Errorf(codes.AlreadyExists, "parameter usePvcName: volume %s was not created for this claim, so its data is left untouched; choose another name for the claim", spec.id)
 	}
 	if s.cfg.Kube == nil {
 		return nil
 	}
-	// A claim that is made anew at once would get a volume that Kubernetes is about to delete.
-	volumes, err := s.cfg.Kube.Volumes(ctx, o.id)
+	// A claim that is deleted and immediately recreated would get a volume that Kubernetes is about to
+	// delete.
+	volumes, err := s.cfg.Kube.Volumes(ctx, spec.id)
 	if err != nil {
-		return status.Errorf(codes.Unavailable, "look for the persistent volumes of volume %s: %v", o.id, err)
+		return status.Errorf(codes.Unavailable, "cannot list the persistent volumes of volume %s: %v", spec.id, err)
 	}
 	for _, pv := range volumes {
 		if pv.Name != requested && pv.Policy == "Delete" {
-			return status.Errorf(codes.FailedPrecondition, "parameter usePvcName: volume %s goes with persistent volume %s of an earlier claim; Kubernetes tries again when that is deleted", o.id, pv.Name)
+			return status.Errorf(codes.FailedPrecondition, "parameter usePvcName: volume %s will be deleted with persistent volume %s of an earlier claim; Kubernetes will retry after the deletion", spec.id, pv.Name)
 		}
 	}
 	return nil

@@ -14,39 +14,39 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
 
-// host is a node as volumes are placed on it.
-type host struct {
+// nodeInfo holds the attributes of a node that matter for placement.
+type nodeInfo struct {
 	name     string
 	online   bool
 	segments access.Segments
 }
 
-type nodes []host
+type nodeList []nodeInfo
 
-// nodes asks for the present nodes with their topology.
-func (s *Server) nodes(ctx context.Context) (nodes, error) {
+// listNodes returns the current nodes with their topology.
+func (s *Server) listNodes(ctx context.Context) (nodeList, error) {
 	list, err := s.cfg.Client.Nodes.List(ctx)
 	if err != nil {
-		return nil, failed(err, "list the nodes")
+		return nil, rpcError(err, "list the nodes")
 	}
 	pools := map[string][]string{}
 	if s.cfg.PoolLabels {
 		all, err := s.cfg.Client.StoragePools.View(ctx)
 		if err != nil {
-			return nil, failed(err, "list the storage pools")
+			return nil, rpcError(err, "list the storage pools")
 		}
 		pools = topology.Pools(all)
 	}
-	var out nodes
+	var out nodeList
 	for _, n := range list {
-		out = append(out, host{name: n.Name, online: n.ConnectionStatus == "ONLINE",
+		out = append(out, nodeInfo{name: n.Name, online: n.ConnectionStatus == "ONLINE",
 			segments: topology.Of(n, s.cfg.Class.Namespace, pools[strings.ToLower(n.Name)])})
 	}
 	return out, nil
 }
 
-// of gives the topology of the replicas that have a disk.
-func (ns nodes) of(replicas []v1.Resource) []access.Segments {
+// diskfulTopology returns the topology of the nodes that have a diskful replica.
+func (ns nodeList) diskfulTopology(replicas []v1.Resource) []access.Segments {
 	var out []access.Segments
 	for _, n := range ns {
 		if slices.ContainsFunc(replicas, func(r v1.Resource) bool { return topology.HasDisk(r) && strings.EqualFold(r.NodeName, n.name) }) {
@@ -56,11 +56,12 @@ func (ns nodes) of(replicas []v1.Resource) []access.Segments {
 	return out
 }
 
-// where lists groups of nodes for the first replica, the best group first: those where
-// the volume is wanted, and then those from which it can be used there.
-func (ns nodes) where(o order) [][]string {
+// candidateGroups returns groups of candidate nodes for the first replica, best group first. For each
+// requested topology, it lists the nodes in that topology, and then the nodes whose replicas can be used from
+// it.
+func (ns nodeList) candidateGroups(spec volumeSpec) [][]string {
 	var out [][]string
-	add := func(match func(host) bool) {
+	add := func(match func(nodeInfo) bool) {
 		var names []string
 		for _, n := range ns {
 			if match(n) {
@@ -71,13 +72,13 @@ func (ns nodes) where(o order) [][]string {
 			out = append(out, names)
 		}
 	}
-	for _, list := range [][]*csi.Topology{o.where.GetPreferred(), o.where.GetRequisite()} {
+	for _, list := range [][]*csi.Topology{spec.topology.GetPreferred(), spec.topology.GetRequisite()} {
 		for _, t := range list {
-			there := access.Segments(t.GetSegments())
-			add(func(n host) bool { return there.Within(n.segments) })
-			add(func(n host) bool {
-				return slices.ContainsFunc(ns, func(user host) bool {
-					return there.Within(user.segments) && o.class.Access.Reaches(user.segments, n.segments)
+			requested := access.Segments(t.GetSegments())
+			add(func(n nodeInfo) bool { return requested.SubsetOf(n.segments) })
+			add(func(n nodeInfo) bool {
+				return slices.ContainsFunc(ns, func(consumer nodeInfo) bool {
+					return requested.SubsetOf(consumer.segments) && spec.class.Access.Allows(consumer.segments, n.segments)
 				})
 			})
 		}
@@ -85,17 +86,18 @@ func (ns nodes) where(o order) [][]string {
 	return out
 }
 
-// preferred puts those of some nodes that are online in the order in which the volume is
-// wanted there. Without a wish all are taken.
-func (ns nodes) preferred(o order, of []string) []string {
-	groups := ns.where(o)
+// byPreference returns the nodes in names that are online and satisfy the requested topology, most preferred
+// first. If no topology is requested, it returns all that are online.
+func (ns nodeList) byPreference(spec volumeSpec, names []string) []string {
+	groups := ns.candidateGroups(spec)
 	if len(groups) == 0 {
-		groups = [][]string{of}
+		groups = [][]string{names}
 	}
 	var out []string
 	for _, g := range groups {
 		for _, n := range ns {
-			if n.online && containsFold(g, n.name) && containsFold(of, n.name) && !slices.Contains(out, n.name) {
+			eligible := n.online && containsFold(g, n.name) && containsFold(names, n.name)
+			if eligible && !slices.Contains(out, n.name) {
 				out = append(out, n.name)
 			}
 		}
@@ -103,75 +105,75 @@ func (ns nodes) preferred(o order, of []string) []string {
 	return out
 }
 
-// place sees to it that the volume has its replicas, one of them where it is wanted.
-func (s *Server) place(ctx context.Context, o order, ns nodes) error {
-	have, err := s.cfg.Client.Resources.List(ctx, o.id)
+// place ensures that the volume has all its replicas, one of them in the requested topology.
+func (s *Server) place(ctx context.Context, spec volumeSpec, ns nodeList) error {
+	have, err := s.cfg.Client.Resources.List(ctx, spec.id)
 	if err != nil {
-		return failed(err, "list the replicas of volume %s", o.id)
+		return rpcError(err, "list the replicas of volume %s", spec.id)
 	}
-	if o.source != nil && len(ns.of(have)) == 0 {
-		// Replicas that were placed now would be empty.
-		return status.Errorf(codes.Internal, "volume %s has no replica with the data that it is made from", o.id)
+	if spec.source != nil && len(ns.diskfulTopology(have)) == 0 {
+		// Replicas placed now would be empty.
+		return status.Errorf(codes.Internal, "volume %s has no replica with the data of its source", spec.id)
 	}
-	if o.class.Manual() {
-		return s.placeByHand(ctx, o)
+	if spec.class.IsManual() {
+		return s.placeManually(ctx, spec)
 	}
-	groups := ns.where(o)
-	if len(groups) > 0 && !o.class.Anywhere {
-		if err := s.placeFirst(ctx, o, groups, have); err != nil {
+	groups := ns.candidateGroups(spec)
+	if len(groups) > 0 && !spec.class.IgnoreTopology {
+		if err := s.placeFirst(ctx, spec, groups, have); err != nil {
 			return err
 		}
 	}
 	count := &v1.AutoSelectFilter{}
-	wouldBeEmpty := o.source != nil && !o.replicated() // a second disk would not get the source's data
-	if !o.class.Remote() || wouldBeEmpty {
-		count.PlaceCount = new(v1.FlexInt(1)) // copies that nobody keeps in step
+	wouldBeEmpty := spec.source != nil && !spec.isReplicated() // a second replica would not get the source's data
+	if !spec.class.SupportsRemoteAccess() || wouldBeEmpty {
+		count.PlaceCount = new(v1.FlexInt(1)) // nothing would keep further replicas in sync
 	}
-	if _, err := s.cfg.Client.Resources.Autoplace(ctx, o.id, v1.AutoPlaceRequest{SelectFilter: count}); err != nil {
-		return failed(err, "place the replicas of volume %s", o.id)
+	if _, err := s.cfg.Client.Resources.Autoplace(ctx, spec.id, v1.AutoPlaceRequest{SelectFilter: count}); err != nil {
+		return rpcError(err, "place the replicas of volume %s", spec.id)
 	}
 	return nil
 }
 
-// placeFirst sees to it that one replica is where the volume is wanted.
-func (s *Server) placeFirst(ctx context.Context, o order, groups [][]string, have []v1.Resource) error {
+// placeFirst ensures that one replica is in the requested topology.
+func (s *Server) placeFirst(ctx context.Context, spec volumeSpec, groups [][]string, have []v1.Resource) error {
 	for _, r := range have {
 		if slices.ContainsFunc(groups, func(g []string) bool { return topology.HasDisk(r) && slices.Contains(g, r.NodeName) }) {
 			return nil
 		}
-		if o.class.Remote() {
+		if spec.class.SupportsRemoteAccess() {
 			continue
 		}
-		if o.source != nil {
-			return status.Errorf(codes.ResourceExhausted, "volume %s is not replicated and the data that it is made from is on node %s, where it is not wanted", o.id, r.NodeName)
+		if spec.source != nil {
+			return status.Errorf(codes.ResourceExhausted, "volume %s is not replicated and the data of its source is on node %s, which is outside the requested topology", spec.id, r.NodeName)
 		}
-		// Left by an earlier try for another node, empty and never handed out. A second copy
-		// beside it would be another volume.
-		if _, err := s.cfg.Client.Resources.Delete(ctx, o.id, r.NodeName); err != nil {
-			return failed(err, "take volume %s away from node %s", o.id, r.NodeName)
+		// An earlier attempt for another node left this replica. It is empty and was never returned to
+		// Kubernetes. Without replication, a second replica would hold different data.
+		if _, err := s.cfg.Client.Resources.Delete(ctx, spec.id, r.NodeName); err != nil {
+			return rpcError(err, "delete the replica of volume %s on node %s", spec.id, r.NodeName)
 		}
 	}
-	var last error
+	var lastErr error
 	for _, g := range groups {
-		_, err := s.cfg.Client.Resources.Autoplace(ctx, o.id, v1.AutoPlaceRequest{
+		_, err := s.cfg.Client.Resources.Autoplace(ctx, spec.id, v1.AutoPlaceRequest{
 			SelectFilter: &v1.AutoSelectFilter{NodeNameList: g, AdditionalPlaceCount: new(v1.FlexInt(1))}})
 		if err == nil {
 			return nil
 		}
-		last = failed(err, "place volume %s on one of the nodes %s", o.id, strings.Join(g, ", "))
-		if status.Code(last) != codes.ResourceExhausted {
-			return last
+		lastErr = rpcError(err, "place volume %s on one of the nodes %s", spec.id, strings.Join(g, ", "))
+		if status.Code(lastErr) != codes.ResourceExhausted {
+			return lastErr
 		}
 	}
-	return last
+	return lastErr
 }
 
-// placeByHand uses the nodes that the class names.
-func (s *Server) placeByHand(ctx context.Context, o order) error {
-	for i, node := range slices.Concat(o.class.Nodes, o.class.Clients) {
-		_, err := s.cfg.Client.Resources.MakeAvailable(ctx, o.id, node, v1.ResourceMakeAvailable{Diskful: i < len(o.class.Nodes)})
+// placeManually creates replicas on the nodes that the class lists.
+func (s *Server) placeManually(ctx context.Context, spec volumeSpec) error {
+	for i, node := range slices.Concat(spec.class.Nodes, spec.class.Clients) {
+		_, err := s.cfg.Client.Resources.MakeAvailable(ctx, spec.id, node, v1.ResourceMakeAvailable{Diskful: i < len(spec.class.Nodes)})
 		if err != nil {
-			return failed(err, "place volume %s on node %s", o.id, node)
+			return rpcError(err, "place volume %s on node %s", spec.id, node)
 		}
 	}
 	return nil

@@ -17,13 +17,13 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// remote makes the bucket or cluster of a volume snapshot class known to the storage cluster, and
-// keeps the credentials of a bucket equal to those of the class.
-func (s *Server) remote(ctx context.Context, c class.Snapshots, secrets map[string]string) error {
+// ensureRemote creates the remote for the bucket or cluster of a volume snapshot class. For an existing
+// bucket, it keeps the credentials in sync with the class.
+func (s *Server) ensureRemote(ctx context.Context, c class.Snapshots, secrets map[string]string) error {
 	name := c.Remote.RemoteName
 	all, err := s.cfg.Client.Remotes.List(ctx)
 	if err != nil {
-		return failed(err, "list the remotes")
+		return rpcError(err, "list the remotes")
 	}
 	c.Remote.AccessKey, c.Remote.SecretKey = secrets["access-key"], secrets["secret-key"]
 	c.Target.Token, c.Target.Fingerprint, c.Target.Passphrase = secrets["token"], secrets["fingerprint"], secrets["passphrase"]
@@ -38,24 +38,24 @@ func (s *Server) remote(ctx context.Context, c class.Snapshots, secrets map[stri
 	}
 	switch {
 	case c.Kind == handle.Linstor && c.Target.URL == "":
-		return status.Errorf(codes.InvalidArgument, "volume snapshot class: there is no remote %s yet; give its controller in snap.linstor.csi.linbit.com/linstor-target-url", name)
+		return status.Errorf(codes.InvalidArgument, "volume snapshot class: remote %s does not exist yet; specify its controller in snap.linstor.csi.linbit.com/linstor-target-url", name)
 	case c.Kind == handle.Linstor:
 		_, err = s.cfg.Client.Remotes.CreateLinstor(ctx, c.Target)
 	case c.Remote.AccessKey == "" || c.Remote.SecretKey == "":
-		return status.Errorf(codes.InvalidArgument, "volume snapshot class: there is no remote %s yet, and no secret with the keys access-key and secret-key to make it; name the secret by csi.storage.k8s.io/snapshotter-secret-name and -namespace", name)
+		return status.Errorf(codes.InvalidArgument, "volume snapshot class: remote %s does not exist yet, and there is no secret with the keys access-key and secret-key to create it; specify the secret in csi.storage.k8s.io/snapshotter-secret-name and -namespace", name)
 	default:
 		_, err = s.cfg.Client.Remotes.CreateS3(ctx, c.Remote)
 	}
 	if err != nil {
-		return failed(err, "make the remote %s", name)
+		return rpcError(err, "create remote %s", name)
 	}
 	return nil
 }
 
-// updateCredentials gives an existing remote the keys and the CA certificate of its class. It never
-// changes the bucket, in which earlier backups are looked up.
+// updateCredentials updates an existing remote with the keys and the CA certificate of its class. It never
+// changes the bucket, which holds the earlier backups.
 func (s *Server) updateCredentials(ctx context.Context, have, want v1.S3Remote) error {
-	if err := sameLocation(have, want); err != nil {
+	if err := checkSameLocation(have, want); err != nil {
 		return err
 	}
 	change := v1.S3Remote{AccessKey: want.AccessKey, SecretKey: want.SecretKey, CACertificate: want.CACertificate, UsePathStyle: want.UsePathStyle}
@@ -64,21 +64,22 @@ func (s *Server) updateCredentials(ctx context.Context, have, want v1.S3Remote) 
 	}
 	text, err := json.Marshal(change)
 	if err != nil {
-		return failed(err, "compare the credentials of remote %s", have.RemoteName)
+		return rpcError(err, "compare the credentials of remote %s", have.RemoteName)
 	}
 	sum := sha256.Sum256(text)
 	if last, ok := s.credentials.Load(have.RemoteName); ok && last == sum {
 		return nil
 	}
 	if _, err := s.cfg.Client.Remotes.ModifyS3(ctx, have.RemoteName, change); err != nil {
-		return failed(err, "update the credentials of remote %s", have.RemoteName)
+		return rpcError(err, "update the credentials of remote %s", have.RemoteName)
 	}
 	s.credentials.Store(have.RemoteName, sum)
 	return nil
 }
 
-// sameLocation refuses a class that describes another bucket than its remote, which would get the wrong keys.
-func sameLocation(have, want v1.S3Remote) error {
+// checkSameLocation rejects a class that describes a different bucket than its remote, because the remote
+// would get the wrong keys.
+func checkSameLocation(have, want v1.S3Remote) error {
 	for _, p := range []struct{ name, have, want string }{
 		{"s3-endpoint", strings.TrimSuffix(have.Endpoint, "/"), strings.TrimSuffix(want.Endpoint, "/")},
 		{"s3-bucket", have.Bucket, want.Bucket},
@@ -92,19 +93,19 @@ func sameLocation(have, want v1.S3Remote) error {
 	return nil
 }
 
-// MakeRemotes makes the remotes of all volume snapshot classes, so that a new cluster finds backups
-// before it has taken a snapshot. It needs Config.Kube.
-func (s *Server) MakeRemotes(ctx context.Context) error {
+// EnsureRemotes creates the remotes of all volume snapshot classes, so that a new cluster can find backups
+// before it has taken a snapshot. It requires Config.Kube.
+func (s *Server) EnsureRemotes(ctx context.Context) error {
 	all, err := s.cfg.Kube.SnapshotClasses(ctx)
 	for name, parameters := range all {
-		if failure := s.remoteOf(ctx, parameters); failure != nil {
-			err = errors.Join(err, fmt.Errorf("volume snapshot class %s: %w", name, failure))
+		if classErr := s.ensureClassRemote(ctx, parameters); classErr != nil {
+			err = errors.Join(err, fmt.Errorf("volume snapshot class %s: %w", name, classErr))
 		}
 	}
 	return err
 }
 
-func (s *Server) remoteOf(ctx context.Context, parameters map[string]string) error {
+func (s *Server) ensureClassRemote(ctx context.Context, parameters map[string]string) error {
 	c, err := class.ParseSnapshots(parameters)
 	if err != nil || c.Kind == handle.InCluster {
 		return err
@@ -113,5 +114,5 @@ func (s *Server) remoteOf(ctx context.Context, parameters map[string]string) err
 	if err != nil {
 		return err
 	}
-	return s.remote(ctx, c, secrets)
+	return s.ensureRemote(ctx, c, secrets)
 }

@@ -10,10 +10,11 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 )
 
-// DefaultFS is the file system of claims that name none.
+// DefaultFS is the file system of claims that do not specify a file system.
 const DefaultFS = "ext4"
 
-// fileSystem gives the file system that the capabilities ask for, "" for a raw device.
+// fileSystem validates the capabilities and returns the file system that they request, or "" for a raw block
+// volume.
 func (s *Server) fileSystem(caps []*csi.VolumeCapability) (string, error) {
 	if len(caps) == 0 {
 		return "", status.Error(codes.InvalidArgument, "volume capabilities are missing")
@@ -26,9 +27,9 @@ func (s *Server) fileSystem(caps []*csi.VolumeCapability) (string, error) {
 		case c.GetMount() != nil:
 			fs = cmp.Or(c.GetMount().GetFsType(), DefaultFS)
 		default:
-			return "", status.Error(codes.InvalidArgument, "a volume capability says neither mount nor block")
+			return "", status.Error(codes.InvalidArgument, "a volume capability specifies neither mount nor block")
 		}
-		if err := s.mode(c); err != nil {
+		if err := s.checkAccessMode(c); err != nil {
 			return "", err
 		}
 	}
@@ -41,8 +42,8 @@ func (s *Server) fileSystem(caps []*csi.VolumeCapability) (string, error) {
 	return fs, nil
 }
 
-// mode checks who may use the volume at the same time.
-func (s *Server) mode(c *csi.VolumeCapability) error {
+// checkAccessMode returns an error if the access mode of a capability is not supported.
+func (s *Server) checkAccessMode(c *csi.VolumeCapability) error {
 	switch m := c.GetAccessMode().GetMode(); m {
 	case csi.VolumeCapability_AccessMode_SINGLE_NODE_WRITER, csi.VolumeCapability_AccessMode_SINGLE_NODE_SINGLE_WRITER,
 		csi.VolumeCapability_AccessMode_SINGLE_NODE_MULTI_WRITER, csi.VolumeCapability_AccessMode_SINGLE_NODE_READER_ONLY,
@@ -53,22 +54,22 @@ func (s *Server) mode(c *csi.VolumeCapability) error {
 			return nil
 		}
 		if c.GetBlock() != nil {
-			return status.Error(codes.InvalidArgument, "access mode ReadWriteMany: writes of two nodes at once destroy data unless the pods take turns, as a virtual machine that moves does; allow it with --disable-rwx-block-validation")
+			return status.Error(codes.InvalidArgument, "access mode ReadWriteMany: concurrent writes from two nodes corrupt data unless the pods coordinate, as they do in the live migration of a virtual machine; allow it with --disable-rwx-block-validation")
 		}
 		if s.cfg.NFSNamespace != "" {
 			return nil
 		}
-		return status.Error(codes.InvalidArgument, "access mode ReadWriteMany: a file system can be mounted on one node at a time, and no NFS servers are run here; use ReadWriteOnce, or enable nfsServer in the LinstorCluster")
+		return status.Error(codes.InvalidArgument, "access mode ReadWriteMany: a file system can be mounted on only one node at a time, and NFS servers are disabled; use ReadWriteOnce, or enable nfsServer in the LinstorCluster")
 	default:
 		return status.Errorf(codes.InvalidArgument, "access mode %s is not supported; use ReadWriteOnce, ReadWriteOncePod or ReadOnlyMany", m)
 	}
 }
 
-// sizeKiB is the size to make: what is required, in whole KiB, and enough for the file
-// system.
+// sizeKiB returns the size to create: the required size rounded up to KiB, but at least the minimum for the
+// file system.
 func sizeKiB(r *csi.CapacityRange, fs string) (int64, error) {
 	if r.GetRequiredBytes() < 0 || r.GetLimitBytes() < 0 {
-		return 0, status.Error(codes.InvalidArgument, "a size is negative")
+		return 0, status.Error(codes.InvalidArgument, "the capacity range is negative")
 	}
 	size := max(r.GetRequiredBytes()/1024, class.MinimumKiB(fs))
 	if r.GetRequiredBytes() > size*1024 {
@@ -80,13 +81,17 @@ func sizeKiB(r *csi.CapacityRange, fs string) (int64, error) {
 	return size, nil
 }
 
-// fits tells whether an existing size is what a request asks for.
-func fits(have int64, r *csi.CapacityRange, fs string) bool {
+// satisfiesRange reports whether the size of an existing volume satisfies a request.
+func satisfiesRange(have int64, r *csi.CapacityRange, fs string) bool {
 	want, err := sizeKiB(r, fs)
-	return err == nil && have >= want && (have == want || r.GetLimitBytes() > 0 && have*1024 <= r.GetLimitBytes())
+	if err != nil || have < want {
+		return false
+	}
+	withinLimit := r.GetLimitBytes() > 0 && have*1024 <= r.GetLimitBytes()
+	return have == want || withinLimit
 }
 
-// volumeContext is what the node needs to know of the class when it mounts the volume.
+// volumeContext returns the class settings that the node needs to mount the volume.
 func volumeContext(c class.Class) map[string]string {
 	return map[string]string{
 		ContextMarker: "true", ContextMountOptions: c.MountOpts, ContextXFSCommands: c.XFSCommands,
@@ -94,7 +99,8 @@ func volumeContext(c class.Class) map[string]string {
 	}
 }
 
-// Keys of a persistent volume's attributes and of an attachment's metadata.
+// Keys of the volume context and the publish context, which Kubernetes stores in the persistent volume and
+// the volume attachment.
 const (
 	ContextMarker       = "linstor.csi.linbit.com/uses-volume-context"
 	ContextMountOptions = "linstor.csi.linbit.com/mount-options"
@@ -104,18 +110,18 @@ const (
 	contextPublished    = "linstor.csi.linbit.com/uses-publish-context"
 )
 
-// Properties of the objects that the driver makes.
+// Properties that the driver sets on the objects it creates.
 const (
-	// propBegun is on volumes that the driver is making or has made.
-	propBegun = "Aux/csi-provisioning-begun-by"
-	// propDone is on volumes that are complete, and have been handed out.
-	propDone = "Aux/csi-provisioning-completed-by"
-	// propOld is on complete volumes of early drivers, which have no propDone.
-	propOld = "Aux/csi-volume-annotations"
-	// propDeleted is on volumes of which only snapshots are left.
-	propDeleted    = "Aux/csi-volume-deleted"
-	propClaim      = "Aux/csi.storage.k8s.io/pvc/name"
-	propClaimSpace = "Aux/csi.storage.k8s.io/pvc/namespace"
-	propFS         = "FileSystem/Type"
-	propMkfs       = "FileSystem/MkfsParams"
+	// propStarted is set on volumes that the driver is creating or has created.
+	propStarted = "Aux/csi-provisioning-begun-by"
+	// propCompleted is set on volumes that are complete and have been returned to Kubernetes.
+	propCompleted = "Aux/csi-provisioning-completed-by"
+	// propLegacy marks complete volumes of early driver versions, which did not set propCompleted.
+	propLegacy = "Aux/csi-volume-annotations"
+	// propDeleted is set on deleted volumes of which only snapshots remain.
+	propDeleted        = "Aux/csi-volume-deleted"
+	propClaim          = "Aux/csi.storage.k8s.io/pvc/name"
+	propClaimNamespace = "Aux/csi.storage.k8s.io/pvc/namespace"
+	propFS             = "FileSystem/Type"
+	propMkfs           = "FileSystem/MkfsParams"
 )

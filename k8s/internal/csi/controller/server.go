@@ -1,9 +1,8 @@
-// Package controller is the part of the CSI driver that makes, deletes and attaches
-// volumes. It runs once in a cluster.
+// Package controller implements the CSI controller service, which creates, deletes and attaches volumes. One
+// instance runs per cluster.
 //
-// Every call may be repeated at any time: it looks at what is there and goes on from
-// there. Nothing is remembered between calls, so that a new node or pool is seen at
-// once.
+// Every request is idempotent: it inspects the current state and continues from there. Nothing is cached
+// between requests, so a new node or pool is visible immediately.
 package controller
 
 import (
@@ -25,44 +24,45 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/kubeapi"
 )
 
-// Config is what the server works with.
+// Config holds the dependencies and settings of a Server.
 type Config struct {
 	Client *client.Client
 	Class  class.Config
-	// Kube reads claims, pods and classes; nil outside Kubernetes.
+	// Kube reads claims, pods and classes. It is nil outside Kubernetes.
 	Kube *kubeapi.Client
-	// ConsistencyGroups makes claims with the same label volumes of one resource. It needs Kube.
+	// ConsistencyGroups provisions claims with the same label as volumes of one resource. It requires Kube.
 	ConsistencyGroups bool
 	// PoolLabels adds a topology key for every storage pool of a node.
 	PoolLabels bool
-	// SharedBlocks lets any pods on two nodes write to a raw volume, not only the pods of a
-	// virtual machine that migrates.
+	// SharedBlocks allows any pods on two nodes to write to a raw block volume, not only the pods of a
+	// migrating virtual machine.
 	SharedBlocks bool
-	// NFSNamespace is where volumes are served by NFS that several nodes use at once; empty if
-	// nobody does that.
+	// NFSNamespace is the namespace of the NFS servers for ReadWriteMany file systems. It is empty if they
+	// are disabled.
 	NFSNamespace string
-	// Version is noted on the volumes that are made.
+	// Version is the driver version, which is recorded on new volumes.
 	Version string
 	Log     *slog.Logger
 }
 
-// Server answers the calls.
+// Server implements the CSI controller, group controller and snapshot metadata services.
 type Server struct {
 	csi.UnimplementedControllerServer
 	csi.UnimplementedGroupControllerServer
 	csi.UnimplementedSnapshotMetadataServer
 	cfg  Config
-	busy busy.Names
-	// groups keeps a resource group from being deleted between its lookup and its use.
-	groups sync.Mutex
-	// credentials has a hash of the credentials last sent for each remote, which the API does not reveal.
+	busy busy.Set
+	// groupMu prevents a resource group from being deleted between its lookup and its use.
+	groupMu sync.Mutex
+	// credentials holds a hash of the credentials last sent for each remote, because the API does not return
+	// them.
 	credentials sync.Map
 }
 
-// New makes a server.
+// New returns a Server.
 func New(cfg Config) *Server { return &Server{cfg: cfg} }
 
-// ControllerGetCapabilities lists what the server can do.
+// ControllerGetCapabilities returns the capabilities of the controller service.
 func (s *Server) ControllerGetCapabilities(context.Context, *csi.ControllerGetCapabilitiesRequest) (*csi.ControllerGetCapabilitiesResponse, error) {
 	out := &csi.ControllerGetCapabilitiesResponse{}
 	for _, c := range []csi.ControllerServiceCapability_RPC_Type{
@@ -86,32 +86,33 @@ func (s *Server) ControllerGetCapabilities(context.Context, *csi.ControllerGetCa
 	return out, nil
 }
 
-// failed gives an error of the storage controller the code that Kubernetes acts on. What
-// was being done stands first.
-func failed(err error, doing string, args ...any) error {
+// rpcError converts an error from the storage controller to a gRPC error with the code that Kubernetes acts
+// on. The formatted message is put before the cause. An error that already has a gRPC status is returned
+// unchanged.
+func rpcError(err error, format string, args ...any) error {
 	if _, ok := status.FromError(err); ok {
 		return err
 	}
-	doing = fmt.Sprintf(doing, args...)
+	msg := fmt.Sprintf(format, args...)
 	var (
-		connect *client.ConnectError
-		late    *client.TimeoutError
-		api     *client.APIError
+		connectErr *client.ConnectError
+		timeoutErr *client.TimeoutError
+		apiErr     *client.APIError
 	)
 	switch {
-	case errors.As(err, &api):
-		return status.Errorf(code(api), "%s: %s", doing, explained(api))
-	case errors.As(err, &late), errors.Is(err, context.DeadlineExceeded):
-		return status.Errorf(codes.DeadlineExceeded, "%s: %v", doing, err)
+	case errors.As(err, &apiErr):
+		return status.Errorf(rpcCode(apiErr), "%s: %s", msg, firstErrorText(apiErr))
+	case errors.As(err, &timeoutErr), errors.Is(err, context.DeadlineExceeded):
+		return status.Errorf(codes.DeadlineExceeded, "%s: %v", msg, err)
 	case errors.Is(err, context.Canceled):
-		return status.Errorf(codes.Canceled, "%s: %v", doing, err)
-	case errors.As(err, &connect):
-		return status.Errorf(codes.Unavailable, "%s: %v", doing, err)
+		return status.Errorf(codes.Canceled, "%s: %v", msg, err)
+	case errors.As(err, &connectErr):
+		return status.Errorf(codes.Unavailable, "%s: %v", msg, err)
 	}
-	return status.Errorf(codes.Internal, "%s: %v", doing, err)
+	return status.Errorf(codes.Internal, "%s: %v", msg, err)
 }
 
-func code(e *client.APIError) codes.Code {
+func rpcCode(e *client.APIError) codes.Code {
 	switch {
 	case e.Has(v1.FailNotEnoughNodes), e.Has(v1.FailNotEnoughFreeSpace), e.Has(v1.FailNotFoundStoragePool), e.Has(v1.FailSatelliteDoesNotSupportLayer):
 		return codes.ResourceExhausted
@@ -127,8 +128,9 @@ func code(e *client.APIError) codes.Code {
 	return codes.Internal
 }
 
-// explained is the first error with its cause and what to do, in a line: events show it.
-func explained(e *client.APIError) string {
+// firstErrorText returns the first error with its cause and correction on one line, for display in Kubernetes
+// events.
+func firstErrorText(e *client.APIError) string {
 	for _, rc := range e.RCs {
 		if !rc.RetCode.IsError() {
 			continue

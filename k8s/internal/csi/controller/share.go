@@ -13,16 +13,16 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
 )
 
-// propServed names the node whose pod serves a shared volume, as long as the volume is attached
-// there for that.
-const propServed = "Aux/csi-nfs-served-on"
+// propExportNode names the node whose pod exports a shared volume. It is set as long as the volume is
+// attached there for the NFS server.
+const propExportNode = "Aux/csi-nfs-served-on"
 
-// ContextState is the device, in a server's attachment, of what it has to know of its clients.
+// ContextState is the key in the publish context of an NFS server for the device that holds its client
+// recovery state.
 const ContextState = "linstor.csi.linbit.com/state-device-path"
 
-// shared tells whether several nodes shall write to one file system, which only a server can do
-// for them.
-func shared(caps ...*csi.VolumeCapability) bool {
+// isShared reports whether several nodes need to write to one file system, which requires an NFS server.
+func isShared(caps ...*csi.VolumeCapability) bool {
 	for _, c := range caps {
 		if c.GetMount() != nil && c.GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER {
 			return true
@@ -31,73 +31,76 @@ func shared(caps ...*csi.VolumeCapability) bool {
 	return false
 }
 
-// shareContext adds what the server and its clients need to know of the class.
-func (s *Server) shareContext(o order, to map[string]string) {
-	to[share.Export] = share.URL(s.cfg.NFSNamespace, o.id)
-	to[share.Squash] = o.class.NFS.Squash
-	if o.class.NFS.ConfigTemplate != "" {
-		to[share.ConfigTemplate] = o.class.NFS.ConfigTemplate
+// addShareContext adds the class settings that the NFS server and its clients need to a volume context.
+func (s *Server) addShareContext(spec volumeSpec, volumeContext map[string]string) {
+	volumeContext[share.Export] = share.URL(s.cfg.NFSNamespace, spec.id)
+	volumeContext[share.Squash] = spec.class.NFS.Squash
+	if spec.class.NFS.ConfigTemplate != "" {
+		volumeContext[share.ConfigTemplate] = spec.class.NFS.ConfigTemplate
 	}
 }
 
-// state defines the second volume of a resource, for what a server has to know of its clients.
-// What was made from another shared volume has it already.
-func (s *Server) state(ctx context.Context, o order) error {
-	_, err := s.cfg.Client.VolumeDefinitions.Create(ctx, o.id, v1.VolumeDefinitionCreate{
-		VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: new(int32(1)), SizeKiB: o.class.NFS.StateKiB, Props: map[string]string{propFS: DefaultFS}}})
+// ensureStateVolume defines the second volume of a resource, which holds the client recovery state of the NFS
+// server. A volume that was created from another shared volume already has it.
+func (s *Server) ensureStateVolume(ctx context.Context, spec volumeSpec) error {
+	_, err := s.cfg.Client.VolumeDefinitions.Create(ctx, spec.id, v1.VolumeDefinitionCreate{
+		VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: new(int32(1)), SizeKiB: spec.class.NFS.StateKiB, Props: map[string]string{propFS: DefaultFS}}})
 	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {
-		return failed(err, "define the volume for the state of the NFS server of volume %s", o.id)
+		return rpcError(err, "define the NFS state volume of volume %s", spec.id)
 	}
 	return nil
 }
 
-// client attaches a shared volume to a node that reaches it by NFS: there is nothing to be done.
-func (s *Server) client(ctx context.Context, resource, node string) (*csi.ControllerPublishVolumeResponse, error) {
-	if _, err := s.volume(ctx, resource); err != nil {
+// publishToClient publishes a shared volume to a node that mounts it over NFS. It only has to check that the
+// volume and the node exist.
+func (s *Server) publishToClient(ctx context.Context, resource, node string) (*csi.ControllerPublishVolumeResponse, error) {
+	if _, err := s.getVolume(ctx, resource); err != nil {
 		return nil, err
 	}
 	if _, err := s.cfg.Client.Nodes.Get(ctx, node); err != nil {
-		return nil, failed(err, "look for node %s", node)
+		return nil, rpcError(err, "look for node %s", node)
 	}
 	return &csi.ControllerPublishVolumeResponse{}, nil
 }
 
-// server adds the second device to the attachment of a server, and notes where the volume is served.
-func (s *Server) server(ctx context.Context, resource, node string, to map[string]string) error {
+// publishToServer adds the state device to the publish context of an NFS server, and records which node
+// exports the volume.
+func (s *Server) publishToServer(ctx context.Context, resource, node string, publishContext map[string]string) error {
 	v, err := s.cfg.Client.Resources.Volume(ctx, resource, node, 1)
 	if err != nil {
-		return failed(err, "look for the device of the NFS server's state of volume %s on node %s", resource, node)
+		return rpcError(err, "get the NFS state device of volume %s on node %s", resource, node)
 	}
 	if v.DevicePath == "" {
-		return status.Errorf(codes.Unavailable, "the NFS server's state of volume %s has no device on node %s yet", resource, node)
+		return status.Errorf(codes.Unavailable, "the NFS state volume of volume %s has no device on node %s yet", resource, node)
 	}
-	to[ContextState] = v.DevicePath
-	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, resource, v1.ResourceDefinitionModify{OverrideProps: map[string]string{propServed: node}})
+	publishContext[ContextState] = v.DevicePath
+	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, resource, v1.ResourceDefinitionModify{OverrideProps: map[string]string{propExportNode: node}})
 	if err != nil {
-		return failed(err, "note where volume %s is served", resource)
+		return rpcError(err, "record the node that exports volume %s", resource)
 	}
 	return nil
 }
 
-// leaves tells whether a node may lose its access to a volume. A node that serves the volume keeps
-// it when its last client has gone.
-func (s *Server) leaves(ctx context.Context, resource, node string, server bool) (bool, error) {
+// prepareDetach reports whether a node may lose its access to a volume. The node that exports the volume
+// keeps its access when an NFS client on it is detached. When the server itself is detached, prepareDetach
+// clears propExportNode.
+func (s *Server) prepareDetach(ctx context.Context, resource, node string, isServer bool) (bool, error) {
 	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, resource)
 	if client.IsNotFound(err) {
 		return true, nil
 	}
 	if err != nil {
-		return false, failed(err, "look for volume %s", resource)
+		return false, rpcError(err, "look for volume %s", resource)
 	}
-	if !strings.EqualFold(rd.Props[propServed], node) || node == "" {
+	if !strings.EqualFold(rd.Props[propExportNode], node) || node == "" {
 		return true, nil
 	}
-	if !server {
+	if !isServer {
 		return false, nil
 	}
-	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, resource, v1.ResourceDefinitionModify{DeleteProps: []string{propServed}})
+	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, resource, v1.ResourceDefinitionModify{DeleteProps: []string{propExportNode}})
 	if err != nil {
-		return false, failed(err, "note that volume %s is no longer served on node %s", resource, node)
+		return false, rpcError(err, "record that volume %s is no longer exported on node %s", resource, node)
 	}
 	return true, nil
 }

@@ -24,24 +24,24 @@ func (s *Server) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotReques
 	c, err := class.ParseSnapshots(r.GetParameters())
 	switch {
 	case r.GetName() == "":
-		return nil, status.Error(codes.InvalidArgument, "the snapshot's name is missing")
+		return nil, status.Error(codes.InvalidArgument, "snapshot name is missing")
 	case volume == "":
-		return nil, status.Error(codes.InvalidArgument, "the id of the volume is missing")
-	case isGroup(handle.Resource(volume)):
+		return nil, status.Error(codes.InvalidArgument, "source volume ID is missing")
+	case isConsistencyGroup(handle.Resource(volume)):
 		return nil, status.Errorf(codes.FailedPrecondition, "volume %s is in a consistency group; take a VolumeGroupSnapshot of the group", volume)
 	case err != nil:
 		return nil, status.Errorf(codes.InvalidArgument, "volume snapshot class: %v", err)
 	}
 	name := handle.Snapshot(r.GetName())
-	release, err := s.busy.Take("snapshot " + name)
+	release, err := s.busy.Acquire("snapshot " + name)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
 	if c.Kind != handle.InCluster {
-		return s.backUp(ctx, r, name, c)
+		return s.createBackup(ctx, r, name, c)
 	}
-	all, err := s.snapshots(ctx, "")
+	all, err := s.listSnapshots(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -49,21 +49,21 @@ func (s *Server) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotReques
 		switch {
 		case snap.Name != name:
 		case !strings.EqualFold(snap.ResourceName, volume):
-			return nil, status.Errorf(codes.AlreadyExists, "a snapshot %s is there, of volume %s", name, snap.ResourceName)
+			return nil, status.Errorf(codes.AlreadyExists, "snapshot %s already exists for volume %s", name, snap.ResourceName)
 		default:
-			return s.taken(snap)
+			return s.snapshotResponse(snap)
 		}
 	}
 	reply, err := s.cfg.Client.Snapshots.Create(ctx, volume, v1.Snapshot{Name: name, ResourceName: volume})
 	if err != nil {
-		return nil, failed(err, "take a snapshot of volume %s", volume)
+		return nil, rpcError(err, "take a snapshot of volume %s", volume)
 	}
 	s.logWarnings(name, reply)
 	snap, err := s.cfg.Client.Snapshots.Get(ctx, volume, name)
 	if err != nil {
-		return nil, failed(err, "look at the snapshot of volume %s", volume)
+		return nil, rpcError(err, "look at the snapshot of volume %s", volume)
 	}
-	return s.taken(snap)
+	return s.snapshotResponse(snap)
 }
 
 // logWarnings logs the controller's warnings about a new snapshot, such as a failed freeze.
@@ -76,16 +76,16 @@ func (s *Server) logWarnings(snapshot string, reply *client.Reply) {
 	}
 }
 
-func (s *Server) taken(snap v1.Snapshot) (*csi.CreateSnapshotResponse, error) {
-	out, ok := described(snap)
+func (s *Server) snapshotResponse(snap v1.Snapshot) (*csi.CreateSnapshotResponse, error) {
+	out, ok := snapshotToCSI(snap)
 	if !ok {
-		return nil, status.Errorf(codes.Internal, "snapshot %s of volume %s has failed (%v); delete it and take another one", snap.Name, snap.ResourceName, snap.Flags)
+		return nil, status.Errorf(codes.Internal, "snapshot %s of volume %s failed (%v); delete it and create a new one", snap.Name, snap.ResourceName, snap.Flags)
 	}
 	return &csi.CreateSnapshotResponse{Snapshot: out}, nil
 }
 
-// described is a snapshot as Kubernetes sees it; false for one that has failed.
-func described(snap v1.Snapshot) (*csi.Snapshot, bool) {
+// snapshotToCSI converts a snapshot to a CSI snapshot. It returns false if the snapshot failed.
+func snapshotToCSI(snap v1.Snapshot) (*csi.Snapshot, bool) {
 	if len(snap.VolumeDefinitions) == 0 || slices.ContainsFunc(snap.Flags, func(f string) bool { return strings.HasPrefix(f, "FAILED") }) {
 		return nil, false
 	}
@@ -103,14 +103,14 @@ func localID(snap v1.Snapshot) string {
 	return handle.SnapshotID{Kind: handle.InCluster, Resource: resource, Number: number, Name: snap.Name}.String()
 }
 
-// DeleteSnapshot removes a snapshot, and the definition of a volume that was deleted
-// before it.
+// DeleteSnapshot deletes a snapshot. If it was the last snapshot of a deleted volume, the resource definition
+// is deleted too.
 func (s *Server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotRequest) (*csi.DeleteSnapshotResponse, error) {
 	if r.GetSnapshotId() == "" {
-		return nil, status.Error(codes.InvalidArgument, "the snapshot's id is missing")
+		return nil, status.Error(codes.InvalidArgument, "snapshot ID is missing")
 	}
 	h, err := handle.ParseSnapshot(r.GetSnapshotId())
-	if err == nil && (h.Kind == handle.S3 || h.Kind == "") { // what a different cluster has got is its own
+	if err == nil && (h.Kind == handle.S3 || h.Kind == "") { // a snapshot shipped to another cluster belongs to that cluster
 		if err := s.deleteBackup(ctx, h); err != nil {
 			return nil, err
 		}
@@ -122,39 +122,43 @@ func (s *Server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotReques
 	if err != nil {
 		return nil, err
 	}
-	if isGroup(snap.ResourceName) {
-		return nil, status.Errorf(codes.FailedPrecondition, "snapshot %s is of a consistency group; delete its VolumeGroupSnapshot", snap.Name)
+	if isConsistencyGroup(snap.ResourceName) {
+		return nil, status.Errorf(codes.FailedPrecondition, "snapshot %s belongs to a consistency group; delete its VolumeGroupSnapshot", snap.Name)
 	}
-	release, err := s.busy.Take(snap.ResourceName)
+	release, err := s.busy.Acquire(snap.ResourceName)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
 	if _, err := s.cfg.Client.Snapshots.Delete(ctx, snap.ResourceName, snap.Name); err != nil && !client.IsNotFound(err) {
-		return nil, failed(err, "delete snapshot %s", snap.Name)
+		return nil, rpcError(err, "delete snapshot %s", snap.Name)
 	}
-	if err := s.forget(ctx, snap.ResourceName); err != nil {
+	if err := s.cleanUpDefinition(ctx, snap.ResourceName); err != nil {
 		return nil, err
 	}
 	return &csi.DeleteSnapshotResponse{}, nil
 }
 
-// forget removes the definition of a volume that was deleted, after its last snapshot.
-func (s *Server) forget(ctx context.Context, id string) error {
+// cleanUpDefinition deletes the resource definition of a deleted volume once it has no snapshots or replicas
+// left.
+func (s *Server) cleanUpDefinition(ctx context.Context, id string) error {
 	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, id)
-	if client.IsNotFound(err) || err == nil && (rd.Props[propDone] != "" || rd.Props[propDeleted] == "") {
+	if client.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
-		return failed(err, "look for volume %s", id)
+		return rpcError(err, "look for volume %s", id)
+	}
+	if rd.Props[propCompleted] != "" || rd.Props[propDeleted] == "" {
+		return nil
 	}
 	snaps, err := s.cfg.Client.Snapshots.List(ctx, id)
 	if err != nil {
-		return failed(err, "list the snapshots of volume %s", id)
+		return rpcError(err, "list the snapshots of volume %s", id)
 	}
 	replicas, err := s.cfg.Client.Resources.List(ctx, id)
 	if err != nil {
-		return failed(err, "list the replicas of volume %s", id)
+		return rpcError(err, "list the replicas of volume %s", id)
 	}
 	if len(snaps)+len(replicas) > 0 {
 		return nil
@@ -162,31 +166,31 @@ func (s *Server) forget(ctx context.Context, id string) error {
 	return s.deleteDefinition(ctx, rd)
 }
 
-// ListSnapshots lists snapshots, of one volume or with one id if that is asked for.
+// ListSnapshots lists snapshots, optionally filtered by source volume or snapshot ID.
 func (s *Server) ListSnapshots(ctx context.Context, r *csi.ListSnapshotsRequest) (*csi.ListSnapshotsResponse, error) {
 	if r.GetSnapshotId() != "" {
-		return s.listOne(ctx, r.GetSnapshotId())
+		return s.listByID(ctx, r.GetSnapshotId())
 	}
-	all, err := s.snapshots(ctx, handle.Resource(r.GetSourceVolumeId()))
+	all, err := s.listSnapshots(ctx, handle.Resource(r.GetSourceVolumeId()))
 	if err != nil {
 		return nil, err
 	}
 	var entries []*csi.ListSnapshotsResponse_Entry
 	for _, snap := range all {
-		out, ok := described(snap)
+		out, ok := snapshotToCSI(snap)
 		if ok && (r.GetSourceVolumeId() == "" || r.GetSourceVolumeId() == out.GetSourceVolumeId()) {
 			entries = append(entries, &csi.ListSnapshotsResponse_Entry{Snapshot: out})
 		}
 	}
-	page, next, err := paged(entries, r.GetStartingToken(), r.GetMaxEntries())
+	page, next, err := paginate(entries, r.GetStartingToken(), r.GetMaxEntries())
 	if err != nil {
 		return nil, err
 	}
 	return &csi.ListSnapshotsResponse{Entries: page, NextToken: next}, nil
 }
 
-// listOne looks for a snapshot in the cluster, and in buckets if its handle allows that.
-func (s *Server) listOne(ctx context.Context, id string) (*csi.ListSnapshotsResponse, error) {
+// listByID looks up a snapshot in the cluster, and in buckets if its handle can refer to a backup.
+func (s *Server) listByID(ctx context.Context, id string) (*csi.ListSnapshotsResponse, error) {
 	h, err := handle.ParseSnapshot(id)
 	if err != nil {
 		return &csi.ListSnapshotsResponse{}, nil //nolint:nilerr // CSI wants an empty list for an unknown id
@@ -195,7 +199,7 @@ func (s *Server) listOne(ctx context.Context, id string) (*csi.ListSnapshotsResp
 	if h.Kind == handle.S3 || status.Code(err) == codes.NotFound {
 		return s.listBackup(ctx, h)
 	}
-	out, ok := described(snap)
+	out, ok := snapshotToCSI(snap)
 	if !ok {
 		return &csi.ListSnapshotsResponse{}, err
 	}
@@ -203,22 +207,22 @@ func (s *Server) listOne(ctx context.Context, id string) (*csi.ListSnapshotsResp
 	return &csi.ListSnapshotsResponse{Entries: []*csi.ListSnapshotsResponse_Entry{{Snapshot: out}}}, nil
 }
 
-// snapshots lists those of a volume, or all, in a lasting order.
-func (s *Server) snapshots(ctx context.Context, volume string) ([]v1.Snapshot, error) {
-	var only []client.Option
+// listSnapshots returns the snapshots of a volume, or of all volumes if volume is empty, in a stable order.
+func (s *Server) listSnapshots(ctx context.Context, volume string) ([]v1.Snapshot, error) {
+	var filters []client.Option
 	if volume != "" {
-		only = append(only, client.Filter("resources", volume))
+		filters = append(filters, client.Filter("resources", volume))
 	}
-	all, err := s.cfg.Client.Snapshots.View(ctx, only...)
+	all, err := s.cfg.Client.Snapshots.View(ctx, filters...)
 	if err != nil {
-		return nil, failed(err, "list the snapshots")
+		return nil, rpcError(err, "list the snapshots")
 	}
 	slices.SortStableFunc(all, func(a, b v1.Snapshot) int {
 		return cmp.Or(cmp.Compare(a.ResourceName, b.ResourceName), cmp.Compare(a.Name, b.Name))
 	})
 	var out []v1.Snapshot
 	for _, snap := range all {
-		out = append(out, perVolume(snap)...)
+		out = append(out, splitByVolume(snap)...)
 	}
 	return out, nil
 }

@@ -13,51 +13,52 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-const twoPrimaries = "DrbdOptions/Net/allow-two-primaries"
+const propTwoPrimaries = "DrbdOptions/Net/allow-two-primaries"
 
-// twoWriters lets a second node write to a raw volume, for a virtual machine that migrates.
-func (s *Server) twoWriters(ctx context.Context, id, node string) error {
-	if err := s.oneMachine(ctx, id); err != nil {
+// allowTwoPrimaries allows a second node to write to a raw block volume, for the live migration of a virtual
+// machine.
+func (s *Server) allowTwoPrimaries(ctx context.Context, id, node string) error {
+	if err := s.checkSingleConsumer(ctx, id); err != nil {
 		return err
 	}
-	users, err := s.users(ctx, handle.Resource(id))
+	users, err := s.nodesInUse(ctx, handle.Resource(id))
 	if err != nil {
 		return err
 	}
 	if len(users) > 1 && !slices.Contains(users, node) {
-		return status.Errorf(codes.FailedPrecondition, "volume %s is in use on the nodes %s, and DRBD allows no third writer", id, strings.Join(users, " and "))
+		return status.Errorf(codes.FailedPrecondition, "volume %s is in use on the nodes %s, and DRBD does not allow a third writer", id, strings.Join(users, " and "))
 	}
-	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, handle.Resource(id), v1.ResourceDefinitionModify{OverrideProps: map[string]string{twoPrimaries: "yes"}})
+	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, handle.Resource(id), v1.ResourceDefinitionModify{OverrideProps: map[string]string{propTwoPrimaries: "yes"}})
 	if err != nil {
-		return failed(err, "let two nodes write to volume %s", id)
+		return rpcError(err, "allow two primaries for volume %s", id)
 	}
 	return nil
 }
 
-// oneMachine refuses a volume that unrelated pods would write to at once.
-func (s *Server) oneMachine(ctx context.Context, id string) error {
+// checkSingleConsumer rejects a volume that unrelated pods would write to at the same time.
+func (s *Server) checkSingleConsumer(ctx context.Context, id string) error {
 	if s.cfg.SharedBlocks {
 		return nil
 	}
 	var users []string
 	volumes, err := s.cfg.Kube.Volumes(ctx, id)
 	if len(volumes) > 0 && volumes[0].Claim != "" {
-		users, err = s.cfg.Kube.Users(ctx, volumes[0].Namespace, volumes[0].Claim)
+		users, err = s.cfg.Kube.Writers(ctx, volumes[0].Namespace, volumes[0].Claim)
 	}
 	if err != nil {
-		return status.Errorf(codes.Unavailable, "find out who uses volume %s: %v", id, err)
+		return status.Errorf(codes.Unavailable, "cannot determine which pods use volume %s: %v", id, err)
 	}
 	if len(users) > 1 {
-		return status.Errorf(codes.FailedPrecondition, "raw volume %s is used by %s, whose writes would destroy its data; only the pods of one virtual machine may share it, so use volumeMode Filesystem", id, strings.Join(users, " and "))
+		return status.Errorf(codes.FailedPrecondition, "raw volume %s is used by %s, whose concurrent writes would corrupt its data; only the pods of one virtual machine may share it, so use volumeMode Filesystem", id, strings.Join(users, " and "))
 	}
 	return nil
 }
 
-// users lists the nodes that have a resource in use.
-func (s *Server) users(ctx context.Context, resource string) ([]string, error) {
+// nodesInUse returns the nodes on which a resource is in use.
+func (s *Server) nodesInUse(ctx context.Context, resource string) ([]string, error) {
 	replicas, err := s.cfg.Client.Resources.List(ctx, resource)
 	if err != nil {
-		return nil, failed(err, "list the replicas of volume %s", resource)
+		return nil, rpcError(err, "list the replicas of volume %s", resource)
 	}
 	var out []string
 	for _, r := range replicas {
@@ -68,21 +69,21 @@ func (s *Server) users(ctx context.Context, resource string) ([]string, error) {
 	return out, nil
 }
 
-// oneWriter forbids two writers again when no more than one node uses the volume.
-func (s *Server) oneWriter(ctx context.Context, id string) error {
+// disallowTwoPrimaries removes allow-two-primaries once at most one node uses the volume.
+func (s *Server) disallowTwoPrimaries(ctx context.Context, id string) error {
 	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, id)
-	if client.IsNotFound(err) || err == nil && rd.Props[twoPrimaries] == "" {
+	if client.IsNotFound(err) || err == nil && rd.Props[propTwoPrimaries] == "" {
 		return nil
 	}
 	if err != nil {
-		return failed(err, "look for volume %s", id)
+		return rpcError(err, "look for volume %s", id)
 	}
-	if users, err := s.users(ctx, id); err != nil || len(users) > 1 {
+	if users, err := s.nodesInUse(ctx, id); err != nil || len(users) > 1 {
 		return err
 	}
-	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, id, v1.ResourceDefinitionModify{DeleteProps: []string{twoPrimaries}})
+	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, id, v1.ResourceDefinitionModify{DeleteProps: []string{propTwoPrimaries}})
 	if err != nil {
-		return failed(err, "let only one node write to volume %s", id)
+		return rpcError(err, "disallow two primaries for volume %s", id)
 	}
 	return nil
 }

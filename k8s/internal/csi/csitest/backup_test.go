@@ -16,30 +16,32 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// TestBackup: a snapshot is sent to a bucket, and a volume is made of it by its bare name after the
-// cluster has lost everything else. With the snapshot goes what was fetched for it.
+// TestBackup ships a snapshot to a bucket and, after the volume and the local snapshot are deleted, restores
+// a volume from the snapshot's bare name. Deleting the snapshot also deletes what was downloaded for the
+// restore.
 func TestBackup(t *testing.T) {
-	c := call(t)
+	c := newFixture(t)
 	if _, err := c.storage.Encryption.Create(t.Context(), "hush"); err != nil {
 		t.Fatal(err)
 	}
-	c.create(wanted("pvc-1", "n2", map[string]string{"autoPlace": "2"}))
-	take := &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1", Parameters: map[string]string{
+	c.create(newRequest("pvc-1", "n2", map[string]string{"autoPlace": "2"}))
+	req := &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1", Parameters: map[string]string{
 		"snap.linstor.csi.linbit.com/type": "S3", "snap.linstor.csi.linbit.com/remote-name": "far", "snap.linstor.csi.linbit.com/s3-bucket": "b",
 		"snap.linstor.csi.linbit.com/s3-endpoint": "http://s3", "snap.linstor.csi.linbit.com/s3-signing-region": "r"}}
-	_, err := c.CreateSnapshot(t.Context(), take)
-	c.refused(err, codes.InvalidArgument, "no secret with the keys access-key and secret-key")
-	take.Secrets = map[string]string{"access-key": "a", "secret-key": "s"}
+	_, err := c.CreateSnapshot(t.Context(), req)
+	c.expectError(err, codes.InvalidArgument, "no secret with the keys access-key and secret-key")
+	req.Secrets = map[string]string{"access-key": "a", "secret-key": "s"}
 	var snap *csi.Snapshot
 	for !snap.GetReadyToUse() {
-		out, err := c.CreateSnapshot(t.Context(), take)
+		out, err := c.CreateSnapshot(t.Context(), req)
 		if err != nil {
 			t.Fatal(err)
 		}
 		snap = out.GetSnapshot()
 	}
 	list, err := c.ListSnapshots(t.Context(), &csi.ListSnapshotsRequest{SnapshotId: "S3://far/pvc-1/snapshot-1"})
-	if err != nil || len(list.GetEntries()) != 1 || !list.GetEntries()[0].GetSnapshot().GetReadyToUse() || snap.GetSnapshotId() != "S3://far/pvc-1/snapshot-1" {
+	listedAsReady := len(list.GetEntries()) == 1 && list.GetEntries()[0].GetSnapshot().GetReadyToUse()
+	if err != nil || !listedAsReady || snap.GetSnapshotId() != "S3://far/pvc-1/snapshot-1" {
 		t.Fatalf("the snapshot is %v, and listed as %v, %v", snap, list, err)
 	}
 	if _, err := c.storage.Snapshots.Delete(t.Context(), "pvc-1", "snapshot-1"); err != nil {
@@ -49,7 +51,7 @@ func TestBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	restored := wanted("pvc-2", "n3", map[string]string{"autoPlace": "2", "storagePool": "pool"})
+	restored := newRequest("pvc-2", "n3", map[string]string{"autoPlace": "2", "storagePool": "pool"})
 	restored.VolumeContentSource = &csi.VolumeContentSource{Type: &csi.VolumeContentSource_Snapshot{Snapshot: &csi.VolumeContentSource_SnapshotSource{SnapshotId: "snapshot-1"}}}
 	for {
 		_, err = c.CreateVolume(t.Context(), restored)
@@ -67,71 +69,72 @@ func TestBackup(t *testing.T) {
 	}
 	left, err := c.storage.Backups.List(t.Context(), "far")
 	if err != nil || len(left.Linstor) > 0 {
-		t.Errorf("left in the bucket are %v, %v", left, err)
+		t.Errorf("backups left in the bucket: %v, %v", left, err)
 	}
 	all, err := c.storage.ResourceDefinitions.List(t.Context())
 	if err != nil || len(all) != 1 || all[0].Name != "pvc-2" {
-		t.Errorf("left are %v, %v", all, err)
+		t.Errorf("remaining resource definitions: %v, %v", all, err)
 	}
 }
 
-// TestSnapshotToCluster: a snapshot of the type Linstor is ready when the target cluster has it, where it
-// stays after its deletion here.
+// TestSnapshotToCluster checks that a snapshot of the type Linstor is ready once the target cluster has it,
+// and that it remains there after it is deleted locally.
 func TestSnapshotToCluster(t *testing.T) {
-	c, far := call(t), cluster.New(t, nil)
-	far.Network, far.Offers = simhost.NewNetwork(), c.machines.Offers
-	far.StartController()
-	defer far.Close()
-	far.AddNode("f1", 10*gib)
-	far.Register("f1")
-	c.machines.Others = map[string]*cluster.Cluster{"far.example.com": far}
-	c.create(wanted("pvc-1", "n1", nil))
-	take := &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1", Parameters: map[string]string{"snap.linstor.csi.linbit.com/type": "Linstor",
+	c, target := newFixture(t), cluster.New(t, nil)
+	target.Network, target.Offers = simhost.NewNetwork(), c.sim.Offers
+	target.StartController()
+	defer target.Close()
+	target.AddNode("f1", 10*gib)
+	target.Register("f1")
+	c.sim.Others = map[string]*cluster.Cluster{"far.example.com": target}
+	c.create(newRequest("pvc-1", "n1", nil))
+	req := &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1", Parameters: map[string]string{"snap.linstor.csi.linbit.com/type": "Linstor",
 		"snap.linstor.csi.linbit.com/remote-name": "far", "snap.linstor.csi.linbit.com/linstor-target-url": "far.example.com"}}
 	const id = "Linstor://far/pvc-1/snapshot-1"
 	kubetest.Eventually(t, id+" true", func() string {
-		snap := must(c.CreateSnapshot(t.Context(), take)).GetSnapshot()
+		snap := must(c.CreateSnapshot(t.Context(), req)).GetSnapshot()
 		return fmt.Sprintln(snap.GetSnapshotId(), snap.GetReadyToUse())
 	})
-	restored := wanted("pvc-2", "n1", nil)
-	restored.VolumeContentSource = restoring(id)
+	restored := newRequest("pvc-2", "n1", nil)
+	restored.VolumeContentSource = snapshotSource(id)
 	c.create(restored)
 	must(c.DeleteSnapshot(t.Context(), &csi.DeleteSnapshotRequest{SnapshotId: id}))
-	if got := cluster.Get[[]v1.Snapshot](far, "/v1/view/snapshots"); len(got) != 1 || got[0].ResourceName != "backup-pvc-1" {
+	if got := cluster.Get[[]v1.Snapshot](target, "/v1/view/snapshots"); len(got) != 1 || got[0].ResourceName != "backup-pvc-1" {
 		t.Errorf("the target cluster has %+v", got)
 	}
 }
 
-// TestRemoteFollowsItsSecret: a rotated key reaches the remote, and a class cannot name another bucket for it.
+// TestRemoteFollowsItsSecret checks that a rotated key is applied to the remote, and that a class cannot
+// point the remote to another bucket.
 func TestRemoteFollowsItsSecret(t *testing.T) {
 	const prefix = "snap.linstor.csi.linbit.com/"
-	c := call(t)
+	c := newFixture(t)
 	if _, err := c.storage.Encryption.Create(t.Context(), "hush"); err != nil {
 		t.Fatal(err)
 	}
-	c.create(wanted("pvc-1", "n2", nil))
-	take := &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1", Parameters: map[string]string{prefix + "type": "S3",
+	c.create(newRequest("pvc-1", "n2", nil))
+	req := &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1", Parameters: map[string]string{prefix + "type": "S3",
 		prefix + "remote-name": "far", prefix + "s3-bucket": "b", prefix + "s3-endpoint": "https://s3", prefix + "s3-signing-region": "r"}}
 	for _, key := range []string{"first", "rotated"} {
-		take.Secrets = map[string]string{"access-key": key, "secret-key": key, "ca.crt": "CA " + key}
-		if _, err := c.CreateSnapshot(t.Context(), take); err != nil {
+		req.Secrets = map[string]string{"access-key": key, "secret-key": key, "ca.crt": "CA " + key}
+		if _, err := c.CreateSnapshot(t.Context(), req); err != nil {
 			t.Fatal(err)
 		}
-		stored, _ := c.machines.World().Remotes.Get("far")
-		if opened, err := remote.Open(c.machines.World(), stored); err != nil || opened.SecretKey != key || opened.CA != "CA "+key {
+		stored, _ := c.sim.World().Remotes.Get("far")
+		if opened, err := remote.Open(c.sim.World(), stored); err != nil || opened.SecretKey != key || opened.CA != "CA "+key {
 			t.Errorf("the remote does not have the key %s (%v)", key, err)
 		}
 	}
-	take.Secrets["secret-key"] = "for another service"
+	req.Secrets["secret-key"] = "for another service"
 	for _, name := range []string{"s3-endpoint", "s3-bucket", "s3-signing-region"} {
-		before := take.Parameters[prefix+name]
-		take.Parameters[prefix+name] = "other"
-		_, err := c.CreateSnapshot(t.Context(), take)
-		c.refused(err, codes.InvalidArgument, "parameter "+name+" is other")
-		take.Parameters[prefix+name] = before
+		before := req.Parameters[prefix+name]
+		req.Parameters[prefix+name] = "other"
+		_, err := c.CreateSnapshot(t.Context(), req)
+		c.expectError(err, codes.InvalidArgument, "parameter "+name+" is other")
+		req.Parameters[prefix+name] = before
 	}
-	stored, _ := c.machines.World().Remotes.Get("far")
-	if opened, err := remote.Open(c.machines.World(), stored); err != nil || opened.SecretKey != "rotated" {
-		t.Errorf("a refused class has changed the remote's key (%v)", err)
+	stored, _ := c.sim.World().Remotes.Get("far")
+	if opened, err := remote.Open(c.sim.World(), stored); err != nil || opened.SecretKey != "rotated" {
+		t.Errorf("a rejected class changed the remote's key (%v)", err)
 	}
 }

@@ -9,34 +9,34 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube/kubetest"
 )
 
-// TestChangedBlocks: backup programs get the ranges of a snapshot, and can resume at an offset. Simulated
-// devices hold data at their beginning only; testbed/blocks.sh writes to real devices.
+// TestChangedBlocks checks that backup tools get the allocated ranges of a snapshot and can resume at an
+// offset. Simulated devices hold data only at their start; testbed/blocks.sh writes to real devices.
 func TestChangedBlocks(t *testing.T) {
-	c, ctx := call(t), t.Context()
-	c.create(wanted("pvc-1", "n1", nil))
-	c.create(wanted("pvc-2", "n1", nil))
-	take := func(name, volume string) string {
+	c, ctx := newFixture(t), t.Context()
+	c.create(newRequest("pvc-1", "n1", nil))
+	c.create(newRequest("pvc-2", "n1", nil))
+	snapshot := func(name, volume string) string {
 		return must(c.CreateSnapshot(ctx, &csi.CreateSnapshotRequest{Name: name, SourceVolumeId: volume})).GetSnapshot().GetSnapshotId()
 	}
-	first, metadata := take("first", "pvc-1"), csi.NewSnapshotMetadataClient(c.conn)
+	first, metadata := snapshot("first", "pvc-1"), csi.NewSnapshotMetadataClient(c.conn)
 	all := must(must(metadata.GetMetadataAllocated(ctx, &csi.GetMetadataAllocatedRequest{SnapshotId: first})).Recv())
 	if b := all.GetBlockMetadata(); len(b) != 1 || b[0].GetSizeBytes() > 1<<20 || all.GetVolumeCapacityBytes()>>20 != 1024 {
-		t.Errorf("allocated are %v", all)
+		t.Errorf("allocated blocks: %v", all)
 	}
-	delta := must(must(metadata.GetMetadataDelta(ctx, &csi.GetMetadataDeltaRequest{BaseSnapshotId: first, TargetSnapshotId: take("second", "pvc-1"), StartingOffset: 1 << 20})).Recv())
+	delta := must(must(metadata.GetMetadataDelta(ctx, &csi.GetMetadataDeltaRequest{BaseSnapshotId: first, TargetSnapshotId: snapshot("second", "pvc-1"), StartingOffset: 1 << 20})).Recv())
 	if len(delta.GetBlockMetadata()) > 0 {
-		t.Errorf("behind the data %v has changed", delta)
+		t.Errorf("changes reported beyond the end of the data: %v", delta)
 	}
-	_, foreign := must(metadata.GetMetadataDelta(ctx, &csi.GetMetadataDeltaRequest{BaseSnapshotId: first, TargetSnapshotId: take("other", "pvc-2")})).Recv()
-	c.refused(foreign, codes.InvalidArgument, "different volumes")
+	_, foreignErr := must(metadata.GetMetadataDelta(ctx, &csi.GetMetadataDeltaRequest{BaseSnapshotId: first, TargetSnapshotId: snapshot("other", "pvc-2")})).Recv()
+	c.expectError(foreignErr, codes.InvalidArgument, "different volumes")
 	_, err := must(metadata.GetMetadataAllocated(ctx, &csi.GetMetadataAllocatedRequest{SnapshotId: first, StartingOffset: 2 << 30})).Recv()
-	c.refused(err, codes.OutOfRange, "starting_offset")
+	c.expectError(err, codes.OutOfRange, "starting_offset")
 }
 
-// TestHealth: a node that is cut off makes its volume inaccessible there, and degraded elsewhere.
+// TestHealth checks that isolating a node makes its volume inaccessible on that node and degraded elsewhere.
 func TestHealth(t *testing.T) {
-	c, ctx := call(t), t.Context()
-	c.create(wanted("pvc-1", "n1", map[string]string{"autoPlace": "3"}))
+	c, ctx := newFixture(t), t.Context()
+	c.create(newRequest("pvc-1", "n1", map[string]string{"autoPlace": "3"}))
 	n1 := csi.NewNodeClient(c.conn)
 	await := func(want string) {
 		t.Helper()
@@ -55,18 +55,19 @@ func TestHealth(t *testing.T) {
 		})
 	}
 	await("volume.")
-	c.machines.Network.Isolate("n1")
+	c.sim.Network.Isolate("n1")
 	await("volume DEGRADED, on n1 INACCESSIBLE.")
-	c.machines.Node("n1").Stop()
+	c.sim.Node("n1").Stop()
 	await("SatelliteNotOnline")
 }
 
-// TestOverProvision: the capacity is the pool times the factor, less what volumes have reserved.
+// TestOverProvision checks that the capacity is the pool size times the factor, minus the size of the
+// volumes.
 func TestOverProvision(t *testing.T) {
-	c := call(t)
+	c := newFixture(t)
 	params := map[string]string{"overProvision": "0.5", "allowRemoteVolumeAccess": "false"}
-	c.create(wanted("pvc-1", "n1", params))
-	if got := must(c.GetCapacity(t.Context(), &csi.GetCapacityRequest{Parameters: params, AccessibleTopology: on("n1")})); got.GetAvailableCapacity() != 99<<30 {
+	c.create(newRequest("pvc-1", "n1", params))
+	if got := must(c.GetCapacity(t.Context(), &csi.GetCapacityRequest{Parameters: params, AccessibleTopology: nodeTopology("n1")})); got.GetAvailableCapacity() != 99<<30 {
 		t.Errorf("the capacity is %v, want 99 GiB", got)
 	}
 }

@@ -1,5 +1,5 @@
-// Package csitest runs the driver against a whole simulated storage cluster, with the
-// conformance suite of CSI.
+// Package csitest tests the CSI driver against a complete simulated storage cluster, including with the CSI
+// conformance suite.
 package csitest
 
 import (
@@ -31,8 +31,8 @@ import (
 
 const gib = 1 << 20 // in KiB
 
-// storage starts a cluster of three nodes and gives a client of its API.
-func storage(t *testing.T) (*cluster.Cluster, *client.Client) {
+// startCluster starts a cluster of three nodes and returns it with a client for its API.
+func startCluster(t *testing.T) (*cluster.Cluster, *client.Client) {
 	t.Helper()
 	c := cluster.New(t, nil)
 	c.Network = simhost.NewNetwork()
@@ -51,8 +51,8 @@ func storage(t *testing.T) (*cluster.Cluster, *client.Client) {
 	return c, cl
 }
 
-// driver serves the driver of node n1 and gives its socket.
-func driver(t *testing.T, c *client.Client, objects ...*kubeapi.Client) string {
+// startDriver serves the driver of node n1 and returns its endpoint.
+func startDriver(t *testing.T, c *client.Client, kube ...*kubeapi.Client) string {
 	t.Helper()
 	socket := filepath.Join(t.TempDir(), "csi.sock")
 	l, err := serve.Listen(t.Context(), socket)
@@ -63,8 +63,8 @@ func driver(t *testing.T, c *client.Client, objects ...*kubeapi.Client) string {
 	if testing.Verbose() {
 		log = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}
-	ctl := controller.New(controller.Config{Client: c, Kube: cmp.Or(objects...), ConsistencyGroups: len(objects) > 0, Class: class.Config{Namespace: "Aux/topology"}, NFSNamespace: "storage", Version: "test", Log: log})
-	nod := node.New(node.Config{Client: c, Mounter: &mounts{}, Node: "n1", Namespace: "Aux/topology"})
+	ctl := controller.New(controller.Config{Client: c, Kube: cmp.Or(kube...), ConsistencyGroups: len(kube) > 0, Class: class.Config{Namespace: "Aux/topology"}, NFSNamespace: "storage", Version: "test", Log: log})
+	nodeServer := node.New(node.Config{Client: c, Mounter: &fakeMounter{}, Node: "n1", Namespace: "Aux/topology"})
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() {
@@ -73,7 +73,7 @@ func driver(t *testing.T, c *client.Client, objects ...*kubeapi.Client) string {
 			csi.RegisterControllerServer(s, ctl)
 			csi.RegisterGroupControllerServer(s, ctl)
 			csi.RegisterSnapshotMetadataServer(s, ctl)
-			csi.RegisterNodeServer(s, nod)
+			csi.RegisterNodeServer(s, nodeServer)
 		})
 	}()
 	t.Cleanup(func() {
@@ -85,12 +85,12 @@ func driver(t *testing.T, c *client.Client, objects ...*kubeapi.Client) string {
 	return "unix://" + socket
 }
 
-// TestSanity is the conformance suite that every CSI driver is measured by.
+// TestSanity runs csi-sanity, the conformance suite for CSI drivers.
 func TestSanity(t *testing.T) {
-	_, c := storage(t)
+	_, c := startCluster(t)
 	cfg := sanity.NewTestConfig()
 	dir := t.TempDir()
-	cfg.TargetPath, cfg.StagingPath, cfg.Address = filepath.Join(dir, "mount"), filepath.Join(dir, "stage"), driver(t, c)
+	cfg.TargetPath, cfg.StagingPath, cfg.Address = filepath.Join(dir, "mount"), filepath.Join(dir, "stage"), startDriver(t, c)
 	cfg.TestVolumeSize, cfg.TestVolumeExpandSize = gib<<10, 2*gib<<10
 	cfg.TestVolumeParameters = map[string]string{"storagePool": "pool", "layerList": "storage"}
 	cfg.TestVolumeMutableParameters = map[string]string{"property.linstor.csi.linbit.com/Aux/tier": "gold"}
@@ -98,14 +98,14 @@ func TestSanity(t *testing.T) {
 	sanity.Test(t, cfg)
 }
 
-// mounts stand for the node's.
-type mounts struct {
+// fakeMounter is a mount.Mounter that records mounts in memory.
+type fakeMounter struct {
 	mu  sync.Mutex
 	all []mount.Request
 }
 
 // Targets implements mount.Mounter.
-func (m *mounts) Targets(device string) (out []string, err error) {
+func (m *fakeMounter) Targets(device string) (out []string, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, r := range m.all {
@@ -117,7 +117,7 @@ func (m *mounts) Targets(device string) (out []string, err error) {
 }
 
 // Source implements mount.Mounter.
-func (m *mounts) Source(target string) (string, error) {
+func (m *fakeMounter) Source(target string) (string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, r := range m.all {
@@ -129,7 +129,7 @@ func (m *mounts) Source(target string) (string, error) {
 }
 
 // Mount implements mount.Mounter.
-func (m *mounts) Mount(_ context.Context, r mount.Request) error {
+func (m *fakeMounter) Mount(_ context.Context, r mount.Request) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.all = append(m.all, r)
@@ -137,12 +137,12 @@ func (m *mounts) Mount(_ context.Context, r mount.Request) error {
 }
 
 // MountNFS implements mount.Mounter.
-func (m *mounts) MountNFS(ctx context.Context, n mount.NFS) error {
+func (m *fakeMounter) MountNFS(ctx context.Context, n mount.NFS) error {
 	return m.Mount(ctx, mount.Request{Device: n.Server + ":" + n.Path, Target: n.Target})
 }
 
 // Unmount implements mount.Mounter.
-func (m *mounts) Unmount(_ context.Context, target string) error {
+func (m *fakeMounter) Unmount(_ context.Context, target string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.all = slices.DeleteFunc(m.all, func(r mount.Request) bool { return r.Target == target })
@@ -150,9 +150,9 @@ func (m *mounts) Unmount(_ context.Context, target string) error {
 }
 
 // Grow implements mount.Mounter.
-func (m *mounts) Grow(context.Context, string) error { return nil }
+func (m *fakeMounter) Grow(context.Context, string) error { return nil }
 
 // Usage implements mount.Mounter.
-func (m *mounts) Usage(string) (mount.Usage, error) {
+func (m *fakeMounter) Usage(string) (mount.Usage, error) {
 	return mount.Usage{Bytes: 100, BytesFree: 100}, nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// sampleClass is a storage class with what its volumes must be like.
+// sampleClass is a storage class with the expected attributes of its volumes.
 type sampleClass struct {
 	parameters            map[string]string
 	disks                 int
@@ -32,13 +32,14 @@ func sampleClasses() map[string]sampleClass {
 	}
 }
 
-// sources creates a volume with data on n1, and returns a snapshot of it and itself as sources.
-func (c caller) sources(r *csi.CreateVolumeRequest) map[string]*csi.VolumeContentSource {
+// createSources creates a volume with data on n1, and returns two content sources: a snapshot of the volume
+// and the volume itself.
+func (c fixture) createSources(r *csi.CreateVolumeRequest) map[string]*csi.VolumeContentSource {
 	c.t.Helper()
 	name := c.create(r).GetVolumeId()
 	v, err := c.storage.Resources.Volume(c.t.Context(), name, "n1", 0)
 	if err == nil {
-		err = c.machines.Node("n1").Machine.SetMark(v.DevicePath, simhost.MarkData, name)
+		err = c.sim.Node("n1").Machine.SetMark(v.DevicePath, simhost.MarkData, name)
 	}
 	if err != nil {
 		c.t.Fatal(err)
@@ -53,28 +54,28 @@ func (c caller) sources(r *csi.CreateVolumeRequest) map[string]*csi.VolumeConten
 	}
 }
 
-// TestSourceAndTargetClasses restores and clones between all classes. A volume satisfies its class and
-// has the data on every disk, or is refused and leaves nothing behind.
+// TestSourceAndTargetClasses restores and clones between all pairs of classes. Each volume must either
+// satisfy its class and have the data on every replica, or be rejected and leave nothing behind.
 func TestSourceAndTargetClasses(t *testing.T) {
-	c := call(t)
-	c.machines.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
-	c.machines.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "encrypted",
+	c := newFixture(t)
+	c.sim.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
+	c.sim.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "encrypted",
 		SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(1)), LayerStack: []string{"luks", "storage"}}})
 	classes := sampleClasses()
 	for _, from := range slices.Sorted(maps.Keys(classes)) {
-		for how, source := range c.sources(wanted(from, "n1", classes[from].parameters)) {
+		for method, source := range c.createSources(newRequest(from, "n1", classes[from].parameters)) {
 			for to, class := range classes {
-				name := fmt.Sprintf("%s-%s-as-%s", how, from, to)
+				name := fmt.Sprintf("%s-%s-as-%s", method, from, to)
 				t.Run(name, func(t *testing.T) {
 					c := c
 					c.t = t
-					r := wanted(name, "n1", class.parameters)
+					r := newRequest(name, "n1", class.parameters)
 					r.VolumeContentSource = source
 					if class.encrypted != classes[from].encrypted {
-						c.refusedWithoutTrace(r, "parameters encryption and layerList")
+						c.expectCleanRejection(r, "parameters encryption and layerList")
 						return
 					}
-					c.satisfies(c.create(r), class, from)
+					c.checkSatisfies(c.create(r), class, from)
 				})
 			}
 		}
@@ -82,34 +83,34 @@ func TestSourceAndTargetClasses(t *testing.T) {
 }
 
 func TestSourceInAnotherPoolOrFileSystem(t *testing.T) {
-	c := call(t)
-	for how, source := range c.sources(wanted("source", "n1", map[string]string{"autoPlace": "2"})) {
+	c := newFixture(t)
+	for method, source := range c.createSources(newRequest("source", "n1", map[string]string{"autoPlace": "2"})) {
 		for want, parameters := range map[string]map[string]string{
 			"use a class with storagePool pool": {"storagePool": "fast"},
 			"use a class with fstype ext4":      {},
 			"parameter nodeList":                {"nodeList": "n4"},
 		} {
-			r := wanted(how, "n1", parameters)
+			r := newRequest(method, "n1", parameters)
 			r.VolumeContentSource = source
 			if len(parameters) == 0 {
 				r.VolumeCapabilities[0].GetMount().FsType = "xfs"
 			}
-			c.refusedWithoutTrace(r, want)
+			c.expectCleanRejection(r, want)
 		}
 	}
 }
 
-func (c caller) refusedWithoutTrace(r *csi.CreateVolumeRequest, words string) {
+func (c fixture) expectCleanRejection(r *csi.CreateVolumeRequest, wantMessage string) {
 	c.t.Helper()
 	_, err := c.CreateVolume(c.t.Context(), r)
-	c.refused(err, codes.InvalidArgument, words)
+	c.expectError(err, codes.InvalidArgument, wantMessage)
 	if _, err := c.storage.ResourceDefinitions.Get(c.t.Context(), r.GetName()); !client.IsNotFound(err) {
-		c.t.Errorf("the refused volume %s is left: %v", r.GetName(), err)
+		c.t.Errorf("rejected volume %s was left behind: %v", r.GetName(), err)
 	}
 }
 
-// satisfies checks a volume on the simulated machines, not in the driver's response.
-func (c caller) satisfies(v *csi.Volume, class sampleClass, data string) {
+// checkSatisfies checks a volume on the simulated nodes rather than in the driver's response.
+func (c fixture) checkSatisfies(v *csi.Volume, class sampleClass, data string) {
 	c.t.Helper()
 	nodes := strings.Fields(c.replicas(v.GetVolumeId()))
 	if len(nodes) != class.disks || class.replicated != (len(v.GetAccessibleTopology()) == 0) {
@@ -123,7 +124,7 @@ func (c caller) satisfies(v *csi.Volume, class sampleClass, data string) {
 		if class.replicated != strings.HasPrefix(volume.DevicePath, "/dev/drbd") {
 			c.t.Errorf("the device on %s is %s", n, volume.DevicePath)
 		}
-		if got := c.machines.Node(n).Machine.Mark(volume.DevicePath, simhost.MarkData); got != data {
+		if got := c.sim.Node(n).Machine.Mark(volume.DevicePath, simhost.MarkData); got != data {
 			c.t.Errorf("%s on %s holds %q, want %q", volume.DevicePath, n, got, data)
 		}
 	}

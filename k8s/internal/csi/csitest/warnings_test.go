@@ -16,9 +16,9 @@ import (
 )
 
 func TestSnapshotWarningIsLogged(t *testing.T) {
-	c := call(t)
-	c.create(wanted("pvc-1", "n1", nil))
-	api := c.machines.Controller().API()
+	c := newFixture(t)
+	c.create(newRequest("pvc-1", "n1", nil))
+	api := c.sim.Controller().API()
 	warning := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodPost {
 			api.ServeHTTP(w, r)

@@ -1,7 +1,7 @@
-// Package handle makes and reads the names by which Kubernetes knows volumes and
-// snapshots. They are kept in objects of users' clusters, so they never change.
+// Package handle builds and parses the handles by which Kubernetes identifies volumes and snapshots. Handles
+// are stored in the objects of users' clusters, so their format must never change.
 //
-// The package is pure.
+// The package performs no I/O.
 package handle
 
 import (
@@ -18,19 +18,20 @@ import (
 // Driver is the name of the CSI driver, which storage classes and volumes refer to.
 const Driver = "linstor.csi.linbit.com"
 
-var valid = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9\-_]{1,47}$`)
+var validName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9\-_]{1,47}$`)
 
-// Valid tells whether a name can be that of a resource or snapshot.
-func Valid(name string) bool { return valid.MatchString(name) && !strings.EqualFold(name, "all") }
+// Valid reports whether name is a valid name for a resource or snapshot.
+func Valid(name string) bool { return validName.MatchString(name) && !strings.EqualFold(name, "all") }
 
-// Resource is the name of the resource in a volume's handle: what stands before a slash.
+// Resource returns the resource name of a volume handle, which is the part before the first slash.
 func Resource(volume string) string {
 	name, _, _ := strings.Cut(volume, "/")
 	return name
 }
 
-// Split gives the resource and the volume number of a handle, which is NAME or, for members of
-// consistency groups, NAME/NUMBER. Any other text is taken for a name, so that it finds no volume.
+// Split returns the resource name and the volume number of a handle, which is NAME or, for members of
+// consistency groups, NAME/NUMBER. Any other text is returned whole as the name, so that it matches no
+// volume.
 func Split(volume string) (resource string, number int32) {
 	name, rest, _ := strings.Cut(volume, "/")
 	if n, err := strconv.ParseUint(rest, 10, 16); err == nil {
@@ -39,7 +40,7 @@ func Split(volume string) (resource string, number int32) {
 	return volume, 0
 }
 
-// Join is the reverse of Split.
+// Join is the inverse of Split.
 func Join(resource string, number int32) string {
 	if number == 0 {
 		return resource
@@ -47,57 +48,58 @@ func Join(resource string, number int32) string {
 	return resource + "/" + fmt.Sprint(number)
 }
 
-// ConsistencyGroup gives the resource of the claims in a namespace that have a group's label.
+// ConsistencyGroup returns the name of the resource for the claims in a namespace that have the label of a
+// group.
 func ConsistencyGroup(namespace, group string) string {
 	return "cg-" + Hashed(Driver, namespace+"/"+group)
 }
 
-// Volume gives the resource's name for a requested one: the same if possible.
-func Volume(requested string) string { return fitting("vol-", requested) }
+// Volume returns the resource name for a requested name. A valid name is returned unchanged.
+func Volume(requested string) string { return validOrHashed("vol-", requested) }
 
-// Snapshot gives the snapshot's name for a requested one: the same if possible.
-func Snapshot(requested string) string { return fitting("snapshot-", requested) }
+// Snapshot returns the snapshot name for a requested name. A valid name is returned unchanged.
+func Snapshot(requested string) string { return validOrHashed("snapshot-", requested) }
 
-func fitting(prefix, requested string) string {
+func validOrHashed(prefix, requested string) string {
 	if Valid(requested) {
 		return requested
 	}
 	return prefix + Hashed(Driver, requested)
 }
 
-// Hashed is a UUID of version 5 in a name space that is itself a text.
-func Hashed(space, text string) string {
-	sum := sha1.Sum([]byte(space + text)) //nolint:gosec // as above
+// Hashed returns a version 5 UUID for text, in a namespace that is a string rather than a UUID.
+func Hashed(namespace, text string) string {
+	sum := sha1.Sum([]byte(namespace + text)) //nolint:gosec // as above
 	id := uuid.UUID(sum[:16])
 	id[6] = id[6]&0x0f | 0x50
 	id[8] = id[8]&0x3f | 0x80
 	return id.String()
 }
 
-// Kinds of snapshots.
+// Snapshot kinds.
 const (
-	// InCluster lie next to their volume.
+	// InCluster snapshots are stored next to their volume.
 	InCluster = "InCluster"
-	// S3 were sent to a bucket.
+	// S3 snapshots were shipped to a bucket.
 	S3 = "S3"
-	// Linstor were sent to a different storage cluster.
+	// Linstor snapshots were shipped to another storage cluster.
 	Linstor = "Linstor"
 )
 
-// SnapshotID is what a snapshot's handle says.
+// SnapshotID is a parsed snapshot handle.
 type SnapshotID struct {
-	// Kind is InCluster, S3 or Linstor; empty for a bare name.
+	// Kind is InCluster, S3 or Linstor. It is empty for a bare name.
 	Kind string
-	// Remote is where a snapshot that was sent away is.
+	// Remote is the remote to which the snapshot was shipped, if any.
 	Remote string
-	// Resource is the volume; empty for a bare name.
+	// Resource is the resource of the source volume. It is empty for a bare name.
 	Resource string
 	Name     string
 	// Number is the volume number in the resource.
 	Number int32
 }
 
-// String is the handle.
+// String returns the handle.
 func (s SnapshotID) String() string {
 	if s.Resource == "" {
 		return s.Name
@@ -105,12 +107,12 @@ func (s SnapshotID) String() string {
 	return fmt.Sprintf("%s://%s/%s/%s", s.Kind, s.Remote, Join(s.Resource, s.Number), s.Name)
 }
 
-// ParseSnapshot reads a handle; a name without anything else is one too.
+// ParseSnapshot parses a snapshot handle. It also accepts a bare snapshot name.
 func ParseSnapshot(id string) (SnapshotID, error) {
 	kind, rest, ok := strings.Cut(id, "://")
 	if !ok {
 		if !Valid(id) {
-			return SnapshotID{}, fmt.Errorf("%q is not a snapshot's name", id)
+			return SnapshotID{}, fmt.Errorf("%q is not a valid snapshot name", id)
 		}
 		return SnapshotID{Name: id}, nil
 	}
@@ -122,12 +124,12 @@ func ParseSnapshot(id string) (SnapshotID, error) {
 		}
 	}
 	if len(parts) != 3 || parts[1] == "" || parts[2] == "" {
-		return SnapshotID{}, fmt.Errorf("snapshot id %q is not of the form KIND://REMOTE/VOLUME/SNAPSHOT", id)
+		return SnapshotID{}, fmt.Errorf("snapshot ID %q is not of the form KIND://REMOTE/VOLUME/SNAPSHOT", id)
 	}
 	for _, known := range []string{InCluster, S3, Linstor} {
 		if strings.EqualFold(kind, known) {
 			return SnapshotID{Kind: known, Remote: parts[0], Resource: parts[1], Name: parts[2], Number: number}, nil
 		}
 	}
-	return SnapshotID{}, fmt.Errorf("snapshot id %q begins with the unknown kind %q", id, kind)
+	return SnapshotID{}, fmt.Errorf("snapshot ID %q has the unknown kind %q", id, kind)
 }

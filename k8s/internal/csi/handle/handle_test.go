@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestVolume: volumes of existing installations are found again by these names.
+// TestVolume pins the resource names by which the volumes of existing installations are found.
 func TestVolume(t *testing.T) {
 	for requested, want := range map[string]string{
 		"pvc-0c3a1a4e-4b0b-4b0e-9d1f-0d4f4a3d2a11": "pvc-0c3a1a4e-4b0b-4b0e-9d1f-0d4f4a3d2a11",
@@ -15,7 +15,7 @@ func TestVolume(t *testing.T) {
 		strings.Repeat("a", 49): "vol-" + Hashed(Driver, strings.Repeat("a", 49)),
 	} {
 		if got := Volume(requested); got != want || !Valid(got) {
-			t.Errorf("%q becomes %q, want %q", requested, got, want)
+			t.Errorf("Volume(%q) = %q, want %q", requested, got, want)
 		}
 	}
 }
@@ -30,12 +30,12 @@ func TestSnapshotID(t *testing.T) {
 	} {
 		got, err := ParseSnapshot(id)
 		if err != nil || got != want || !strings.EqualFold(got.String(), id) {
-			t.Errorf("%q is read as %+v (%v), and written as %q", id, got, err, got)
+			t.Errorf("%q is parsed as %+v (%v) and formatted as %q", id, got, err, got)
 		}
 	}
 	for _, bad := range []string{"", "a b", "InCluster://x", "InCluster:////", "Tape://a/b/c", "InCluster:///a/b/c/d"} {
 		if got, err := ParseSnapshot(bad); err == nil {
-			t.Errorf("%q is read as %+v", bad, got)
+			t.Errorf("ParseSnapshot(%q) = %+v, want an error", bad, got)
 		}
 	}
 }

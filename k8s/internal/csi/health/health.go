@@ -1,6 +1,7 @@
-// Package health turns what the storage controller knows into the health of CSI volumes and nodes.
+// Package health converts the state reported by the storage controller to the CSI health of volumes and
+// nodes.
 //
-// The package is pure.
+// The package performs no I/O.
 package health
 
 import (
@@ -18,58 +19,58 @@ import (
 
 type entry = csi.VolumeHealth_VolumeHealthEntry
 
-// Volume judges a volume by all its replicas. A healthy volume has no entries.
+// Volume evaluates the health of a volume from all its replicas. A healthy volume has no entries.
 func Volume(id string, replicas []v1.ResourceWithVolumes) *csi.VolumeHealth {
 	var problems []string
 	usable := false
 	for _, r := range replicas {
-		why := cmp.Or(blocked(r), degraded(r))
-		usable = usable || why == "" && topology.HasDisk(r.Resource)
-		if why != "" && !slices.Contains(r.Flags, "INACTIVE") {
-			problems = append(problems, "node "+r.NodeName+": "+why)
+		reason := cmp.Or(blockedReason(r), degradedReason(r))
+		usable = usable || reason == "" && topology.HasDisk(r.Resource)
+		if reason != "" && !slices.Contains(r.Flags, "INACTIVE") {
+			problems = append(problems, "node "+r.NodeName+": "+reason)
 		}
 	}
 	switch {
 	case !usable:
-		return report(id, csi.VolumeHealthErrorType_INACCESSIBLE, "NoUsableReplica", cmp.Or(strings.Join(problems, "; "), "it has no replica"))
+		return unhealthy(id, csi.VolumeHealthErrorType_INACCESSIBLE, "NoUsableReplica", cmp.Or(strings.Join(problems, "; "), "the volume has no replica"))
 	case len(problems) > 0:
-		return report(id, csi.VolumeHealthErrorType_DEGRADED, "ReplicaUnhealthy", strings.Join(problems, "; "))
+		return unhealthy(id, csi.VolumeHealthErrorType_DEGRADED, "ReplicaUnhealthy", strings.Join(problems, "; "))
 	}
 	return &csi.VolumeHealth{VolumeId: id}
 }
 
-// OnNode judges a volume as the pods of one node have it.
+// OnNode evaluates the health of a volume as seen by the pods on one node.
 func OnNode(id, node string, replicas []v1.ResourceWithVolumes) *csi.VolumeHealth {
 	for _, r := range replicas {
-		if why := blocked(r); why != "" && strings.EqualFold(r.NodeName, node) {
-			return report(id, csi.VolumeHealthErrorType_INACCESSIBLE, "IOBlocked", "node "+node+": "+why)
+		if reason := blockedReason(r); reason != "" && strings.EqualFold(r.NodeName, node) {
+			return unhealthy(id, csi.VolumeHealthErrorType_INACCESSIBLE, "IOBlocked", "node "+node+": "+reason)
 		}
 	}
 	return Volume(id, replicas)
 }
 
-func report(id string, status csi.VolumeHealthErrorType, reason, message string) *csi.VolumeHealth {
+func unhealthy(id string, status csi.VolumeHealthErrorType, reason, message string) *csi.VolumeHealth {
 	message += "; see 'linstor explain resource " + handle.Resource(id) + "'"
 	return &csi.VolumeHealth{VolumeId: id, HealthStatuses: []*entry{{Status: status, Reason: reason, Message: message}}}
 }
 
-func blocked(r v1.ResourceWithVolumes) string {
+func blockedReason(r v1.ResourceWithVolumes) string {
 	switch {
 	case r.State == nil:
 		return ""
 	case r.State.NoQuorum:
 		return "no quorum"
-	case slices.ContainsFunc(r.State.Suspended, func(why string) bool { return why != "user" }): // a snapshot suspends as user
+	case slices.ContainsFunc(r.State.Suspended, func(reason string) bool { return reason != "user" }): // snapshots suspend I/O with the reason "user"
 		return "I/O is suspended"
 	}
 	return ""
 }
 
-func degraded(r v1.ResourceWithVolumes) string {
+func degradedReason(r v1.ResourceWithVolumes) string {
 	switch {
 	case r.State == nil:
-		return "the satellite does not report"
-	case topology.HasDisk(r.Resource) && r.LayerObject != nil && r.LayerObject.DRBD != nil && !class.UpToDate(r):
+		return "the satellite reports no state"
+	case topology.HasDisk(r.Resource) && usesDRBD(r) && !class.IsUpToDate(r):
 		return "the replica is not up to date"
 	}
 	return ""
@@ -94,4 +95,8 @@ func Node(n v1.Node, pools []v1.StoragePool) []*csi.NodeGetStorageHealthResponse
 		return nil
 	}
 	return []*backend{{Status: csi.StorageHealthErrorType_STORAGE_DEGRADED, Reason: "StoragePoolError", Message: strings.Join(problems, " ")}}
+}
+
+func usesDRBD(r v1.ResourceWithVolumes) bool {
+	return r.LayerObject != nil && r.LayerObject.DRBD != nil
 }

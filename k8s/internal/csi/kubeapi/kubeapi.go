@@ -1,75 +1,67 @@
-// Package kubeapi reads the few objects of Kubernetes that CSI calls do not carry. It does without
-// client-go, which would double the driver's memory on every node.
+// Package kubeapi reads the few Kubernetes objects that CSI requests do not include.
+//
+// It uses only the REST client of client-go and decodes just the fields that it needs. The typed clients would
+// link all API types into the driver, which runs on every node, and increase its memory use.
 package kubeapi
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
-	"net/http"
-	"net/url"
-	"os"
+	"io/fs"
 	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/serializer"
+	"k8s.io/client-go/rest"
 )
 
-const account = "/var/run/secrets/kubernetes.io/serviceaccount/"
+const requestTimeout = 20 * time.Second
 
-// ErrNotFound is the error for an object, or a kind of objects, that does not exist.
-var ErrNotFound = errors.New("not found")
-
-// Client reads from an API server.
+// Client reads objects from the Kubernetes API server.
 type Client struct {
-	// URL is the server's, without a path.
-	URL  string
-	HTTP *http.Client
-	// TokenFile is read for each call, since the kubelet rotates the token; empty sends none.
-	TokenFile string
+	rest *rest.RESTClient
 }
 
-// InCluster gives a client with the pod's service account, or nil where there is none.
-func InCluster(getenv func(string) string) *Client {
-	authority, err := os.ReadFile(account + "ca.crt")
-	roots := x509.NewCertPool()
-	if err != nil || !roots.AppendCertsFromPEM(authority) {
-		return nil
+// New returns a client for the API server that cfg describes.
+func New(cfg *rest.Config) (*Client, error) {
+	cfg = rest.CopyConfig(cfg)
+	cfg.Timeout = requestTimeout
+	cfg.QPS = -1 // no client-side rate limit
+	cfg.NegotiatedSerializer = serializer.NewCodecFactory(runtime.NewScheme()).WithoutConversion()
+	c, err := rest.UnversionedRESTClientFor(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("cannot create the Kubernetes client: %w", err)
 	}
-	return &Client{URL: "https://" + net.JoinHostPort(getenv("KUBERNETES_SERVICE_HOST"), getenv("KUBERNETES_SERVICE_PORT")), TokenFile: account + "token",
-		HTTP: &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 10, IdleConnTimeout: time.Minute,
-			TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}}}
+	return &Client{rest: c}, nil
 }
 
-func (c *Client) get(ctx context.Context, into any, segments ...string) error {
-	path := ""
-	for _, s := range segments {
-		path += "/" + url.PathEscape(s)
+// InCluster returns a client that uses the pod's service account. It returns a nil client and no error if the
+// process runs outside Kubernetes or in a pod without a service account token.
+func InCluster() (*Client, error) {
+	cfg, err := rest.InClusterConfig()
+	if errors.Is(err, rest.ErrNotInCluster) || errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.URL+path, nil)
 	if err != nil {
-		return fmt.Errorf("read %s: %w", path, err)
+		return nil, fmt.Errorf("cannot read the service account token: %w", err)
 	}
-	if c.TokenFile != "" {
-		token, err := os.ReadFile(c.TokenFile)
-		if err != nil {
-			return fmt.Errorf("read the service account's token: %w", err)
-		}
-		req.Header.Set("Authorization", "Bearer "+string(token))
+	return New(cfg)
+}
+
+// core starts a GET request in the core API group.
+func (c *Client) core() *rest.Request { return c.rest.Get().AbsPath("/api/v1") }
+
+// fetch sends a request and decodes the JSON response into out. It does not retry, because the CSI sidecars do.
+func fetch(ctx context.Context, req *rest.Request, out any) error {
+	body, err := req.MaxRetries(0).DoRaw(ctx)
+	if apierrors.IsForbidden(err) {
+		return fmt.Errorf("cannot read %s: forbidden; allow it in the ClusterRole linstor-csi-controller", req.URL().Path)
 	}
-	answer, err := c.HTTP.Do(req)
 	if err != nil {
-		return fmt.Errorf("read %s: %w", path, err)
+		return fmt.Errorf("cannot read %s: %w", req.URL().Path, err)
 	}
-	defer answer.Body.Close()
-	switch answer.StatusCode {
-	case http.StatusOK:
-		return json.NewDecoder(answer.Body).Decode(into)
-	case http.StatusNotFound:
-		return fmt.Errorf("read %s: %w", path, ErrNotFound)
-	case http.StatusForbidden:
-		return fmt.Errorf("read %s: forbidden; allow it in the ClusterRole linstor-csi-controller", path)
-	}
-	return fmt.Errorf("read %s: Kubernetes answers %s", path, answer.Status)
+	return json.Unmarshal(body, out)
 }

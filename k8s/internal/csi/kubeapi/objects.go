@@ -3,9 +3,10 @@ package kubeapi
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
@@ -16,10 +17,10 @@ type metadata struct {
 	OwnerReferences []struct{ Kind, Name string }
 }
 
-// ConsistencyGroup gives the group that a claim names by its label; empty for none.
+// ConsistencyGroup returns the consistency group from the label of a claim, or "" if it has none.
 func (c *Client) ConsistencyGroup(ctx context.Context, namespace, claim string) (string, error) {
 	var pvc struct{ Metadata metadata }
-	err := c.get(ctx, &pvc, "api", "v1", "namespaces", namespace, "persistentvolumeclaims", claim)
+	err := fetch(ctx, c.core().Namespace(namespace).Resource("persistentvolumeclaims").Name(claim), &pvc)
 	return pvc.Metadata.Labels[handle.Driver+"/consistency-group"], err
 }
 
@@ -30,9 +31,10 @@ type podVolume struct {
 	}
 }
 
-// Users lists, sorted, who may write to a claim. All pods of one KubeVirt machine, with the pods that
-// they own for hot-plugged disks, are one user; any other pod is a user of its own.
-func (c *Client) Users(ctx context.Context, namespace, claim string) ([]string, error) {
+// Writers returns the sorted names of the workloads that may write to a claim. All pods of one KubeVirt
+// virtual machine, including the pods that they own for hot-plugged disks, count as one writer. Every other
+// pod is a separate writer.
+func (c *Client) Writers(ctx context.Context, namespace, claim string) ([]string, error) {
 	var pods struct {
 		Items []struct {
 			Metadata metadata
@@ -40,36 +42,36 @@ func (c *Client) Users(ctx context.Context, namespace, claim string) ([]string, 
 			Status   struct{ Phase string }
 		}
 	}
-	if err := c.get(ctx, &pods, "api", "v1", "namespaces", namespace, "pods"); err != nil {
+	if err := fetch(ctx, c.core().Namespace(namespace).Resource("pods"), &pods); err != nil {
 		return nil, err
 	}
-	machines, users := map[string]string{}, map[string]bool{}
+	vmByPod, writers := map[string]string{}, map[string]bool{}
 	for _, p := range pods.Items {
 		if name := p.Metadata.Labels["vm.kubevirt.io/name"]; name != "" {
-			machines["Pod/"+p.Metadata.Name] = "virtual machine " + name
+			vmByPod["Pod/"+p.Metadata.Name] = "virtual machine " + name
 		}
 	}
 	for _, p := range pods.Items {
-		uses := slices.ContainsFunc(p.Spec.Volumes, func(v podVolume) bool {
+		writes := slices.ContainsFunc(p.Spec.Volumes, func(v podVolume) bool {
 			return v.PersistentVolumeClaim.ClaimName == claim && !v.PersistentVolumeClaim.ReadOnly
 		})
-		if !uses || p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" {
+		if !writes || p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" {
 			continue
 		}
-		user := machines["Pod/"+p.Metadata.Name]
+		writer := vmByPod["Pod/"+p.Metadata.Name]
 		for _, owner := range p.Metadata.OwnerReferences {
-			user = cmp.Or(user, machines[owner.Kind+"/"+owner.Name])
+			writer = cmp.Or(writer, vmByPod[owner.Kind+"/"+owner.Name])
 		}
-		users[cmp.Or(user, "pod "+p.Metadata.Name)] = true
+		writers[cmp.Or(writer, "pod "+p.Metadata.Name)] = true
 	}
-	return slices.Sorted(maps.Keys(users)), nil
+	return slices.Sorted(maps.Keys(writers)), nil
 }
 
-// Volume is a persistent volume with its reclaim policy, and its claim if it has one.
+// Volume describes a persistent volume: its name, its reclaim policy, and its claim, if any.
 type Volume struct{ Name, Policy, Namespace, Claim string }
 
-// Volumes lists the persistent volumes that have a handle.
-func (c *Client) Volumes(ctx context.Context, volume string) ([]Volume, error) {
+// Volumes returns the persistent volumes of this driver that have the given volume handle.
+func (c *Client) Volumes(ctx context.Context, volumeHandle string) ([]Volume, error) {
 	var all struct {
 		Items []struct {
 			Metadata metadata
@@ -80,17 +82,18 @@ func (c *Client) Volumes(ctx context.Context, volume string) ([]Volume, error) {
 			}
 		}
 	}
-	err := c.get(ctx, &all, "api", "v1", "persistentvolumes")
+	err := fetch(ctx, c.core().Resource("persistentvolumes"), &all)
 	var out []Volume
 	for _, pv := range all.Items {
-		if s := pv.Spec; s.CSI.Driver == handle.Driver && s.CSI.VolumeHandle == volume {
+		if s := pv.Spec; s.CSI.Driver == handle.Driver && s.CSI.VolumeHandle == volumeHandle {
 			out = append(out, Volume{Name: pv.Metadata.Name, Policy: s.PersistentVolumeReclaimPolicy, Namespace: s.ClaimRef.Namespace, Claim: s.ClaimRef.Name})
 		}
 	}
 	return out, err
 }
 
-// SnapshotClasses gives the parameters of the driver's volume snapshot classes by their names.
+// SnapshotClasses returns the parameters of the driver's volume snapshot classes by class name. The result is
+// empty if the snapshot CRDs are not installed.
 func (c *Client) SnapshotClasses(ctx context.Context) (map[string]map[string]string, error) {
 	var all struct {
 		Items []struct {
@@ -99,7 +102,8 @@ func (c *Client) SnapshotClasses(ctx context.Context) (map[string]map[string]str
 			Parameters map[string]string
 		}
 	}
-	if err := c.get(ctx, &all, "apis", "snapshot.storage.k8s.io", "v1", "volumesnapshotclasses"); err != nil && !errors.Is(err, ErrNotFound) {
+	req := c.rest.Get().AbsPath("/apis/snapshot.storage.k8s.io/v1").Resource("volumesnapshotclasses")
+	if err := fetch(ctx, req, &all); err != nil && !apierrors.IsNotFound(err) {
 		return nil, err
 	}
 	out := map[string]map[string]string{}
@@ -111,14 +115,16 @@ func (c *Client) SnapshotClasses(ctx context.Context) (map[string]map[string]str
 	return out, nil
 }
 
-// SnapshotSecret gives the secret that the parameters of a volume snapshot class name, if any.
+// SnapshotSecret returns the data of the secret that the parameters of a volume snapshot class name, or nil
+// if they name none.
 func (c *Client) SnapshotSecret(ctx context.Context, parameters map[string]string) (map[string]string, error) {
 	const key = "csi.storage.k8s.io/snapshotter-secret-"
 	if parameters[key+"name"] == "" {
 		return nil, nil
 	}
 	var secret struct{ Data map[string][]byte }
-	err := c.get(ctx, &secret, "api", "v1", "namespaces", parameters[key+"namespace"], "secrets", parameters[key+"name"])
+	req := c.core().Namespace(parameters[key+"namespace"]).Resource("secrets").Name(parameters[key+"name"])
+	err := fetch(ctx, req, &secret)
 	out := map[string]string{}
 	for k, v := range secret.Data {
 		out[k] = string(v)

@@ -3,20 +3,20 @@ package mount
 import "encoding/binary"
 
 const (
-	extSuperblock = 1024 // where it begins
+	extSuperblock = 1024 // offset of the superblock
 	extLength     = 0x154
 )
 
-// extBytes is the size of an ext2, ext3 or ext4 file system by its superblock, 0 for
-// another content. The fields are those of the kernel's documentation of ext4.
+// extBytes returns the size of an ext2, ext3 or ext4 file system from its superblock, or 0 if sb is not an
+// ext superblock. The field offsets are from the kernel's ext4 documentation.
 func extBytes(sb []byte) int64 {
-	const magic, wide = 0xEF53, 0x80
+	const magic, incompat64Bit = 0xEF53, 0x80
 	le := binary.LittleEndian
 	if len(sb) < extLength || le.Uint16(sb[0x38:]) != magic {
 		return 0
 	}
 	blocks := uint64(le.Uint32(sb[0x4:]))
-	if le.Uint32(sb[0x60:])&wide != 0 {
+	if le.Uint32(sb[0x60:])&incompat64Bit != 0 {
 		blocks |= uint64(le.Uint32(sb[0x150:])) << 32
 	}
 	return int64(blocks << (10 + le.Uint32(sb[0x18:])%16))

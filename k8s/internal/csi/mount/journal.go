@@ -29,15 +29,15 @@ func xfsLogDirty(ctx context.Context, device string) (bool, error) {
 		err = c.Start()
 	}
 	if err != nil {
-		return false, fmt.Errorf("read the XFS log on %s: %w", device, err)
+		return false, fmt.Errorf("cannot read the XFS log on %s: %w", device, err)
 	}
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		if _, state, ok := strings.Cut(lines.Text(), "state: "); ok {
 			cancel()
-			_ = c.Wait() // the rest of its output is the whole log
+			_ = c.Wait() // the rest of the output would be the entire log
 			return !strings.Contains(state, "<CLEAN>"), nil
 		}
 	}
-	ended := c.Wait()
-	return false, fmt.Errorf("xfs_logprint shows no XFS log on %s (%v): %s", device, ended, strings.TrimSpace(stderr.String()))
+	waitErr := c.Wait()
+	return false, fmt.Errorf("xfs_logprint shows no XFS log on %s (%v): %s", device, waitErr, strings.TrimSpace(stderr.String()))
 }

@@ -11,33 +11,33 @@ import (
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-func TestMounting(t *testing.T) {
+func TestMountCommands(t *testing.T) {
 	for name, tt := range map[string]struct {
 		r    Request
 		o    observed
 		want string
 	}{
 		"ext4":               {r: Request{FS: "ext4", Options: []string{"noatime"}}, want: "e2fsck -p /dev/x; mount -t ext4 -o _netdev,noatime -w /dev/x /pod"},
-		"grown before":       {r: Request{FS: "ext4"}, o: observed{larger: true}, want: "e2fsck -f -p /dev/x; resize2fs /dev/x; mount -t ext4 -o _netdev -w /dev/x /pod"},
+		"device has grown":   {r: Request{FS: "ext4"}, o: observed{larger: true}, want: "e2fsck -f -p /dev/x; resize2fs /dev/x; mount -t ext4 -o _netdev -w /dev/x /pod"},
 		"second pod":         {r: Request{FS: "ext4"}, o: observed{inUse: true, larger: true}, want: "mount -t ext4 -o _netdev -w /dev/x /pod"},
-		"only read":          {r: Request{FS: "ext4", ReadOnly: true}, o: observed{larger: true}, want: "mount -t ext4 -o _netdev,ro,norecovery -r /dev/x /pod"},
+		"read-only":          {r: Request{FS: "ext4", ReadOnly: true}, o: observed{larger: true}, want: "mount -t ext4 -o _netdev,ro,norecovery -r /dev/x /pod"},
 		"xfs, maybe a clone": {r: Request{FS: "xfs"}, want: "mount -t xfs -o _netdev,nouuid -w /dev/x /pod"},
 		"staged":             {r: Request{FS: "xfs", Staged: "/stage", ReadOnly: true}, want: "mount -o bind,ro /stage /pod"},
 	} {
 		tt.r.Device, tt.r.Target = "/dev/x", "/pod"
-		steps, err := mounting(tt.r, tt.o)
+		steps, err := mountCommands(tt.r, tt.o)
 		var got []string
 		for _, c := range steps {
 			got = append(got, strings.Join(c.args, " "))
 		}
 		if err != nil || strings.Join(got, "; ") != tt.want {
-			t.Errorf("%s: %q, %v; want %q", name, strings.Join(got, "; "), err, tt.want)
+			t.Errorf("%s: got %q, %v; want %q", name, strings.Join(got, "; "), err, tt.want)
 		}
 	}
 }
 
-// loop makes a file of a size into a block device.
-func loop(t *testing.T, file string, size int64) string {
+// loopDevice creates a file of the given size and attaches it to a loop device.
+func loopDevice(t *testing.T, file string, size int64) string {
 	t.Helper()
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err == nil {
@@ -63,8 +63,8 @@ func output(t *testing.T, args ...string) string {
 	return string(out)
 }
 
-// TestHost mounts real file systems: one that is smaller than its device grows, and a
-// device without one is left as it is.
+// TestHost mounts real file systems. A file system that is smaller than its device is grown, and a device
+// without a file system is left untouched.
 func TestHost(t *testing.T) {
 	tools.Need(t, "losetup", "mkfs.ext4", "e2fsck", "resize2fs", "mount")
 	h, dir := Host{}, t.TempDir()
@@ -73,7 +73,7 @@ func TestHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	output(t, "mkfs.ext4", "-q", file, "32M")
-	device := loop(t, file, 64<<20)
+	device := loopDevice(t, file, 64<<20)
 	for _, r := range []Request{
 		{Device: device, Target: filepath.Join(dir, "fs"), FS: "ext4"},
 		{Device: device, Target: filepath.Join(dir, "raw")},
@@ -81,14 +81,14 @@ func TestHost(t *testing.T) {
 		if err := h.Mount(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
-		if at, err := h.Targets(device); err != nil || !reflect.DeepEqual(at, []string{r.Target}) {
-			t.Errorf("the device is at %v, %v; want %s", at, err, r.Target)
+		if targets, err := h.Targets(device); err != nil || !reflect.DeepEqual(targets, []string{r.Target}) {
+			t.Errorf("the device is mounted at %v, %v; want %s", targets, err, r.Target)
 		}
 		if u, err := h.Usage(r.Target); err != nil || u.Bytes < 50<<20 || u.Raw != (r.FS == "") {
-			t.Errorf("%s has %+v, %v; want what the device has", r.Target, u, err)
+			t.Errorf("usage of %s is %+v, %v; want the size of the device", r.Target, u, err)
 		}
 		if err := h.Grow(t.Context(), r.Target); err != nil {
-			t.Errorf("growing what has grown: %v", err)
+			t.Errorf("Grow failed on a file system that is already grown: %v", err)
 		}
 		for range 2 {
 			if err := h.Unmount(t.Context(), r.Target); err != nil {
@@ -96,10 +96,10 @@ func TestHost(t *testing.T) {
 			}
 		}
 		if _, err := os.Stat(r.Target); !os.IsNotExist(err) {
-			t.Errorf("the mount point is still there: %v", err)
+			t.Errorf("the mount point still exists: %v", err)
 		}
 	}
-	blank := loop(t, filepath.Join(dir, "blank"), 8<<20)
+	blank := loopDevice(t, filepath.Join(dir, "blank"), 8<<20)
 	if err := h.Mount(t.Context(), Request{Device: blank, Target: filepath.Join(dir, "x"), FS: "ext4"}); err == nil {
 		t.Error("a device without a file system was mounted")
 	}
@@ -108,8 +108,8 @@ func TestHost(t *testing.T) {
 	}
 }
 
-// mountFor mounts until the end of the test.
-func mountFor(t *testing.T, r Request) {
+// mountForTest mounts a volume until the end of the test.
+func mountForTest(t *testing.T, r Request) {
 	t.Helper()
 	if err := (Host{}).Mount(t.Context(), r); err != nil {
 		t.Fatal(err)
@@ -125,20 +125,20 @@ func TestReadOnlyMounts(t *testing.T) {
 		t.Run(fs, func(t *testing.T) {
 			const size = 300 << 20
 			dir := t.TempDir()
-			at := func(name string) string { return filepath.Join(dir, name) }
-			device := loop(t, at("disk"), size)
+			inDir := func(name string) string { return filepath.Join(dir, name) }
+			device := loopDevice(t, inDir("disk"), size)
 			output(t, "mkfs."+fs, "-q", device)
-			mountFor(t, Request{Device: device, Target: at("stage"), FS: fs})
-			output(t, "sh", "-c", `for i in $(seq 20); do echo row | dd of="$0/f$i" conv=fsync status=none; done`, at("stage"))
-			output(t, "cp", "--sparse=always", at("disk"), at("snapshot"))
-			snapshot := loop(t, at("snapshot"), size)
-			mountFor(t, Request{Device: device, Target: at("reader"), FS: fs, Staged: at("stage"), ReadOnly: true})
-			mountFor(t, Request{Device: snapshot, Target: at("restored"), FS: fs, ReadOnly: true})
+			mountForTest(t, Request{Device: device, Target: inDir("stage"), FS: fs})
+			output(t, "sh", "-c", `for i in $(seq 20); do echo row | dd of="$0/f$i" conv=fsync status=none; done`, inDir("stage"))
+			output(t, "cp", "--sparse=always", inDir("disk"), inDir("snapshot"))
+			snapshot := loopDevice(t, inDir("snapshot"), size)
+			mountForTest(t, Request{Device: device, Target: inDir("reader"), FS: fs, Staged: inDir("stage"), ReadOnly: true})
+			mountForTest(t, Request{Device: snapshot, Target: inDir("restored"), FS: fs, ReadOnly: true})
 			for _, target := range []string{"reader", "restored"} {
-				if got := output(t, "sh", "-c", `cat "$0"/f*`, at(target)); got != strings.Repeat("row\n", 20) {
+				if got := output(t, "sh", "-c", `cat "$0"/f*`, inDir(target)); got != strings.Repeat("row\n", 20) {
 					t.Errorf("%s has %q", target, got)
 				}
-				if err := os.WriteFile(at(target+"/new"), nil, 0o600); err == nil {
+				if err := os.WriteFile(inDir(target+"/new"), nil, 0o600); err == nil {
 					t.Errorf("%s is writable", target)
 				}
 			}

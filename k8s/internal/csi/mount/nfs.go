@@ -9,41 +9,42 @@ import (
 	"time"
 )
 
-// NFS is a volume that a server elsewhere has mounted.
+// NFS describes an NFS export to mount.
 type NFS struct {
-	// Server is its host with the port.
+	// Server is the address of the server, as host:port.
 	Server, Path string
 	Target       string
 	Options      []string
 	ReadOnly     bool
 }
 
-// answerLimit is how long a server may take to answer before the kernel is asked to mount, which
-// would hold the caller up for minutes.
-const answerLimit = 3 * time.Second
+// probeTimeout limits the test connection that precedes a mount. If the server is unreachable, the mount
+// itself would block the caller for minutes.
+const probeTimeout = 3 * time.Second
 
 // MountNFS implements Mounter.
 func (Host) MountNFS(ctx context.Context, n NFS) error {
-	d := net.Dialer{Timeout: answerLimit}
+	d := net.Dialer{Timeout: probeTimeout}
 	conn, err := d.DialContext(ctx, "tcp", n.Server)
 	if err != nil {
-		return fmt.Errorf("its NFS server does not answer yet, or the NetworkPolicy linstor-csi-nfs-nodes-only lacks this node's address: %w", err)
+		return fmt.Errorf("the NFS server is not reachable yet, or this node's address is missing from the NetworkPolicy linstor-csi-nfs-nodes-only: %w", err)
 	}
-	server, own := conn.RemoteAddr().(*net.TCPAddr), conn.LocalAddr().(*net.TCPAddr)
+	server, local := conn.RemoteAddr().(*net.TCPAddr), conn.LocalAddr().(*net.TCPAddr)
 	if err := conn.Close(); err != nil {
-		return fmt.Errorf("ask the NFS server: %w", err)
+		return fmt.Errorf("cannot probe the NFS server: %w", err)
 	}
 	if err := os.MkdirAll(n.Target, 0o750); err != nil {
-		return fmt.Errorf("make the mount point: %w", err)
+		return fmt.Errorf("cannot create the mount point: %w", err)
 	}
-	return execute(ctx, n.mounting(server, own))
+	return execute(ctx, n.mountCommand(server, local))
 }
 
-// mounting is the command. The kernel gets the addresses, so no helper has to be in the image. A
-// server that has moved is found by a connection from another port: the old port's goes on to where
-// the server was. Users' options come last, and count.
-func (n NFS) mounting(server, own *net.TCPAddr) command {
-	opts := []string{"vers=4.2", "proto=tcp", "port=" + fmt.Sprint(server.Port), "addr=" + server.IP.String(), "clientaddr=" + own.IP.String(),
+// mountCommand returns the command that mounts the export. It passes the addresses directly to the kernel, so
+// the image needs no mount helper. With noresvport, the client reconnects from a new port and thereby reaches
+// a server that has moved; connections from the old port would still be routed to the old location. The
+// user's options come last and take precedence.
+func (n NFS) mountCommand(server, local *net.TCPAddr) command {
+	opts := []string{"vers=4.2", "proto=tcp", "port=" + fmt.Sprint(server.Port), "addr=" + server.IP.String(), "clientaddr=" + local.IP.String(),
 		"hard", "noresvport", "timeo=100", "retrans=2"}
 	if server.IP.To4() == nil {
 		opts[1] = "proto=tcp6"

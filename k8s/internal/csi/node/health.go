@@ -12,31 +12,31 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/health"
 )
 
-// NodeGetVolumeHealth tells whether the pods of this node can use a volume.
+// NodeGetVolumeHealth reports whether the pods on this node can use a volume.
 func (s *Server) NodeGetVolumeHealth(ctx context.Context, r *csi.NodeGetVolumeHealthRequest) (*csi.NodeGetVolumeHealthResponse, error) {
 	id := r.GetVolumeId()
-	if err := required("volume's id", handle.Resource(id)); err != nil {
+	if err := requireFields("volume ID", handle.Resource(id)); err != nil {
 		return nil, err
 	}
 	replicas, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", handle.Resource(id)))
 	if err != nil {
-		return nil, status.Errorf(codes.Unavailable, "list the replicas of volume %s: %v", id, err)
+		return nil, status.Errorf(codes.Unavailable, "cannot list the replicas of volume %s: %v", id, err)
 	}
 	if len(replicas) == 0 {
-		return nil, status.Errorf(codes.NotFound, "volume %s is on no node", id)
+		return nil, status.Errorf(codes.NotFound, "volume %s has no replicas", id)
 	}
 	return &csi.NodeGetVolumeHealthResponse{VolumeHealth: health.OnNode(id, s.cfg.Node, replicas)}, nil
 }
 
-// NodeGetStorageHealth tells the condition of this node's satellite and storage pools.
+// NodeGetStorageHealth reports the health of this node's satellite and storage pools.
 func (s *Server) NodeGetStorageHealth(ctx context.Context, _ *csi.NodeGetStorageHealthRequest) (*csi.NodeGetStorageHealthResponse, error) {
 	n, err := s.cfg.Client.Nodes.Get(ctx, s.cfg.Node)
 	if err != nil {
-		return nil, status.Errorf(codes.Unavailable, "look for node %s: %v", s.cfg.Node, err)
+		return nil, status.Errorf(codes.Unavailable, "cannot get node %s: %v", s.cfg.Node, err)
 	}
 	pools, err := s.cfg.Client.StoragePools.List(ctx, s.cfg.Node, client.Cached())
 	if err != nil {
-		return nil, status.Errorf(codes.Unavailable, "list the storage pools of node %s: %v", s.cfg.Node, err)
+		return nil, status.Errorf(codes.Unavailable, "cannot list the storage pools of node %s: %v", s.cfg.Node, err)
 	}
 	return &csi.NodeGetStorageHealthResponse{BackendHealth: health.Node(n, pools)}, nil
 }

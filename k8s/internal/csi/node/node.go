@@ -1,5 +1,4 @@
-// Package node is the part of the CSI driver that runs on every node: it mounts volumes
-// into pods.
+// Package node implements the CSI node service, which runs on every node and mounts volumes for pods.
 package node
 
 import (
@@ -24,31 +23,31 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
 
-// maxVolumes is how many volumes DRBD can have on a node.
+// maxVolumes is the maximum number of DRBD volumes on a node.
 const maxVolumes = 1 << 20
 
-// Config is what the server works with.
+// Config holds the dependencies and settings of a Server.
 type Config struct {
 	Client  *client.Client
 	Mounter mount.Mounter
 	// Node is the name of this node.
 	Node string
-	// Namespace is that of the properties that are topology keys.
+	// Namespace is the namespace of the node properties that are topology keys.
 	Namespace  string
 	PoolLabels bool
 }
 
-// Server answers the calls.
+// Server implements the CSI node service.
 type Server struct {
 	csi.UnimplementedNodeServer
 	cfg  Config
-	busy busy.Names
+	busy busy.Set
 }
 
-// New makes a server.
+// New returns a Server.
 func New(cfg Config) *Server { return &Server{cfg: cfg} }
 
-// NodeGetCapabilities lists what the server can do.
+// NodeGetCapabilities returns the capabilities of the node service.
 func (s *Server) NodeGetCapabilities(context.Context, *csi.NodeGetCapabilitiesRequest) (*csi.NodeGetCapabilitiesResponse, error) {
 	out := &csi.NodeGetCapabilitiesResponse{}
 	for _, c := range []csi.NodeServiceCapability_RPC_Type{
@@ -65,20 +64,20 @@ func (s *Server) NodeGetCapabilities(context.Context, *csi.NodeGetCapabilitiesRe
 	return out, nil
 }
 
-// NodeGetInfo tells the node's name and its topology.
+// NodeGetInfo returns the name and topology of the node.
 func (s *Server) NodeGetInfo(ctx context.Context, _ *csi.NodeGetInfoRequest) (*csi.NodeGetInfoResponse, error) {
 	n, err := s.cfg.Client.Nodes.Get(ctx, s.cfg.Node)
 	if client.IsNotFound(err) {
 		return nil, status.Errorf(codes.NotFound, "node %s is not in the storage cluster; add it with 'holdfast node create'", s.cfg.Node)
 	}
 	if err != nil {
-		return nil, status.Errorf(codes.Unavailable, "look for node %s: %v", s.cfg.Node, err)
+		return nil, status.Errorf(codes.Unavailable, "cannot get node %s: %v", s.cfg.Node, err)
 	}
 	var pools []string
 	if s.cfg.PoolLabels {
 		all, err := s.cfg.Client.StoragePools.List(ctx, s.cfg.Node)
 		if err != nil {
-			return nil, status.Errorf(codes.Unavailable, "list the storage pools of node %s: %v", s.cfg.Node, err)
+			return nil, status.Errorf(codes.Unavailable, "cannot list the storage pools of node %s: %v", s.cfg.Node, err)
 		}
 		pools = topology.Pools(all)[strings.ToLower(n.Name)]
 	}
@@ -86,21 +85,21 @@ func (s *Server) NodeGetInfo(ctx context.Context, _ *csi.NodeGetInfoRequest) (*c
 		AccessibleTopology: &csi.Topology{Segments: topology.Of(n, s.cfg.Namespace, pools)}}, nil
 }
 
-// NodePublishVolume mounts a volume at the path of a pod.
+// NodePublishVolume mounts a volume at the target path of a pod.
 func (s *Server) NodePublishVolume(ctx context.Context, r *csi.NodePublishVolumeRequest) (*csi.NodePublishVolumeResponse, error) {
-	cp := r.GetVolumeCapability()
-	if err := required("volume's id", r.GetVolumeId(), "target path", r.GetTargetPath()); err != nil {
+	capability := r.GetVolumeCapability()
+	if err := requireFields("volume ID", r.GetVolumeId(), "target path", r.GetTargetPath()); err != nil {
 		return nil, err
 	}
-	if cp.GetBlock() == nil && cp.GetMount() == nil {
-		return nil, status.Error(codes.InvalidArgument, "the volume capability is missing")
+	if capability.GetBlock() == nil && capability.GetMount() == nil {
+		return nil, status.Error(codes.InvalidArgument, "volume capability is missing")
 	}
-	release, err := s.busy.Take(r.GetVolumeId())
+	release, err := s.busy.Acquire(r.GetVolumeId())
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	if resource, ok := share.Server(r.GetVolumeId()); ok {
+	if resource, ok := share.ParseServerHandle(r.GetVolumeId()); ok {
 		return s.publishServer(ctx, r, resource)
 	}
 	if r.GetVolumeContext()[share.Export] != "" {
@@ -109,10 +108,10 @@ func (s *Server) NodePublishVolume(ctx context.Context, r *csi.NodePublishVolume
 	return &csi.NodePublishVolumeResponse{}, s.publishDevice(ctx, r)
 }
 
-// publishDevice gives a pod a raw device, or a bind mount of the staged file system.
+// publishDevice provides a pod with a raw device, or with a bind mount of the staged file system.
 func (s *Server) publishDevice(ctx context.Context, r *csi.NodePublishVolumeRequest) error {
-	id, cp := r.GetVolumeId(), r.GetVolumeCapability()
-	device, err := s.device(ctx, r)
+	id, capability := r.GetVolumeId(), r.GetVolumeCapability()
+	device, err := s.devicePath(ctx, r)
 	if err != nil {
 		return err
 	}
@@ -121,12 +120,12 @@ func (s *Server) publishDevice(ctx context.Context, r *csi.NodePublishVolumeRequ
 		return status.Errorf(codes.Internal, "volume %s: %v", id, err)
 	}
 	others := slices.DeleteFunc(targets, func(t string) bool { return t == r.GetTargetPath() || t == r.GetStagingTargetPath() })
-	if cp.GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_SINGLE_NODE_SINGLE_WRITER && len(others) > 0 {
-		return status.Errorf(codes.FailedPrecondition, "volume %s is for one pod at a time and still mounted at %s", id, others[0])
+	if capability.GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_SINGLE_NODE_SINGLE_WRITER && len(others) > 0 {
+		return status.Errorf(codes.FailedPrecondition, "volume %s allows only one pod at a time and is still mounted at %s", id, others[0])
 	}
-	m := mount.Request{Device: device, Target: r.GetTargetPath(), ReadOnly: readOnly(r)}
-	if cp.GetMount() != nil {
-		if err := required("staging path", r.GetStagingTargetPath()); err != nil {
+	m := mount.Request{Device: device, Target: r.GetTargetPath(), ReadOnly: isReadOnly(r)}
+	if capability.GetMount() != nil {
+		if err := requireFields("staging path", r.GetStagingTargetPath()); err != nil {
 			return err
 		}
 		// The kubelet does not stage a volume that was in use before the driver supported staging.
@@ -140,12 +139,12 @@ func (s *Server) publishDevice(ctx context.Context, r *csi.NodePublishVolumeRequ
 	return s.ensureMounted(ctx, id, m)
 }
 
-func readOnly(r *csi.NodePublishVolumeRequest) bool {
-	return r.GetReadonly() || onlyReaders(r.GetVolumeCapability())
+func isReadOnly(r *csi.NodePublishVolumeRequest) bool {
+	return r.GetReadonly() || isReaderOnly(r.GetVolumeCapability())
 }
 
-// device is what the attachment says, or else the controller.
-func (s *Server) device(ctx context.Context, r volumeRequest) (string, error) {
+// devicePath returns the device of a volume from the publish context, or else from the storage controller.
+func (s *Server) devicePath(ctx context.Context, r volumeRequest) (string, error) {
 	if d := r.GetPublishContext()[controller.ContextDevice]; d != "" {
 		return d, nil
 	}
@@ -155,34 +154,34 @@ func (s *Server) device(ctx context.Context, r volumeRequest) (string, error) {
 		return "", status.Errorf(codes.NotFound, "volume %s is not attached to node %s", r.GetVolumeId(), s.cfg.Node)
 	}
 	if err != nil {
-		return "", status.Errorf(codes.Unavailable, "look for the device of volume %s: %v", r.GetVolumeId(), err)
+		return "", status.Errorf(codes.Unavailable, "cannot get the device of volume %s: %v", r.GetVolumeId(), err)
 	}
 	return v.DevicePath, nil
 }
 
-// NodeUnpublishVolume takes a volume away from a pod's path.
+// NodeUnpublishVolume unmounts a volume from the target path of a pod.
 func (s *Server) NodeUnpublishVolume(ctx context.Context, r *csi.NodeUnpublishVolumeRequest) (*csi.NodeUnpublishVolumeResponse, error) {
-	if err := required("volume's id", r.GetVolumeId(), "target path", r.GetTargetPath()); err != nil {
+	if err := requireFields("volume ID", r.GetVolumeId(), "target path", r.GetTargetPath()); err != nil {
 		return nil, err
 	}
 	return &csi.NodeUnpublishVolumeResponse{}, s.unmount(ctx, r.GetVolumeId(), r.GetTargetPath())
 }
 
 func (s *Server) unmount(ctx context.Context, id, path string) error {
-	release, err := s.busy.Take(id)
+	release, err := s.busy.Acquire(id)
 	if err != nil {
 		return err
 	}
 	defer release()
 	if err := s.cfg.Mounter.Unmount(ctx, path); err != nil {
-		return status.Errorf(codes.Internal, "unmount volume %s: %v", id, err)
+		return status.Errorf(codes.Internal, "cannot unmount volume %s: %v", id, err)
 	}
 	return nil
 }
 
-// NodeGetVolumeStats tells how full a volume is.
+// NodeGetVolumeStats returns the space and inode usage of a volume.
 func (s *Server) NodeGetVolumeStats(_ context.Context, r *csi.NodeGetVolumeStatsRequest) (*csi.NodeGetVolumeStatsResponse, error) {
-	if err := s.mounted(r.GetVolumeId(), r.GetVolumePath()); err != nil {
+	if err := s.checkMounted(r.GetVolumeId(), r.GetVolumePath()); err != nil {
 		return nil, err
 	}
 	u, err := s.cfg.Mounter.Usage(r.GetVolumePath())
@@ -196,36 +195,36 @@ func (s *Server) NodeGetVolumeStats(_ context.Context, r *csi.NodeGetVolumeStats
 	return out, nil
 }
 
-// NodeExpandVolume grows the file system of a volume that was grown.
+// NodeExpandVolume grows the file system after its volume was expanded.
 func (s *Server) NodeExpandVolume(ctx context.Context, r *csi.NodeExpandVolumeRequest) (*csi.NodeExpandVolumeResponse, error) {
-	if err := s.mounted(r.GetVolumeId(), r.GetVolumePath()); err != nil {
+	if err := s.checkMounted(r.GetVolumeId(), r.GetVolumePath()); err != nil {
 		return nil, err
 	}
-	release, err := s.busy.Take(r.GetVolumeId())
+	release, err := s.busy.Acquire(r.GetVolumeId())
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	at := r.GetVolumePath()
+	path := r.GetVolumePath()
 	if staged, err := s.cfg.Mounter.Source(r.GetStagingTargetPath()); err == nil && staged != "" {
-		at = r.GetStagingTargetPath() // the pod's mount may be read-only
+		path = r.GetStagingTargetPath() // the pod's mount may be read-only
 	}
-	if _, ok := share.Server(r.GetVolumeId()); ok {
-		at = filepath.Join(r.GetVolumePath(), share.Data)
+	if _, ok := share.ParseServerHandle(r.GetVolumeId()); ok {
+		path = filepath.Join(r.GetVolumePath(), share.Data)
 	}
-	if err := s.cfg.Mounter.Grow(ctx, at); err != nil {
-		return nil, status.Errorf(codes.Internal, "grow the file system of volume %s: %v", r.GetVolumeId(), err)
+	if err := s.cfg.Mounter.Grow(ctx, path); err != nil {
+		return nil, status.Errorf(codes.Internal, "cannot grow the file system of volume %s: %v", r.GetVolumeId(), err)
 	}
 	return &csi.NodeExpandVolumeResponse{CapacityBytes: r.GetCapacityRange().GetRequiredBytes()}, nil
 }
 
-// mounted tells whether a volume is at a path.
-func (s *Server) mounted(id, path string) error {
-	if err := required("volume's id", id, "volume's path", path); err != nil {
+// checkMounted returns an error unless a volume is mounted at path.
+func (s *Server) checkMounted(id, path string) error {
+	if err := requireFields("volume ID", id, "volume path", path); err != nil {
 		return err
 	}
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		return status.Errorf(codes.NotFound, "volume %s is not at %s", id, path)
+		return status.Errorf(codes.NotFound, "volume %s not found at %s", id, path)
 	}
 	source, err := s.cfg.Mounter.Source(path)
 	if err != nil {
@@ -237,11 +236,11 @@ func (s *Server) mounted(id, path string) error {
 	return nil
 }
 
-// required takes pairs of a field's name and its value.
-func required(pairs ...string) error {
+// requireFields takes pairs of a field name and its value, and returns an error for the first empty value.
+func requireFields(pairs ...string) error {
 	for i := 0; i < len(pairs); i += 2 {
 		if pairs[i+1] == "" {
-			return status.Errorf(codes.InvalidArgument, "the %s is missing", pairs[i])
+			return status.Errorf(codes.InvalidArgument, "%s is missing", pairs[i])
 		}
 	}
 	return nil

@@ -14,49 +14,49 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
 )
 
-// publishClient mounts a shared volume from the server that has it.
+// publishClient mounts a shared volume from its NFS server.
 func (s *Server) publishClient(ctx context.Context, r *csi.NodePublishVolumeRequest) (*csi.NodePublishVolumeResponse, error) {
 	if r.GetVolumeCapability().GetMount() == nil {
-		return nil, status.Errorf(codes.InvalidArgument, "volume %s is served by NFS, which has no raw devices", r.GetVolumeId())
+		return nil, status.Errorf(codes.InvalidArgument, "volume %s is exported over NFS and cannot be used as a raw device", r.GetVolumeId())
 	}
-	at, err := share.Address(r.GetVolumeContext()[share.Export], r.GetVolumeId())
+	server, err := share.Address(r.GetVolumeContext()[share.Export], r.GetVolumeId())
 	if err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "volume %s: %v", r.GetVolumeId(), err)
 	}
-	there, err := s.cfg.Mounter.Source(r.GetTargetPath())
+	source, err := s.cfg.Mounter.Source(r.GetTargetPath())
 	if err != nil {
 		return nil, status.Errorf(codes.Internal, "volume %s: %v", r.GetVolumeId(), err)
 	}
-	if there != "" {
+	if source != "" {
 		return &csi.NodePublishVolumeResponse{}, nil
 	}
-	err = s.cfg.Mounter.MountNFS(ctx, mount.NFS{Server: at, Path: "/" + r.GetVolumeId(), Target: r.GetTargetPath(), ReadOnly: readOnly(r),
+	err = s.cfg.Mounter.MountNFS(ctx, mount.NFS{Server: server, Path: "/" + r.GetVolumeId(), Target: r.GetTargetPath(), ReadOnly: isReadOnly(r),
 		Options: r.GetVolumeCapability().GetMount().GetMountFlags()})
 	if err != nil {
-		return nil, status.Errorf(codes.Unavailable, "mount volume %s, which 'kubectl describe pvc' says more of: %v", r.GetVolumeId(), err)
+		return nil, status.Errorf(codes.Unavailable, "cannot mount volume %s (see 'kubectl describe pvc' for details): %v", r.GetVolumeId(), err)
 	}
 	return &csi.NodePublishVolumeResponse{}, nil
 }
 
-// publishServer mounts the volume with the server's state, and within it the users' data.
+// publishServer mounts the state volume of an NFS server, and the data volume inside it.
 func (s *Server) publishServer(ctx context.Context, r *csi.NodePublishVolumeRequest, resource string) (*csi.NodePublishVolumeResponse, error) {
 	data, state := r.GetPublishContext()[controller.ContextDevice], r.GetPublishContext()[controller.ContextState]
 	if data == "" || state == "" {
-		return nil, status.Errorf(codes.InvalidArgument, "volume %s: its attachment names no devices for data and state", r.GetVolumeId())
+		return nil, status.Errorf(codes.InvalidArgument, "volume %s: the publish context is missing the data or state device", r.GetVolumeId())
 	}
 	outer := mount.Request{Device: state, Target: r.GetTargetPath(), FS: controller.DefaultFS}
 	inner := stagingMount(r, data)
 	inner.Target = filepath.Join(r.GetTargetPath(), share.Data)
 	for _, m := range []mount.Request{outer, inner} {
-		at, err := s.cfg.Mounter.Targets(m.Device)
-		if err == nil && !slices.Contains(at, m.Target) {
-			if len(at) > 0 {
-				return nil, status.Errorf(codes.FailedPrecondition, "volume %s is still mounted at %s, and has one server at a time", resource, at[0])
+		targets, err := s.cfg.Mounter.Targets(m.Device)
+		if err == nil && !slices.Contains(targets, m.Target) {
+			if len(targets) > 0 {
+				return nil, status.Errorf(codes.FailedPrecondition, "volume %s is still mounted at %s and allows only one NFS server at a time", resource, targets[0])
 			}
 			err = s.cfg.Mounter.Mount(ctx, m)
 		}
 		if err != nil {
-			return nil, status.Errorf(codes.Internal, "mount volume %s: %v", r.GetVolumeId(), err)
+			return nil, status.Errorf(codes.Internal, "cannot mount volume %s: %v", r.GetVolumeId(), err)
 		}
 	}
 	return &csi.NodePublishVolumeResponse{}, nil

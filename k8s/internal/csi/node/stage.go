@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
 )
 
-// volumeRequest is what the requests to stage and to publish a volume have in common.
+// volumeRequest holds the methods that stage and publish requests have in common.
 type volumeRequest interface {
 	GetVolumeId() string
 	GetStagingTargetPath() string
@@ -27,31 +27,31 @@ type volumeRequest interface {
 // NodeStageVolume mounts a file system once for all pods of the node, which get bind mounts of it.
 // Raw volumes and both ends of an NFS export are mounted when they are published.
 func (s *Server) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolumeRequest) (*csi.NodeStageVolumeResponse, error) {
-	if err := required("volume's id", r.GetVolumeId(), "staging path", r.GetStagingTargetPath()); err != nil {
+	if err := requireFields("volume ID", r.GetVolumeId(), "staging path", r.GetStagingTargetPath()); err != nil {
 		return nil, err
 	}
 	if r.GetVolumeCapability().GetAccessType() == nil {
-		return nil, status.Error(codes.InvalidArgument, "the volume capability is missing")
+		return nil, status.Error(codes.InvalidArgument, "volume capability is missing")
 	}
-	_, server := share.Server(r.GetVolumeId())
-	if server || r.GetVolumeContext()[share.Export] != "" || r.GetVolumeCapability().GetMount() == nil {
+	_, isServer := share.ParseServerHandle(r.GetVolumeId())
+	if isServer || r.GetVolumeContext()[share.Export] != "" || r.GetVolumeCapability().GetMount() == nil {
 		return &csi.NodeStageVolumeResponse{}, nil
 	}
-	release, err := s.busy.Take(r.GetVolumeId())
+	release, err := s.busy.Acquire(r.GetVolumeId())
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	device, err := s.device(ctx, r)
+	device, err := s.devicePath(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	return &csi.NodeStageVolumeResponse{}, s.ensureMounted(ctx, r.GetVolumeId(), stagingMount(r, device))
 }
 
-// NodeUnstageVolume unmounts a file system after its last pod.
+// NodeUnstageVolume unmounts a file system after the last pod has stopped using it.
 func (s *Server) NodeUnstageVolume(ctx context.Context, r *csi.NodeUnstageVolumeRequest) (*csi.NodeUnstageVolumeResponse, error) {
-	if err := required("volume's id", r.GetVolumeId(), "staging path", r.GetStagingTargetPath()); err != nil {
+	if err := requireFields("volume ID", r.GetVolumeId(), "staging path", r.GetStagingTargetPath()); err != nil {
 		return nil, err
 	}
 	// The directory belongs to the kubelet, which may keep files in it while nothing is mounted.
@@ -65,10 +65,11 @@ func (s *Server) NodeUnstageVolume(ctx context.Context, r *csi.NodeUnstageVolume
 	return &csi.NodeUnstageVolumeResponse{}, s.unmount(ctx, r.GetVolumeId(), r.GetStagingTargetPath())
 }
 
-// stagingMount is the mount of a volume's file system. It is read-only if no pod may write.
+// stagingMount returns the mount request for a volume's file system. The mount is read-only if the access
+// mode allows no writers.
 func stagingMount(r volumeRequest, device string) mount.Request {
 	m := r.GetVolumeCapability().GetMount()
-	out := mount.Request{Device: device, Target: r.GetStagingTargetPath(), ReadOnly: onlyReaders(r.GetVolumeCapability()),
+	out := mount.Request{Device: device, Target: r.GetStagingTargetPath(), ReadOnly: isReaderOnly(r.GetVolumeCapability()),
 		FS: cmp.Or(m.GetFsType(), controller.DefaultFS), Options: m.GetMountFlags(),
 		XFSCommands: r.GetVolumeContext()[controller.ContextXFSCommands]}
 	if o := r.GetVolumeContext()[controller.ContextMountOptions]; o != "" {
@@ -77,12 +78,12 @@ func stagingMount(r volumeRequest, device string) mount.Request {
 	return out
 }
 
-func onlyReaders(c *csi.VolumeCapability) bool {
+func isReaderOnly(c *csi.VolumeCapability) bool {
 	mode := c.GetAccessMode().GetMode()
 	return mode == csi.VolumeCapability_AccessMode_SINGLE_NODE_READER_ONLY || mode == csi.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY
 }
 
-// ensureMounted mounts a device unless it is at the target already.
+// ensureMounted mounts a device unless it is already mounted at the target.
 func (s *Server) ensureMounted(ctx context.Context, id string, m mount.Request) error {
 	targets, err := s.cfg.Mounter.Targets(m.Device)
 	if err != nil {
@@ -95,7 +96,7 @@ func (s *Server) ensureMounted(ctx context.Context, id string, m mount.Request) 
 		return status.Errorf(codes.Internal, "another device, %s, is mounted at %s (%v)", other, m.Target, err)
 	}
 	if err := s.cfg.Mounter.Mount(ctx, m); err != nil {
-		return status.Errorf(codes.Internal, "mount volume %s: %v", id, err)
+		return status.Errorf(codes.Internal, "cannot mount volume %s: %v", id, err)
 	}
 	return nil
 }

@@ -11,39 +11,39 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// Kubelet makes the driver known to the node's kubelet, which looks for sockets in a
-// folder and asks each who it is.
-type Kubelet struct {
+// Registrar registers the driver with the kubelet, which watches a directory for sockets and queries each for
+// its plugin information.
+type Registrar struct {
 	registration.UnimplementedRegistrationServer
-	// Folder is where the kubelet looks, as this process sees it.
-	Folder string
-	// Socket is the driver's own socket, as the kubelet sees it.
+	// Dir is the kubelet's plugin registration directory, as seen by this process.
+	Dir string
+	// Socket is the path of the driver's socket, as seen by the kubelet.
 	Socket string
 	Log    *slog.Logger
-	// Refused is called when the kubelet does not take the driver; it asks again only for
-	// a new socket.
-	Refused func()
+	// OnRejected is called when the kubelet rejects the driver. The kubelet retries only when a new socket
+	// appears.
+	OnRejected func()
 }
 
-// GetInfo answers the kubelet.
-func (k *Kubelet) GetInfo(context.Context, *registration.InfoRequest) (*registration.PluginInfo, error) {
+// GetInfo returns the plugin information to the kubelet.
+func (k *Registrar) GetInfo(context.Context, *registration.InfoRequest) (*registration.PluginInfo, error) {
 	return &registration.PluginInfo{Type: registration.CSIPlugin, Name: handle.Driver, Endpoint: k.Socket, SupportedVersions: []string{"1.0.0"}}, nil
 }
 
-// NotifyRegistrationStatus hears what the kubelet has decided.
-func (k *Kubelet) NotifyRegistrationStatus(_ context.Context, r *registration.RegistrationStatus) (*registration.RegistrationStatusResponse, error) {
+// NotifyRegistrationStatus receives the result of the registration from the kubelet.
+func (k *Registrar) NotifyRegistrationStatus(_ context.Context, r *registration.RegistrationStatus) (*registration.RegistrationStatusResponse, error) {
 	if !r.GetPluginRegistered() {
-		k.Log.Warn("the kubelet does not take the driver yet", "error", r.GetError())
-		k.Refused()
+		k.Log.Warn("kubelet rejected the driver registration", "error", r.GetError())
+		k.OnRejected()
 		return &registration.RegistrationStatusResponse{}, nil
 	}
-	k.Log.Info("the kubelet knows the driver")
+	k.Log.Info("driver registered with the kubelet")
 	return &registration.RegistrationStatusResponse{}, nil
 }
 
-// Run serves the kubelet until the context ends.
-func (k *Kubelet) Run(ctx context.Context) error {
-	l, err := Listen(ctx, filepath.Join(k.Folder, handle.Driver+"-reg.sock"))
+// Run serves the registration socket until ctx is done.
+func (k *Registrar) Run(ctx context.Context) error {
+	l, err := Listen(ctx, filepath.Join(k.Dir, handle.Driver+"-reg.sock"))
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-// Package serve puts the driver's services on a socket and makes the kubelet know it.
+// Package serve serves the driver's gRPC services on a socket and registers the driver with the kubelet.
 package serve
 
 import (
@@ -19,18 +19,18 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// Identity says who the driver is.
+// Identity implements the CSI identity service.
 type Identity struct {
 	csi.UnimplementedIdentityServer
 	Version string
 }
 
-// GetPluginInfo gives the driver's name.
+// GetPluginInfo returns the name and version of the driver.
 func (i Identity) GetPluginInfo(context.Context, *csi.GetPluginInfoRequest) (*csi.GetPluginInfoResponse, error) {
 	return &csi.GetPluginInfoResponse{Name: handle.Driver, VendorVersion: i.Version}, nil
 }
 
-// GetPluginCapabilities lists the services.
+// GetPluginCapabilities returns the services that the driver provides.
 func (i Identity) GetPluginCapabilities(context.Context, *csi.GetPluginCapabilitiesRequest) (*csi.GetPluginCapabilitiesResponse, error) {
 	service := func(t csi.PluginCapability_Service_Type) *csi.PluginCapability {
 		return &csi.PluginCapability{Type: &csi.PluginCapability_Service_{Service: &csi.PluginCapability_Service{Type: t}}}
@@ -44,54 +44,54 @@ func (i Identity) GetPluginCapabilities(context.Context, *csi.GetPluginCapabilit
 	}}, nil
 }
 
-// Probe tells that the driver runs.
+// Probe reports that the driver is running.
 func (i Identity) Probe(context.Context, *csi.ProbeRequest) (*csi.ProbeResponse, error) {
 	return &csi.ProbeResponse{}, nil
 }
 
-// Listen opens a socket: unix:///path, or a path. What an earlier run has left there is
-// replaced.
+// Listen listens on a Unix socket, given as unix:///path or as a path. It replaces a socket left by an
+// earlier run.
 func Listen(ctx context.Context, endpoint string) (net.Listener, error) {
 	path := strings.TrimPrefix(strings.TrimPrefix(endpoint, "unix:"), "//")
 	if !strings.HasPrefix(path, "/") {
 		return nil, fmt.Errorf("endpoint %q is not the path of a socket, such as unix:///csi/csi.sock", endpoint)
 	}
 	if info, err := os.Lstat(path); err == nil && info.Mode()&fs.ModeSocket == 0 {
-		return nil, fmt.Errorf("%s is there and is not a socket", path)
+		return nil, fmt.Errorf("%s exists and is not a socket", path)
 	}
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("remove the old socket: %w", err)
+		return nil, fmt.Errorf("cannot remove the old socket: %w", err)
 	}
 	l, err := new(net.ListenConfig).Listen(ctx, "unix", path)
 	if err != nil {
-		return nil, fmt.Errorf("open the socket: %w", err)
+		return nil, fmt.Errorf("cannot open the socket: %w", err)
 	}
 	return l, nil
 }
 
-// Run serves until the context ends.
+// Run serves gRPC requests on l until ctx is done.
 func Run(ctx context.Context, l net.Listener, log *slog.Logger, register func(*grpc.Server)) error {
-	srv := grpc.NewServer(grpc.UnaryInterceptor(logged(log)))
+	srv := grpc.NewServer(grpc.UnaryInterceptor(loggingInterceptor(log)))
 	register(srv)
 	defer context.AfterFunc(ctx, srv.GracefulStop)()
 	if err := srv.Serve(l); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
-		return fmt.Errorf("serve on %s: %w", l.Addr(), err)
+		return fmt.Errorf("cannot serve on %s: %w", l.Addr(), err)
 	}
 	return nil
 }
 
-// logged notes calls that fail. Requests are not written down: they may hold secrets.
-func logged(log *slog.Logger) grpc.UnaryServerInterceptor {
+// loggingInterceptor logs failed requests. It never logs their content, which may include secrets.
+func loggingInterceptor(log *slog.Logger) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 		out, err := next(ctx, req)
-		call := info.FullMethod[strings.LastIndex(info.FullMethod, "/")+1:]
+		method := info.FullMethod[strings.LastIndex(info.FullMethod, "/")+1:]
 		switch status.Code(err) {
 		case codes.OK:
-			log.Debug("call", "method", call)
+			log.Debug("request succeeded", "method", method)
 		case codes.Unimplemented:
-			log.Debug("call", "method", call, "error", err)
+			log.Debug("request not implemented", "method", method, "error", err)
 		default:
-			log.Warn("call has failed", "method", call, "error", err)
+			log.Warn("request failed", "method", method, "error", err)
 		}
 		return out, err
 	}

@@ -1,11 +1,11 @@
-// Package share has the names by which the driver and the operator know a volume that several
-// nodes use at once: a server in a pod has it mounted, and all others reach it there by NFS.
+// Package share defines the names that the driver and the operator use for shared (ReadWriteMany) volumes. An
+// NFS server in a pod mounts such a volume, and all nodes access it over NFS.
 //
-// Such a volume has two persistent volumes. The users' is bound to their claim, and an address
-// is all that nodes need of it. The server's is the resource itself, for one pod alone:
-// Kubernetes starts no second one, and DRBD lets no second node write.
+// A shared volume has two persistent volumes. The user's persistent volume is bound to the claim, and nodes
+// need only its NFS address. The server's persistent volume refers to the resource itself and is restricted
+// to one pod: Kubernetes does not start a second pod, and DRBD does not let a second node write.
 //
-// The package is pure.
+// The package performs no I/O.
 package share
 
 import (
@@ -18,50 +18,53 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// Attributes of a persistent volume.
+// Volume attributes of a persistent volume.
 const (
-	// Export is the URL at which a shared volume is served.
+	// Export holds the URL at which a shared volume is exported.
 	Export = handle.Driver + "/nfs-export"
-	// Squash says which users of clients the server takes for others, ConfigTemplate which file in
-	// its pod its configuration is made from.
+	// Squash holds the squash mode of the export. ConfigTemplate holds the path of the configuration template
+	// in the server's pod.
 	Squash         = handle.Driver + "/nfs-squash"
 	ConfigTemplate = handle.Driver + "/nfs-config-template"
 )
 
-// What a server finds in its volume.
+// Port and directory layout of an NFS server.
 const (
-	// Port is where every server listens, in a pod of its own. It is not NFS's usual port: any tenant
-	// can have a node mount from that port, by a volume of type nfs in a pod.
+	// Port is the port on which every server listens in its pod. It is not the standard NFS port, because any
+	// tenant can make a node mount from that port with a pod volume of type nfs.
 	Port = 12049
-	// Data is the folder of the users' data, State that of what a server has to know of its
-	// clients when it starts on another node.
+	// Data is the directory for user data. State is the directory for the client recovery state, which a
+	// server needs when it starts on another node.
 	Data, State = "data", "state"
 )
 
-const suffix = "/nfs"
+const serverSuffix = "/nfs"
 
-// ServerHandle is the volume handle by which the server has a resource.
-func ServerHandle(resource string) string { return resource + suffix }
+// ServerHandle returns the volume handle with which the NFS server mounts a resource.
+func ServerHandle(resource string) string { return resource + serverSuffix }
 
-// Server gives the resource of a server's handle, and false for all other handles.
-func Server(volume string) (resource string, ok bool) { return strings.CutSuffix(volume, suffix) }
+// ParseServerHandle returns the resource of a server handle. For any other handle, it returns the handle
+// unchanged and false.
+func ParseServerHandle(volume string) (resource string, ok bool) {
+	return strings.CutSuffix(volume, serverSuffix)
+}
 
-var label = regexp.MustCompile(`^[a-z0-9-]{1,58}[a-z0-9]$`)
+var dnsLabel = regexp.MustCompile(`^[a-z0-9-]{1,58}[a-z0-9]$`)
 
-// Name is that of everything in Kubernetes that serves a resource.
+// Name returns the name of all Kubernetes objects that export a resource.
 func Name(resource string) string {
-	if label.MatchString(resource) {
+	if dnsLabel.MatchString(resource) {
 		return "nfs-" + resource
 	}
 	return "nfs-" + handle.Hashed(handle.Driver, resource)
 }
 
-// URL is where a resource is served.
+// URL returns the NFS URL of a resource.
 func URL(namespace, resource string) string {
 	return (&url.URL{Scheme: "nfs", Host: net.JoinHostPort(Name(resource)+"."+namespace+".svc", fmt.Sprint(Port)), Path: "/" + resource}).String()
 }
 
-// Namespace is that of a server, as the URL of its volume says.
+// Namespace returns the namespace of the NFS server from the URL of its volume.
 func Namespace(export string) (string, error) {
 	u, err := url.Parse(export)
 	if err != nil {
@@ -74,8 +77,9 @@ func Namespace(export string) (string, error) {
 	return parts[1], nil
 }
 
-// Address is where a node reaches a volume. LINSTOR's driver has all volumes behind one service,
-// with a port for each; they go on at the addresses of their own that all have here.
+// Address returns the address at which a node reaches a volume. LINSTOR's driver exports all volumes through
+// one Service, with one port per volume. Such volumes are mapped to the per-volume Service that Holdfast
+// uses.
 func Address(export, resource string) (string, error) {
 	namespace, err := Namespace(export)
 	if err != nil {

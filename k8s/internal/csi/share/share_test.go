@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestAddress: volumes of both drivers are found at addresses of their own.
+// TestAddress checks that the volumes of both drivers resolve to a per-volume address.
 func TestAddress(t *testing.T) {
 	const id = "pvc-0b1a3c54-5a3f-4c77-9d5a-3e1f2a4b5c6d"
 	for export, want := range map[string]string{
@@ -17,25 +17,25 @@ func TestAddress(t *testing.T) {
 		"linstor-csi-nfs.storage.svc:100": "",
 	} {
 		if got, err := Address(export, id); got != want || (err == nil) != (want != "") {
-			t.Errorf("%s: %q, %v; want %q", export, got, err, want)
+			t.Errorf("%s: got %q, %v; want %q", export, got, err, want)
 		}
 	}
 }
 
-// TestName: every resource has a name that services can have, and none that of another.
+// TestName checks that every resource gets a unique name that is valid for a Service.
 func TestName(t *testing.T) {
 	seen := map[string]string{}
 	for _, r := range []string{"pvc-1", "PVC-1", "Pvc-1", "shop_data", "shop-data", "a-", strings.Repeat("a", 48)} {
 		n := Name(r)
-		if !label.MatchString(n) || len(n) > 63 || seen[n] != "" {
-			t.Errorf("%s is called %s, as %q is", r, n, seen[n])
+		if !dnsLabel.MatchString(n) || len(n) > 63 || seen[n] != "" {
+			t.Errorf("the name of %s is %s, which is invalid or also used by %q", r, n, seen[n])
 		}
 		seen[n] = r
-		if back, ok := Server(ServerHandle(r)); back != r || !ok {
-			t.Errorf("the handle of %s is read as %s", r, back)
+		if parsed, ok := ParseServerHandle(ServerHandle(r)); parsed != r || !ok {
+			t.Errorf("the server handle of %s is parsed as %s", r, parsed)
 		}
 	}
-	if _, ok := Server("pvc-1"); ok {
-		t.Error("a users' volume is taken for a server's")
+	if _, ok := ParseServerHandle("pvc-1"); ok {
+		t.Error("a user's volume handle was parsed as a server handle")
 	}
 }

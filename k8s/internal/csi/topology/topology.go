@@ -1,6 +1,6 @@
-// Package topology says which topology a storage node has in Kubernetes.
+// Package topology derives the Kubernetes topology of a storage node.
 //
-// The package is pure.
+// The package performs no I/O.
 package topology
 
 import (
@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
 )
 
-// Of gives a node's name, its properties below the namespace, and its pools.
+// Of returns the topology of a node: its name, its properties in the namespace, and its pools.
 func Of(n v1.Node, namespace string, pools []string) access.Segments {
 	out := access.Segments{}
 	for key, value := range n.Props {
@@ -25,7 +25,7 @@ func Of(n v1.Node, namespace string, pools []string) access.Segments {
 	return out
 }
 
-// Pools lists the pools with disks by the node's name in lower case.
+// Pools returns the names of the diskful storage pools by lower-case node name.
 func Pools(all []v1.StoragePool) map[string][]string {
 	out := map[string][]string{}
 	for _, p := range all {
@@ -37,7 +37,7 @@ func Pools(all []v1.StoragePool) map[string][]string {
 	return out
 }
 
-// HasDisk tells whether a replica has data that stays.
+// HasDisk reports whether a replica is diskful and is not being deleted.
 func HasDisk(r v1.Resource) bool {
 	for _, f := range r.Flags {
 		switch f {

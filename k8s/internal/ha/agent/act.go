@@ -166,8 +166,8 @@ func (a *Agent) tell(ctx context.Context, about client.Object, reason, message s
 	if about.GetNamespace() != "" {
 		kind = "Pod"
 	}
-	err := kube.Tell(ctx, a.cfg.Kube, kube.Event{By: "holdfast-ha", Host: a.cfg.Node, Type: corev1.EventTypeWarning, Reason: reason, Message: message,
-		About: corev1.ObjectReference{APIVersion: "v1", Kind: kind, Namespace: about.GetNamespace(), Name: about.GetName(), UID: about.GetUID()}})
+	err := kube.RecordEvent(ctx, a.cfg.Kube, kube.Event{Component: "holdfast-ha", Host: a.cfg.Node, Type: corev1.EventTypeWarning, Reason: reason, Message: message,
+		Object: corev1.ObjectReference{APIVersion: "v1", Kind: kind, Namespace: about.GetNamespace(), Name: about.GetName(), UID: about.GetUID()}})
 	if err != nil {
 		a.cfg.Log.Warn("an event is missing", "error", err)
 	}

@@ -122,7 +122,7 @@ func (b *bed) watch(node string) (stop func()) {
 		b.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(b.t.Context())
-	a := New(Config{Kube: kubetest.Allowed(b.t, b.kube, "../../../deploy/base/ha-rbac.yaml"), Storage: s, Log: slog.New(slog.NewTextHandler(b.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})), Node: node, Timeout: 5 * time.Second, Resync: 15 * time.Second,
+	a := New(Config{Kube: kubetest.EnforceRBAC(b.t, b.kube, "../../../deploy/base/ha-rbac.yaml"), Storage: s, Log: slog.New(slog.NewTextHandler(b.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})), Node: node, Timeout: 5 * time.Second, Resync: 15 * time.Second,
 		Pods: evict.Options{Grace: 10 * time.Second}})
 	done := make(chan struct{})
 	go func() { a.Run(ctx); close(done) }()

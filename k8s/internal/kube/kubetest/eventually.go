@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Eventually waits until a description of the state contains a text. Its limit only ends a test that hangs.
+// Eventually polls state until its result contains want. The timeout only serves to end a test that hangs.
 func Eventually(tb TB, want string, state func() string) {
 	tb.Helper()
 	tick, limit := time.Tick(200*time.Millisecond), time.After(2*time.Minute)
@@ -13,7 +13,7 @@ func Eventually(tb TB, want string, state func() string) {
 		select {
 		case <-tick:
 		case <-limit:
-			tb.Fatalf("no %q in: %s", want, got)
+			tb.Fatalf("%q not found in: %s", want, got)
 		}
 	}
 }

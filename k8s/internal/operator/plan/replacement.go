@@ -47,7 +47,7 @@ func Deletable(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot, nod
 func newestData(replicas []api.ResourceWithVolumes, node string) string {
 	safe := map[string]bool{}
 	for _, r := range replicas {
-		if !strings.EqualFold(r.NodeName, node) && replicated(r) && r.State != nil && class.UpToDate(r) && !r.State.NoQuorum {
+		if !strings.EqualFold(r.NodeName, node) && replicated(r) && r.State != nil && class.IsUpToDate(r) && !r.State.NoQuorum {
 			safe[r.Name] = true
 		}
 	}

@@ -18,8 +18,8 @@ func (r *Common) event(ctx context.Context, about client.Object, eventType, reas
 	if err != nil {
 		return fmt.Errorf("write the event %s: %w", reason, err)
 	}
-	return kube.Tell(ctx, r.Client, kube.Event{By: "holdfast-operator", Type: eventType, Reason: reason, Message: message,
-		About: corev1.ObjectReference{APIVersion: kind.GroupVersion().String(), Kind: kind.Kind, Name: about.GetName(), UID: about.GetUID()}})
+	return kube.RecordEvent(ctx, r.Client, kube.Event{Component: "holdfast-operator", Type: eventType, Reason: reason, Message: message,
+		Object: corev1.ObjectReference{APIVersion: kind.GroupVersion().String(), Kind: kind.Kind, Name: about.GetName(), UID: about.GetUID()}})
 }
 
 // announced makes a call of the storage controller after its dry run was published as an event.

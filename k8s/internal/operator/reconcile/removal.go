@@ -143,7 +143,7 @@ func (r *Satellite) forgetEvicted(ctx context.Context, c *storage.Client, s *v1.
 func replaced(ctx context.Context, c *storage.Client, replicas []api.ResourceWithVolumes, node string) error {
 	good := map[string]int{}
 	for _, r := range replicas {
-		if !strings.EqualFold(r.NodeName, node) && class.UpToDate(r) {
+		if !strings.EqualFold(r.NodeName, node) && class.IsUpToDate(r) {
 			good[r.Name]++
 		}
 	}

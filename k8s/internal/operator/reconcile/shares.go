@@ -144,7 +144,7 @@ func (r *Shares) where(ctx context.Context, c *v1.LinstorCluster, pv *corev1.Per
 	if err != nil {
 		policy = access.Anywhere() // volumes of other drivers do not all say it
 	}
-	return affinity.Wanted(policy, at), nil
+	return affinity.Desired(policy, at), nil
 }
 
 // report tells the claim where its volume is served, or why not.
@@ -185,8 +185,8 @@ func (r *Shares) tell(ctx context.Context, pv *corev1.PersistentVolume, kind, te
 	if ref == nil || last.text == text {
 		return
 	}
-	err := kube.Tell(ctx, r.Client, kube.Event{By: "holdfast-operator", Type: kind, Reason: reason, Message: text,
-		About: corev1.ObjectReference{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: ref.Namespace, Name: ref.Name, UID: ref.UID}})
+	err := kube.RecordEvent(ctx, r.Client, kube.Event{Component: "holdfast-operator", Type: kind, Reason: reason, Message: text,
+		Object: corev1.ObjectReference{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: ref.Namespace, Name: ref.Name, UID: ref.UID}})
 	if err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "an event is missing")
 	}

@@ -43,7 +43,7 @@ func TestTagged(t *testing.T) {
 		if err := simhost.NewLVM(m).AddVG("vg0", "/dev/vdb"); err != nil {
 			t.Fatal(err)
 		}
-		w := New(Config{Kube: kubetest.Allowed(t, kube, "../../../deploy/pools/rbac.yaml"), Storage: s, Log: slog.New(slog.DiscardHandler), Node: n, Run: run})
+		w := New(Config{Kube: kubetest.EnforceRBAC(t, kube, "../../../deploy/pools/rbac.yaml"), Storage: s, Log: slog.New(slog.DiscardHandler), Node: n, Run: run})
 		for _, tagged = range []bool{false, true, true} {
 			if err := w.Pass(t.Context()); err != nil {
 				t.Fatal(err)

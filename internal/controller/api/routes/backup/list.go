@@ -112,6 +112,9 @@ func progress(t *model.Transfer, c *backupmanifest.Catalogue) *v1.BackupProgress
 		return nil
 	}
 	p.Kind = string(t.Kind)
+	if t.Kind == model.TransferDrill {
+		p.Kind = "restore-test"
+	}
 	return &p
 }
 

@@ -88,7 +88,7 @@ func idlest(w *model.World, wanted string) []*model.Node {
 
 // scratch makes the snapshot that a drill fetches; it is removed when that has ended.
 func scratch(tx *model.Tx, t *model.Transfer, b *backupmanifest.Backup, n *model.Node) error {
-	s := &model.SnapshotDefinition{Definition: b.Resource, Name: snapshotting.FreeName(tx.World, b.Resource, "drill-"+snapshotting.Stamp(tx.Now)), UUID: tx.NewUUID()}
+	s := &model.SnapshotDefinition{Definition: b.Resource, Name: snapshotting.FreeName(tx.World, b.Resource, "verify-"+snapshotting.Stamp(tx.Now)), UUID: tx.NewUUID()}
 	if err := contents(tx, s, b, n, &v1.BackupRestore{}); err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ func Routes() (out []routes.Route) {
 			routes.Route{Method: "POST", Path: path + "/{target}/start", Mask: mask | v1.MaskModify, Write: k.start},
 			routes.Route{Method: "POST", Path: path + "/{target}/stop", Mask: mask | v1.MaskModify, Write: k.stop},
 			routes.Route{Method: "POST", Path: path + "/{target}/upgrade", Mask: mask | v1.MaskModify, Write: k.upgrade},
-			routes.Route{Method: "POST", Path: path + "/{target}/hand-back", Mask: mask | v1.MaskModify, Write: k.handBack, Files: true},
+			routes.Route{Method: "POST", Path: path + "/{target}/revert", Mask: mask | v1.MaskModify, Write: k.handBack, Files: true},
 			routes.Route{Method: "GET", Path: path + "/{target}/{volume}", Read: k.getVolume},
 			routes.Route{Method: "PUT", Path: path + "/{target}/{volume}", Mask: mask | v1.MaskModify, Body: routes.New[v1.GatewayVolume], Write: k.putVolume},
 			routes.Route{Method: "DELETE", Path: path + "/{target}/{volume}", Mask: mask | v1.MaskModify, Write: k.removeVolume})

@@ -82,7 +82,7 @@ func change(s *model.Schedule, in v1.ScheduleModify) error {
 	for _, c := range []struct {
 		field, value string
 		to           *string
-	}{{"full_cron", in.FullCron, &s.FullCron}, {"inc_cron", in.IncCron, &s.IncCron}, {"drill_cron", in.DrillCron, &s.DrillCron}} {
+	}{{"full_cron", in.FullCron, &s.FullCron}, {"inc_cron", in.IncCron, &s.IncCron}, {"restore_test_cron", in.DrillCron, &s.DrillCron}} {
 		if c.value == "" {
 			continue
 		}

@@ -59,7 +59,7 @@ func addSchedule() Action {
 			return []Field{{Name: "name", Label: "Name", Kind: "text"}, {Name: "full", Label: "All data", Kind: "text", Value: "0 2 * * 6", Help: "minute, hour, day, month, day of the week: Saturdays at 2"},
 				{Name: "changes", Label: "Only what has changed", Kind: "text", Value: "0 2 * * 0-5", Help: "empty for never"},
 				{Name: "keep", Label: "Full backups to keep", Kind: "text", Help: "with their increments and snapshots; empty keeps all"},
-				{Name: "drill", Label: "Restore on trial", Kind: "text", Help: "such as 0 6 * * 0; empty for never"}}
+				{Name: "restore_test", Label: "Restore on trial", Kind: "text", Help: "such as 0 6 * * 0; empty for never"}}
 		},
 		Call: func(v url.Values) (Call, []Wrong) {
 			n, full, changes := strings.TrimSpace(v.Get("name")), strings.TrimSpace(v.Get("full")), strings.TrimSpace(v.Get("changes"))
@@ -67,9 +67,9 @@ func addSchedule() Action {
 			if changes != "" {
 				words = append(words, "--incremental-cron", changes)
 			}
-			body := v1.Schedule{ScheduleName: n, FullCron: full, IncCron: changes, DrillCron: strings.TrimSpace(v.Get("drill"))}
+			body := v1.Schedule{ScheduleName: n, FullCron: full, IncCron: changes, DrillCron: strings.TrimSpace(v.Get("restore_test"))}
 			if body.DrillCron != "" {
-				words = append(words, "--drill", body.DrillCron)
+				words = append(words, "--restore-test-cron", body.DrillCron)
 			}
 			if keep := strings.TrimSpace(v.Get("keep")); keep != "" {
 				count, err := strconv.ParseInt(keep, 10, 32)

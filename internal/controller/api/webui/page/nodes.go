@@ -60,7 +60,7 @@ func ShowNodes(f Facts, filter Filter) Nodes {
 	var all []NodeRow
 	for n := range f.World.Nodes.All {
 		row := NodeRow{Name: n.Name, Label: nodeLabel(f.World, n), Replicas: f.World.ResourceCount(n.Name)}
-		if filter.Text != "" && !strings.Contains(model.Key(n.Name), model.Key(filter.Text)) || filter.State == "needs" && severity(row.Label.Tone) > 1 {
+		if filter.Text != "" && !strings.Contains(model.Key(n.Name), model.Key(filter.Text)) || filter.State == "alerts" && severity(row.Label.Tone) > 1 {
 			continue
 		}
 		if i, ok := n.SatelliteAddress(); ok {

@@ -75,7 +75,7 @@ func needRow(n v1.Need) NeedRow {
 	case n.Resource != "":
 		row.Subject = Link{n.Resource, "/volumes/" + url.PathEscape(n.Resource)}
 	case n.Count > 1:
-		row.Subject = Link{Count(n.Count, "volume"), "/volumes?state=needs"}
+		row.Subject = Link{Count(n.Count, "volume"), "/volumes?state=alerts"}
 	}
 	row.Action = remedy(n, row.Subject)
 	return row

@@ -98,7 +98,7 @@ func ShowVolumes(f Facts, filter Filter) Volumes {
 		}
 		h := f.health(d)
 		l := volumeLabel(d, h)
-		if filter.State == "needs" && severity(l.Tone) > 1 || filter.State == "busy" && l.Tone != ToneWorking {
+		if filter.State == "alerts" && severity(l.Tone) > 1 || filter.State == "busy" && l.Tone != ToneWorking {
 			continue
 		}
 		x := found{d: d, h: h, l: l}

@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// member writes one node with its volumes.
-func (w *writer) member(n Node) {
-	w.open("on " + w.text("the host name of node "+n.Name, n.Uname))
+// nodeSection writes the "on" section of one node, including its volumes.
+func (w *writer) nodeSection(n Node) {
+	w.open("on " + w.quoted("the host name of node "+n.Name, n.Uname))
 	for _, v := range w.r.volumes() {
 		w.volume(n, v)
 	}
@@ -33,16 +33,17 @@ func (w *writer) disk(n Node, v Volume, local bool) string {
 	case n.Diskless || local && v.NoDisk:
 		return "none"
 	case local:
-		return w.text(fmt.Sprintf("the path of the lower device of volume %d", v.Number), v.BackingPath)
+		return w.quoted(fmt.Sprintf("the backing device path of volume %d", v.Number), v.BackingPath)
 	}
 	return `"` + dummyDisk + `"`
 }
 
 func (w *writer) metaDisk(n Node, v Volume, local bool) string {
-	if v.MetaPath == "" || !local || n.Diskless || v.NoDisk {
+	hasLocalDisk := local && !n.Diskless && !v.NoDisk
+	if v.MetaPath == "" || !hasLocalDisk {
 		return "internal"
 	}
-	return w.text(fmt.Sprintf("the path of the metadata device of volume %d", v.Number), v.MetaPath)
+	return w.quoted(fmt.Sprintf("the metadata device path of volume %d", v.Number), v.MetaPath)
 }
 
 func (w *writer) tiebreaker(n Node) {
@@ -63,7 +64,8 @@ func (w *writer) diskOptions(n Node, v Volume, local bool) {
 		opts = slices.DeleteFunc(slices.Clone(opts), func(o Option) bool { return o.Name == resyncAfter })
 	}
 	lines := w.options(drbd.SectionDisk, opts)
-	if v.SizeKiB > 0 && !n.Diskless && (!local || !v.NoDisk) {
+	diskful := !n.Diskless && (!local || !v.NoDisk)
+	if v.SizeKiB > 0 && diskful {
 		lines = append(lines, fmt.Sprintf("size %dk;", v.SizeKiB))
 	}
 	if len(lines) == 0 {

@@ -15,46 +15,46 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Host mounts on this machine.
+// Host is the Mounter for the local host.
 type Host struct{}
 
 // Targets implements Mounter.
 func (Host) Targets(device string) ([]string, error) {
-	id, err := number(device)
+	id, err := deviceNumber(device)
 	if err != nil {
 		return nil, err
 	}
 	all, err := mountinfo.GetMounts(nil)
 	if err != nil {
-		return nil, fmt.Errorf("read the list of mounts: %w", err)
+		return nil, fmt.Errorf("cannot read the mount table: %w", err)
 	}
 	var out []string
 	for _, m := range all {
-		if shows(m, id) {
+		if isMountOf(m, id) {
 			out = append(out, m.Mountpoint)
 		}
 	}
 	return out, nil
 }
 
-// shows tells whether a mount is of a device: its file system, or the device itself bound
-// to a file.
-func shows(m *mountinfo.Info, id uint64) bool {
+// isMountOf reports whether a mount belongs to a device, either as its file system or as a bind mount of the
+// device node.
+func isMountOf(m *mountinfo.Info, id uint64) bool {
 	if unix.Mkdev(uint32(m.Major), uint32(m.Minor)) == id {
 		return true
 	}
 	if m.FSType != "devtmpfs" && m.FSType != "tmpfs" || m.Root == "/" {
 		return false
 	}
-	raw, err := number(m.Mountpoint)
+	raw, err := deviceNumber(m.Mountpoint)
 	return err == nil && raw == id
 }
 
-// number is the device number of a block device.
-func number(path string) (uint64, error) {
+// deviceNumber returns the device number of a block device.
+func deviceNumber(path string) (uint64, error) {
 	var st unix.Stat_t
 	if err := unix.Stat(path, &st); err != nil {
-		return 0, fmt.Errorf("look at %s: %w", path, err)
+		return 0, fmt.Errorf("cannot stat %s: %w", path, err)
 	}
 	if st.Mode&unix.S_IFMT != unix.S_IFBLK {
 		return 0, fmt.Errorf("%s is not a block device", path)
@@ -62,10 +62,10 @@ func number(path string) (uint64, error) {
 	return uint64(st.Rdev), nil //nolint:unconvert // its type differs between architectures
 }
 
-func at(target string) (*mountinfo.Info, error) {
+func mountAt(target string) (*mountinfo.Info, error) {
 	all, err := mountinfo.GetMounts(mountinfo.SingleEntryFilter(target))
 	if err != nil {
-		return nil, fmt.Errorf("read the list of mounts: %w", err)
+		return nil, fmt.Errorf("cannot read the mount table: %w", err)
 	}
 	if len(all) == 0 {
 		return nil, nil
@@ -75,11 +75,11 @@ func at(target string) (*mountinfo.Info, error) {
 
 // Source implements Mounter.
 func (Host) Source(target string) (string, error) {
-	m, err := at(target)
+	m, err := mountAt(target)
 	if err != nil || m == nil {
 		return "", err
 	}
-	if _, err := number(target); err == nil {
+	if _, err := deviceNumber(target); err == nil {
 		return target, nil // a raw device
 	}
 	return m.Source, nil
@@ -92,7 +92,7 @@ func (h Host) Mount(ctx context.Context, r Request) error {
 		return err
 	}
 	if !r.ReadOnly || o.dirty {
-		if err := writable(r.Device); err != nil {
+		if err := clearReadOnly(r.Device); err != nil {
 			return err
 		}
 	}
@@ -100,13 +100,13 @@ func (h Host) Mount(ctx context.Context, r Request) error {
 		return h.bind(ctx, r)
 	}
 	if err := os.MkdirAll(r.Target, 0o750); err != nil {
-		return fmt.Errorf("make the mount point: %w", err)
+		return fmt.Errorf("cannot create the mount point: %w", err)
 	}
 	settings, err := XFSSettings(r.XFSCommands)
 	if err != nil {
 		return fmt.Errorf("postMountXfsOpts: %w", err)
 	}
-	steps, err := mounting(r, o)
+	steps, err := mountCommands(r, o)
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (h Host) observe(ctx context.Context, r Request) (observed, error) {
 	case r.ReadOnly:
 		o.dirty, err = needsReplay(ctx, r.FS, r.Device)
 	default:
-		o.larger, err = outgrown(r.Device)
+		o.larger, err = needsGrow(r.Device)
 	}
 	return o, err
 }
@@ -146,54 +146,54 @@ func (h Host) afterXFS(ctx context.Context, target string, settings []string) er
 	return nil
 }
 
-// bind shows the raw device at a file.
+// bind bind-mounts a raw device onto a file.
 func (Host) bind(ctx context.Context, r Request) error {
 	if err := os.MkdirAll(filepath.Dir(r.Target), 0o750); err != nil {
-		return fmt.Errorf("make the folder of the mount point: %w", err)
+		return fmt.Errorf("cannot create the parent directory of the mount point: %w", err)
 	}
 	f, err := os.OpenFile(r.Target, os.O_CREATE, 0o640)
 	if err != nil {
-		return fmt.Errorf("make the mount point: %w", err)
+		return fmt.Errorf("cannot create the mount point: %w", err)
 	}
 	if err := f.Close(); err != nil {
-		return fmt.Errorf("make the mount point: %w", err)
+		return fmt.Errorf("cannot create the mount point: %w", err)
 	}
 	return execute(ctx, command{args: []string{"mount", "--bind", r.Device, r.Target}})
 }
 
-// writable takes back the write protection that a read-only use has left.
-func writable(device string) error {
+// clearReadOnly clears the read-only flag that an earlier read-only use left on a device.
+func clearReadOnly(device string) error {
 	f, err := os.Open(device)
 	if err != nil {
-		return fmt.Errorf("open the device: %w", err)
+		return fmt.Errorf("cannot open the device: %w", err)
 	}
 	defer f.Close()
 	if err := unix.IoctlSetPointerInt(int(f.Fd()), unix.BLKROSET, 0); err != nil && !errors.Is(err, unix.EACCES) {
-		return fmt.Errorf("make %s writable: %w", device, err)
+		return fmt.Errorf("cannot make %s writable: %w", device, err)
 	}
 	return nil
 }
 
-// outgrown tells whether an ext file system is smaller than its device by a block or more.
-func outgrown(device string) (bool, error) {
+// needsGrow reports whether an ext file system is smaller than its device by at least one block.
+func needsGrow(device string) (bool, error) {
 	sb, size, err := readSuperblock(device)
 	have := extBytes(sb)
 	return have > 0 && size-have >= 64<<10, err
 }
 
-// readSuperblock returns the bytes at the place of an ext superblock, and the size of the device in bytes.
+// readSuperblock returns the bytes at the offset of an ext superblock, and the size of the device in bytes.
 func readSuperblock(device string) (sb []byte, size int64, err error) {
 	f, err := os.Open(device)
 	if err != nil {
-		return nil, 0, fmt.Errorf("open the device: %w", err)
+		return nil, 0, fmt.Errorf("cannot open the device: %w", err)
 	}
 	defer f.Close()
 	sb = make([]byte, extLength)
 	if _, err := f.ReadAt(sb, extSuperblock); err != nil {
-		return nil, 0, fmt.Errorf("read the superblock on %s: %w", device, err)
+		return nil, 0, fmt.Errorf("cannot read the superblock on %s: %w", device, err)
 	}
 	if size, err = f.Seek(0, 2); err != nil {
-		return nil, 0, fmt.Errorf("get the size of %s: %w", device, err)
+		return nil, 0, fmt.Errorf("cannot get the size of %s: %w", device, err)
 	}
 	return sb, size, nil
 }
@@ -204,7 +204,7 @@ func (h Host) Unmount(ctx context.Context, target string) error {
 		return !strings.HasPrefix(m.Mountpoint, target+"/"), false
 	})
 	if err != nil {
-		return fmt.Errorf("read the list of mounts: %w", err)
+		return fmt.Errorf("cannot read the mount table: %w", err)
 	}
 	if len(below) > 0 {
 		if err := h.Unmount(ctx, below[len(below)-1].Mountpoint); err != nil {
@@ -213,7 +213,7 @@ func (h Host) Unmount(ctx context.Context, target string) error {
 		return h.Unmount(ctx, target)
 	}
 	for {
-		m, err := at(target)
+		m, err := mountAt(target)
 		if err != nil {
 			return err
 		}
@@ -224,31 +224,31 @@ func (h Host) Unmount(ctx context.Context, target string) error {
 			return err
 		}
 	}
-	// Only an empty folder, or the file that a raw device was shown at, goes.
+	// This removes only an empty directory, or the file onto which a raw device was bind-mounted.
 	if err := os.Remove(target); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove the mount point: %w", err)
+		return fmt.Errorf("cannot remove the mount point: %w", err)
 	}
 	return nil
 }
 
 // Grow implements Mounter.
 func (Host) Grow(ctx context.Context, target string) error {
-	m, err := at(target)
+	m, err := mountAt(target)
 	if err != nil {
 		return err
 	}
 	if m == nil {
 		return fmt.Errorf("nothing is mounted at %s", target)
 	}
-	if _, err := number(target); err == nil {
-		return nil // a raw device has its size at once
+	if _, err := deviceNumber(target); err == nil {
+		return nil // a raw device already has its new size
 	}
 	if strings.HasPrefix(m.FSType, "ext") {
-		if larger, err := outgrown(m.Source); err != nil || !larger {
+		if larger, err := needsGrow(m.Source); err != nil || !larger {
 			return err
 		}
 	}
-	c, err := growing(m.FSType, m.Source, target)
+	c, err := growCommand(m.FSType, m.Source, target)
 	if err != nil {
 		return err
 	}
@@ -257,33 +257,33 @@ func (Host) Grow(ctx context.Context, target string) error {
 
 // Usage implements Mounter.
 func (Host) Usage(target string) (Usage, error) {
-	if _, err := number(target); err == nil {
+	if _, err := deviceNumber(target); err == nil {
 		f, err := os.Open(target)
 		if err != nil {
-			return Usage{}, fmt.Errorf("open the device: %w", err)
+			return Usage{}, fmt.Errorf("cannot open the device: %w", err)
 		}
 		defer f.Close()
 		size, err := f.Seek(0, 2)
 		if err != nil {
-			return Usage{}, fmt.Errorf("get the size of %s: %w", target, err)
+			return Usage{}, fmt.Errorf("cannot get the size of %s: %w", target, err)
 		}
 		return Usage{Bytes: size, Raw: true}, nil
 	}
 	var st unix.Statfs_t
 	if err := unix.Statfs(target, &st); err != nil {
-		return Usage{}, fmt.Errorf("look at %s: %w", target, err)
+		return Usage{}, fmt.Errorf("cannot stat %s: %w", target, err)
 	}
 	unit := int64(st.Bsize)
 	return Usage{Bytes: int64(st.Blocks) * unit, BytesFree: int64(st.Bavail) * unit, BytesUsed: int64(st.Blocks-st.Bfree) * unit,
 		Inodes: int64(st.Files), InodesFree: int64(st.Ffree), InodesUsed: int64(st.Files - st.Ffree)}, nil
 }
 
-// execute runs a command to its end, also if the caller has gone: a file system whose
-// repair or growth was broken off may be lost.
+// execute runs a command to completion, even if ctx is canceled. Interrupting the repair or resize of a file
+// system could destroy it.
 func execute(ctx context.Context, c command) error {
 	out, err := exec.CommandContext(context.WithoutCancel(ctx), c.args[0], c.args[1:]...).CombinedOutput()
 	var exit *exec.ExitError
-	if errors.As(err, &exit) && slices.Contains(c.codes, exit.ExitCode()) {
+	if errors.As(err, &exit) && slices.Contains(c.okCodes, exit.ExitCode()) {
 		return nil
 	}
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package kubetest lets a program under test do with the API of Kubernetes only what its
-// manifests allow it. It is never part of a product.
+// Package kubetest provides helpers for tests that use the Kubernetes API, such as a client that enforces the
+// RBAC rules of a manifest. It is never linked into a product binary.
 package kubetest
 
 import (
@@ -19,28 +19,29 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// TB is the part of testing.TB that is needed.
+// TB is the subset of testing.TB that this package uses.
 type TB interface {
 	Helper()
 	Errorf(format string, args ...any)
 	Fatalf(format string, args ...any)
 }
 
-type door struct {
+type authorizer struct {
 	tb     TB
 	scheme *runtime.Scheme
 	file   string
 	rules  []rbacv1.PolicyRule
 }
 
-// Allowed refuses, and reports, calls that the roles of a manifest do not name.
-func Allowed(tb TB, c client.WithWatch, manifest string) client.WithWatch {
+// EnforceRBAC returns a client that rejects requests which the roles in a manifest do not allow, and reports
+// them as test errors.
+func EnforceRBAC(tb TB, c client.WithWatch, manifest string) client.WithWatch {
 	tb.Helper()
 	data, err := os.ReadFile(manifest)
 	if err != nil {
 		tb.Fatalf("%v", err)
 	}
-	d := &door{tb: tb, scheme: c.Scheme(), file: manifest}
+	d := &authorizer{tb: tb, scheme: c.Scheme(), file: manifest}
 	for text := range strings.SplitSeq(string(data), "\n---\n") {
 		role := &rbacv1.ClusterRole{}
 		if err := yaml.Unmarshal([]byte(text), role); err != nil {
@@ -50,37 +51,37 @@ func Allowed(tb TB, c client.WithWatch, manifest string) client.WithWatch {
 	}
 	return interceptor.NewClient(c, interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
-			if err := d.knock("get", o); err != nil {
+			if err := d.authorize("get", o); err != nil {
 				return err
 			}
 			return c.Get(ctx, key, o, opts...)
 		},
 		List: func(ctx context.Context, c client.WithWatch, o client.ObjectList, opts ...client.ListOption) error {
-			if err := d.knock("list", o); err != nil {
+			if err := d.authorize("list", o); err != nil {
 				return err
 			}
 			return c.List(ctx, o, opts...)
 		},
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
-			if err := d.knock("create", o); err != nil {
+			if err := d.authorize("create", o); err != nil {
 				return err
 			}
 			return c.Create(ctx, o, opts...)
 		},
 		Delete: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.DeleteOption) error {
-			if err := d.knock("delete", o); err != nil {
+			if err := d.authorize("delete", o); err != nil {
 				return err
 			}
 			return c.Delete(ctx, o, opts...)
 		},
 		Update: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.UpdateOption) error {
-			if err := d.knock("update", o); err != nil {
+			if err := d.authorize("update", o); err != nil {
 				return err
 			}
 			return c.Update(ctx, o, opts...)
 		},
 		Patch: func(ctx context.Context, c client.WithWatch, o client.Object, p client.Patch, opts ...client.PatchOption) error {
-			if err := d.knock("patch", o); err != nil {
+			if err := d.authorize("patch", o); err != nil {
 				return err
 			}
 			return c.Patch(ctx, o, p, opts...)
@@ -88,18 +89,18 @@ func Allowed(tb TB, c client.WithWatch, manifest string) client.WithWatch {
 	})
 }
 
-func (d *door) knock(verb string, o runtime.Object) error {
+func (d *authorizer) authorize(verb string, o runtime.Object) error {
 	kind, err := apiutil.GVKForObject(o, d.scheme)
 	if err != nil {
 		return err
 	}
 	kind.Kind = strings.TrimSuffix(kind.Kind, "List")
-	what, _ := meta.UnsafeGuessKindToResource(kind)
+	gvr, _ := meta.UnsafeGuessKindToResource(kind)
 	for _, r := range d.rules {
-		if slices.Contains(r.APIGroups, what.Group) && slices.Contains(r.Resources, what.Resource) && slices.Contains(r.Verbs, verb) {
+		if slices.Contains(r.APIGroups, gvr.Group) && slices.Contains(r.Resources, gvr.Resource) && slices.Contains(r.Verbs, verb) {
 			return nil
 		}
 	}
-	d.tb.Errorf("%s does not allow to %s %s", d.file, verb, what.Resource)
-	return apierrors.NewForbidden(schema.GroupResource{Group: what.Group, Resource: what.Resource}, "", nil)
+	d.tb.Errorf("%s does not allow the verb %s on %s", d.file, verb, gvr.Resource)
+	return apierrors.NewForbidden(schema.GroupResource{Group: gvr.Group, Resource: gvr.Resource}, "", nil)
 }

@@ -17,22 +17,21 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// GroupControllerGetCapabilities says that snapshots of several volumes can be taken at
-// the same moment.
+// GroupControllerGetCapabilities reports support for volume group snapshots.
 func (s *Server) GroupControllerGetCapabilities(context.Context, *csi.GroupControllerGetCapabilitiesRequest) (*csi.GroupControllerGetCapabilitiesResponse, error) {
 	return &csi.GroupControllerGetCapabilitiesResponse{Capabilities: []*csi.GroupControllerServiceCapability{{
 		Type: &csi.GroupControllerServiceCapability_Rpc{Rpc: &csi.GroupControllerServiceCapability_RPC{
 			Type: csi.GroupControllerServiceCapability_RPC_CREATE_DELETE_GET_VOLUME_GROUP_SNAPSHOT}}}}}, nil
 }
 
-// CreateVolumeGroupSnapshot takes snapshots of several volumes at one moment. They all
-// have the name of the group.
+// CreateVolumeGroupSnapshot takes snapshots of several volumes at the same instant. All of them get the name
+// of the group snapshot.
 func (s *Server) CreateVolumeGroupSnapshot(ctx context.Context, r *csi.CreateVolumeGroupSnapshotRequest) (*csi.CreateVolumeGroupSnapshotResponse, error) {
 	if r.GetName() == "" || len(r.GetSourceVolumeIds()) == 0 {
-		return nil, status.Error(codes.InvalidArgument, "the group's name or the ids of its volumes are missing")
+		return nil, status.Error(codes.InvalidArgument, "group snapshot name or source volume IDs are missing")
 	}
 	if c, err := class.ParseSnapshots(r.GetParameters()); err != nil || c.Kind != handle.InCluster {
-		return nil, status.Errorf(codes.InvalidArgument, "volume group snapshot class: %v", cmp.Or(err, errors.New("group snapshots are not sent to remotes; use the type InCluster")))
+		return nil, status.Errorf(codes.InvalidArgument, "volume group snapshot class: %v", cmp.Or(err, errors.New("group snapshots cannot be sent to remotes; use the type InCluster")))
 	}
 	var resources []string
 	for _, id := range r.GetSourceVolumeIds() {
@@ -40,59 +39,59 @@ func (s *Server) CreateVolumeGroupSnapshot(ctx context.Context, r *csi.CreateVol
 	}
 	resources = slices.Compact(slices.Sorted(slices.Values(resources)))
 	name := handle.Snapshot(r.GetName())
-	release, err := s.busy.Take("snapshot " + name)
+	release, err := s.busy.Acquire("snapshot " + name)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	have, err := s.group(ctx, name)
+	snaps, err := s.snapshotsNamed(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	if len(have) == 0 {
+	if len(snaps) == 0 {
 		in := v1.CreateMultiSnapshotRequest{}
 		for _, v := range resources {
 			in.Snapshots = append(in.Snapshots, v1.Snapshot{Name: name, ResourceName: v})
 		}
 		reply, err := s.cfg.Client.Snapshots.CreateMulti(ctx, in)
 		if err != nil {
-			return nil, failed(err, "take snapshots of %d volumes at once", len(in.Snapshots))
+			return nil, rpcError(err, "take a group snapshot of %d volumes", len(in.Snapshots))
 		}
 		s.logWarnings(name, reply)
-		if have, err = s.group(ctx, name); err != nil {
+		if snaps, err = s.snapshotsNamed(ctx, name); err != nil {
 			return nil, err
 		}
 	}
-	var of []string
-	for _, snap := range have {
-		of = append(of, snap.ResourceName)
+	var sources []string
+	for _, snap := range snaps {
+		sources = append(sources, snap.ResourceName)
 	}
-	if of = slices.Compact(of); !slices.Equal(of, resources) {
-		return nil, status.Errorf(codes.AlreadyExists, "the snapshots %s are there, of the volumes %v", name, of)
+	if sources = slices.Compact(sources); !slices.Equal(sources, resources) {
+		return nil, status.Errorf(codes.AlreadyExists, "group snapshot %s already exists for the volumes %v", name, sources)
 	}
-	have = slices.DeleteFunc(have, func(snap v1.Snapshot) bool { return !slices.Contains(r.GetSourceVolumeIds(), sourceOf(snap)) })
-	out, err := grouped(name, have)
+	snaps = slices.DeleteFunc(snaps, func(snap v1.Snapshot) bool { return !slices.Contains(r.GetSourceVolumeIds(), sourceOf(snap)) })
+	out, err := groupSnapshotToCSI(name, snaps)
 	if err != nil {
 		return nil, err
 	}
 	return &csi.CreateVolumeGroupSnapshotResponse{GroupSnapshot: out}, nil
 }
 
-// group lists the snapshots of a name, sorted by volume.
-func (s *Server) group(ctx context.Context, name string) ([]v1.Snapshot, error) {
-	all, err := s.snapshots(ctx, "")
+// snapshotsNamed returns the snapshots with the given name, sorted by volume.
+func (s *Server) snapshotsNamed(ctx context.Context, name string) ([]v1.Snapshot, error) {
+	all, err := s.listSnapshots(ctx, "")
 	if err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(all, func(snap v1.Snapshot) bool { return snap.Name != name }), nil
 }
 
-func grouped(name string, members []v1.Snapshot) (*csi.VolumeGroupSnapshot, error) {
+func groupSnapshotToCSI(name string, members []v1.Snapshot) (*csi.VolumeGroupSnapshot, error) {
 	out := &csi.VolumeGroupSnapshot{GroupSnapshotId: name, ReadyToUse: true}
 	for _, m := range members {
-		d, ok := described(m)
+		d, ok := snapshotToCSI(m)
 		if !ok {
-			return nil, status.Errorf(codes.Internal, "snapshot %s of volume %s has failed (%v); delete the group and take another one", m.Name, m.ResourceName, m.Flags)
+			return nil, status.Errorf(codes.Internal, "snapshot %s of volume %s failed (%v); delete the group snapshot and create a new one", m.Name, m.ResourceName, m.Flags)
 		}
 		d.GroupSnapshotId = name
 		out.Snapshots = append(out.Snapshots, d)
@@ -102,51 +101,51 @@ func grouped(name string, members []v1.Snapshot) (*csi.VolumeGroupSnapshot, erro
 	return out, nil
 }
 
-// GetVolumeGroupSnapshot tells what is known of a group.
+// GetVolumeGroupSnapshot returns the state of a group snapshot.
 func (s *Server) GetVolumeGroupSnapshot(ctx context.Context, r *csi.GetVolumeGroupSnapshotRequest) (*csi.GetVolumeGroupSnapshotResponse, error) {
-	have, err := s.members(ctx, r.GetGroupSnapshotId(), r.GetSnapshotIds())
+	snaps, err := s.groupMembers(ctx, r.GetGroupSnapshotId(), r.GetSnapshotIds())
 	if err != nil {
 		return nil, err
 	}
-	if len(have) == 0 {
-		return nil, status.Errorf(codes.NotFound, "there is no group snapshot %s", r.GetGroupSnapshotId())
+	if len(snaps) == 0 {
+		return nil, status.Errorf(codes.NotFound, "group snapshot %s not found", r.GetGroupSnapshotId())
 	}
-	out, err := grouped(r.GetGroupSnapshotId(), have)
+	out, err := groupSnapshotToCSI(r.GetGroupSnapshotId(), snaps)
 	if err != nil {
 		return nil, err
 	}
 	return &csi.GetVolumeGroupSnapshotResponse{GroupSnapshot: out}, nil
 }
 
-// members finds the snapshots of a group; ids that are given must be all of them.
-func (s *Server) members(ctx context.Context, group string, ids []string) ([]v1.Snapshot, error) {
+// groupMembers returns the snapshots of a group snapshot. If ids is not empty, it must list all of them.
+func (s *Server) groupMembers(ctx context.Context, group string, ids []string) ([]v1.Snapshot, error) {
 	if group == "" {
-		return nil, status.Error(codes.InvalidArgument, "the group's id is missing")
+		return nil, status.Error(codes.InvalidArgument, "group snapshot ID is missing")
 	}
-	have, err := s.group(ctx, group)
+	snaps, err := s.snapshotsNamed(ctx, group)
 	if err != nil {
 		return nil, err
 	}
-	for _, snap := range have {
+	for _, snap := range snaps {
 		id := localID(snap)
-		if len(ids) > 0 && !isGroup(snap.ResourceName) && !slices.Contains(ids, id) {
-			return nil, status.Errorf(codes.InvalidArgument, "snapshot %s is one of the group %s and is not named", id, group)
+		if len(ids) > 0 && !isConsistencyGroup(snap.ResourceName) && !slices.Contains(ids, id) {
+			return nil, status.Errorf(codes.InvalidArgument, "snapshot %s belongs to group snapshot %s but is not listed in the request", id, group)
 		}
 	}
-	return have, nil
+	return snaps, nil
 }
 
-// DeleteVolumeGroupSnapshot removes the snapshots of a group.
+// DeleteVolumeGroupSnapshot deletes all snapshots of a group snapshot.
 func (s *Server) DeleteVolumeGroupSnapshot(ctx context.Context, r *csi.DeleteVolumeGroupSnapshotRequest) (*csi.DeleteVolumeGroupSnapshotResponse, error) {
-	have, err := s.members(ctx, r.GetGroupSnapshotId(), r.GetSnapshotIds())
+	snaps, err := s.groupMembers(ctx, r.GetGroupSnapshotId(), r.GetSnapshotIds())
 	if err != nil {
 		return nil, err
 	}
-	for _, snap := range have {
+	for _, snap := range snaps {
 		if _, err := s.cfg.Client.Snapshots.Delete(ctx, snap.ResourceName, snap.Name); err != nil && !client.IsNotFound(err) {
-			return nil, failed(err, "delete snapshot %s of volume %s", snap.Name, snap.ResourceName)
+			return nil, rpcError(err, "delete snapshot %s of volume %s", snap.Name, snap.ResourceName)
 		}
-		if err := s.forget(ctx, snap.ResourceName); err != nil {
+		if err := s.cleanUpDefinition(ctx, snap.ResourceName); err != nil {
 			return nil, err
 		}
 	}

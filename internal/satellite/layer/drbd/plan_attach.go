@@ -1,0 +1,67 @@
+package drbd
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+)
+
+// attachesWhileRunning reports whether applying the configuration attaches a disk to a running resource.
+func (p *planner) attachesWhileRunning() bool {
+	return p.o.State != nil && !p.skipDisk && p.firstDetachedVolume() >= 0
+}
+
+// volumesToAttachInUse returns the volumes that get a disk while applications are accessing them over the
+// network.
+func (p *planner) volumesToAttachInUse() []int {
+	inUse := p.o.State != nil && p.o.State.InUse()
+	if p.skipDisk || !inUse || p.localNode().Diskless {
+		return nil
+	}
+	var out []int
+	for _, v := range p.w.Resource.volumes() {
+		d, exists := p.device(v.Number)
+		runsDiskless := exists && d.Disk == drbd.DiskDiskless
+		if runsDiskless && !v.NoDisk && !slices.Contains(p.notReady, v.Number) {
+			out = append(out, v.Number)
+		}
+	}
+	return out
+}
+
+// attachInUse attaches disks to a resource that is in use. DRBD may stall during the attach (see Stall) until
+// the peer considers the connection broken, which would cause I/O errors. To prevent that, I/O is set to
+// suspend instead of fail until the configuration is applied again after the attach.
+func (p *planner) attachInUse(volumes []int) {
+	p.addCommand(provider.EffectModify, "apply the DRBD configuration without attaching disks", p.adjustSkipDiskCommand()...)
+	p.suspendInsteadOfFailing("suspend I/O instead of failing it if the connection breaks during the attach")
+	for _, n := range volumes {
+		p.addCommand(provider.EffectAttach, fmt.Sprintf("attach the disk of volume %d", n),
+			append(p.drbdadm(), "attach", fmt.Sprintf("%s/%d", p.w.Resource.FullName(), n))...)
+		p.setAttachTimeout()
+	}
+	p.stop = true
+}
+
+func (p *planner) adjustSkipDiskCommand() []string {
+	return append(p.drbdadm(), "adjust", "--skip-disk", p.w.Resource.FullName())
+}
+
+// setAttachTimeout marks the last step as a disk attach, which may stall.
+func (p *planner) setAttachTimeout() {
+	last := &p.out.Steps[len(p.out.Steps)-1]
+	last.Cmd.Patience, last.ContinuesAfterTimeout = attachTimeout, true
+}
+
+// restoreIOPolicy restores the configured behavior on loss of data or quorum after attachInUse has overridden
+// it and the attach has failed.
+func restoreIOPolicy(w *Wanted, o *Observed) []provider.Step {
+	p := &planner{w: w, o: o, text: o.LastApplied}
+	if len(p.volumesToAttachInUse()) == 0 {
+		return nil
+	}
+	p.addCommand(provider.EffectModify, "restore the configured behavior on loss of data or quorum", p.adjustSkipDiskCommand()...)
+	return p.out.Steps
+}

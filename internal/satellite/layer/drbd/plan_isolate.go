@@ -1,0 +1,80 @@
+package drbd
+
+import (
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+)
+
+// isolateOfflinePeers sets the connections to diskful peers that are not connected to StandAlone before the
+// local disk is detached. Otherwise a peer that returns with stale data would still consider this node
+// diskful, count its vote, and continue with the stale data until it learns of the change.
+func (p *planner) isolateOfflinePeers() {
+	for _, n := range p.diskfulPeers() {
+		if l, ok := p.o.State.Connections[n.NodeID]; ok && l.Connection != drbd.Connected && l.Connection != drbd.StandAlone {
+			p.addCommand(provider.EffectModify, "isolate "+n.Name+" before detaching the disk, because it is not connected and may have stale data",
+				"drbdsetup", "disconnect", p.w.Resource.FullName(), strconv.Itoa(n.NodeID))
+		}
+	}
+}
+
+// keepPeersIsolated keeps peers isolated that were isolated before the disk was detached, until the
+// controller reports which peers know of the change. If a disk has to be used again, the node connects to all
+// peers.
+func (p *planner) keepPeersIsolated(r *Resource) {
+	if p.o.State == nil || !p.w.MayKeep || slices.ContainsFunc(r.Volumes, p.usesDisk) {
+		return
+	}
+	for _, n := range p.diskfulPeers() {
+		if p.isIsolated(n) {
+			r.Connections = withIsolatedConnection(r.Connections, p.localNode(), n, r.connection(p.localNode().Name, n.Name))
+		}
+	}
+}
+
+// usesDisk reports whether a volume's disk is attached or will be attached in this round.
+func (p *planner) usesDisk(v Volume) bool {
+	return p.isAttached(v.Number) || p.mayAttach(v.Number)
+}
+
+// isIsolated reports whether a peer was isolated. At first the kernel state shows this, and later the
+// resource file does.
+func (p *planner) isIsolated(n Node) bool {
+	if l, ok := p.o.State.Connections[n.NodeID]; ok && l.Connection == drbd.StandAlone {
+		return true
+	}
+	host, err := quote(n.Uname)
+	if err != "" || slices.ContainsFunc(p.w.Resource.Volumes, func(v Volume) bool { return !p.wasDetached(v.Number) }) {
+		return false
+	}
+	// Accept any loopback address, because an earlier version wrote different placeholders.
+	placeholder := fmt.Sprintf(`host %s address ipv4 127\.[0-9.]+:%d;`, regexp.QuoteMeta(host), drbd.PortNowhere)
+	found, _ := regexp.Match(placeholder, p.o.File)
+	return found
+}
+
+// wasDetached reports whether the satellite deliberately detached the disk of a volume.
+func (p *planner) wasDetached(volume int) bool {
+	d, ok := p.device(volume)
+	intentionallyDiskless := ok && d.Disk == drbd.DiskDiskless && d.Client == drbd.Yes
+	return listsNoDisk(p.o.File, p.localNode().Uname, volume) || intentionallyDiskless
+}
+
+// withIsolatedConnection replaces the connection between two nodes with one whose placeholder addresses can
+// never connect.
+func withIsolatedConnection(all []Connection, me, peer Node, c Connection) []Connection {
+	local := Endpoint{Addr: netip.MustParseAddr(drbd.NearNowhere), Port: me.Endpoint.Port}
+	remote := Endpoint{Addr: netip.MustParseAddr(drbd.FarNowhere(peer.NodeID, int(local.Port))), Port: drbd.PortNowhere}
+	c.Proxy, c.Paths = false, []Path{{Name: drbd.PathNowhere, A: local, B: remote}}
+	others := slices.DeleteFunc(slices.Clone(all), func(o Connection) bool {
+		forward := o.A == me.Name && o.B == peer.Name
+		reverse := o.B == me.Name && o.A == peer.Name
+		return forward || reverse
+	})
+	return append(others, c)
+}

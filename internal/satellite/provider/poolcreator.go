@@ -1,0 +1,60 @@
+package provider
+
+import (
+	"context"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+)
+
+// BlockDevice is an entire block device from which a pool is created.
+type BlockDevice struct {
+	Path      string
+	SizeBytes int64
+	// Aliases are the other paths that belong to the device: the target of a symlink, and the device's
+	// partitions.
+	Aliases []string
+}
+
+// DevicePool describes a pool to create from entire block devices.
+type DevicePool struct {
+	Kind v1.ProviderKind
+	// Name is the name of the pool on the node, not of the storage pool object.
+	Name    string
+	Devices []BlockDevice
+	// Args are additional arguments for the commands that create the pool.
+	Args DevicePoolArgs
+}
+
+// DevicePoolArgs are user-supplied tool arguments, already split into words.
+type DevicePoolArgs struct {
+	PV    []string
+	VG    []string
+	LV    []string
+	Zpool []string
+}
+
+// DevicePoolState describes how much of a DevicePool already exists on a node.
+type DevicePoolState struct {
+	// Exists reports whether a pool with this name exists.
+	Exists bool
+	// Owned reports whether the pool carries Holdfast's ownership tag.
+	Owned bool
+	// Devices are the block devices or partitions that the pool consists of.
+	Devices []string
+	// Notes pass provider-specific details from ScanDevicePool to PlanDevicePool.
+	Notes map[string]string
+}
+
+// PoolCreator is implemented by providers that can create their pools from unused block devices. A
+// PoolCreator does not check that a device is unused, but it never passes an option that overrides the tool's
+// own check.
+type PoolCreator interface {
+	// Backing returns the value of StorDriver/StorPoolName for a pool created under name.
+	Backing(kind v1.ProviderKind, name string) string
+	// ScanDevicePool reports what already exists under the pool's name.
+	ScanDevicePool(ctx context.Context, h hostio.Host, kind v1.ProviderKind, name string) (DevicePoolState, error)
+	// PlanDevicePool returns the steps that create the pool or complete a creation that a crash interrupted.
+	// It returns no steps if the pool is complete, and has no side effects.
+	PlanDevicePool(want DevicePool, have DevicePoolState) ([]Step, error)
+}

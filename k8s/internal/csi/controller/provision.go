@@ -1,0 +1,291 @@
+package controller
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
+)
+
+const cloneInterval = 500 * time.Millisecond
+
+// provision creates the resource definition unless it exists, then the volume and its replicas. It returns
+// the size in KiB.
+func (s *Server) provision(ctx context.Context, spec volumeSpec, exists bool) (int64, error) {
+	nodes, err := s.listNodes(ctx)
+	if err != nil {
+		return 0, err
+	}
+	switch {
+	case spec.source.GetSnapshot() != nil:
+		err = s.restoreSnapshot(ctx, spec, exists, nodes)
+	case spec.source.GetVolume() != nil:
+		err = s.cloneVolume(ctx, spec, exists, nodes)
+	case spec.source != nil:
+		err = status.Error(codes.InvalidArgument, "the volume content source is neither a snapshot nor a volume")
+	default:
+		err = s.createEmpty(ctx, spec, exists)
+	}
+	if err == nil && spec.source != nil {
+		err = s.verifyAgainstClass(ctx, spec)
+	}
+	if err == nil && spec.shared {
+		err = s.ensureStateVolume(ctx, spec)
+	}
+	if err != nil {
+		return 0, err
+	}
+	if err := s.place(ctx, spec, nodes); err != nil {
+		return 0, err
+	}
+	if err := s.checkReplicas(ctx, spec); err != nil {
+		return 0, err
+	}
+	return s.ensureSize(ctx, spec)
+}
+
+// checkReplicas fails if a satellite could not create a replica or its file system. When a request is
+// retried, the replicas already exist, so placement succeeds regardless of their state.
+func (s *Server) checkReplicas(ctx context.Context, spec volumeSpec) error {
+	replicas, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", spec.id))
+	if err != nil {
+		return rpcError(err, "list the replicas of volume %s", spec.id)
+	}
+	for _, r := range replicas {
+		for _, v := range r.Volumes {
+			if v.VolumeNumber == spec.number && slices.ContainsFunc(v.Reports, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsError() }) {
+				// This code causes the volume to be rolled back, and lets Kubernetes choose another node.
+				return status.Errorf(codes.ResourceExhausted, "volume %s cannot be created on node %s: %s",
+					spec.id, r.NodeName, (&client.APIError{RCs: v.Reports}).Explained())
+			}
+		}
+	}
+	return nil
+}
+
+// createEmpty creates a volume without content. The storage controller creates its file system.
+func (s *Server) createEmpty(ctx context.Context, spec volumeSpec, exists bool) error {
+	if !exists {
+		if err := s.defineInGroup(ctx, spec, s.definitionCreator(ctx, spec)); err != nil {
+			return err
+		}
+	}
+	props := map[string]string{}
+	if spec.member != "" {
+		props[propMember] = spec.member
+	}
+	if spec.fs != "" {
+		props[propFS] = spec.fs
+	}
+	if spec.fs != "" && spec.class.FSOpts != "" {
+		props[propMkfs] = spec.class.FSOpts
+	}
+	_, err := s.cfg.Client.VolumeDefinitions.Create(ctx, spec.id, v1.VolumeDefinitionCreate{
+		VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: new(spec.number), SizeKiB: spec.sizeKiB, Props: props}})
+	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {
+		return rpcError(err, "define volume %s", spec.id)
+	}
+	return nil
+}
+
+func (s *Server) definitionCreator(ctx context.Context, spec volumeSpec) func(map[string]string) error {
+	return func(props map[string]string) error {
+		rd := &v1.ResourceDefinition{Name: spec.id, ResourceGroupName: spec.class.Group, Props: props}
+		if spec.source != nil {
+			// Without an explicit layer list, a restored volume would inherit the layers of the snapshot.
+			for _, layer := range spec.class.Layers {
+				rd.LayerData = append(rd.LayerData, v1.ResourceDefinitionLayer{Type: layer})
+			}
+		}
+		_, err := s.cfg.Client.ResourceDefinitions.Create(ctx, v1.ResourceDefinitionCreate{ResourceDefinition: rd})
+		if err != nil {
+			return rpcError(err, "define resource %s", spec.id)
+		}
+		return nil
+	}
+}
+
+// restoreSnapshot restores a snapshot on nodes that hold it, preferred nodes first. It uses as many nodes as
+// the class requests replicas, because restored data does not have to be synchronized.
+func (s *Server) restoreSnapshot(ctx context.Context, spec volumeSpec, exists bool, nodes nodeList) error {
+	snap, err := s.findSnapshot(ctx, spec.source.GetSnapshot().GetSnapshotId())
+	if status.Code(err) == codes.NotFound {
+		return s.downloadBackup(ctx, spec, nodes)
+	}
+	if err != nil {
+		return err
+	}
+	if _, err := s.snapshotResponse(snap); err != nil {
+		return err
+	}
+	if !slices.Contains(snap.Flags, "SUCCESSFUL") {
+		return status.Errorf(codes.Unavailable, "snapshot %s is not complete yet; Kubernetes retries, and 'linstor snapshot list' shows its state", snap.Name)
+	}
+	if err := checkSourceFits(spec, snap.VolumeDefinitions[0].SizeKiB, "snapshot "+snap.Name); err != nil {
+		return err
+	}
+	if !exists {
+		if err := s.defineInGroup(ctx, spec, s.definitionCreator(ctx, spec)); err != nil {
+			return err
+		}
+	}
+	replicas, err := s.cfg.Client.Resources.List(ctx, spec.id)
+	if err != nil {
+		return rpcError(err, "list the replicas of volume %s", spec.id)
+	}
+	if len(replicas) > 0 {
+		return nil
+	}
+	_, err = s.cfg.Client.Snapshots.RestoreVolumeDefinition(ctx, snap.ResourceName, snap.Name, v1.SnapshotRestore{ToResource: spec.id})
+	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {
+		return rpcError(err, "restore the definition of snapshot %s", snap.Name)
+	}
+	source := "snapshot " + snap.Name
+	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, spec.id, spec.number)
+	if err != nil {
+		return rpcError(err, "look at volume %s", spec.id)
+	}
+	if err := spec.checkFileSystem(source, vd.Props[propFS]); err != nil {
+		return err
+	}
+	targetNodes, err := spec.sourceNodes(nodes, source, snapshotPools(snap))
+	if err != nil {
+		return err
+	}
+	_, err = s.cfg.Client.Snapshots.RestoreResource(ctx, snap.ResourceName, snap.Name, v1.SnapshotRestore{ToResource: spec.id, Nodes: targetNodes[:min(len(targetNodes), spec.replicaCount())]})
+	if err != nil {
+		return cmp.Or(layerStackError(err, source), rpcError(err, "restore snapshot %s", snap.Name))
+	}
+	return nil
+}
+
+// cloneVolume clones the current content of another volume.
+func (s *Server) cloneVolume(ctx context.Context, spec volumeSpec, exists bool, nodes nodeList) error {
+	source := spec.source.GetVolume().GetVolumeId()
+	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, source, 0)
+	if err != nil {
+		return rpcError(err, "get clone source %s", source)
+	}
+	if err := checkSourceFits(spec, vd.SizeKiB, "volume "+source); err != nil {
+		return err
+	}
+	if err := spec.checkFileSystem("volume "+source, vd.Props[propFS]); err != nil {
+		return err
+	}
+	if !exists {
+		if err := s.startClone(ctx, spec, source, nodes); err != nil {
+			return err
+		}
+	}
+	tick := time.NewTicker(cloneInterval)
+	defer tick.Stop()
+	for {
+		st, err := s.cfg.Client.ResourceDefinitions.CloneStatus(ctx, source, spec.id)
+		switch {
+		case err != nil:
+			return rpcError(err, "get the status of the clone of %s", source)
+		case st.Status == "COMPLETE":
+			return nil
+		case st.Status == "FAILED":
+			return status.Errorf(codes.Internal, "cloning volume %s failed; run 'holdfast error-reports list' for details", source)
+		}
+		select {
+		case <-ctx.Done():
+			return rpcError(ctx.Err(), "wait for the clone of volume %s", source)
+		case <-tick.C:
+		}
+	}
+}
+
+func (s *Server) startClone(ctx context.Context, spec volumeSpec, source string, nodes nodeList) error {
+	disks, err := s.listDiskful(ctx, source)
+	if err != nil {
+		return err
+	}
+	targetNodes, err := spec.sourceNodes(nodes, "volume "+source, replicaPools(disks))
+	if err != nil {
+		return err
+	}
+	r := v1.ResourceDefinitionCloneRequest{Name: spec.id, ResourceGroup: spec.class.Group, LayerList: spec.class.Layers}
+	if len(targetNodes) < len(disks) {
+		r.Node = targetNodes[0] // the class excludes some source replicas; DRBD syncs the rest
+	}
+	err = s.defineInGroup(ctx, spec, func(props map[string]string) error {
+		// The properties that describe the owner and the use of the source do not apply to the clone.
+		r.DeleteProps = slices.DeleteFunc([]string{propCompleted, propClaim, propClaimNamespace, propExportNode, propTwoPrimaries}, func(key string) bool { return props[key] != "" })
+		r.OverrideProps = props
+		_, err := s.cfg.Client.ResourceDefinitions.Clone(ctx, source, r)
+		return err
+	})
+	if err != nil {
+		return cmp.Or(layerStackError(err, "volume "+source), rpcError(err, "clone volume %s", source))
+	}
+	return nil
+}
+
+// checkSourceFits rejects a volume that is smaller than its source.
+func checkSourceFits(spec volumeSpec, sourceKiB int64, source string) error {
+	if spec.size.GetRequiredBytes() > 0 && spec.sizeKiB < sourceKiB {
+		return status.Errorf(codes.OutOfRange, "%s has %d KiB, but only %d KiB were requested for the new volume; request at least the size of the source", source, sourceKiB, spec.sizeKiB)
+	}
+	return nil
+}
+
+// ensureSize grows a volume whose source was smaller than the requested size, and returns the size in KiB.
+func (s *Server) ensureSize(ctx context.Context, spec volumeSpec) (int64, error) {
+	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, spec.id, spec.number)
+	if err != nil {
+		return 0, rpcError(err, "look at volume %s", spec.id)
+	}
+	if vd.SizeKiB >= spec.sizeKiB {
+		return vd.SizeKiB, nil
+	}
+	if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, spec.number, v1.VolumeDefinitionModify{SizeKiB: &spec.sizeKiB}); err != nil {
+		return 0, rpcError(err, "grow volume %s", spec.id)
+	}
+	return spec.sizeKiB, nil
+}
+
+// replicaCount returns the number of diskful replicas that the class specifies, or 1 if it leaves the number
+// to its resource group.
+func (spec volumeSpec) replicaCount() int {
+	if n := spec.class.Filter.PlaceCount; n != nil {
+		return int(*n)
+	}
+	return 1
+}
+
+// findSnapshot returns the snapshot with the given handle. For a bare name, it searches all resources.
+func (s *Server) findSnapshot(ctx context.Context, id string) (v1.Snapshot, error) {
+	h, err := handle.ParseSnapshot(id)
+	if err != nil {
+		return v1.Snapshot{}, status.Errorf(codes.NotFound, "%v", err)
+	}
+	all, err := s.listSnapshots(ctx, h.Resource)
+	if err != nil {
+		return v1.Snapshot{}, err
+	}
+	for _, snap := range all {
+		if snap.Name == h.Name && len(snap.VolumeDefinitions) > 0 && sourceOf(snap) == handle.Join(snap.ResourceName, h.Number) {
+			return snap, nil
+		}
+	}
+	// This is where linstor-csi records the local name of a snapshot that was taken for another cluster.
+	renamed, err := s.cfg.Client.KeyValues.Get(ctx, "csi-backup-mapping")
+	if err != nil && !client.IsNotFound(err) {
+		return v1.Snapshot{}, rpcError(err, "look for snapshot %s", id)
+	}
+	for _, snap := range all {
+		if renamed.Props[h.Name] == snap.ResourceName+"/"+snap.Name && len(snap.VolumeDefinitions) > 0 {
+			return snap, nil
+		}
+	}
+	return v1.Snapshot{}, status.Errorf(codes.NotFound, "snapshot %s not found", id)
+}

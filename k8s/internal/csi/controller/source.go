@@ -1,0 +1,186 @@
+package controller
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/client"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/access"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
+	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
+)
+
+// withGroupSettings fills in the layers and pools of the resource group if the class does not specify them.
+func (s *Server) withGroupSettings(ctx context.Context, c class.Class) (class.Class, error) {
+	g, err := s.cfg.Client.ResourceGroups.Get(ctx, c.Group)
+	if err != nil && !client.IsNotFound(err) {
+		return c, rpcError(err, "look for resource group %s", c.Group)
+	}
+	if g.SelectFilter == nil {
+		return c, nil
+	}
+	if len(c.Filter.StoragePoolList) == 0 {
+		c.Filter.StoragePoolList = g.SelectFilter.StoragePoolList
+	}
+	if len(c.Filter.LayerStack) == 0 && len(g.SelectFilter.LayerStack) > 0 {
+		c.Layers = nil
+		for _, layer := range g.SelectFilter.LayerStack {
+			c.Layers = append(c.Layers, v1.LayerType(strings.ToUpper(layer)))
+		}
+	}
+	if !c.SupportsRemoteAccess() {
+		c.Access = access.Local()
+	}
+	return c, nil
+}
+
+func (spec volumeSpec) isReplicated() bool {
+	return slices.Contains(spec.class.Layers, v1.LayerTypeDrbd)
+}
+
+func (spec volumeSpec) allowsPool(pool string) bool {
+	pools := spec.class.Filter.StoragePoolList
+	return len(pools) == 0 || containsFold(pools, pool)
+}
+
+func containsFold(names []string, name string) bool {
+	return slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) })
+}
+
+// wrongPoolError returns the error for a source in a pool that the class does not allow. A restored or cloned
+// volume shares its blocks with the source, so it must be in the same pool.
+func (spec volumeSpec) wrongPoolError(source, pool string) error {
+	return status.Errorf(codes.InvalidArgument, "storage class: parameter storagePool is %q, but %s is in storage pool %s "+
+		"and cannot be copied to another pool; use a class with storagePool %s",
+		strings.Join(spec.class.Filter.StoragePoolList, " "), source, pool, pool)
+}
+
+// layerStackError returns a descriptive error if the controller refused to change the layers of a source, and
+// nil for any other error.
+func layerStackError(err error, source string) error {
+	if !client.HasCode(err, v1.FailInvalidLayerStack) {
+		return nil
+	}
+	return status.Errorf(codes.InvalidArgument, "storage class: parameters encryption and layerList do not match %s: only DRBD can be added or removed; use a class with the same encryption and caches as the source (%v)", source, err)
+}
+
+// checkFileSystem rejects a source whose file system differs from the claim's. An empty type means unknown or
+// raw.
+func (spec volumeSpec) checkFileSystem(source, have string) error {
+	if have == "" || spec.fs == "" || have == spec.fs {
+		return nil
+	}
+	return status.Errorf(codes.InvalidArgument, "storage class: parameter csi.storage.k8s.io/fstype is %s, but %s has the "+
+		"file system %s; use a class with fstype %s", spec.fs, source, have, have)
+}
+
+// sourceNodes selects the nodes that create their replica from the source. pools holds the storage pools that
+// the source occupies on each node.
+func (spec volumeSpec) sourceNodes(ns nodeList, source string, pools map[string][]string) ([]string, error) {
+	var usable []string
+	var poolErr error
+	for _, n := range ns {
+		have, ok := pools[strings.ToLower(n.name)]
+		if !ok {
+			continue
+		}
+		if i := slices.IndexFunc(have, func(pool string) bool { return !spec.allowsPool(pool) }); i >= 0 {
+			poolErr = spec.wrongPoolError(source, have[i])
+			continue
+		}
+		if len(spec.class.Nodes) == 0 || containsFold(spec.class.Nodes, n.name) {
+			usable = append(usable, n.name)
+		}
+	}
+	if len(usable) == 0 && poolErr != nil {
+		return nil, poolErr
+	}
+	if len(usable) == 0 && len(spec.class.Nodes) > 0 {
+		return nil, status.Errorf(codes.InvalidArgument, "storage class: parameter nodeList is %q, but %s is on none of these nodes; "+
+			"use a class that includes one of its nodes", strings.Join(spec.class.Nodes, " "), source)
+	}
+	preferred := ns.byPreference(spec, usable)
+	if len(preferred) == 0 {
+		return nil, status.Errorf(codes.ResourceExhausted, "%s is on node %s, which is offline or outside the requested topology",
+			source, strings.Join(usable, " and "))
+	}
+	if !spec.isReplicated() {
+		return preferred[:1], nil // nothing would keep a second replica in sync
+	}
+	return preferred, nil
+}
+
+// snapshotPools returns the storage pools of a snapshot by node name in lower case.
+func snapshotPools(snap v1.Snapshot) map[string][]string {
+	pools := map[string][]string{}
+	for _, part := range snap.Snapshots {
+		var names []string
+		for _, v := range part.SnapshotVolumes {
+			if pool := v.VolumeProps["StorPoolName"]; pool != "" {
+				names = append(names, pool)
+			}
+		}
+		pools[strings.ToLower(part.NodeName)] = names
+	}
+	return pools
+}
+
+// listDiskful returns the diskful replicas of a resource.
+func (s *Server) listDiskful(ctx context.Context, resource string) ([]v1.ResourceWithVolumes, error) {
+	all, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", resource))
+	if err != nil {
+		return nil, rpcError(err, "list the replicas of volume %s", resource)
+	}
+	return slices.DeleteFunc(all, func(r v1.ResourceWithVolumes) bool { return !topology.HasDisk(r.Resource) }), nil
+}
+
+// replicaPools returns the storage pools of replicas by node name in lower case.
+func replicaPools(replicas []v1.ResourceWithVolumes) map[string][]string {
+	pools := map[string][]string{}
+	for _, r := range replicas {
+		node := strings.ToLower(r.NodeName)
+		for _, v := range r.Volumes {
+			pools[node] = append(pools[node], v.StoragePoolName)
+		}
+	}
+	return pools
+}
+
+// verifyAgainstClass reads back a restored or cloned volume and compares it with its class. It runs before
+// replicas are added, because without DRBD they would be empty. It also catches volumes that an older driver
+// started to create.
+func (s *Server) verifyAgainstClass(ctx context.Context, spec volumeSpec) error {
+	disks, err := s.listDiskful(ctx, spec.id)
+	if err != nil {
+		return err
+	}
+	if len(disks) > 1 && !spec.isReplicated() {
+		return status.Errorf(codes.InvalidArgument, "volume %s has %d diskful replicas but is not replicated; it will be recreated", spec.id, len(disks))
+	}
+	want := slices.DeleteFunc(slices.Clone(spec.class.Layers), func(l v1.LayerType) bool { return l == v1.LayerTypeStorage })
+	for _, r := range disks {
+		if have := upperLayers(r.LayerObject); !slices.Equal(have, want) {
+			return status.Errorf(codes.InvalidArgument, "storage class: parameters encryption and layerList request the layers %v above the storage, but the source has %v; use a class with the layers of the source", want, have)
+		}
+		for _, v := range r.Volumes {
+			if !spec.allowsPool(v.StoragePoolName) {
+				return spec.wrongPoolError("the source", v.StoragePoolName)
+			}
+		}
+	}
+	return nil
+}
+
+// upperLayers lists the layers above the storage, from the top. The first child of a layer holds its data.
+func upperLayers(top *v1.ResourceLayer) []v1.LayerType {
+	var layers []v1.LayerType
+	for l := top; l != nil && len(l.Children) > 0; l = &l.Children[0] {
+		layers = append(layers, l.Type)
+	}
+	return layers
+}
