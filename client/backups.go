@@ -10,7 +10,7 @@ import (
 // BackupService calls the endpoints of backups on a remote.
 type BackupService struct{ c *Client }
 
-// List gives the backups; queries: "rsc_name", "snap_name".
+// List returns the backups. Query parameters: "rsc_name", "snap_name".
 func (s *BackupService) List(ctx context.Context, remote string, opts ...Option) (v1.BackupList, error) {
 	return get[v1.BackupList](ctx, s.c, path("remotes", remote, "backups"), opts)
 }
@@ -20,12 +20,14 @@ func (s *BackupService) Create(ctx context.Context, remote string, b v1.BackupCr
 	return s.c.change(ctx, http.MethodPost, path("remotes", remote, "backups"), b, opts)
 }
 
-// Delete removes the backups that the queries select: "id", "id_prefix", "timestamp", "resource_name", "node_name", "all", "all_local_cluster", "s3key", with "cascading", "dryrun", "keep_snaps".
+// Delete deletes the backups selected by the query parameters "id", "id_prefix", "timestamp",
+// "resource_name", "node_name", "all", "all_local_cluster" or "s3key". It also accepts "cascading", "dryrun"
+// and "keep_snaps".
 func (s *BackupService) Delete(ctx context.Context, remote string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodDelete, path("remotes", remote, "backups"), nil, opts)
 }
 
-// Restore starts to restore a backup.
+// Restore starts restoring a backup.
 func (s *BackupService) Restore(ctx context.Context, remote string, r v1.BackupRestore, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("remotes", remote, "backups", "restore"), r, opts)
 }
@@ -35,72 +37,74 @@ func (s *BackupService) Abort(ctx context.Context, remote string, a v1.BackupAbo
 	return s.c.change(ctx, http.MethodPost, path("remotes", remote, "backups", "abort"), a, opts)
 }
 
-// Verify has a backup read back, or restored on trial.
+// Verify starts a verification or a restore test of a backup.
 func (s *BackupService) Verify(ctx context.Context, remote string, b v1.BackupVerify, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("remotes", remote, "backups", "verify"), b, opts)
 }
 
-// Ship starts to ship a resource to another cluster.
+// Ship starts shipping a resource to another cluster.
 func (s *BackupService) Ship(ctx context.Context, remote string, b v1.BackupShip, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("remotes", remote, "backups", "ship"), b, opts)
 }
 
-// Receive has the cluster fetch a snapshot from a node of another one.
+// Receive asks the cluster to fetch a snapshot from a node of another cluster.
 func (s *BackupService) Receive(ctx context.Context, b v1.BackupReceive, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("internal", "backups", "receive"), b, opts)
 }
 
-// Received tells how far that is, by the id that Receive had.
+// Received returns the state of the transfer that Receive started with the given ID.
 func (s *BackupService) Received(ctx context.Context, id string, opts ...Option) (v1.BackupReceived, error) {
 	return get[v1.BackupReceived](ctx, s.c, path("internal", "backups", "receive", id), opts)
 }
 
-// EndReceive gives it up.
+// EndReceive aborts the transfer with the given ID.
 func (s *BackupService) EndReceive(ctx context.Context, id string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodDelete, path("internal", "backups", "receive", id), nil, opts)
 }
 
-// LinstorBase asks a LINSTOR cluster which snapshot it has already.
+// LinstorBase asks a LINSTOR cluster which snapshot it already has.
 func (s *BackupService) LinstorBase(ctx context.Context, r v1.LinstorBaseRequest, opts ...Option) (v1.LinstorBase, error) {
-	return ask[v1.LinstorBase](ctx, s.c, http.MethodPost, path("internal", "backups", "requestPrevSnap"), r, opts)
+	return doJSON[v1.LinstorBase](ctx, s.c, http.MethodPost, path("internal", "backups", "requestPrevSnap"), r, opts)
 }
 
 // LinstorShip asks a LINSTOR cluster to receive a snapshot.
 func (s *BackupService) LinstorShip(ctx context.Context, r v1.LinstorShipRequest, opts ...Option) (v1.LinstorShip, error) {
-	return ask[v1.LinstorShip](ctx, s.c, http.MethodPost, path("internal", "backups", "requestShip"), r, opts)
+	return doJSON[v1.LinstorShip](ctx, s.c, http.MethodPost, path("internal", "backups", "requestShip"), r, opts)
 }
 
-// LinstorReceive tells a LINSTOR cluster where a node waits for the snapshot that it sends.
+// LinstorReceive notifies a LINSTOR cluster of the address at which a node waits for that cluster's snapshot.
 func (s *BackupService) LinstorReceive(ctx context.Context, r v1.LinstorReceiveRequest, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("internal", "backups", "requestReceive"), r, opts)
 }
 
-// LinstorDone tells a LINSTOR cluster that its snapshot has arrived.
+// LinstorDone notifies a LINSTOR cluster that its snapshot has arrived.
 func (s *BackupService) LinstorDone(ctx context.Context, r v1.LinstorDone, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("internal", "backups", "requestReceiveDone"), r, opts)
 }
 
-// Info gives sizes of a backup and whether it fits.
+// Info returns the sizes of a backup and whether it fits into the target pools.
 func (s *BackupService) Info(ctx context.Context, remote string, r v1.BackupInfoRequest, opts ...Option) (v1.BackupInfo, error) {
-	return ask[v1.BackupInfo](ctx, s.c, http.MethodPost, path("remotes", remote, "backups", "info"), r, opts)
+	return doJSON[v1.BackupInfo](ctx, s.c, http.MethodPost, path("remotes", remote, "backups", "info"), r, opts)
 }
 
-// Queue gives waiting shipments; filters: "nodes", "snapshots", "resources", "remotes"; query "snap_to_node".
+// Queue returns the queued shipments. It accepts the filters "nodes", "snapshots", "resources" and "remotes",
+// and the query parameter "snap_to_node".
 func (s *BackupService) Queue(ctx context.Context, opts ...Option) (v1.BackupQueues, error) {
 	return get[v1.BackupQueues](ctx, s.c, path("view", "backup", "queue"), opts)
 }
 
-// EnableSchedule backs up by a schedule.
+// EnableSchedule enables scheduled backups to the remote.
 func (s *BackupService) EnableSchedule(ctx context.Context, remote, schedule string, b v1.BackupSchedule, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("remotes", remote, "backups", "schedule", schedule, "enable"), b, opts)
 }
 
-// DisableSchedule stops backing up by a schedule.
+// DisableSchedule disables scheduled backups to the remote.
 func (s *BackupService) DisableSchedule(ctx context.Context, remote, schedule string, b v1.BackupSchedule, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("remotes", remote, "backups", "schedule", schedule, "disable"), b, opts)
 }
 
-// DeleteSchedule forgets the choice; queries: "rsc_dfn_name", "rsc_grp_name".
+// DeleteSchedule removes the setting that EnableSchedule or DisableSchedule stored. It accepts the query
+// parameters "rsc_dfn_name" and "rsc_grp_name".
 func (s *BackupService) DeleteSchedule(ctx context.Context, remote, schedule string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodDelete, path("remotes", remote, "backups", "schedule", schedule, "delete"), nil, opts)
 }

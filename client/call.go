@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// maxErrorBody bounds what an error keeps of an answer that is not JSON.
+// maxErrorBody limits how much of a non-JSON response body an error retains.
 const maxErrorBody = 500
 
 type response struct {
@@ -27,7 +27,7 @@ type response struct {
 	body   []byte
 }
 
-// path joins percent-encoded parts below /v1.
+// path percent-encodes parts and joins them into a path below /v1.
 func path(parts ...string) string {
 	var b strings.Builder
 	b.WriteString("/v1")
@@ -45,13 +45,13 @@ func options(opts []Option) *call {
 	return o
 }
 
-// get reads one endpoint.
+// get sends a GET request and decodes the response.
 func get[T any](ctx context.Context, c *Client, path string, opts []Option) (T, error) {
-	return ask[T](ctx, c, http.MethodGet, path, nil, opts)
+	return doJSON[T](ctx, c, http.MethodGet, path, nil, opts)
 }
 
-// ask sends a body and decodes the answer.
-func ask[T any](ctx context.Context, c *Client, method, path string, body any, opts []Option) (T, error) {
+// doJSON sends a request with a JSON body and decodes the response.
+func doJSON[T any](ctx context.Context, c *Client, method, path string, body any, opts []Option) (T, error) {
 	var out T
 	o := options(opts)
 	res, err := c.roundTrip(ctx, method, path, body, o)
@@ -70,7 +70,7 @@ func ask[T any](ctx context.Context, c *Client, method, path string, body any, o
 	return out, nil
 }
 
-// change sends a mutating call.
+// change sends a mutating request.
 func (c *Client) change(ctx context.Context, method, path string, body any, opts []Option) (*Reply, error) {
 	o := options(opts)
 	res, err := c.roundTrip(ctx, method, path, body, o)
@@ -96,11 +96,11 @@ func (c *Client) change(ctx context.Context, method, path string, body any, opts
 	return r, nil
 }
 
-// decodePlan refuses an answer that is not a plan: an old controller ignores the
-// parameter and has just made the change.
+// decodePlan decodes the response to a dry run. It rejects a response that is not a plan, because an old
+// controller ignores the dry_run parameter and applies the change.
 func decodePlan(path string, body []byte, r *Reply) error {
 	if bytes.HasPrefix(bytes.TrimSpace(body), []byte("[")) {
-		return fmt.Errorf("%s: the controller knows no dry run and has made the change", path)
+		return fmt.Errorf("%s: the controller does not support dry runs and has applied the change", path)
 	}
 	r.Plan = &v1.Plan{}
 	if err := json.Unmarshal(body, r.Plan); err != nil {
@@ -120,17 +120,17 @@ func apiError(method, path string, res *response) error {
 	return e
 }
 
-// roundTrip sends the call to the current controller, and to the next ones while
-// they cannot be reached.
+// roundTrip sends the request to the current controller, and fails over to the other controllers if it is
+// unreachable.
 func (c *Client) roundTrip(ctx context.Context, method, path string, body any, o *call) (*response, error) {
 	var payload []byte
 	if body != nil {
 		var err error
 		if payload, err = json.Marshal(body); err != nil {
-			return nil, fmt.Errorf("encode body of %s %s: %w", method, path, err)
+			return nil, fmt.Errorf("cannot encode the body of %s %s: %w", method, path, err)
 		}
 	}
-	if limit := c.limit(o); limit > 0 {
+	if limit := c.timeout(o); limit > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
@@ -144,7 +144,7 @@ func (c *Client) roundTrip(ctx context.Context, method, path string, body any, o
 		defer hr.Body.Close()
 		b, err := io.ReadAll(hr.Body)
 		if err != nil {
-			return fmt.Errorf("read answer: %w", err)
+			return fmt.Errorf("cannot read the response: %w", err)
 		}
 		res = &response{status: hr.StatusCode, header: hr.Header, body: b}
 		return nil
@@ -158,13 +158,13 @@ func (c *Client) roundTrip(ctx context.Context, method, path string, body any, o
 	return res, nil
 }
 
-// redirect asks to repeat the call at a TLS endpoint; the first one did nothing.
+// redirect is the error that asks to repeat the request at a TLS endpoint. The original endpoint has not
+// executed it.
 type redirect struct{ to Endpoint }
 
 func (redirect) Error() string { return "redirected" }
 
-// eachEndpoint calls try with the controllers in turn, the current one first,
-// until one answers.
+// eachEndpoint calls try for each controller, starting with the current controller, until a call succeeds.
 func (c *Client) eachEndpoint(ctx context.Context, method, path string, try func(Endpoint) error) error {
 	if err := c.choose(ctx); err != nil {
 		return err
@@ -185,26 +185,26 @@ func (c *Client) eachEndpoint(ctx context.Context, method, path string, try func
 			return nil
 		}
 		c.chosen.Store(false)
-		c.log.LogAttrs(ctx, slog.LevelDebug, "call failed", slog.String("op", method+" "+path),
+		c.log.LogAttrs(ctx, slog.LevelDebug, "request failed", slog.String("op", method+" "+path),
 			slog.String("controller", e.String()), slog.Any("err", err))
-		if final := c.final(ctx, e, method, path, err); final != nil {
-			return final
+		if fatal := c.fatalError(ctx, e, method, path, err); fatal != nil {
+			return fatal
 		}
 		attempts = append(attempts, Attempt{Controller: e.String(), Err: cause(err)})
 	}
 	return &ConnectError{Attempts: attempts}
 }
 
-// final is the error to give up with, or nil when another controller may be
-// asked.
-func (c *Client) final(ctx context.Context, e Endpoint, method, path string, err error) error {
+// fatalError returns the error with which to abort the request, or nil if it is safe to try another
+// controller.
+func (c *Client) fatalError(ctx context.Context, e Endpoint, method, path string, err error) error {
 	var auth *insecureAuthError
-	var own *hookError
+	var hook *hookError
 	switch {
 	case errors.As(err, &auth):
 		return auth
-	case errors.As(err, &own):
-		return own.err
+	case errors.As(err, &hook):
+		return hook.err
 	case errors.Is(ctx.Err(), context.Canceled):
 		return ctx.Err()
 	case ctx.Err() != nil:
@@ -215,12 +215,12 @@ func (c *Client) final(ctx context.Context, e Endpoint, method, path string, err
 	case isDial(err), errors.Is(err, errNoLeader), method == http.MethodGet, method == http.MethodOptions:
 		return nil
 	default:
-		return fmt.Errorf("%s %s at %s: the connection was lost, it is not known whether the change was made: %w",
+		return fmt.Errorf("%s %s at %s: the connection was lost, and the change may or may not have been applied: %w",
 			method, path, e, cause(err))
 	}
 }
 
-// isDial tells whether the error came before anything was sent.
+// isDial reports whether the error occurred before the request was sent.
 func isDial(err error) bool {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "dial" {
@@ -229,11 +229,11 @@ func isDial(err error) bool {
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
 		return true
 	}
-	// A failed handshake sends no request either.
+	// No request is sent after a failed TLS handshake either.
 	return strings.Contains(err.Error(), "tls: ") || strings.Contains(err.Error(), "x509: ")
 }
 
-// cause strips net/http's wrapping, which repeats the address.
+// cause strips the url.Error wrapper of net/http, which repeats the address.
 func cause(err error) error {
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		return u.Err
@@ -243,16 +243,16 @@ func cause(err error) error {
 
 func num[T int32 | int64](n T) string { return strconv.FormatInt(int64(n), 10) }
 
-// optional adds a last path part if there is one.
-func optional(base, part string) string {
+// appendOptional appends part to the path base, unless part is empty.
+func appendOptional(base, part string) string {
 	if part == "" {
 		return base
 	}
 	return base + "/" + url.PathEscape(part)
 }
 
-// one reads an endpoint that answers with a list of one.
-func one[T any](ctx context.Context, c *Client, path string, opts []Option) (T, error) {
+// getOne reads an endpoint that responds with a single-element list.
+func getOne[T any](ctx context.Context, c *Client, path string, opts []Option) (T, error) {
 	var zero T
 	list, err := get[[]T](ctx, c, path, opts)
 	if err != nil {
@@ -264,7 +264,7 @@ func one[T any](ctx context.Context, c *Client, path string, opts []Option) (T, 
 	return list[0], nil
 }
 
-// download reads an answer that is a file.
+// download reads an endpoint that responds with a file, and returns its content and name.
 func (c *Client) download(ctx context.Context, path string, opts []Option) ([]byte, string, error) {
 	res, err := c.roundTrip(ctx, http.MethodGet, path, nil, options(append(opts, header("Accept", "*/*"))))
 	if err != nil {
@@ -275,7 +275,7 @@ func (c *Client) download(ctx context.Context, path string, opts []Option) ([]by
 	}
 	_, params, err := mime.ParseMediaType(res.header.Get("Content-Disposition"))
 	if err != nil {
-		return res.body, "", nil // a file without a name is still a file
+		return res.body, "", nil // the file name is optional
 	}
 	return res.body, params["filename"], nil
 }

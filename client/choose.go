@@ -8,40 +8,40 @@ import (
 	"time"
 )
 
-// With several controllers the first call looks for one that answers, since a change must
-// not be sent to two: whoever is silent for askNext has the next one asked beside it, and
-// after answerLimit it counts as away.
+// A change must not be sent to two controllers, so the first request starts by probing for a controller that
+// responds. If a controller is silent for hedgeDelay, the next controller is probed in parallel. After
+// probeTimeout, silent controllers count as unreachable.
 const (
-	askNext     = 100 * time.Millisecond
-	answerLimit = 10 * time.Second
+	hedgeDelay   = 100 * time.Millisecond
+	probeTimeout = 10 * time.Second
 )
 
-type answered struct {
+type pingResult struct {
 	index int
 	err   error
 }
 
-// choose makes the controller that answers first the current one, until a call to it fails.
+// choose makes the first controller that responds the current controller, until a request to it fails.
 func (c *Client) choose(caller context.Context) error {
 	if len(c.endpoints) < 2 || c.chosen.Load() || c.cfg.Transport != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(caller, answerLimit)
+	ctx, cancel := context.WithTimeout(caller, probeTimeout)
 	defer cancel()
-	first, answers := int(c.current.Load()), make(chan answered, len(c.endpoints))
-	attempts, asked := []Attempt{}, 0
+	first, results := int(c.current.Load()), make(chan pingResult, len(c.endpoints))
+	attempts, started := []Attempt{}, 0
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for len(attempts) < len(c.endpoints) {
 		select {
 		case <-timer.C:
-			if asked == len(c.endpoints) {
+			if started == len(c.endpoints) {
 				continue
 			}
-			go c.greet(ctx, (first+asked)%len(c.endpoints), answers)
-			asked++
-			timer.Reset(askNext)
-		case a := <-answers:
+			go c.ping(ctx, (first+started)%len(c.endpoints), results)
+			started++
+			timer.Reset(hedgeDelay)
+		case a := <-results:
 			if a.err == nil {
 				c.current.Store(int64(a.index))
 				c.chosen.Store(true)
@@ -52,18 +52,18 @@ func (c *Client) choose(caller context.Context) error {
 		}
 	}
 	if caller.Err() != nil {
-		return nil // the call itself says that its time is over
+		return nil // the request itself reports the timeout
 	}
 	return &ConnectError{Attempts: attempts}
 }
 
-// greet asks a controller for its version, without a password. Every answer will do, also
-// that it is to be asked over TLS.
-func (c *Client) greet(ctx context.Context, index int, answers chan<- answered) {
+// ping requests a controller's version without credentials. Any response counts as success, including a
+// redirect to TLS.
+func (c *Client) ping(ctx context.Context, index int, results chan<- pingResult) {
 	e := *c.endpoints[index].Load()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, e.BaseURL()+"/v1/controller/version", nil)
 	if err != nil {
-		answers <- answered{index, err}
+		results <- pingResult{index, err}
 		return
 	}
 	res, err := c.exchange(req, e)
@@ -75,7 +75,7 @@ func (c *Client) greet(ctx context.Context, index int, answers chan<- answered) 
 		res.Body.Close()
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = errors.New("it did not answer within " + answerLimit.String())
+		err = errors.New("no response within " + probeTimeout.String())
 	}
-	answers <- answered{index, cause(err)}
+	results <- pingResult{index, cause(err)}
 }

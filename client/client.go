@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Client speaks to the controllers of one cluster. It is safe for concurrent use.
+// Client sends requests to the controllers of one cluster. It is safe for concurrent use.
 type Client struct {
 	Nodes               *NodeService
 	StoragePools        *StoragePoolService
@@ -38,17 +38,17 @@ type Client struct {
 	log       *slog.Logger
 	endpoints []atomic.Pointer[Endpoint]
 	current   atomic.Int64
-	chosen    atomic.Bool // the current one has answered
+	chosen    atomic.Bool // the current controller has responded
 }
 
-// New makes a client. It does not connect: the first call does.
+// New returns a client. It does not connect until the first request.
 func New(cfg Config) (*Client, error) {
 	endpoints, err := ParseEndpoints(cfg.Controllers)
 	if err != nil {
 		return nil, err
 	}
 	if cfg.User != "" && cfg.Token != "" {
-		return nil, fmt.Errorf("give a user with a password or a token, not both")
+		return nil, fmt.Errorf("specify either a user with a password or a token, not both")
 	}
 	if cfg.Timeout == 0 {
 		cfg.Timeout = DefaultTimeout
@@ -90,14 +90,14 @@ func (c *Client) addServices() {
 	c.Events = &EventService{c}
 }
 
-// Endpoint is the controller that is used now.
+// Endpoint returns the controller that is currently in use.
 func (c *Client) Endpoint() Endpoint { return *c.endpoints[c.current.Load()].Load() }
 
-// Close drops idle connections.
+// Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// limit is the time limit of a call; 0 is none.
-func (c *Client) limit(o *call) time.Duration {
+// timeout returns the timeout of a request, or 0 if there is none.
+func (c *Client) timeout(o *call) time.Duration {
 	switch {
 	case o.timeout != 0:
 		return max(o.timeout, 0)

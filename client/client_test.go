@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 )
 
-// serve starts a controller that remembers its requests.
+// serve starts a fake controller that records its requests.
 func serve(t *testing.T, status int, body string) (*client.Client, *[]string) {
 	t.Helper()
 	var seen []string
@@ -56,7 +56,7 @@ func TestParseEndpoint(t *testing.T) {
 		if got, err := client.ParseEndpoint(bad); err == nil {
 			t.Errorf("ParseEndpoint(%q) = %v, want an error", bad, got)
 		} else if strings.Contains(err.Error(), "pw") {
-			t.Errorf("the error for %q shows the password: %v", bad, err)
+			t.Errorf("the error for %q contains the password: %v", bad, err)
 		}
 	}
 }
@@ -65,13 +65,13 @@ func TestRequests(t *testing.T) {
 	ctx := context.Background()
 	c, seen := serve(t, 200, `[]`)
 	calls := []error{
-		second(c.Nodes.List(ctx, client.Filter("nodes", "a", "b c"), client.Page(0, 0))),
-		second(c.Files.Delete(ctx, "/etc/x y")),
-		second(c.Remotes.Delete(ctx, "r")),
-		second(c.Encryption.Enter(ctx, "pw")),
-		second(c.Resources.ToggleDiskful(ctx, "r", "n", "pool")),
-		second(c.Resources.Delete(ctx, "r", "n", client.KeepTieBreaker(), client.Wait(false))),
-		second(c.StoragePools.Create(ctx, "n", v1.StoragePool{StoragePoolName: "p", ProviderKind: v1.ProviderKindLvm})),
+		errOnly(c.Nodes.List(ctx, client.Filter("nodes", "a", "b c"), client.Page(0, 0))),
+		errOnly(c.Files.Delete(ctx, "/etc/x y")),
+		errOnly(c.Remotes.Delete(ctx, "r")),
+		errOnly(c.Encryption.Enter(ctx, "pw")),
+		errOnly(c.Resources.ToggleDiskful(ctx, "r", "n", "pool")),
+		errOnly(c.Resources.Delete(ctx, "r", "n", client.KeepTieBreaker(), client.Wait(false))),
+		errOnly(c.StoragePools.Create(ctx, "n", v1.StoragePool{StoragePoolName: "p", ProviderKind: v1.ProviderKindLvm})),
 	}
 	if err := errors.Join(calls...); err != nil {
 		t.Fatal(err)
@@ -90,7 +90,7 @@ func TestRequests(t *testing.T) {
 	}
 }
 
-func second[T any](_ T, err error) error { return err }
+func errOnly[T any](_ T, err error) error { return err }
 
 func TestAPIError(t *testing.T) {
 	ctx := context.Background()
@@ -108,14 +108,17 @@ func TestAPIError(t *testing.T) {
 	}
 	c, _ := serve(t, 502, "<html>bad gateway</html>")
 	if _, err := c.Nodes.List(ctx); err == nil || !strings.Contains(err.Error(), "502") {
-		t.Errorf("an answer that is not JSON gives %v", err)
+		t.Errorf("non-JSON response: got error %v, want the HTTP status", err)
 	}
 }
 
 func TestDryRun(t *testing.T) {
 	c, seen := serve(t, 200, `{"messages":[{"ret_code":1,"message":"m"}],"changes":[{"object":"node","name":"x","action":"destroy"}]}`)
 	r, err := c.Nodes.Delete(context.Background(), "x", client.DryRun())
-	if err != nil || r.Plan == nil || r.Plan.Changes[0].Action != v1.PlanActionDestroy || len(r.RCs) != 1 {
+	if err != nil || r.Plan == nil {
+		t.Fatalf("reply %+v, error %v", r, err)
+	}
+	if r.Plan.Changes[0].Action != v1.PlanActionDestroy || len(r.RCs) != 1 {
 		t.Fatalf("reply %+v, error %v", r, err)
 	}
 	if (*seen)[0] != "DELETE /v1/nodes/x?dry_run=true" {
@@ -123,12 +126,12 @@ func TestDryRun(t *testing.T) {
 	}
 	old, _ := serve(t, 200, `[{"ret_code":1,"message":"deleted"}]`)
 	if _, err := old.Nodes.Delete(context.Background(), "x", client.DryRun()); err == nil {
-		t.Error("a controller that ignores the dry run must not look like a plan")
+		t.Error("got no error from a controller that ignores dry_run")
 	}
 }
 
-// closed is an address where nothing listens.
-func closed(t *testing.T) string {
+// closedAddr returns an address on which nothing listens.
+func closedAddr(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -141,14 +144,14 @@ func closed(t *testing.T) string {
 func TestFailover(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `[]`) }))
 	defer srv.Close()
-	c := connect(t, client.Config{Controllers: []string{closed(t), srv.URL}})
+	c := connect(t, client.Config{Controllers: []string{closedAddr(t), srv.URL}})
 	if _, err := c.Nodes.Delete(context.Background(), "x"); err != nil {
 		t.Fatal(err)
 	}
 	if got := c.Endpoint().BaseURL(); got != srv.URL {
 		t.Errorf("the controller in use is %s, want %s", got, srv.URL)
 	}
-	none := connect(t, client.Config{Controllers: []string{closed(t), closed(t)}})
+	none := connect(t, client.Config{Controllers: []string{closedAddr(t), closedAddr(t)}})
 	_, err := none.Nodes.List(context.Background())
 	var all *client.ConnectError
 	if !errors.As(err, &all) || len(all.Attempts) != 2 {
@@ -156,7 +159,8 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// A controller that takes connections and says nothing has the next one asked, once.
+// If a controller accepts connections but never responds, the client selects the next controller, and probes
+// only once.
 func TestSilentController(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -180,8 +184,7 @@ func TestSilentController(t *testing.T) {
 	}
 }
 
-// TestChangeIsNotRepeated: a change that may have reached a controller must not be
-// made again on another one.
+// A change that may have reached a controller must not be repeated on another controller.
 func TestChangeIsNotRepeated(t *testing.T) {
 	reset := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/controller/version" {
@@ -201,7 +204,7 @@ func TestChangeIsNotRepeated(t *testing.T) {
 		t.Errorf("error %v, %d requests at the other controller", err, hits)
 	}
 	if _, err := c.Nodes.List(context.Background()); err != nil || hits == 0 {
-		t.Errorf("a read goes to the other controller: error %v, hits %d", err, hits)
+		t.Errorf("the read did not fail over: error %v, %d requests at the other controller", err, hits)
 	}
 }
 
@@ -253,7 +256,7 @@ func TestTimeout(t *testing.T) {
 	c := connect(t, client.Config{Controllers: []string{srv.URL}})
 	_, err := c.Nodes.List(context.Background(), client.Timeout(20*time.Millisecond))
 	if _, ok := errors.AsType[*client.TimeoutError](err); !ok {
-		t.Errorf("error %v is no time-out", err)
+		t.Errorf("got error %v, want a TimeoutError", err)
 	}
 }
 

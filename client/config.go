@@ -8,19 +8,19 @@ import (
 	"time"
 )
 
-// DefaultTimeout is how long one call may take: changes are answered only when
-// all nodes have applied them.
+// DefaultTimeout is the default timeout of a request. It is long because the controller responds to a change
+// only after all nodes have applied it.
 const DefaultTimeout = 300 * time.Second
 
 const dialTimeout = 10 * time.Second
 
-// Config says which controllers to use and how.
+// Config specifies the controllers and how to connect to them.
 type Config struct {
-	// Controllers are tried in order: linstor://host, linstor+ssl://host,
-	// http://host:port, https://host:port, host, host:port, [ipv6]:port. An
-	// element may be a comma separated list. Empty means localhost.
+	// Controllers are tried in order. The accepted forms are linstor://host, linstor+ssl://host,
+	// http://host:port, https://host:port, host, host:port and [ipv6]:port. An element may be a
+	// comma-separated list. The default is localhost.
 	Controllers []string
-	// TLS is used for https controllers; nil checks against the system's CAs.
+	// TLS configures HTTPS connections. If it is nil, the system's CAs are used.
 	TLS *tls.Config
 	// User and Password are sent as HTTP Basic authentication, over TLS only,
 	// unless AllowInsecureAuth is set.
@@ -29,14 +29,13 @@ type Config struct {
 	AllowInsecureAuth bool
 	// Token is sent as a bearer token.
 	Token string
-	// Timeout is the limit of one call; 0 means DefaultTimeout, less than 0 none.
+	// Timeout limits each request. 0 means DefaultTimeout, and a negative value disables the timeout.
 	Timeout time.Duration
-	// UserAgent names the program.
+	// UserAgent is the value of the User-Agent header.
 	UserAgent string
-	// Logger gets debug records of the calls; nil means none.
+	// Logger receives debug records about requests. If it is nil, nothing is logged.
 	Logger *slog.Logger
-	// Transport replaces the HTTP transport, for tests and proxies; TLS is then
-	// not used.
+	// Transport replaces the HTTP transport, for tests and proxies. If it is set, the TLS field is ignored.
 	Transport http.RoundTripper
 }
 

@@ -10,12 +10,12 @@ import (
 // ControllerService calls the endpoints of the controller itself.
 type ControllerService struct{ c *Client }
 
-// Version gives the versions of controller and API.
+// Version returns the versions of the controller and its API.
 func (s *ControllerService) Version(ctx context.Context, opts ...Option) (v1.ControllerVersion, error) {
 	return get[v1.ControllerVersion](ctx, s.c, path("controller", "version"), opts)
 }
 
-// Properties gives the cluster's properties.
+// Properties returns the cluster's properties.
 func (s *ControllerService) Properties(ctx context.Context, opts ...Option) (map[string]string, error) {
 	return get[map[string]string](ctx, s.c, path("controller", "properties"), opts)
 }
@@ -30,17 +30,17 @@ func (s *ControllerService) DeleteProperty(ctx context.Context, key string, opts
 	return s.c.change(ctx, http.MethodDelete, path("controller", "properties", key), nil, opts)
 }
 
-// PropertiesInfo gives the properties that the controller may have.
+// PropertiesInfo returns the properties that can be set on the controller.
 func (s *ControllerService) PropertiesInfo(ctx context.Context, opts ...Option) (map[string]v1.PropsInfo, error) {
 	return get[map[string]v1.PropsInfo](ctx, s.c, path("controller", "properties", "info"), opts)
 }
 
-// AllPropertiesInfo gives the properties of all kinds of objects.
+// AllPropertiesInfo returns the properties of all kinds of objects.
 func (s *ControllerService) AllPropertiesInfo(ctx context.Context, opts ...Option) (map[string]map[string]v1.PropsInfo, error) {
 	return get[map[string]map[string]v1.PropsInfo](ctx, s.c, path("controller", "properties", "info", "all"), opts)
 }
 
-// Config gives the controller's configuration.
+// Config returns the controller's configuration.
 func (s *ControllerService) Config(ctx context.Context, opts ...Option) (v1.ControllerConfig, error) {
 	return get[v1.ControllerConfig](ctx, s.c, path("controller", "config"), opts)
 }
@@ -50,7 +50,7 @@ func (s *ControllerService) SetConfig(ctx context.Context, cfg v1.ControllerConf
 	return s.c.change(ctx, http.MethodPut, path("controller", "config"), cfg, opts)
 }
 
-// BackupDatabase writes a copy of the database.
+// BackupDatabase creates a database backup.
 func (s *ControllerService) BackupDatabase(ctx context.Context, name string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("controller", "backup", "db"), v1.DatabaseBackupRequest{BackupName: name}, opts)
 }
@@ -60,17 +60,17 @@ func (s *ControllerService) ExportDatabase(ctx context.Context, name string, opt
 	return s.c.change(ctx, http.MethodPost, path("controller", "database", "export"), v1.DatabaseBackupRequest{BackupName: name}, opts)
 }
 
-// QueryMaxVolumeSize gives the largest volume per pool for the given filter.
+// QueryMaxVolumeSize returns the largest volume per pool for the given filter.
 func (s *ControllerService) QueryMaxVolumeSize(ctx context.Context, f v1.AutoSelectFilter, opts ...Option) (v1.MaxVolumeSizes, error) {
-	return ask[v1.MaxVolumeSizes](ctx, s.c, http.MethodOptions, path("query-max-volume-size"), f, opts)
+	return doJSON[v1.MaxVolumeSizes](ctx, s.c, http.MethodOptions, path("query-max-volume-size"), f, opts)
 }
 
-// Tokens gives the authentication tokens, without their secrets.
+// Tokens returns the authentication tokens, without their secrets.
 func (s *ControllerService) Tokens(ctx context.Context, opts ...Option) (v1.AuthTokenListResponse, error) {
 	return get[v1.AuthTokenListResponse](ctx, s.c, path("controller", "auth", "token"), opts)
 }
 
-// CreateToken makes a token; the reply's reference token is the only copy of it.
+// CreateToken creates a token. Its secret is returned only once, in the reply's "token" reference.
 func (s *ControllerService) CreateToken(ctx context.Context, t v1.CreateAuthToken, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("controller", "auth", "token"), t, opts)
 }
@@ -85,38 +85,38 @@ func (s *ControllerService) DeleteToken(ctx context.Context, id int64, opts ...O
 	return s.c.change(ctx, http.MethodDelete, path("controller", "auth", "token", num(id)), nil, opts)
 }
 
-// InitTokenAuth turns token authentication on.
+// InitTokenAuth enables token authentication.
 func (s *ControllerService) InitTokenAuth(ctx context.Context, r v1.InitAuthTokenRequest, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("controller", "auth", "initialize-token-auth"), r, opts)
 }
 
-// Compare asks all nodes what they would do by the controller's definitions.
+// Compare returns the steps that each node would run to match the controller's desired state.
 func (s *ControllerService) Compare(ctx context.Context, opts ...Option) (v1.Comparison, error) {
 	return get[v1.Comparison](ctx, s.c, path("controller", "comparison"), opts)
 }
 
-// Agree lets the nodes get orders again that were held back; see v1.Comparison.
-func (s *ControllerService) Agree(ctx context.Context, opts ...Option) (*Reply, error) {
+// Confirm ends safe mode, so that the controller sends instructions to the nodes again. See v1.Comparison.
+func (s *ControllerService) Confirm(ctx context.Context, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("controller", "comparison"), nil, opts)
 }
 
-// SpaceReport gives the space report as text.
+// SpaceReport returns the space report as text.
 func (s *ControllerService) SpaceReport(ctx context.Context, opts ...Option) (SpaceReport, error) {
 	return get[SpaceReport](ctx, s.c, path("space-report"), opts)
 }
 
-// SpaceReport is a text about used space.
+// SpaceReport is a plain-text report on space usage.
 type SpaceReport struct {
 	ReportText string `json:"reportText"`
 }
 
-// SosReport collects logs and state into a file on the controller; filters:
+// SosReport collects logs and state into a file on the controller. Filters:
 // "nodes", "rscs", "exclude", "since", "include-ctrl".
 func (s *ControllerService) SosReport(ctx context.Context, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodGet, path("sos-report"), nil, opts)
 }
 
-// DownloadSosReport is SosReport with the file in the answer, and its name.
+// DownloadSosReport is like SosReport, but returns the content and the name of the file.
 func (s *ControllerService) DownloadSosReport(ctx context.Context, opts ...Option) (content []byte, name string, err error) {
 	return s.c.download(ctx, path("sos-report", "download"), opts)
 }

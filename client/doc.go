@@ -5,15 +5,15 @@
 //	reply, err := c.ResourceDefinitions.Delete(ctx, "db", client.DryRun())
 //
 // Each kind of object has a service with one method per endpoint. Methods that
-// read give the decoded objects; methods that change something give a Reply with
-// the controller's messages, or, with DryRun, the Plan of what would be done.
-// An answer that says error becomes an *APIError, a controller that cannot be
-// reached a *ConnectError, which lists what each controller said.
+// read return the decoded objects. Mutating methods return a Reply with the
+// controller's messages or, with DryRun, the Plan of the change. An error
+// response becomes an *APIError. If no controller can be reached, the error is
+// a *ConnectError that lists the failure for each controller.
 //
-// With several controllers the first one that answers is used, and kept. A call
-// that may already have reached a controller is repeated on another one only if
-// it reads.
+// With several controllers, the client keeps using the first controller that
+// responds. A request that may already have reached a controller is repeated on
+// another controller only if it is read-only.
 //
-// Invariant: the package imports nothing but the standard library and api/v1, and
-// never writes a password or token into an error or a log.
+// Invariants: the package imports only the standard library and api/v1, and it
+// never includes a password or token in an error or a log.
 package client

@@ -16,13 +16,13 @@ const (
 
 // Endpoint is the address of one controller.
 type Endpoint struct {
-	// TLS tells https from http.
+	// TLS selects HTTPS instead of HTTP.
 	TLS  bool
 	Host string
 	Port string
 }
 
-// BaseURL is the http or https address without a path.
+// BaseURL returns the HTTP or HTTPS URL of the endpoint, without a path.
 func (e Endpoint) BaseURL() string {
 	scheme := "http"
 	if e.TLS {
@@ -31,7 +31,7 @@ func (e Endpoint) BaseURL() string {
 	return scheme + "://" + net.JoinHostPort(e.Host, e.Port)
 }
 
-// String is the address in the linstor:// form that users know.
+// String returns the address in the linstor:// form that users know.
 func (e Endpoint) String() string {
 	scheme := "linstor"
 	if e.TLS {
@@ -40,16 +40,16 @@ func (e Endpoint) String() string {
 	return scheme + "://" + net.JoinHostPort(e.Host, e.Port)
 }
 
-// ParseEndpoints reads controller addresses; each may be a comma separated list.
-// Nothing gives the controller on this host.
+// ParseEndpoints parses controller addresses, each of which may be a comma-separated list. If there are none,
+// it returns the controller on localhost.
 func ParseEndpoints(controllers []string) ([]Endpoint, error) {
 	var out []Endpoint
 	for _, list := range controllers {
-		for one := range strings.SplitSeq(list, ",") {
-			if one = strings.TrimSpace(one); one == "" {
+		for addr := range strings.SplitSeq(list, ",") {
+			if addr = strings.TrimSpace(addr); addr == "" {
 				continue
 			}
-			e, err := ParseEndpoint(one)
+			e, err := ParseEndpoint(addr)
 			if err != nil {
 				return nil, err
 			}
@@ -62,7 +62,7 @@ func ParseEndpoints(controllers []string) ([]Endpoint, error) {
 	return out, nil
 }
 
-// ParseEndpoint reads one controller address.
+// ParseEndpoint parses one controller address.
 func ParseEndpoint(s string) (Endpoint, error) {
 	scheme, rest, ok := strings.Cut(s, "://")
 	if !ok {
@@ -79,10 +79,10 @@ func ParseEndpoint(s string) (Endpoint, error) {
 	}
 	rest, path, _ := strings.Cut(rest, "/")
 	if strings.Trim(path, "/") != "" {
-		return e, fmt.Errorf("controller %q: a path is not allowed, give scheme://host:port", s)
+		return e, fmt.Errorf("controller %q: a path is not allowed; use scheme://host:port", s)
 	}
 	if strings.Contains(rest, "@") {
-		return e, fmt.Errorf("controller: user and password do not belong into the address, use the options for them")
+		return e, fmt.Errorf("controller: the address must not contain credentials; use the user and password options")
 	}
 	host, port, err := splitHostPort(rest)
 	if err != nil {
@@ -113,23 +113,23 @@ func splitHostPort(s string) (host, port string, err error) {
 		return "", "", fmt.Errorf("the host is missing")
 	}
 	if strings.ContainsAny(host, " \t/?#[]") || strings.Contains(host, ":") && !isIPv6(host) {
-		return "", "", fmt.Errorf("%q is not a host name", host)
+		return "", "", fmt.Errorf("%q is not a valid host name", host)
 	}
 	if port != "" {
 		if _, err := net.LookupPort("tcp", port); err != nil {
-			return "", "", fmt.Errorf("%q is not a port", port)
+			return "", "", fmt.Errorf("%q is not a valid port", port)
 		}
 	}
 	return host, port, nil
 }
 
-// isIPv6 accepts a zone too.
+// isIPv6 reports whether host is an IPv6 address, with or without a zone.
 func isIPv6(host string) bool {
 	addr, err := netip.ParseAddr(host)
 	return err == nil && addr.Is6()
 }
 
-// redirected is the TLS endpoint that a plain one points to with its Location.
+// redirected returns the TLS endpoint to which the Location header of a plain endpoint points.
 func (e Endpoint) redirected(location string) (Endpoint, bool) {
 	u, err := url.Parse(location)
 	if err != nil || u.Scheme != "https" {
@@ -139,7 +139,7 @@ func (e Endpoint) redirected(location string) (Endpoint, bool) {
 	if to.Port == "" {
 		to.Port = "443"
 	}
-	// The port is the controller's; the host stays the one the user named, which
-	// the certificate is for and which is known to be reachable.
+	// Only the port is taken from the redirect. The host that the user specified is kept, because it matches
+	// the certificate and is known to be reachable.
 	return to, true
 }

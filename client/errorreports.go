@@ -10,14 +10,14 @@ import (
 // ErrorReportService calls the endpoints of error reports.
 type ErrorReportService struct{ c *Client }
 
-// List gives reports; queries: "node", "since" and "to" (milliseconds), "withContent".
+// List returns reports. Query parameters: "node", "since" and "to" (milliseconds), "withContent".
 func (s *ErrorReportService) List(ctx context.Context, opts ...Option) ([]v1.ErrorReport, error) {
 	return get[[]v1.ErrorReport](ctx, s.c, path("error-reports"), opts)
 }
 
-// Get gives one report with its text.
+// Get returns one report with its text.
 func (s *ErrorReportService) Get(ctx context.Context, id string, opts ...Option) (v1.ErrorReport, error) {
-	return one[v1.ErrorReport](ctx, s.c, path("error-reports", id), append([]Option{Query("withContent", "true")}, opts...))
+	return getOne[v1.ErrorReport](ctx, s.c, path("error-reports", id), append([]Option{Query("withContent", "true")}, opts...))
 }
 
 // Delete removes the reports that match.

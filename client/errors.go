@@ -9,21 +9,21 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// APIError is an answer that says error.
+// APIError is an error response from the controller.
 type APIError struct {
-	// Status is the HTTP status; below 400 the messages alone say error.
+	// Status is the HTTP status. It is below 400 if only the messages indicate an error.
 	Status int
-	// RCs are all messages of the answer, errors or not, in order.
+	// RCs holds all messages of the response in order, including messages that are not errors.
 	RCs    []v1.ApiCallRc
 	Method string
 	Path   string
-	// Raw is the answer's body as it came.
+	// Raw is the unmodified response body.
 	Raw []byte
-	// Body is the start of an answer that is not a list of messages.
+	// Body is the beginning of a response body that is not a list of messages.
 	Body string
 }
 
-// Error is the first error message.
+// Error returns the first error message.
 func (e *APIError) Error() string {
 	for _, rc := range e.RCs {
 		if rc.RetCode.IsError() {
@@ -40,8 +40,8 @@ func (e *APIError) Error() string {
 	return text
 }
 
-// Explained is the first error message with its cause and the way on, in sentences.
-func (e *APIError) Explained() string {
+// Detailed returns the first error message followed by its cause and correction.
+func (e *APIError) Detailed() string {
 	text := e.Error()
 	for _, rc := range e.RCs {
 		if !rc.RetCode.IsError() {
@@ -57,11 +57,10 @@ func (e *APIError) Explained() string {
 	return text
 }
 
-// IsNotFound tells whether the object does not exist.
+// IsNotFound reports whether the object does not exist.
 func (e *APIError) IsNotFound() bool { return e.Status == http.StatusNotFound }
 
-// Has tells whether an entry carries the code; operation and object bits do not
-// count.
+// Has reports whether any entry carries the code, ignoring the operation and object bits.
 func (e *APIError) Has(code v1.Code) bool {
 	const mask = v1.MaskBitsType | v1.MaskBitsCode
 	for _, rc := range e.RCs {
@@ -72,30 +71,30 @@ func (e *APIError) Has(code v1.Code) bool {
 	return false
 }
 
-// IsNotFound tells whether the error says that the object does not exist.
+// IsNotFound reports whether err means that the object does not exist.
 func IsNotFound(err error) bool {
 	var e *APIError
 	return errors.As(err, &e) && e.IsNotFound()
 }
 
-// HasCode tells whether the error is an answer with the code.
+// HasCode reports whether err is an APIError with the code.
 func HasCode(err error, code v1.Code) bool {
 	var e *APIError
 	return errors.As(err, &e) && e.Has(code)
 }
 
-// Attempt is what one controller said.
+// Attempt is a failed attempt to reach one controller.
 type Attempt struct {
 	Controller string
 	Err        error
 }
 
-// ConnectError says that no controller could be reached.
+// ConnectError reports that no controller could be reached.
 type ConnectError struct {
 	Attempts []Attempt
 }
 
-// Error has one line per controller.
+// Error returns one line per controller.
 func (e *ConnectError) Error() string {
 	lines := make([]string, 0, len(e.Attempts))
 	for _, a := range e.Attempts {
@@ -104,7 +103,7 @@ func (e *ConnectError) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// Unwrap gives the errors of all controllers.
+// Unwrap returns the errors of all controllers.
 func (e *ConnectError) Unwrap() []error {
 	errs := make([]error, 0, len(e.Attempts))
 	for _, a := range e.Attempts {
@@ -113,8 +112,8 @@ func (e *ConnectError) Unwrap() []error {
 	return errs
 }
 
-// TimeoutError says that a controller took the call but did not answer in time:
-// whether the change was made is not known.
+// TimeoutError reports that a controller accepted the request but did not respond in time. The change may or
+// may not have been applied.
 type TimeoutError struct {
 	Controller string
 	Method     string
@@ -122,24 +121,24 @@ type TimeoutError struct {
 	Err        error
 }
 
-// Error names the call.
+// Error returns a message that names the request.
 func (e *TimeoutError) Error() string {
-	return fmt.Sprintf("no answer from %s in time: %s %s", e.Controller, e.Method, e.Path)
+	return fmt.Sprintf("timed out waiting for %s: %s %s", e.Controller, e.Method, e.Path)
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *TimeoutError) Unwrap() error { return e.Err }
 
-// DecodeError says that an answer is not what the API defines.
+// DecodeError reports a response that does not match the API.
 type DecodeError struct {
 	Path string
 	Err  error
 }
 
-// Error names the call and the flaw.
+// Error returns a message with the decoding error and the request path.
 func (e *DecodeError) Error() string {
 	return fmt.Sprintf("Unable to parse REST json data: %s\nRequest-Uri: %s", e.Err, e.Path)
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *DecodeError) Unwrap() error { return e.Err }

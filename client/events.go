@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// maxEventLine bounds one line of an event stream.
+// maxEventLine limits the length of a line in an event stream.
 const maxEventLine = 4 << 20
 
 // EventService reads server-sent events.
@@ -27,9 +27,9 @@ type Event struct {
 	Data []byte
 }
 
-// Stream reads events from a path below /v1, such as "events", "nodes", until the
-// context ends, the stream ends or an error comes. lastID is where to go on, or
-// "current" to be told the present state first, or empty.
+// Stream reads events from a path below /v1, such as "events", "nodes", until the context or the stream ends
+// or an error occurs. lastID is the ID after which to resume, "current" to receive the current state first,
+// or empty.
 func (s *EventService) Stream(ctx context.Context, lastID string, parts ...string) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		body, err := s.open(ctx, lastID, path(parts...))
@@ -68,7 +68,7 @@ func (s *EventService) open(ctx context.Context, lastID, path string) (io.ReadCl
 		defer res.Body.Close()
 		text, err := io.ReadAll(res.Body)
 		if err != nil {
-			return fmt.Errorf("read answer: %w", err)
+			return fmt.Errorf("cannot read the response: %w", err)
 		}
 		return &hookError{apiError(http.MethodGet, path, &response{status: res.StatusCode, body: text})}
 	})
@@ -106,13 +106,13 @@ func readEvents(r io.Reader) iter.Seq2[Event, error] {
 			}
 		}
 		if err := sc.Err(); err != nil {
-			yield(Event{}, fmt.Errorf("read events: %w", err))
+			yield(Event{}, fmt.Errorf("cannot read events: %w", err))
 		}
 	}
 }
 
-// Promotion reads which resources may become primary where; with replay the
-// present state comes first.
+// Promotion streams changes in which nodes may promote which resources. If replay is set, the current state
+// is sent first.
 func (s *EventService) Promotion(ctx context.Context, replay bool) iter.Seq2[v1.EventMayPromoteChange, error] {
 	lastID := ""
 	if replay {
@@ -138,12 +138,12 @@ type NodeEvent struct {
 	// Kind is node-create, node-modified, node-delete, node-evacuate, node-evicted
 	// or node-restored.
 	Kind string
-	// Node is the node as it is now; Old is set for node-modified.
+	// Node is the current state of the node. Old is set for node-modified.
 	Node *v1.Node
 	Old  *v1.Node
 }
 
-// Nodes reads changes of nodes.
+// Nodes streams changes to nodes.
 func (s *EventService) Nodes(ctx context.Context) iter.Seq2[NodeEvent, error] {
 	return func(yield func(NodeEvent, error) bool) {
 		for e, err := range s.Stream(ctx, "", "events", "nodes") {
@@ -170,7 +170,7 @@ func (e *NodeEvent) decode(data []byte) error {
 	if m.NewNode != nil {
 		e.Node = m.NewNode
 	}
-	if e.Node == nil { // the node itself, not wrapped
+	if e.Node == nil { // The payload is a bare node without a wrapper.
 		e.Node = &v1.Node{}
 		if err := json.Unmarshal(data, e.Node); err != nil {
 			return fmt.Errorf("event %s: %w", e.Kind, err)

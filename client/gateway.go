@@ -11,18 +11,18 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// GatewayProtocol is how clients outside the cluster reach a target.
+// GatewayProtocol is the protocol over which a target is exported.
 type GatewayProtocol string
 
-// The protocols, as their calls name them.
+// The protocols, as they appear in URL paths.
 const (
 	GatewayISCSI GatewayProtocol = "iscsi"
 	GatewayNFS   GatewayProtocol = "nfs"
 	GatewayNVMe  GatewayProtocol = "nvme-of"
 )
 
-// GatewayService calls the endpoints of targets for clients outside the cluster. Its changes
-// answer once the target is as it shall be.
+// GatewayService calls the endpoints of gateway targets. Its mutating methods return once the target has
+// reached the desired state.
 type GatewayService struct{ c *Client }
 
 func (p GatewayProtocol) path(parts ...string) string {
@@ -33,13 +33,13 @@ func (p GatewayProtocol) path(parts ...string) string {
 	return out
 }
 
-// List gives all targets of a protocol.
+// List returns all targets of a protocol.
 func (s *GatewayService) List(ctx context.Context, p GatewayProtocol, opts ...Option) ([]v1.GatewayTarget, error) {
 	out, err := get[[]v1.GatewayTarget](ctx, s.c, p.path(), opts)
 	return out, gatewayError(err)
 }
 
-// Create makes a target with its resource.
+// Create creates a target and its resource.
 func (s *GatewayService) Create(ctx context.Context, p GatewayProtocol, t v1.GatewayTarget, opts ...Option) (*Reply, error) {
 	return s.change(ctx, http.MethodPost, p.path(), t, opts)
 }
@@ -49,32 +49,32 @@ func (s *GatewayService) Modify(ctx context.Context, p GatewayProtocol, id strin
 	return s.change(ctx, http.MethodPut, p.path(id), t, opts)
 }
 
-// Delete removes a target with its data.
+// Delete deletes a target and its data.
 func (s *GatewayService) Delete(ctx context.Context, p GatewayProtocol, id string, opts ...Option) (*Reply, error) {
 	return s.change(ctx, http.MethodDelete, p.path(id), nil, opts)
 }
 
-// Start has a target served again.
+// Start starts a stopped target.
 func (s *GatewayService) Start(ctx context.Context, p GatewayProtocol, id string, opts ...Option) (*Reply, error) {
 	return s.change(ctx, http.MethodPost, p.path(id, "start"), nil, opts)
 }
 
-// Stop ends the service of a target, and keeps its data.
+// Stop stops a target and keeps its data.
 func (s *GatewayService) Stop(ctx context.Context, p GatewayProtocol, id string, opts ...Option) (*Reply, error) {
 	return s.change(ctx, http.MethodPost, p.path(id, "stop"), nil, opts)
 }
 
-// Upgrade takes a target of LINSTOR Gateway over; every other change does so too.
+// Upgrade adopts a target from LINSTOR Gateway. Any other change to the target also adopts it.
 func (s *GatewayService) Upgrade(ctx context.Context, p GatewayProtocol, id string, opts ...Option) (*Reply, error) {
 	return s.change(ctx, http.MethodPost, p.path(id, "upgrade"), nil, opts)
 }
 
-// HandBack turns a target into the external file by which LINSTOR Gateway manages it.
-func (s *GatewayService) HandBack(ctx context.Context, p GatewayProtocol, id string, opts ...Option) (*Reply, error) {
+// Revert converts a target into the external file through which LINSTOR Gateway manages it.
+func (s *GatewayService) Revert(ctx context.Context, p GatewayProtocol, id string, opts ...Option) (*Reply, error) {
 	return s.change(ctx, http.MethodPost, p.path(id, "revert"), nil, opts)
 }
 
-// Health tells which nodes could serve which kinds of targets.
+// Health reports which nodes can serve which kinds of targets.
 func (s *GatewayService) Health(ctx context.Context, opts ...Option) ([]v1.GatewayHealth, error) {
 	out, err := get[[]v1.GatewayHealth](ctx, s.c, "/api/v2/health", opts)
 	return out, gatewayError(err)
@@ -85,33 +85,34 @@ func (s *GatewayService) PutVolume(ctx context.Context, p GatewayProtocol, id st
 	return s.change(ctx, http.MethodPut, p.path(id, strconv.Itoa(v.Number)), v, opts)
 }
 
-// DeleteVolume removes a volume of a target with its data.
+// DeleteVolume deletes a volume of a target, including its data.
 func (s *GatewayService) DeleteVolume(ctx context.Context, p GatewayProtocol, id string, number int, opts ...Option) (*Reply, error) {
 	return s.change(ctx, http.MethodDelete, p.path(id, strconv.Itoa(number)), nil, opts)
 }
 
-// change answers with a plan for a dry run, and otherwise with the target's JSON alone.
+// change sends a mutating request. The reply contains a plan for a dry run, and otherwise only the target's
+// JSON.
 func (s *GatewayService) change(ctx context.Context, method, path string, body any, opts []Option) (*Reply, error) {
 	if options(opts).dryRun {
 		r, err := s.c.change(ctx, method, path, body, opts)
 		return r, gatewayError(err)
 	}
-	raw, err := ask[json.RawMessage](ctx, s.c, method, path, body, opts)
+	raw, err := doJSON[json.RawMessage](ctx, s.c, method, path, body, opts)
 	if err != nil {
 		return nil, gatewayError(err)
 	}
 	return &Reply{Status: http.StatusOK, Raw: raw}, nil
 }
 
-// gatewayError gives an error of the gateway's form the message that it holds.
+// gatewayError copies the message of a gateway API error response into the RCs of the APIError.
 func gatewayError(err error) error {
 	e, ok := errors.AsType[*APIError](err)
 	if !ok || len(e.RCs) > 0 {
 		return err
 	}
-	var said v1.GatewayError
-	if json.Unmarshal(e.Raw, &said) == nil && said.Message != "" {
-		e.RCs = []v1.ApiCallRc{{RetCode: v1.FailUnknownError, Message: said.Message}}
+	var body v1.GatewayError
+	if json.Unmarshal(e.Raw, &body) == nil && body.Message != "" {
+		e.RCs = []v1.ApiCallRc{{RetCode: v1.FailUnknownError, Message: body.Message}}
 	}
 	return e
 }

@@ -10,12 +10,12 @@ import (
 // NodeService calls the endpoints of nodes and their network interfaces.
 type NodeService struct{ c *Client }
 
-// List gives all nodes; filters: "nodes", "props".
+// List returns all nodes. Filters: "nodes", "props".
 func (s *NodeService) List(ctx context.Context, opts ...Option) ([]v1.Node, error) {
 	return get[[]v1.Node](ctx, s.c, path("nodes"), opts)
 }
 
-// Get gives one node.
+// Get returns one node.
 func (s *NodeService) Get(ctx context.Context, name string, opts ...Option) (v1.Node, error) {
 	return get[v1.Node](ctx, s.c, path("nodes", name), opts)
 }
@@ -30,57 +30,57 @@ func (s *NodeService) CreateEbs(ctx context.Context, node v1.NodeCreateEbs, opts
 	return s.c.change(ctx, http.MethodPost, path("nodes", "ebs"), node, opts)
 }
 
-// Modify changes type and properties.
+// Modify changes the node's type and properties.
 func (s *NodeService) Modify(ctx context.Context, name string, m v1.NodeModify, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("nodes", name), m, opts)
 }
 
-// Delete removes a node after its resources are gone from it.
+// Delete deletes a node once its resources have been removed.
 func (s *NodeService) Delete(ctx context.Context, name string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodDelete, path("nodes", name), nil, opts)
 }
 
-// Lost forgets a node that will never come back.
+// Lost removes a node that is permanently lost.
 func (s *NodeService) Lost(ctx context.Context, name string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodDelete, path("nodes", name, "lost"), nil, opts)
 }
 
-// Reconnect drops the connection to the node's satellite and makes a new one.
+// Reconnect closes and reestablishes the connection to the node's satellite.
 func (s *NodeService) Reconnect(ctx context.Context, name string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("nodes", name, "reconnect"), nil, opts)
 }
 
-// Adopt lets another machine take the node's place.
+// Adopt lets another host replace the node.
 func (s *NodeService) Adopt(ctx context.Context, name string, a v1.NodeAdopt, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("nodes", name, "adopt"), a, opts)
 }
 
-// Leave deletes a node and lets its satellite go to another cluster.
+// Leave deletes a node and releases its satellite, which can then join another cluster.
 func (s *NodeService) Leave(ctx context.Context, name string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("nodes", name, "leave"), nil, opts)
 }
 
-// JoinToken makes a token by which a machine joins as the node.
+// JoinToken creates a token with which a host joins the cluster as the node.
 func (s *NodeService) JoinToken(ctx context.Context, name string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("nodes", name, "join-token"), nil, opts)
 }
 
-// Restore takes an evicted or evacuating node back.
+// Restore returns an evicted or evacuating node to service.
 func (s *NodeService) Restore(ctx context.Context, name string, r v1.NodeRestore, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("nodes", name, "restore"), r, opts)
 }
 
-// Evacuate moves everything away from the node.
+// Evacuate moves all replicas off the node.
 func (s *NodeService) Evacuate(ctx context.Context, name string, e v1.NodeEvacuate, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("nodes", name, "evacuate"), e, opts)
 }
 
-// Evict declares an offline node as failed and replaces its resources.
+// Evict declares an offline node failed and replaces its replicas.
 func (s *NodeService) Evict(ctx context.Context, name string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("nodes", name, "evict"), nil, opts)
 }
 
-// Config gives the satellite's configuration.
+// Config returns the satellite's configuration.
 func (s *NodeService) Config(ctx context.Context, name string, opts ...Option) (v1.SatelliteConfig, error) {
 	return get[v1.SatelliteConfig](ctx, s.c, path("nodes", name, "config"), opts)
 }
@@ -90,12 +90,12 @@ func (s *NodeService) SetConfig(ctx context.Context, name string, cfg v1.Satelli
 	return s.c.change(ctx, http.MethodPut, path("nodes", name, "config"), cfg, opts)
 }
 
-// Interfaces gives the node's network interfaces.
+// Interfaces returns the node's network interfaces.
 func (s *NodeService) Interfaces(ctx context.Context, node string, opts ...Option) ([]v1.NetInterface, error) {
 	return get[[]v1.NetInterface](ctx, s.c, path("nodes", node, "net-interfaces"), opts)
 }
 
-// Interface gives one network interface.
+// Interface returns one network interface.
 func (s *NodeService) Interface(ctx context.Context, node, name string, opts ...Option) (v1.NetInterface, error) {
 	return get[v1.NetInterface](ctx, s.c, path("nodes", node, "net-interfaces", name), opts)
 }
@@ -115,7 +115,7 @@ func (s *NodeService) DeleteInterface(ctx context.Context, node, name string, op
 	return s.c.change(ctx, http.MethodDelete, path("nodes", node, "net-interfaces", name), nil, opts)
 }
 
-// PropertiesInfo gives the properties that a node may have.
+// PropertiesInfo returns the properties that can be set on a node.
 func (s *NodeService) PropertiesInfo(ctx context.Context, opts ...Option) (map[string]v1.PropsInfo, error) {
 	return get[map[string]v1.PropsInfo](ctx, s.c, path("nodes", "properties", "info"), opts)
 }

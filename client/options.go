@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Option changes one call.
+// Option configures a single request.
 type Option func(*call)
 
 type call struct {
@@ -19,7 +19,7 @@ type call struct {
 	timeout time.Duration
 }
 
-// DryRun asks for the Plan of a change; nothing is changed.
+// DryRun requests the Plan of a change instead of applying the change.
 func DryRun() Option {
 	return func(c *call) {
 		c.dryRun = true
@@ -27,11 +27,11 @@ func DryRun() Option {
 	}
 }
 
-// Wait asks to answer a change only when it has been applied everywhere (true)
-// or as soon as it has been accepted (false). Without it the controller decides.
+// Wait selects whether the controller responds to a change only after it has been applied on all nodes
+// (true), or as soon as it has been accepted (false). By default the controller decides.
 func Wait(wait bool) Option { return Query("wait", strconv.FormatBool(wait)) }
 
-// Query sets a query parameter; several values repeat it.
+// Query sets a query parameter. The parameter is repeated for each value.
 func Query(key string, values ...string) Option {
 	return func(c *call) {
 		c.query.Del(key)
@@ -41,8 +41,7 @@ func Query(key string, values ...string) Option {
 	}
 }
 
-// Filter limits a list to the given names, such as Filter("nodes", "a", "b"). No
-// name means no limit.
+// Filter limits a list to the given names, as in Filter("nodes", "a", "b"). Without names it has no effect.
 func Filter(key string, values ...string) Option {
 	return func(c *call) {
 		for _, v := range values {
@@ -51,7 +50,7 @@ func Filter(key string, values ...string) Option {
 	}
 }
 
-// Page asks for a part of a list; a limit of 0 is no limit.
+// Page requests a range of a list. A limit of 0 means unlimited.
 func Page(offset, limit int) Option {
 	return func(c *call) {
 		c.query.Set("offset", strconv.Itoa(offset))
@@ -59,39 +58,37 @@ func Page(offset, limit int) Option {
 	}
 }
 
-// Cached asks for the last known free space instead of asking the nodes.
+// Cached requests the last known free space instead of querying the nodes.
 func Cached() Option { return Query("cached", "true") }
 
-// WithVolumeDefinitions asks a list of resource definitions to have their volume
-// definitions in it.
+// WithVolumeDefinitions includes the volume definitions in a list of resource definitions.
 func WithVolumeDefinitions() Option { return Query("with_volume_definitions", "true") }
 
-// KeepTieBreaker makes the deletion of a resource keep it as a tiebreaker.
+// KeepTieBreaker converts a deleted replica into a tiebreaker.
 func KeepTieBreaker() Option { return Query("keep_tiebreaker", "True") }
 
-// Raw stores the answer's body as it came.
+// Raw stores the unmodified response body in dst.
 func Raw(dst *[]byte) Option { return func(c *call) { c.raw = dst } }
 
-// Timeout sets the limit of this call.
+// Timeout sets the timeout of the request.
 func Timeout(d time.Duration) Option { return func(c *call) { c.timeout = d } }
 
 func header(key, value string) Option {
 	return func(c *call) { c.header[key] = value }
 }
 
-// Reply is the answer of a change.
+// Reply is the response to a mutating request.
 type Reply struct {
 	Status int
 	// RCs are the controller's messages.
 	RCs []v1.ApiCallRc
-	// Plan is set for a dry run, and RCs are then its messages.
+	// Plan is set for a dry run. RCs then holds the plan's messages.
 	Plan *v1.Plan
-	// Raw is the answer's body as it came.
+	// Raw is the unmodified response body.
 	Raw []byte
 }
 
-// Ref is the first value of an object reference in the messages, such as
-// Ref("RscDfn").
+// Ref returns the first value of the object reference key, such as "RscDfn", in the messages.
 func (r *Reply) Ref(key string) string {
 	for _, rc := range r.RCs {
 		if v, ok := rc.ObjRefs[key]; ok {

@@ -10,12 +10,12 @@ import (
 // ResourceDefinitionService calls the endpoints of resource definitions.
 type ResourceDefinitionService struct{ c *Client }
 
-// List gives all definitions; filters: "resource_definitions", "props".
+// List returns all definitions. Filters: "resource_definitions", "props".
 func (s *ResourceDefinitionService) List(ctx context.Context, opts ...Option) ([]v1.ResourceDefinition, error) {
 	return get[[]v1.ResourceDefinition](ctx, s.c, path("resource-definitions"), opts)
 }
 
-// Get gives one definition.
+// Get returns one definition.
 func (s *ResourceDefinitionService) Get(ctx context.Context, name string, opts ...Option) (v1.ResourceDefinition, error) {
 	return get[v1.ResourceDefinition](ctx, s.c, path("resource-definitions", name), opts)
 }
@@ -35,47 +35,47 @@ func (s *ResourceDefinitionService) Delete(ctx context.Context, name string, opt
 	return s.c.change(ctx, http.MethodDelete, path("resource-definitions", name), nil, opts)
 }
 
-// Clone starts a copy of a resource; CloneStatus tells when it is done.
+// Clone starts cloning a resource. CloneStatus reports when the clone is complete.
 func (s *ResourceDefinitionService) Clone(ctx context.Context, source string, r v1.ResourceDefinitionCloneRequest, opts ...Option) (v1.ResourceDefinitionCloneStarted, error) {
-	return ask[v1.ResourceDefinitionCloneStarted](ctx, s.c, http.MethodPost, path("resource-definitions", source, "clone"), r, opts)
+	return doJSON[v1.ResourceDefinitionCloneStarted](ctx, s.c, http.MethodPost, path("resource-definitions", source, "clone"), r, opts)
 }
 
-// PlanClone gives what Clone would do.
+// PlanClone returns the plan of Clone without cloning.
 func (s *ResourceDefinitionService) PlanClone(ctx context.Context, source string, r v1.ResourceDefinitionCloneRequest, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("resource-definitions", source, "clone"), r, append(opts, DryRun()))
 }
 
-// CloneStatus tells how far a clone is.
+// CloneStatus returns the status of a clone operation.
 func (s *ResourceDefinitionService) CloneStatus(ctx context.Context, source, clone string, opts ...Option) (v1.ResourceDefinitionCloneStatus, error) {
 	return get[v1.ResourceDefinitionCloneStatus](ctx, s.c, path("resource-definitions", source, "clone", clone), opts)
 }
 
-// SyncStatus tells whether all replicas are up to date.
+// SyncStatus reports whether all replicas are up to date.
 func (s *ResourceDefinitionService) SyncStatus(ctx context.Context, name string, opts ...Option) (v1.ResourceDefinitionSyncStatus, error) {
 	return get[v1.ResourceDefinitionSyncStatus](ctx, s.c, path("resource-definitions", name, "sync-status"), opts)
 }
 
-// DeployFile writes an external file where the resource is.
+// DeployFile deploys an external file to the nodes of the resource.
 func (s *ResourceDefinitionService) DeployFile(ctx context.Context, name, file string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("resource-definitions", name, "files", file), nil, opts)
 }
 
-// UndeployFile takes an external file away.
+// UndeployFile removes an external file from the nodes of the resource.
 func (s *ResourceDefinitionService) UndeployFile(ctx context.Context, name, file string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodDelete, path("resource-definitions", name, "files", file), nil, opts)
 }
 
-// PropertiesInfo gives the properties that a definition may have.
+// PropertiesInfo returns the properties that can be set on a definition.
 func (s *ResourceDefinitionService) PropertiesInfo(ctx context.Context, opts ...Option) (map[string]v1.PropsInfo, error) {
 	return get[map[string]v1.PropsInfo](ctx, s.c, path("resource-definitions", "properties", "info"), opts)
 }
 
-// EnableProxy puts a DRBD proxy between two nodes.
+// EnableProxy enables DRBD Proxy between two nodes.
 func (s *ResourceDefinitionService) EnableProxy(ctx context.Context, name, nodeA, nodeB string, e v1.DrbdProxyEnable, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("resource-definitions", name, "drbd-proxy", "enable", nodeA, nodeB), e, opts)
 }
 
-// DisableProxy takes the DRBD proxy away.
+// DisableProxy disables DRBD Proxy between two nodes.
 func (s *ResourceDefinitionService) DisableProxy(ctx context.Context, name, nodeA, nodeB string, opts ...Option) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("resource-definitions", name, "drbd-proxy", "disable", nodeA, nodeB), nil, opts)
 }

@@ -10,7 +10,7 @@ import (
 // ScheduleService calls the endpoints of backup schedules.
 type ScheduleService struct{ c *Client }
 
-// List gives all schedules.
+// List returns all schedules.
 func (s *ScheduleService) List(ctx context.Context, opts ...Option) (v1.ScheduleList, error) {
 	return get[v1.ScheduleList](ctx, s.c, path("schedules"), opts)
 }
@@ -30,12 +30,13 @@ func (s *ScheduleService) Delete(ctx context.Context, name string, opts ...Optio
 	return s.c.change(ctx, http.MethodDelete, path("schedules", name), nil, opts)
 }
 
-// ByResource gives what is planned; queries: "rsc", "remote", "schedule", "active-only".
+// ByResource returns the scheduled backups of resources. It accepts the query parameters "rsc", "remote",
+// "schedule" and "active-only".
 func (s *ScheduleService) ByResource(ctx context.Context, opts ...Option) (v1.ScheduledRscsList, error) {
 	return get[v1.ScheduledRscsList](ctx, s.c, path("view", "schedules-by-resource"), opts)
 }
 
-// ByResourceDetails gives where a resource's schedules are set.
+// ByResourceDetails returns the levels at which a resource's schedules are set.
 func (s *ScheduleService) ByResourceDetails(ctx context.Context, resource string, opts ...Option) (v1.ScheduleDetailsList, error) {
 	return get[v1.ScheduleDetailsList](ctx, s.c, path("view", "schedules-by-resource", resource), opts)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// ErrStop may be wrapped by the error of a custom Transport to end a call at
-// once, without trying another controller; the error reaches the caller as it is.
+// ErrStop aborts a request without trying another controller if the error of a custom Transport wraps it.
+// That error is returned to the caller unchanged.
 var ErrStop = errors.New("stopped by the transport")
 
 type hookError struct{ err error }
@@ -19,8 +19,8 @@ type hookError struct{ err error }
 func (e *hookError) Error() string { return e.err.Error() }
 func (e *hookError) Unwrap() error { return e.err }
 
-// ErrInsecureAuth is wrapped by the refusal to send a password without TLS.
-var ErrInsecureAuth = errors.New("a password needs TLS")
+// ErrInsecureAuth is wrapped by the error that is returned instead of sending a password without TLS.
+var ErrInsecureAuth = errors.New("password authentication requires TLS")
 
 type insecureAuthError struct{ controller string }
 
@@ -30,7 +30,7 @@ func (e *insecureAuthError) Error() string {
 
 func (e *insecureAuthError) Unwrap() error { return ErrInsecureAuth }
 
-// send does one HTTP exchange. The caller closes the answer's body.
+// send performs one HTTP exchange. The caller must close the response body.
 func (c *Client) send(ctx context.Context, e Endpoint, method, path string, payload []byte, o *call) (*http.Response, error) {
 	target := e.BaseURL() + path
 	if q := o.query.Encode(); q != "" {
@@ -55,7 +55,7 @@ func (c *Client) send(ctx context.Context, e Endpoint, method, path string, payl
 		req.Header.Set("User-Agent", c.cfg.UserAgent)
 	}
 	if err := c.authorize(req, e); err != nil {
-		return nil, c.probe(ctx, e, err)
+		return nil, c.probeRedirect(ctx, e, err)
 	}
 	return c.exchange(req, e)
 }
@@ -82,7 +82,7 @@ func (c *Client) exchange(req *http.Request, e Endpoint) (*http.Response, error)
 	return res, nil
 }
 
-// errNoLeader means that a controller has not executed a request, so that the next one may be asked.
+// errNoLeader means that a controller did not execute the request, so it is safe to try the next controller.
 var errNoLeader = errors.New("this controller is not the leader and cannot reach one")
 
 func isRedirect(status int) bool {
@@ -108,9 +108,9 @@ func (c *Client) authorize(req *http.Request, e Endpoint) error {
 	return nil
 }
 
-// probe asks a plain endpoint, without the password, whether it redirects to TLS;
-// if not, the refusal stands.
-func (c *Client) probe(ctx context.Context, e Endpoint, refusal error) error {
+// probeRedirect checks, without sending the password, whether a plain endpoint redirects to TLS. If it does
+// not, probeRedirect returns authErr.
+func (c *Client) probeRedirect(ctx context.Context, e Endpoint, authErr error) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, e.BaseURL()+"/v1/controller/version", nil)
 	if err != nil {
 		return err
@@ -120,5 +120,5 @@ func (c *Client) probe(ctx context.Context, e Endpoint, refusal error) error {
 		return err
 	}
 	res.Body.Close()
-	return refusal
+	return authErr
 }

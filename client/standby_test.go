@@ -12,7 +12,7 @@ import (
 
 func TestControllerWithoutLeaderIsSkipped(t *testing.T) {
 	var deletes atomic.Int32
-	// Whichever server is asked first has lost its lease since it was chosen.
+	// The server that receives the first DELETE has lost its lease since the client selected it.
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodDelete && deletes.Add(1) == 1 {
 			w.Header().Set(v1.HeaderStandby, "true")

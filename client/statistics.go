@@ -6,35 +6,35 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// StatisticsService calls the counting endpoints.
+// StatisticsService calls the endpoints that count objects.
 type StatisticsService struct{ c *Client }
 
-// Nodes counts them.
+// Nodes returns the number of nodes.
 func (s *StatisticsService) Nodes(ctx context.Context, opts ...Option) (int64, error) {
 	return count(ctx, s.c, "nodes", opts)
 }
 
-// ResourceDefinitions counts them.
+// ResourceDefinitions returns the number of resource definitions.
 func (s *StatisticsService) ResourceDefinitions(ctx context.Context, opts ...Option) (int64, error) {
 	return count(ctx, s.c, "resource-definitions", opts)
 }
 
-// ResourceGroups counts them.
+// ResourceGroups returns the number of resource groups.
 func (s *StatisticsService) ResourceGroups(ctx context.Context, opts ...Option) (int64, error) {
 	return count(ctx, s.c, "resource-groups", opts)
 }
 
-// Resources counts them.
+// Resources returns the number of replicas.
 func (s *StatisticsService) Resources(ctx context.Context, opts ...Option) (int64, error) {
 	return count(ctx, s.c, "resources", opts)
 }
 
-// StoragePools counts them.
+// StoragePools returns the number of storage pools.
 func (s *StatisticsService) StoragePools(ctx context.Context, opts ...Option) (int64, error) {
 	return count(ctx, s.c, "storage-pools", opts)
 }
 
-// ErrorReports counts them.
+// ErrorReports returns the number of error reports.
 func (s *StatisticsService) ErrorReports(ctx context.Context, opts ...Option) (int64, error) {
 	return count(ctx, s.c, "error-reports", opts)
 }

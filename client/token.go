@@ -5,14 +5,15 @@ import (
 	"strings"
 )
 
-// TokenFile is where clients look for the token of this host's root.
+// TokenFile is the file from which clients read the token of the local root user.
 const TokenFile = "/var/lib/linstor.d/auth.json"
 
-// TokenFileEnv is the variable that names another file.
+// TokenFileEnv is the environment variable that overrides TokenFile.
 const TokenFileEnv = "LS_BEARER_TOKEN_FILE"
 
-// TokenIn gives the token in a file's content: a JSON object with it, or the bare text.
-func TokenIn(data []byte) string {
+// ParseToken returns the token in the content of a token file, which is either a JSON object or the bare
+// token.
+func ParseToken(data []byte) string {
 	var t struct {
 		Token string `json:"token"`
 	}

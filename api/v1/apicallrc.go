@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// ApiCallRc is one entry of the answer to a mutating call, or of an error.
-// Error, warning, info and success are told apart by the type bits of RetCode.
+// ApiCallRc is one entry of the response to a mutating request, or of an error response. The type bits of
+// RetCode distinguish errors, warnings, information and success.
 type ApiCallRc struct {
 	RetCode        Code              `json:"ret_code"`
 	Message        string            `json:"message"`
@@ -20,19 +20,19 @@ type ApiCallRc struct {
 	CreatedAt      *time.Time        `json:"created_at,omitempty"`
 }
 
-// IsError tells whether both type bits are set.
+// IsError reports whether c is an error, which has both type bits set.
 func (c Code) IsError() bool { return c&MaskBitsType == MaskError }
 
-// IsWarning tells whether the type bits say warning.
+// IsWarning reports whether c is a warning.
 func (c Code) IsWarning() bool { return c&MaskBitsType == MaskWarn }
 
-// IsInfo tells whether the type bits say info.
+// IsInfo reports whether c is informational.
 func (c Code) IsInfo() bool { return c&MaskBitsType == MaskInfo }
 
-// Number is the code proper, without type, operation and object bits.
+// Number returns the code without the type, operation and object bits.
 func (c Code) Number() int { return int(c & MaskBitsCode) }
 
-// With adds the operation and object masks where the code has none yet.
+// With returns c with the operation and object masks added, unless c already has them.
 func (c Code) With(op, object Code) Code {
 	if c&MaskBitsOp == 0 {
 		c |= op
@@ -43,16 +43,16 @@ func (c Code) With(op, object Code) Code {
 	return c
 }
 
-// MarshalJSON writes the code as the signed number that every client expects.
+// MarshalJSON encodes the code as a signed number, which all clients expect.
 func (c Code) MarshalJSON() ([]byte, error) {
 	return strconv.AppendInt(nil, int64(c), 10), nil
 }
 
-// UnmarshalJSON reads the signed number, or the unsigned one some tools write.
+// UnmarshalJSON decodes a signed number, or the unsigned number that some tools write.
 func (c *Code) UnmarshalJSON(b []byte) error {
 	var n json.Number
 	if err := json.Unmarshal(b, &n); err != nil {
-		return fmt.Errorf("return code: %w", err)
+		return fmt.Errorf("invalid return code: %w", err)
 	}
 	if i, err := strconv.ParseInt(n.String(), 10, 64); err == nil {
 		*c = Code(i)
@@ -66,7 +66,7 @@ func (c *Code) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// HasError tells whether any entry is an error.
+// HasError reports whether any entry is an error.
 func HasError(rcs []ApiCallRc) bool {
 	for _, rc := range rcs {
 		if rc.RetCode.IsError() {

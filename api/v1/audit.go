@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// AuditEntry is one call that was made to change something, whether it did or not.
+// AuditEntry records a mutating request, whether or not it changed anything.
 type AuditEntry struct {
 	Time time.Time `json:"time"`
-	// Who is the caller's name and Role what it may do; From is its address.
-	Who  string `json:"user"`
-	Role string `json:"role"`
-	From string `json:"address"`
-	// Method, Path and Request are what was asked for; secrets are masked.
+	// User, Role and Address identify the caller.
+	User    string `json:"user"`
+	Role    string `json:"role"`
+	Address string `json:"address"`
+	// Method, Path and Request describe the request. Secrets are masked.
 	Method  string          `json:"method"`
 	Path    string          `json:"path"`
 	Request json.RawMessage `json:"request,omitempty"`
-	// Status is the HTTP status of the answer: from 400 on nothing was changed, or not all.
+	// Status is the HTTP status of the response. 400 and above mean that the change was not applied, or only
+	// in part.
 	Status int `json:"status"`
 }

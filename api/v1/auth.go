@@ -12,7 +12,7 @@ type AuthToken struct {
 	IsUserToken bool   `json:"is_user_token"`
 	// Role is reader, pool-creator, operator, provisioner or administrator.
 	Role string `json:"role,omitempty"`
-	// ResourceGroups are those that an operator is limited to.
+	// ResourceGroups lists the resource groups to which an operator is restricted.
 	ResourceGroups []string `json:"resource_groups,omitempty"`
 }
 

@@ -2,7 +2,7 @@ package v1
 
 import "encoding/json"
 
-// BackupList lists what lies on a remote: backups, and files that are none.
+// BackupList lists the contents of a remote: backups and other files.
 type BackupList struct {
 	Linstor map[string]Backup `json:"linstor,omitempty"`
 	Other   *BackupOther      `json:"other,omitempty"`
@@ -10,65 +10,67 @@ type BackupList struct {
 
 // Backup is one backup on a remote.
 type Backup struct {
-	ID                string          `json:"id"`
-	StartTime         string          `json:"start_time,omitempty"`
-	StartTimestamp    int64           `json:"start_timestamp,omitempty"`
-	FinishedTime      string          `json:"finished_time,omitempty"`
-	FinishedTimestamp int64           `json:"finished_timestamp,omitempty"`
-	OriginRsc         string          `json:"origin_rsc"`
-	OriginSnap        string          `json:"origin_snap,omitempty"`
-	OriginNode        string          `json:"origin_node,omitempty"`
-	FailMessages      string          `json:"fail_messages,omitempty"`
-	Vlms              []BackupVolumes `json:"vlms"`
-	Success           bool            `json:"success,omitempty"`
-	Shipping          bool            `json:"shipping,omitempty"`
-	Restorable        bool            `json:"restorable,omitempty"`
-	S3                *BackupS3       `json:"s3,omitempty"`
-	BasedOnID         string          `json:"based_on_id,omitempty"`
-	Proof             *BackupProof    `json:"verification,omitempty"`
-	Progress          *BackupProgress `json:"progress,omitempty"`
-	// AgeMS is set for this cluster's newest good backup of each resource: the changes of so many
-	// milliseconds would be lost with the resource.
+	ID                string              `json:"id"`
+	StartTime         string              `json:"start_time,omitempty"`
+	StartTimestamp    int64               `json:"start_timestamp,omitempty"`
+	FinishedTime      string              `json:"finished_time,omitempty"`
+	FinishedTimestamp int64               `json:"finished_timestamp,omitempty"`
+	OriginRsc         string              `json:"origin_rsc"`
+	OriginSnap        string              `json:"origin_snap,omitempty"`
+	OriginNode        string              `json:"origin_node,omitempty"`
+	FailMessages      string              `json:"fail_messages,omitempty"`
+	Vlms              []BackupVolumes     `json:"vlms"`
+	Success           bool                `json:"success,omitempty"`
+	Shipping          bool                `json:"shipping,omitempty"`
+	Restorable        bool                `json:"restorable,omitempty"`
+	S3                *BackupS3           `json:"s3,omitempty"`
+	BasedOnID         string              `json:"based_on_id,omitempty"`
+	Verification      *BackupVerification `json:"verification,omitempty"`
+	Progress          *BackupProgress     `json:"progress,omitempty"`
+	// AgeMS is the age of the backup in milliseconds, that is, the period of changes that would be lost with
+	// the resource. It is set only for this cluster's newest valid backup of each resource.
 	AgeMS int64 `json:"age_ms,omitempty"`
-	// Unreplicated is set if the resource had no DRBD layer: the data is that of OriginNode only.
+	// Unreplicated is set if the resource had no DRBD layer. The backup then contains only the data of
+	// OriginNode.
 	Unreplicated bool `json:"unreplicated,omitempty"`
-	// FailedRestores tell into which resources the backup could not be restored, and why.
+	// FailedRestores lists the resources into which the backup could not be restored, with the reasons.
 	FailedRestores []string `json:"failed_restores,omitempty"`
 }
 
-// BackupProgress tells how far a backup is that is being made, restored or checked.
+// BackupProgress is the progress of a running backup, restore or verification.
 type BackupProgress struct {
-	// Kind is backup, restore, verify or restore-test.
+	// Kind is "backup", "restore", "verify" or "restore-test".
 	Kind string `json:"kind"`
-	// RateKiB is what went over the network lately, in KiB a second.
+	// RateKiB is the recent network throughput in KiB/s.
 	RateKiB int64 `json:"rate_kib"`
 	Percent int   `json:"percent"`
-	// RemainingMS is how long it takes from now on if it goes on like that, in milliseconds;
-	// 0 where it is not known.
+	// RemainingMS is the estimated remaining time in milliseconds, or 0 if it is unknown.
 	RemainingMS int64 `json:"remaining_ms"`
 }
 
-// BackupProof tells when a backup was last read back, and what came of it.
-type BackupProof struct {
-	// Timestamp is when that ended, TookMS how long it took; both in milliseconds.
-	Timestamp int64 `json:"timestamp"`
-	TookMS    int64 `json:"duration_ms"`
-	// SizeKiB is how much was downloaded for it.
+// BackupVerification is the result of the last verification of a backup.
+type BackupVerification struct {
+	// Timestamp is the time at which the verification ended, and DurationMS is its duration. Both are in
+	// milliseconds.
+	Timestamp  int64 `json:"timestamp"`
+	DurationMS int64 `json:"duration_ms"`
+	// SizeKiB is the amount of data that was downloaded.
 	SizeKiB int64 `json:"size_kib,omitempty"`
-	// Restored tells that it was restored into a volume on trial, and not only read.
+	// Restored reports that the backup was not only read but also restored into a temporary volume.
 	Restored bool `json:"restored,omitempty"`
-	// FileSystem is what was found there and checked.
+	// FileSystem is the file system that was found and checked on that volume.
 	FileSystem string `json:"file_system,omitempty"`
-	// Problem is what was wrong; empty for nothing.
+	// Problem describes the failure. It is empty if the verification succeeded.
 	Problem string `json:"problem,omitempty"`
 }
 
-// BackupVerify asks to read a backup back: the one with an id, or the newest of a resource.
+// BackupVerify requests the verification of a backup, selected by ID or as the newest backup of a resource.
 type BackupVerify struct {
 	RscName    string `json:"rsc_name,omitempty"`
 	LastBackup string `json:"last_backup,omitempty"`
 	NodeName   string `json:"node_name,omitempty"`
-	// Restore restores it into a volume on trial, checks its file system and removes it.
+	// Restore requests a restore test, which restores the backup into a temporary volume, checks its file
+	// system and deletes the volume.
 	Restore bool `json:"restore,omitempty"`
 }
 
@@ -80,22 +82,22 @@ type BackupVolumes struct {
 	S3                *BackupVolumesS3 `json:"s3,omitempty"`
 }
 
-// BackupVolumesS3 tells where a volume's data is in a bucket.
+// BackupVolumesS3 is the location of a volume's data in a bucket.
 type BackupVolumesS3 struct {
 	Key string `json:"key,omitempty"`
 }
 
-// BackupS3 tells where a backup's description is in a bucket.
+// BackupS3 is the location of a backup's manifest in a bucket.
 type BackupS3 struct {
 	MetaName string `json:"meta_name,omitempty"`
 }
 
-// BackupOther lists the names on a remote that belong to no backup.
+// BackupOther lists the files on a remote that do not belong to a backup.
 type BackupOther struct {
 	Files []string `json:"files,omitempty"`
 }
 
-// BackupRestore asks to make a resource from a backup.
+// BackupRestore is the request to create a resource from a backup.
 type BackupRestore struct {
 	SrcRscName    string            `json:"src_rsc_name,omitempty"`
 	SrcSnapName   string            `json:"src_snap_name,omitempty"`
@@ -110,7 +112,7 @@ type BackupRestore struct {
 	ForceMvRscGrp bool              `json:"force_mv_rsc_grp,omitempty"`
 }
 
-// BackupCreate asks to back a resource up.
+// BackupCreate is the request to back up a resource.
 type BackupCreate struct {
 	RscName     string `json:"rsc_name"`
 	NodeName    string `json:"node_name,omitempty"`
@@ -119,7 +121,7 @@ type BackupCreate struct {
 	DstSnapName string `json:"dst_snap_name,omitempty"`
 }
 
-// BackupAbort asks to stop transfers of a resource that are under way.
+// BackupAbort is the request to abort the running transfers of a resource.
 type BackupAbort struct {
 	RscName  string `json:"rsc_name"`
 	Restore  bool   `json:"restore,omitempty"`
@@ -127,7 +129,7 @@ type BackupAbort struct {
 	Snapshot string `json:"snapshot,omitempty"`
 }
 
-// BackupShip asks to send a resource to another cluster.
+// BackupShip is the request to send a resource to another cluster.
 type BackupShip struct {
 	SrcNodeName      string            `json:"src_node_name,omitempty"`
 	SrcRscName       string            `json:"src_rsc_name"`
@@ -145,7 +147,7 @@ type BackupShip struct {
 	DstSnapName      string            `json:"dst_snap_name,omitempty"`
 }
 
-// BackupInfo tells what restoring a backup would fetch and take.
+// BackupInfo describes the download size and the storage that a restore would need.
 type BackupInfo struct {
 	Rsc          string               `json:"rsc"`
 	Full         string               `json:"full"`
@@ -157,7 +159,7 @@ type BackupInfo struct {
 	Storpools    []BackupInfoStorPool `json:"storpools"`
 }
 
-// BackupInfoRequest chooses the backup that BackupInfo is about.
+// BackupInfoRequest selects the backup that a BackupInfo describes.
 type BackupInfoRequest struct {
 	SrcRscName  string            `json:"src_rsc_name,omitempty"`
 	SrcSnapName string            `json:"src_snap_name,omitempty"`
@@ -184,7 +186,7 @@ type BackupInfoVolume struct {
 	UsableSizeKiB int64     `json:"usable_size_kib,omitempty"`
 }
 
-// BackupSchedule turns a schedule on or off for a resource, a group or the cluster.
+// BackupSchedule enables or disables a schedule for a resource, a resource group or the cluster.
 type BackupSchedule struct {
 	RscName        string            `json:"rsc_name,omitempty"`
 	GrpName        string            `json:"grp_name,omitempty"`
@@ -197,42 +199,41 @@ type BackupSchedule struct {
 	ForceMvRscGrp  bool              `json:"force_mv_rsc_grp,omitempty"`
 }
 
-// BackupQueues lists the transfers that wait for a free slot.
+// BackupQueues lists the transfers that are waiting for a free slot.
 type BackupQueues struct {
 	NodeQueues []NodeQueue `json:"node_queues,omitempty"`
 	SnapQueues []SnapQueue `json:"snap_queues,omitempty"`
 }
 
-// BackupReceive asks a cluster to fetch a snapshot from a node of another one. Asking again
-// changes nothing.
+// BackupReceive asks a cluster to fetch a snapshot from a node of another cluster. The request is idempotent.
 type BackupReceive struct {
-	// ID is the sending cluster's for this transfer, ClusterID its own.
+	// ID is the sending cluster's ID for this transfer. ClusterID identifies the sending cluster.
 	ID        string `json:"id"`
 	ClusterID string `json:"cluster_id"`
-	// Meta describes the snapshot as the description of a backup does.
+	// Meta describes the snapshot in the format of a backup manifest.
 	Meta json.RawMessage `json:"meta"`
-	// Base is the sending cluster's id of the transfer whose snapshot this one differs from; only
-	// the differences are offered then. Without that snapshot the answer is FAIL_NOT_FOUND_SNAPSHOT.
+	// Base is the sending cluster's ID of the transfer on which this incremental transfer is based. If the
+	// receiver does not have the base snapshot, it responds with FAIL_NOT_FOUND_SNAPSHOT.
 	Base string `json:"base,omitempty"`
-	// Schedule is the one by which it is sent, and Keep how many of its snapshots are to stay,
-	// counting those that were sent as a whole; 0 keeps all.
+	// Schedule is the schedule that triggered the transfer. Keep is the number of that schedule's snapshots
+	// to retain, counted in full transfers; 0 retains all.
 	Schedule string `json:"schedule,omitempty"`
 	Keep     int    `json:"keep,omitempty"`
-	// Restore says what becomes of it; its fields about the source are not used, and an empty
-	// node is chosen.
+	// Restore describes how to restore the snapshot. Its source fields are ignored. If it names no node, the
+	// receiver chooses a node.
 	Restore BackupRestore `json:"restore"`
-	// Addresses, Port, Fingerprint and Token are those of the node that offers the snapshot.
+	// Addresses, Port, Fingerprint and Token describe the node that offers the snapshot.
 	Addresses   []string `json:"addresses"`
 	Port        int      `json:"port"`
 	Fingerprint string   `json:"fingerprint"`
 	Token       string   `json:"token"`
 }
 
-// BackupReceived is how far a cluster is with a BackupReceive.
+// BackupReceived is the state of a BackupReceive request.
 type BackupReceived struct {
 	ResourceName string `json:"resource_name"`
 	NodeName     string `json:"node_name"`
-	// Done tells that it is over: well if there is no problem.
+	// Done reports that the transfer has ended. It succeeded if Problem is empty.
 	Done    bool   `json:"done"`
 	Problem string `json:"problem,omitempty"`
 }

@@ -1,11 +1,10 @@
-// Package v1 holds the public types of the REST API: request and answer bodies
-// and the return codes. It is plain data: it must not do I/O or import anything
-// of the project.
+// Package v1 defines the public types of the REST API: request bodies, response bodies and return codes. It
+// contains plain data only, and must not perform I/O or import other packages of the project.
 package v1
 
-// Code is the 64-bit return code of an answer entry: bits 62–63 give the type
-// (error, warning, info, success), 24–25 the operation, 18–22 the object and
-// 0–14 the code proper. On the wire it is a signed number.
+// Code is the 64-bit return code of a response entry. Bits 62–63 hold the type (error, warning, info or
+// success), bits 24–25 the operation, bits 18–22 the object, and bits 0–14 the code number. On the wire it is
+// a signed number.
 type Code uint64
 
 // Masks of the parts of a Code.
@@ -44,7 +43,7 @@ const (
 	MaskBitsCode              Code = 0x7FFF
 )
 
-// Success codes and codes of the transport itself.
+// Success codes and transport-level codes.
 const (
 	Created            Code = 0x1
 	Deleted            Code = 0x2
@@ -273,7 +272,7 @@ const (
 	WarnDeprecated                     Code = 0x8000000000000FA0
 )
 
-// Infos.
+// Informational codes.
 const (
 	InfoNoResourceSpawned                Code = 0x4000000000002710
 	InfoNodeNameMismatch                 Code = 0x4000000000002711

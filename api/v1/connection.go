@@ -32,7 +32,7 @@ type ResourceConnectionModify struct {
 	DeleteNamespaces []string          `json:"delete_namespaces,omitempty"`
 }
 
-// DrbdProxyEnable asks to put DRBD Proxy between two replicas.
+// DrbdProxyEnable is the request to enable DRBD Proxy between two replicas.
 type DrbdProxyEnable struct {
 	Port       int32 `json:"port,omitempty"`
 	PortSrc    int32 `json:"port_src,omitempty"`

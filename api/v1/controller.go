@@ -1,13 +1,13 @@
 package v1
 
-// ControllerPropsModify changes the properties of the controller, which hold for the whole cluster.
+// ControllerPropsModify changes the controller properties, which apply to the entire cluster.
 type ControllerPropsModify struct {
 	OverrideProps    map[string]string `json:"override_props,omitempty"`
 	DeleteProps      []string          `json:"delete_props,omitempty"`
 	DeleteNamespaces []string          `json:"delete_namespaces,omitempty"`
 }
 
-// ControllerConfig are the settings that the controller runs with.
+// ControllerConfig is the effective configuration of the controller.
 type ControllerConfig struct {
 	Config *ControllerConfigConfig `json:"config,omitempty"`
 	Debug  *ControllerConfigDebug  `json:"debug,omitempty"`
@@ -18,17 +18,17 @@ type ControllerConfig struct {
 	LDAP   *ControllerConfigLdap   `json:"ldap,omitempty"`
 }
 
-// ControllerConfigConfig tells where the configuration files are.
+// ControllerConfigConfig is the location of the configuration files.
 type ControllerConfigConfig struct {
 	Dir string `json:"dir,omitempty"`
 }
 
-// ControllerConfigDebug are settings for looking for faults.
+// ControllerConfigDebug holds the debug settings.
 type ControllerConfigDebug struct {
 	ConsoleEnabled bool `json:"console_enabled,omitempty"`
 }
 
-// ControllerConfigLog are the controller's settings for logging.
+// ControllerConfigLog holds the controller's logging settings.
 type ControllerConfigLog struct {
 	PrintStackTrace    bool     `json:"print_stack_trace,omitempty"`
 	Directory          string   `json:"directory,omitempty"`
@@ -40,7 +40,7 @@ type ControllerConfigLog struct {
 	RestAccessMode     string   `json:"rest_access_mode,omitempty"`
 }
 
-// ControllerConfigDb tells which database the controller uses.
+// ControllerConfigDb holds the controller's database settings.
 type ControllerConfigDb struct {
 	ConnectionURL        string                  `json:"connection_url,omitempty"`
 	CaCertificate        string                  `json:"ca_certificate,omitempty"`
@@ -51,33 +51,33 @@ type ControllerConfigDb struct {
 	K8s                  *ControllerConfigDbK8s  `json:"k8s,omitempty"`
 }
 
-// ControllerConfigDbEtcd are the settings of an etcd database.
+// ControllerConfigDbEtcd holds the settings of an etcd database.
 type ControllerConfigDbEtcd struct {
 	OperationsPerTransaction int32  `json:"operations_per_transaction,omitempty"`
 	Prefix                   string `json:"prefix,omitempty"`
 }
 
-// ControllerConfigDbK8s are the settings of a database in Kubernetes.
+// ControllerConfigDbK8s holds the settings of a database in Kubernetes.
 type ControllerConfigDbK8s struct {
 	RequestRetries     int32 `json:"request_retries,omitempty"`
 	MaxRollbackEntries int32 `json:"max_rollback_entries,omitempty"`
 }
 
-// ControllerConfigHttp tells where HTTP is served.
+// ControllerConfigHttp holds the settings of the HTTP listener.
 type ControllerConfigHttp struct {
 	Enabled       bool   `json:"enabled,omitempty"`
 	ListenAddress string `json:"listen_address,omitempty"`
 	Port          int32  `json:"port,omitempty"`
 }
 
-// ControllerConfigHttps tells where HTTPS is served.
+// ControllerConfigHttps holds the settings of the HTTPS listener.
 type ControllerConfigHttps struct {
 	Enabled       bool   `json:"enabled,omitempty"`
 	ListenAddress string `json:"listen_address,omitempty"`
 	Port          int32  `json:"port,omitempty"`
 }
 
-// ControllerConfigLdap are the settings for signing in by LDAP.
+// ControllerConfigLdap holds the settings for LDAP authentication.
 type ControllerConfigLdap struct {
 	Enabled             bool   `json:"enabled,omitempty"`
 	PublicAccessAllowed bool   `json:"public_access_allowed,omitempty"`
@@ -87,13 +87,13 @@ type ControllerConfigLdap struct {
 	SearchFilter        string `json:"search_filter,omitempty"`
 }
 
-// ControllerVersion tells which controller and which API this is.
+// ControllerVersion holds the versions of the controller and its API.
 type ControllerVersion struct {
 	Version        string `json:"version,omitempty"`
 	GitHash        string `json:"git_hash,omitempty"`
 	BuildTime      string `json:"build_time,omitempty"`
 	RestAPIVersion string `json:"rest_api_version,omitempty"`
-	// Cluster is the fingerprint of the cluster's certificate authority. It is no secret; a
-	// satellite with it in netcom.cluster lets no other cluster claim it.
+	// Cluster is the fingerprint of the cluster's certificate authority. It is not secret. A satellite that
+	// has it configured as netcom.cluster cannot be claimed by any other cluster.
 	Cluster string `json:"cluster,omitempty"`
 }

@@ -1,159 +1,159 @@
 package v1
 
-// Kinds of findings of the doctor.
+// The kinds of doctor findings.
 const (
-	// DoctorSplitBrain: two nodes were both written to without the other.
+	// DoctorSplitBrain means that two nodes were both written to while disconnected from each other.
 	DoctorSplitBrain = "split-brain"
-	// DoctorDoubtful: one node has newer data, but it is not certain that the other
-	// has no writes of its own.
-	DoctorDoubtful = "possible-split-brain"
-	// DoctorUnrelated: two nodes have no data generation in common.
+	// DoctorPossibleSplitBrain means that one node has newer data, but the other node may have writes of its
+	// own.
+	DoctorPossibleSplitBrain = "possible-split-brain"
+	// DoctorUnrelated means that two nodes have no data generation in common.
 	DoctorUnrelated = "unrelated"
-	// DoctorStandAlone: a connection is cut off, and no data is at risk.
+	// DoctorStandAlone means that a connection is StandAlone and no data is at risk.
 	DoctorStandAlone = "stand-alone"
-	// DoctorDisconnected: two nodes try to reach each other.
+	// DoctorDisconnected means that two nodes are trying to connect to each other.
 	DoctorDisconnected = "disconnected"
-	// DoctorUnreachable: a node's satellite does not answer.
+	// DoctorUnreachable means that a node's satellite does not respond.
 	DoctorUnreachable = "unreachable"
-	// DoctorDown: DRBD on a node does not run the resource.
+	// DoctorDown means that the DRBD resource is down on a node.
 	DoctorDown = "down"
-	// DoctorSuspended: writes are held or refused.
+	// DoctorSuspended means that writes are suspended or rejected.
 	DoctorSuspended = "suspended"
-	// DoctorDisk: a disk is not up to date and nothing makes it so.
+	// DoctorDisk means that a disk is not UpToDate and is not being resynchronized.
 	DoctorDisk = "disk"
-	// DoctorNoGoodCopy: no node that answers has the data up to date.
-	DoctorNoGoodCopy = "no-up-to-date-replica"
-	// DoctorDistrust: a node without a disk takes no copy that it is connected to for good.
-	DoctorDistrust = "diskless-mismatch"
-	// DoctorResync: DRBD is bringing a disk up to date.
+	// DoctorNoUpToDateReplica means that no reachable node has UpToDate data.
+	DoctorNoUpToDateReplica = "no-up-to-date-replica"
+	// DoctorDisklessMismatch means that a diskless node does not accept any connected replica as UpToDate.
+	DoctorDisklessMismatch = "diskless-mismatch"
+	// DoctorResync means that DRBD is resynchronizing a disk.
 	DoctorResync = "resync"
-	// DoctorNoCopy: no node has a disk of the resource.
-	DoctorNoCopy = "no-replica"
-	// DoctorUnreplicated: the resource has disks on several nodes, and nothing replicates between them.
+	// DoctorNoReplica means that the resource has no diskful replica.
+	DoctorNoReplica = "no-replica"
+	// DoctorUnreplicated means that the resource has disks on several nodes without replication between them.
 	DoctorUnreplicated = "unreplicated"
-	// DoctorError: a satellite cannot bring its replica to what is wanted.
+	// DoctorError means that a satellite cannot bring its replica to the desired state.
 	DoctorError = "error"
-	// DoctorOutOfSync is a pair of connected, UpToDate replicas with blocks that are marked out of sync.
+	// DoctorOutOfSync means that two connected, UpToDate replicas have blocks that are marked out of sync.
 	DoctorOutOfSync = "out-of-sync"
-	// DoctorStoragePool is a storage pool of a replica that is full or cannot be used.
+	// DoctorStoragePool means that a replica's storage pool is full or unusable.
 	DoctorStoragePool = "storage-pool"
 )
 
-// DoctorReconnect is the kind of action that joins two nodes again without giving
-// up data: DRBD itself finds out what has to be copied, and to where.
+// DoctorReconnect is the action that reconnects two nodes without discarding data. DRBD determines which
+// blocks to copy and in which direction.
 const DoctorReconnect = "reconnect"
 
-// DoctorRestart is the kind of action that joins two nodes of which the first has no
-// disk and is not in use: DRBD there begins anew, without the memory of data that no
-// replica has any more.
+// DoctorRestart is the action that reconnects two nodes if the first node is diskless and not in use. It
+// restarts the DRBD resource on that node, which makes DRBD forget a data generation that no replica has
+// anymore.
 const DoctorRestart = "restart"
 
-// DoctorTrust is the kind of action that has a node call its data up to date, where all
-// copies are there, connected and the same, and all of them are called outdated.
-const DoctorTrust = "mark-up-to-date"
+// DoctorMarkUpToDate is the action that marks a node's data UpToDate. It applies if all replicas are present,
+// connected, identical and Outdated.
+const DoctorMarkUpToDate = "mark-up-to-date"
 
-// Diagnosis is what the doctor says about one replicated resource.
+// Diagnosis is the doctor's result for one replicated resource.
 type Diagnosis struct {
 	ResourceName string `json:"resource_name"`
-	// Healthy resources have no findings.
+	// Healthy is true if there are no findings.
 	Healthy  bool            `json:"healthy"`
 	Findings []DoctorFinding `json:"findings"`
-	// SafeActions give up nothing that was written anywhere.
+	// SafeActions lists the actions that do not discard any written data.
 	SafeActions []DoctorAction `json:"safe_actions"`
-	// AutoHeal tells that Holdfast takes the safe actions by itself.
+	// AutoHeal reports whether Holdfast performs the safe actions automatically.
 	AutoHeal bool `json:"auto_heal"`
-	// Choices are for the user: each keeps the data of one side.
+	// Choices lists the options that the user must decide between. Each option keeps the data of one side.
 	Choices []DoctorChoice `json:"choices"`
-	// Pending are choices that were made and wait until what is given up is kept.
+	// Pending lists the accepted choices that are waiting for a snapshot of the data to be discarded.
 	Pending []DoctorPending `json:"pending,omitempty"`
 }
 
-// Phases of a choice that was made and is not carried out yet.
+// The phases of a choice that has been accepted but not yet executed.
 const (
-	// DoctorPhaseSnapshot: the snapshot of what is given up is being taken.
+	// DoctorPhaseSnapshot means that the snapshot of the data to be discarded is being taken.
 	DoctorPhaseSnapshot = "snapshot"
-	// DoctorPhaseUsed: the data may have changed since the snapshot; nothing happens
-	// until the choice is made again.
-	DoctorPhaseUsed = "modified"
+	// DoctorPhaseModified means that the data may have changed since the snapshot. Nothing happens until the
+	// user repeats the choice.
+	DoctorPhaseModified = "modified"
 )
 
-// DoctorPending is a node that gives up its data once that is kept in a snapshot.
+// DoctorPending describes a node that will discard its data once that data has been saved in a snapshot.
 type DoctorPending struct {
 	Node string `json:"node"`
-	// Survivors are the nodes whose data is taken over.
+	// Survivors lists the nodes whose data replaces the discarded data.
 	Survivors []string `json:"survivors"`
-	// Snapshot is the name of the snapshot that keeps what is given up.
+	// Snapshot is the name of the snapshot that preserves the discarded data.
 	Snapshot string `json:"snapshot"`
 	Phase    string `json:"phase"`
-	// Since is when the choice was made, in milliseconds since 1970.
+	// Since is the time of the choice in Unix milliseconds.
 	Since int64 `json:"since"`
-	// Waits says what has to happen first, Correction what helps if it does not.
-	Waits      string `json:"waiting_for,omitempty"`
+	// WaitingFor describes what has to happen first. Correction describes what to do if it does not happen.
+	WaitingFor string `json:"waiting_for,omitempty"`
 	Correction string `json:"correction,omitempty"`
 }
 
-// DoctorFinding is one thing that is not as it should be.
+// DoctorFinding is a problem that the doctor found.
 type DoctorFinding struct {
-	// Kind is one of the constants, such as split-brain.
+	// Kind is one of the finding kinds, such as DoctorSplitBrain.
 	Kind  string   `json:"kind"`
 	Nodes []string `json:"nodes"`
-	// Words say it to a person.
-	Words string `json:"message"`
-	// Since is when the controller first saw the connection cut off, in milliseconds
-	// since 1970; DRBD does not know when data diverged.
+	// Message is a human-readable description.
+	Message string `json:"message"`
+	// Since is the time at which the controller first saw the connection StandAlone, in Unix milliseconds.
+	// DRBD does not record when the data diverged.
 	Since int64 `json:"since,omitempty"`
-	// OutOfSyncKiB is how much differs as far as the nodes know; missing where none
-	// of them tells.
+	// OutOfSyncKiB is the amount of data that differs, as far as the nodes know. It is nil if no node reports
+	// it.
 	OutOfSyncKiB *int64 `json:"out_of_sync_kib,omitempty"`
-	// Advice lists what the user can do about it.
+	// Advice lists possible corrections.
 	Advice []DoctorAdvice `json:"advice,omitempty"`
 }
 
-// DoctorAdvice is an instruction for the user.
+// DoctorAdvice is a corrective step for the user.
 type DoctorAdvice struct {
 	Text string `json:"text"`
-	// Node is where it is carried out; empty for any client of the controller.
+	// Node is the node on which to perform the step. It is empty if any client of the controller will do.
 	Node string `json:"node,omitempty"`
-	// Command carries the instruction out; it is empty where no single command does.
+	// Command performs the step. It is empty if no single command does.
 	Command string `json:"command,omitempty"`
 }
 
-// DoctorAction is what may be done without loss of data.
+// DoctorAction is an action that can be performed without data loss.
 type DoctorAction struct {
 	Kind string `json:"kind"`
 	Node string `json:"node"`
 	Peer string `json:"peer"`
-	// Why is the proof that nothing gets lost.
-	Why string `json:"reason"`
-	// Situation names what the two nodes are like. Futile tells that the action was taken in
-	// this very situation and did not help: Holdfast does not repeat it by itself.
-	Situation string `json:"situation,omitempty"`
-	Futile    bool   `json:"ineffective,omitempty"`
+	// Reason explains why no data is lost.
+	Reason string `json:"reason"`
+	// Situation identifies the state of the two nodes. Ineffective reports that the action was already tried
+	// in the same situation without success, so Holdfast does not repeat it automatically.
+	Situation   string `json:"situation,omitempty"`
+	Ineffective bool   `json:"ineffective,omitempty"`
 }
 
-// DoctorChoice keeps the data of one node and gives up that of others.
+// DoctorChoice is an option that keeps the data of one node and discards the data of other nodes.
 type DoctorChoice struct {
 	Survivor string `json:"survivor"`
-	// SameData are nodes with the same data as the survivor.
+	// SameData lists the nodes that have the same data as the survivor.
 	SameData []string `json:"same_data,omitempty"`
-	Losers   []string `json:"victims"`
-	// InUse are the losers that are in use; that has to end first.
+	Victims  []string `json:"victims"`
+	// InUse lists the victims that are in use. They must be released first.
 	InUse []string `json:"in_use,omitempty"`
-	// NoSnapshot says of each loser that can have no snapshot why; what it gives up is
-	// lost. Empty where all can: then a snapshot is taken first.
+	// NoSnapshot gives the reason for each victim of which no snapshot can be taken; the discarded data of
+	// such a victim is lost. If NoSnapshot is empty, a snapshot is taken first.
 	NoSnapshot []string `json:"no_snapshot,omitempty"`
-	// Loss says what is given up.
+	// Loss describes the data that is discarded.
 	Loss string `json:"loss"`
-	// Command does it.
+	// Command is the command line that selects this choice.
 	Command string `json:"command"`
 }
 
-// DoctorOrder joins the nodes of a resource again: with Reconnect where nothing gets
-// lost, with Survivor by giving up the data of the others.
-type DoctorOrder struct {
+// DoctorRequest asks the doctor to reconnect the nodes of a resource: with Reconnect if no data is lost, or
+// with Survivor by discarding the data of the other nodes.
+type DoctorRequest struct {
 	// Survivor is the node whose data is kept.
 	Survivor string `json:"survivor,omitempty"`
-	// WithoutSnapshot accepts that the data that is given up is not kept in a snapshot.
+	// WithoutSnapshot accepts that the discarded data is not saved in a snapshot.
 	WithoutSnapshot bool `json:"without_snapshot,omitempty"`
 	Reconnect       bool `json:"reconnect,omitempty"`
 }

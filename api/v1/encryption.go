@@ -1,6 +1,6 @@
 package v1
 
-// PassphraseStatus tells whether a master passphrase is set and known.
+// PassphraseStatus reports whether a master passphrase is set and whether it has been entered.
 type PassphraseStatus struct {
 	Status string `json:"status"`
 }

@@ -1,6 +1,6 @@
 package v1
 
-// ErrorReport is one stored error, with its text where that was asked for.
+// ErrorReport is a stored error report. Text is set only if it was requested.
 type ErrorReport struct {
 	NodeName         string `json:"node_name,omitempty"`
 	ErrorTime        int64  `json:"error_time"`
@@ -16,7 +16,7 @@ type ErrorReport struct {
 	OriginLine       int32  `json:"origin_line,omitempty"`
 }
 
-// ErrorReportDelete chooses the error reports to delete.
+// ErrorReportDelete selects the error reports to delete.
 type ErrorReportDelete struct {
 	Since     int64    `json:"since,omitempty"`
 	To        int64    `json:"to,omitempty"`

@@ -1,12 +1,12 @@
 package v1
 
-// Explanation is one row of the answer to the explain calls: what is wanted of an
-// object, what is there, what is missing and why it is not done yet.
+// Explanation is one row of the response of the explain endpoints. It gives an object's desired and observed
+// state, what is missing, and the reason for the difference.
 type Explanation struct {
 	Object     string `json:"object"`
-	Wanted     string `json:"desired,omitempty"`
-	Have       string `json:"observed,omitempty"`
+	Desired    string `json:"desired,omitempty"`
+	Observed   string `json:"observed,omitempty"`
 	Missing    string `json:"missing,omitempty"`
-	Why        string `json:"reason,omitempty"`
+	Reason     string `json:"reason,omitempty"`
 	Correction string `json:"correction,omitempty"`
 }

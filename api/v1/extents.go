@@ -1,11 +1,11 @@
 package v1
 
-// SnapshotExtents says where a volume of a snapshot holds data, or differs from an earlier snapshot.
-// The extents may cover more than that, never less.
+// SnapshotExtents lists the ranges in which a snapshot volume contains data or differs from an earlier
+// snapshot. The extents may cover more than those ranges, but never less.
 type SnapshotExtents struct {
 	// SizeBytes is the size of the volume's device.
 	SizeBytes int64 `json:"size_bytes"`
-	// Extents ascend and do not overlap.
+	// Extents is sorted by offset and has no overlaps.
 	Extents []Extent `json:"extents"`
 }
 

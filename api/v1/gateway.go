@@ -1,32 +1,32 @@
 package v1
 
-// GatewayTarget is a resource that clients reach by iSCSI, NFS or NVMe/TCP, as version 2 of
-// LINSTOR Gateway's API has it. Which fields there are depends on the protocol.
+// GatewayTarget is a resource that is exported over iSCSI, NFS or NVMe/TCP, in the format of version 2 of the
+// LINSTOR Gateway API. The protocol determines which fields are used.
 type GatewayTarget struct {
-	// IQN, NQN and Name name a target of iSCSI, NVMe/TCP and NFS.
+	// IQN, NQN and Name identify an iSCSI, NVMe/TCP and NFS target, respectively.
 	IQN  string `json:"iqn,omitempty"`
 	NQN  string `json:"nqn,omitempty"`
 	Name string `json:"name,omitempty"`
-	// ServiceIPs are addresses with the length of their prefix. NFS and NVMe/TCP have their first
-	// address in ServiceIP, and need ServiceIPs only for several.
+	// ServiceIPs lists addresses in CIDR notation. NFS and NVMe/TCP targets have their first address in
+	// ServiceIP, and need ServiceIPs only if they have several addresses.
 	ServiceIPs        []string `json:"service_ips,omitempty"`
 	ServiceIP         string   `json:"service_ip,omitempty"`
 	AllowedInitiators []string `json:"allowed_initiators,omitzero"`
 	AllowedIPs        []string `json:"allowed_ips,omitzero"`
 	Username          string   `json:"username,omitempty"`
-	// Password is only for requests.
+	// Password is used only in requests.
 	Password       string          `json:"password,omitempty"`
 	Implementation string          `json:"implementation,omitempty"`
 	ResourceGroup  string          `json:"resource_group"`
 	Volumes        []GatewayVolume `json:"volumes"`
-	// GrossSize tells that sizes are those of the storage.
+	// GrossSize means that the sizes refer to the backing storage.
 	GrossSize bool `json:"gross_size"`
 	// ResourceTimeout is how long to wait for the target, in nanoseconds.
 	ResourceTimeout int64          `json:"resource_timeout,omitempty"`
 	Status          *GatewayStatus `json:"status,omitempty"`
 }
 
-// GatewayVolume is one unit, namespace or export of a target.
+// GatewayVolume is a logical unit, namespace or export of a target.
 type GatewayVolume struct {
 	Number              int           `json:"number"`
 	SizeKiB             int64         `json:"size_kib"`
@@ -35,13 +35,13 @@ type GatewayVolume struct {
 	ExportPath          string        `json:"export_path,omitempty"`
 }
 
-// GatewayOwner owns the root folder of a new file system.
+// GatewayOwner is the owner of the root directory of a new file system.
 type GatewayOwner struct {
 	User  string `json:"User"`
 	Group string `json:"Group"`
 }
 
-// GatewayStatus is how a target is.
+// GatewayStatus is the status of a target.
 type GatewayStatus struct {
 	// State is OK, Degraded, Bad or Unknown.
 	State string `json:"state"`
@@ -51,7 +51,7 @@ type GatewayStatus struct {
 	Primary string               `json:"primary"`
 	Nodes   []string             `json:"nodes"`
 	Volumes []GatewayVolumeState `json:"volumes"`
-	// Problems says by node why it cannot serve the target.
+	// Problems holds, by node, the reason why the node cannot serve the target.
 	Problems map[string]string `json:"problems,omitempty"`
 }
 
@@ -61,24 +61,24 @@ type GatewayVolumeState struct {
 	State  string `json:"state"`
 }
 
-// GatewayVolumeAnswer is a volume with its state.
-type GatewayVolumeAnswer struct {
+// GatewayVolumeResponse is a volume with its state.
+type GatewayVolumeResponse struct {
 	Volume GatewayVolume      `json:"volume"`
 	Status GatewayVolumeState `json:"status"`
 }
 
-// GatewayError is the body of the gateway's errors.
+// GatewayError is the body of an error response of the gateway API.
 type GatewayError struct {
 	// Code is the text of the HTTP status.
 	Code    string `json:"code"`
 	Message string `json:"message"`
 }
 
-// GatewayHealth tells whether a node can serve targets of a kind.
+// GatewayHealth reports whether a node can serve one kind of target.
 type GatewayHealth struct {
 	Node string `json:"node"`
 	// Server is iscsi, nvme-of, nfs or nfs-ganesha.
 	Server string `json:"server"`
-	// Problem is what the node lacks, with the correction; empty for nothing.
+	// Problem describes what is missing on the node, and the correction. It is empty if nothing is missing.
 	Problem string `json:"problem,omitempty"`
 }

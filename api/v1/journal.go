@@ -6,8 +6,9 @@ import "time"
 type JournalEntry struct {
 	Revision int64     `json:"revision"`
 	Time     time.Time `json:"time"`
-	// Actors are those whose changes share the revision.
+	// Actors lists the originators of the changes in this revision.
 	Actors []string `json:"actors"`
-	// Changes are "create", "modify" or "delete", the kind and the key of each object.
+	// Changes has one entry per object, consisting of the action ("create", "modify" or "delete"), the kind
+	// and the key.
 	Changes []string `json:"changes"`
 }

@@ -1,9 +1,9 @@
 package v1
 
-// LayerType is one of the values listed here.
+// LayerType identifies a layer of a replica's device stack.
 type LayerType string
 
-// The layers that a replica can consist of.
+// The layer types.
 const (
 	LayerTypeDrbd       LayerType = "DRBD"
 	LayerTypeLuks       LayerType = "LUKS"
@@ -73,7 +73,7 @@ type BCacheResource struct {
 	BcacheVolumes []BCacheVolume `json:"bcache_volumes,omitempty"`
 }
 
-// DrbdConnection tells how a replica is connected to one peer.
+// DrbdConnection is the state of a replica's connection to one peer.
 type DrbdConnection struct {
 	Connected bool   `json:"connected"`
 	Message   string `json:"message,omitempty"`

@@ -2,10 +2,10 @@ package v1
 
 import "encoding/json"
 
-// The messages with which the controllers of LINSTOR clusters ship snapshots to each other. Their
-// fields are LINSTOR's.
+// The messages that the controllers of LINSTOR clusters exchange to ship snapshots. LINSTOR defines their
+// fields.
 type (
-	// LinstorBaseRequest asks which snapshot both clusters have.
+	// LinstorBaseRequest asks for a snapshot that both clusters have.
 	LinstorBaseRequest struct {
 		SrcVersion      []int    `json:"srcVersion"`
 		SrcClusterID    string   `json:"srcClusterId"`
@@ -13,19 +13,19 @@ type (
 		SrcSnapDfnUUIDs []string `json:"srcSnapDfnUuids"`
 		DstNodeName     string   `json:"dstNodeName,omitempty"`
 	}
-	// LinstorBase is the answer to that.
+	// LinstorBase is the response to a LinstorBaseRequest.
 	LinstorBase struct {
-		CanReceive        bool           `json:"canReceive"`
-		PrevSnapUUID      string         `json:"prevSnapUuid,omitempty"`
-		ResetData         bool           `json:"resetData"`
-		DstBaseSnapName   string         `json:"dstBaseSnapName,omitempty"`
-		DstActualNodeName string         `json:"dstActualNodeName,omitempty"`
-		Responses         []LinstorWords `json:"responses"`
+		CanReceive        bool             `json:"canReceive"`
+		PrevSnapUUID      string           `json:"prevSnapUuid,omitempty"`
+		ResetData         bool             `json:"resetData"`
+		DstBaseSnapName   string           `json:"dstBaseSnapName,omitempty"`
+		DstActualNodeName string           `json:"dstActualNodeName,omitempty"`
+		Responses         []LinstorMessage `json:"responses"`
 	}
 	// LinstorShipRequest asks a cluster to receive a snapshot.
 	LinstorShipRequest struct {
 		SrcVersion []int `json:"srcVersion"`
-		// MetaData describes the snapshot as beside a backup in a bucket.
+		// MetaData describes the snapshot in the format of a backup manifest.
 		MetaData          json.RawMessage   `json:"metaData"`
 		SrcBackupName     string            `json:"srcBackupName"`
 		SrcClusterID      string            `json:"srcClusterId"`
@@ -46,13 +46,13 @@ type (
 		DstActualNodeName string            `json:"dstActualNodeName,omitempty"`
 		ForceRscGrp       bool              `json:"forceRscGrp"`
 	}
-	// LinstorShip is the answer to that.
+	// LinstorShip is the response to a LinstorShipRequest.
 	LinstorShip struct {
-		CanReceive bool           `json:"canReceive"`
-		Responses  []LinstorWords `json:"responses"`
+		CanReceive bool             `json:"canReceive"`
+		Responses  []LinstorMessage `json:"responses"`
 	}
-	// LinstorReceiveRequest tells the sending cluster where a node waits for the volumes, and later
-	// that it has them.
+	// LinstorReceiveRequest notifies the sending cluster of the address at which a node waits for the
+	// volumes, and later that the node has received them.
 	LinstorReceiveRequest struct {
 		CanReceive        bool            `json:"canReceive"`
 		Responses         json.RawMessage `json:"responses"`
@@ -60,28 +60,28 @@ type (
 		StltRemoteName    string          `json:"stltRemoteName"`
 		RemoteURL         string          `json:"remoteUrl"`
 		DstStltIP         string          `json:"dstStltIp"`
-		// DstStltPort has the port for each volume, by its number and the suffix of its layer.
+		// DstStltPort holds the port for each volume, keyed by volume number and layer suffix.
 		DstStltPort        map[string]int `json:"dstStltPort"`
 		SrcBaseSnapDfnUUID string         `json:"srcBaseSnapDfnUuid,omitempty"`
 		UseZstd            bool           `json:"useZstd"`
 		SrcStltRemoteName  string         `json:"srcStltRemoteName"`
 	}
-	// LinstorDone tells the sending cluster that it need not remember a transfer.
+	// LinstorDone notifies the sending cluster that it can forget a transfer.
 	LinstorDone struct {
 		Responses         json.RawMessage `json:"responses"`
 		LinstorRemoteName string          `json:"linstorRemoteName"`
 		StltRemoteName    string          `json:"stltRemoteName"`
 		RemoteURL         string          `json:"remoteUrl"`
 	}
-	// LinstorAbort tells a cluster that snapshots are not shipped any more, by their resources.
+	// LinstorAbort notifies a cluster that the shipping of snapshots, listed by resource, was aborted.
 	LinstorAbort struct {
 		Responses              json.RawMessage     `json:"responses"`
 		ClusterID              string              `json:"clusterId"`
 		ClusterVersion         []int               `json:"clusterVersion"`
 		RscAndSnapNamesToAbort map[string][]string `json:"rscAndSnapNamesToAbort"`
 	}
-	// LinstorWords are what a controller says to another one.
-	LinstorWords struct {
+	// LinstorMessage is a status or error message from one controller to another.
+	LinstorMessage struct {
 		ReturnCode Code   `json:"returnCode"`
 		Message    string `json:"message"`
 		Cause      string `json:"cause,omitempty"`

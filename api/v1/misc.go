@@ -1,9 +1,9 @@
 package v1
 
-// LogLevel is one of the values listed here.
+// LogLevel is the verbosity of a log.
 type LogLevel string
 
-// The log levels, from the quietest on.
+// The log levels, from least to most verbose.
 const (
 	LogLevelError LogLevel = "ERROR"
 	LogLevelWarn  LogLevel = "WARN"
@@ -12,17 +12,17 @@ const (
 	LogLevelTrace LogLevel = "TRACE"
 )
 
-// DatabaseBackupRequest names the copy of the database to be made.
+// DatabaseBackupRequest names the database backup to create.
 type DatabaseBackupRequest struct {
 	BackupName string `json:"backup_name,omitempty"`
 }
 
-// CreateMultiSnapshotRequest asks for several snapshots at the same moment.
+// CreateMultiSnapshotRequest is the request to take several snapshots at the same point in time.
 type CreateMultiSnapshotRequest struct {
 	Snapshots []Snapshot `json:"snapshots,omitempty"`
 }
 
-// S3Remote is a bucket that backups go to.
+// S3Remote is an S3 bucket that stores backups.
 type S3Remote struct {
 	RemoteName   string `json:"remote_name,omitempty"`
 	Endpoint     string `json:"endpoint,omitempty"`
@@ -31,31 +31,32 @@ type S3Remote struct {
 	AccessKey    string `json:"access_key,omitempty"`
 	SecretKey    string `json:"secret_key,omitempty"`
 	UsePathStyle bool   `json:"use_path_style,omitempty"`
-	// CACertificate has the authorities, in PEM, that vouch for the endpoint in place of the hosts'
-	// own. Nil changes nothing; an empty text removes them.
+	// CACertificate holds the PEM CA certificates that verify the endpoint instead of the hosts' trusted CAs.
+	// Nil leaves them unchanged, and an empty string removes them.
 	CACertificate *string `json:"ca_certificate,omitempty"`
 	RemoteLimits
 }
 
-// LinstorRemote is another cluster that backups go to.
+// LinstorRemote is another cluster that receives backups.
 type LinstorRemote struct {
 	RemoteName string `json:"remote_name,omitempty"`
 	URL        string `json:"url,omitempty"`
 	Passphrase string `json:"passphrase,omitempty"`
 	ClusterID  string `json:"cluster_id,omitempty"`
-	// Token is one of the other cluster's; it is never shown.
+	// Token is an API token of the other cluster. It is never displayed.
 	Token string `json:"token,omitempty"`
-	// Fingerprint is the SHA-256 of the other controller's certificate in hexadecimal, where no
-	// authority vouches for it.
+	// Fingerprint is the hexadecimal SHA-256 of the other controller's certificate, for a certificate that no
+	// trusted CA has signed.
 	Fingerprint string `json:"fingerprint,omitempty"`
 	RemoteLimits
 }
 
-// RemoteLimits bound what all nodes together ask of a remote. Nil changes nothing; 0 is no limit.
+// RemoteLimits limits the combined load that all nodes put on a remote. A nil field leaves the limit
+// unchanged, and 0 means unlimited.
 type RemoteLimits struct {
-	// MaxRateKiB is in KiB a second, for backups, restores and checks together.
+	// MaxRateKiB is the combined rate of backups, restores and verifications in KiB/s.
 	MaxRateKiB *int32 `json:"max_rate_kib,omitempty"`
-	// MaxConcurrent is the number of backups that are sent at a time.
+	// MaxConcurrent is the maximum number of concurrent backup uploads.
 	MaxConcurrent *int32 `json:"max_concurrent,omitempty"`
 }
 
@@ -69,15 +70,15 @@ type EbsRemote struct {
 	SecretKey        string `json:"secret_key,omitempty"`
 }
 
-// CreateAuthToken asks for a new API token.
+// CreateAuthToken is the request to create an API token.
 type CreateAuthToken struct {
 	Description string `json:"description"`
-	// ExpiresAt is a date; the token ends when that day begins in UTC.
+	// ExpiresAt is a date. The token expires at the start of that day in UTC.
 	ExpiresAt string `json:"expires_at,omitempty"`
 	IpFilter  string `json:"ip_filter,omitempty"`
-	// Role is reader, pool-creator, operator, provisioner or administrator; empty is administrator.
+	// Role is reader, pool-creator, operator, provisioner or administrator. The default is administrator.
 	Role string `json:"role,omitempty"`
-	// ResourceGroups limit an operator to what is in them.
+	// ResourceGroups restricts an operator to the resources in these groups.
 	ResourceGroups []string `json:"resource_groups,omitempty"`
 }
 
@@ -88,7 +89,7 @@ type ModifyAuthToken struct {
 	IsActive    *bool  `json:"is_active,omitempty"`
 }
 
-// InitAuthTokenRequest turns token authentication on and makes the first token.
+// InitAuthTokenRequest enables token authentication and creates the first token.
 type InitAuthTokenRequest struct {
 	OnlySatellites bool   `json:"only_satellites"`
 	Description    string `json:"description,omitempty"`

@@ -1,6 +1,6 @@
 package v1
 
-// Node is a host of the cluster with what it supports.
+// Node is a host in the cluster, with its capabilities.
 type Node struct {
 	Name                 string              `json:"name"`
 	Type                 string              `json:"type"`
@@ -16,34 +16,35 @@ type Node struct {
 	EvictionTimestamp    int64               `json:"eviction_timestamp,omitempty"`
 	Platform             string              `json:"platform,omitempty"`
 	OsVariant            string              `json:"os_variant,omitempty"`
-	// ConnectionReason says in words why a node is not ONLINE.
+	// ConnectionReason describes why the node is not ONLINE.
 	ConnectionReason string `json:"connection_reason,omitempty"`
-	// ConnectionSince is when the present connection status began, in ms since 1970.
+	// ConnectionSince is the time of the last change of the connection status, in Unix milliseconds.
 	ConnectionSince *int64 `json:"connection_since,omitempty"`
-	// Warnings are what to know about the host although it can be used, such as a
-	// version of DRBD with a known fault.
+	// Warnings lists problems that do not prevent using the host, such as a DRBD version with a known bug.
 	Warnings []string `json:"warnings,omitempty"`
-	// Versions are those of the satellite, of DRBD's kernel module (drbd) and of drbd-utils.
+	// Versions holds the versions of the satellite, the DRBD kernel module ("drbd") and drbd-utils.
 	Versions map[string]string `json:"versions,omitempty"`
-	// Identity is the fingerprint of the machine that the node is; no other one is taken for it.
+	// Identity is the fingerprint of the host that is bound to this node. No other host is accepted as the
+	// node.
 	Identity string `json:"identity,omitempty"`
-	// Cluster is the fingerprint of the cluster that the satellite obeys, as
-	// 'holdfast-satellite status' shows it.
+	// Cluster is the fingerprint of the cluster that the satellite belongs to, as shown by
+	// 'holdfast-satellite status'.
 	Cluster string `json:"cluster,omitempty"`
-	// Unguarded tells that the satellite answers without TLS, and so obeys anybody.
-	Unguarded bool `json:"unauthenticated,omitempty"`
-	// OpenAPI tells that the controller asks nobody for credentials: whoever reaches its API
-	// commands this node.
+	// Unauthenticated reports that the satellite does not use TLS, and therefore accepts instructions from
+	// any client.
+	Unauthenticated bool `json:"unauthenticated,omitempty"`
+	// OpenAPI reports that the controller's API requires no authentication, so any client that reaches it
+	// controls this node.
 	OpenAPI bool `json:"open_api,omitempty"`
 }
 
-// NodeAdopt lets another machine take a node's place.
+// NodeAdopt lets another host replace a node.
 type NodeAdopt struct {
-	// Force does it although the node has volumes.
+	// Force allows the replacement even if the node has volumes.
 	Force bool `json:"force,omitempty"`
 }
 
-// NodeCreateEbs asks for a node that stands for an EBS remote.
+// NodeCreateEbs is the request to create a node that represents an EBS remote.
 type NodeCreateEbs struct {
 	Name          string `json:"name"`
 	EbsRemoteName string `json:"ebs_remote_name"`
@@ -57,19 +58,20 @@ type NodeModify struct {
 	DeleteNamespaces []string          `json:"delete_namespaces,omitempty"`
 }
 
-// NodeRestore tells what to do with the replicas of an evicted node that comes back.
+// NodeRestore specifies what happens to the replicas of an evicted node when the node is restored.
 type NodeRestore struct {
 	DeleteResources bool `json:"delete_resources,omitempty"`
 	DeleteSnapshots bool `json:"delete_snapshots,omitempty"`
 }
 
-// NodeEvacuate limits where the replicas of a node go.
+// NodeEvacuate restricts the nodes to which the replicas of an evacuated node are moved.
 type NodeEvacuate struct {
 	Target      []string `json:"target,omitempty"`
 	DoNotTarget []string `json:"do_not_target,omitempty"`
 }
 
-// NetInterface is an address of a node; one of them is the satellite's.
+// NetInterface is a network address of a node. One interface of each node is used for the satellite
+// connection.
 type NetInterface struct {
 	Name                    string   `json:"name"`
 	Address                 string   `json:"address"`
@@ -79,7 +81,7 @@ type NetInterface struct {
 	UUID                    string   `json:"uuid,omitempty"`
 }
 
-// SatelliteConfig are the settings that a satellite runs with.
+// SatelliteConfig is the effective configuration of a satellite.
 type SatelliteConfig struct {
 	Config               *ControllerConfigConfig `json:"config,omitempty"`
 	Debug                *ControllerConfigDebug  `json:"debug,omitempty"`
@@ -92,7 +94,7 @@ type SatelliteConfig struct {
 	Net                  *SatelliteConfigNet     `json:"net,omitempty"`
 }
 
-// SatelliteConfigLog are a satellite's settings for logging.
+// SatelliteConfigLog holds a satellite's logging settings.
 type SatelliteConfigLog struct {
 	PrintStackTrace bool     `json:"print_stack_trace,omitempty"`
 	Directory       string   `json:"directory,omitempty"`
@@ -100,14 +102,14 @@ type SatelliteConfigLog struct {
 	LevelLinstor    LogLevel `json:"level_linstor,omitempty"`
 }
 
-// SatelliteConfigNet tells where a satellite listens.
+// SatelliteConfigNet holds the settings of a satellite's listener.
 type SatelliteConfigNet struct {
 	BindAddress string `json:"bind_address,omitempty"`
 	Port        int32  `json:"port,omitempty"`
 	ComType     string `json:"com_type,omitempty"`
 }
 
-// NodeQueue lists the transfers that wait for one node.
+// NodeQueue lists the transfers that are queued for one node.
 type NodeQueue struct {
 	NodeName string      `json:"node_name"`
 	Queue    []SnapQueue `json:"queue,omitempty"`

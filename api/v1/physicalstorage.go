@@ -25,7 +25,7 @@ type PhysicalStorageDevice struct {
 	WWN    string `json:"wwn,omitempty"`
 }
 
-// PhysicalStorageStoragePoolCreate describes the storage pool to be made on a new device pool.
+// PhysicalStorageStoragePoolCreate describes the storage pool to create on a new device pool.
 type PhysicalStorageStoragePoolCreate struct {
 	Name            string            `json:"name,omitempty"`
 	Props           map[string]string `json:"props,omitempty"`
@@ -33,7 +33,7 @@ type PhysicalStorageStoragePoolCreate struct {
 	ExternalLocking bool              `json:"external_locking,omitempty"`
 }
 
-// PhysicalStorageCreate asks to make a device pool from unused block devices.
+// PhysicalStorageCreate is the request to create a device pool from unused block devices.
 type PhysicalStorageCreate struct {
 	ProviderKind         ProviderKind                      `json:"provider_kind"`
 	DevicePaths          []string                          `json:"device_paths"`

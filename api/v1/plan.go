@@ -1,22 +1,21 @@
 package v1
 
-// Plan is the answer of every mutating call that is made with dry_run=true: what
-// would be changed, on which nodes, with which commands, and what that means for
-// the redundancy of the data. Nothing has been changed when it is given.
+// Plan is the response to a mutating request with dry_run=true. It describes what would change, on which
+// nodes, with which commands, and how data redundancy would be affected. A dry run changes nothing.
 type Plan struct {
-	// Messages are the answer entries that the real call would give.
+	// Messages holds the response entries that the real request would return.
 	Messages []ApiCallRc `json:"messages,omitempty"`
-	// Changes are the changes of the desired state.
+	// Changes lists the changes to the desired state.
 	Changes []PlanChange `json:"changes,omitempty"`
-	// Nodes are the steps that each node would run.
+	// Nodes lists the steps that each node would run.
 	Nodes []NodePlan `json:"nodes,omitempty"`
-	// Redundancy tells how the safety of the data changes.
+	// Redundancy describes how data redundancy would change.
 	Redundancy []RedundancyChange `json:"redundancy,omitempty"`
-	// Placement is what the autoplacer thinks of every candidate.
-	Placement []PlacementVerdict `json:"placement,omitempty"`
+	// Placement holds the placer's decision for each candidate.
+	Placement []PlacementDecision `json:"placement,omitempty"`
 }
 
-// PlanAction says what happens to an object of the desired state.
+// PlanAction is the kind of change to an object of the desired state.
 type PlanAction string
 
 // The actions of a PlanChange.
@@ -37,19 +36,20 @@ type PlanChange struct {
 	Details string     `json:"details,omitempty"`
 }
 
-// NodePlan is what one node would do.
+// NodePlan lists the steps that one node would run.
 type NodePlan struct {
 	Node string `json:"node"`
-	// Reachable is false when the node could not be asked; Why says the reason.
+	// Reachable is false if the node could not be queried. Reason then explains why.
 	Reachable bool       `json:"reachable"`
-	Why       string     `json:"reason,omitempty"`
+	Reason    string     `json:"reason,omitempty"`
 	Steps     []PlanStep `json:"steps,omitempty"`
 }
 
-// Comparison is what the nodes would do by the controller's definitions as they are.
+// Comparison lists the steps that the nodes would run to match the controller's current desired state.
 type Comparison struct {
-	// HeldBack is why the nodes get no orders; empty if they do.
-	HeldBack string     `json:"safe_mode,omitempty"`
+	// SafeMode is the reason why the controller is in safe mode and sends no instructions to the nodes. It is
+	// empty in normal operation.
+	SafeMode string     `json:"safe_mode,omitempty"`
 	Nodes    []NodePlan `json:"nodes"`
 }
 
@@ -59,12 +59,12 @@ type PlanStep struct {
 	Volume      *int32 `json:"volume,omitempty"`
 	Layer       string `json:"layer,omitempty"`
 	Command     string `json:"command"`
-	Why         string `json:"reason,omitempty"`
+	Reason      string `json:"reason,omitempty"`
 	Effect      string `json:"effect,omitempty"`
 	Destructive bool   `json:"destructive,omitempty"`
 }
 
-// RedundancyChange compares the safety of one resource before and after.
+// RedundancyChange compares the redundancy of a resource before and after a change.
 type RedundancyChange struct {
 	Resource string `json:"resource"`
 	Before   string `json:"before"`
@@ -72,13 +72,13 @@ type RedundancyChange struct {
 	Warning  string `json:"warning,omitempty"`
 }
 
-// PlacementVerdict is the autoplacer's opinion of one storage pool.
-type PlacementVerdict struct {
+// PlacementDecision is the placer's decision about one storage pool.
+type PlacementDecision struct {
 	Node        string  `json:"node"`
 	StoragePool string  `json:"storage_pool,omitempty"`
-	Verdict     string  `json:"decision"`
+	Decision    string  `json:"decision"`
 	Score       float64 `json:"score,omitempty"`
 	Reason      string  `json:"reason,omitempty"`
-	// Code is a stable short name of the reason, for programs.
+	// Code is a stable, machine-readable name for the reason.
 	Code string `json:"code,omitempty"`
 }

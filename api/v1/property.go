@@ -1,13 +1,13 @@
 package v1
 
-// PropertyWithDescription is a value with the kind of object that sets it.
+// PropertyWithDescription is a property value with the kind of object that sets it.
 type PropertyWithDescription struct {
 	Type  string `json:"type"`
 	Value string `json:"value"`
 	Descr string `json:"descr,omitempty"`
 }
 
-// EffectivePropertiesMapValue is the value in force with those that it hides.
+// EffectivePropertiesMapValue is the effective value of a property with the values that it overrides.
 type EffectivePropertiesMapValue struct {
 	PropertyWithDescription
 	Other []PropertyWithDescription `json:"other,omitempty"`

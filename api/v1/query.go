@@ -1,6 +1,6 @@
 package v1
 
-// Candidate is a set of nodes and the largest volume that fits there.
+// Candidate is a set of nodes with the size of the largest volume that fits on them.
 type Candidate struct {
 	StoragePool      string   `json:"storage_pool,omitempty"`
 	MaxVolumeSizeKiB int64    `json:"max_volume_size_kib"`
@@ -20,25 +20,25 @@ type QuerySizeInfoRequest struct {
 	IgnoreCacheOlderThanSec *int32            `json:"ignore_cache_older_than_sec,omitempty"`
 }
 
-// QuerySizeInfoResponse answers a QuerySizeInfoRequest.
+// QuerySizeInfoResponse is the response to a QuerySizeInfoRequest.
 type QuerySizeInfoResponse struct {
 	SpaceInfo *QuerySizeInfoResponseSpaceInfo `json:"space_info,omitempty"`
 	Reports   []ApiCallRc                     `json:"reports,omitempty"`
 }
 
-// QueryAllSizeInfoRequest asks the same for all resource groups.
+// QueryAllSizeInfoRequest is a QuerySizeInfoRequest for all resource groups.
 type QueryAllSizeInfoRequest struct {
 	SelectFilter            *AutoSelectFilter `json:"select_filter,omitempty"`
 	IgnoreCacheOlderThanSec *int32            `json:"ignore_cache_older_than_sec,omitempty"`
 }
 
-// QueryAllSizeInfoResponse answers by name of the resource group.
+// QueryAllSizeInfoResponse holds the results by resource group name.
 type QueryAllSizeInfoResponse struct {
 	Result  map[string]QuerySizeInfoResponse `json:"result,omitempty"`
 	Reports []ApiCallRc                      `json:"reports,omitempty"`
 }
 
-// QuerySizeInfoResponseSpaceInfo holds sizes and ratios, and where the next resource would go.
+// QuerySizeInfoResponseSpaceInfo holds sizes, oversubscription ratios and the placement of the next resource.
 type QuerySizeInfoResponseSpaceInfo struct {
 	MaxVlmSizeInKiB                       int64                      `json:"max_vlm_size_in_kib"`
 	AvailableSizeInKiB                    int64                      `json:"available_size_in_kib"`
@@ -50,7 +50,7 @@ type QuerySizeInfoResponseSpaceInfo struct {
 	NextSpawnResult                       []QuerySizeInfoSpawnResult `json:"next_spawn_result,omitempty"`
 }
 
-// QuerySizeInfoSpawnResult is one pool that the next resource would go to.
+// QuerySizeInfoSpawnResult is a pool in which the next resource would be placed.
 type QuerySizeInfoSpawnResult struct {
 	NodeName                                   string  `json:"node_name"`
 	StorPoolName                               string  `json:"stor_pool_name"`

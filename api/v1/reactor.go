@@ -1,20 +1,20 @@
 package v1
 
-// ReactorExecRequest asks to run a drbd-reactor command on nodes.
+// ReactorExecRequest is the request to run a drbd-reactor command on nodes.
 type ReactorExecRequest struct {
 	Nodes    []string `json:"nodes"`
 	Resource string   `json:"resource,omitempty"`
 	Wait     bool     `json:"wait,omitempty"`
 }
 
-// ReactorPluginRequest asks to put a drbd-reactor configuration on nodes.
+// ReactorPluginRequest is the request to run a command for a drbd-reactor plugin configuration on nodes.
 type ReactorPluginRequest struct {
 	Nodes  []string `json:"nodes"`
 	Config string   `json:"config"`
 	Now    bool     `json:"now,omitempty"`
 }
 
-// ReactorExecResponse is what drbd-reactor answered on one node.
+// ReactorExecResponse is the result of a drbd-reactor command on one node.
 type ReactorExecResponse struct {
 	Node       string `json:"node"`
 	ExitCode   int64  `json:"exit_code"`

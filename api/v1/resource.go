@@ -1,6 +1,6 @@
 package v1
 
-// ResourceLayer is one layer of a replica, with those below it.
+// ResourceLayer is one layer of a replica, with the layers below it.
 type ResourceLayer struct {
 	Children           []ResourceLayer     `json:"children,omitempty"`
 	ResourceNameSuffix string              `json:"resource_name_suffix,omitempty"`
@@ -14,12 +14,13 @@ type ResourceLayer struct {
 	Bcache             *BCacheResource     `json:"bcache,omitempty"`
 }
 
-// ResourceState is what is known of a replica at the moment.
+// ResourceState is the observed state of a replica.
 type ResourceState struct {
 	InUse *bool `json:"in_use,omitempty"`
-	// Suspended says why DRBD holds I/O on the node: quorum, no-data, fencing or user.
+	// Suspended lists the reasons why DRBD has suspended I/O on the node: "quorum", "no-data", "fencing" or
+	// "user".
 	Suspended []string `json:"suspended,omitempty"`
-	// NoQuorum tells that too few nodes see each other for the replica to be used.
+	// NoQuorum reports that the replica cannot be used because too few nodes are connected.
 	NoQuorum bool `json:"no_quorum,omitempty"`
 }
 
@@ -43,7 +44,7 @@ type ResourceWithVolumes struct {
 	SharedName string   `json:"shared_name,omitempty"`
 }
 
-// ResourceCreate asks for a replica on a node.
+// ResourceCreate is the request to create a replica on a node.
 type ResourceCreate struct {
 	Resource         *Resource   `json:"resource,omitempty"`
 	LayerList        []LayerType `json:"layer_list,omitempty"`
@@ -53,11 +54,11 @@ type ResourceCreate struct {
 	SnapNames        []string    `json:"snap_names,omitempty"`
 	CopyAllSnaps     bool        `json:"copy_all_snaps,omitempty"`
 	DRBDClient       bool        `json:"drbd_client,omitempty"`
-	// Active false creates the replica deactivated; absent means true.
+	// Active defaults to true. If it is false, the replica is created inactive.
 	Active *bool `json:"active,omitempty"`
 }
 
-// ResourceMakeAvailable asks that a node can use a resource, in whatever way is cheapest.
+// ResourceMakeAvailable is the request to make a resource usable on a node in the cheapest way.
 type ResourceMakeAvailable struct {
 	LayerList    []LayerType `json:"layer_list,omitempty"`
 	Diskful      bool        `json:"diskful,omitempty"`
@@ -75,7 +76,7 @@ type ResourceModify struct {
 	DRBDClient       *bool             `json:"drbd_client,omitempty"`
 }
 
-// ToggleDiskRequest asks to give a replica a disk, or to take it away.
+// ToggleDiskRequest is the request to make a replica diskful or diskless.
 type ToggleDiskRequest struct {
 	Operation   string      `json:"operation,omitempty"`
 	StoragePool string      `json:"storage_pool,omitempty"`
@@ -83,7 +84,7 @@ type ToggleDiskRequest struct {
 	LayerList   []LayerType `json:"layer_list,omitempty"`
 }
 
-// ToggleDiskDiskful chooses the layers of a replica that gets a disk.
+// ToggleDiskDiskful selects the layers of a replica that becomes diskful.
 type ToggleDiskDiskful struct {
 	LayerList []LayerType `json:"layer_list,omitempty"`
 }

@@ -6,7 +6,7 @@ type ResourceDefinitionLayer struct {
 	Data any       `json:"data,omitempty"`
 }
 
-// ResourceDefinition is what all replicas of a resource have in common.
+// ResourceDefinition holds the settings that all replicas of a resource share.
 type ResourceDefinition struct {
 	Name              string                    `json:"name,omitempty"`
 	ExternalName      string                    `json:"external_name,omitempty"`
@@ -18,7 +18,7 @@ type ResourceDefinition struct {
 	VolumeDefinitions []VolumeDefinition        `json:"volume_definitions,omitempty"`
 }
 
-// ResourceDefinitionCreate asks for a resource definition.
+// ResourceDefinitionCreate is the request to create a resource definition.
 type ResourceDefinitionCreate struct {
 	DRBDPort           *int32              `json:"drbd_port,omitempty"`
 	DRBDSecret         string              `json:"drbd_secret,omitempty"`
@@ -38,7 +38,7 @@ type ResourceDefinitionModify struct {
 	ResourceGroup    string            `json:"resource_group,omitempty"`
 }
 
-// ResourceDefinitionCloneRequest asks for a copy of a resource.
+// ResourceDefinitionCloneRequest is the request to clone a resource.
 type ResourceDefinitionCloneRequest struct {
 	Name              string            `json:"name,omitempty"`
 	ExternalName      string            `json:"external_name,omitempty"`
@@ -54,7 +54,8 @@ type ResourceDefinitionCloneRequest struct {
 	Node string `json:"node,omitempty"`
 }
 
-// ResourceDefinitionCloneStarted tells where to look how a copy gets on.
+// ResourceDefinitionCloneStarted is the response to a clone request. Location is the URL of the clone's
+// status.
 type ResourceDefinitionCloneStarted struct {
 	Location   string       `json:"location"`
 	SourceName string       `json:"source_name"`
@@ -62,12 +63,12 @@ type ResourceDefinitionCloneStarted struct {
 	Messages   []*ApiCallRc `json:"messages,omitempty"`
 }
 
-// ResourceDefinitionCloneStatus tells how far a copy is.
+// ResourceDefinitionCloneStatus is the status of a clone operation.
 type ResourceDefinitionCloneStatus struct {
 	Status string `json:"status"`
 }
 
-// ResourceDefinitionSyncStatus tells whether all replicas hold the same data.
+// ResourceDefinitionSyncStatus reports whether all replicas hold the same data.
 type ResourceDefinitionSyncStatus struct {
 	SyncedOnAll bool `json:"synced_on_all"`
 }

@@ -22,7 +22,7 @@ type ResourceGroupModify struct {
 	CopyAllSnaps     bool              `json:"copy_all_snaps,omitempty"`
 }
 
-// ResourceGroupSpawn asks for a resource made from a resource group.
+// ResourceGroupSpawn is the request to create a resource from a resource group.
 type ResourceGroupSpawn struct {
 	ResourceDefinitionName         string            `json:"resource_definition_name,omitempty"`
 	ResourceDefinitionExternalName string            `json:"resource_definition_external_name,omitempty"`
@@ -35,14 +35,14 @@ type ResourceGroupSpawn struct {
 	ResourceDefinitionProps        map[string]string `json:"resource_definition_props,omitempty"`
 }
 
-// ResourceGroupAdjust asks to bring existing resources in line with their group.
+// ResourceGroupAdjust is the request to make existing resources match their group.
 type ResourceGroupAdjust struct {
 	SelectFilter *AutoSelectFilter `json:"select_filter,omitempty"`
 	SnapNames    []string          `json:"snap_names,omitempty"`
 	CopyAllSnaps bool              `json:"copy_all_snaps,omitempty"`
 }
 
-// AutoPlaceRequest asks to place replicas automatically.
+// AutoPlaceRequest is the request to place replicas automatically.
 type AutoPlaceRequest struct {
 	DisklessOnRemaining bool              `json:"diskless_on_remaining,omitempty"`
 	SelectFilter        *AutoSelectFilter `json:"select_filter"`
@@ -51,7 +51,7 @@ type AutoPlaceRequest struct {
 	CopyAllSnaps        bool              `json:"copy_all_snaps,omitempty"`
 }
 
-// AutoSelectFilter says how many replicas are wanted and where they may go.
+// AutoSelectFilter specifies the desired number of replicas and the placement constraints.
 type AutoSelectFilter struct {
 	PlaceCount              *FlexInt           `json:"place_count,omitempty"`
 	AdditionalPlaceCount    *FlexInt           `json:"additional_place_count,omitempty"`

@@ -1,15 +1,15 @@
 package v1
 
-// ScheduleDetailsList lists where schedules of a resource are set.
+// ScheduleDetailsList lists the levels at which the schedules of a resource are set.
 type ScheduleDetailsList struct {
 	Data []ScheduleDetails `json:"data,omitempty"`
 }
 
-// ScheduleDetails tells on which levels a schedule is set.
+// ScheduleDetails reports the levels at which a schedule is enabled or disabled.
 type ScheduleDetails struct {
 	RemoteName   string `json:"remote_name"`
 	ScheduleName string `json:"schedule_name"`
-	// A level is missing where nothing is set on it.
+	// Ctrl, RscGrp and RscDfn are nil if nothing is set at that level.
 	Ctrl   *bool `json:"ctrl,omitempty"`
 	RscGrp *bool `json:"rsc_grp,omitempty"`
 	RscDfn *bool `json:"rsc_dfn,omitempty"`
@@ -20,8 +20,8 @@ type ScheduledRscsList struct {
 	Data []ScheduledRscs `json:"data,omitempty"`
 }
 
-// ScheduledRscs tells when a resource was and will be backed up. Times are in milliseconds, and
-// −1 where there is none.
+// ScheduledRscs holds the times of a resource's last and next backups. Times are in Unix milliseconds, or -1
+// if there is no such backup.
 type ScheduledRscs struct {
 	RscName         string `json:"rsc_name"`
 	RemoteName      string `json:"remote_name,omitempty"`
@@ -40,7 +40,7 @@ type ScheduleList struct {
 	Data []Schedule `json:"data,omitempty"`
 }
 
-// Schedule says when to make backups and how many to keep.
+// Schedule specifies when to create backups and how many to retain.
 type Schedule struct {
 	ScheduleName string `json:"schedule_name"`
 	FullCron     string `json:"full_cron"`
@@ -49,17 +49,17 @@ type Schedule struct {
 	KeepRemote   *int32 `json:"keep_remote,omitempty"`
 	OnFailure    string `json:"on_failure,omitempty"`
 	MaxRetries   *int32 `json:"max_retries,omitempty"`
-	// DrillCron is when the newest backup is restored on trial.
-	DrillCron string `json:"restore_test_cron,omitempty"`
+	// RestoreTestCron specifies when the newest backup gets a restore test.
+	RestoreTestCron string `json:"restore_test_cron,omitempty"`
 }
 
 // ScheduleModify changes a schedule.
 type ScheduleModify struct {
-	FullCron   string `json:"full_cron,omitempty"`
-	IncCron    string `json:"inc_cron,omitempty"`
-	KeepLocal  *int32 `json:"keep_local,omitempty"`
-	KeepRemote *int32 `json:"keep_remote,omitempty"`
-	OnFailure  string `json:"on_failure,omitempty"`
-	MaxRetries *int32 `json:"max_retries,omitempty"`
-	DrillCron  string `json:"restore_test_cron,omitempty"`
+	FullCron        string `json:"full_cron,omitempty"`
+	IncCron         string `json:"inc_cron,omitempty"`
+	KeepLocal       *int32 `json:"keep_local,omitempty"`
+	KeepRemote      *int32 `json:"keep_remote,omitempty"`
+	OnFailure       string `json:"on_failure,omitempty"`
+	MaxRetries      *int32 `json:"max_retries,omitempty"`
+	RestoreTestCron string `json:"restore_test_cron,omitempty"`
 }

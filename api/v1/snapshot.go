@@ -1,6 +1,6 @@
 package v1
 
-// Snapshot is the state of a resource at one moment on several nodes.
+// Snapshot is a point-in-time state of a resource on one or more nodes.
 type Snapshot struct {
 	Name                    string                     `json:"name,omitempty"`
 	ResourceName            string                     `json:"resource_name,omitempty"`
@@ -51,19 +51,19 @@ type SnapshotVolumeDefinition struct {
 	VolumeDefinitionProps         map[string]string `json:"volume_definition_props,omitempty"`
 }
 
-// SnapshotRestore asks to make a resource from a snapshot.
+// SnapshotRestore is the request to create a resource from a snapshot.
 type SnapshotRestore struct {
 	ToResource     string            `json:"to_resource"`
 	Nodes          []string          `json:"nodes,omitempty"`
 	StorPoolRename map[string]string `json:"stor_pool_rename,omitempty"`
 }
 
-// SnapshotRollback says how to deal with later snapshots on ZFS.
+// SnapshotRollback specifies how a rollback handles newer snapshots on ZFS.
 type SnapshotRollback struct {
 	ZfsRollbackStrategy string `json:"zfs_rollback_strategy,omitempty"`
 }
 
-// SnapQueue is a transfer that waits for nodes.
+// SnapQueue is a queued transfer with the nodes that it is waiting for.
 type SnapQueue struct {
 	ResourceName   string `json:"resource_name"`
 	SnapshotName   string `json:"snapshot_name"`
@@ -72,7 +72,7 @@ type SnapQueue struct {
 	BasedOn        string `json:"based_on,omitempty"`
 	StartTimestamp int64  `json:"start_timestamp"`
 	PrefNode       string `json:"pref_node"`
-	// Reason is what it waits for.
+	// Reason describes what the transfer is waiting for.
 	Reason string      `json:"reason,omitempty"`
 	Queue  []NodeQueue `json:"queue,omitempty"`
 }

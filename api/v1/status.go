@@ -1,116 +1,119 @@
 package v1
 
-// ClusterStatus says whether the data is safe, and what needs somebody.
+// ClusterStatus summarizes the health of the cluster and lists its alerts.
 type ClusterStatus struct {
-	Resources ResourceTally `json:"resources"`
-	Nodes     NodeTally     `json:"nodes"`
-	// Needs are ordered: what is worst, and then what has lasted longest, comes first.
-	Needs []Need `json:"alerts"`
+	Resources ResourceCounts `json:"resources"`
+	Nodes     NodeCounts     `json:"nodes"`
+	// Alerts is sorted by severity, most severe first, and then by age, oldest first.
+	Alerts []Alert `json:"alerts"`
 }
 
-// ResourceTally counts resource definitions that have replicas, by how their data is.
-type ResourceTally struct {
+// ResourceCounts counts the resource definitions that have replicas, by health.
+type ResourceCounts struct {
 	Total int `json:"total"`
-	// Whole resources have all copies of their data that they shall have.
-	Whole int `json:"healthy"`
-	// Unreplicated resources have disks on several nodes, and no DRBD that gives them the same data.
+	// Healthy resources have all their desired replicas.
+	Healthy int `json:"healthy"`
+	// Unreplicated resources have disks on several nodes, but no DRBD layer that keeps them in sync.
 	Unreplicated int `json:"unreplicated"`
-	// Awaited resources have copies on nodes that the controller has yet to hear from since
-	// it was started; nothing is known to be wrong.
-	Awaited int `json:"pending"`
-	// Syncing resources can be used while copies of them are being made or brought up to date.
+	// Pending resources have replicas on nodes that have not connected since the controller started. No
+	// problem is known.
+	Pending int `json:"pending"`
+	// Syncing resources are usable while replicas are being created or resynchronized.
 	Syncing int `json:"syncing"`
-	// Degraded resources can be used, and lack copies that nothing brings back now.
+	// Degraded resources are usable, but are missing replicas that are not currently being restored.
 	Degraded int `json:"degraded"`
-	// Unreachable resources have no copy that can be used now.
+	// Unreachable resources currently have no usable replica.
 	Unreachable int `json:"unreachable"`
-	// Unknown resources may or may not be usable: the satellites that could tell are offline.
+	// Unknown resources may or may not be usable, because the satellites that could report their state are
+	// offline.
 	Unknown int `json:"unknown"`
 }
 
-// NodeTally counts nodes with a satellite.
-type NodeTally struct {
+// NodeCounts counts the nodes that run a satellite.
+type NodeCounts struct {
 	Total  int `json:"total"`
 	Online int `json:"online"`
-	// Awaited nodes have yet to be heard from since the controller was started.
-	Awaited int `json:"pending"`
+	// Pending nodes have not connected since the controller started.
+	Pending int `json:"pending"`
 }
 
-// Severities of a Need.
+// The severities of an Alert.
 const (
-	// NeedCritical: data cannot be used, or is about to be lost or stopped.
-	NeedCritical = "critical"
-	// NeedWarning: everything can be used, and one more fault may change that.
-	NeedWarning = "warning"
+	// AlertCritical means that data is unavailable, or is about to be lost or become unavailable.
+	AlertCritical = "critical"
+	// AlertWarning means that all data is available, but one more failure may change that.
+	AlertWarning = "warning"
 )
 
-// Kinds of needs.
+// The kinds of alerts.
 const (
-	// NeedUnreachable: no copy of a resource's data can be used.
-	NeedUnreachable = "unreachable"
-	// NeedUnknown: the satellites of all replicas that may be good are offline.
-	NeedUnknown = "unknown"
-	// NeedService: a service or gateway target runs nowhere, or a node cannot run it as configured.
-	NeedService = "service"
-	// NeedConfig: a setting refers to an object that does not exist, or is not in effect.
-	NeedConfig = "config"
-	// NeedSplit: a DRBD connection is StandAlone, with or without a split brain.
-	NeedSplit = "split"
-	// NeedSuspended: writes are held or refused.
-	NeedSuspended = "suspended"
-	// NeedHeldBack: nodes get no orders until an operator agrees.
-	NeedHeldBack = "safe-mode"
-	// NeedOpen: strangers can command the cluster or a node.
-	NeedOpen = "unauthenticated"
-	// NeedLocked: encrypted volumes wait for the master passphrase.
-	NeedLocked = "locked"
-	// NeedNode: a node is not heard from, or was given up.
-	NeedNode = "node"
-	// NeedController: one of several controllers is unreachable, or cannot reach the leader.
-	NeedController = "controller"
-	// NeedFailed: a satellite could not do what is wanted of a resource.
-	NeedFailed = "failed"
-	// NeedPool: a storage pool reports a problem.
-	NeedPool = "pool"
-	// NeedSpace: a storage pool is nearly full.
-	NeedSpace = "space"
-	// NeedBackup: the last backup of a resource has failed, or is damaged.
-	NeedBackup = "backup"
-	// NeedCopies: resources have fewer copies than they shall have.
-	NeedCopies = "redundancy"
-	// NeedUnreplicated: a resource has disks on several nodes, and no DRBD.
-	NeedUnreplicated = "unreplicated"
+	// AlertUnreachable means that a resource has no usable replica.
+	AlertUnreachable = "unreachable"
+	// AlertUnknown means that the satellites of all possibly UpToDate replicas are offline.
+	AlertUnknown = "unknown"
+	// AlertService means that a service or gateway target is not running on any node, or that a node cannot
+	// run it as configured.
+	AlertService = "service"
+	// AlertConfig means that a setting refers to an object that does not exist, or is not in effect.
+	AlertConfig = "config"
+	// AlertSplit means that a DRBD connection is StandAlone, with or without a split brain.
+	AlertSplit = "split"
+	// AlertSuspended means that writes are suspended or rejected.
+	AlertSuspended = "suspended"
+	// AlertSafeMode means that the controller sends no instructions to the nodes until an operator confirms.
+	AlertSafeMode = "safe-mode"
+	// AlertUnauthenticated means that unauthenticated clients can control the cluster or a node.
+	AlertUnauthenticated = "unauthenticated"
+	// AlertLocked means that encrypted volumes are waiting for the master passphrase.
+	AlertLocked = "locked"
+	// AlertNode means that a node is offline or has been evicted.
+	AlertNode = "node"
+	// AlertController means that a controller of a highly available cluster is unreachable or cannot reach
+	// the leader.
+	AlertController = "controller"
+	// AlertFailed means that a satellite could not bring a resource to its desired state.
+	AlertFailed = "failed"
+	// AlertPool means that a storage pool reports a problem.
+	AlertPool = "pool"
+	// AlertSpace means that a storage pool is nearly full.
+	AlertSpace = "space"
+	// AlertBackup means that the last backup of a resource has failed or is damaged.
+	AlertBackup = "backup"
+	// AlertRedundancy means that resources have fewer replicas than desired.
+	AlertRedundancy = "redundancy"
+	// AlertUnreplicated means that a resource has disks on several nodes but no DRBD layer.
+	AlertUnreplicated = "unreplicated"
 )
 
-// Need is one thing that needs somebody. It comes and goes with its cause.
-type Need struct {
-	// Kind is one of the constants, such as split.
+// Alert is a condition that requires an operator's attention. It exists only as long as its cause does.
+type Alert struct {
+	// Kind is one of the alert kinds, such as AlertSplit.
 	Kind     string `json:"kind"`
 	Severity string `json:"severity"`
-	// What says it in a sentence, Why gives the reason, Correction what to do.
-	What       string `json:"message"`
-	Why        string `json:"cause,omitempty"`
+	// Message describes the condition in one sentence. Cause gives the reason, and Correction the remedy.
+	Message    string `json:"message"`
+	Cause      string `json:"cause,omitempty"`
 	Correction string `json:"correction,omitempty"`
-	// Command is a command line that helps or shows more.
+	// Command is a command line that fixes the problem or shows details.
 	Command string `json:"command,omitempty"`
-	// Since is when it began, in milliseconds since 1970; 0 where that is not known.
+	// Since is the start of the condition in Unix milliseconds, or 0 if it is unknown.
 	Since int64 `json:"since,omitempty"`
-	// Node, StoragePool and Resource are what it is about, where that is a single object.
+	// Node, StoragePool and Resource identify the affected object, if there is exactly one.
 	Node        string `json:"node,omitempty"`
 	StoragePool string `json:"storage_pool,omitempty"`
 	Resource    string `json:"resource,omitempty"`
-	// ResourceGroup is the group that asks for what is missing.
+	// ResourceGroup is the resource group whose requirements are not met.
 	ResourceGroup string `json:"resource_group,omitempty"`
-	// Resources are the first of the resources concerned, Count is how many there are.
+	// Resources lists the first few affected resources. Count is their total number.
 	Resources []string `json:"resources,omitempty"`
 	Count     int      `json:"count,omitempty"`
 }
 
-// NeedKinds are all kinds of needs, the worst first.
-func NeedKinds() []string {
-	return []string{NeedSplit, NeedUnreachable, NeedSuspended, NeedHeldBack, NeedLocked, NeedService, NeedUnknown,
-		NeedNode, NeedController, NeedFailed, NeedPool, NeedSpace, NeedBackup, NeedCopies, NeedUnreplicated,
-		NeedConfig, NeedOpen}
+// AlertKinds returns all alert kinds, most severe first.
+func AlertKinds() []string {
+	return []string{AlertSplit, AlertUnreachable, AlertSuspended, AlertSafeMode, AlertLocked, AlertService, AlertUnknown,
+		AlertNode, AlertController, AlertFailed, AlertPool, AlertSpace, AlertBackup, AlertRedundancy, AlertUnreplicated,
+		AlertConfig, AlertUnauthenticated}
 }
 
 // HeaderStandby marks a 503 response of a controller that has not executed the request, because it is not

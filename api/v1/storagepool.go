@@ -1,9 +1,9 @@
 package v1
 
-// ProviderKind is one of the values listed here.
+// ProviderKind identifies a storage provider.
 type ProviderKind string
 
-// The kinds of storage that a pool can stand on.
+// The storage providers that can back a pool.
 const (
 	ProviderKindDiskless          ProviderKind = "DISKLESS"
 	ProviderKindLvm               ProviderKind = "LVM"
@@ -21,7 +21,7 @@ const (
 	ProviderKindExos              ProviderKind = "EXOS"
 )
 
-// StoragePool is a place for volumes on one node.
+// StoragePool is the storage on one node from which volumes are allocated.
 type StoragePool struct {
 	StoragePoolName   string            `json:"storage_pool_name"`
 	NodeName          string            `json:"node_name,omitempty"`
@@ -52,7 +52,7 @@ type StorageVolume struct {
 	DiskState        string `json:"disk_state,omitempty"`
 }
 
-// StoragePoolDefinition is what the storage pools of one name have in common.
+// StoragePoolDefinition holds the settings that all storage pools with the same name share.
 type StoragePoolDefinition struct {
 	StoragePoolName string            `json:"storage_pool_name,omitempty"`
 	Props           map[string]string `json:"props,omitempty"`

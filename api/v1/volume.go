@@ -29,13 +29,13 @@ type Volume struct {
 	Reports          []ApiCallRc       `json:"reports,omitempty"`
 }
 
-// VolumeState is what is known of a volume at the moment.
+// VolumeState is the observed state of a volume.
 type VolumeState struct {
 	DiskState         string                       `json:"disk_state,omitempty"`
 	ReplicationStates map[string]*ReplicationState `json:"replication_states,omitempty"`
 }
 
-// ReplicationState tells how a volume is in step with one peer.
+// ReplicationState is the replication state of a volume toward one peer.
 type ReplicationState struct {
 	ReplicationState string   `json:"replication_state,omitempty"`
 	DonePercentage   *float64 `json:"done_percentage,omitempty"`

@@ -6,7 +6,7 @@ type VolumeDefinitionLayer struct {
 	Data any       `json:"data,omitempty"`
 }
 
-// VolumeDefinition is what one volume has in common on all nodes.
+// VolumeDefinition holds the settings of a volume that all replicas share.
 type VolumeDefinition struct {
 	VolumeNumber *int32                  `json:"volume_number,omitempty"`
 	SizeKiB      int64                   `json:"size_kib"`
@@ -16,7 +16,7 @@ type VolumeDefinition struct {
 	UUID         string                  `json:"uuid,omitempty"`
 }
 
-// VolumeDefinitionCreate asks for a volume definition.
+// VolumeDefinitionCreate is the request to create a volume definition.
 type VolumeDefinitionCreate struct {
 	VolumeDefinition *VolumeDefinition `json:"volume_definition"`
 	DRBDMinorNumber  *int32            `json:"drbd_minor_number,omitempty"`

@@ -77,7 +77,7 @@ func dockerConfig(file string, getenv func(string) string) (docker.Config, error
 		return docker.Config{}, fmt.Errorf("%s: %w", file, err)
 	}
 	if own, err := os.ReadFile(cmp.Or(getenv(client.TokenFileEnv), client.TokenFile)); err == nil && s.Token == "" {
-		s.Token = client.TokenIn(own)
+		s.Token = client.ParseToken(own)
 	}
 	host, err := os.Hostname()
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // shadowCommand is what 'holdfast adopt' runs on a node: it reads a PlanRequest and prints a
-// PlanAnswer with the differences between the request and this machine.
+// PlanResponse with the differences between the request and this machine.
 const shadowCommand = "shadow"
 
 func shadow(st daemon.Streams, args []string) int {
@@ -26,7 +26,7 @@ func shadow(st daemon.Streams, args []string) int {
 		return daemon.Fail(st.Err, daemon.ExitUsage, program, fmt.Errorf("read what the node shall have, which 'holdfast adopt shadow' sends: %w", err))
 	}
 	steps := server.Differences(context.Background(), oshost.New(), s.Handlers, request.Set)
-	if err := json.NewEncoder(st.Out).Encode(wire.PlanAnswer{Steps: steps}); err != nil {
+	if err := json.NewEncoder(st.Out).Encode(wire.PlanResponse{Steps: steps}); err != nil {
 		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
 	}
 	return daemon.ExitOK

@@ -11,20 +11,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// App is the program.
+// App is the command-line client.
 type App struct {
-	// Prog is the name the program was called by.
+	// Prog is the name under which the binary was invoked.
 	Prog     string
 	Version  string
 	Commands []*Command
 	Env      Env
 
-	// session holds what lasts over several commands of an interactive session.
+	// session holds the state that persists between the commands of an interactive session.
 	session session
 }
 
-// Run runs the program and gives its exit code. words are the arguments without
-// the program's name.
+// Run runs the client and returns its exit code. words holds the arguments without the name of the binary.
 func (a *App) Run(ctx context.Context, words []string) int {
 	if len(words) > 0 && words[0] == completeWord {
 		a.Complete(ctx, words[1:])
@@ -34,8 +33,8 @@ func (a *App) Run(ctx context.Context, words []string) int {
 	if err != nil {
 		return a.fail(nil, err)
 	}
-	// A subcommand's word list never contains the presets: they are options that
-	// come before the command line, which therefore wins.
+	// The presets are placed before the command line, so explicit options override them and they never reach
+	// a subcommand's arguments.
 	globals, rest, err := globalSpec(a.Prog, true).Parse(append(prefix, words...), nil)
 	if err != nil {
 		return a.fail(nil, a.withCommands(err))
@@ -54,7 +53,7 @@ func (a *App) Run(ctx context.Context, words []string) int {
 	return a.execute(ctx, rest, globals, conf)
 }
 
-// presets are the option words of configuration and environment.
+// presets returns the options from the configuration files and the environment as command-line words.
 func (a *App) presets(words []string) ([]string, config, error) {
 	env := envWords(a.Env.Environ)
 	// The last list wins and lists are never merged, because they may name different clusters.
@@ -76,7 +75,7 @@ func disablesConfig(word string) bool {
 	return strings.HasPrefix(word, "--disa") && strings.HasPrefix("--disable-config", word)
 }
 
-// execute runs one command with the globals that have been read.
+// execute runs one command with the already parsed global options.
 func (a *App) execute(ctx context.Context, words []string, globals *args.Values, conf config) int {
 	cmd, path, rest, err := a.resolve(words)
 	if err != nil {
@@ -87,7 +86,7 @@ func (a *App) execute(ctx context.Context, words []string, globals *args.Values,
 		return a.fail(nil, cmd.Verbatim(ctx, &a.Env, rest))
 	}
 	if cmd.Run == nil {
-		return a.group(cmd, prog, rest)
+		return a.runGroup(cmd, prog, rest)
 	}
 	spec := &args.Spec{Prog: prog, Description: cmd.Short, Global: globalSpec(a.Prog, false)}
 	if cmd.Args != nil {
@@ -104,15 +103,15 @@ func (a *App) execute(ctx context.Context, words []string, globals *args.Values,
 	if err := applyDefaults(conf, path, spec, values); err != nil {
 		return a.fail(nil, err)
 	}
-	call := &Call{App: a, Env: &a.Env, G: a.globals(globals), V: values, Path: path, values: globals, conf: conf}
-	if a.session.collecting && !cmd.Transaction {
+	call := &Call{App: a, Env: &a.Env, Globals: a.globals(globals), Args: values, Path: path, globalValues: globals, conf: conf}
+	if a.session.inTransaction && !cmd.Transaction {
 		return a.fail(call, Exitf(ExitIllegalState, "Error: The command '%s' is not allowed in the current state", strings.Join(path, " ")))
 	}
 	defer call.close()
 	return a.fail(call, cmd.Run(ctx, call))
 }
 
-// applyDefaults merges the configuration's list options into the given ones.
+// applyDefaults merges the command's defaults from the configuration files into values.
 func applyDefaults(conf config, path []string, spec *args.Spec, values *args.Values) error {
 	defaults, err := conf.listDefaults(strings.Join(path, "."))
 	if err != nil {
@@ -133,7 +132,8 @@ func applyDefaults(conf config, path []string, spec *args.Spec, values *args.Val
 	return nil
 }
 
-// resolve walks the command tree.
+// resolve walks the command tree, and returns the command that words select, its full name and the remaining
+// words.
 func (a *App) resolve(words []string) (cmd *Command, path, rest []string, err error) {
 	list := a.Commands
 	prog := a.Prog
@@ -156,8 +156,8 @@ func (a *App) resolve(words []string) (cmd *Command, path, rest []string, err er
 	return cmd, path, nil, nil
 }
 
-// group is an object without a verb: its help, or an error.
-func (a *App) group(cmd *Command, prog string, rest []string) int {
+// runGroup handles an object without a verb by printing its help or an error.
+func (a *App) runGroup(cmd *Command, prog string, rest []string) int {
 	if len(rest) > 0 && (rest[0] == "-h" || rest[0] == "--help") {
 		fmt.Fprint(a.Env.Out, groupHelp(prog, cmd, a.Env.Width))
 		return ExitOK
@@ -174,7 +174,7 @@ func (a *App) help() string {
 	return text + "\n" + strings.TrimPrefix(groupHelp(a.Prog, &Command{Sub: a.Commands}, a.Env.Width), "")
 }
 
-// withCommands makes the usage of a wrong global option name the objects too.
+// withCommands appends the list of commands to the usage text of an error in the global options.
 func (a *App) withCommands(err error) error {
 	if e, ok := errors.AsType[*args.Error](err); ok {
 		e.Usage += args.Wrap("{"+choices(a.Commands)+"} ...", a.Env.Width-2, "       ") + "\n"
@@ -182,7 +182,7 @@ func (a *App) withCommands(err error) error {
 	return err
 }
 
-// fail shows an error and gives the exit code for it; nil is success.
+// fail prints err and returns the corresponding exit code. A nil error means success.
 func (a *App) fail(c *Call, err error) int {
 	var exit *Exit
 	var usage *args.Error
@@ -216,8 +216,8 @@ func (a *App) fail(c *Call, err error) int {
 	case errors.As(err, &timeout):
 		fmt.Fprintf(a.Env.Err, "Error: %s\n", err)
 		return ExitTimeout
-	case c != nil && c.G.Curl && c.printed:
-		return ExitOK // what follows a printed request depends on an answer
+	case c != nil && c.Globals.Curl && c.printed:
+		return ExitOK // the rest of the command depends on a response that --curl does not fetch
 	default:
 		fmt.Fprintf(a.Env.Err, "Error: %s\n", err)
 		return ExitUnknown

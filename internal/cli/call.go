@@ -16,65 +16,66 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-// Call is one run of one command.
+// Call is one invocation of a command.
 type Call struct {
-	App *App
-	Env *Env
-	G   Globals
-	// V are the command's arguments.
-	V *args.Values
+	App     *App
+	Env     *Env
+	Globals Globals
+	// Args holds the command's arguments.
+	Args *args.Values
 	// Path is the command's full name.
 	Path []string
-	// VerdictsFirst shows the placer's verdicts before the rest of a plan: they are the answer.
-	VerdictsFirst bool
+	// PlacementFirst prints the placer's decisions before the rest of a plan, for commands whose main result
+	// they are.
+	PlacementFirst bool
 
-	values  *args.Values // of the global options
-	conf    config
-	own     *client.Client
-	printed bool // a curl command was printed
+	globalValues *args.Values // globalValues of the global options
+	conf         config
+	ownedClient  *client.Client
+	printed      bool // a curl command was printed
 }
 
-// Prog is how messages call the program.
+// Prog returns the name of the binary for use in messages.
 func (c *Call) Prog() string { return c.App.Prog }
 
 // Printf writes to standard output.
 func (c *Call) Printf(format string, a ...any) { fmt.Fprintf(c.Env.Out, format, a...) }
 
-// Table makes a table with the options of this call; pastable is its -p option.
+// Table returns a table that honors the global options and the command's --pastable option.
 func (c *Call) Table() *table.Table {
-	plain := c.V.Bool("pastable")
-	return table.New(table.Options{UTF8: !c.G.NoUTF8 && !plain, Color: c.color() && !plain})
+	plain := c.Args.Bool("pastable")
+	return table.New(table.Options{UTF8: !c.Globals.NoUTF8 && !plain, Color: c.color() && !plain})
 }
 
-func (c *Call) color() bool { return !c.G.NoColor }
+func (c *Call) color() bool { return !c.Globals.NoColor }
 
-// Paint colours a text if colours are on.
+// Paint colors text if color is enabled.
 func (c *Call) Paint(text string, color table.Color) string {
 	return table.Paint(text, color, c.color())
 }
 
-// Opts are the options of every change: a dry run if it was asked for.
-func (c *Call) Opts(more ...client.Option) []client.Option {
-	if c.G.DryRun {
-		more = append(more, client.DryRun())
+// Opts returns the request options for a change: extra, plus client.DryRun if --dry-run was given.
+func (c *Call) Opts(extra ...client.Option) []client.Option {
+	if c.Globals.DryRun {
+		extra = append(extra, client.DryRun())
 	}
-	return more
+	return extra
 }
 
-// API is the connection to the controllers; in an interactive session it lasts.
+// API returns the client for the controllers. An interactive session shares one client.
 func (c *Call) API() (*client.Client, error) {
 	if s := c.App.session.client; s != nil {
 		return s, nil
 	}
-	if c.own != nil {
-		return c.own, nil
+	if c.ownedClient != nil {
+		return c.ownedClient, nil
 	}
 	api, err := c.connect()
 	if err != nil {
 		return nil, err
 	}
-	c.own = api
-	if c.G.Verbose && !c.G.Curl {
+	c.ownedClient = api
+	if c.Globals.Verbose && !c.Globals.Curl {
 		if _, err := api.Controller.Version(context.Background()); err != nil {
 			return nil, err
 		}
@@ -84,24 +85,24 @@ func (c *Call) API() (*client.Client, error) {
 }
 
 func (c *Call) close() {
-	if c.own != nil {
-		c.own.Close()
+	if c.ownedClient != nil {
+		c.ownedClient.Close()
 	}
 }
 
 func (c *Call) connect() (*client.Client, error) {
 	// An unset shell variable must not send the command to the default controller.
-	if len(c.G.Controllers) == 0 && c.values != nil && c.values.Given("controllers") {
-		return nil, Exitf(ExitArgs, "Error: --controllers is empty; name a controller or leave the option out")
+	if len(c.Globals.Controllers) == 0 && c.globalValues != nil && c.globalValues.Given("controllers") {
+		return nil, Exitf(ExitArgs, "Error: --controllers is empty; specify a controller or omit the option")
 	}
 	cfg := client.Config{
-		Controllers: c.G.Controllers, Timeout: c.G.Timeout, UserAgent: "holdfast/" + shortVersion(c.App.Version),
-		User: c.G.User, Password: c.G.Password, AllowInsecureAuth: c.G.AllowInsecureAuth, Transport: c.Env.Transport,
+		Controllers: c.Globals.Controllers, Timeout: c.Globals.Timeout, UserAgent: "holdfast/" + shortVersion(c.App.Version),
+		User: c.Globals.User, Password: c.Globals.Password, AllowInsecureAuth: c.Globals.AllowInsecureAuth, Transport: c.Env.Transport,
 	}
-	if c.G.Timeout == 0 {
+	if c.Globals.Timeout == 0 {
 		cfg.Timeout = -1
 	}
-	if c.G.Curl {
+	if c.Globals.Curl {
 		cfg.Transport = &curlTransport{call: c}
 		cfg.User, cfg.Password = "", ""
 		return client.New(cfg)
@@ -110,7 +111,7 @@ func (c *Call) connect() (*client.Client, error) {
 	if cfg.TLS, err = c.tlsConfig(); err != nil {
 		return nil, err
 	}
-	if c.G.User != "" && c.G.Password == "" {
+	if c.Globals.User != "" && c.Globals.Password == "" {
 		if cfg.Password, err = c.PromptSecret("--password", "Password: "); err != nil {
 			return nil, err
 		}
@@ -123,56 +124,56 @@ func (c *Call) connect() (*client.Client, error) {
 	return client.New(cfg)
 }
 
-// tlsConfig checks the controller's certificate only when a CA is given, as the
-// linstor client does: clusters use certificates of their own making.
+// tlsConfig returns the TLS configuration. Like the linstor client, it verifies the controller's certificate
+// only if a CA is given, because clusters commonly use self-issued certificates.
 func (c *Call) tlsConfig() (*tls.Config, error) {
-	cfg := &tls.Config{InsecureSkipVerify: c.G.CAFile == ""}
-	if c.G.CAFile != "" {
-		pem, err := os.ReadFile(c.G.CAFile)
+	cfg := &tls.Config{InsecureSkipVerify: c.Globals.CAFile == ""}
+	if c.Globals.CAFile != "" {
+		pem, err := os.ReadFile(c.Globals.CAFile)
 		if err != nil {
-			return nil, fmt.Errorf("read --cafile: %w", err)
+			return nil, fmt.Errorf("cannot read --cafile: %w", err)
 		}
 		cfg.RootCAs = x509.NewCertPool()
 		if !cfg.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("--cafile %s holds no certificate in PEM form", c.G.CAFile)
+			return nil, fmt.Errorf("--cafile %s contains no PEM certificate", c.Globals.CAFile)
 		}
 	}
-	if c.G.CertFile != "" {
-		key := c.G.KeyFile
+	if c.Globals.CertFile != "" {
+		key := c.Globals.KeyFile
 		if key == "" {
-			key = c.G.CertFile
+			key = c.Globals.CertFile
 		}
-		pair, err := tls.LoadX509KeyPair(c.G.CertFile, key)
+		pair, err := tls.LoadX509KeyPair(c.Globals.CertFile, key)
 		if err != nil {
-			return nil, fmt.Errorf("read --certfile and --keyfile: %w", err)
+			return nil, fmt.Errorf("cannot read --certfile and --keyfile: %w", err)
 		}
 		cfg.Certificates = []tls.Certificate{pair}
 	}
 	return cfg, nil
 }
 
-// token reads the token to show: that of the file which the environment names, or else
-// that of this host. Only some users may read the latter, and that is fine.
+// token returns the API token from the file named in the environment or, by default, from this host's token
+// file. Only some users can read the latter, so a permission error is ignored.
 func (c *Call) token() (string, error) {
 	if name := c.Env.Getenv(client.TokenFileEnv); name != "" {
 		text, err := os.ReadFile(name)
 		if os.IsNotExist(err) {
-			// Whether one is needed is for the controller to say.
+			// The controller decides whether a token is required.
 			return "", nil
 		}
 		if err != nil {
-			return "", fmt.Errorf("read the token that %s names: %w", client.TokenFileEnv, err)
+			return "", fmt.Errorf("cannot read the token file named by %s: %w", client.TokenFileEnv, err)
 		}
-		return client.TokenIn(text), nil
+		return client.ParseToken(text), nil
 	}
 	text, err := c.Env.Files.Read(strings.TrimPrefix(client.TokenFile, "/"))
 	if os.IsNotExist(err) || os.IsPermission(err) {
 		return "", nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("read token: %w", err)
+		return "", fmt.Errorf("cannot read the token file: %w", err)
 	}
-	return client.TokenIn(text), nil
+	return client.ParseToken(text), nil
 }
 
 func shortVersion(s string) string {
@@ -183,21 +184,21 @@ func shortVersion(s string) string {
 	return "dev"
 }
 
-// Secret is an option's value, or what the user types when the option was given
-// without one. ok is false when the option was not given.
+// Secret returns the value of an option, and prompts for it if the option was given without a value. ok is
+// false if the option was not given.
 func (c *Call) Secret(dest, prompt string) (value string, ok bool, err error) {
-	if !c.V.Given(dest) {
+	if !c.Args.Given(dest) {
 		return "", false, nil
 	}
-	if s := c.V.Str(dest); s != "" {
+	if s := c.Args.Str(dest); s != "" {
 		return s, true, nil
 	}
 	value, err = c.PromptSecret("--"+dest, prompt)
 	return value, true, err
 }
 
-// PromptSecret reads a secret from the terminal. Its error names argument, the option or
-// positional argument that takes the secret on the command line.
+// PromptSecret reads a secret from the terminal. If that fails, the error suggests passing the secret in the
+// named command-line argument.
 func (c *Call) PromptSecret(argument, prompt string) (string, error) {
 	secret, err := c.Env.ReadPassword(prompt)
 	if err != nil {
@@ -206,18 +207,19 @@ func (c *Call) PromptSecret(argument, prompt string) (string, error) {
 	return secret, nil
 }
 
-// HasFlag tells whether an API object's flag list has a flag.
+// HasFlag reports whether the flags of an API object contain flag.
 func HasFlag(flags []string, flag string) bool {
 	return slices.Contains(flags, flag)
 }
 
-// Layers reads a comma separated layer list; absent means nil, "" an empty list.
+// Layers parses a comma-separated list of layers. It returns nil if the option is absent, and an empty list
+// if its value is empty.
 func (c *Call) Layers(dest string) ([]v1.LayerType, error) {
-	if !c.V.Given(dest) {
+	if !c.Args.Given(dest) {
 		return nil, nil
 	}
 	list := []v1.LayerType{}
-	for name := range strings.SplitSeq(c.V.Str(dest), ",") {
+	for name := range strings.SplitSeq(c.Args.Str(dest), ",") {
 		if name = strings.ToUpper(strings.TrimSpace(name)); name == "" {
 			continue
 		}

@@ -1,24 +1,24 @@
-// Package cli is the command line: it finds the command, reads its arguments,
-// calls the controller through package client and shows the answer. Commands live
-// in a folder per noun and are listed in cli/all; this package holds what they
-// share: global options, configuration, answers, tables, JSON, sizes and dates.
+// Package cli implements the command-line client. It resolves the command, parses its arguments, calls the
+// controller through package client and prints the response. The commands live in one directory per object
+// and are registered in package all. This package holds their shared code: global options, configuration,
+// replies, tables, JSON, sizes and dates.
 //
-// Compatibility with the scripts people have is the rule: names, columns, JSON and
-// exit codes are those of the linstor client. What goes beyond it (prefixes of
-// command names, --dry-run, explain, watch) never changes the meaning of a command
-// line that worked before.
+// Existing scripts must keep working, so names, columns, JSON and exit codes match the linstor client.
+// Extensions (command name prefixes, --dry-run, explain, watch) never change the meaning of a command line
+// that the linstor client accepts.
 //
-// Kept different on purpose: names that are not in the command tree are refused
-// with the command's own usage; options that a command does not know are tried as
-// global ones; several DRBD options go out in one request; a DRBD rate that would
-// be rounded down to nothing is an error; property columns, peers and Aux
-// properties are sorted; the free space manager of a single pool is not shown as a
-// shared name; a node's connection state that is new is shown instead of failing;
-// toggle-disk uses the calls that every controller knows.
+// These differences are intentional:
+//   - An unknown command name is rejected with the usage of its parent command.
+//   - An option that a command does not know is tried as a global option.
+//   - Several DRBD options are sent in one request.
+//   - A DRBD rate that would round down to zero is an error.
+//   - Property columns, peers and Aux properties are sorted.
+//   - The free space manager of an unshared pool is not shown as a shared name.
+//   - An unknown node connection state is printed instead of causing a failure.
+//   - toggle-disk uses the endpoints that all controllers support.
 //
-// Invariant: a command reaches the controller through Call.API only, and writes
-// through the Call's writers only. The package knows nothing of the controller's
-// inside.
+// Invariants: a command reaches the controller only through Call.API, and writes only to the writers of its
+// Call. The package does not depend on the controller's internals.
 package cli
 
 import (
@@ -30,30 +30,31 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is an object such as node, or a verb such as list.
+// Command is an object, such as "node", or a verb, such as "list".
 type Command struct {
 	Name    string
 	Aliases []string
-	// Short is one sentence for the help.
+	// Short is a one-sentence description for the help.
 	Short  string
 	Hidden bool
-	// Sub are the verbs of an object; then Args and Run are not used.
+	// Sub lists the verbs of an object. If it is set, Args and Run are unused.
 	Sub  []*Command
 	Args func(*args.Spec)
 	Run  func(context.Context, *Call) error
-	// Verbatim commands have a grammar of their own and get their words as they are; Args
-	// and Run are not used.
+	// Verbatim, if set, runs a command that has its own grammar. It receives the unparsed words, and Args and
+	// Run are unused.
 	Verbatim func(context.Context, *Env, []string) error
-	// Remote tells that the words of a Verbatim command are for Args and Run after all; nil for never.
+	// Remote, if set, reports whether the words of a Verbatim command should be handled by Args and Run
+	// instead.
 	Remote func(words []string) bool
 	// Local commands need no controller and never connect.
 	Local bool
-	// Transaction commands are allowed while resources are being collected.
+	// Transaction commands are allowed during a resource creation transaction.
 	Transaction bool
 }
 
-// find gives the sub-command for a word: a name, else an alias, else the only name
-// that begins with it.
+// find returns the command whose name or alias is word or, failing that, the only command whose name starts
+// with word.
 func find(list []*Command, word string) (*Command, error) {
 	for _, c := range list {
 		if c.Name == word || slices.Contains(c.Aliases, word) {
@@ -93,7 +94,7 @@ func choices(list []*Command) string {
 	return strings.Join(out, ", ")
 }
 
-// visible are the names that help texts show, sorted.
+// visible returns the commands that are not hidden, sorted by name.
 func visible(list []*Command) []*Command {
 	var out []*Command
 	for _, c := range list {
@@ -105,7 +106,7 @@ func visible(list []*Command) []*Command {
 	return out
 }
 
-// groupUsage is the usage text of an object.
+// groupUsage returns the usage text of an object.
 func groupUsage(prog string, list []*Command, width int) string {
 	var names []string
 	for _, c := range visible(list) {
@@ -118,7 +119,7 @@ func groupUsage(prog string, list []*Command, width int) string {
 	return head + "\n" + args.Wrap("{"+strings.Join(names, ", ")+"} ...", width-2, strings.Repeat(" ", 7)) + "\n"
 }
 
-// groupHelp is the help text of an object.
+// groupHelp returns the help text of an object.
 func groupHelp(prog string, c *Command, width int) string {
 	var b strings.Builder
 	b.WriteString(groupUsage(prog, c.Sub, width))
@@ -135,7 +136,7 @@ func groupHelp(prog string, c *Command, width int) string {
 	return b.String()
 }
 
-// label is a command's name with its aliases.
+// label returns a command's name with its aliases.
 func label(c *Command) string {
 	if len(c.Aliases) == 0 {
 		return c.Name

@@ -13,33 +13,33 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// completeWord begins the command lines by which shells ask for completion.
+// completeWord is the hidden first argument with which shells request completions.
 const completeWord = "__complete"
 
-// completionTime is how long a shell waits for names of the cluster's objects.
-const completionTime = 2 * time.Second
+// completionTimeout limits how long a shell waits for the names of cluster objects.
+const completionTimeout = 2 * time.Second
 
-// candidate is a word that may come next, with a few words about it.
-type candidate struct{ word, about string }
+// candidate is a possible completion with a short description.
+type candidate struct{ word, description string }
 
-// Complete prints what the last word may become, a line each: the word, a tab, and what it
-// means. The words are those after the program's name. Nothing is printed where it is not known.
+// Complete prints the completions of the last word, one per line, as the word, a tab and a description. words
+// excludes the name of the binary. If there are no known completions, it prints nothing.
 func (a *App) Complete(ctx context.Context, words []string) {
 	if len(words) == 0 {
 		words = []string{""}
 	}
-	before, begun := words[:len(words)-1], words[len(words)-1]
-	ctx, cancel := context.WithTimeout(ctx, completionTime)
+	before, partial := words[:len(words)-1], words[len(words)-1]
+	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	for _, c := range a.candidates(ctx, before, begun) {
-		// Names compare without case; what the user has typed keeps its spelling in the shell.
-		if strings.HasPrefix(strings.ToLower(c.word), strings.ToLower(begun)) {
-			fmt.Fprintf(a.Env.Out, "%s\t%s\n", c.word, strings.TrimSuffix(c.about, "."))
+	for _, c := range a.candidates(ctx, before, partial) {
+		// Names match case-insensitively. The shell keeps the spelling that the user has typed.
+		if strings.HasPrefix(strings.ToLower(c.word), strings.ToLower(partial)) {
+			fmt.Fprintf(a.Env.Out, "%s\t%s\n", c.word, strings.TrimSuffix(c.description, "."))
 		}
 	}
 }
 
-func (a *App) candidates(ctx context.Context, before []string, begun string) []candidate {
+func (a *App) candidates(ctx context.Context, before []string, partial string) []candidate {
 	global := globalSpec(a.Prog, true)
 	prefix, _, err := a.presets(before)
 	if err != nil {
@@ -51,7 +51,7 @@ func (a *App) candidates(ctx context.Context, before []string, begun string) []c
 		if len(next.Options) == 0 {
 			return choicesOf(next.Args)
 		}
-		if strings.HasPrefix(begun, "-") {
+		if strings.HasPrefix(partial, "-") {
 			return optionsOf(next.Options)
 		}
 		return commandsOf(a.Commands)
@@ -68,11 +68,11 @@ func (a *App) candidates(ctx context.Context, before []string, begun string) []c
 		cmd.Args(spec)
 	}
 	next := spec.Expect(words)
-	if strings.HasPrefix(begun, "-") {
+	if strings.HasPrefix(partial, "-") {
 		return optionsOf(next.Options)
 	}
 	out := choicesOf(next.Args)
-	call := &Call{App: a, Env: &a.Env, G: a.globals(globals), V: args.NewValues(), Path: path, values: globals}
+	call := &Call{App: a, Env: &a.Env, Globals: a.globals(globals), Args: args.NewValues(), Path: path, globalValues: globals}
 	defer call.close()
 	for _, kind := range kindsOf(path, next.Args) {
 		out = append(out, call.namesOf(ctx, kind, words)...)
@@ -107,8 +107,9 @@ func choicesOf(list []*args.Arg) (out []candidate) {
 	return out
 }
 
-// objects are the kinds of objects that arguments name, by the arguments' keys.
-const objects = `
+// objectKinds maps arguments to the kind of object that they name. Each line has a kind followed by argument
+// keys.
+const objectKinds = `
 node      node node_name node_name_a node_name_b node_a node_b nodes target do-not-target migrate-from source-node target-node target_node exclude-nodes node_names
 resource  resource resource_name resource_names resources resource_definition resource_definition_name resource-definitions rd rscs from-resource to-resource source_resource do-not-place-with
 group     resource_group_name resource-group resource-groups rg target-resource-group
@@ -120,29 +121,30 @@ file      file_name
 store     instance
 `
 
-// nouns are the kinds of the objects that "name" stands for, by the command's first word.
-func nouns() map[string]string {
+// nameKinds maps the first word of a command to the kind of object that its "name" argument refers to.
+func nameKinds() map[string]string {
 	return map[string]string{"node": "node", "resource-definition": "resource", "volume-definition": "resource", "resource-group": "group",
 		"volume-group": "group", "storage-pool": "pool", "remote": "remote", "schedule": "schedule"}
 }
 
-// kindsOf are the kinds of objects that arguments may name. What a command creates has no
-// name yet.
+// kindsOf returns the kinds of existing objects that the arguments can name. It omits the kind of object that
+// the command creates.
 func kindsOf(path []string, list []*args.Arg) (out []string) {
 	for _, a := range list {
 		kind := ""
-		for line := range strings.Lines(objects) {
+		for line := range strings.Lines(objectKinds) {
 			if words := strings.Fields(line); len(words) > 1 && slices.Contains(words[1:], a.Dest) {
 				kind = words[0]
 			}
 		}
 		switch a.Dest {
 		case "name":
-			kind = nouns()[path[0]]
+			kind = nameKinds()[path[0]]
 		case "key":
 			kind = "property of " + path[0]
 		}
-		created := path[len(path)-1] == "create" && kind == nouns()[path[0]] || path[0] == "snapshot" && path[len(path)-1] == "create" && kind == "snapshot"
+		isOwnKind := kind == nameKinds()[path[0]] || path[0] == "snapshot" && kind == "snapshot"
+		created := path[len(path)-1] == "create" && isOwnKind
 		if kind != "" && !created && !slices.Contains(out, kind) {
 			out = append(out, kind)
 		}
@@ -150,15 +152,15 @@ func kindsOf(path []string, list []*args.Arg) (out []string) {
 	return out
 }
 
-// namesOf asks the controller for the names of objects; an error gives none.
+// namesOf queries the controller for the names of the objects of a kind. It returns nothing on error.
 func (c *Call) namesOf(ctx context.Context, kind string, words []string) (out []candidate) {
 	api, err := c.API()
 	if err != nil {
 		return nil
 	}
-	add := func(name, about string) {
+	add := func(name, description string) {
 		if name != "" && !slices.ContainsFunc(out, func(o candidate) bool { return o.word == name }) {
-			out = append(out, candidate{name, about})
+			out = append(out, candidate{name, description})
 		}
 	}
 	if class, ok := strings.CutPrefix(kind, "property of "); ok {

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// configDirs are where configuration is looked for, below the root.
+// The locations of the configuration files, relative to the root directory (userConfig: to the home
+// directory).
 const (
 	systemDropIns = "etc/linstor/linstor-client.d"
 	systemConfig  = "etc/linstor/linstor-client.conf"
@@ -19,13 +20,13 @@ const (
 // config is the content of the configuration files: section → key → value.
 type config map[string]map[string]string
 
-// readConfig reads the drop-in folder, sorted, and then the user's file, or else
-// the system's. A later file replaces whole sections.
+// readConfig reads the drop-in files in sorted order, and then the user's file or, if that does not exist,
+// the system's file. A later file replaces entire sections.
 func (a *App) readConfig() (config, error) {
 	merged := config{}
 	names, err := a.Env.Files.Glob(path.Join(systemDropIns, "*.conf"))
 	if err != nil {
-		return nil, fmt.Errorf("list %s: %w", systemDropIns, err)
+		return nil, fmt.Errorf("cannot list %s: %w", systemDropIns, err)
 	}
 	slices.Sort(names)
 	for _, single := range []string{path.Join(strings.TrimPrefix(a.Env.Getenv("HOME"), "/"), userConfig), systemConfig} {
@@ -37,7 +38,7 @@ func (a *App) readConfig() (config, error) {
 	for _, name := range names {
 		text, err := a.Env.Files.Read(name)
 		if err != nil {
-			return nil, fmt.Errorf("read configuration: %w", err)
+			return nil, fmt.Errorf("cannot read the configuration: %w", err)
 		}
 		c, err := parseINI(string(text))
 		if err != nil {
@@ -48,8 +49,8 @@ func (a *App) readConfig() (config, error) {
 	return merged, nil
 }
 
-// parseINI reads sections with key=value or key: value lines; # and ; begin a
-// comment, a line that begins with a blank goes on with the value before.
+// parseINI parses sections of "key=value" or "key: value" lines. Lines that start with # or ; are comments,
+// and an indented line continues the previous value.
 func parseINI(text string) (config, error) {
 	c := config{}
 	section, last := "", ""
@@ -61,14 +62,14 @@ func parseINI(text string) (config, error) {
 		if strings.HasPrefix(trimmed, "[") {
 			end := strings.IndexByte(trimmed, ']')
 			if end < 0 {
-				return nil, fmt.Errorf("line %d: the section has no ]", n+1)
+				return nil, fmt.Errorf("line %d: missing ] after the section name", n+1)
 			}
 			section, last = trimmed[1:end], ""
 			c[section] = map[string]string{}
 			continue
 		}
 		if section == "" {
-			return nil, fmt.Errorf("line %d: a key stands before the first [section]", n+1)
+			return nil, fmt.Errorf("line %d: key before the first [section]", n+1)
 		}
 		if last != "" && (line[0] == ' ' || line[0] == '\t') {
 			c[section][last] += "\n" + trimmed
@@ -84,7 +85,7 @@ func parseINI(text string) (config, error) {
 	return c, nil
 }
 
-// globalWords are the options of the [global] section as command line words.
+// globalWords returns the options of the [global] section as command-line words.
 func (c config) globalWords() []string {
 	var words []string
 	for _, key := range slices.Sorted(maps.Keys(c["global"])) {
@@ -93,7 +94,7 @@ func (c config) globalWords() []string {
 	return words
 }
 
-// optionWords turns a key and a value, which may be empty, into an option.
+// optionWords converts a key and a possibly empty value into command-line words.
 func optionWords(key, value string) []string {
 	name := "--" + strings.ToLower(strings.ReplaceAll(key, "_", "-"))
 	if value == "" {
@@ -102,7 +103,7 @@ func optionWords(key, value string) []string {
 	return []string{name, value}
 }
 
-// envWords are the options in LS_CLIENT_… variables.
+// envWords returns the options from the LS_CLIENT_* environment variables as command-line words.
 func envWords(environ []string) []string {
 	var words []string
 	for _, e := range slices.Sorted(slices.Values(environ)) {
@@ -114,26 +115,26 @@ func envWords(environ []string) []string {
 	return words
 }
 
-// listDefaults are the values of a [node.list]-like section: a string, a list of
-// strings or a boolean per option.
+// listDefaults returns the option defaults from a command's section, such as [node.list]. Each value is a
+// JSON string, list of strings or boolean.
 func (c config) listDefaults(command string) (map[string][]string, error) {
 	out := map[string][]string{}
 	for key, raw := range c[command] {
 		key = strings.ReplaceAll(key, "_", "-")
 		var list []string
-		var one string
+		var single string
 		var flag bool
 		switch {
 		case json.Unmarshal([]byte(raw), &list) == nil:
 			out[key] = list
-		case json.Unmarshal([]byte(raw), &one) == nil:
-			out[key] = []string{one}
+		case json.Unmarshal([]byte(raw), &single) == nil:
+			out[key] = []string{single}
 		case json.Unmarshal([]byte(raw), &flag) == nil:
 			if flag {
 				out[key] = []string{}
 			}
 		default:
-			return nil, fmt.Errorf("configuration [%s]: %s=%s is not JSON", command, key, raw)
+			return nil, fmt.Errorf("configuration [%s]: %s=%s is not valid JSON", command, key, raw)
 		}
 	}
 	return out, nil

@@ -11,12 +11,12 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 )
 
-// errCurl ends a command after its request was printed.
-var errCurl = errors.New("only the curl command was asked for")
+// errCurl ends a command after its request has been printed.
+var errCurl = errors.New("request not sent because of --curl")
 
-// curlTransport prints requests instead of sending them. Reads end the command,
-// since what follows depends on the answer; changes get an empty answer, so that a
-// command with several of them prints them all.
+// curlTransport prints requests instead of sending them. A read ends the command, because the rest of the
+// command depends on the response. A change gets an empty response, so that a command with several changes
+// prints all of them.
 type curlTransport struct{ call *Call }
 
 // RoundTrip prints the request.
@@ -41,11 +41,11 @@ func (t *curlTransport) line(req *http.Request) (string, error) {
 	if req.Body != nil {
 		body, err := io.ReadAll(req.Body)
 		if err != nil {
-			return "", fmt.Errorf("read request body: %w", err)
+			return "", fmt.Errorf("cannot read the request body: %w", err)
 		}
 		words = append(words, "-H", "Content-Type: application/json", "-d", redact(req.URL.Path, body))
 	}
-	g := t.call.G
+	g := t.call.Globals
 	for _, o := range [][2]string{{"--cacert", g.CAFile}, {"--cert", g.CertFile}, {"--key", g.KeyFile}} {
 		if o[1] != "" {
 			words = append(words, o[0], o[1])
@@ -58,16 +58,17 @@ func (t *curlTransport) line(req *http.Request) (string, error) {
 	return strings.Join(words, " ") + t.credentials(), nil
 }
 
-// credentials has the shell read the token from its file: it is not printed.
+// credentials returns the curl option that sends the token. The option makes the shell read the token from
+// its file, so that the token is not printed.
 func (t *curlTransport) credentials() string {
-	if token, err := t.call.token(); err != nil || token == "" || t.call.G.User != "" {
+	if token, err := t.call.token(); err != nil || token == "" || t.call.Globals.User != "" {
 		return ""
 	}
 	file := cmp.Or(t.call.Env.Getenv(client.TokenFileEnv), client.TokenFile)
 	return ` -H "Authorization: Bearer $(sed 's/.*"token": *"\([^"]*\)".*/\1/' ` + shellQuote(file) + `)"`
 }
 
-// shellQuote makes one shell word of a text.
+// shellQuote quotes s as a single shell word.
 func shellQuote(s string) string {
 	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@%+=:,./-_"
 	if s != "" && strings.Trim(s, safe) == "" {

@@ -12,10 +12,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Section is a part of DRBD's configuration, and of the property keys.
+// Section is a section of the DRBD configuration, as it appears in property keys.
 type Section string
 
-// The sections.
+// The DRBD configuration sections.
 const (
 	SectionDisk     Section = "Disk"
 	SectionPeer     Section = "PeerDevice"
@@ -24,22 +24,22 @@ const (
 	SectionHandlers Section = "Handlers"
 )
 
-// AllSections is what a resource definition, a group and the controller have.
+// AllSections lists the sections that can be set on resource definitions, resource groups and the controller.
 var AllSections = []Section{SectionDisk, SectionPeer, SectionNet, SectionResource, SectionHandlers}
 
-// DRBDOption is one DRBD option.
+// DRBDOption describes a DRBD option.
 type DRBDOption struct {
 	Section Section
 	Name    string
-	// Choices and the range limit the value; without either it is text.
+	// Choices and the range from Min to Max restrict the value. Without either, the value is free text.
 	Choices  []string
 	Min, Max int64
 	Numeric  bool
-	// Unit is what a plain number counts.
+	// Unit is the unit in which DRBD measures the option.
 	Unit string
 }
 
-// Flag is the option's spelling on the command line.
+// Flag returns the option's name on the command line.
 func (o DRBDOption) Flag() string {
 	switch {
 	case o.Section == SectionHandlers:
@@ -51,15 +51,15 @@ func (o DRBDOption) Flag() string {
 	}
 }
 
-// Key is the option's property key.
+// Key returns the option's property key.
 func (o DRBDOption) Key() string { return "DrbdOptions/" + string(o.Section) + "/" + o.Name }
 
-// DRBDOptions makes the drbd-options (or drbd-peer-options) command of an object.
+// DRBDOptions returns the drbd-options or drbd-peer-options command of an object.
 func DRBDOptions(name, alias string, object []Positional, sections []Section,
 	modify func(context.Context, *Call, *client.Client, PropsPatch) (*client.Reply, error)) *Command {
 	return &Command{
 		Name: name, Aliases: []string{alias},
-		Short: "Sets DRBD options; --unset-OPTION removes one.",
+		Short: "Sets DRBD options; --unset-OPTION removes an option.",
 		Args: func(s *args.Spec) {
 			declare(s, object)
 			for _, o := range drbdOptions() {
@@ -110,12 +110,12 @@ func drbdPatch(c *Call, sections []Section) (PropsPatch, error) {
 		if !slices.Contains(sections, o.Section) {
 			continue
 		}
-		set, unset := c.V.Given(o.Flag()), c.V.Given("unset-"+o.Flag())
+		set, unset := c.Args.Given(o.Flag()), c.Args.Given("unset-"+o.Flag())
 		switch {
 		case set && unset:
 			return p, Usagef("Error: You are not allowed to set and unset %s at the same time!", o.Flag())
 		case set:
-			v, err := o.value(c.V.Str(o.Flag()))
+			v, err := o.value(c.Args.Str(o.Flag()))
 			if err != nil {
 				return p, err
 			}
@@ -127,8 +127,8 @@ func drbdPatch(c *Call, sections []Section) (PropsPatch, error) {
 	return p, nil
 }
 
-// value checks and converts a value. Sizes and rates take a unit and count bytes
-// without one, whatever DRBD counts them in.
+// value validates and converts a value. Sizes and rates accept a unit suffix. Without a suffix they are in
+// bytes, regardless of the unit that DRBD uses.
 func (o DRBDOption) value(text string) (string, error) {
 	if !o.Numeric || slices.Contains(o.Choices, text) {
 		return text, nil
@@ -143,7 +143,7 @@ func (o DRBDOption) value(text string) (string, error) {
 	return strconv.FormatInt(v, 10), nil
 }
 
-// perUnit is how many bytes the option's unit is.
+// perUnit returns the size of the option's unit in bytes.
 func (o DRBDOption) perUnit() int64 {
 	switch o.Unit {
 	case unitKiBps:
@@ -166,19 +166,19 @@ func (o DRBDOption) scaled(text string) (int64, error) {
 	case suffix == "":
 		per = 1
 	case !ok || !o.hasSize():
-		return 0, Usagef("Error: --%s: '%s': the unit is not known here", o.Flag(), text)
+		return 0, Usagef("Error: --%s: '%s': invalid unit for this option", o.Flag(), text)
 	}
 	if n > math.MaxInt64/per {
 		return 0, Usagef("Error: --%s: %s is too large", o.Flag(), text)
 	}
 	v := n * per / o.perUnit()
 	if v == 0 && n > 0 {
-		return 0, Usagef("Error: --%s: %s is less than one unit of %s; a number without a unit counts bytes, write for example %sK", o.Flag(), text, o.Unit, number)
+		return 0, Usagef("Error: --%s: %s is less than one unit of %s; a number without a unit is in bytes, so use a value such as %sK", o.Flag(), text, o.Unit, number)
 	}
 	return v, nil
 }
 
-// hasSize tells whether the value is a size or a rate.
+// hasSize reports whether the value accepts a size suffix.
 func (o DRBDOption) hasSize() bool {
-	return o.Unit == unitBytes || o.Unit == unitKiBps || o.Unit == unitSectors || o.Unit == ""
+	return slices.Contains([]string{unitBytes, unitKiBps, unitSectors, ""}, o.Unit)
 }

@@ -11,16 +11,16 @@ func TestDRBDTableIsComplete(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	have, options := map[string]bool{}, 0
+	known, options := map[string]bool{}, 0
 	for _, o := range drbdOptions() {
-		have[o.Name], have[o.Flag()] = true, true
+		known[o.Name], known[o.Flag()] = true, true
 	}
 	for line := range strings.Lines(string(data)) {
 		f := strings.Split(strings.TrimRight(line, "\n"), "\t")
 		if len(f) != 6 || f[4] == "" {
 			continue
 		}
-		if options++; !have[f[4]] {
+		if options++; !known[f[4]] {
 			t.Errorf("%s: option %s is missing", f[5], f[4])
 		}
 	}
@@ -33,7 +33,7 @@ func TestDRBDOptionsAreDistinct(t *testing.T) {
 	seen := map[string]bool{}
 	for _, o := range drbdOptions() {
 		if seen[o.Flag()] {
-			t.Errorf("--%s is there twice", o.Flag())
+			t.Errorf("--%s is declared twice", o.Flag())
 		}
 		seen[o.Flag()] = true
 	}
@@ -61,7 +61,7 @@ func TestDRBDOptionValue(t *testing.T) {
 	}
 	for _, bad := range [][2]string{{"max-buffers", "1"}, {"max-buffers", "x"}, {"c-min-rate", "250"}, {"ping-int", "1K"}, {"quorum", "99"}, {"sndbuf-size", "9999999999999T"}} {
 		if got, err := find(bad[0]).value(bad[1]); err == nil {
-			t.Errorf("%s %s gives %q, want an error", bad[0], bad[1], got)
+			t.Errorf("%s %s: got %q, want an error", bad[0], bad[1], got)
 		}
 	}
 }

@@ -10,50 +10,50 @@ import (
 	"time"
 )
 
-// Env is everything the program takes from its surroundings.
+// Env is the client's interface to the operating system. Tests replace its fields.
 type Env struct {
 	Out, Err io.Writer
 	In       io.Reader
 	Getenv   func(string) string
 	Environ  []string
-	// OutTTY and InTTY tell whether output and input are a terminal.
+	// OutTTY and InTTY report whether the output and the input are terminals.
 	OutTTY, InTTY bool
-	// UTF8 tells whether tables may use UTF-8 characters.
+	// UTF8 reports whether tables may use UTF-8 characters.
 	UTF8 bool
-	// Width of the terminal, 80 if it is not known.
+	// Width is the width of the terminal, or 80 if it is unknown.
 	Width int
 	Now   func() time.Time
-	// Sleep waits, for polling.
+	// Sleep waits between polls.
 	Sleep func(time.Duration)
 	Files Files
-	// ReadPassword asks for a secret on the terminal.
+	// ReadPassword prompts for a secret on the terminal.
 	ReadPassword func(prompt string) (string, error)
-	// Edit lets the user change a text.
+	// Edit opens content in the user's editor and returns the result.
 	Edit func(content []byte) ([]byte, error)
-	// Satellite runs a command of the satellite's program on this machine; its exit code is
-	// an *Exit.
+	// Satellite runs a command of the satellite binary on this host. A nonzero exit code is returned as an
+	// *Exit.
 	Satellite func(ctx context.Context, words []string) error
-	// Controller does the same with the controller's program.
+	// Controller is like Satellite for the controller binary.
 	Controller func(ctx context.Context, words []string) error
 	// LookupHost resolves a node's name.
 	LookupHost func(name string) ([]string, error)
-	// Transport replaces the network, for tests; nil is the real one.
+	// Transport replaces the HTTP transport in tests. If it is nil, the network is used.
 	Transport http.RoundTripper
 }
 
-// Files reads below a root folder; names have no leading slash.
+// Files reads files below a root directory. Names have no leading slash.
 type Files struct{ Root string }
 
 // Read reads a file.
 func (f Files) Read(name string) ([]byte, error) { return os.ReadFile(filepath.Join(f.Root, name)) }
 
-// Exists tells whether there is such a file.
+// Exists reports whether name exists and is not a directory.
 func (f Files) Exists(name string) bool {
 	st, err := os.Stat(filepath.Join(f.Root, name))
 	return err == nil && !st.IsDir()
 }
 
-// Glob finds files.
+// Glob returns the names that match pattern.
 func (f Files) Glob(pattern string) ([]string, error) {
 	names, err := filepath.Glob(filepath.Join(f.Root, pattern))
 	if err != nil {
@@ -67,7 +67,7 @@ func (f Files) Glob(pattern string) ([]string, error) {
 	return names, nil
 }
 
-// UTF8Locale tells whether the locale of the environment is a UTF-8 one.
+// UTF8Locale reports whether the environment selects a UTF-8 locale.
 func UTF8Locale(getenv func(string) string) bool {
 	for _, key := range []string{"LC_ALL", "LC_CTYPE", "LANG"} {
 		if v := getenv(key); v != "" {

@@ -2,7 +2,7 @@ package cli
 
 import "fmt"
 
-// Exit codes of the program.
+// Exit codes of the client.
 const (
 	ExitOK           = 0
 	ExitUnknown      = 1
@@ -17,14 +17,13 @@ const (
 	ExitReply        = 22
 )
 
-// Exit ends a command with an exit code and, unless it is empty, a message on
-// standard error.
+// Exit is an error that ends a command with an exit code. Msg, if not empty, is printed to standard error.
 type Exit struct {
 	Code int
 	Msg  string
 }
 
-// Error is the message.
+// Error returns the message.
 func (e *Exit) Error() string {
 	if e.Msg == "" {
 		return fmt.Sprintf("exit code %d", e.Code)
@@ -32,13 +31,12 @@ func (e *Exit) Error() string {
 	return e.Msg
 }
 
-// Exitf makes an Exit with a formatted message.
+// Exitf returns an Exit with a formatted message.
 func Exitf(code int, format string, args ...any) error {
 	return &Exit{Code: code, Msg: fmt.Sprintf(format, args...)}
 }
 
-// Usagef says that the arguments do not fit together, which the argument parser
-// alone cannot see.
+// Usagef returns an error for invalid arguments that the argument parser cannot detect.
 func Usagef(format string, args ...any) error {
 	return &Exit{Code: ExitArgs, Msg: fmt.Sprintf(format, args...)}
 }

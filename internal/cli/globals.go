@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Globals are the options that stand before the object.
+// Globals holds the global options, which precede the object on the command line.
 type Globals struct {
 	NoColor     bool
 	NoUTF8      bool
@@ -30,32 +30,31 @@ type Globals struct {
 
 const defaultTimeout = 300
 
-// globalSpec declares the global options. Stop is true for the words before the
-// object.
+// globalSpec declares the global options. If stop is true, parsing stops at the object.
 func globalSpec(prog string, stop bool) *args.Spec {
 	s := &args.Spec{Prog: prog, StopEarly: stop}
 	s.Flag("--version,-v", "show the program's version number and exit")
-	s.Flag("--no-color", "use no colours")
+	s.Flag("--no-color", "disable colored output")
 	s.Flag("--no-utf8", "draw tables with ASCII characters")
 	s.Flag("--warn-as-error", "exit with an error code if there is a warning")
-	s.Flag("--curl", "print the equivalent curl commands and do nothing")
-	s.Opt("--controllers", "comma separated controllers, such as linstor://host1:port,host2; replaces LS_CONTROLLERS")
+	s.Flag("--curl", "print the equivalent curl commands instead of sending requests")
+	s.Opt("--controllers", "comma-separated controllers, such as linstor://host1:port,host2; overrides LS_CONTROLLERS")
 	s.Flag("-m,--machine-readable", "print JSON")
-	s.Opt("--output-version", "shape of the JSON; LS_OUTPUT_VERSION sets it too").Choose("v0", "v1")
-	s.Flag("--verbose,-V", "tell which controller is used")
-	s.Opt("-t,--timeout", "seconds to wait for an answer").Range(0, 1<<31-1)
-	s.Flag("--disable-config", "read no configuration files")
+	s.Opt("--output-version", "version of the JSON format; can also be set with LS_OUTPUT_VERSION").Choose("v0", "v1")
+	s.Flag("--verbose,-V", "print which controller is used")
+	s.Opt("-t,--timeout", "seconds to wait for a response").Range(0, 1<<31-1)
+	s.Flag("--disable-config", "do not read configuration files")
 	s.Opt("--user,-u", "user name")
-	s.Opt("--password,-P", "password; asked for when it is missing").Secret()
+	s.Opt("--password,-P", "password; prompted for if omitted").Secret()
 	s.Opt("--certfile", "client certificate")
 	s.Opt("--keyfile", "key of the client certificate")
 	s.Opt("--cafile", "CA that must have signed the controller's certificate")
-	s.Flag("--allow-insecure-auth", "allow to send a password without TLS")
-	s.Flag("--dry-run", "show what a command would do, on which nodes and with which commands, and do nothing")
+	s.Flag("--allow-insecure-auth", "allow sending a password without TLS")
+	s.Flag("--dry-run", "show what a command would do, on which nodes and with which commands, without changing anything")
 	return s
 }
 
-// globals reads the parsed values.
+// globals converts the parsed global options.
 func (a *App) globals(v *args.Values) Globals {
 	g := Globals{
 		NoColor:           v.Bool("no-color") || a.Env.Getenv("NO_COLOR") != "",

@@ -15,57 +15,57 @@ import (
 type session struct {
 	active bool
 	client *client.Client
-	// collecting is true between create-transactional begin and commit.
-	collecting       bool
+	// inTransaction is true between create-transactional begin and commit.
+	inTransaction    bool
 	terminateOnError bool
 	queue            []Queued
-	left             bool
+	done             bool
 }
 
-// Queued is a resource that waits for create-transactional commit.
+// Queued is a resource that is waiting for create-transactional commit.
 type Queued struct {
 	Resource string
 	Create   v1.ResourceCreate
 }
 
-// Begin starts to collect resources.
+// Begin starts a resource creation transaction.
 func (c *Call) Begin(terminateOnError bool) error {
 	if !c.App.session.active {
 		return Exitf(ExitIllegalState, "Error: Transactions are only possible in interactive mode")
 	}
-	c.App.session.collecting, c.App.session.terminateOnError = true, terminateOnError
+	c.App.session.inTransaction, c.App.session.terminateOnError = true, terminateOnError
 	return nil
 }
 
-// Collecting tells whether resources are being collected.
-func (c *Call) Collecting() bool { return c.App.session.collecting }
+// InTransaction reports whether a resource creation transaction is open.
+func (c *Call) InTransaction() bool { return c.App.session.inTransaction }
 
 // Enqueue adds resources to the transaction.
 func (c *Call) Enqueue(list ...Queued) {
 	c.App.session.queue = append(c.App.session.queue, list...)
 }
 
-// End ends the transaction and gives what was collected.
+// End ends the transaction and returns the queued resources.
 func (c *Call) End() ([]Queued, error) {
 	s := &c.App.session
-	if !s.collecting {
+	if !s.inTransaction {
 		return nil, Exitf(ExitIllegalState, "Error: There is no transaction; begin one with 'resource create-transactional begin' in interactive mode")
 	}
 	list := s.queue
-	s.queue, s.collecting = nil, false
+	s.queue, s.inTransaction = nil, false
 	return list, nil
 }
 
-// Leave ends the interactive session, or the transaction in it.
+// Leave aborts the open transaction or, if there is none, ends the interactive session.
 func (c *Call) Leave() {
-	if c.App.session.collecting {
-		c.App.session.collecting, c.App.session.queue = false, nil
+	if c.App.session.inTransaction {
+		c.App.session.inTransaction, c.App.session.queue = false, nil
 		return
 	}
-	c.App.session.left = true
+	c.App.session.done = true
 }
 
-// Interactive reads commands until the input ends.
+// Interactive reads and runs commands until the input ends.
 func (c *Call) Interactive(ctx context.Context) error {
 	a := c.App
 	if a.session.active {
@@ -75,23 +75,23 @@ func (c *Call) Interactive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !c.G.Curl {
+	if !c.Globals.Curl {
 		if _, err := api.Controller.Version(ctx); err != nil {
 			return err
 		}
 	}
 	a.session = session{active: true, client: api}
 	defer func() { a.session = session{} }()
-	fmt.Fprint(c.Env.Out, a.Commandlist(false))
+	fmt.Fprint(c.Env.Out, a.CommandList(false))
 	in := bufio.NewScanner(c.Env.In)
-	for !a.session.left {
+	for !a.session.done {
 		c.Printf("%s", c.prompt(api))
 		if !in.Scan() {
 			c.Printf("\n")
 			if err := in.Err(); err != nil {
-				return fmt.Errorf("read input: %w", err)
+				return fmt.Errorf("cannot read input: %w", err)
 			}
-			if !a.session.collecting {
+			if !a.session.inTransaction {
 				break
 			}
 			c.Leave()
@@ -108,13 +108,13 @@ func (c *Call) Interactive(ctx context.Context) error {
 		if len(words) == 0 {
 			continue
 		}
-		code := a.execute(ctx, words, c.values, c.conf)
+		code := a.execute(ctx, words, c.globalValues, c.conf)
 		if code == ExitConnection {
 			return &Exit{Code: code}
 		}
-		if code != ExitOK && a.session.collecting && a.session.terminateOnError {
-			a.session.collecting, a.session.queue = false, nil
-			fmt.Fprintln(c.Env.Err, "The transaction was dropped because of the error.")
+		if code != ExitOK && a.session.inTransaction && a.session.terminateOnError {
+			a.session.inTransaction, a.session.queue = false, nil
+			fmt.Fprintln(c.Env.Err, "The transaction was aborted because of the error.")
 		}
 	}
 	return nil
@@ -122,17 +122,17 @@ func (c *Call) Interactive(ctx context.Context) error {
 
 func (c *Call) prompt(api *client.Client) string {
 	name := "LINSTOR"
-	if c.App.session.collecting {
+	if c.App.session.inTransaction {
 		name = "Resource Creation Transaction"
 	}
-	if c.G.Verbose {
+	if c.Globals.Verbose {
 		name += "(" + api.Endpoint().String() + ")"
 	}
 	return name + " ==> "
 }
 
-// Commandlist is the overview that list-commands prints.
-func (a *App) Commandlist(tree bool) string {
+// CommandList returns the overview that list-commands prints.
+func (a *App) CommandList(tree bool) string {
 	var b strings.Builder
 	b.WriteString("Use \"help <command>\" to get help for a specific command.\n\nAvailable commands:\n")
 	writeCommands(&b, a.Commands, 0, tree)
@@ -148,7 +148,7 @@ func writeCommands(b *strings.Builder, list []*Command, depth int, tree bool) {
 	}
 }
 
-// Help shows the help of a command path.
+// Help prints the help of the command at path.
 func (c *Call) Help(path []string) error {
 	if len(path) == 0 {
 		fmt.Fprint(c.Env.Out, c.App.help())

@@ -7,12 +7,11 @@ import (
 	"unicode/utf16"
 )
 
-// PrintJSON writes a value as indented JSON in ASCII, keeping the order of keys in
-// raw parts.
+// PrintJSON prints v as indented, ASCII-only JSON. It preserves the key order of json.RawMessage values.
 func (c *Call) PrintJSON(v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {
-		return fmt.Errorf("encode answer: %w", err)
+		return fmt.Errorf("cannot encode the output: %w", err)
 	}
 	text, err = asciiJSON(text)
 	if err != nil {
@@ -20,29 +19,29 @@ func (c *Call) PrintJSON(v any) error {
 	}
 	var b bytes.Buffer
 	if err := json.Indent(&b, text, "", "  "); err != nil {
-		return fmt.Errorf("indent answer: %w", err)
+		return fmt.Errorf("cannot indent the output: %w", err)
 	}
 	c.Printf("%s\n", b.String())
 	return nil
 }
 
-// PrintJSONLine writes a value as JSON in one line with a blank after : and ,.
+// PrintJSONLine prints v as single-line JSON with a space after each colon and comma.
 func (c *Call) PrintJSONLine(v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {
-		return fmt.Errorf("encode answer: %w", err)
+		return fmt.Errorf("cannot encode the output: %w", err)
 	}
 	if text, err = asciiJSON(text); err != nil {
 		return err
 	}
 	var b bytes.Buffer
-	inside := false
+	inString := false
 	for i, ch := range text {
 		b.WriteByte(ch)
-		if ch == '"' && (i == 0 || text[i-1] != '\\' || evenBackslashes(text[:i])) {
-			inside = !inside
+		if ch == '"' && endsInEvenBackslashes(text[:i]) {
+			inString = !inString
 		}
-		if !inside && (ch == ':' || ch == ',') {
+		if !inString && (ch == ':' || ch == ',') {
 			b.WriteByte(' ')
 		}
 	}
@@ -50,7 +49,9 @@ func (c *Call) PrintJSONLine(v any) error {
 	return nil
 }
 
-func evenBackslashes(b []byte) bool {
+// endsInEvenBackslashes reports whether b ends in an even number of backslashes, possibly none, so that the
+// next character is not escaped.
+func endsInEvenBackslashes(b []byte) bool {
 	n := 0
 	for n < len(b) && b[len(b)-1-n] == '\\' {
 		n++
@@ -58,8 +59,8 @@ func evenBackslashes(b []byte) bool {
 	return n%2 == 0
 }
 
-// asciiJSON writes the strings of a JSON text in their plainest form with all that
-// is not ASCII escaped, as scripts know it from the linstor client.
+// asciiJSON re-encodes the strings in a JSON text as the linstor client does: non-ASCII characters are
+// escaped, and other characters only if necessary.
 func asciiJSON(text []byte) ([]byte, error) {
 	var out []byte
 	for i := 0; i < len(text); {
@@ -77,7 +78,7 @@ func asciiJSON(text []byte) ([]byte, error) {
 		}
 		var s string
 		if err := json.Unmarshal(text[i:min(end+1, len(text))], &s); err != nil {
-			return nil, fmt.Errorf("string in answer: %w", err)
+			return nil, fmt.Errorf("invalid JSON string in the output: %w", err)
 		}
 		out = appendString(out, s)
 		i = end + 1

@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// LegacyProp is a property in the v0 shape.
+// LegacyProp is a property in the v0 output format.
 type LegacyProp struct {
 	Key   string `json:"key"`
 	Value string `json:"value"`
 }
 
-// LegacyProps are properties in the v0 shape.
+// LegacyProps converts properties to the v0 output format.
 func LegacyProps(props map[string]string) []LegacyProp {
 	var list []LegacyProp
 	for _, k := range slices.Sorted(maps.Keys(props)) {

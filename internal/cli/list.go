@@ -12,28 +12,28 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// Shape says how -m prints an answer.
+// Shape selects how --machine-readable prints a response.
 type Shape int
 
-// The shapes: within one more array, as it is, or in one line.
+// Wrapped prints the response inside an additional array, and Bare prints it unchanged.
 const (
 	Wrapped Shape = iota
 	Bare
 )
 
-// Fetch gets a list from the controller, or from the file of --from-file, and
-// shows it: as JSON in machine-readable mode, else with show. legacy gives the v0
-// shape; nil means that v0 prints the same.
+// Fetch reads a list from the controller or from the --from-file file, and prints it as JSON in
+// machine-readable mode, or with show otherwise. legacy converts the list to the v0 output format; if it is
+// nil, v0 and v1 are the same.
 func Fetch[T any](c *Call, shape Shape, get func(api *client.Client, opts ...client.Option) (T, error),
 	legacy func(T) any, show func(T) error) error {
 	v, raw, err := Read(c, get)
 	if err != nil {
 		return err
 	}
-	if !c.G.Machine {
+	if !c.Globals.Machine {
 		return show(v)
 	}
-	if c.G.V0 && legacy != nil {
+	if c.Globals.V0 && legacy != nil {
 		return c.PrintJSON([]any{legacy(v)})
 	}
 	if shape == Bare {
@@ -42,14 +42,13 @@ func Fetch[T any](c *Call, shape Shape, get func(api *client.Client, opts ...cli
 	return c.PrintJSON([]json.RawMessage{raw})
 }
 
-// Read gets a value and its JSON text from the controller, or from the file of
-// --from-file.
+// Read returns a value and its JSON text from the controller or from the --from-file file.
 func Read[T any](c *Call, get func(api *client.Client, opts ...client.Option) (T, error)) (T, []byte, error) {
 	var v T
-	if name := c.V.Str("from-file"); name != "" {
+	if name := c.Args.Str("from-file"); name != "" {
 		raw, err := os.ReadFile(filepath.Clean(name))
 		if err != nil {
-			return v, nil, fmt.Errorf("read --from-file: %w", err)
+			return v, nil, fmt.Errorf("cannot read --from-file: %w", err)
 		}
 		if err := json.Unmarshal(raw, &v); err != nil {
 			return v, nil, fmt.Errorf("--from-file %s: %w", name, err)
@@ -66,28 +65,31 @@ func Read[T any](c *Call, get func(api *client.Client, opts ...client.Option) (T
 }
 
 // Pastable declares -p.
-func Pastable(s *args.Spec) { s.Flag("-p,--pastable", "plain output for mails and tickets") }
+func Pastable(s *args.Spec) {
+	s.Flag("-p,--pastable", "plain output for pasting into emails and tickets")
+}
 
 // FromFile declares --from-file.
-func FromFile(s *args.Spec) { s.Opt("--from-file", "read the JSON to show from a file") }
+func FromFile(s *args.Spec) { s.Opt("--from-file", "read the JSON to display from a file") }
 
 // GroupBy declares -g.
 func GroupBy(s *args.Spec, columns ...string) {
-	s.Opt("-g,--groupby", "columns to sort by").Many().Choose(columns...).Fold()
+	s.Opt("-g,--groupby", "columns to sort by").OneOrMore().Choose(columns...).IgnoreCase()
 }
 
 // Props declares the server-side filter for properties.
-func Props(s *args.Spec) { s.Opt("--props", "only those with the property: KEY or KEY=VALUE").Many() }
+func Props(s *args.Spec) {
+	s.Opt("--props", "show only objects with the property KEY or KEY=VALUE").OneOrMore()
+}
 
-// ShowProps declares property columns; names is "-s,--show-props" or only the long
-// one.
+// ShowProps declares the option that adds property columns. names is "-s,--show-props" or "--show-props".
 func ShowProps(s *args.Spec, names string) {
-	s.Opt(names, "add a column for a property: KEY or KEY=TITLE").Many()
+	s.Opt(names, "add a column for a property: KEY or KEY=TITLE").OneOrMore()
 }
 
 // PropColumns adds the columns of --show-props to a table.
 func (c *Call) PropColumns(t *table.Table) {
-	for _, p := range c.V.List("show-props") {
+	for _, p := range c.Args.List("show-props") {
 		key, title, ok := strings.Cut(p, "=")
 		if !ok {
 			title = key
@@ -96,10 +98,10 @@ func (c *Call) PropColumns(t *table.Table) {
 	}
 }
 
-// PropCells are the cells for the columns of --show-props.
+// PropCells returns the cells for the columns of --show-props.
 func (c *Call) PropCells(props map[string]string) []table.Cell {
 	var cells []table.Cell
-	for _, p := range c.V.List("show-props") {
+	for _, p := range c.Args.List("show-props") {
 		key, _, _ := strings.Cut(p, "=")
 		cells = append(cells, table.Text(props[key]))
 	}

@@ -9,12 +9,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// showPlan shows what a dry run found.
+// showPlan prints the result of a dry run.
 func (c *Call) showPlan(p *v1.Plan, raw []byte) error {
-	if c.G.Machine {
+	if c.Globals.Machine {
 		return c.PrintJSON(json.RawMessage(raw))
 	}
-	if c.VerdictsFirst {
+	if c.PlacementFirst {
 		if err := c.planPlacement(p.Placement); err != nil {
 			return err
 		}
@@ -32,7 +32,7 @@ func (c *Call) showPlan(p *v1.Plan, raw []byte) error {
 		c.PlanNode(n)
 	}
 	c.planRedundancy(p.Redundancy)
-	if !c.VerdictsFirst {
+	if !c.PlacementFirst {
 		if len(p.Placement) > 0 {
 			c.Printf("\n")
 		}
@@ -51,17 +51,17 @@ func (c *Call) planChanges(changes []v1.PlanChange) {
 		return
 	}
 	c.Printf("\nChanges:\n")
-	marks := map[v1.PlanAction]string{
+	symbols := map[v1.PlanAction]string{
 		v1.PlanActionCreate:  c.Paint("+", table.Lime),
 		v1.PlanActionModify:  c.Paint("~", table.Yellow),
 		v1.PlanActionDestroy: c.Paint("-", table.Red),
 	}
 	for _, ch := range changes {
-		mark, ok := marks[ch.Action]
+		symbol, ok := symbols[ch.Action]
 		if !ok {
-			mark = "?"
+			symbol = "?"
 		}
-		line := fmt.Sprintf("  %s %s %s", mark, ch.Object, ch.Name)
+		line := fmt.Sprintf("  %s %s %s", symbol, ch.Object, ch.Name)
 		if ch.Node != "" {
 			line += " on " + ch.Node
 		}
@@ -72,13 +72,13 @@ func (c *Call) planChanges(changes []v1.PlanChange) {
 	}
 }
 
-// PlanNode shows the steps of one node.
+// PlanNode prints the steps of one node.
 func (c *Call) PlanNode(n v1.NodePlan) {
 	switch {
 	case !n.Reachable:
-		c.Printf("\nNode %s: %s\n", n.Node, c.Paint(strings.TrimSpace("cannot be asked. "+n.Why), table.Red))
+		c.Printf("\nNode %s: %s\n", n.Node, c.Paint(strings.TrimSpace("cannot be queried. "+n.Reason), table.Red))
 	case len(n.Steps) == 0:
-		c.Printf("\nNode %s: nothing to do at first\n", n.Node)
+		c.Printf("\nNode %s: no immediate steps\n", n.Node)
 	default:
 		c.Printf("\nNode %s:\n", n.Node)
 	}
@@ -88,22 +88,22 @@ func (c *Call) PlanNode(n v1.NodePlan) {
 			command = c.Paint(command, table.Red) + "   (destroys data)"
 		}
 		c.Printf("  %2d. %s\n", i+1, command)
-		var about []string
+		var details []string
 		if s.Resource != "" {
 			object := s.Resource
 			if s.Volume != nil {
 				object += fmt.Sprintf("/%d", *s.Volume)
 			}
-			about = append(about, object)
+			details = append(details, object)
 		}
 		if s.Layer != "" {
-			about = append(about, s.Layer)
+			details = append(details, s.Layer)
 		}
-		if s.Why != "" {
-			about = append(about, s.Why)
+		if s.Reason != "" {
+			details = append(details, s.Reason)
 		}
-		if len(about) > 0 {
-			c.Printf("      for: %s\n", strings.Join(about, ", "))
+		if len(details) > 0 {
+			c.Printf("      for: %s\n", strings.Join(details, ", "))
 		}
 		if s.Effect != "" {
 			c.Printf("      effect: %s\n", s.Effect)
@@ -124,15 +124,15 @@ func (c *Call) planRedundancy(changes []v1.RedundancyChange) {
 	}
 }
 
-func (c *Call) planPlacement(list []v1.PlacementVerdict) error {
+func (c *Call) planPlacement(list []v1.PlacementDecision) error {
 	if len(list) == 0 {
 		return nil
 	}
 	c.Printf("Placement:\n")
-	t := c.Table().Fit(c.Env.Width).Columns("Node", "StoragePool", "Verdict").Right("Score").Columns("Reason")
+	t := c.Table().Fit(c.Env.Width).Columns("Node", "StoragePool", "Decision").Right("Score").Columns("Reason")
 	for _, v := range list {
 		color := table.None
-		switch strings.ToLower(v.Verdict) {
+		switch strings.ToLower(v.Decision) {
 		case "chosen", "selected":
 			color = table.Lime
 		case "rejected", "excluded":
@@ -142,7 +142,7 @@ func (c *Call) planPlacement(list []v1.PlacementVerdict) error {
 		if v.Score != 0 {
 			score = fmt.Sprintf("%.2f", v.Score)
 		}
-		t.Row(table.Text(v.Node), table.Text(v.StoragePool), table.Colored(v.Verdict, color), table.Text(score), table.Text(v.Reason))
+		t.Row(table.Text(v.Node), table.Text(v.StoragePool), table.Colored(v.Decision, color), table.Text(score), table.Text(v.Reason))
 	}
 	return t.Render(c.Env.Out)
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Positional is a positional of a command: its name and what it is.
+// Positional is the name and help text of a positional argument.
 type Positional struct{ Name, Help string }
 
-// Pos makes a Positional.
+// Pos returns a Positional.
 func Pos(name, help string) Positional { return Positional{name, help} }
 
 func declare(s *args.Spec, list []Positional) {
@@ -23,31 +23,31 @@ func declare(s *args.Spec, list []Positional) {
 	}
 }
 
-// PropsPatch is a change of properties.
+// PropsPatch is a set of property changes.
 type PropsPatch struct {
 	Override map[string]string
 	Delete   []string
 }
 
-// SetProperty makes the set-property command of an object: the positionals name
-// the object, modify sends the change.
+// SetProperty returns the set-property command of an object. The positional arguments identify the object,
+// and modify sends the change.
 func SetProperty(object []Positional, modify func(context.Context, *Call, *client.Client, PropsPatch) (*client.Reply, error)) *Command {
 	return &Command{
 		Name: "set-property", Aliases: []string{"sp"},
-		Short: "Sets a property; without a value the property is removed.",
+		Short: "Sets a property, or removes it if no value is given.",
 		Args: func(s *args.Spec) {
 			declare(s, object)
-			s.Flag("--aux", "the key is below Aux/")
+			s.Flag("--aux", "prefix the key with Aux/")
 			s.Pos("key", "property key")
-			s.Pos("value", "new value; none removes the property").Maybe()
+			s.Pos("value", "new value; omit it to remove the property").Optional()
 		},
 		Run: func(ctx context.Context, c *Call) error {
-			key := c.V.Str("key")
-			if c.V.Bool("aux") && !strings.HasPrefix(key, "Aux/") {
+			key := c.Args.Str("key")
+			if c.Args.Bool("aux") && !strings.HasPrefix(key, "Aux/") {
 				key = "Aux/" + key
 			}
-			patch := PropsPatch{Override: map[string]string{key: c.V.Str("value")}}
-			if c.V.Str("value") == "" {
+			patch := PropsPatch{Override: map[string]string{key: c.Args.Str("value")}}
+			if c.Args.Str("value") == "" {
 				patch = PropsPatch{Delete: []string{key}}
 			}
 			api, err := c.API()
@@ -59,8 +59,8 @@ func SetProperty(object []Positional, modify func(context.Context, *Call, *clien
 	}
 }
 
-// ListProperties makes the list-properties command of an object. fromFile tells
-// whether it has --from-file; get then reads with Read.
+// ListProperties returns the list-properties command of an object. If fromFile is true, the command accepts
+// --from-file, and get must use Read.
 func ListProperties(object []Positional, fromFile bool, get func(context.Context, *Call) (map[string]string, error)) *Command {
 	return &Command{
 		Name: "list-properties", Aliases: []string{"lp"},
@@ -90,7 +90,7 @@ type keyValue struct {
 // ShowProps prints properties, sorted by key.
 func (c *Call) ShowProps(props map[string]string) error {
 	keys := slices.Sorted(maps.Keys(props))
-	if c.G.Machine {
+	if c.Globals.Machine {
 		list := []keyValue{}
 		for _, k := range keys {
 			list = append(list, keyValue{k, props[k]})
@@ -104,9 +104,9 @@ func (c *Call) ShowProps(props map[string]string) error {
 	return t.Render(c.Env.Out)
 }
 
-// One gives the only element whose name matches, without regard to case; the error
-// says that there is none and ends the program with code 3.
-func One[T any](list []T, kind, want string, name func(T) string) (T, error) {
+// FindByName returns the element whose name matches want, ignoring case. If there is none, it returns an
+// error with the exit code ExitNotFound.
+func FindByName[T any](list []T, kind, want string, name func(T) string) (T, error) {
 	for _, v := range list {
 		if strings.EqualFold(name(v), want) {
 			return v, nil
@@ -116,23 +116,22 @@ func One[T any](list []T, kind, want string, name func(T) string) (T, error) {
 	return zero, Exitf(ExitNotFound, "%s '%s' not found on controller.", kind, want)
 }
 
-// SameName compares object names, whose case does not matter.
+// SameName reports whether two object names are equal, ignoring case.
 func SameName(a, b string) bool { return strings.EqualFold(a, b) }
 
-// InsertNumber makes a positional for a volume number, at a place among the
-// positionals.
+// InsertNumber inserts a positional argument for a volume number at the given index.
 func InsertNumber(s *args.Spec, at int, name string) {
 	s.InsertPos(at, name, "volume number").Range(0, maxVolumeNumber)
 }
 
-// maxVolumeNumber is the largest volume number DRBD has.
+// maxVolumeNumber is the largest volume number that DRBD supports.
 const maxVolumeNumber = 65534
 
-// FlexInt is a number argument for the API, nil when it was not given.
+// FlexInt returns a numeric argument as a v1.FlexInt, or nil if it was not given.
 func FlexInt(c *Call, dest string) *v1.FlexInt {
-	if !c.V.Given(dest) {
+	if !c.Args.Given(dest) {
 		return nil
 	}
-	n := v1.FlexInt(c.V.Int(dest))
+	n := v1.FlexInt(c.Args.Int(dest))
 	return &n
 }

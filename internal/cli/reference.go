@@ -2,16 +2,16 @@ package cli
 
 import "github.com/holdfast-storage/holdfast/internal/cli/args"
 
-// Described is a command with its arguments, for references.
+// Described is a command with its arguments, for generating reference documentation.
 type Described struct {
-	// Path has the command's words.
+	// Path is the command's full name.
 	Path []string
 	*Command
-	// Spec is nil for commands with a grammar of their own.
+	// Spec is nil for commands that have their own grammar.
 	Spec *args.Spec
 }
 
-// Describe lists all commands that users see and can run, each behind the objects above it.
+// Describe lists all visible commands in depth-first order, each after its parent.
 func Describe(list []*Command) []Described { return describe(nil, list) }
 
 func describe(path []string, list []*Command) (out []Described) {
@@ -29,10 +29,11 @@ func describe(path []string, list []*Command) (out []Described) {
 	return out
 }
 
-// GlobalOptions are those that every command takes.
+// GlobalOptions returns the options that every command accepts.
 func GlobalOptions() []*args.Arg { return globalSpec("", true).Args() }
 
-// PathOf finds the command that words mean; nil for none. Options before it are passed over.
+// PathOf returns the full name of the command that words select, or nil if there is none. It skips leading
+// global options.
 func PathOf(list []*Command, words []string) (path []string) {
 	_, rest, err := globalSpec("", true).Parse(words, nil)
 	if err != nil {

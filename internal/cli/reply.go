@@ -11,13 +11,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// Change shows the answer of one change and gives what the command ends with.
+// Change prints the reply to one change and returns the command's result.
 func (c *Call) Change(r *client.Reply, err error) error {
 	return c.Each([]string{""}, func(string) (*client.Reply, error) { return r, err })
 }
 
-// Each makes one change per name and shows all answers together. An answer that
-// says error does not keep the others from being made.
+// Each applies one change per name and prints all replies together. An error response to one change does not
+// prevent the remaining changes.
 func (c *Call) Each(names []string, change func(name string) (*client.Reply, error)) error {
 	var rcs []v1.ApiCallRc
 	var raw []json.RawMessage
@@ -33,7 +33,7 @@ func (c *Call) Each(names []string, change func(name string) (*client.Reply, err
 				return errors.Join(showErr, err)
 			}
 			return err
-		case c.G.Curl:
+		case c.Globals.Curl:
 		case r.Plan != nil:
 			if err := c.showPlan(r.Plan, r.Raw); err != nil {
 				return err
@@ -43,7 +43,7 @@ func (c *Call) Each(names []string, change func(name string) (*client.Reply, err
 			raw = append(raw, rawList(r.Raw)...)
 		}
 	}
-	if c.G.Curl || c.G.DryRun && len(rcs) == 0 {
+	if c.Globals.Curl || c.Globals.DryRun && len(rcs) == 0 {
 		return nil
 	}
 	return c.showReplies(rcs, raw)
@@ -57,7 +57,7 @@ func rawList(raw []byte) []json.RawMessage {
 	return list
 }
 
-// showAPIError shows a failed call and gives the exit code.
+// showAPIError prints a failed request and returns the exit code.
 func (c *Call) showAPIError(e *client.APIError) int {
 	if len(e.RCs) == 0 {
 		fmt.Fprintf(c.Env.Err, "Error: HTTP-Status(%d)/%s\n", e.Status, e.Error())
@@ -66,10 +66,10 @@ func (c *Call) showAPIError(e *client.APIError) int {
 	return c.App.fail(c, c.showReplies(e.RCs, rawList(e.Raw)))
 }
 
-// showReplies shows messages; an error or, if asked for, a warning among them
-// gives an Exit.
+// showReplies prints messages. It returns an Exit if they include an error or, with --warn-as-error, a
+// warning.
 func (c *Call) showReplies(rcs []v1.ApiCallRc, raw []json.RawMessage) error {
-	if c.G.Machine {
+	if c.Globals.Machine {
 		if len(raw) == 0 {
 			raw = []json.RawMessage{}
 		}
@@ -78,7 +78,7 @@ func (c *Call) showReplies(rcs []v1.ApiCallRc, raw []json.RawMessage) error {
 	code := ExitOK
 	for _, rc := range rcs {
 		c.ShowReply(rc)
-		if rc.RetCode.IsError() || rc.RetCode.IsWarning() && c.G.WarnAsError {
+		if rc.RetCode.IsError() || rc.RetCode.IsWarning() && c.Globals.WarnAsError {
 			code = ExitAPI
 		}
 	}
@@ -88,7 +88,7 @@ func (c *Call) showReplies(rcs []v1.ApiCallRc, raw []json.RawMessage) error {
 	return nil
 }
 
-// ShowReply writes one message.
+// ShowReply prints one message.
 func (c *Call) ShowReply(rc v1.ApiCallRc) {
 	tag, color := "SUCCESS", table.Lime
 	switch {
@@ -99,7 +99,7 @@ func (c *Call) ShowReply(rc v1.ApiCallRc) {
 	case rc.RetCode.IsInfo():
 		tag, color = "INFO", table.Blue
 	}
-	// The line feed belongs to the coloured part: scripts compare this text.
+	// The newline is inside the colored part because scripts compare this exact text.
 	c.Printf("%s", c.Paint(tag+":\n", color))
 	if rc.Cause != "" || rc.Correction != "" || rc.Details != "" {
 		c.Printf("Description:\n")

@@ -9,46 +9,46 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-// SelectOptions declares the options that choose nodes and pools. count is the
-// option for the number of replicas, layers and providers the others' spellings;
-// an empty one is not declared.
+// SelectOptions declares the options that select nodes and pools. count, layers and providers are the names
+// of the options for the replica count, the layers and the providers. An option with an empty name is not
+// declared.
 func SelectOptions(s *args.Spec, count, layers, providers string) {
 	if count != "" {
-		s.Opt(count, "number of replicas: N, or +N for N more, or max for all nodes").As("REPLICA_COUNT")
+		s.Opt(count, "number of replicas: N, or +N for N more, or max for all nodes").Metavar("REPLICA_COUNT")
 	}
 	if layers != "" {
-		s.Opt(layers, "comma separated layers from top to bottom, such as drbd,luks,storage")
+		s.Opt(layers, "comma-separated layers from top to bottom, such as drbd,luks,storage")
 	}
 	if providers != "" {
-		s.Opt(providers, "comma separated providers that may be used, such as lvm,zfs_thin")
+		s.Opt(providers, "comma-separated providers that may be used, such as lvm,zfs_thin")
 	}
-	s.Opt("--storage-pool,-s", "storage pools to use; none clears the choice").Any()
-	s.Opt("--diskless-storage-pool", "diskless storage pools to use; none clears the choice").Any()
-	s.Opt("--do-not-place-with", "avoid nodes that have one of these resources").Any().As("RESOURCE_NAME")
-	s.Opt("--do-not-place-with-regex", "avoid nodes that have a resource that matches").Maybe().As("RESOURCE_REGEX")
-	s.Opt("--replicas-on-same", "place on nodes with the same value of these Aux properties").Any().As("AUX_PROPERTY")
-	s.Opt("--replicas-on-different", "place on nodes with different values of these Aux properties").Any().As("AUX_PROPERTY")
-	s.Opt("--x-replicas-on-different", "pairs of an Aux property and the replicas allowed per value").Any().As("AUX_PROPERTY N")
-	s.Opt("--diskless-on-remaining", "make diskless resources on all other nodes; false turns it off").Maybe().Choose("true", "false").Fold()
+	s.Opt("--storage-pool,-s", "storage pools to use; an empty list clears the setting").ZeroOrMore()
+	s.Opt("--diskless-storage-pool", "diskless storage pools to use; an empty list clears the setting").ZeroOrMore()
+	s.Opt("--do-not-place-with", "avoid nodes that have one of these resources").ZeroOrMore().Metavar("RESOURCE_NAME")
+	s.Opt("--do-not-place-with-regex", "avoid nodes that have a resource whose name matches this regular expression").Optional().Metavar("RESOURCE_REGEX")
+	s.Opt("--replicas-on-same", "place on nodes with the same value of these Aux properties").ZeroOrMore().Metavar("AUX_PROPERTY")
+	s.Opt("--replicas-on-different", "place on nodes with different values of these Aux properties").ZeroOrMore().Metavar("AUX_PROPERTY")
+	s.Opt("--x-replicas-on-different", "pairs of an Aux property and the number of replicas allowed per value").ZeroOrMore().Metavar("AUX_PROPERTY N")
+	s.Opt("--diskless-on-remaining", "create diskless replicas on all other nodes; false disables this").Optional().Choose("true", "false").IgnoreCase()
 }
 
-// SelectFilter reads the options of SelectOptions. Absent options stay absent:
-// the controller then keeps what it has.
+// SelectFilter reads the options that SelectOptions declared. Absent options are omitted from the filter, so
+// that the controller keeps their current values.
 func (c *Call) SelectFilter(count string) (*v1.AutoSelectFilter, error) {
 	f := &v1.AutoSelectFilter{}
 	if err := c.placeCount(f, count); err != nil {
 		return nil, err
 	}
 	list := func(dest string, dst *[]string) {
-		if c.V.Given(dest) {
-			*dst = append([]string{}, c.V.List(dest)...)
+		if c.Args.Given(dest) {
+			*dst = append([]string{}, c.Args.List(dest)...)
 		}
 	}
 	list("storage-pool", &f.StoragePoolList)
 	list("diskless-storage-pool", &f.StoragePoolDisklessList)
 	list("do-not-place-with", &f.NotPlaceWithRsc)
-	if c.V.Given("do-not-place-with-regex") {
-		re := c.V.Str("do-not-place-with-regex")
+	if c.Args.Given("do-not-place-with-regex") {
+		re := c.Args.Str("do-not-place-with-regex")
 		f.NotPlaceWithRscRegex = &re
 	}
 	list("replicas-on-same", &f.ReplicasOnSame)
@@ -58,30 +58,30 @@ func (c *Call) SelectFilter(count string) (*v1.AutoSelectFilter, error) {
 	if err := c.xReplicas(f); err != nil {
 		return nil, err
 	}
-	if c.V.Given("diskless-on-remaining") {
-		on := c.V.Str("diskless-on-remaining") != "false"
+	if c.Args.Given("diskless-on-remaining") {
+		on := c.Args.Str("diskless-on-remaining") != "false"
 		f.DisklessOnRemaining = &on
 	}
 	return f, c.layersAndProviders(f)
 }
 
 func (c *Call) placeCount(f *v1.AutoSelectFilter, dest string) error {
-	if !c.V.Given(dest) {
+	if !c.Args.Given(dest) {
 		return nil
 	}
-	text := c.V.Str(dest)
+	text := c.Args.Str(dest)
 	n := v1.FlexInt(-1)
 	if text == "max" || text == "all" {
 		f.PlaceCount = &n
 		return nil
 	}
-	digits, more := strings.CutPrefix(text, "+")
+	digits, additional := strings.CutPrefix(text, "+")
 	v, err := strconv.ParseInt(digits, 10, 32)
 	if err != nil || v < 0 {
-		return Usagef("Error: --%s: '%s' is not a number of replicas; write N, +N, max or all", dest, text)
+		return Usagef("Error: --%s: '%s' is not a valid replica count; use N, +N, max or all", dest, text)
 	}
 	n = v1.FlexInt(v)
-	if more {
+	if additional {
 		f.AdditionalPlaceCount = &n
 	} else {
 		f.PlaceCount = &n
@@ -98,10 +98,10 @@ func addAux(keys []string) {
 }
 
 func (c *Call) xReplicas(f *v1.AutoSelectFilter) error {
-	if !c.V.Given("x-replicas-on-different") {
+	if !c.Args.Given("x-replicas-on-different") {
 		return nil
 	}
-	pairs := c.V.List("x-replicas-on-different")
+	pairs := c.Args.List("x-replicas-on-different")
 	if len(pairs)%2 != 0 {
 		return Usagef("Error: --x-replicas-on-different needs pairs of a property and a number")
 	}
@@ -118,7 +118,7 @@ func (c *Call) xReplicas(f *v1.AutoSelectFilter) error {
 	return nil
 }
 
-// providers are the names that --providers takes.
+// providers returns the names that --providers accepts.
 func providers() []string {
 	var out []string
 	for _, k := range capability.Pools(0) {
@@ -138,11 +138,11 @@ func (c *Call) layersAndProviders(f *v1.AutoSelectFilter) error {
 			f.LayerStack = append(f.LayerStack, string(l))
 		}
 	}
-	if !c.V.Given("providers") {
+	if !c.Args.Given("providers") {
 		return nil
 	}
 	f.ProviderList = []string{}
-	for name := range strings.SplitSeq(c.V.Str("providers"), ",") {
+	for name := range strings.SplitSeq(c.Args.Str("providers"), ",") {
 		if name = strings.ToUpper(strings.TrimSpace(name)); name == "" {
 			continue
 		}

@@ -9,8 +9,8 @@ import (
 
 var sizeUnits = []string{"KiB", "MiB", "GiB", "TiB", "PiB"}
 
-// FormatSize is a size for people: a whole number when it is exact in the unit,
-// else two decimals.
+// FormatSize formats a size for display, as an integer if it is exact in the chosen unit and with two
+// decimals otherwise.
 func FormatSize(sizeKiB int64) string {
 	unit := 0
 	div := int64(1)
@@ -24,7 +24,7 @@ func FormatSize(sizeKiB int64) string {
 	return fmt.Sprintf("%.2f %s", float64(sizeKiB)/float64(div), sizeUnits[unit])
 }
 
-// bytesPerUnit is what the units of sizes on input stand for.
+// bytesPerUnit maps the accepted size suffixes to their size in bytes.
 var bytesPerUnit = map[string]int64{
 	"B": 1, "S": 512,
 	"K": 1 << 10, "KIB": 1 << 10, "KB": 1e3,
@@ -34,12 +34,12 @@ var bytesPerUnit = map[string]int64{
 	"P": 1 << 50, "PIB": 1 << 50, "PB": 1e15,
 }
 
-// ParseSize reads a size such as 10G and gives KiB, rounded up. unit is used when
-// the text has none.
+// ParseSize parses a size such as 10G and returns it in KiB, rounded up. unit is the default if text has no
+// suffix.
 func ParseSize(text, unit string) (int64, error) {
 	n, suffix := splitNumber(text)
 	if n == "" {
-		return 0, fmt.Errorf("'%s' is not a valid size; write a number with a unit, such as 500M or 10GiB", text)
+		return 0, fmt.Errorf("'%s' is not a valid size; use a number with a unit, such as 500M or 10GiB", text)
 	}
 	if suffix == "" {
 		suffix = unit
@@ -69,7 +69,7 @@ func splitNumber(text string) (number, suffix string) {
 	return text[:end], strings.TrimSpace(text[end:])
 }
 
-// SizeArg reads a volume size, whose unit is GiB unless it is given.
+// SizeArg parses a volume size argument. The default unit is GiB.
 func SizeArg(text string) (int64, error) {
 	n, err := ParseSize(text, "GiB")
 	if err != nil {
@@ -78,7 +78,7 @@ func SizeArg(text string) (int64, error) {
 	return n, nil
 }
 
-// IntList joins numbers.
+// IntList formats numbers and joins them with sep.
 func IntList[T ~int32 | ~int64](list []T, sep string) string {
 	out := make([]string, len(list))
 	for i, n := range list {

@@ -45,7 +45,7 @@ func TestSince(t *testing.T) {
 	}
 	for _, bad := range []string{"", "foo", "1w", "-1d"} {
 		if _, err := cli.Since(bad, now); err == nil {
-			t.Errorf("Since(%q) is accepted", bad)
+			t.Errorf("Since(%q) succeeded, want an error", bad)
 		}
 	}
 }

@@ -6,38 +6,38 @@ import (
 	"unicode"
 )
 
-// split divides a line into words as a shell does: quotes keep blanks within a word, and a
-// backslash keeps the next character as it is.
+// split splits a line into words as a shell does. Quotes keep spaces inside a word, and a backslash escapes
+// the next character.
 func split(line string) ([]string, error) {
 	var out []string
 	var word strings.Builder
-	quote, begun, escaped := rune(0), false, false
+	quote, inWord, escaped := rune(0), false, false
 	for _, r := range line {
 		switch {
 		case escaped:
 			word.WriteRune(r)
 			escaped = false
 		case r == '\\' && quote != '\'':
-			escaped, begun = true, true
+			escaped, inWord = true, true
 		case r == quote:
 			quote = 0
 		case quote == 0 && (r == '\'' || r == '"'):
-			quote, begun = r, true
+			quote, inWord = r, true
 		case quote == 0 && unicode.IsSpace(r):
-			if begun {
+			if inWord {
 				out = append(out, word.String())
 			}
 			word.Reset()
-			begun = false
+			inWord = false
 		default:
 			word.WriteRune(r)
-			begun = true
+			inWord = true
 		}
 	}
 	if quote != 0 || escaped {
-		return nil, errors.New("a quote is not closed")
+		return nil, errors.New("unterminated quote")
 	}
-	if begun {
+	if inWord {
 		out = append(out, word.String())
 	}
 	return out, nil

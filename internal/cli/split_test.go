@@ -13,12 +13,12 @@ func TestSplit(t *testing.T) {
 		"":                          nil,
 	} {
 		if got, err := split(line); err != nil || !slices.Equal(got, want) {
-			t.Errorf("%q gives %q, %v", line, got, err)
+			t.Errorf("split(%q) = %q, %v", line, got, err)
 		}
 	}
 	for _, line := range []string{`rd c "x`, `rd c 'x`, `rd c x\`} {
 		if got, err := split(line); err == nil {
-			t.Errorf("%q gives %q", line, got)
+			t.Errorf("split(%q) = %q, want an error", line, got)
 		}
 	}
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# package.sh FOLDER VERSION TAG [REGISTRY]: writes the operator as one manifest, holdfast.yaml, and the Helm
-# charts with their index, so that the folder is a chart repository. Needs helm and kubectl.
+# package.sh DIR VERSION TAG [REGISTRY]: writes the operator as one manifest, holdfast.yaml, and the Helm
+# charts with their index, which makes DIR a chart repository. Requires helm and kubectl.
 set -euo pipefail
 [ $# -ge 3 ] || { sed -n '2,3s/^# //p' "$0" >&2; exit 2; }
 mkdir -p "$1"
@@ -15,12 +15,12 @@ manifest migration >"$out/holdfast-import.yaml"
 
 cp -r charts/* "$work"
 mkdir "$work"/{linstor-operator/{crds,files},linbit-sds/files,linstor/charts}
-# Helm never deletes what is in crds/: the database is made of such objects.
+# Helm never deletes the CRDs in crds/. This protects the database, which is stored in custom resources.
 cp crds/piraeus.io_*.yaml database/chunks.yaml "$work/linstor-operator/crds"
 cp operator/{operator,rbac,storageclasses,uninstall}.yaml "$work/linstor-operator/files"
 cp charts/linstor-operator/templates/uninstall-check.yaml "$work/linbit-sds/templates"
 sed -i "s|^  registry: \"\"$|  registry: \"$registry\"|" "$work/linstor-operator/values.yaml"
-for folder in monitoring monitoring-with-api-tls; do manifest $folder >"$work/linbit-sds/files/$folder.yaml"; done
+for dir in monitoring monitoring-with-api-tls; do manifest $dir >"$work/linbit-sds/files/$dir.yaml"; done
 helm package --version "$version" --app-version "$tag" -d "$work/linstor/charts" "$work/linstor-operator" >/dev/null
 helm package --version "$version" --app-version "$tag" -d "$out" "$work"/* >/dev/null
 helm repo index "$out"

@@ -54,9 +54,9 @@ func TestStorageClassPolicy(t *testing.T) {
 	for params, wantErr := range map[string]string{
 		`{linstor.csi.linbit.com/autoPlace: "2", storagePool: a, csi.storage.k8s.io/fstype: xfs, DrbdOptions/Net/max-buffers: "1", property.linstor.csi.linbit.com/X: "1"}`: "",
 		`{linstor.csi.linbit.com/AutoPlace: "2", encryption: "true", layerList: "drbd storage"}`:                                                                            "",
-		`{storagePol: a}`:                         "unknown: storagepol; known are allowremotevolumeaccess,",
+		`{storagePol: a}`:                         "unknown: storagepol; valid parameters are allowremotevolumeaccess,",
 		`{linstor.csi.linbit.com/autoPlace: two}`: "at least 1",
-		`{layerList: drbd}`:                       "ends with storage",
+		`{layerList: drbd}`:                       "must end with storage",
 	} {
 		var parameters map[string]string
 		if err := yaml.Unmarshal([]byte(params), &parameters); err != nil {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The ranges that the driver passes on as snapshot metadata are what was written to a real device.
+# Checks that the ranges that the driver returns as snapshot metadata match the writes to a real device.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Gathers what the testbed runs in BIN (.cache/k8s): a Kubernetes, the helpers of CSI drivers, a
-# DNS server, and all images. Kubernetes and Helm come from conda-forge. The modules here keep the library
-# versions of ../go.mod, so that client-go is compiled once.
+# Collects everything that the testbed runs in BIN (.cache/k8s): Kubernetes, the CSI sidecars, a DNS
+# server, and all images. Kubernetes and Helm come from conda-forge. The modules here use the same library
+# versions as ../go.mod, so that client-go is compiled only once.
 set -euo pipefail
 cd "$(dirname "$0")"
 go=${GO:-go} root=$(cd ../.. && pwd)
@@ -13,17 +13,17 @@ done
 compgen -G '/usr/lib/*/ganesha/libfsalvfs.so' >/dev/null || need+=(nfs-ganesha-vfs)
 [ -x /usr/lib/cni/bridge ] || need+=(containernetworking-plugins)
 if [ "$(id -u)" != 0 ] || [ "${#need[@]}" != 0 ]; then
-  echo "k8s-test: it needs root and these packages: ${need[*]:-none is missing}; stop the services that they start" >&2
+  echo "k8s-test: root and these packages are required: ${need[*]:-none missing}; stop the services that they start" >&2
   exit 1
 fi
 
-# in_module FOLDER ARGS…: go in one of the modules here, which are on their own.
-in_module() { local folder=$1; shift; (cd "$folder" && GOWORK=off GOGC=400 "$go" "$@"); }
-# build FOLDER PACKAGE FLAGS…: unless the program is there. Remove BIN after a change of versions.
+# in_module DIR ARGS…: runs go in one of the standalone modules here.
+in_module() { local dir=$1; shift; (cd "$dir" && GOWORK=off GOGC=400 "$go" "$@"); }
+# build DIR PACKAGE FLAGS…: builds a binary unless it exists. Remove BIN after changing versions.
 build() {
-  local folder=$1 package=$2 name=${2##*/}; shift 2
+  local dir=$1 package=$2 name=${2##*/}; shift 2
   [ "$name" != . ] || name=coredns
-  [ -x "$BIN/$name" ] || in_module "$folder" build -trimpath -ldflags "-s -w $*" -o "$BIN/$name" "$package"
+  [ -x "$BIN/$name" ] || in_module "$dir" build -trimpath -ldflags "-s -w $*" -o "$BIN/$name" "$package"
 }
 mkdir -p "$BIN/images"
 parts=(kube-apiserver kube-controller-manager kube-proxy kube-scheduler kubectl kubelet helm)

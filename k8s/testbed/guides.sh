@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# The manifests of guides for LINSTOR on Kubernetes, in their order, on a cluster of bed.sh. Each file says in
-# its head what must be seen (kubectl's arguments => a pattern of the answer), what is done before, and flags of apply.
-# Images and disks that need a network or a cloud are replaced by what is here.
+# Applies the manifests of the LINSTOR guides for Kubernetes, in order, to a cluster of bed.sh. The header of each file lists
+# checks ("see: KUBECTL ARGS => PATTERN"), preparatory commands ("do:") and flags for apply ("with:").
+# Images and disks that need a network or a cloud are replaced by local equivalents.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
 
-# named fills in what only the cluster knows, as readers of the guides do.
-named() {
+# fill_names substitutes the names that only the cluster knows, as a reader of the guides would.
+fill_names() {
   if grep -q '_NAME' "$1"; then
     local volume backup
     volume=$(k get pvc -n jenkins jenkins -o jsonpath='{.spec.volumeName}')
@@ -23,16 +23,16 @@ ROOT_ACCESS_KEY=admin ROOT_SECRET_KEY=bed-of-tests setsid ./bed.sh in 1 "$BIN/ve
 scheduler=$(k kustomize ../deploy/scheduler | sed "s/piraeus-datastore/$ns/")
 k apply -f - <<<"$scheduler" >/dev/null
 for f in guides/[0-9]*.yaml; do
-  text=$(named "$f")
+  text=$(fill_names "$f")
   while read -r line; do
-    read -ra words <<<"$line"
-    k "${words[@]}" >/dev/null
+    read -ra args <<<"$line"
+    k "${args[@]}" >/dev/null
   done < <(sed -n 's/^# do: //p' <<<"$text")
   read -ra flags <<<"$(sed -n 's/^# with: //p' <<<"$text")"
   k apply "${flags[@]}" -f - <<<"$text" >/dev/null
   while read -r line; do
-    read -ra words <<<"${line% => *}"
-    until_ok shows "${line##* => }" k "${words[@]}"
+    read -ra args <<<"${line% => *}"
+    until_ok shows "${line##* => }" k "${args[@]}"
   done < <(sed -n 's/^# see: //p' <<<"$text")
 done
 k delete -f - <<<"$scheduler" >/dev/null
@@ -40,7 +40,7 @@ k delete -f guides/05-classes.yaml -f guides/15-first-volume.yaml -f guides/40-s
 k delete linstorsatelliteconfiguration storage-pool-ratio >/dev/null
 k delete statefulset,pod,volumesnapshot,pvc --all -n jenkins --wait --timeout=120s >/dev/null
 k delete storageclass linstor-csi-lvm-thin-r{1,2,3} >/dev/null
-# Without their patch the satellites start anew.
+# Removing their patch restarts the satellites.
 until_ok shows '^$' k get -n "$ns" pods -o jsonpath='{..env[?(@.name=="LB_HOW")].value}'
-k rollout status -n "$ns" daemonsets --timeout="${patience}s" >/dev/null
+k rollout status -n "$ns" daemonsets --timeout="${wait_timeout}s" >/dev/null
 for n in n1 n2 n3; do until_ok shows "$n.*Online" linstor node list; done

@@ -1,35 +1,35 @@
 # shellcheck shell=bash
-# What the scripts here share; they run in this folder. BIN and BED are those of bed.sh.
+# Helpers for the testbed scripts, which run in this directory. BIN and BED are as in bed.sh.
 ns=linbit-sds
-patience=${PATIENCE:-300} # seconds that anything may take
+wait_timeout=${WAIT_TIMEOUT:-300} # timeout of every wait, in seconds
 k() { ./bed.sh k "$@"; }
 helm() { HELM_CONFIG_HOME=$BED/helm HELM_CACHE_HOME=$BED/helm ./bed.sh in 1 "$BIN/helm" --kubeconfig "$BED/admin.conf" -n "$ns" "$@"; }
 linstor() { k -n "$ns" exec deploy/linstor-controller -- linstor --no-color "$@"; }
 step() { printf '%4ds  %s\n' "$SECONDS" "$*"; }
 fail() { echo "k8s-test: $*" >&2; exit 1; }
-await() { k wait --timeout="${patience}s" "$@" >/dev/null; }
+await() { k wait --timeout="${wait_timeout}s" "$@" >/dev/null; }
 node_of() { k get pod "$@" -o jsonpath='{.spec.nodeName}'; }
 
 # until_ok COMMAND…: repeats a command until it succeeds.
 until_ok() {
-  local answer end=$((SECONDS + patience))
-  until answer=$("$@" 2>&1); do
-    [ "$SECONDS" -lt "$end" ] || fail "it took too long: $*: $answer"
+  local output end=$((SECONDS + wait_timeout))
+  until output=$("$@" 2>&1); do
+    [ "$SECONDS" -lt "$end" ] || fail "timed out: $*: $output"
     sleep 1
   done
 }
 
-# shows PATTERN COMMAND…: the command's output has the pattern, whether it succeeds or not.
+# shows PATTERN COMMAND…: checks that the command's output matches the pattern, regardless of its exit code.
 shows() {
-  local pattern=$1 answer; shift
-  answer=$("$@" 2>&1) || true
-  grep -q -- "$pattern" <<<"$answer" || { echo "no '$pattern' in: $answer" >&2; return 1; }
+  local pattern=$1 output; shift
+  output=$("$@" 2>&1) || true
+  grep -q -- "$pattern" <<<"$output" || { echo "no '$pattern' in: $output" >&2; return 1; }
 }
 
-# starts POD N: the pod's volume has the lines of N starts.
+# starts POD N: checks that the pod's volume has one line for each of N starts.
 starts() { [ "$(k logs "$1" | grep -c '^20')" = "$2" ]; }
 
-# storage_ready NODE…: satellites and driver work there.
+# storage_ready NODE…: waits until the satellite and the CSI driver are ready on the nodes.
 storage_ready() {
   local n
   for n in "$@"; do
@@ -38,7 +38,7 @@ storage_ready() {
   done
 }
 
-# claim NAME: a small claim of the class that speed.sh makes.
+# claim NAME: prints a small claim of the class that speed.sh creates.
 claim() {
   echo "---
 {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: $1}, spec: {storageClassName: immediate, accessModes: [ReadWriteOnce], resources: {requests: {storage: 8Mi}}}}"

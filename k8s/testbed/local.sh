@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installed by kustomize, with real satellites and volumes without replication.
+# Scenario: installation with kustomize, real satellites, and volumes without replication.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
@@ -11,7 +11,7 @@ until_ok k apply -f cluster.yaml
 storage_ready n1 n2 n3
 await -n "$ns" pods --all --for=condition=Ready
 await linstorcluster/linstorcluster --for=condition=Available
-step "Holdfast runs, and all nodes know its driver"
+step "Holdfast is running, and its driver is registered on all nodes"
 
 ./privileges.sh
 step "only satellites and node plugins are privileged, and each component's token is limited to its job"
@@ -22,29 +22,29 @@ step "three pods run with new volumes"
 
 k patch pvc data-db-0 -p '{"spec":{"resources":{"requests":{"storage":"500Mi"}}}}' >/dev/null
 await pvc/data-db-0 --for=jsonpath='{.status.capacity.storage}'=500Mi
-step "a volume in use has grown"
+step "a volume was expanded while in use"
 
 k apply -f copies.yaml >/dev/null
 for p in restored cloned; do until_ok starts $p 2; done
 step "a snapshot was restored, and a volume was cloned"
 
 ./frozen.sh
-step "a snapshot has data that was never synced"
+step "a snapshot contains data that was never synced"
 
 ./shared.sh
-step "two nodes have written to one file system, its server was replaced, and it has grown"
+step "two nodes wrote to one file system, its NFS server was replaced, and it was expanded"
 
-gone=$(k get pods -l app=db -o jsonpath='{.items[?(@.spec.nodeName=="n2")].metadata.name}' | cut -d' ' -f1)
+victim=$(k get pods -l app=db -o jsonpath='{.items[?(@.spec.nodeName=="n2")].metadata.name}' | cut -d' ' -f1)
 ./bed.sh kill 2
 ./bed.sh node 2
-until_ok starts "$gone" 2
-step "a node has lost its power and come back, and its pod has its data"
+until_ok starts "$victim" 2
+step "a node lost power and restarted, and its pod still has its data"
 
 ./upgrade.sh
-step "an upgrade stopped at an image that is missing, and went on when it was there"
+step "an upgrade stopped at a missing image, and continued once the image was available"
 
 ./guides.sh
-step "the manifests of the guides do what they say"
+step "the manifests of the guides work as documented"
 
 ./blocks.sh
 step "the changed blocks of a snapshot are those that were written"
@@ -56,28 +56,28 @@ step "csi-sanity passes with real mounts"
 step "a hundred claims were bound at once"
 
 ./outage.sh
-step "volumes went on without the controller and the API server, and claims were bound afterwards"
+step "volumes kept working without the controller and the API server, and claims were bound afterwards"
 
-for _ in 1 2; do shows 'persistent volumes of linstor.csi.linbit.com are left' k delete --wait=false -k "$BED"; done
+for _ in 1 2; do shows 'persistent volumes of linstor.csi.linbit.com still exist' k delete --wait=false -k "$BED"; done
 shows databasechunk k get -n "$ns" databasechunks -o name
 k apply --server-side -k "$BED" >/dev/null
 k delete statefulset db --wait >/dev/null
-k delete pods,volumesnapshots --all --timeout="${patience}s" >/dev/null
+k delete pods,volumesnapshots --all --timeout="${wait_timeout}s" >/dev/null
 k delete --raw /api/v1/namespaces/default/persistentvolumeclaims >/dev/null
 nothing_left() { [ "$(linstor -m resource-definition list | tr -d ' \n')" = "[[]]" ]; }
 until_ok nothing_left
-step "uninstalling was refused while there were volumes, and nothing is left of them"
+step "uninstalling was refused while volumes existed, and deleting them left nothing behind"
 
 until_ok shows 'No resources' k get pv
 ./idle.sh
-step "an idle cluster makes next to no calls"
+step "an idle cluster sends almost no requests"
 
 ./tls.sh
-step "API and link work with certificates from secrets"
+step "the API and the satellite connections work with certificates from secrets"
 
 k apply -f "$BIN/charts/holdfast-import.yaml" >/dev/null
 await pod/holdfast-import --for=condition=Ready
 k attach -q -i holdfast-import <../../internal/controller/adopt/testdata/linstor-1.33.3.json >"$BED/import.log" 2>&1
 await pod/holdfast-import --for=jsonpath='{.status.phase}'=Succeeded
 shows databasechunk k get databasechunks -o name
-step "a database of LINSTOR was imported"
+step "a LINSTOR database was imported"

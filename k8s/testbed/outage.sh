@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# The controller is away, and then the API server for OUTAGE seconds (30). Volumes in use go on.
+# Stops the controller, and then the API server for OUTAGE seconds (default 30). Volumes in use must keep working.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
 
-writable() { ./bed.sh in "$node" dd if=/dev/zero of="$folder/probe" count=1 conv=fsync status=none; }
+writable() { ./bed.sh in "$node" dd if=/dev/zero of="$mountpoint/probe" count=1 conv=fsync status=none; }
 controllers() { k patch linstorcluster linstorcluster --type merge -p "{\"spec\":{\"controller\":{\"replicas\":$1}}}" >/dev/null; }
 node=$(node_of quick | tr -d n)
-folder=$(./bed.sh in "$node" awk -v v="$(k get pvc quick -o jsonpath='{.spec.volumeName}')/mount" 'index($2, v) {print $2}' /proc/mounts)
+mountpoint=$(./bed.sh in "$node" awk -v v="$(k get pvc quick -o jsonpath='{.spec.volumeName}')/mount" 'index($2, v) {print $2}' /proc/mounts)
 
 controllers 0
 until_ok shows 'No resources' k get -n "$ns" pods -l app.kubernetes.io/component=linstor-controller

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Asks Kubernetes and the controller what the components may do.
+# Checks the permissions of the components, both in Kubernetes and on the controller.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
 
-# Admission names the pods that the level would refuse.
+# Pod Security admission lists the pods that the level "restricted" would reject.
 refused=$(k label --dry-run=server --overwrite namespace "$ns" pod-security.kubernetes.io/enforce=restricted 2>&1 | grep '^Warning' | grep -v 'existing pods')
 ! grep -v '^Warning: linstor-\(satellite\|csi-node\)' <<<"$refused" || fail "these pods do not meet the level restricted"
 for account in linstor-controller linstor-csi-controller linstor-affinity-controller ha-controller linstor-node; do
@@ -14,7 +14,7 @@ for account in linstor-controller linstor-csi-controller linstor-affinity-contro
   done
 done
 
-# status SECRET METHOD PATH: the controller's response to a request with the secret's token.
+# status SECRET METHOD PATH: prints the controller's HTTP status for a request with the secret's token.
 status() {
   ./bed.sh in 1 curl -s -o /dev/null -w '%{http_code}' -X "$2" -H @- "http://$controller:3370/v1/$3" \
     <<<"Authorization: Bearer $(k get secret -n "$ns" "$1" -o go-template='{{base64decode .data.token}}')"

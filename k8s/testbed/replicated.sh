@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installed by Helm; a pod with a replicated volume outlives its node. DRBD is simulated (test/demo/bednodes),
-# and one loop device stands for the replicated data. Kubernetes and all programs in k8s/ are real.
+# Scenario: installation with Helm; a pod with a replicated volume survives the failure of its node. DRBD is simulated
+# (test/demo/bednodes), and one loop device represents the replicated data. Kubernetes and all components in k8s/ are real.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
@@ -20,13 +20,13 @@ three_replicas() { [ "$(linstor resource list | grep -c UpToDate)" = 3 ]; }
 
 k cordon n2 n3 >/dev/null
 chart linstor-operator --create-namespace --set imageCredentials.username=me --set imageCredentials.password=secret --wait
-# The worst case: the node that will die has the pod, and the controller and the CSI controller that lead.
+# Worst case: the node that will fail runs the pod, the leading controller and the leading CSI controller.
 k cordon n1 >/dev/null
 k uncordon n2 >/dev/null
 chart linbit-sds -f replicated.yaml --set linstorCluster.controller.replicas=1,linstorCluster.csiController.replicas=1
 chart linstor-affinity-controller
 storage_ready n1 n2 n3
-shows 'made from /dev/nvme2n1' planned StoragePoolPlanned
+shows 'created from /dev/nvme2n1' planned StoragePoolPlanned
 shows drbdio-pull-secret k get -n "$ns" daemonset/linstor-csi-node -o yaml
 k apply -f jenkins.yaml >/dev/null
 until_ok starts jenkins-0 1
@@ -37,14 +37,14 @@ await -n "$ns" deploy/linstor-controller deploy/linstor-csi-controller --for=jso
 k uncordon n2 n3 >/dev/null
 until_ok three_replicas
 affinity_is n1 n2 n3
-step "Helm has installed Holdfast, and a pod runs on three replicas"
+step "Helm installed Holdfast, and a pod runs on three replicas"
 
 k patch pvc data-jenkins-0 -p '{"spec":{"volumeAttributesClassName":"buffers"}}' >/dev/null
 await pvc/data-jenkins-0 --for=jsonpath='{.status.currentVolumeAttributesClassName}'=buffers
 shows 12345 linstor -m resource-definition list
-step "the volume has other attributes while it is in use"
+step "the attributes of the volume were changed while in use"
 
-# fail_over NODE STARTS: the node dies, and its pod starts elsewhere with the lines of all earlier starts.
+# fail_over NODE STARTS: kills the node, and waits until its pod starts elsewhere with the lines of all earlier starts.
 fail_over() {
   [ "$(node_of jenkins-0)" = "$1" ] || fail "the pod is not on $1"
   ./bed.sh kill "${1#n}"
@@ -53,10 +53,10 @@ fail_over() {
   until_ok starts jenkins-0 "$2"
   echo "      failover: $(($(date +%s -d "$(k logs jenkins-0 | tail -n 1 | cut -d' ' -f1)") - died)) s"
 }
-k cordon n1 >/dev/null # it has the control plane, and cannot be the next to die
+k cordon n1 >/dev/null # n1 runs the control plane, so it must not be the next to fail
 fail_over n2 2
 k uncordon n1 >/dev/null
-step "a node has died with the leading controllers, and its pod runs elsewhere with its data"
+step "the node with the leading controllers failed, and its pod runs elsewhere with its data"
 
 k delete node n2 >/dev/null
 ./bed.sh node 4
@@ -67,7 +67,7 @@ until_ok affinity_is n1 n3 n4
 until_ok three_replicas
 await pvc/data-jenkins-0 --for=jsonpath='{.status.phase}'=Bound
 starts jenkins-0 2
-step "a new node has taken its place, with a replica and in the volume's affinity"
+step "a new node replaced it, with a replica and an entry in the volume's affinity"
 
 k cordon n1 >/dev/null
 k drain n3 --pod-selector app=jenkins >/dev/null
@@ -79,10 +79,10 @@ fail_over n4 4
 ./bed.sh node 4
 until_ok shows '^$' k get node n4 -o jsonpath='{.spec.taints}'
 until_ok three_replicas
-step "a node has died and come back, and has no taints left"
+step "a node failed and restarted, and its taints were removed"
 
-shows 'are left' k delete linstorcluster linbit-sds
-for release in linbit-sds linstor-operator; do shows 'are left' helm uninstall $release; done
+shows 'still exist' k delete linstorcluster linbit-sds
+for release in linbit-sds linstor-operator; do shows 'still exist' helm uninstall $release; done
 k get linstorsatelliteconfiguration/storage-pool storageclass/linstor-csi-lvm-thin-r3 validatingadmissionpolicy/linstor-storageclasses >/dev/null
 helm rollback linstor-operator 1 >/dev/null
 shows deployed helm status linstor-operator

@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# The conformance suite of CSI against the driver's pod on n1.
+# Runs the CSI conformance suite against the driver's pod on n1.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
 
 echo '{storagePool: pool1, layerList: storage, nodeList: n1}' >"$BED/parameters.yaml"
 echo '{property.linstor.csi.linbit.com/Aux/tier: gold}' >"$BED/mutable.yaml"
-# The node's driver has a token that can only read, so the controller's socket serves the other requests.
+# The node plugin has a read-only token, so the CSI controller's socket serves the controller requests.
 pod=$(k get pods -n "$ns" -l app.kubernetes.io/component=linstor-csi-controller -o jsonpath='{.items[0].metadata.uid}')
 ln -sf "$BED"/n?/kubelet/pods/"$pod"/volumes/kubernetes.io~empty-dir/socket-dir/csi.sock "$BED/controller.sock"
-# The suite grows a mounted ext4, which takes CAP_SYS_RESOURCE; local.sh grows an XFS.
+# The suite expands a mounted ext4 file system, which requires CAP_SYS_RESOURCE. local.sh covers expansion with XFS.
 skip=()
 ((0x$(awk '$1 == "CapBnd:" {print $2}' /proc/self/status) >> 24 & 1)) || skip=(--ginkgo.skip 'node-expand is called after node-publish')
 ./bed.sh in 1 "$BIN/csi-sanity" --ginkgo.no-color "${skip[@]}" --csi.endpoint unix:///var/lib/kubelet/plugins/linstor.csi.linbit.com/csi.sock \

@@ -1,4 +1,4 @@
-# What distributions of Kubernetes bring.
+# The snapshot controller, which Kubernetes distributions usually include.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata: {name: snapshot-controller}

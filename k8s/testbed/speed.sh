@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# How long a pod with a new volume takes, and a hundred claims. Times are printed; only time-outs fail.
+# Measures the time to start a pod with a new volume, and to bind 100 claims. Times are printed; only timeouts fail.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
@@ -16,13 +16,13 @@ $(claim quick)
 {apiVersion: v1, kind: Pod, metadata: {name: quick}, spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: quick}}],
  containers: [{name: app, image: "localhost/app:1", args: [/data/log], volumeMounts: [{name: data, mountPath: /data}]}]}}
 X
-began=$EPOCHREALTIME
+started=$EPOCHREALTIME
 await pod/quick --for=condition=Ready
-echo "      from the claim to a running pod: $(since "$began")"
+echo "      from the claim to a running pod: $(since "$started")"
 
-began=$EPOCHREALTIME
+started=$EPOCHREALTIME
 for i in $(seq 100); do claim "many-$i"; done | k create -f - >/dev/null
 bound() { [ "$(k get pvc | grep -c '^many-.* Bound ')" = 100 ]; }
 until_ok bound
-echo "      100 claims: $(since "$began")"
-if k get events --field-selector reason=ProvisioningFailed | grep many-; then fail "claims had to be tried again"; fi
+echo "      100 claims: $(since "$started")"
+if k get events --field-selector reason=ProvisioningFailed | grep many-; then fail "claims had to be retried"; fi

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# test.sh [local] [replicated] [lab]: runs each story on a new real Kubernetes on this machine.
-# BIN and BED are those of build.sh and bed.sh; KEEP=1 leaves the last cluster running.
+# test.sh [local] [replicated] [lab]: runs each scenario on a new, real Kubernetes cluster on this host.
+# BIN and BED are as in build.sh and bed.sh. KEEP=1 leaves the last cluster running.
 set -euo pipefail
 cd "$(dirname "$0")"
 export BIN=${BIN:-$(cd ../.. && pwd)/.cache/k8s} BED=${BED:-/var/tmp/holdfast-k8s}
 . ./lib.sh
 down() { lab/vms.sh down; ./bed.sh down; }
-ended() {
+on_exit() {
   local code=$?
   if [ "$code" != 0 ]; then
     k get pods -A -o wide || true
@@ -18,17 +18,17 @@ ended() {
   [ -n "${KEEP:-}" ] || down
   exit "$code"
 }
-trap ended EXIT
+trap on_exit EXIT
 
 [ $# != 0 ] || set -- local replicated
-for story in "$@"; do
+for scenario in "$@"; do
   [ ! -e "$BED" ] || down
   ./bed.sh up
-  if [ "$story" != lab ]; then # which has virtual machines instead
+  if [ "$scenario" != lab ]; then # the lab uses virtual machines instead
     ./bed.sh node 2 &
     ./bed.sh node 3
     wait $!
   fi
-  echo "$story: Kubernetes runs; the machine's load is $(cut -d' ' -f1 /proc/loadavg)"
-  "./$story.sh"
+  echo "$scenario: Kubernetes is running; the host's load is $(cut -d' ' -f1 /proc/loadavg)"
+  "./$scenario.sh"
 done

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A running cluster changes to certificates from plain secrets, for its API and its link.
+# Switches a running cluster to certificates from plain secrets, for the API and the satellite connections.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
@@ -13,6 +13,6 @@ link='"internalTLS":{"secretName":"linstor-link-tls"}'
 k patch linstorcluster linstorcluster --type merge -p "{\"spec\":{\"apiTLS\":{},$link}}" >/dev/null
 k patch linstorsatelliteconfiguration storage-pool --type merge -p "{\"spec\":{$link}}" >/dev/null
 for n in n1 n2 n3; do until_ok shows "$n.*SSL.*Online" linstor node list; done
-k rollout status -n "$ns" deployments,daemonsets --timeout="${patience}s" >/dev/null
+k rollout status -n "$ns" deployments,daemonsets --timeout="${wait_timeout}s" >/dev/null
 claim by-tls | k create -f - >/dev/null
 await pvc/by-tls --for=jsonpath='{.status.phase}'=Bound

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The operator gets a new tag, for which first the controller's and then the satellite's image is missing.
+# Upgrades the operator to a new tag, for which first the controller's image and then the satellite's image is missing.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./lib.sh
@@ -25,5 +25,5 @@ until_ok shows 'waits until linstor-satellite.n1 is ready' k describe linstorsat
 shows '^next dev dev$' satellites
 tag satellite
 until_ok shows '^next next next$' satellites
-k rollout status -n "$ns" deployments,daemonsets --timeout="${patience}s" >/dev/null
+k rollout status -n "$ns" deployments,daemonsets --timeout="${wait_timeout}s" >/dev/null
 await linstorcluster/linstorcluster --for=condition=Available

@@ -122,7 +122,7 @@ func (e *env) comesTrue(call plannedCall) map[string][]string {
 	for _, n := range p.Nodes {
 		for _, st := range n.Steps {
 			if st.Effect == "blocked" {
-				e.t.Errorf("%s: the plan is blocked on %s: %s", call.name, n.Node, st.Why)
+				e.t.Errorf("%s: the plan is blocked on %s: %s", call.name, n.Node, st.Reason)
 			}
 		}
 	}

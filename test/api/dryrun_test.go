@@ -299,7 +299,7 @@ func TestPlanSaysWhatItMeans(t *testing.T) {
 		}
 		e.stopSatellite("n2")
 		p = e.plan("PUT", sizeOfData, `{"size_kib":131072}`)
-		if len(p.Nodes) != 2 || !p.Nodes[0].Reachable || p.Nodes[1].Reachable || !strings.Contains(p.Nodes[1].Why, "OFFLINE") {
+		if len(p.Nodes) != 2 || !p.Nodes[0].Reachable || p.Nodes[1].Reachable || !strings.Contains(p.Nodes[1].Reason, "OFFLINE") {
 			t.Errorf("with n2 offline: %+v", p.Nodes)
 		}
 	})
@@ -318,10 +318,10 @@ func TestPlacementIsExplained(t *testing.T) {
 			if v.Reason == "" || v.Code == "" {
 				t.Errorf("a verdict without a reason: %+v", v)
 			}
-			if v.Verdict == "chosen" {
+			if v.Decision == "chosen" {
 				chosen++
 			}
-			if v.Node == "n2" && v.StoragePool == "pool" && (v.Verdict != "rejected" || v.Code != "autoplace_target") {
+			if v.Node == "n2" && v.StoragePool == "pool" && (v.Decision != "rejected" || v.Code != "autoplace_target") {
 				t.Errorf("n2 was judged %+v", v)
 			}
 		}

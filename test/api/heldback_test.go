@@ -19,12 +19,12 @@ func TestNodesWaitForConsent(t *testing.T) {
 		e.Disk().Spoil("resource", "DATA/N1", "bit rot")
 		e.StartController()
 		got := cluster.Get[v1.Comparison](e.Cluster, "/v1/controller/comparison")
-		if got.HeldBack == "" || len(got.Nodes) != 3 {
+		if got.SafeMode == "" || len(got.Nodes) != 3 {
 			t.Fatalf("got %+v", got)
 		}
 		for _, n := range got.Nodes {
 			lacks := slices.ContainsFunc(n.Steps, func(s v1.PlanStep) bool {
-				return s.Resource == "data" && strings.Contains(s.Why, "the definitions do not")
+				return s.Resource == "data" && strings.Contains(s.Reason, "the definitions do not")
 			})
 			if !n.Reachable || lacks != (n.Node == "n1") {
 				t.Errorf("node %s: %+v", n.Node, n)
@@ -32,11 +32,11 @@ func TestNodesWaitForConsent(t *testing.T) {
 		}
 		time.Sleep(5 * time.Hour) // of simulated time
 		status := cluster.Get[v1.ClusterStatus](e.Cluster, "/v1/status")
-		if !slices.ContainsFunc(status.Needs, func(n v1.Need) bool { return n.Kind == v1.NeedHeldBack }) {
-			t.Errorf("nobody is told: %+v", status.Needs)
+		if !slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool { return n.Kind == v1.AlertSafeMode }) {
+			t.Errorf("nobody is told: %+v", status.Alerts)
 		}
-		if slices.ContainsFunc(status.Needs, func(n v1.Need) bool { return n.Kind == v1.NeedUnreachable }) {
-			t.Errorf("volumes that nobody was asked about are said to be lost: %+v", status.Needs)
+		if slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool { return n.Kind == v1.AlertUnreachable }) {
+			t.Errorf("volumes that nobody was asked about are said to be lost: %+v", status.Alerts)
 		}
 		e.Node("n2").Cut(true)
 		e.send("PUT", "/v1/controller/comparison", "").wantStatus(500)

@@ -118,17 +118,17 @@ func TestAutomaticSnapshots(t *testing.T) {
 		e.stopSatellite("n2")
 		time.Sleep(20 * time.Minute)
 		status := into[v1.ClusterStatus](e.ok("GET", "/v1/status", ""))
-		if !slices.ContainsFunc(status.Needs, func(n v1.Need) bool { return n.Kind == v1.NeedBackup && n.Resource == "data" && n.Why != "" }) {
-			t.Errorf("nobody is told that snapshots are lacking: %+v", status.Needs)
+		if !slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool { return n.Kind == v1.AlertBackup && n.Resource == "data" && n.Cause != "" }) {
+			t.Errorf("nobody is told that snapshots are lacking: %+v", status.Alerts)
 		}
 		e.startSatellite("n1")
 		e.startSatellite("n2")
 		time.Sleep(2 * time.Minute)
-		if status := into[v1.ClusterStatus](e.ok("GET", "/v1/status", "")); slices.ContainsFunc(status.Needs,
-			func(n v1.Need) bool {
-				return n.Kind != v1.NeedOpen && !strings.Contains(n.What, "not replicated")
+		if status := into[v1.ClusterStatus](e.ok("GET", "/v1/status", "")); slices.ContainsFunc(status.Alerts,
+			func(n v1.Alert) bool {
+				return n.Kind != v1.AlertUnauthenticated && !strings.Contains(n.Message, "not replicated")
 			}) {
-			t.Errorf("it is still said: %+v", status.Needs)
+			t.Errorf("it is still said: %+v", status.Alerts)
 		}
 		if got := names(); !slices.Contains(got, "autoSnap00005") {
 			t.Errorf("afterwards there are %v", got)

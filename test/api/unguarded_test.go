@@ -24,8 +24,8 @@ func (p withoutTLS) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, erro
 func TestANodeWithoutTLSIsShown(t *testing.T) {
 	run(t, 2, func(e *env) {
 		for _, n := range cluster.Get[[]v1.Node](e.Cluster, "/v1/nodes") {
-			if n.Unguarded != (n.Name == "n2") {
-				t.Errorf("node %s: unguarded %v", n.Name, n.Unguarded)
+			if n.Unauthenticated != (n.Name == "n2") {
+				t.Errorf("node %s: unguarded %v", n.Name, n.Unauthenticated)
 			}
 			if !n.OpenAPI {
 				t.Errorf("node %s does not tell that the API is open", n.Name)

@@ -67,7 +67,7 @@ func importRules() []importRule {
 			must:   "call the API's own route through web.Config.API"},
 		{why: "the client is a public library", who: []string{"client"}, allowed: []string{"api/v1"}, must: "use api/v1 alone"},
 		{why: "the command line speaks to the API like everybody else", who: []string{"internal/cli/..."},
-			allowed: []string{"api/v1", "client", "internal/cli/...", "internal/shared/capability"}, must: "go through client"},
+			allowed: []string{"api/v1", "client", "internal/cli/...", "internal/shared/capability", "internal/shared/model/prop"}, must: "go through client"},
 		{why: "settings and logging are below everything", who: []string{"internal/platform/config", "internal/platform/logging", "internal/platform/certs", "internal/platform/version"},
 			allowed: []string{"api/v1", "internal/platform/apierror", "internal/platform/logging"}, must: "let cmd put the parts together"},
 		{why: "nobody but the programs puts everything together", who: []string{"internal/..."},

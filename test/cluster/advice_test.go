@@ -27,8 +27,8 @@ func TestLossOfLastDiskIsCritical(t *testing.T) {
 			time.Sleep(time.Minute) // simulated time
 			c.Must("DELETE", "/v1/nodes/n1/lost", nil)
 			got := Get[v1.ClusterStatus](c, "/v1/status")
-			want := v1.ResourceTally{Total: 1, Unreachable: 1}
-			if got.Resources != want || got.Needs[0].Severity != v1.NeedCritical {
+			want := v1.ResourceCounts{Total: 1, Unreachable: 1}
+			if got.Resources != want || got.Alerts[0].Severity != v1.AlertCritical {
 				t.Errorf("%v: the status is %+v", layers, got)
 			}
 			warns(t, c.Must("POST", "/v1/resource-groups/single/adjust", nil), "No disk is added")
@@ -46,7 +46,7 @@ func TestUnplacedDefinitionIsWarning(t *testing.T) {
 		defer c.Close()
 		defined(c, "data", nil)
 		expectAlerts(t, c, "No node has a copy")
-		if got := alertsOfKind(c, v1.NeedCopies); len(got) != 1 || got[0].Severity != v1.NeedWarning {
+		if got := alertsOfKind(c, v1.AlertRedundancy); len(got) != 1 || got[0].Severity != v1.AlertWarning {
 			t.Errorf("the alerts are %+v", got)
 		}
 	})

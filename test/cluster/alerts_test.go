@@ -17,9 +17,9 @@ import (
 // expectAlerts fails the test unless there are exactly the alerts whose texts contain wanted, in this order.
 func expectAlerts(t *testing.T, c *Cluster, wanted ...string) {
 	t.Helper()
-	got := Get[v1.ClusterStatus](c, "/v1/status").Needs
-	got = slices.DeleteFunc(got, func(n v1.Need) bool { return n.Kind == v1.NeedOpen })
-	if !slices.EqualFunc(got, wanted, func(n v1.Need, text string) bool { return strings.Contains(n.What, text) }) {
+	got := Get[v1.ClusterStatus](c, "/v1/status").Alerts
+	got = slices.DeleteFunc(got, func(n v1.Alert) bool { return n.Kind == v1.AlertUnauthenticated })
+	if !slices.EqualFunc(got, wanted, func(n v1.Alert, text string) bool { return strings.Contains(n.Message, text) }) {
 		t.Errorf("the alerts are %+v, want %q", got, wanted)
 	}
 	for _, n := range got {
@@ -51,9 +51,9 @@ func TestOrdinaryWorkRaisesNoAlert(t *testing.T) {
 		watched := make(chan error)
 		go func() {
 			watched <- c.Controller().Engine().Await(t.Context(), func(w *model.World) bool {
-				for _, n := range alerts.Status(w).Needs {
-					if n.Kind != v1.NeedOpen {
-						seen[n.Severity+": "+n.What+" "+n.Why] = true
+				for _, n := range alerts.Status(w).Alerts {
+					if n.Kind != v1.AlertUnauthenticated {
+						seen[n.Severity+": "+n.Message+" "+n.Cause] = true
 					}
 				}
 				_, ended := w.Groups.Get("end")
@@ -88,7 +88,7 @@ func TestStoppedSatellitesMeanUnknown(t *testing.T) {
 		c.Node("n2").Stop()
 		time.Sleep(time.Minute) // simulated time
 		put(t, c, "n1", "still usable")
-		if got := Get[v1.ClusterStatus](c, "/v1/status").Resources; got != (v1.ResourceTally{Total: 1, Unknown: 1}) {
+		if got := Get[v1.ClusterStatus](c, "/v1/status").Resources; got != (v1.ResourceCounts{Total: 1, Unknown: 1}) {
 			t.Errorf("status counts %+v", got)
 		}
 		expectAlerts(t, c, "not known whether", "Node n1", "Node n2")

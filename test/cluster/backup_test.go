@@ -208,13 +208,13 @@ func TestBackupIsProven(t *testing.T) {
 		c := withRemote(t)
 		defer c.Close()
 		b := backUp(t, c, v1.BackupCreate{RscName: "aa"})
-		proof := func() *v1.BackupProof { return Get[v1.BackupList](c, backups).Linstor[b.ID].Proof }
+		proof := func() *v1.BackupVerification { return Get[v1.BackupList](c, backups).Linstor[b.ID].Verification }
 		c.Must("POST", backups+"/verify", v1.BackupVerify{RscName: "aa"})
 		time.Sleep(10 * time.Second)
 		if p := proof(); p == nil || p.Problem != "" || p.Restored {
 			t.Errorf("read back: %+v", p)
 		}
-		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "trial", FullCron: "0 0 1 1 *", DrillCron: "*/10 * * * *"})
+		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "trial", FullCron: "0 0 1 1 *", RestoreTestCron: "*/10 * * * *"})
 		c.Must("PUT", "/v1/remotes/s3r/backups/schedule/trial/enable", v1.BackupSchedule{RscName: "aa"})
 		time.Sleep(11 * time.Minute)
 		if p := proof(); p == nil || p.Problem != "" || !p.Restored {
@@ -232,8 +232,8 @@ func TestBackupIsProven(t *testing.T) {
 		if p := proof(); p == nil || p.Problem == "" {
 			t.Errorf("damaged: %+v", p)
 		}
-		if st := Get[v1.ClusterStatus](c, "/v1/status"); !slices.ContainsFunc(st.Needs, func(n v1.Need) bool { return n.Kind == v1.NeedBackup && n.Resource == "aa" }) {
-			t.Errorf("the status knows nothing of it: %+v", st.Needs)
+		if st := Get[v1.ClusterStatus](c, "/v1/status"); !slices.ContainsFunc(st.Alerts, func(n v1.Alert) bool { return n.Kind == v1.AlertBackup && n.Resource == "aa" }) {
+			t.Errorf("the status knows nothing of it: %+v", st.Alerts)
 		}
 	})
 }

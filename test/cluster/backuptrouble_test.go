@@ -15,9 +15,9 @@ import (
 
 // backupNeeds is why backups need somebody.
 func backupNeeds(c *Cluster) (why string) {
-	for _, n := range Get[v1.ClusterStatus](c, "/v1/status").Needs {
-		if n.Kind == v1.NeedBackup {
-			why += n.Why
+	for _, n := range Get[v1.ClusterStatus](c, "/v1/status").Alerts {
+		if n.Kind == v1.AlertBackup {
+			why += n.Cause
 		}
 	}
 	return why
@@ -126,7 +126,7 @@ func TestBackupCannotBeRestored(t *testing.T) {
 		if _, left := c.World().Definitions.Get("back"); left {
 			t.Error("a refused restore has left its resource definition")
 		}
-		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "trial", FullCron: "0 0 1 1 *", DrillCron: "* * * * *"})
+		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "trial", FullCron: "0 0 1 1 *", RestoreTestCron: "* * * * *"})
 		c.Must("PUT", backups+"/schedule/trial/enable", v1.BackupSchedule{RscName: "aa"})
 		time.Sleep(2 * time.Minute)
 		if why := backupNeeds(c); !strings.Contains(why, "on which it rests") {

@@ -36,7 +36,7 @@ func TestNodeWithoutDRBD(t *testing.T) {
 		}
 		words := ""
 		for _, e := range Get[[]v1.Explanation](c, "/v1/explain/nodes/n1") {
-			words += e.Why
+			words += e.Reason
 		}
 		if !strings.Contains(words, "9.2.18") || !strings.Contains(words, "come to differ") {
 			t.Errorf("node n1 is explained with %q", words)

@@ -92,7 +92,7 @@ func TestDoctorRefuses(t *testing.T) {
 			LayerData: []v1.ResourceDefinitionLayer{{Type: v1.LayerTypeStorage}}}})
 		for _, call := range [][3]string{{"GET", "nosuch", "nosuch"}, {"PUT", "nosuch", "nosuch"}, {"PUT", "plain", "not replicated"}} {
 			path := "/v1/resource-definitions/" + call[1] + "/doctor"
-			if status, data := c.Call(call[0], path, v1.DoctorOrder{Reconnect: true}); status < http.StatusBadRequest || !strings.Contains(string(data), call[2]) {
+			if status, data := c.Call(call[0], path, v1.DoctorRequest{Reconnect: true}); status < http.StatusBadRequest || !strings.Contains(string(data), call[2]) {
 				t.Errorf("%s %s answered %d: %s", call[0], path, status, data)
 			}
 		}
@@ -131,7 +131,7 @@ func TestSplitBrain(t *testing.T) {
 		if list := Get[[]v1.Diagnosis](c, "/v1/doctor"); len(list) != 1 || list[0].Healthy {
 			t.Errorf("the list has %+v", list)
 		}
-		for _, in := range []v1.DoctorOrder{{}, {Reconnect: true}, {Survivor: "n3"}, {Survivor: "n3", WithoutSnapshot: true}, {Survivor: "n2", Reconnect: true}} {
+		for _, in := range []v1.DoctorRequest{{}, {Reconnect: true}, {Survivor: "n3"}, {Survivor: "n3", WithoutSnapshot: true}, {Survivor: "n2", Reconnect: true}} {
 			if status, data := c.Call("PUT", doctorPath, in); status < http.StatusBadRequest {
 				t.Errorf("%+v was accepted: %s", in, data)
 			}
@@ -139,11 +139,11 @@ func TestSplitBrain(t *testing.T) {
 		if got := c.Node("n1").Machine.Mark(drbdDevice, simhost.MarkData); got != "mine" {
 			t.Fatalf("n1 has %q before anybody chose", got)
 		}
-		_, plan := c.Call("PUT", doctorPath+"?dry_run=true", v1.DoctorOrder{Survivor: "n2", WithoutSnapshot: true})
+		_, plan := c.Call("PUT", doctorPath+"?dry_run=true", v1.DoctorRequest{Survivor: "n2", WithoutSnapshot: true})
 		if !strings.Contains(string(plan), "--discard-my-data") || len(orders(c)) > 0 {
 			t.Errorf("the plan is %s, with orders on %v", plan, orders(c))
 		}
-		rcs := c.Must("PUT", doctorPath, v1.DoctorOrder{Survivor: "n2", WithoutSnapshot: true})
+		rcs := c.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: "n2", WithoutSnapshot: true})
 		if !strings.Contains(rcs[0].Message, "n2") {
 			t.Errorf("answer %+v", rcs)
 		}
@@ -169,7 +169,7 @@ func TestOrdersLapse(t *testing.T) {
 		if err := c.Node("n1").Machine.Hold(drbdDevice); err != nil {
 			t.Fatal(err)
 		}
-		order := v1.DoctorOrder{Survivor: "n2", WithoutSnapshot: true}
+		order := v1.DoctorRequest{Survivor: "n2", WithoutSnapshot: true}
 		if status, data := c.Call("PUT", doctorPath, order); status < http.StatusBadRequest || !strings.Contains(string(data), "in use") {
 			t.Errorf("answered %d: %s", status, data)
 		}
@@ -209,11 +209,11 @@ func TestAnotherChoice(t *testing.T) {
 		c.Network.Heal("n1", "n2")
 		time.Sleep(time.Minute)
 		c.Network.Cut("n1", "n2")
-		c.Must("PUT", doctorPath, v1.DoctorOrder{Survivor: "n2", WithoutSnapshot: true})
+		c.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: "n2", WithoutSnapshot: true})
 		time.Sleep(6 * time.Minute)
 		c.Network.Heal("n1", "n2")
 		time.Sleep(time.Minute)
-		c.Must("PUT", doctorPath, v1.DoctorOrder{Survivor: "n1", WithoutSnapshot: true})
+		c.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: "n1", WithoutSnapshot: true})
 		awaitHealth(t, c)
 		holds(t, c, "mine")
 		time.Sleep(time.Minute)
@@ -256,7 +256,7 @@ func TestHealingIsOptional(t *testing.T) {
 		if d.Healthy || d.AutoHeal || len(d.SafeActions) != 1 || len(d.Choices) > 0 {
 			t.Fatalf("diagnosis %+v", d)
 		}
-		c.Must("PUT", doctorPath, v1.DoctorOrder{Reconnect: true})
+		c.Must("PUT", doctorPath, v1.DoctorRequest{Reconnect: true})
 		awaitHealth(t, c)
 	})
 }
@@ -326,7 +326,7 @@ func TestLastCopyOutdated(t *testing.T) {
 		if d := diagnosis(c); len(d.SafeActions) > 0 || len(d.Choices) != 1 || d.Choices[0].Survivor != "n1" {
 			t.Fatalf("%+v", d)
 		}
-		c.Must("PUT", doctorPath, v1.DoctorOrder{Survivor: "n1"})
+		c.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: "n1"})
 		time.Sleep(time.Minute) // simulated time
 		healed(t, c)
 		holds(t, c, "all that is left")

@@ -40,7 +40,7 @@ func TestOnlyGoodCopyOnFailedDisk(t *testing.T) {
 		}
 		words := ""
 		for _, f := range diagnosis(c).Findings {
-			words += f.Words
+			words += f.Message
 		}
 		for _, want := range []string{"unused disk of n1", "DrbdOptions/SkipDisk"} {
 			if !strings.Contains(words, want) {

@@ -91,8 +91,8 @@ func TestFullPoolIsNamed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := withFullPool(t, health, mode)
 			defer c.Close()
-			got := alertsOfKind(c, v1.NeedPool)
-			if len(got) != 1 || got[0].Severity != v1.NeedCritical || got[0].What != "Storage pool thin on n2 is full." {
+			got := alertsOfKind(c, v1.AlertPool)
+			if len(got) != 1 || got[0].Severity != v1.AlertCritical || got[0].Message != "Storage pool thin on n2 is full." {
 				t.Errorf("%s: alerts %+v", health, got)
 			}
 			found := Get[[]v1.Diagnosis](c, "/v1/doctor")[0].Findings

@@ -26,7 +26,7 @@ func TestConnectedInVain(t *testing.T) {
 		for range 900 {
 			words = ""
 			for _, f := range diagnosis(c).Findings {
-				words += f.Words + " "
+				words += f.Message + " "
 			}
 			if strings.Contains(words, "Delete the replica of n3 and create it again") {
 				break

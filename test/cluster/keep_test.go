@@ -83,7 +83,7 @@ func pairOn(t *testing.T, kind v1.ProviderKind, prepare ...func(*keeper)) *keepe
 }
 
 func (k *keeper) order() (int, string) {
-	status, answer := k.Call("PUT", doctorPath, v1.DoctorOrder{Survivor: k.winner})
+	status, answer := k.Call("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
 	return status, string(answer)
 }
 
@@ -115,12 +115,12 @@ func TestLoserIsKept(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				k := fallenOut(t, kind)
 				defer k.Close()
-				_, plan := k.Call("PUT", doctorPath+"?dry_run=true", v1.DoctorOrder{Survivor: k.winner})
+				_, plan := k.Call("PUT", doctorPath+"?dry_run=true", v1.DoctorRequest{Survivor: k.winner})
 				if !strings.Contains(string(plan), "before-heal-") || strings.Contains(string(plan), "--discard-my-data") || len(k.snapshots()) > 0 {
 					t.Errorf("the plan is %s, with snapshots %+v", plan, k.snapshots())
 				}
 				k.Node(k.loser).Machine.ForgetCommands()
-				rcs := k.Must("PUT", doctorPath, v1.DoctorOrder{Survivor: k.winner})
+				rcs := k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
 				awaitHealth(t, k.Cluster)
 				holds(t, k.Cluster, "kept")
 				list := k.snapshots()
@@ -196,7 +196,7 @@ func TestKeepingNeedsStorageThatCan(t *testing.T) {
 				if k.data(k.loser) != "given up" || len(k.snapshots()) > 0 {
 					t.Errorf("%s has %q, snapshots %+v", k.loser, k.data(k.loser), k.snapshots())
 				}
-				k.Must("PUT", doctorPath, v1.DoctorOrder{Survivor: k.winner, WithoutSnapshot: true})
+				k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner, WithoutSnapshot: true})
 				awaitHealth(t, k.Cluster)
 				holds(t, k.Cluster, "kept")
 			})
@@ -218,7 +218,7 @@ func TestKeepingWaits(t *testing.T) {
 		k.StartController()
 		time.Sleep(20 * time.Minute)
 		d := diagnosis(k.Cluster)
-		if len(d.Pending) != 1 || d.Pending[0].Node != k.loser || d.Pending[0].Phase != v1.DoctorPhaseSnapshot || d.Pending[0].Waits == "" {
+		if len(d.Pending) != 1 || d.Pending[0].Node != k.loser || d.Pending[0].Phase != v1.DoctorPhaseSnapshot || d.Pending[0].WaitingFor == "" {
 			t.Fatalf("pending %+v", d.Pending)
 		}
 		if got := k.data(k.loser); got != "given up" || len(orders(k.Cluster)) > 0 {
@@ -226,7 +226,7 @@ func TestKeepingWaits(t *testing.T) {
 		}
 		found := false
 		for _, e := range Get[[]v1.Explanation](k.Cluster, "/v1/explain/resources/data") {
-			found = found || strings.Contains(e.Missing, "before-heal-") && e.Why != ""
+			found = found || strings.Contains(e.Missing, "before-heal-") && e.Reason != ""
 		}
 		if !found {
 			t.Error("the explanation does not tell what is waited for")
@@ -276,7 +276,7 @@ func TestKeepingSeesUse(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(20 * time.Minute)
-		if d := diagnosis(k.Cluster); len(d.Pending) != 1 || d.Pending[0].Phase != v1.DoctorPhaseUsed || k.data(k.loser) != "given up" {
+		if d := diagnosis(k.Cluster); len(d.Pending) != 1 || d.Pending[0].Phase != v1.DoctorPhaseModified || k.data(k.loser) != "given up" {
 			t.Fatalf("pending %+v, %s has %q", d.Pending, k.loser, k.data(k.loser))
 		}
 		put(t, k.Cluster, k.loser, "given up, later")
@@ -323,7 +323,7 @@ func TestSnapshotOutlivesItsReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fallenOut(t, v1.ProviderKindLvmThin)
 		defer k.Close()
-		k.Must("PUT", doctorPath, v1.DoctorOrder{Survivor: k.winner})
+		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
 		awaitHealth(t, k.Cluster)
 		name := k.snapshots()[0].Name
 		path := "/v1/resource-definitions/data/snapshots/" + name
@@ -359,7 +359,7 @@ func TestVolumeIsPutAsideForItsSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fallenOut(t, v1.ProviderKindZfs)
 		defer k.Close()
-		k.Must("PUT", doctorPath, v1.DoctorOrder{Survivor: k.winner})
+		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
 		awaitHealth(t, k.Cluster)
 		name := k.snapshots()[0].Name
 		v, _ := k.World().Resources.Get("data", k.loser)
@@ -429,7 +429,7 @@ func TestDeletionOfLeftoversIsWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fallenOut(t, v1.ProviderKindFileThin)
 		defer k.Close()
-		k.Must("PUT", doctorPath, v1.DoctorOrder{Survivor: k.winner})
+		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
 		awaitHealth(t, k.Cluster)
 		name := k.snapshots()[0].Name
 		k.Must("DELETE", "/v1/resource-definitions/data/resources/"+k.loser, nil)
@@ -449,7 +449,7 @@ func TestLostNodeTakesSnapshotsAlong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fallenOut(t, v1.ProviderKindZfsThin)
 		defer k.Close()
-		k.Must("PUT", doctorPath, v1.DoctorOrder{Survivor: k.winner})
+		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
 		awaitHealth(t, k.Cluster)
 		k.Node(k.loser).Cut(true)
 		time.Sleep(time.Minute)
@@ -477,11 +477,11 @@ func TestKeepingIsTried(t *testing.T) {
 		}
 		time.Sleep(20 * time.Minute)
 		d := diagnosis(k.Cluster)
-		if len(d.Pending) != 1 || !strings.Contains(d.Pending[0].Waits, "share blocks") || !strings.Contains(d.Pending[0].Correction, "--without-snapshot") {
+		if len(d.Pending) != 1 || !strings.Contains(d.Pending[0].WaitingFor, "share blocks") || !strings.Contains(d.Pending[0].Correction, "--without-snapshot") {
 			t.Errorf("pending %+v", d.Pending)
 		}
 		name := k.snapshots()[0].Name
-		k.Must("PUT", doctorPath, v1.DoctorOrder{Survivor: k.winner, WithoutSnapshot: true})
+		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner, WithoutSnapshot: true})
 		awaitHealth(t, k.Cluster)
 		holds(t, k.Cluster, "kept")
 		time.Sleep(20 * time.Minute)
@@ -496,7 +496,7 @@ func TestMetadataIsKeptToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fallenOut(t, v1.ProviderKindLvmThin, func(k *keeper) { k.props = map[string]string{"StorPoolNameDrbdMeta": "store"} })
 		defer k.Close()
-		k.Must("PUT", doctorPath, v1.DoctorOrder{Survivor: k.winner})
+		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
 		awaitHealth(t, k.Cluster)
 		name := k.snapshots()[0].Name
 		var made []string
@@ -534,7 +534,7 @@ func TestEveryLoserIsKept(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		c.Node("n3").Machine.Fill("/pool", 0)
-		c.Call("PUT", doctorPath, v1.DoctorOrder{Survivor: "n2"})
+		c.Call("PUT", doctorPath, v1.DoctorRequest{Survivor: "n2"})
 		time.Sleep(20 * time.Minute)
 		data := func(n string) string { return c.Node(n).Machine.Mark(drbdDevice, simhost.MarkData) }
 		if data("n1") != "of n2" || data("n3") != "of n3" {

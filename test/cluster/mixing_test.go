@@ -158,8 +158,8 @@ func TestMixedFurtherVolumes(t *testing.T) {
 		for _, v := range plan.Placement {
 			if v.Node == "n1" && v.StoragePool == "lvm" || v.Node == "n2" && v.StoragePool == "zfs" {
 				judged++
-				if v.Verdict != "rejected" || v.Code != "mixing_not_allowed" || !strings.Contains(v.Reason, "ZFS_THIN on node n3") {
-					t.Errorf("%s/%s is %s: %s (%s)", v.Node, v.StoragePool, v.Verdict, v.Reason, v.Code)
+				if v.Decision != "rejected" || v.Code != "mixing_not_allowed" || !strings.Contains(v.Reason, "ZFS_THIN on node n3") {
+					t.Errorf("%s/%s is %s: %s (%s)", v.Node, v.StoragePool, v.Decision, v.Reason, v.Code)
 				}
 			}
 		}

@@ -37,7 +37,7 @@ func TestNoCopyIsTold(t *testing.T) {
 		if !slices.ContainsFunc(got, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsWarning() && strings.Contains(rc.Message, "'data'") }) {
 			t.Errorf("the answer names no resource without a copy: %+v", got)
 		}
-		if _, ok := finding(c, v1.DoctorNoCopy); !ok {
+		if _, ok := finding(c, v1.DoctorNoReplica); !ok {
 			t.Errorf("the doctor says %+v", Get[[]v1.Diagnosis](c, "/v1/doctor"))
 		}
 	})

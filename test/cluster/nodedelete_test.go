@@ -112,7 +112,7 @@ func TestDoctorWithoutReplication(t *testing.T) {
 			t.Errorf("the doctor says %+v", Get[[]v1.Diagnosis](c, "/v1/doctor"))
 		}
 		c.Must("DELETE", "/v1/nodes/n1/lost", nil)
-		if _, ok := finding(c, v1.DoctorNoCopy); !ok {
+		if _, ok := finding(c, v1.DoctorNoReplica); !ok {
 			t.Errorf("the doctor says %+v", Get[[]v1.Diagnosis](c, "/v1/doctor"))
 		}
 	})

@@ -43,7 +43,7 @@ func assertInSync(t *testing.T, c *Cluster) {
 			t.Errorf("%s has %q and the state %s", n, got, state)
 		}
 	}
-	if got := alertsOfKind(c, v1.NeedCopies); len(got) > 0 || !diagnosis(c).Healthy {
+	if got := alertsOfKind(c, v1.AlertRedundancy); len(got) > 0 || !diagnosis(c).Healthy {
 		t.Errorf("alerts %+v, diagnosis %+v", got, diagnosis(c))
 	}
 }
@@ -89,7 +89,7 @@ func TestDifferencesAreLeftToTheUser(t *testing.T) {
 			if a.Data != "bad" || b.Data != "good" {
 				t.Fatalf("a replica was overwritten: %+v, %+v", a, b)
 			}
-			if got := alertsOfKind(c, v1.NeedCopies); len(got) != 1 || got[0].Severity != v1.NeedCritical {
+			if got := alertsOfKind(c, v1.AlertRedundancy); len(got) != 1 || got[0].Severity != v1.AlertCritical {
 				t.Errorf("alerts: %+v", got)
 			}
 			if status, _ := c.Call("POST", dataSnapshots, v1.Snapshot{Name: "refused"}); status < 400 {

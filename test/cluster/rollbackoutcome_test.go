@@ -12,11 +12,11 @@ import (
 )
 
 // alertAbout returns the alert whose summary contains a text.
-func alertAbout(c *Cluster, text string) (v1.Need, bool) {
-	alerts := Get[v1.ClusterStatus](c, "/v1/status").Needs
-	i := slices.IndexFunc(alerts, func(n v1.Need) bool { return strings.Contains(n.What, text) })
+func alertAbout(c *Cluster, text string) (v1.Alert, bool) {
+	alerts := Get[v1.ClusterStatus](c, "/v1/status").Alerts
+	i := slices.IndexFunc(alerts, func(n v1.Alert) bool { return strings.Contains(n.Message, text) })
 	if i < 0 {
-		return v1.Need{}, false
+		return v1.Alert{}, false
 	}
 	return alerts[i], true
 }
@@ -32,7 +32,7 @@ func waitingRollback(t *testing.T) (*Cluster, string) {
 	c.Node("n1").Cut(true)
 	time.Sleep(2 * time.Minute) // simulated time
 	alert, ok := alertAbout(c, "rollback of aa to snapshot s1 is waiting")
-	if !ok || alert.Severity != v1.NeedCritical || !strings.Contains(alert.Why, "not online") {
+	if !ok || alert.Severity != v1.AlertCritical || !strings.Contains(alert.Cause, "not online") {
 		c.Close()
 		t.Fatalf("the alert is %+v", alert)
 	}
@@ -137,7 +137,7 @@ func stuckRollback(t *testing.T) (c *Cluster, safety string) {
 	alert, ok := alertAbout(c, "rollback of aa to snapshot s1 is waiting")
 	if !ok {
 		c.Close()
-		t.Fatalf("the alerts are %+v", Get[v1.ClusterStatus](c, "/v1/status").Needs)
+		t.Fatalf("the alerts are %+v", Get[v1.ClusterStatus](c, "/v1/status").Alerts)
 	}
 	return c, strings.TrimPrefix(alert.Command, "linstor snapshot rollback aa ")
 }

@@ -67,7 +67,7 @@ func TestSurplusIsSaid(t *testing.T) {
 			t.Errorf("the answer is %+v", got)
 		}
 		time.Sleep(time.Minute) // simulated time
-		if s := Get[v1.ClusterStatus](c, "/v1/status"); !slices.ContainsFunc(s.Needs, func(n v1.Need) bool { return n.Resource == "single" }) {
+		if s := Get[v1.ClusterStatus](c, "/v1/status"); !slices.ContainsFunc(s.Alerts, func(n v1.Alert) bool { return n.Resource == "single" }) {
 			t.Errorf("nothing is said of the resource without a copy: %+v", s)
 		}
 	})

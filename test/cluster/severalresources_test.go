@@ -15,9 +15,9 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-func alertsOfKind(c *Cluster, kind string) []v1.Need {
-	all := Get[v1.ClusterStatus](c, "/v1/status").Needs
-	return slices.DeleteFunc(all, func(n v1.Need) bool { return n.Kind != kind })
+func alertsOfKind(c *Cluster, kind string) []v1.Alert {
+	all := Get[v1.ClusterStatus](c, "/v1/status").Alerts
+	return slices.DeleteFunc(all, func(n v1.Alert) bool { return n.Kind != kind })
 }
 
 // TestReplacementsWhileNodeIsOffline: every resource gets a replacement replica, not only the first.
@@ -47,7 +47,7 @@ func TestReplacementsWhileNodeIsOffline(t *testing.T) {
 				t.Errorf("the replacement of %s is %+v", name, got)
 			}
 		}
-		if got := append(alertsOfKind(c, v1.NeedSplit), alertsOfKind(c, v1.NeedFailed)...); len(got) > 0 {
+		if got := append(alertsOfKind(c, v1.AlertSplit), alertsOfKind(c, v1.AlertFailed)...); len(got) > 0 {
 			t.Errorf("alerts: %+v", got)
 		}
 	})
@@ -68,10 +68,10 @@ func TestRefusedPathIsNoSplitBrain(t *testing.T) {
 		c.Call("POST", "/v1/resource-groups/two/spawn",
 			v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})
 		time.Sleep(time.Minute) // simulated time
-		if got := alertsOfKind(c, v1.NeedSplit); len(got) > 0 {
+		if got := alertsOfKind(c, v1.AlertSplit); len(got) > 0 {
 			t.Errorf("a split brain is reported: %+v", got)
 		}
-		if got := alertsOfKind(c, v1.NeedFailed); len(got) != 1 || !strings.Contains(got[0].What, "already in use") {
+		if got := alertsOfKind(c, v1.AlertFailed); len(got) != 1 || !strings.Contains(got[0].Message, "already in use") {
 			t.Errorf("the kernel's reason is not shown: %+v", got)
 		}
 	})
@@ -120,8 +120,8 @@ func TestBadDRBDOutput(t *testing.T) {
 		if got := kept(c, "n2", "data", "snap"); got != "written" {
 			t.Errorf("the snapshot has %q", got)
 		}
-		failed := alertsOfKind(c, v1.NeedFailed)
-		if len(failed) == 0 || slices.ContainsFunc(failed, func(n v1.Need) bool { return n.Resource != "bad" }) {
+		failed := alertsOfKind(c, v1.AlertFailed)
+		if len(failed) == 0 || slices.ContainsFunc(failed, func(n v1.Alert) bool { return n.Resource != "bad" }) {
 			t.Errorf("alerts: %+v", failed)
 		}
 	})

@@ -26,7 +26,7 @@ func TestFailedDisk(t *testing.T) {
 		}
 		why := ""
 		for _, e := range Get[[]v1.Explanation](c, "/v1/explain/resources/data") {
-			why += e.Missing + e.Why
+			why += e.Missing + e.Reason
 		}
 		if !strings.Contains(why, "SkipDisk") {
 			t.Errorf("the explanation does not say why: %s", why)

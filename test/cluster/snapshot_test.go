@@ -22,10 +22,10 @@ type phased struct {
 	refuse func(wire.SnapshotPhase) error
 }
 
-func (p phased) Snapshot(ctx context.Context, c wire.SnapshotCall) (wire.SnapshotAnswer, error) {
+func (p phased) Snapshot(ctx context.Context, c wire.SnapshotRequest) (wire.SnapshotResponse, error) {
 	p.seen(c.Phase)
 	if err := p.refuse(c.Phase); err != nil {
-		return wire.SnapshotAnswer{}, err
+		return wire.SnapshotResponse{}, err
 	}
 	return p.Peer.Snapshot(ctx, c)
 }
@@ -230,7 +230,7 @@ func TestVanishedSnapshot(t *testing.T) {
 		if s := flags("SUCCESSFUL"); len(s.Snapshots[0].Flags) > 0 || !slices.Equal(s.Snapshots[1].Flags, []string{"FAILED_DEPLOYMENT"}) {
 			t.Errorf("the parts are %+v", s.Snapshots)
 		}
-		needs := Get[v1.ClusterStatus](c, "/v1/status").Needs
+		needs := Get[v1.ClusterStatus](c, "/v1/status").Alerts
 		if len(needs) != 2 || needs[0].Command != "linstor snapshot delete aa s1 -n n2" {
 			t.Errorf("what needs somebody is %+v", needs)
 		}

@@ -84,8 +84,8 @@ func TestIncompleteSnapshotIsNotTakenAgain(t *testing.T) {
 		if got := kept(c, "n1", "aa", "s1"); got != "before" {
 			t.Errorf("the snapshot holds %q", got)
 		}
-		if alerts := Get[v1.ClusterStatus](c, "/v1/status").Needs; !slices.ContainsFunc(alerts, func(n v1.Need) bool {
-			return strings.Contains(n.What, "Snapshot s1")
+		if alerts := Get[v1.ClusterStatus](c, "/v1/status").Alerts; !slices.ContainsFunc(alerts, func(n v1.Alert) bool {
+			return strings.Contains(n.Message, "Snapshot s1")
 		}) {
 			t.Errorf("no alert names the snapshot: %+v", alerts)
 		}

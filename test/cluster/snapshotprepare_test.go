@@ -15,12 +15,12 @@ import (
 // slowToPrepare is a satellite that needs 30 seconds for the scans before a snapshot.
 type slowToPrepare struct{ link.Peer }
 
-func (p slowToPrepare) Snapshot(ctx context.Context, c wire.SnapshotCall) (wire.SnapshotAnswer, error) {
+func (p slowToPrepare) Snapshot(ctx context.Context, c wire.SnapshotRequest) (wire.SnapshotResponse, error) {
 	if c.Phase == wire.SnapshotPrepare {
 		select {
 		case <-time.After(30 * time.Second):
 		case <-ctx.Done():
-			return wire.SnapshotAnswer{}, ctx.Err()
+			return wire.SnapshotResponse{}, ctx.Err()
 		}
 	}
 	return p.Peer.Snapshot(ctx, c)

@@ -44,7 +44,7 @@ func TestLastingStallIsReported(t *testing.T) {
 		})
 		defer c.Close()
 		if _, raised := alertAbout(c, "Replication is stalled on n3"); !raised {
-			t.Errorf("the alerts are %+v", Get[v1.ClusterStatus](c, "/v1/status").Needs)
+			t.Errorf("the alerts are %+v", Get[v1.ClusterStatus](c, "/v1/status").Alerts)
 		}
 		findings := Get[v1.Diagnosis](c, "/v1/resource-definitions/data/doctor").Findings
 		if !slices.ContainsFunc(findings, func(f v1.DoctorFinding) bool { return f.Kind == v1.DoctorResync }) {

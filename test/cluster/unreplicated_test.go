@@ -42,7 +42,7 @@ func TestUnreplicatedDisksAreNotReportedAsReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := unreplicatedCluster(t)
 		defer c.Close()
-		if got := Get[v1.ClusterStatus](c, "/v1/status").Resources; got.Total != 1 || got.Whole != 0 {
+		if got := Get[v1.ClusterStatus](c, "/v1/status").Resources; got.Total != 1 || got.Healthy != 0 {
 			t.Errorf("status counts %+v", got)
 		}
 		expectAlerts(t, c, "not replicated")

@@ -214,11 +214,11 @@ func (h *host) drill() {
 	command(h.t, "mkfs.ext4", "-q", "-F", h.device("data"))
 	id := h.backUp("data").ID
 	h.call("POST", "/v1/remotes/off/backups/verify", v1.BackupVerify{LastBackup: id, Restore: true}, nil)
-	var p *v1.BackupProof
+	var p *v1.BackupVerification
 	h.await("drill", func() bool {
 		var list v1.BackupList
 		h.call("GET", "/v1/remotes/off/backups", nil, &list)
-		p = list.Linstor[id].Proof
+		p = list.Linstor[id].Verification
 		return p != nil
 	})
 	if p.Problem != "" || p.FileSystem != "ext4" {

@@ -201,7 +201,7 @@ var kinds = map[string]func(ctx context.Context) http.Handler{
 	// newer is a satellite that no longer speaks this version's protocol.
 	"newer": func(context.Context) http.Handler {
 		refusal := link.Refuse("VERSION_MISMATCH", v1.ApiCallRc{RetCode: v1.FailUnknownError,
-			Message: "The satellite speaks protocol versions 7 to 9 only.", Correction: "Update the controller."}).Refusal
+			Message: "The satellite speaks protocol versions 7 to 9 only.", Correction: "Update the controller."}).ErrorResponse
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			w.WriteHeader(http.StatusConflict)

@@ -247,8 +247,8 @@ func (s *simulation) goOn() {
 			continue
 		}
 		for _, c := range found.Choices {
-			if len(c.Losers) == 0 {
-				s.call(op{method: "PUT", path: doctor, body: v1.DoctorOrder{Survivor: c.Survivor}})
+			if len(c.Victims) == 0 {
+				s.call(op{method: "PUT", path: doctor, body: v1.DoctorRequest{Survivor: c.Survivor}})
 			}
 		}
 	}

@@ -88,8 +88,8 @@ func (r *run) checkStatus(status v1.ClusterStatus, resources []*resource) error 
 			unreplicated = append(unreplicated, res.name)
 		}
 	}
-	alerts := slices.DeleteFunc(slices.Clone(status.Needs), func(alert v1.Need) bool {
-		expected := strings.Contains(alert.What, "not replicated")
+	alerts := slices.DeleteFunc(slices.Clone(status.Alerts), func(alert v1.Alert) bool {
+		expected := strings.Contains(alert.Message, "not replicated")
 		if expected {
 			alerted = append(alerted, alert.Resources...)
 		}
@@ -97,7 +97,7 @@ func (r *run) checkStatus(status v1.ClusterStatus, resources []*resource) error 
 	})
 	slices.Sort(unreplicated)
 	slices.Sort(alerted)
-	want := v1.ResourceTally{Total: len(resources), Whole: len(resources) - len(unreplicated), Unreplicated: len(unreplicated)}
+	want := v1.ResourceCounts{Total: len(resources), Healthy: len(resources) - len(unreplicated), Unreplicated: len(unreplicated)}
 	if len(alerts) > 0 || !slices.Equal(alerted, unreplicated) || status.Resources != want {
 		return fmt.Errorf("the status is %+v, want %+v and no alert except for %v", status, want, unreplicated)
 	}
@@ -105,8 +105,8 @@ func (r *run) checkStatus(status v1.ClusterStatus, resources []*resource) error 
 }
 
 func noSplitBrain(status v1.ClusterStatus) error {
-	for _, alert := range status.Needs {
-		if alert.Kind == v1.NeedSplit {
+	for _, alert := range status.Alerts {
+		if alert.Kind == v1.AlertSplit {
 			return violated("a split brain is reported: %+v", alert)
 		}
 	}

@@ -126,9 +126,9 @@ func (in *injector) hold(ctx context.Context, f Fault, node string, duration tim
 }
 
 func (r *run) awaitAlert(ctx context.Context, effect Effect, node string) error {
-	kinds := []string{v1.NeedNode}
+	kinds := []string{v1.AlertNode}
 	if effect == PoolFull {
-		kinds = []string{v1.NeedSpace, v1.NeedPool}
+		kinds = []string{v1.AlertSpace, v1.AlertPool}
 	}
 	r.count("check: alert during a fault", 1)
 	return r.await(ctx, "an alert for the fault", func(ctx context.Context) error {
@@ -136,8 +136,8 @@ func (r *run) awaitAlert(ctx context.Context, effect Effect, node string) error 
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(status.Needs, func(n v1.Need) bool { return n.Node == node && slices.Contains(kinds, n.Kind) }) {
-			return fmt.Errorf("the alerts are %+v", status.Needs)
+		if !slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool { return n.Node == node && slices.Contains(kinds, n.Kind) }) {
+			return fmt.Errorf("the alerts are %+v", status.Alerts)
 		}
 		return nil
 	})
@@ -187,9 +187,9 @@ func (in *injector) evacuate(ctx context.Context, node string) (func(context.Con
 			return err
 		}
 		status, err := in.API.Status(ctx)
-		if !in.Replicated && slices.ContainsFunc(status.Needs, func(n v1.Need) bool { return n.Node == node }) {
+		if !in.Replicated && slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool { return n.Node == node }) {
 			return nil
 		}
-		return errors.Join(err, fmt.Errorf("%s is still there, and the alerts are %+v", left[0].Name, status.Needs))
+		return errors.Join(err, fmt.Errorf("%s is still there, and the alerts are %+v", left[0].Name, status.Alerts))
 	})
 }

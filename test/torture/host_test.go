@@ -125,7 +125,7 @@ func (h *host) startController(store string) {
 			return err
 		}
 		address := fmt.Sprintf("%s:%d", h.address, apiPort)
-		if h.api, err = client.New(client.Config{Controllers: []string{address}, Token: client.TokenIn(token)}); err != nil {
+		if h.api, err = client.New(client.Config{Controllers: []string{address}, Token: client.ParseToken(token)}); err != nil {
 			return err
 		}
 		return errorOf(h.api.Status(ctx))

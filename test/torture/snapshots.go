@@ -262,9 +262,9 @@ func (w *worker) acknowledgeFailedRollback(ctx context.Context, res *resource) (
 		status, err = w.API.Status(ctx)
 		return err
 	})
-	for _, alert := range status.Needs {
+	for _, alert := range status.Alerts {
 		safety, ok := strings.CutPrefix(alert.Command, "linstor snapshot delete "+res.name+" ")
-		if ok && strings.Contains(alert.What, "rollback") {
+		if ok && strings.Contains(alert.Message, "rollback") {
 			return true, errors.Join(err, w.removeSnapshot(ctx, res.name, safety))
 		}
 	}

@@ -129,7 +129,7 @@ func (w *worker) do(ctx context.Context, kind, subject string, try attempt) erro
 // explained returns an error's text, with the cause and the correction if the API sent them.
 func explained(err error) string {
 	if api, ok := errors.AsType[*client.APIError](err); ok {
-		return api.Explained()
+		return api.Detailed()
 	}
 	return err.Error()
 }

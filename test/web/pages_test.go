@@ -172,13 +172,13 @@ func TestStatus(t *testing.T) {
 	s.Spawn("pair", 1<<20, "web")
 	s.Split("web", "n1", "n2")
 	var st v1.ClusterStatus
-	if err := json.Unmarshal(visit(s, "GET", "/v1/status", nil).Body.Bytes(), &st); err != nil || len(st.Needs) == 0 {
+	if err := json.Unmarshal(visit(s, "GET", "/v1/status", nil).Body.Bytes(), &st); err != nil || len(st.Alerts) == 0 {
 		t.Fatalf("status %+v, %v", st, err)
 	}
 	page := html.UnescapeString(visit(s, "GET", "/", nil).Body.String())
-	for _, n := range st.Needs {
-		if !strings.Contains(page, n.What) {
-			t.Errorf("the page does not say %q", n.What)
+	for _, n := range st.Alerts {
+		if !strings.Contains(page, n.Message) {
+			t.Errorf("the page does not say %q", n.Message)
 		}
 	}
 }

@@ -1,20 +1,20 @@
 package link
 
-// Paths by which a satellite changes over to a cluster or leaves it.
+// Paths of the endpoints with which a satellite joins or leaves a cluster.
 const (
 	PathClaim = "/link/claim"
 	PathLeave = "/link/leave"
 )
 
-// Claim makes a satellite a member of the cluster whose authority the caller has shown
-// with its certificate, or renews what the satellite has got there.
+// Claim makes a satellite a member of the cluster whose CA issued the caller's certificate, or renews the
+// certificate that the satellite already has from that cluster.
 type Claim struct {
-	// Certificate is the satellite's (DER), for the key that it has shown.
+	// Certificate is the satellite's new certificate (DER), issued for the key that the satellite presented.
 	Certificate []byte `json:"certificate"`
 }
 
-// LeaveRequest lets a satellite go from its cluster. It refuses while it shall have
-// resources.
+// LeaveRequest asks a satellite to leave its cluster. The satellite rejects the request while resources are
+// assigned to it.
 type LeaveRequest struct {
 	Fence Fence `json:"fence"`
 }

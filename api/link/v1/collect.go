@@ -2,24 +2,24 @@ package link
 
 import "time"
 
-// PathCollect is where a satellite is asked for what helps to find out what is wrong.
+// PathCollect is the endpoint that collects diagnostic data from a satellite.
 const PathCollect = "/link/collect"
 
-// CollectRequest asks for logs and state of a node.
+// CollectRequest asks for the logs and the state of a node.
 type CollectRequest struct {
 	Fence Fence `json:"fence"`
-	// Since leaves out older logs.
+	// Since excludes older log entries.
 	Since time.Time `json:"since"`
 }
 
-// CollectAnswer has them as files, without secrets.
-type CollectAnswer struct {
+// CollectResponse contains the collected files, with secrets removed.
+type CollectResponse struct {
 	Files []CollectedFile `json:"files"`
 }
 
 // CollectedFile is one file of a support report.
 type CollectedFile struct {
-	// Name may have folders, separated by slashes.
+	// Name is a slash-separated path and may include directories.
 	Name string `json:"name"`
 	Data []byte `json:"data,omitempty"`
 }

@@ -1,10 +1,10 @@
 package link
 
-// PathExtents is where a satellite is asked where a snapshot holds data.
+// PathExtents is the endpoint that returns the ranges of a snapshot that contain data.
 const PathExtents = "/link/extents"
 
-// ExtentsRequest asks for the allocated ranges of a snapshot's device or, with a base, for the changed
-// ranges. The answer is a v1.SnapshotExtents.
+// ExtentsRequest asks for the allocated ranges of a snapshot's device or, if a base is given, for the changed
+// ranges. The response is a v1.SnapshotExtents.
 type ExtentsRequest struct {
 	Fence    Fence      `json:"fence"`
 	Resource string     `json:"resource"`

@@ -1,41 +1,42 @@
 package link
 
-// PathFiles is where a satellite takes the external files of its node.
+// PathFiles is the endpoint at which a satellite receives the external files of its node.
 const PathFiles = "/link/files"
 
-// FilesRequest has the external files that a node shall have.
+// FilesRequest lists the external files that a node should have.
 type FilesRequest struct {
 	Fence Fence `json:"fence"`
-	// Files are all that the node shall have: what the satellite has written before and is not
-	// among them goes.
+	// Files is the complete list. The satellite removes any file that it wrote earlier and that is not
+	// listed.
 	Files []ExternalFile `json:"files,omitempty"`
-	// Ceded are paths that belong to targets of the gateway by now: the files stay, and are forgotten.
+	// Ceded lists the paths that now belong to gateway targets. The satellite keeps these files but stops
+	// tracking them.
 	Ceded []string `json:"ceded,omitempty"`
-	// Look only asks how these files are; nothing is written or removed.
-	Look bool `json:"look,omitempty"`
+	// CheckOnly asks only for the state of the files. Nothing is written or removed.
+	CheckOnly bool `json:"look,omitempty"`
 }
 
-// ExternalFile is one file. Its content may hold secrets.
+// ExternalFile is a file that a satellite writes. Its content may contain secrets.
 type ExternalFile struct {
 	Path string `json:"path"`
-	// AltSuffixes are endings with which the file may be there instead.
+	// AltSuffixes lists alternative file name suffixes under which the file may exist.
 	AltSuffixes []string `json:"alt_suffixes,omitempty"`
 	Content     []byte   `json:"content"`
 }
 
-// FilesAnswer tells how the files are, by the path that was asked for.
-type FilesAnswer struct {
+// FilesResponse reports the state of each file by its requested path.
+type FilesResponse struct {
 	Files map[string]FileState `json:"files,omitempty"`
 }
 
-// FileState is one file on a node.
+// FileState is the state of a file on a node.
 type FileState struct {
-	// Allowed tells that the satellite's own settings let files be written into its folder.
+	// Allowed reports whether the satellite's configuration allows writing to the file's directory.
 	Allowed bool `json:"allowed"`
-	// Actual is where the file is; empty where there is none.
+	// Actual is the path at which the file exists. It is empty if the file does not exist.
 	Actual string `json:"actual,omitempty"`
-	// Same tells that it has the content asked for.
+	// Same reports whether the file has the requested content.
 	Same bool `json:"same"`
-	// Problem says in words why it is not as it shall be; empty if it is.
+	// Problem describes why the file is not in its desired state. It is empty if there is no problem.
 	Problem string `json:"problem,omitempty"`
 }

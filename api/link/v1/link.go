@@ -1,17 +1,18 @@
-// Package link holds the messages between controller and satellite. They are JSON
-// over HTTP, so that either side ignores what it does not know: a satellite works
-// with a controller one version older or newer.
+// Package link defines the messages between the controller and the satellites. The messages are JSON over
+// HTTP, and each side ignores unknown fields, so a satellite works with a controller that is one version
+// older or newer.
 //
-// Invariant: a message never orders something to happen ("create this"); it says
-// what is wanted, and reports say what is. Lost and repeated messages are harmless.
+// Invariant: messages are declarative. An instruction describes the desired state instead of an action
+// ("create this"), and a report describes the observed state. Lost and repeated messages are therefore
+// harmless.
 package link
 
 import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Versions of the protocol. A change that an older side cannot ignore raises
-// Version; a side speaks Version and MinVersion..Version.
+// Protocol versions. A change that an older peer cannot ignore increments Version. Each side supports
+// MinVersion through Version.
 const (
 	Version    = 1
 	MinVersion = 1
@@ -36,8 +37,8 @@ const (
 	PortTLS   = 3367
 )
 
-// Fence says on whose behalf a message is sent. A satellite refuses a lower epoch
-// of the same cluster, so that a deposed controller can change nothing.
+// Fence identifies the controller that sends a message. A satellite rejects a lower epoch from the same
+// cluster, so that a deposed controller cannot change anything.
 type Fence struct {
 	Cluster string `json:"cluster"`
 	// Controller is the identity of the controller process.
@@ -55,15 +56,15 @@ type Hello struct {
 	NodeUUID   string `json:"node_uuid"`
 }
 
-// Welcome is the satellite's answer to Hello.
+// Welcome is the satellite's response to Hello.
 type Welcome struct {
-	// Version is the protocol version of the session: the highest both speak.
+	// Version is the protocol version of the session, which is the highest that both sides support.
 	Version int    `json:"version"`
 	Program string `json:"program"`
-	// Session names this run of the satellite; it changes when the satellite restarts.
+	// Session identifies this run of the satellite. It changes when the satellite restarts.
 	Session string `json:"session"`
-	// Have is the number of the set that the satellite holds, 0 for none.
-	Have                 uint64              `json:"have"`
+	// SetNumber is the number of the Set that the satellite holds, or 0 if it holds none.
+	SetNumber            uint64              `json:"have"`
 	Uname                string              `json:"uname"`
 	OS                   string              `json:"os"`
 	Providers            []v1.ProviderKind   `json:"providers"`
@@ -71,45 +72,47 @@ type Welcome struct {
 	UnsupportedProviders map[string][]string `json:"unsupported_providers,omitempty"`
 	UnsupportedLayers    map[string][]string `json:"unsupported_layers,omitempty"`
 	Warnings             []string            `json:"warnings,omitempty"`
-	// Plain is set by the controller's end where the connection has no TLS.
+	// Plain is set on the controller's side if the connection does not use TLS.
 	Plain bool `json:"-"`
-	// Crypto are the hash algorithms of the host's kernel, by which DRBD can verify.
+	// Crypto lists the hash algorithms of the host's kernel that DRBD can use for online verification.
 	Crypto []string `json:"crypto,omitempty"`
-	// Versions are those of kernel modules and tools by name, where they matter to the
-	// controller: drbd and drbd-utils.
+	// Versions holds, by name, the versions of the kernel modules and tools that matter to the controller:
+	// "drbd" and "drbd-utils".
 	Versions map[string]string `json:"versions,omitempty"`
-	// Running are the DRBD resources in the host's kernel, whoever has made them.
+	// Running lists the DRBD resources in the host's kernel, including resources that Holdfast did not
+	// create.
 	Running []DRBDRunning `json:"running,omitempty"`
 }
 
-// DRBDRunning is a DRBD resource with the numbers that nobody else on its host can have.
+// DRBDRunning is a running DRBD resource with the minor numbers and ports that it occupies on its host.
 type DRBDRunning struct {
 	Name   string `json:"name"`
 	Minors []int  `json:"minors,omitempty"`
 	Ports  []int  `json:"ports,omitempty"`
 }
 
-// Set is what a node shall have: everything (Full), or the difference to set Base.
+// Set is the desired state of a node: either the complete state (Full) or the difference from the set with
+// the number Base.
 type Set struct {
 	Fence Fence  `json:"fence"`
 	Full  bool   `json:"full,omitempty"`
 	Base  uint64 `json:"base"`
-	// Number is the number of the set that this message leads to.
+	// Number is the number of the set that results from this message.
 	Number    uint64     `json:"number"`
 	Pools     []Pool     `json:"pools,omitempty"`
 	Resources []Resource `json:"resources,omitempty"`
-	// Forget lists what the controller has no record of any more; the satellite
-	// stops tending it and leaves its devices alone.
+	// ForgetPools and ForgetResources list the objects that the controller no longer has a record of. The
+	// satellite stops reconciling them and does not touch their devices.
 	ForgetPools     []string `json:"forget_pools,omitempty"`
 	ForgetResources []string `json:"forget_resources,omitempty"`
 }
 
-// Applied is the answer to Set.
+// Applied is the response to a Set.
 type Applied struct {
 	Number uint64 `json:"number"`
 }
 
-// KeyExternalLocking is among the properties of a pool that lvmlockd has to guard.
+// KeyExternalLocking is the property of a pool that must be locked with lvmlockd.
 const KeyExternalLocking = "StorDriver/internal/ExternalLocking"
 
 // Pool is a storage pool of the node.
@@ -118,16 +121,16 @@ type Pool struct {
 	Kind    v1.ProviderKind   `json:"kind"`
 	Backing string            `json:"backing,omitempty"`
 	Props   map[string]string `json:"props,omitempty"`
-	// Remote is the service that the pool's volumes are at; nil for storage of the node's own,
-	// and while the cluster's master passphrase has not been entered. It is never kept on disk.
+	// Remote is the service that hosts the pool's volumes. It is nil for local storage, and until the
+	// cluster's master passphrase has been entered. It is never written to disk.
 	Remote *Remote `json:"remote,omitempty"`
 }
 
-// Resource is a replica that the node shall have or, with Delete, shall not have.
+// Resource is the instruction for a replica that the node should have or, if Delete is set, should delete.
 type Resource struct {
 	Name string `json:"name"`
 	UUID string `json:"uuid"`
-	// Fingerprint identifies this instruction; reports repeat it.
+	// Fingerprint identifies this instruction. Reports echo it.
 	Fingerprint string         `json:"fingerprint"`
 	Stack       []v1.LayerType `json:"stack"`
 	Diskless    bool           `json:"diskless,omitempty"`
@@ -137,30 +140,30 @@ type Resource struct {
 	Delete  bool              `json:"delete,omitempty"`
 	Props   map[string]string `json:"props,omitempty"`
 	Volumes []Volume          `json:"volumes,omitempty"`
-	// DRBD is set where the stack has the DRBD layer.
+	// DRBD is set if the stack contains the DRBD layer.
 	DRBD *DRBD `json:"drbd,omitempty"`
-	// NVMe is set where the stack has the NVMe layer.
+	// NVMe is set if the stack contains the NVMe layer.
 	NVMe *NVMe `json:"nvme,omitempty"`
-	// Snapshots are those of the resource of which the node holds a part. Only an
-	// instruction whose name SnapshotsOf gives has them, and it has nothing else.
+	// Snapshots lists the resource's snapshots that are stored on this node. Only an instruction named by
+	// SnapshotsOf has snapshots, and such an instruction contains nothing else.
 	Snapshots []Snapshot `json:"snapshots,omitempty"`
 }
 
-// Initiator tells whether the replica uses the storage of another node, the NVMe target.
+// Initiator reports whether the replica uses the storage of another node, the NVMe target.
 func (r *Resource) Initiator() bool { return r.NVMe != nil && r.NVMe.Initiator }
 
-// NVMe says how a replica takes part in NVMe over fabrics.
+// NVMe describes a replica's role in NVMe over Fabrics.
 type NVMe struct {
-	// Subsystem is the NVMe qualified name; target and initiators share it.
+	// Subsystem is the NVMe qualified name that the target and its initiators share.
 	Subsystem string `json:"subsystem"`
-	// Initiator nodes use the target's device; the other ones are the target.
+	// Initiator is true for nodes that use the target's device, and false for the target.
 	Initiator bool `json:"initiator,omitempty"`
 	// Transport is tcp, rdma or loop.
 	Transport string `json:"transport"`
 	Address   string `json:"address"`
 	Port      int    `json:"port"`
-	// Identity is the same for target and initiators, and another one for a resource
-	// of the same name that is made later: the definition's UUID.
+	// Identity is the UUID of the resource definition. The target and its initiators share it, and it
+	// distinguishes the resource from a later resource with the same name.
 	Identity string `json:"identity,omitempty"`
 }
 
@@ -169,88 +172,87 @@ type Volume struct {
 	Number int    `json:"number"`
 	UUID   string `json:"uuid"`
 	Pool   string `json:"pool"`
-	// SizeKiB is the usable size that the top of the stack must have, or with
-	// Gross the size of the storage.
+	// SizeKiB is the required usable size at the top of the stack or, if Gross is set, the size of the
+	// backing storage.
 	SizeKiB int64 `json:"size_kib"`
 	Gross   bool  `json:"gross,omitempty"`
-	// Create is the grant to make the volume. It ends once the volume was seen: one
-	// that has vanished since is reported, never replaced by an empty one. It is no
-	// part of the fingerprint.
+	// Create is the grant to create the volume. It ends once the volume has been observed, so a volume that
+	// disappears later is reported and never replaced with an empty volume. It is not part of the
+	// fingerprint.
 	Create bool `json:"create,omitempty"`
-	// TakeOver is the grant to take over devices that LINSTOR has made and that bear no
-	// identity yet: they get one, and what is on them stays. It ends once the volume was
-	// seen, and is no part of the fingerprint.
+	// TakeOver is the grant to adopt devices that LINSTOR created and that have no identity yet. The devices
+	// are given an identity and keep their data. The grant ends once the volume has been observed, and is not
+	// part of the fingerprint.
 	TakeOver bool `json:"take_over,omitempty"`
-	// From is the snapshot that the new volume is made as a copy of, instead of an empty
-	// one; nil for none. It counts together with Create, and is no part of the fingerprint.
+	// From is the snapshot from which the new volume is created, or nil for an empty volume. It applies only
+	// together with Create, and is not part of the fingerprint.
 	From *Origin `json:"from,omitempty"`
-	// Format is the grant to make the file system of property FileSystem/Type on the
-	// new volume; it ends once one was reported, and is no part of the fingerprint.
+	// Format is the grant to create the file system named by the property FileSystem/Type on the new volume.
+	// It ends once a file system has been reported, and is not part of the fingerprint.
 	Format bool `json:"format,omitempty"`
 	// Delete is the grant to destroy the volume.
 	Delete bool `json:"delete,omitempty"`
-	// Release asks that the volume of a shared pool is not active here, so that a different node can
-	// lock it. It is neither made nor grown meanwhile.
+	// Release asks the node to deactivate a volume in a shared pool so that another node can lock it. The
+	// volume is neither created nor grown while Release is set.
 	Release bool `json:"release,omitempty"`
-	// Elsewhere tells of a volume with Delete that its data stays on another node, the
-	// NVMe target: what a cache here has not written back yet must get there first.
-	Elsewhere bool `json:"elsewhere,omitempty"`
-	// Drop is the grant to destroy the volume's storage, and the layers below DRBD,
-	// while the replica stays as a diskless one.
+	// DataElsewhere, together with Delete, means that the volume's data remains on another node, the NVMe
+	// target. Dirty data in a local cache must be written back to that node first.
+	DataElsewhere bool `json:"elsewhere,omitempty"`
+	// Drop is the grant to destroy the volume's storage and the layers below DRBD. The replica remains and
+	// becomes diskless.
 	Drop  bool              `json:"drop,omitempty"`
 	Props map[string]string `json:"props,omitempty"`
-	// Parts are further devices of the volume by suffix, such as .meta for DRBD's
-	// external metadata or .cache for a write cache.
+	// Parts lists the volume's additional devices by suffix, such as ".meta" for external DRBD metadata or
+	// ".cache" for a write cache.
 	Parts []Part `json:"parts,omitempty"`
-	// LUKS is set where the stack has the LUKS layer.
+	// LUKS is set if the stack contains the LUKS layer.
 	LUKS *LUKS `json:"luks,omitempty"`
 }
 
-// Part is a further device of a volume. It is made and destroyed with the volume.
+// Part is an additional device of a volume. It is created and destroyed with the volume.
 type Part struct {
 	Suffix string `json:"suffix"`
 	UUID   string `json:"uuid"`
 	Pool   string `json:"pool"`
-	// SizeKiB is the size that the device must have; 0 lets the layer decide.
+	// SizeKiB is the required size of the device. If it is 0, the layer chooses the size.
 	SizeKiB int64             `json:"size_kib"`
 	Props   map[string]string `json:"props,omitempty"`
 }
 
-// LUKS is the encryption of a volume.
+// LUKS holds the encryption settings of a volume.
 type LUKS struct {
-	// Passphrase opens the volume; empty while the cluster's master passphrase has not
-	// been entered, or on a copy that is kept on disk. It is never written anywhere.
+	// Passphrase unlocks the volume. It is empty until the cluster's master passphrase has been entered. It
+	// is never persisted, so it is also empty in an instruction that was saved to disk.
 	Passphrase string `json:"passphrase,omitempty"`
-	// Former is the passphrase before the last change; empty for none.
-	Former string `json:"former,omitempty"`
-	// Mark changes whenever a passphrase does, or becomes known; it tells nothing
-	// about them.
-	Mark string `json:"mark,omitempty"`
-	// Corrupt tells that the controller has a passphrase that it cannot decrypt.
+	// Previous is the passphrase before the last change, if any.
+	Previous string `json:"former,omitempty"`
+	// ChangeToken changes whenever a passphrase changes or becomes known. It reveals nothing about the
+	// passphrases.
+	ChangeToken string `json:"mark,omitempty"`
+	// Corrupt reports that the controller cannot decrypt the stored passphrase.
 	Corrupt bool `json:"corrupt,omitempty"`
 }
 
-// Report is one line of the Watch stream. Each report is about the newest state;
-// older ones may be lost.
+// Report is one line of the watch stream. Each report describes the latest state; older reports may be lost.
 type Report struct {
-	// Heartbeat lines carry nothing else.
+	// Heartbeat marks a line that carries no other data.
 	Heartbeat bool             `json:"heartbeat,omitempty"`
 	Session   string           `json:"session,omitempty"`
 	Number    uint64           `json:"number,omitempty"`
 	Pools     []PoolReport     `json:"pools,omitempty"`
 	Resources []ResourceReport `json:"resources,omitempty"`
-	// Errors are reports of what failed unexpectedly. Each is told once.
+	// Errors lists unexpected failures. Each failure is reported once.
 	Errors []ErrorReport `json:"errors,omitempty"`
 }
 
-// ErrorReport tells of something that failed unexpectedly on a node. It has no secrets.
+// ErrorReport describes an unexpected failure on a node. It contains no secrets.
 type ErrorReport struct {
 	ID string `json:"id"`
-	// TimeMS is when it happened, in milliseconds since 1970.
+	// TimeMS is the time of the failure in Unix milliseconds.
 	TimeMS    int64  `json:"time_ms"`
 	Version   string `json:"version,omitempty"`
 	Operation string `json:"operation,omitempty"`
-	// Resource is what it is about; empty for the node.
+	// Resource is the affected resource. It is empty if the failure concerns the node.
 	Resource   string `json:"resource,omitempty"`
 	Message    string `json:"message"`
 	Cause      string `json:"cause,omitempty"`
@@ -267,15 +269,14 @@ type PoolReport struct {
 	MetaPercent    float64 `json:"meta_percent"`
 	GranularityKiB int64   `json:"granularity_kib,omitempty"`
 	MinIOSizeBytes int64   `json:"min_io_size_bytes,omitempty"`
-	// Identity is what the pool lies on: a mount point or the UUID of a volume group.
+	// Identity identifies the pool's backing storage: a mount point or the UUID of a volume group.
 	Identity string `json:"identity,omitempty"`
-	// CopiesWhole is why a snapshot in the pool is a copy of all data, which takes long; empty
-	// where it shares its blocks with the volume.
-	CopiesWhole string `json:"copies_whole,omitempty"`
-	// Degraded is set if the pool works but has lost redundancy; it says what to do.
+	// FullCopyReason explains why a snapshot in this pool requires a slow copy of all data. It is empty if
+	// snapshots share blocks with their volume.
+	FullCopyReason string `json:"copies_whole,omitempty"`
+	// Degraded is set if the pool works but has lost redundancy. It describes the correction.
 	Degraded string `json:"degraded,omitempty"`
-	// Leftovers are the names of resources of which the pool has volumes although the node was
-	// not told of any.
+	// Leftovers lists the resources that have volumes in the pool but no instruction on this node.
 	Leftovers []string      `json:"leftovers,omitempty"`
 	Problem   *v1.ApiCallRc `json:"problem,omitempty"`
 }
@@ -284,14 +285,14 @@ type PoolReport struct {
 type ResourceReport struct {
 	Name        string `json:"name"`
 	Fingerprint string `json:"fingerprint"`
-	// Progress is working, ready, failed or gone.
+	// Progress is "working", "ready", "failed" or "gone".
 	Progress string         `json:"progress"`
-	Doing    string         `json:"doing,omitempty"`
+	Activity string         `json:"doing,omitempty"`
 	Problem  *v1.ApiCallRc  `json:"problem,omitempty"`
 	InUse    *bool          `json:"in_use,omitempty"`
 	Volumes  []VolumeReport `json:"volumes,omitempty"`
 	DRBD     *DRBDReport    `json:"drbd,omitempty"`
-	// Snapshots are those of the instruction.
+	// Snapshots holds the state of the instruction's snapshots.
 	Snapshots []SnapshotReport `json:"snapshots,omitempty"`
 }
 
@@ -303,21 +304,20 @@ type VolumeReport struct {
 	AllocatedKiB int64  `json:"allocated_kib"`
 	UsableKiB    int64  `json:"usable_kib"`
 	DiskState    string `json:"disk_state,omitempty"`
-	Gone         bool   `json:"gone,omitempty"`
-	// FileSystem is what was found or made where link.Volume.Format allows it; empty
-	// otherwise.
+	Deleted      bool   `json:"gone,omitempty"`
+	// FileSystem is the file system that was found or created if Volume.Format is set. It is empty otherwise.
 	FileSystem string `json:"file_system,omitempty"`
-	// Identity is what the volume shall have as its UUID to be taken over from LINSTOR: a
-	// layer's device bears it. Empty for none.
+	// Identity is the UUID that the volume must have to be adopted from LINSTOR, because a layer's device
+	// already carries that UUID. It is empty if there is no such device.
 	Identity string `json:"identity,omitempty"`
-	// Dropped tells that the storage is gone, as link.Volume.Drop allows.
+	// Dropped reports that the storage has been destroyed, as Volume.Drop allows.
 	Dropped bool          `json:"dropped,omitempty"`
 	Layers  []LayerReport `json:"layers,omitempty"`
-	// DRBD is set where the stack has the DRBD layer.
+	// DRBD is set if the stack contains the DRBD layer.
 	DRBD *DRBDVolumeReport `json:"drbd,omitempty"`
 }
 
-// LayerReport is one layer of a volume, top first.
+// LayerReport is the observed state of one layer of a volume. Layers are listed top first.
 type LayerReport struct {
 	Layer        v1.LayerType `json:"layer"`
 	DevicePath   string       `json:"device_path,omitempty"`
@@ -325,19 +325,19 @@ type LayerReport struct {
 	AllocatedKiB int64        `json:"allocated_kib"`
 	UsableKiB    int64        `json:"usable_kib"`
 	DiskState    string       `json:"disk_state,omitempty"`
-	// Suffix is that of the part that the report is about; empty for the data.
+	// Suffix is the suffix of the part that the report describes. It is empty for the data device.
 	Suffix string `json:"suffix,omitempty"`
-	// Opened is about LUKS: the volume is unlocked.
+	// Opened reports that a LUKS volume is unlocked.
 	Opened bool `json:"opened,omitempty"`
 }
 
-// PlanRequest asks what the satellite would do if it got the set; nothing changes.
+// PlanRequest asks which steps the satellite would run for the set. It changes nothing.
 type PlanRequest struct {
 	Set Set `json:"set"`
 }
 
-// PlanAnswer is the satellite's answer to PlanRequest.
-type PlanAnswer struct {
+// PlanResponse is the response to a PlanRequest.
+type PlanResponse struct {
 	Steps []PlanStep `json:"steps"`
 }
 
@@ -347,7 +347,7 @@ type PlanStep struct {
 	Volume      int           `json:"volume"`
 	Layer       v1.LayerType  `json:"layer"`
 	Command     string        `json:"command"`
-	Why         string        `json:"why"`
+	Reason      string        `json:"why"`
 	Effect      string        `json:"effect"`
 	Destructive bool          `json:"destructive,omitempty"`
 	Problem     *v1.ApiCallRc `json:"problem,omitempty"`
@@ -363,29 +363,30 @@ type PhysicalDevice struct {
 	WWN        string `json:"wwn,omitempty"`
 }
 
-// PhysicalRequest lists unused devices or, with Create, makes a pool of some.
+// PhysicalRequest lists unused devices or, if Create is set, creates a pool from devices.
 type PhysicalRequest struct {
 	Fence  Fence                     `json:"fence"`
 	Create *v1.PhysicalStorageCreate `json:"create,omitempty"`
-	// Plan asks for the steps only.
+	// Plan asks for the steps without running them.
 	Plan bool `json:"plan,omitempty"`
 }
 
-// PhysicalAnswer is the answer to PhysicalRequest.
-type PhysicalAnswer struct {
+// PhysicalResponse is the response to a PhysicalRequest.
+type PhysicalResponse struct {
 	Devices []PhysicalDevice `json:"devices,omitempty"`
-	// Backing is StorDriver/StorPoolName of the pool that was made.
+	// Backing is the StorDriver/StorPoolName of the created pool.
 	Backing string     `json:"backing,omitempty"`
 	Steps   []PlanStep `json:"steps,omitempty"`
 }
 
-// Refusal is the body of every answer that is not 200: a fault as the API shows it.
-type Refusal struct {
+// ErrorResponse is the body of every response whose status is not 200. It carries the error in the format of
+// the REST API.
+type ErrorResponse struct {
 	Problem v1.ApiCallRc `json:"problem"`
-	// State is the connection state that the refusal means, such as OTHER_CONTROLLER.
+	// State is the connection state that the error implies, such as OTHER_CONTROLLER.
 	State string `json:"state,omitempty"`
-	// NeedFull asks for a full set: the base did not match.
+	// NeedFull asks for a full set because the base did not match.
 	NeedFull bool `json:"need_full,omitempty"`
-	// Older tells that the satellite has obeyed a newer controller of the same cluster.
-	Older bool `json:"older,omitempty"`
+	// Superseded reports that the satellite has already accepted a newer controller of the same cluster.
+	Superseded bool `json:"older,omitempty"`
 }

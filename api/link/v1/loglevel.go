@@ -2,14 +2,13 @@ package link
 
 import "github.com/holdfast-storage/holdfast/api/v1"
 
-// LogLevelRequest sets how much the running satellite logs; an empty level changes
-// nothing and only asks.
+// LogLevelRequest sets the log level of the running satellite. An empty level only queries the current level.
 type LogLevelRequest struct {
 	Fence Fence       `json:"fence"`
 	Level v1.LogLevel `json:"level,omitempty"`
 }
 
-// LogLevelAnswer is the level that the satellite has now.
-type LogLevelAnswer struct {
+// LogLevelResponse reports the satellite's current log level.
+type LogLevelResponse struct {
 	Level v1.LogLevel `json:"level"`
 }

@@ -1,25 +1,26 @@
 package link
 
-// PathReactor is where a satellite takes commands about the services of its node.
+// PathReactor is the endpoint at which a satellite accepts commands for the services on its node.
 const PathReactor = "/link/reactor"
 
-// ReactorRequest is a command of drbd-reactorctl: status, evict, disable, enable or restart.
+// ReactorRequest is a drbd-reactorctl command: status, evict, disable, enable or restart.
 type ReactorRequest struct {
 	Fence Fence  `json:"fence"`
 	Verb  string `json:"verb"`
-	// Name is the configuration file that it is about; empty for all.
+	// Name selects a configuration file. If it is empty, the command applies to all files.
 	Name string `json:"name,omitempty"`
-	// Now also stops the services, with the verb disable.
+	// Now makes the disable command also stop the services.
 	Now bool `json:"now,omitempty"`
-	// Wait answers an eviction only when it is over: it may take away the controller that asks.
+	// Wait delays the response until an eviction has finished. The eviction may stop the controller that
+	// requested it.
 	Wait bool `json:"wait,omitempty"`
 }
 
-// ReactorAnswer is what the command has left.
-type ReactorAnswer struct {
+// ReactorResponse is the result of the command.
+type ReactorResponse struct {
 	ExitCode int    `json:"exit_code"`
 	Stdout   string `json:"stdout,omitempty"`
 	Stderr   string `json:"stderr,omitempty"`
-	// Active is the node that has the services after an eviction, where that is known.
+	// Active is the node that runs the services after an eviction, if known.
 	Active string `json:"active,omitempty"`
 }

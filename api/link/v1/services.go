@@ -1,54 +1,55 @@
 package link
 
-// PathServices is where a satellite takes the files of gateway targets.
+// PathServices is the endpoint at which a satellite receives the configuration files of gateway targets.
 const PathServices = "/link/services"
 
-// ServicesRequest has the files that a node's promoter shall follow.
+// ServicesRequest contains the configuration files for a node's promoter.
 type ServicesRequest struct {
 	Fence Fence         `json:"fence"`
 	Files []ServiceFile `json:"files,omitempty"`
-	// Gone are the paths of files that shall not be there. Files that are in neither list stay.
-	Gone []string `json:"gone,omitempty"`
-	// Replaces has by path the checksum of a foreign file that may be overwritten or removed.
+	// Remove lists the paths of the files to remove. Files that are in neither list are kept.
+	Remove []string `json:"gone,omitempty"`
+	// Replaces holds, by path, the checksum of a foreign file that may be overwritten or removed.
 	Replaces map[string]string `json:"replaces,omitempty"`
-	// Checks are questions, by a name that the answer repeats. They change nothing.
+	// Checks holds read-only checks, keyed by a name that the response echoes.
 	Checks map[string]ServiceCheck `json:"checks,omitempty"`
 }
 
 // ServiceCheck asks whether a node could run a start list.
 type ServiceCheck struct {
 	Entries []string `json:"entries"`
-	// Probe are IP addresses that no host may have.
+	// Probe lists IP addresses that must not be in use by any host.
 	Probe []string `json:"probe,omitempty"`
 }
 
-// ServiceFindings answer a ServiceCheck.
+// ServiceFindings is the result of a ServiceCheck.
 type ServiceFindings struct {
-	// Lacks is the missing program, kernel module or network, with the correction; empty for nothing.
-	Lacks string `json:"lacks,omitempty"`
-	// InUse are the probed addresses at which a host answers.
+	// Missing describes the missing binary, kernel module or network, and the correction. It is empty if
+	// nothing is missing.
+	Missing string `json:"lacks,omitempty"`
+	// InUse lists the probed addresses at which a host responds.
 	InUse []string `json:"in_use,omitempty"`
-	// Clients are the addresses and ports of the clients that are connected to the services.
+	// Clients lists the addresses and ports of the clients that are connected to the services.
 	Clients []string `json:"clients,omitempty"`
 }
 
-// ServiceFile is one file. Its text may hold the password of clients.
+// ServiceFile is a promoter configuration file. Its text may contain the clients' password.
 type ServiceFile struct {
 	Path string `json:"path"`
 	Text string `json:"text"`
-	// ExportedKiB is the size of the volumes whose file systems the target exports. The node that
-	// serves the target grows them when it changes; 0 leaves them alone.
+	// ExportedKiB is the size of the volumes whose file systems the target exports. When it changes, the node
+	// that serves the target grows the file systems. 0 leaves them unchanged.
 	ExportedKiB int64 `json:"exported_kib,omitempty"`
 }
 
-// ServicesAnswer tells what the node could not do.
-type ServicesAnswer struct {
-	// Problems are in words, by path.
+// ServicesResponse is the response to a ServicesRequest.
+type ServicesResponse struct {
+	// Problems holds error descriptions by path.
 	Problems map[string]string `json:"problems,omitempty"`
-	// Here has the paths of files whose resource is in use on the node, each with the service
-	// that does not run; empty where all run.
-	Here     map[string]string          `json:"here,omitempty"`
+	// Local has an entry for each file whose resource is in use on the node. The key is the file's path. The
+	// value names a service that is not running, or is empty if all services are running.
+	Local    map[string]string          `json:"here,omitempty"`
 	Findings map[string]ServiceFindings `json:"findings,omitempty"`
-	// Services are the resources for which the node has a promoter configuration, sorted.
+	// Services is the sorted list of the resources for which the node has a promoter configuration.
 	Services []string `json:"services,omitempty"`
 }

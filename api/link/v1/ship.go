@@ -2,11 +2,11 @@ package link
 
 import "github.com/holdfast-storage/holdfast/api/v1"
 
-// PathShip is where a satellite is told which volumes it shall ship.
+// PathShip is the endpoint at which a satellite receives its backup shipping jobs.
 const PathShip = "/link/ship"
 
-// Remote is how a place outside the cluster is reached. It holds keys, and is never stored
-// or shown.
+// Remote describes how to reach a destination outside the cluster. It contains credentials, and is never
+// stored or displayed.
 type Remote struct {
 	Endpoint  string `json:"endpoint"`
 	Bucket    string `json:"bucket"`
@@ -15,82 +15,80 @@ type Remote struct {
 	AccessKey string `json:"access_key"`
 	SecretKey string `json:"secret_key"`
 	PathStyle bool   `json:"path_style,omitempty"`
-	// CA has certificates in PEM that replace the authorities which the host trusts.
+	// CA holds PEM certificates that replace the host's trusted CAs.
 	CA string `json:"ca,omitempty"`
-	// Offer is another node that offers its volumes; the other fields are empty then.
+	// Offer is set if the remote is another node that offers its volumes. The other fields are then empty.
 	Offer *Offer `json:"offer,omitempty"`
-	// Listen are the objects that a node of a LINSTOR cluster sends: the satellite waits for a
-	// connection for each of them. The other fields are empty then.
+	// Listen lists the objects that a node of a LINSTOR cluster sends. The satellite waits for one connection
+	// per object. The other fields are then empty.
 	Listen []string `json:"listen,omitempty"`
-	// Ports are where the satellite may listen, for Listen and for a ShipOffer.
+	// Ports lists the ports on which the satellite may listen, for Listen and for ShipOffer jobs.
 	Ports []PortRange `json:"ports,omitempty"`
 }
 
-// PortRange is a range of TCP ports, both ends included.
+// PortRange is an inclusive range of TCP ports.
 type PortRange struct {
 	Min int `json:"min"`
 	Max int `json:"max"`
 }
 
-// Delivery is a node of a LINSTOR cluster that waits for volumes.
+// Delivery is a node of a LINSTOR cluster that is waiting to receive volumes.
 type Delivery struct {
 	Host string `json:"host"`
-	// Ports has the port for each object, by its key.
+	// Ports maps each object key to a port.
 	Ports map[string]int `json:"ports"`
 }
 
-// Offer is where a node offers volumes to a node of another cluster, for one transfer.
+// Offer describes how a node of another cluster can fetch the volumes of one transfer.
 type Offer struct {
-	// Addresses are those of the node; the first that answers is used. A satellite that
-	// leaves them out is reached at its node's own.
+	// Addresses lists the addresses of the offering node; the first address that responds is used. If a
+	// satellite omits them, the addresses of its node are used.
 	Addresses []string `json:"addresses,omitempty"`
 	Port      int      `json:"port"`
-	// Fingerprint is the SHA-256 of its certificate, and Token what it asks for.
+	// Fingerprint is the SHA-256 of the offering node's certificate. Token is the token that it requires.
 	Fingerprint string `json:"fingerprint"`
 	Token       string `json:"token"`
 }
 
-// ShipRequest has all the work that a node shall do for backups. Work that is missing in it is
-// given up, and what it has left at the remote is removed.
+// ShipRequest lists all backup jobs of a node. The satellite aborts any job that is not listed, and removes
+// that job's leftovers from the remote.
 type ShipRequest struct {
 	Fence Fence     `json:"fence"`
 	Jobs  []ShipJob `json:"jobs,omitempty"`
-	// RateKiB limits what goes over the network for all jobs together, in KiB a second; 0 is no
-	// limit.
+	// RateKiB limits the combined network traffic of all jobs, in KiB/s. 0 means unlimited.
 	RateKiB int64 `json:"rate_kib,omitempty"`
 }
 
-// ShipKind is what is done for a backup.
+// ShipKind is the kind of a backup job.
 type ShipKind string
 
-// Kinds of work.
+// The kinds of backup jobs.
 const (
-	// ShipUpload makes objects of a snapshot.
+	// ShipUpload writes a snapshot to objects.
 	ShipUpload ShipKind = "upload"
-	// ShipDownload makes a snapshot out of objects.
+	// ShipDownload creates a snapshot from objects.
 	ShipDownload ShipKind = "download"
-	// ShipVerify reads objects back and checks them.
+	// ShipVerify reads objects back and verifies them.
 	ShipVerify ShipKind = "verify"
-	// ShipOffer lets a node of another cluster read the snapshot, for as long as the job is
-	// asked for.
+	// ShipOffer lets a node of another cluster read the snapshot for as long as the job is requested.
 	ShipOffer ShipKind = "offer"
 )
 
-// ShipJob is the work on one snapshot. It is done once, however often it is asked for.
+// ShipJob is a job for one snapshot. It runs once, no matter how often it is requested.
 type ShipJob struct {
 	ID     string   `json:"id"`
 	Kind   ShipKind `json:"kind"`
 	Remote Remote   `json:"remote"`
-	// RateKiB limits this job, in KiB a second; 0 is no limit. It may change while the job runs.
+	// RateKiB limits this job, in KiB/s. 0 means unlimited. The limit may change while the job runs.
 	RateKiB int64 `json:"rate_kib,omitempty"`
-	// Check has the file system of a download checked.
+	// Check requests a file system check after a download.
 	Check bool `json:"check,omitempty"`
-	// Resource and Snapshot name what is read or made on the node.
+	// Resource and Snapshot name the snapshot that is read or created on the node.
 	Resource string       `json:"resource"`
 	Snapshot string       `json:"snapshot"`
 	Volumes  []ShipVolume `json:"volumes"`
-	// Deliver is where the volumes of an offer are sent to; nil where they are fetched, or as long
-	// as it is not known.
+	// Deliver is the destination to which the volumes of an offer are sent. It is nil if the receiver fetches
+	// them, or if the destination is not known yet.
 	Deliver *Delivery `json:"deliver,omitempty"`
 }
 
@@ -98,75 +96,74 @@ type ShipJob struct {
 type ShipVolume struct {
 	Number int    `json:"number"`
 	Suffix string `json:"suffix,omitempty"`
-	// UUID is the identity of the snapshot's device, Pool where it lies.
+	// UUID is the identity of the snapshot's device. Pool is the pool that holds the device.
 	UUID string `json:"uuid,omitempty"`
 	Pool string `json:"pool,omitempty"`
-	// SizeKiB is how large a device is made for a download.
+	// SizeKiB is the size of the device to create for a download.
 	SizeKiB int64 `json:"size_kib,omitempty"`
-	// BaseSnapshot and BaseUUID are the earlier snapshot from which an upload differs; empty
-	// uploads everything.
+	// BaseSnapshot and BaseUUID identify the base of an incremental upload. They are empty for a full upload.
 	BaseSnapshot string `json:"base_snapshot,omitempty"`
 	BaseUUID     string `json:"base_uuid,omitempty"`
-	// Objects are what is written, or what is read in this order.
+	// Objects lists the objects to write, or the objects to read in order.
 	Objects []ShipObject `json:"objects"`
 }
 
-// ShipObject is one object at a remote.
+// ShipObject is an object on a remote.
 type ShipObject struct {
 	Key string `json:"key"`
-	// Bytes is the size of an object that is read; 0 where it is not known.
+	// Bytes is the size of an object to read, or 0 if it is unknown.
 	Bytes int64 `json:"bytes,omitempty"`
-	// Parts are what it was made of; none are known of backups that others have made.
+	// Parts lists the parts of the object. They are unknown for backups that were created elsewhere.
 	Parts []ShipPart `json:"parts,omitempty"`
 }
 
-// ShipPart is a piece of an object with its SHA-256.
+// ShipPart is a part of an object with its SHA-256 checksum.
 type ShipPart struct {
 	Bytes int64  `json:"bytes"`
 	Sum   []byte `json:"sum"`
 }
 
-// ShipAnswer tells how far the work is.
-type ShipAnswer struct {
+// ShipResponse reports the progress of the jobs.
+type ShipResponse struct {
 	Jobs []ShipReport `json:"jobs,omitempty"`
-	// Leaving are those whose remains are still being removed.
-	Leaving []string `json:"leaving,omitempty"`
+	// CleaningUp lists the jobs whose leftovers are still being removed.
+	CleaningUp []string `json:"leaving,omitempty"`
 }
 
-// ShipReport is how far one ShipJob is.
+// ShipReport is the progress of a ShipJob.
 type ShipReport struct {
 	ID string `json:"id"`
-	// Done tells that all of it is complete, Problem why it has ended without that.
+	// Done reports that the job has completed. Problem is set if the job ended without completing.
 	Done    bool          `json:"done,omitempty"`
 	Problem *v1.ApiCallRc `json:"problem,omitempty"`
-	// TotalKiB is how much of the volumes there is to look at, ReadKiB how much was.
+	// TotalKiB is the amount of volume data to process. ReadKiB is the amount processed so far.
 	TotalKiB int64 `json:"total_kib,omitempty"`
 	ReadKiB  int64 `json:"read_kib,omitempty"`
-	// MovedKiB is what went over the network.
-	MovedKiB int64              `json:"moved_kib,omitempty"`
-	Volumes  []ShipVolumeReport `json:"volumes,omitempty"`
-	// Offer is where the volumes can be read now.
+	// TransferredKiB is the amount of data that has crossed the network.
+	TransferredKiB int64              `json:"moved_kib,omitempty"`
+	Volumes        []ShipVolumeReport `json:"volumes,omitempty"`
+	// Offer describes where the volumes can currently be read.
 	Offer *Offer `json:"offer,omitempty"`
-	// Ports are those on which the satellite waits for a sender, by the objects' keys.
+	// Ports maps object keys to the ports on which the satellite waits for a sender.
 	Ports map[string]int `json:"ports,omitempty"`
 }
 
-// ShipVolumeReport is what has become of a volume that is complete.
+// ShipVolumeReport is the result for a completed volume.
 type ShipVolumeReport struct {
 	Number int    `json:"number"`
 	Suffix string `json:"suffix,omitempty"`
-	// SizeKiB is the size of the device, AllocatedKiB what it takes in its pool.
+	// SizeKiB is the size of the device. AllocatedKiB is the space that it occupies in its pool.
 	SizeKiB      int64 `json:"size_kib"`
 	AllocatedKiB int64 `json:"allocated_kib"`
-	// FileSystem is what was checked on a download.
+	// FileSystem is the file system that was checked after a download.
 	FileSystem string     `json:"file_system,omitempty"`
 	Bytes      int64      `json:"bytes,omitempty"`
 	Parts      []ShipPart `json:"parts,omitempty"`
 }
 
-// Keys in the ObjRefs of a ShipReport's Problem that is evidence of a damaged backup.
+// Keys in the ObjRefs of ShipReport.Problem that indicate a damaged backup.
 const (
-	// RefDamagedObject names an object that is missing or is not as it was written.
+	// RefDamagedObject names an object that is missing or has changed since it was written.
 	RefDamagedObject = "DamagedObject"
 	// RefDamagedFileSystem names a volume whose file system has failed its check.
 	RefDamagedFileSystem = "DamagedFileSystem"

@@ -6,116 +6,117 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// snapshotsOf ends the name of an instruction about snapshots; no resource's name has a
-// slash.
-const snapshotsOf = "/snapshots"
+// snapshotsSuffix is the suffix of the name of a snapshot instruction. It cannot collide with a resource
+// name, which never contains a slash.
+const snapshotsSuffix = "/snapshots"
 
-// SnapshotsOf is the name of the instruction about all snapshots of a resource on a node.
-// It is apart from that of the replica: neither waits for the other, and snapshots may
-// outlive the replica.
-func SnapshotsOf(resource string) string { return resource + snapshotsOf }
+// SnapshotsOf returns the name of the instruction for all snapshots of a resource on a node. That instruction
+// is separate from the replica's instruction, because neither waits for the other and snapshots may outlive
+// the replica.
+func SnapshotsOf(resource string) string { return resource + snapshotsSuffix }
 
-// Subject takes the name of an instruction apart: the resource, and whether the
-// instruction is about its snapshots. Case does not count.
-func Subject(name string) (resource string, snapshots bool) {
-	if i := len(name) - len(snapshotsOf); i > 0 && strings.EqualFold(name[i:], snapshotsOf) {
+// ParseInstructionName returns the resource that an instruction name refers to, and reports whether it is a
+// snapshot instruction. The comparison is case-insensitive.
+func ParseInstructionName(name string) (resource string, snapshots bool) {
+	if i := len(name) - len(snapshotsSuffix); i > 0 && strings.EqualFold(name[i:], snapshotsSuffix) {
 		return name[:i], true
 	}
 	return name, false
 }
 
-// Snapshot is what a node shall keep of a resource's storage as it was at one moment.
-// A satellite that does not know snapshots leaves them out of its reports: only what is
-// reported made has been made.
+// Snapshot is the instruction for a point-in-time snapshot of a resource's storage on a node. A satellite
+// without snapshot support omits snapshots from its reports, so a snapshot exists only if it is reported as
+// created.
 type Snapshot struct {
 	Name string `json:"name"`
 	UUID string `json:"uuid"`
-	// Create is the grant to take the snapshot. It ends once it was reported made: one
-	// that has vanished since is reported, never replaced by one of a later moment.
+	// Create is the grant to take the snapshot. It ends once the snapshot has been reported as created, so a
+	// snapshot that disappears later is reported and never replaced with a newer snapshot.
 	Create bool `json:"create,omitempty"`
-	// TakeOver is the grant to take over a snapshot that LINSTOR has taken, as for volumes.
+	// TakeOver is the grant to adopt a snapshot that LINSTOR took. See Volume.TakeOver.
 	TakeOver bool `json:"take_over,omitempty"`
-	// Group is set while the snapshot is taken at one moment on several nodes: then only
-	// a SnapshotCall takes it, and the instruction alone does not.
+	// Group is set while the snapshot is being taken on several nodes simultaneously. In that case only a
+	// SnapshotRequest takes the snapshot; the instruction alone does not.
 	Group string `json:"group,omitempty"`
 	// Delete is the grant to destroy the snapshot.
 	Delete  bool             `json:"delete,omitempty"`
 	Volumes []SnapshotVolume `json:"volumes"`
 }
 
-// Origin is the snapshot of a volume's data that a new volume is a copy of. Both are in the
-// same place: what the pool of the new volume lies on.
+// Origin is the snapshot from which a new volume is created. The snapshot is on the same backing storage as
+// the pool of the new volume.
 type Origin struct {
 	Resource string `json:"resource"`
 	Snapshot string `json:"snapshot"`
-	// UUID is the identity of the snapshot's device, Source that of the device that it was
-	// taken of, which an encrypted one still bears in its header.
+	// UUID is the identity of the snapshot's device. Source is the identity of the device of which the
+	// snapshot was taken; an encrypted snapshot still carries it in its header.
 	UUID   string `json:"uuid"`
 	Source string `json:"source"`
 }
 
-// SnapshotPhase is a phase in which all nodes concerned take part before the next one begins.
+// SnapshotPhase is a phase of a coordinated snapshot. All participating nodes complete a phase before the
+// next phase starts.
 type SnapshotPhase string
 
-// Phases of taking snapshots at one moment. Writes wait from freeze or suspend until resume.
+// The phases of a coordinated snapshot. Writes are blocked from freeze or suspend until resume.
 const (
-	// SnapshotPrepare looks at the devices and works out the steps.
+	// SnapshotPrepare inspects the devices and plans the steps.
 	SnapshotPrepare SnapshotPhase = "prepare"
-	// SnapshotFreeze freezes the mounted file systems of the call's resources, under the same time limits
-	// as SnapshotSuspend. Only nodes that use a resource get it, and the snapshot continues if it fails.
+	// SnapshotFreeze freezes the mounted file systems of the request's resources, with the same timeouts as
+	// SnapshotSuspend. It is sent only to nodes that use a resource, and the snapshot continues if it fails.
 	SnapshotFreeze SnapshotPhase = "freeze"
-	// SnapshotSuspend holds back all writes; the node lets them go by itself when the time
-	// is up or it has not heard from the controller for a while, whatever has become of the
-	// controller or the satellite.
+	// SnapshotSuspend suspends all writes. The node resumes them automatically when the time limit expires or
+	// the controller has been silent for too long, even if the controller or the satellite has died.
 	SnapshotSuspend SnapshotPhase = "suspend"
-	// SnapshotHold says while writes wait that the controller is still there.
+	// SnapshotHold is a keepalive that the controller sends while writes are suspended.
 	SnapshotHold SnapshotPhase = "hold"
 	SnapshotTake SnapshotPhase = "take"
-	// SnapshotResume lets the writes go. It is asked for in any case, also after a failure.
+	// SnapshotResume resumes writes. It is always sent, even after a failure.
 	SnapshotResume SnapshotPhase = "resume"
 )
 
-// SnapshotCall asks a node for its part of a phase.
-type SnapshotCall struct {
+// SnapshotRequest asks a node to run one phase.
+type SnapshotRequest struct {
 	Fence Fence         `json:"fence"`
 	Group string        `json:"group"`
 	Phase SnapshotPhase `json:"phase"`
-	// Resources are those whose snapshots are taken.
+	// Resources lists the resources to snapshot.
 	Resources []string `json:"resources"`
-	// LimitMS is how long writes may wait, in milliseconds. It counts with suspend.
+	// LimitMS is the maximum time for which writes may be suspended, in milliseconds. It applies to the
+	// suspend phase.
 	LimitMS int64 `json:"limit_ms,omitempty"`
-	// SilenceMS is how long they may wait without a further call, in milliseconds; 0 for as
-	// long as LimitMS. It counts with suspend.
+	// SilenceMS is the maximum time for which writes stay suspended without another request, in milliseconds.
+	// 0 means the same as LimitMS. It applies to the suspend phase.
 	SilenceMS int64 `json:"silence_ms,omitempty"`
 }
 
-// SnapshotAnswer is the answer to a SnapshotCall.
-type SnapshotAnswer struct {
-	// WaitedUS is how long writes have waited, in microseconds. It is told with resume.
+// SnapshotResponse is the response to a SnapshotRequest.
+type SnapshotResponse struct {
+	// WaitedUS is the time for which writes were suspended, in microseconds. The resume phase sets it.
 	WaitedUS int64 `json:"waited_us,omitempty"`
-	// Late tells that the node let writes go by itself before the resume: the snapshots may differ.
-	Late bool `json:"late,omitempty"`
-	// Same has, by resource, the nodes whose disks hold the same data as this node's while
-	// writes are held back, this node included. It is told with suspend.
-	Same map[string][]string `json:"same,omitempty"`
-	// InUse are the resources whose devices are open on this node, Loose those of them to which
-	// writes go on, since nothing can hold them back. Both are told with prepare.
-	InUse []string `json:"in_use,omitempty"`
-	Loose []string `json:"loose,omitempty"`
+	// TimedOut reports that the node resumed writes automatically before the resume phase, so the snapshots
+	// may differ.
+	TimedOut bool `json:"late,omitempty"`
+	// InSync lists, by resource, the nodes whose disks hold the same data as this node's disk while writes
+	// are suspended, including this node. The suspend phase sets it.
+	InSync map[string][]string `json:"same,omitempty"`
+	// InUse lists the resources whose devices are open on this node. Unsuspendable lists the subset whose
+	// writes continue because they cannot be suspended. The prepare phase sets both.
+	InUse         []string `json:"in_use,omitempty"`
+	Unsuspendable []string `json:"loose,omitempty"`
 }
 
-// SnapshotVolume is the snapshot of one device of a pool: a volume's data or one of
-// its parts.
+// SnapshotVolume is the snapshot of one device in a pool: a volume's data device or one of its parts.
 type SnapshotVolume struct {
 	Number int `json:"number"`
-	// Suffix is that of the part; empty for the data.
+	// Suffix is the suffix of the part. It is empty for the data device.
 	Suffix string `json:"suffix,omitempty"`
-	// UUID is the identity of the snapshot's device, Source that of the device that it
-	// is taken of.
+	// UUID is the identity of the snapshot's device. Source is the identity of the device of which the
+	// snapshot is taken.
 	UUID   string `json:"uuid"`
 	Source string `json:"source"`
 	Pool   string `json:"pool"`
-	// Props are the storage driver's properties of the source.
+	// Props holds the storage driver properties of the source.
 	Props map[string]string `json:"props,omitempty"`
 }
 
@@ -123,14 +124,14 @@ type SnapshotVolume struct {
 type SnapshotReport struct {
 	Name string `json:"name"`
 	UUID string `json:"uuid"`
-	// Made tells that all devices of the snapshot are there and complete.
-	Made bool `json:"made,omitempty"`
-	// InUse tells that the resource's device was in use once the snapshot had just been
-	// taken: what is written then is not in it.
+	// Created reports that all devices of the snapshot exist and are complete.
+	Created bool `json:"made,omitempty"`
+	// InUse reports that the resource's device was in use right after the snapshot was taken. Writes from
+	// then on are not in the snapshot.
 	InUse bool `json:"in_use,omitempty"`
-	// Gone tells that none of its devices is there any more, as Snapshot.Delete allows.
-	Gone bool `json:"gone,omitempty"`
-	// Lost tells that a device of the snapshot was there before and is not found any more.
+	// Deleted reports that all devices of the snapshot have been removed, as Snapshot.Delete allows.
+	Deleted bool `json:"gone,omitempty"`
+	// Lost reports that a device of the snapshot existed earlier and can no longer be found.
 	Lost    bool                   `json:"lost,omitempty"`
 	Problem *v1.ApiCallRc          `json:"problem,omitempty"`
 	Volumes []SnapshotVolumeReport `json:"volumes,omitempty"`

@@ -1,5 +1,5 @@
-// Package adopt holds the command that moves a cluster from LINSTOR and back. The controller's program
-// does the work, since it knows the databases.
+// Package adopt implements the command that migrates a cluster from LINSTOR and back. It delegates to the
+// controller binary, which has access to the databases.
 package adopt
 
 import (
@@ -8,9 +8,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli"
 )
 
-// Command is adopt.
+// Command returns the adopt command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "adopt", Short: "Moves a running cluster from LINSTOR, and back: inspect, shadow, switch, revert, status.", Local: true,
+	return &cli.Command{Name: "adopt", Short: "Migrates a running cluster from LINSTOR, or back to it: inspect, shadow, switch, revert, status.", Local: true,
 		Verbatim: func(ctx context.Context, env *cli.Env, words []string) error {
 			return env.Controller(ctx, append([]string{"adopt"}, words...))
 		}}

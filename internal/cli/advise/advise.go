@@ -1,6 +1,6 @@
-// Package advise holds the commands that look for weak points: too few replicas,
-// a missing tiebreaker, a diskless resource in use where a disk could be. It looks
-// at lists alone and changes nothing; the fix it names is a command for the user.
+// Package advise implements the commands that find redundancy problems, such as too few replicas, a missing
+// tiebreaker, or a diskless replica that is in use on a node with suitable storage. The commands only read
+// lists and change nothing; they suggest a command that fixes each problem.
 package advise
 
 import (
@@ -12,26 +12,26 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object advise.
+// Command returns the advise command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "advise", Aliases: []string{"adv"}, Short: "Looks for weak points.",
+	return &cli.Command{Name: "advise", Aliases: []string{"adv"}, Short: "Finds redundancy problems.",
 		Sub: []*cli.Command{
-			{Name: "resource", Aliases: []string{"r"}, Short: "Looks at the resources as they are.", Args: adviseArgs,
+			{Name: "resource", Aliases: []string{"r"}, Short: "Checks the current state of the resources.", Args: adviseArgs,
 				Run: func(ctx context.Context, c *cli.Call) error {
 					return run(ctx, c, resourceIssues)
 				}},
-			{Name: "maintenance", Aliases: []string{"m"}, Short: "Looks at what would be left if a node were away.", Args: func(s *args.Spec) {
+			{Name: "maintenance", Aliases: []string{"m"}, Short: "Checks the effect of taking a node offline.", Args: func(s *args.Spec) {
 				adviseArgs(s)
 				s.Pos("node", "name of the node")
 			}, Run: func(ctx context.Context, c *cli.Call) error {
-				return run(ctx, c, func(prog string, s state) []issue { return maintenanceIssues(prog, s, c.V.Str("node")) })
+				return run(ctx, c, func(prog string, s state) []issue { return maintenanceIssues(prog, s, c.Args.Str("node")) })
 			}},
 		}}
 }
 
 func adviseArgs(s *args.Spec) {
-	s.Opt("-f,--filter", "only these issues").Many().Choose(singleReplica, splitBrain, disklessInUse, tooFew, tooMany, noTiebreaker)
-	s.Opt("-r,--resources", "only these resources").Many()
+	s.Opt("-f,--filter", "only these issues").OneOrMore().Choose(singleReplica, splitBrain, disklessInUse, tooFew, tooMany, noTiebreaker)
+	s.Opt("-r,--resources", "only these resources").OneOrMore()
 	cli.Pastable(s)
 }
 
@@ -40,19 +40,19 @@ func run(ctx context.Context, c *cli.Call, find func(prog string, s state) []iss
 	if err != nil {
 		return err
 	}
-	wanted := c.V.List("filter")
+	wanted := c.Args.List("filter")
 	list := []issue{}
 	for _, i := range find(c.Prog(), s) {
 		if len(wanted) == 0 || cli.HasFlag(wanted, i.kind) {
 			list = append(list, i)
 		}
 	}
-	if c.G.Machine {
+	if c.Globals.Machine {
 		return c.PrintJSON(list)
 	}
 	t := c.Table().Columns("Resource", "Issue", "Possible_fix")
 	for _, i := range list {
-		t.Strings(i.Resource, i.What, i.Fix)
+		t.Strings(i.Resource, i.Message, i.Fix)
 	}
 	return t.Render(c.Env.Out)
 }
@@ -63,7 +63,7 @@ func read(ctx context.Context, c *cli.Call) (state, error) {
 	if err != nil {
 		return s, err
 	}
-	names := c.V.List("resources")
+	names := c.Args.List("resources")
 	if s.definitions, err = api.ResourceDefinitions.List(ctx, client.Filter("resource_definitions", names...)); err != nil {
 		return s, err
 	}
@@ -77,7 +77,7 @@ func read(ctx context.Context, c *cli.Call) (state, error) {
 	return s, err
 }
 
-// state is what the rules look at.
+// state is the cluster state that the rules evaluate.
 type state struct {
 	definitions []v1.ResourceDefinition
 	groups      []v1.ResourceGroup

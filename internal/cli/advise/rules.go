@@ -21,11 +21,11 @@ const (
 type issue struct {
 	kind     string
 	Resource string `json:"resource"`
-	What     string `json:"what"`
+	Message  string `json:"what"`
 	Fix      string `json:"fix"`
 }
 
-// replicas are the resources of a definition, with a disk and without.
+// replicas returns the diskful and the diskless replicas of a resource definition.
 func (s state) replicas(name string) (diskful, diskless []v1.ResourceWithVolumes) {
 	for _, r := range s.resources {
 		switch {
@@ -39,8 +39,8 @@ func (s state) replicas(name string) (diskful, diskless []v1.ResourceWithVolumes
 	return diskful, diskless
 }
 
-// goal is the place count of the definition's group, 0 if it has none.
-func (s state) goal(d v1.ResourceDefinition) int {
+// placeCount returns the place count of the definition's group, or 0 if it has none.
+func (s state) placeCount(d v1.ResourceDefinition) int {
 	for _, g := range s.groups {
 		if cli.SameName(g.Name, d.ResourceGroupName) && g.SelectFilter != nil && g.SelectFilter.PlaceCount != nil {
 			return int(*g.SelectFilter.PlaceCount)
@@ -53,16 +53,16 @@ func resourceIssues(prog string, s state) []issue {
 	var out []issue
 	for _, d := range s.definitions {
 		diskful, diskless := s.replicas(d.Name)
-		goal := s.goal(d)
+		desired := s.placeCount(d)
 		switch {
-		case unreplicated(diskful):
-			// Deleting a disk would destroy its data, and another disk would be empty.
-		case goal > 0 && len(diskful) < goal:
-			out = append(out, issue{tooFew, d.Name, fmt.Sprintf("Resource expected to have %d replicas, got only %d.", goal, len(diskful)),
-				fmt.Sprintf("%s rd ap --place-count %d %s", prog, goal, d.Name)})
-		case goal > 0 && len(diskful) > goal:
-			out = append(out, issue{tooMany, d.Name, fmt.Sprintf("Resource should only have %d replicas, but has %d.", goal, len(diskful)),
-				fmt.Sprintf("%s r d %s %s", prog, unused(diskful), d.Name)})
+		case isUnreplicated(diskful):
+			// Deleting a disk would destroy its data, and an added disk would be empty.
+		case desired > 0 && len(diskful) < desired:
+			out = append(out, issue{tooFew, d.Name, fmt.Sprintf("Resource expected to have %d replicas, got only %d.", desired, len(diskful)),
+				fmt.Sprintf("%s rd ap --place-count %d %s", prog, desired, d.Name)})
+		case desired > 0 && len(diskful) > desired:
+			out = append(out, issue{tooMany, d.Name, fmt.Sprintf("Resource should only have %d replicas, but has %d.", desired, len(diskful)),
+				fmt.Sprintf("%s r d %s %s", prog, unusedNode(diskful), d.Name)})
 		}
 		if len(diskful) == 2 && len(diskless) == 0 {
 			out = append(out, issue{noTiebreaker, d.Name, "Resource has 2 replicas but no tie-breaker, could lead to split brain.",
@@ -73,15 +73,15 @@ func resourceIssues(prog string, s state) []issue {
 	return out
 }
 
-// unreplicated reports whether the disks of a resource have no DRBD layer.
-func unreplicated(diskful []v1.ResourceWithVolumes) bool {
+// isUnreplicated reports whether the disks of a resource have no DRBD layer.
+func isUnreplicated(diskful []v1.ResourceWithVolumes) bool {
 	return slices.ContainsFunc(diskful, func(r v1.ResourceWithVolumes) bool {
 		return r.LayerObject != nil && r.LayerObject.Type != v1.LayerTypeDrbd
 	})
 }
 
-// unused names a node whose replica is not in use.
-func unused(list []v1.ResourceWithVolumes) string {
+// unusedNode returns a node whose replica is not in use, or the last node if all replicas are in use.
+func unusedNode(list []v1.ResourceWithVolumes) string {
 	for _, r := range list {
 		if !inUse(r) {
 			return r.NodeName
@@ -105,7 +105,7 @@ func (s state) disklessIssues(prog string, d v1.ResourceDefinition, diskless []v
 	return out
 }
 
-// poolFor is a pool on the node that the definition's replicas use elsewhere.
+// poolFor returns the name of a pool on node that the definition's replicas use on other nodes, or "".
 func (s state) poolFor(d v1.ResourceDefinition, node string) string {
 	used := map[string]bool{}
 	diskful, _ := s.replicas(d.Name)
@@ -126,15 +126,15 @@ func maintenanceIssues(prog string, s state, node string) []issue {
 	var out []issue
 	for _, d := range s.definitions {
 		diskful, diskless := s.replicas(d.Name)
-		here := false
+		onNode := false
 		for _, r := range append(append([]v1.ResourceWithVolumes{}, diskful...), diskless...) {
-			here = here || cli.SameName(r.NodeName, node)
+			onNode = onNode || cli.SameName(r.NodeName, node)
 		}
 		switch {
-		case !here:
-		case unreplicated(diskful):
+		case !onNode:
+		case isUnreplicated(diskful):
 			out = append(out, issue{singleReplica, d.Name,
-				fmt.Sprintf("Resource is not replicated, its data on node '%s' is on no other node.", node),
+				fmt.Sprintf("Resource is not replicated; its data on node '%s' exists on no other node.", node),
 				fmt.Sprintf("%s rd clone %s NEW --node %s --layer-list drbd,storage", prog, d.Name, node)})
 		case len(diskful) == 1 && cli.SameName(diskful[0].NodeName, node):
 			out = append(out, issue{singleReplica, d.Name, fmt.Sprintf("Resource has only one replica, on node '%s'.", node),
@@ -143,7 +143,7 @@ func maintenanceIssues(prog string, s state, node string) []issue {
 			out = append(out, issue{splitBrain, d.Name, "Resource has two replicas and no tiebreaker, they could lead to split brain.",
 				fmt.Sprintf("%s rd ap --drbd-diskless --place-count 1 %s", prog, d.Name)})
 		case len(diskful) < 2 && len(diskless) < 2:
-			out = append(out, issue{splitBrain, d.Name, "Resource has its only replica on another node, which nothing could replace.",
+			out = append(out, issue{splitBrain, d.Name, "Resource has its only replica on another node, and no replica to fail over to.",
 				fmt.Sprintf("%s rd ap --place-count 2 %s", prog, d.Name)})
 		}
 	}

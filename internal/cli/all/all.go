@@ -1,4 +1,5 @@
-// Package all is the list of the CLI's objects. A new object is one line here.
+// Package all registers the CLI's commands and provides its entry point. A new top-level command needs one
+// line in Commands.
 package all
 
 import (
@@ -39,7 +40,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/watch"
 )
 
-// Commands are all objects.
+// Commands returns all top-level commands.
 func Commands() []*cli.Command {
 	return append(append(builtin.Commands(), completion.Commands()...),
 		controller.Command(),

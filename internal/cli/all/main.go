@@ -22,16 +22,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// Main runs the program on the real surroundings and gives its exit code.
+// Main runs the client in the real environment and returns its exit code.
 func Main(version string) int {
-	// A closed pipe, as with "| head", must end the program quietly with code 1.
+	// A closed pipe, as with "| head", must end the process quietly with exit code 1.
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	prog := filepath.Base(os.Args[0])
 	commands, words := Commands(), os.Args[1:]
 	if prog == "linstor-gateway" {
-		commands, words = gateway.Protocols(), gateway.Words(words)
+		commands, words = gateway.Protocols(), gateway.TranslateArgs(words)
 	}
 	app := &cli.App{
 		Prog: prog, Commands: commands, Env: environment(),
@@ -78,21 +78,21 @@ func readPassword(prompt string) (string, error) {
 	b, err := term.ReadPassword(fd)
 	fmt.Fprintln(os.Stderr)
 	if err != nil {
-		return "", fmt.Errorf("read from terminal: %w", err)
+		return "", fmt.Errorf("cannot read from the terminal: %w", err)
 	}
 	return string(b), nil
 }
 
-// edit opens the user's editor on a copy that only the user can read.
+// edit opens the user's editor on a temporary file that only the user can read.
 func edit(content []byte) ([]byte, error) {
 	dir, err := os.MkdirTemp("", "holdfast-edit")
 	if err != nil {
-		return nil, fmt.Errorf("make folder for the editor: %w", err)
+		return nil, fmt.Errorf("cannot create a temporary directory for the editor: %w", err)
 	}
 	defer os.RemoveAll(dir)
 	name := filepath.Join(dir, "file")
 	if err := os.WriteFile(name, content, 0o600); err != nil {
-		return nil, fmt.Errorf("write file for the editor: %w", err)
+		return nil, fmt.Errorf("cannot write the file for the editor: %w", err)
 	}
 	editor := strings.Fields(os.Getenv("EDITOR"))
 	if len(editor) == 0 {
@@ -101,18 +101,19 @@ func edit(content []byte) ([]byte, error) {
 	cmd := exec.Command(editor[0], append(editor[1:], name)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	if err := cmd.Run(); err != nil {
-		return nil, fmt.Errorf("run editor %s: %w", editor[0], err)
+		return nil, fmt.Errorf("editor %s failed: %w", editor[0], err)
 	}
 	return os.ReadFile(name)
 }
 
-// daemon is the program of the satellite or of the controller.
+// daemon is the name of the satellite or controller binary.
 type daemon string
 
-// path looks beside this program first, as in an unpacked archive.
+// path returns the path of the binary. It prefers the directory of the running binary, as in an unpacked
+// archive.
 func (d daemon) path() string {
-	own, _ := os.Executable() // without it the path is searched
-	for _, name := range []string{filepath.Join(filepath.Dir(own), string(d)), string(d)} {
+	self, _ := os.Executable() // on error, $PATH is searched
+	for _, name := range []string{filepath.Join(filepath.Dir(self), string(d)), string(d)} {
 		if found, err := exec.LookPath(name); err == nil {
 			return found
 		}
@@ -122,14 +123,14 @@ func (d daemon) path() string {
 
 func (d daemon) run(ctx context.Context, words []string) error {
 	cmd := exec.CommandContext(ctx, d.path(), words...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it says itself where it stands
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // the daemon reports its own progress
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	err := cmd.Run()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return &cli.Exit{Code: exit.ExitCode()}
 	}
 	if err != nil {
-		return fmt.Errorf("this command works on hosts with %s: %w", d, err)
+		return fmt.Errorf("this command requires %s on this host: %w", d, err)
 	}
 	return nil
 }

@@ -22,14 +22,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/all"
 )
 
-// TestLikeUpstreamsClient runs the commands in testdata/recorded/commands.txtar against the
-// answers beside it. Both are what LINSTOR 1.33.3 and its client 1.27.0 printed: a section
-// is named by the exit code and the command, and holds its output, or "answer of" a request
-// where it is that within one list. Columns, cells, JSON and exit codes are compared; widths,
-// colours and words around tables are not. What that client gets wrong was left out.
-func TestLikeUpstreamsClient(t *testing.T) {
-	answers := recordedAnswers(t)
-	server := httptest.NewServer(answers.handler(t))
+// TestMatchesLinstorClient runs the commands in testdata/recorded/commands.txtar against the responses in
+// answers.txtar. Both files were recorded from LINSTOR 1.33.3 and its client 1.27.0. Each section is named
+// after the exit code and the command. It holds the expected output, or "answer of REQUEST" if the output is
+// that response wrapped in an array. The test compares columns, cells, JSON and exit codes, but not widths,
+// colors or the text around tables. Cases in which that client is wrong were omitted.
+func TestMatchesLinstorClient(t *testing.T) {
+	responses := recordedResponses(t)
+	server := httptest.NewServer(responses.handler(t))
 	defer server.Close()
 	commands, err := txtar.ParseFile("testdata/recorded/commands.txtar")
 	if err != nil {
@@ -47,43 +47,43 @@ func TestLikeUpstreamsClient(t *testing.T) {
 			if strings.HasPrefix(line, "-m ") {
 				want := f.Data
 				if request, ok := strings.CutPrefix(strings.TrimSpace(string(want)), "answer of "); ok {
-					want = slices.Concat([]byte("["), answers[request].Data, []byte("]"))
+					want = slices.Concat([]byte("["), responses[request].Data, []byte("]"))
 				}
 				compareJSON(t, want, out.Bytes())
 				return
 			}
 			if diff := cmp.Diff(cells(string(f.Data)), cells(out.String())); diff != "" {
-				t.Errorf("the output differs (-recorded +own):\n%s", diff)
+				t.Errorf("the output differs (-recorded +got):\n%s", diff)
 			}
 		})
 	}
 }
 
-// recordedEnv is a pipe in the minute in which the answers were recorded.
+// recordedEnv returns an environment without a terminal, with the clock set to the time of the recording.
 func recordedEnv(t *testing.T, server *httptest.Server, out, stderr io.Writer) cli.Env {
 	vars := map[string]string{"LS_CONTROLLERS": server.Listener.Addr().String()}
-	none := errors.New("there is no terminal")
+	errNoTerminal := errors.New("there is no terminal")
 	return cli.Env{
 		Out: out, Err: stderr, In: strings.NewReader(""), Getenv: func(k string) string { return vars[k] }, Width: 80,
 		Now: func() time.Time { return time.Date(2026, 12, 18, 17, 10, 0, 0, time.UTC) }, Sleep: func(time.Duration) {},
 		Files:        cli.Files{Root: t.TempDir()},
-		ReadPassword: func(string) (string, error) { return "", none },
-		Edit:         func([]byte) ([]byte, error) { return nil, none },
-		LookupHost:   func(string) ([]string, error) { return nil, none },
+		ReadPassword: func(string) (string, error) { return "", errNoTerminal },
+		Edit:         func([]byte) ([]byte, error) { return nil, errNoTerminal },
+		LookupHost:   func(string) ([]string, error) { return nil, errNoTerminal },
 	}
 }
 
-// recorded are the answers of testdata/recorded/answers.txtar by method and path with its
-// query; a section's name begins with the status.
+// recorded holds the responses from testdata/recorded/answers.txtar, keyed by method and request URI. The
+// name of each section starts with the HTTP status.
 type recorded map[string]txtar.File
 
-func recordedAnswers(t *testing.T) recorded {
-	answers, err := txtar.ParseFile("testdata/recorded/answers.txtar")
+func recordedResponses(t *testing.T) recorded {
+	responses, err := txtar.ParseFile("testdata/recorded/answers.txtar")
 	if err != nil {
 		t.Fatal(err)
 	}
 	out := recorded{}
-	for _, f := range answers.Files {
+	for _, f := range responses.Files {
 		_, request, _ := strings.Cut(f.Name, " ")
 		out[request] = f
 	}
@@ -95,7 +95,7 @@ func (a recorded) handler(t *testing.T) http.HandlerFunc {
 		uri, err := url.PathUnescape(r.RequestURI)
 		f, ok := a[r.Method+" "+uri]
 		if err != nil || !ok {
-			t.Errorf("no answer was recorded for %s %s", r.Method, uri)
+			t.Errorf("no response was recorded for %s %s", r.Method, uri)
 		}
 		status := http.StatusNotFound
 		_, _ = fmt.Sscan(f.Name, &status)
@@ -105,32 +105,31 @@ func (a recorded) handler(t *testing.T) http.HandlerFunc {
 	}
 }
 
-func compareJSON(t *testing.T, recorded, own []byte) {
+func compareJSON(t *testing.T, recorded, actual []byte) {
 	t.Helper()
 	var want, got any
 	if err := json.Unmarshal(recorded, &want); err != nil {
 		t.Fatal(err)
 	}
-	if err := json.Unmarshal(own, &got); err != nil {
-		t.Fatalf("%v in:\n%s", err, own)
+	if err := json.Unmarshal(actual, &got); err != nil {
+		t.Fatalf("%v in:\n%s", err, actual)
 	}
-	if diff := cmp.Diff(settled(want), settled(got)); diff != "" {
-		t.Errorf("the JSON differs (-recorded +own):\n%s", diff)
+	if diff := cmp.Diff(normalize(want), normalize(got)); diff != "" {
+		t.Errorf("the JSON differs (-recorded +got):\n%s", diff)
 	}
 }
 
-// settled leaves out when a message was written, and sorts properties, which the v0 shape
-// has as lists in the order of the answer.
-func settled(v any) any {
+// normalize removes message timestamps and sorts properties, which the v0 format lists in response order.
+func normalize(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
 		delete(v, "created_at")
 		for k := range v {
-			v[k] = settled(v[k])
+			v[k] = normalize(v[k])
 		}
 	case []any:
 		for i := range v {
-			v[i] = settled(v[i])
+			v[i] = normalize(v[i])
 		}
 		slices.SortStableFunc(v, func(a, b any) int { return strings.Compare(propertyKey(a), propertyKey(b)) })
 	}
@@ -143,8 +142,8 @@ func propertyKey(v any) string {
 	return key
 }
 
-// cells gives the lines of all tables with the blanks and borders made equal; where there is
-// no table, all lines.
+// cells returns the rows of all tables in out, with spaces and borders normalized. If there is no table, it
+// returns all lines.
 func cells(out string) []string {
 	var rows, lines []string
 	for line := range strings.Lines(strings.TrimRight(out, "\n")) {

@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/reference"
 )
 
-// TestReference keeps the written references what the program is; -update writes them anew.
+// TestReference checks that the reference documentation matches the commands. With -update, it regenerates
+// the files.
 func TestReference(t *testing.T) {
 	for path, want := range map[string]string{
 		"../../../docs/commands.md":    reference.Markdown(all.Commands()),
@@ -21,7 +22,7 @@ func TestReference(t *testing.T) {
 			continue
 		}
 		if got, err := os.ReadFile(path); err != nil || string(got) != want {
-			t.Errorf("%s is not what the program says (%v); run go test ./internal/cli/all -run TestReference -update", path, err)
+			t.Errorf("%s is out of date (%v); run go test ./internal/cli/all -run TestReference -update", path, err)
 		}
 	}
 }

@@ -15,29 +15,29 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// Command makes a cluster as a file says.
+// Command returns the apply command, which makes the cluster match a file.
 func Command() *cli.Command {
 	return &cli.Command{
-		Name: "apply", Short: "Makes and changes what a file says; shows the difference first, and deletes nothing.",
+		Name: "apply", Short: "Creates and changes objects to match a file. Shows the differences first, and never deletes anything.",
 		Args: func(s *args.Spec) {
-			s.Opt("-f,--file", "the file, in YAML or JSON; '-' for standard input").Must()
+			s.Opt("-f,--file", "YAML or JSON file, or '-' for standard input").Require()
 		},
 		Run: run,
 	}
 }
 
-// ExportCommand writes the cluster as a file.
+// ExportCommand returns the export command, which writes the cluster configuration as a file.
 func ExportCommand() *cli.Command {
 	return &cli.Command{
-		Name: "export", Short: "Writes the cluster as a file that 'apply' takes; it holds no secrets.",
+		Name: "export", Short: "Writes the cluster configuration, without secrets, as a file for 'apply'.",
 		Run: export,
 	}
 }
 
 func run(ctx context.Context, c *cli.Call) error {
-	want, err := load(c.Env.In, c.V.Str("file"))
+	want, err := load(c.Env.In, c.Args.Str("file"))
 	if err != nil {
-		return fmt.Errorf("%s: %w", c.V.Str("file"), err)
+		return fmt.Errorf("%s: %w", c.Args.Str("file"), err)
 	}
 	api, err := c.API()
 	if err != nil {
@@ -52,11 +52,11 @@ func run(ctx context.Context, c *cli.Call) error {
 		return d.err
 	}
 	show(c, d)
-	if c.G.DryRun {
+	if c.Globals.DryRun {
 		c.Printf("%s\n", c.Paint("DRY RUN: nothing was changed", table.Yellow))
 		return nil
 	}
-	return d.carryOut(ctx, c, api)
+	return d.execute(ctx, c, api)
 }
 
 func load(in io.Reader, name string) (Cluster, error) {
@@ -74,25 +74,25 @@ func load(in io.Reader, name string) (Cluster, error) {
 
 func show(c *cli.Call, d difference) {
 	if len(d.steps) == 0 {
-		c.Printf("The cluster has all that the file says.\n")
+		c.Printf("The cluster already matches the file.\n")
 	}
 	for _, s := range d.steps {
-		c.Printf("%s\n", s.what)
+		c.Printf("%s\n", s.summary)
 		for _, line := range s.details {
 			c.Printf("    %s\n", line)
 		}
 	}
 	if len(d.drift) > 0 {
-		c.Printf("Stays as it is:\n    %s\n", strings.Join(d.drift, "\n    "))
+		c.Printf("Left unchanged:\n  %s\n", strings.Join(d.drift, "\n    "))
 	}
 }
 
-// carryOut ends at the first step that fails. To repeat the command goes on from there, as it
-// compares anew.
-func (d *difference) carryOut(ctx context.Context, c *cli.Call, api *client.Client) error {
+// execute runs the steps and stops at the first failure. Repeating the command resumes from there, because it
+// compares the cluster again.
+func (d *difference) execute(ctx context.Context, c *cli.Call, api *client.Client) error {
 	for i, s := range d.steps {
-		if err := c.Change(s.do(ctx, api)); err != nil {
-			fmt.Fprintf(c.Env.Err, "It was not possible to %s. %d of %d steps are done, and the same command goes on from there.\n", s.what, i, len(d.steps))
+		if err := c.Change(s.run(ctx, api)); err != nil {
+			fmt.Fprintf(c.Env.Err, "Failed to %s. %d of %d steps are done; run the same command again to continue.\n", s.summary, i, len(d.steps))
 			return err
 		}
 	}
@@ -104,7 +104,7 @@ func export(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	now, err := read(ctx, api)
+	current, err := read(ctx, api)
 	if err != nil {
 		return err
 	}
@@ -112,13 +112,13 @@ func export(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	if lines := append(omitted(ctx, api, now), now.keepSettable(known)...); len(lines) > 0 {
+	if lines := append(omitted(ctx, api, current), current.keepSettable(known)...); len(lines) > 0 {
 		fmt.Fprintf(c.Env.Err, "Not exported:\n    %s\n", strings.Join(lines, "\n    "))
 	}
-	if c.G.Machine {
-		return c.PrintJSON(now)
+	if c.Globals.Machine {
+		return c.PrintJSON(current)
 	}
-	data, err := yaml.Marshal(now)
+	data, err := yaml.Marshal(current)
 	if err != nil {
 		return err
 	}

@@ -13,27 +13,28 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli"
 )
 
-// difference is what a file wants and the cluster has otherwise.
+// difference is the difference between a file and the cluster.
 type difference struct {
-	// steps bring the cluster in line, in their order.
+	// steps lists, in order, the changes that make the cluster match the file.
 	steps []step
-	// drift is what differs and stays: it would take a deletion, or somebody's decision.
+	// drift describes the differences that are left unchanged because they require a deletion or the user's
+	// decision.
 	drift []string
-	// err is why the file cannot be applied at all.
+	// err is set if the file cannot be applied at all.
 	err error
-	// groups are the resource groups as they will be, by their upper-case names.
+	// groups holds the resource groups as they will be after the steps, keyed by upper-case name.
 	groups map[string]groupPlan
 }
 
-// groupPlan is what a resource group means for its resources.
+// groupPlan holds the settings of a resource group that affect its resources.
 type groupPlan struct {
 	volumes []Slot
-	// places reports whether the group says how many replicas a resource gets.
-	places bool
+	// hasPlaceCount reports whether the group specifies a replica count.
+	hasPlaceCount bool
 }
 
-// compare says what has to be done so that the cluster is as the document wants it. What the
-// document does not mention stays.
+// compare returns the steps that make the cluster match the document. Anything that the document does not
+// mention is left unchanged.
 func compare(want, have Cluster) difference {
 	d := difference{groups: map[string]groupPlan{}}
 	for _, g := range have.ResourceGroups {
@@ -42,21 +43,21 @@ func compare(want, have Cluster) difference {
 	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
 		d.add("change", "controller", "", propLines(changed, have.Props), setController(changed))
 	}
-	each(&d, "node", want.Nodes, have.Nodes, func(n Node) string { return n.Name }, d.newNode, d.node)
-	each(&d, "remote", want.S3Remotes, have.S3Remotes, func(r S3Remote) string { return r.Name }, d.newRemote, d.remote)
-	each(&d, "schedule", want.Schedules, have.Schedules, func(s v1.Schedule) string { return s.ScheduleName }, d.newSchedule, d.schedule)
-	each(&d, "resource group", want.ResourceGroups, have.ResourceGroups, func(g Group) string { return g.Name }, d.newGroup, d.group)
-	each(&d, "resource", want.Resources, have.Resources, func(r Resource) string { return r.Name }, d.newResource, d.resource)
+	compareLists(&d, "node", want.Nodes, have.Nodes, func(n Node) string { return n.Name }, d.newNode, d.node)
+	compareLists(&d, "remote", want.S3Remotes, have.S3Remotes, func(r S3Remote) string { return r.Name }, d.newRemote, d.remote)
+	compareLists(&d, "schedule", want.Schedules, have.Schedules, func(s v1.Schedule) string { return s.ScheduleName }, d.newSchedule, d.schedule)
+	compareLists(&d, "resource group", want.ResourceGroups, have.ResourceGroups, func(g Group) string { return g.Name }, d.newGroup, d.group)
+	compareLists(&d, "resource", want.Resources, have.Resources, func(r Resource) string { return r.Name }, d.newResource, d.resource)
 	return d
 }
 
-// each pairs objects by name. A list that is not in the document at all says nothing about what
-// the cluster has.
-func each[T any](d *difference, kind string, want, have []T, name func(T) string, make func(T), change func(want, have T)) {
+// compareLists matches objects by name and calls create or change for each desired object. Surplus objects
+// are reported as drift, unless the document omits the list entirely.
+func compareLists[T any](d *difference, kind string, want, have []T, name func(T) string, create func(T), change func(want, have T)) {
 	for _, w := range want {
 		at := slices.IndexFunc(have, func(h T) bool { return cli.SameName(name(h), name(w)) })
 		if at < 0 {
-			make(w)
+			create(w)
 			continue
 		}
 		change(w, have[at])
@@ -66,7 +67,7 @@ func each[T any](d *difference, kind string, want, have []T, name func(T) string
 	}
 	for _, h := range have {
 		if !slices.ContainsFunc(want, func(w T) bool { return cli.SameName(name(h), name(w)) }) {
-			d.stays("%s '%s' is not in the file", kind, name(h))
+			d.addDrift("%s '%s' is not in the file", kind, name(h))
 		}
 	}
 }
@@ -75,10 +76,10 @@ func (d *difference) add(verb, kind, name string, details []string, do action) {
 	if name != "" {
 		kind += " '" + name + "'"
 	}
-	d.steps = append(d.steps, step{what: verb + " " + kind, details: details, do: do})
+	d.steps = append(d.steps, step{summary: verb + " " + kind, details: details, run: do})
 }
 
-func (d *difference) stays(format string, a ...any) {
+func (d *difference) addDrift(format string, a ...any) {
 	d.drift = append(d.drift, fmt.Sprintf(format, a...))
 }
 
@@ -91,7 +92,7 @@ func (d *difference) newNode(n Node) {
 
 func (d *difference) node(want, have Node) {
 	if want.Type != "" && !strings.EqualFold(want.Type, have.Type) {
-		d.stays("node '%s' has type %s, and not %s", have.Name, have.Type, want.Type)
+		d.addDrift("node '%s' has type %s, not %s", have.Name, have.Type, want.Type)
 	}
 	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
 		d.add("change", "node", have.Name, propLines(changed, have.Props), setNode(have.Name, changed))
@@ -108,14 +109,14 @@ func (d *difference) node(want, have Node) {
 			}
 		}
 	}
-	each(d, "storage pool of node '"+have.Name+"':", want.StoragePools, have.StoragePools, func(p Pool) string { return p.Name },
+	compareLists(d, "storage pool of node '"+have.Name+"':", want.StoragePools, have.StoragePools, func(p Pool) string { return p.Name },
 		func(p Pool) { d.add("create", "storage pool", p.Name+" on "+have.Name, nil, createPool(have.Name, p)) },
 		func(w, h Pool) { d.pool(have.Name, w, h) })
 }
 
 func (d *difference) pool(node string, want, have Pool) {
 	if want.ProviderKind != have.ProviderKind {
-		d.stays("storage pool '%s' on node '%s' is of kind %s, and not %s", have.Name, node, have.ProviderKind, want.ProviderKind)
+		d.addDrift("storage pool '%s' on node '%s' is of kind %s, not %s", have.Name, node, have.ProviderKind, want.ProviderKind)
 		return
 	}
 	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
@@ -166,7 +167,7 @@ func (d *difference) group(want, have Group) {
 
 func (d *difference) volumeGroups(want, have Group) {
 	existing := slotsOf(have.VolumeGroups)
-	slots, err := numbered("resource group '"+have.Name+"'", slotsOf(want.VolumeGroups), existing, nil)
+	slots, err := assignNumbers("resource group '"+have.Name+"'", slotsOf(want.VolumeGroups), existing, nil)
 	d.err = cmp.Or(d.err, err)
 	for _, v := range slots {
 		at := indexOf(existing, *v.Number)
@@ -175,11 +176,11 @@ func (d *difference) volumeGroups(want, have Group) {
 			existing = append(existing, v)
 			continue
 		}
-		what := fmt.Sprintf("volume group %d of", *v.Number)
-		d.flagsStay(what+" '"+have.Name+"'", v, existing[at])
+		subject := fmt.Sprintf("volume group %d of", *v.Number)
+		d.addFlagDrift(subject+" '"+have.Name+"'", v, existing[at])
 		if changed := changedProps(v.Props, existing[at].Props); len(changed) > 0 {
 			lines := propLines(changed, existing[at].Props)
-			d.add("change", what, have.Name, lines, setVolumeGroup(have.Name, *v.Number, changed))
+			d.add("change", subject, have.Name, lines, setVolumeGroup(have.Name, *v.Number, changed))
 		}
 	}
 	slices.SortFunc(existing, func(a, b Slot) int { return cmp.Compare(*a.Number, *b.Number) })
@@ -194,7 +195,7 @@ func filter(g Group) v1.AutoSelectFilter {
 	return *g.SelectFilter
 }
 
-// changedProps are the properties that have another value, or none.
+// changedProps returns the desired properties that are unset or have a different value.
 func changedProps(want, have map[string]string) map[string]string {
 	out := map[string]string{}
 	for k, v := range want {
@@ -217,13 +218,13 @@ func propLines(changed, have map[string]string) []string {
 	return out
 }
 
-// fieldLines tells the fields that the first object gives and the second has otherwise.
-func fieldLines(want, have any, without string) []string {
+// fieldLines describes the fields that are set in want and differ in have, except for the field named skip.
+func fieldLines(want, have any, skip string) []string {
 	w, h := fields(want), fields(have)
 	var out []string
 	for _, k := range slices.Sorted(maps.Keys(w)) {
-		if k != without && !reflect.DeepEqual(w[k], h[k]) {
-			out = append(out, fmt.Sprintf("%s: %s -> %s", k, brief(h[k]), brief(w[k])))
+		if k != skip && !reflect.DeepEqual(w[k], h[k]) {
+			out = append(out, fmt.Sprintf("%s: %s -> %s", k, formatValue(h[k]), formatValue(w[k])))
 		}
 	}
 	return out
@@ -232,12 +233,12 @@ func fieldLines(want, have any, without string) []string {
 func fields(v any) map[string]any {
 	out := map[string]any{}
 	if data, err := json.Marshal(v); err == nil {
-		_ = json.Unmarshal(data, &out) // an object was just written
+		_ = json.Unmarshal(data, &out) // data was just marshaled from an object
 	}
 	return out
 }
 
-func brief(v any) string {
+func formatValue(v any) string {
 	if v == nil {
 		return "unset"
 	}

@@ -1,8 +1,8 @@
-// Package apply holds the commands that keep a cluster as a file: 'apply' makes and changes
-// what a file says, 'export' writes such a file.
+// Package apply implements declarative cluster configuration. The apply command creates and changes objects
+// to match a file, and the export command writes such a file.
 //
-// Invariant: nothing is ever deleted, shrunk or moved because a file does not mention it. What
-// differs and stays is named.
+// Invariant: nothing is deleted, shrunk or moved because a file does not mention it. Differences that are
+// left unchanged are reported.
 package apply
 
 import (
@@ -19,9 +19,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli"
 )
 
-// Cluster is a cluster as a document. The names of its fields are those of the REST API.
+// Cluster is the document that describes a cluster. Its field names match the REST API.
 type Cluster struct {
-	// Props are the controller's properties.
+	// Props holds the controller's properties.
 	Props          map[string]string `json:"props,omitempty"`
 	Nodes          []Node            `json:"nodes,omitempty"`
 	S3Remotes      []S3Remote        `json:"s3_remotes,omitempty"`
@@ -33,7 +33,7 @@ type Cluster struct {
 // Node is a node with its storage pools.
 type Node struct {
 	Name string `json:"name"`
-	// Type is SATELLITE where it is left out.
+	// Type defaults to SATELLITE.
 	Type          string            `json:"type,omitempty"`
 	NetInterfaces []v1.NetInterface `json:"net_interfaces,omitempty"`
 	Props         map[string]string `json:"props,omitempty"`
@@ -45,13 +45,13 @@ type Pool struct {
 	Name         string            `json:"name"`
 	ProviderKind v1.ProviderKind   `json:"provider_kind"`
 	Props        map[string]string `json:"props,omitempty"`
-	// SharedSpace is the name that pools have in common that are the same storage.
+	// SharedSpace is the common name of pools that refer to the same storage.
 	SharedSpace     string `json:"shared_space,omitempty"`
 	ExternalLocking bool   `json:"external_locking,omitempty"`
 }
 
-// S3Remote is a bucket for backups. Its keys are never in a file: they are taken from two
-// environment variables when the remote is made.
+// S3Remote is a bucket for backups. Its keys never appear in a file; they are read from two environment
+// variables when the remote is created.
 type S3Remote struct {
 	Name          string `json:"name"`
 	Endpoint      string `json:"endpoint"`
@@ -72,24 +72,24 @@ type Group struct {
 	SelectFilter *v1.AutoSelectFilter `json:"select_filter,omitempty"`
 	Props        map[string]string    `json:"props,omitempty"`
 	PeerSlots    *v1.FlexInt          `json:"peer_slots,omitempty"`
-	// VolumeGroups has one for each volume that its resources are to have.
+	// VolumeGroups has one entry for each volume that the group's resources should have.
 	VolumeGroups []VolumeGroup `json:"volume_groups,omitempty"`
 }
 
-// VolumeGroup is what the volumes of one number have in common.
+// VolumeGroup is the template for the volumes with one volume number.
 type VolumeGroup struct {
 	Slot
 }
 
-// Slot is what a volume and a volume group have in common.
+// Slot holds the fields that volumes and volume groups share.
 type Slot struct {
-	// Number may be left out of all entries of a list, which are then numbered in their order.
+	// Number may be omitted from all entries of a list, which are then numbered in order.
 	Number *int32            `json:"volume_number,omitempty"`
 	Flags  []string          `json:"flags,omitempty"`
 	Props  map[string]string `json:"props,omitempty"`
 }
 
-// Resource is a resource definition. Where its replicas go is its group's matter.
+// Resource is a resource definition. Its group determines the placement of its replicas.
 type Resource struct {
 	Name          string            `json:"name"`
 	ExternalName  string            `json:"external_name,omitempty"`
@@ -108,10 +108,10 @@ type Volume struct {
 	Size Size `json:"size"`
 }
 
-// Size is a size in KiB, written as the command line takes it, such as 20G.
+// Size is a size in KiB. It is written in the command-line format, such as 20G.
 type Size int64
 
-// UnmarshalJSON reads a text, or a number of GiB.
+// UnmarshalJSON accepts a string with a unit, or a number of GiB.
 func (s *Size) UnmarshalJSON(data []byte) error {
 	var text string
 	if json.Unmarshal(data, &text) != nil {
@@ -125,7 +125,7 @@ func (s *Size) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// MarshalJSON writes the size in the largest unit in which it is a whole number.
+// MarshalJSON writes the size in the largest unit in which it is an integer.
 func (s Size) MarshalJSON() ([]byte, error) {
 	n, unit := int64(s), 0
 	for unit < 3 && n > 0 && n%1024 == 0 {
@@ -134,54 +134,55 @@ func (s Size) MarshalJSON() ([]byte, error) {
 	return json.Marshal(fmt.Sprintf("%d%s", n, []string{"KiB", "MiB", "GiB", "TiB"}[unit]))
 }
 
-// secondDocument matches content on both sides of a separator: the reader of YAML would pass over the rest.
+// secondDocument matches content on both sides of a YAML document separator. The YAML parser would silently
+// ignore the second document.
 var secondDocument = regexp.MustCompile(`(?ms)^ *[\w{"'].*^(---|\.\.\.)( +|\s.*^ *|\s)[\w{"']`)
 
-// parse reads a document, and refuses fields that it does not know.
+// parse parses a document and rejects unknown fields.
 func parse(data []byte) (Cluster, error) {
 	var c Cluster
 	if secondDocument.Match(data) {
 		return c, errors.New("the file has a second document after '---'; write all objects into one document")
 	}
 	if err := yaml.UnmarshalStrict(data, &c); err != nil {
-		return c, fmt.Errorf("%w; 'export' shows how a file is written", err)
+		return c, fmt.Errorf("%w; run 'export' to see the file format", err)
 	}
 	return c, c.check()
 }
 
-// check finds objects without a name, or with the name of another one.
+// check rejects missing and duplicate names, and invalid volume numbers and flags.
 func (c *Cluster) check() error {
 	seen := map[string]bool{}
 	var err error
-	one := func(kind, name string) {
+	checkName := func(kind, name string) {
 		switch key := kind + "\x00" + strings.ToUpper(name); {
 		case err != nil:
 		case name == "":
-			err = fmt.Errorf("a %s has no name; give it one in its field 'name'", kind)
+			err = fmt.Errorf("a %s has no name; set its 'name' field", kind)
 		case seen[key]:
-			err = fmt.Errorf("the %s '%s' is there twice; keep one of them", kind, name)
+			err = fmt.Errorf("the %s '%s' is listed twice; remove one entry", kind, name)
 		default:
 			seen[key] = true
 		}
 	}
 	for _, n := range c.Nodes {
-		one("node", n.Name)
+		checkName("node", n.Name)
 		for _, p := range n.StoragePools {
-			one("storage pool of node '"+n.Name+"'", p.Name)
+			checkName("storage pool of node '"+n.Name+"'", p.Name)
 		}
 	}
 	for _, r := range c.S3Remotes {
-		one("remote", r.Name)
+		checkName("remote", r.Name)
 	}
 	for _, s := range c.Schedules {
-		one("schedule", s.ScheduleName)
+		checkName("schedule", s.ScheduleName)
 	}
 	for _, g := range c.ResourceGroups {
-		one("resource group", g.Name)
+		checkName("resource group", g.Name)
 		err = cmp.Or(err, checkSlots("resource group '"+g.Name+"'", slotsOf(g.VolumeGroups), flagGross))
 	}
 	for _, r := range c.Resources {
-		one("resource", r.Name)
+		checkName("resource", r.Name)
 		err = cmp.Or(err, checkSlots("resource '"+r.Name+"'", slotsOf(r.Volumes), flagGross, flagEncrypted))
 	}
 	return err

@@ -2,9 +2,10 @@ package apply
 
 import "testing"
 
-// TestNothingIsPassedOver: a file is taken as a whole, or refused before the first change.
-func TestNothingIsPassedOver(t *testing.T) {
-	for text, taken := range map[string]bool{
+// A file is either accepted completely or rejected before the first change. No part of it is silently
+// ignored.
+func TestParseIgnoresNothing(t *testing.T) {
+	for text, valid := range map[string]bool{
 		"# ours\n---\nresources: []\n":                                          true,
 		"resources: []\n---\n# the end\n":                                       true,
 		"resources: []\n---\nresource_groups: [{name: two}]":                    false,
@@ -13,7 +14,7 @@ func TestNothingIsPassedOver(t *testing.T) {
 		"resource_groups: [{name: g, volume_groups: [{flags: [ENCRYPTED]}]}]":   false,
 		"resource_groups: [{name: dup}, {name: DUP}]":                           false,
 	} {
-		if _, err := parse([]byte(text)); (err == nil) != taken {
+		if _, err := parse([]byte(text)); (err == nil) != valid {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

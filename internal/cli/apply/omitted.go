@@ -10,14 +10,14 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 )
 
-// maxNamed bounds how many objects of one kind are listed.
+// maxNamed limits how many objects of one kind are listed.
 const maxNamed = 20
 
-// omissions collects what a cluster has and a file cannot express.
+// omissions collects the parts of a cluster that a file cannot express.
 type omissions []string
 
-// add lists the objects of one kind; name returns "" for an object that needs no mention. A list that cannot
-// be read, for example for lack of a role, is reported as unknown.
+// add records the objects of one kind. name returns "" for an object that need not be mentioned. A list that
+// cannot be read, for example because of missing permissions, is reported as unknown.
 func add[T any](o *omissions, kind string, list []T, err error, name func(T) string) {
 	if err != nil {
 		*o = append(*o, kind+": unknown, because they cannot be listed")
@@ -64,12 +64,12 @@ func omitted(ctx context.Context, api *client.Client, c Cluster) []string {
 		targets, err := api.Gateway.List(ctx, p)
 		add(o, string(p)+" targets", targets, err, func(t v1.GatewayTarget) string { return t.IQN + t.NQN + t.Name })
 	}
-	o.ofNodes(ctx, api)
-	o.secrets(ctx, api)
+	o.addNodeSettings(ctx, api)
+	o.addSecrets(ctx, api)
 	return *o
 }
 
-func (o *omissions) ofNodes(ctx context.Context, api *client.Client) {
+func (o *omissions) addNodeSettings(ctx context.Context, api *client.Client) {
 	nodes, err := api.Nodes.List(ctx)
 	add(o, "evacuation or eviction of the nodes", nodes, err, func(n v1.Node) string {
 		return nameIf(slices.Contains(n.Flags, "EVACUATE") || slices.Contains(n.Flags, "EVICTED"), n.Name)
@@ -88,7 +88,7 @@ func (o *omissions) ofNodes(ctx context.Context, api *client.Client) {
 	})
 }
 
-func (o *omissions) secrets(ctx context.Context, api *client.Client) {
+func (o *omissions) addSecrets(ctx context.Context, api *client.Client) {
 	tokens, err := api.Controller.Tokens(ctx)
 	add(o, "tokens", tokens.List, err, func(t v1.AuthToken) string {
 		return nameIf(t.DeletedAt == "", fmt.Sprintf("%d (%s)", t.ID, t.Description))

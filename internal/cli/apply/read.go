@@ -14,7 +14,7 @@ import (
 // defaultDisklessPool is created with every node.
 const defaultDisklessPool = "DfltDisklessStorPool"
 
-// read is the cluster as it is.
+// read returns the current configuration of the cluster.
 func read(ctx context.Context, api *client.Client) (Cluster, error) {
 	var c Cluster
 	var err error
@@ -126,5 +126,5 @@ func resourceOf(d v1.ResourceDefinition) Resource {
 }
 
 func slotOf(number *int32, flags []string, props map[string]string) Slot {
-	return Slot{Number: cmp.Or(number, new(int32)), Flags: settings(flags), Props: props}
+	return Slot{Number: cmp.Or(number, new(int32)), Flags: settableFlags(flags), Props: props}
 }

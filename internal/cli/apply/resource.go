@@ -14,8 +14,9 @@ func (d *difference) groupOf(r Resource) groupPlan {
 	return d.groups[strings.ToUpper(cmp.Or(r.ResourceGroup, defaultGroup))]
 }
 
-// newResource spawns a resource in one step if that gives exactly its volumes. Otherwise it creates the
-// definition first, so that numbers, flags and properties are there before the replicas are placed.
+// newResource spawns a resource in one step if that produces exactly the desired volumes. Otherwise it
+// creates the definition first, so that volume numbers, flags and properties are set before the replicas are
+// placed.
 func (d *difference) newResource(r Resource) {
 	if !d.spawnable(r) {
 		d.add("create", "resource", r.Name, nil, createDefinition(r))
@@ -44,20 +45,20 @@ func (d *difference) spawnable(r Resource) bool {
 
 func (d *difference) resource(want, have Resource) {
 	if want.ResourceGroup != "" && !cli.SameName(want.ResourceGroup, have.ResourceGroup) {
-		d.stays("resource '%s' is in the resource group '%s', and not in '%s'",
+		d.addDrift("resource '%s' is in the resource group '%s', not in '%s'",
 			have.Name, have.ResourceGroup, want.ResourceGroup)
 	}
 	if want.ExternalName != "" && want.ExternalName != have.ExternalName {
-		d.stays("resource '%s' does not have the external name '%s'", have.Name, want.ExternalName)
+		d.addDrift("resource '%s' does not have the external name '%s'", have.Name, want.ExternalName)
 	}
 	if want.LayerStack != nil && !slices.EqualFunc(want.LayerStack, have.LayerStack, strings.EqualFold) {
-		d.stays("resource '%s' has the layers %v, and not %v", have.Name, have.LayerStack, want.LayerStack)
+		d.addDrift("resource '%s' has the layers %v, not %v", have.Name, have.LayerStack, want.LayerStack)
 	}
 	if want.PeerSlots != nil && !reflect.DeepEqual(want.PeerSlots, have.PeerSlots) {
-		d.stays("resource '%s' does not have %d peer slots", have.Name, *want.PeerSlots)
+		d.addDrift("resource '%s' does not have %d peer slots", have.Name, *want.PeerSlots)
 	}
 	if want.DefinitionsOnly && !have.DefinitionsOnly {
-		d.stays("resource '%s' has replicas", have.Name)
+		d.addDrift("resource '%s' has replicas", have.Name)
 	}
 	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
 		d.add("change", "resource", have.Name, propLines(changed, have.Props), setResource(have.Name, changed))
@@ -65,10 +66,10 @@ func (d *difference) resource(want, have Resource) {
 	d.volumes(want, have)
 }
 
-// volumes pairs volumes by their numbers, and places a resource that has no replicas yet.
+// volumes matches volumes by number, and places a resource that has no replicas yet.
 func (d *difference) volumes(want, have Resource) {
 	existing, group := slotsOf(have.Volumes), d.groupOf(have)
-	slots, err := numbered("resource '"+have.Name+"'", slotsOf(want.Volumes), existing, group.volumes)
+	slots, err := assignNumbers("resource '"+have.Name+"'", slotsOf(want.Volumes), existing, group.volumes)
 	d.err = cmp.Or(d.err, err)
 	for i, s := range slots {
 		v := Volume{s, want.Volumes[i].Size}
@@ -81,18 +82,18 @@ func (d *difference) volumes(want, have Resource) {
 	}
 	for _, s := range existing {
 		if want.Volumes != nil && indexOf(slots, *s.Number) < 0 {
-			d.stays("volume '%s' is not in the file", volumeName(have.Name, s))
+			d.addDrift("volume '%s' is not in the file", volumeName(have.Name, s))
 		}
 	}
 	unplaced := have.DefinitionsOnly && !want.DefinitionsOnly
-	if unplaced && group.places && len(slots) > 0 {
+	if unplaced && group.hasPlaceCount && len(slots) > 0 {
 		d.add("place", "resource", have.Name, nil, placeResource(have.Name))
 	}
 }
 
 func (d *difference) volume(resource string, want, have Volume) {
 	name := volumeName(resource, have.Slot)
-	d.flagsStay("volume '"+name+"'", want.Slot, have.Slot)
+	d.addFlagDrift("volume '"+name+"'", want.Slot, have.Slot)
 	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
 		d.add("change", "volume", name, propLines(changed, have.Props), setVolume(resource, *have.Number, changed))
 	}
@@ -102,7 +103,7 @@ func (d *difference) volume(resource string, want, have Volume) {
 		d.add("grow", "volume", name, []string{"size: " + from + " -> " + to},
 			growVolume(resource, *have.Number, want.Size))
 	case want.Size < have.Size:
-		d.stays("volume '%s' has %s, more than the %s of the file; it does not shrink", name, from, to)
+		d.addDrift("volume '%s' is %s, larger than the %s in the file; volumes are never shrunk", name, from, to)
 	}
 }
 

@@ -8,15 +8,16 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// isDerived reports whether every cluster determines a property for itself, so that nothing is lost without it.
+// isDerived reports whether every cluster computes the property automatically, so that omitting it loses
+// nothing.
 func isDerived(key string) bool {
 	keys := []string{"DrbdCurrentGi", "DrbdPrimarySetOn", "NodeUname", "CurStltConnName", "Cluster/LocalID",
 		"Linstor/Drbd/InitialUptoDateOn", "DrbdOptions/auto-verify-alg", "DrbdOptions/auto-verify-algo-allowed-list"}
 	return slices.Contains(keys, key) || inNamespace(key, "Internal/", "StorDriver/internal/", "Satellite/")
 }
 
-// isFree reports whether a key is in a namespace whose keys the user chooses.
-func isFree(key string) bool {
+// isUserDefined reports whether key is in a namespace whose keys the user chooses.
+func isUserDefined(key string) bool {
 	return inNamespace(key, "Aux/", "Autoplacer/Weights/", "Cache/Features/", "Cache/Policy/", "EBS/Tags/")
 }
 
@@ -24,8 +25,8 @@ func inNamespace(key string, namespaces ...string) bool {
 	return slices.ContainsFunc(namespaces, func(n string) bool { return strings.HasPrefix(key, n) })
 }
 
-// keepSettable leaves out the properties that no user can set, because they are refused when the file is
-// applied. It returns those of them that another cluster would lack.
+// keepSettable removes the properties that users cannot set, because applying the file would fail on them. It
+// returns the removed properties that another cluster would not derive automatically.
 func (c *Cluster) keepSettable(known map[string]map[string]v1.PropsInfo) (omitted []string) {
 	settable := map[string]bool{}
 	for _, class := range known {
@@ -38,7 +39,7 @@ func (c *Cluster) keepSettable(known map[string]map[string]v1.PropsInfo) (omitte
 			switch {
 			case isDerived(k):
 				delete(props, k)
-			case !settable[k] && !isFree(k):
+			case !settable[k] && !isUserDefined(k):
 				delete(props, k)
 				omitted = append(omitted, "property "+k+" of "+owner)
 			}
@@ -58,7 +59,7 @@ func (c *Cluster) keepSettable(known map[string]map[string]v1.PropsInfo) (omitte
 		}
 	}
 	for _, r := range c.Resources {
-		// A quorum that the controller has chosen would become a fixed setting of the user.
+		// Exporting a quorum that the controller chose would turn it into a fixed user setting.
 		if !strings.EqualFold(r.Props["Internal/Drbd/QuorumSetBy"], "user") {
 			delete(r.Props, "DrbdOptions/Resource/quorum")
 		}

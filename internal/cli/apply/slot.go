@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Flags that are settings, and not a state.
+// The flags that are settings rather than state.
 const (
 	flagGross     = "GROSS_SIZE"
 	flagEncrypted = "ENCRYPTED"
@@ -21,14 +21,14 @@ func slotsOf[T interface{ slot() Slot }](list []T) []Slot {
 	return out
 }
 
-// checkSlots refuses lists whose numbers are ambiguous, and flags that are not among the allowed ones.
+// checkSlots rejects ambiguous volume numbers and flags that are not allowed.
 func checkSlots(owner string, slots []Slot, allowed ...string) error {
 	for i, s := range slots {
 		if (s.Number == nil) != (slots[0].Number == nil) {
-			return fmt.Errorf("%s: only some entries have a 'volume_number'; give it to all of them", owner)
+			return fmt.Errorf("%s: only some entries have a 'volume_number'; set it on all entries", owner)
 		}
 		if s.Number != nil && indexOf(slots[:i], *s.Number) >= 0 {
-			return fmt.Errorf("%s: 'volume_number' %d is used twice; keep one of them", owner, *s.Number)
+			return fmt.Errorf("%s: 'volume_number' %d is used twice; remove one entry", owner, *s.Number)
 		}
 		for _, flag := range s.Flags {
 			if !slices.Contains(allowed, flag) {
@@ -43,8 +43,8 @@ func indexOf(slots []Slot, number int32) int {
 	return slices.IndexFunc(slots, func(s Slot) bool { return *s.Number == number })
 }
 
-// defaultSlots returns the numbers and flags that spawning gives n volumes: those of the volume groups, and
-// then the lowest free numbers.
+// defaultSlots returns the numbers and flags that spawning assigns to n volumes: first the volume groups'
+// numbers and flags, then the lowest free numbers.
 func defaultSlots(n int, groups []Slot) []Slot {
 	var out []Slot
 	for _, g := range groups[:min(n, len(groups))] {
@@ -58,9 +58,9 @@ func defaultSlots(n int, groups []Slot) []Slot {
 	return out
 }
 
-// numbered returns the wanted entries with their numbers. Entries without numbers are refused unless the
-// existing ones have the default numbers, because a guess could change the wrong volume.
-func numbered(owner string, want, have, groups []Slot) ([]Slot, error) {
+// assignNumbers returns the desired entries with their volume numbers. It rejects entries without numbers
+// unless the existing volumes have the default numbers, because a guess could change the wrong volume.
+func assignNumbers(owner string, want, have, groups []Slot) ([]Slot, error) {
 	if len(want) == 0 || want[0].Number != nil {
 		return want, nil
 	}
@@ -83,20 +83,19 @@ func numbered(owner string, want, have, groups []Slot) ([]Slot, error) {
 	for _, s := range have {
 		numbers = append(numbers, *s.Number)
 	}
-	return nil, fmt.Errorf("%s has the volume numbers %v, and the file does not say which ones it means; "+
-		"add 'volume_number' to each entry. Nothing was changed", owner, numbers)
+	return nil, fmt.Errorf("%s has the volume numbers %v, and the file does not specify which volumes it refers to; add 'volume_number' to each entry. Nothing was changed", owner, numbers)
 }
 
-// settings returns the flags that a file can have.
-func settings(flags []string) []string {
+// settableFlags returns the subset of flags that can appear in a file.
+func settableFlags(flags []string) []string {
 	return slices.DeleteFunc(flags, func(f string) bool { return f != flagGross && f != flagEncrypted })
 }
 
-// flagsStay names wanted flags that an existing object lacks.
-func (d *difference) flagsStay(what string, want, have Slot) {
+// addFlagDrift reports the desired flags that an existing object is missing.
+func (d *difference) addFlagDrift(subject string, want, have Slot) {
 	for _, flag := range want.Flags {
 		if !slices.Contains(have.Flags, flag) {
-			d.stays("%s does not have the flag %s", what, flag)
+			d.addDrift("%s does not have the flag %s", subject, flag)
 		}
 	}
 }

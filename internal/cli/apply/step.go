@@ -10,16 +10,16 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 )
 
-// step is one call that brings a cluster closer to its document.
+// step is one request that brings the cluster closer to the document.
 type step struct {
-	what    string
+	summary string
 	details []string
-	do      action
+	run     action
 }
 
 type action func(ctx context.Context, api *client.Client) (*client.Reply, error)
 
-// defaultGroup takes resources for which no other group is given.
+// defaultGroup is the group of resources that specify no group.
 const defaultGroup = "DfltRscGrp"
 
 func setController(props map[string]string) action {
@@ -100,7 +100,7 @@ func createSchedule(s v1.Schedule) action {
 func setSchedule(name string, s v1.Schedule) action {
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
 		return api.Schedules.Modify(ctx, name, v1.ScheduleModify{FullCron: s.FullCron, IncCron: s.IncCron, KeepLocal: s.KeepLocal,
-			KeepRemote: s.KeepRemote, OnFailure: s.OnFailure, MaxRetries: s.MaxRetries, DrillCron: s.DrillCron})
+			KeepRemote: s.KeepRemote, OnFailure: s.OnFailure, MaxRetries: s.MaxRetries, RestoreTestCron: s.RestoreTestCron})
 	}
 }
 
@@ -134,7 +134,7 @@ func setVolumeGroup(group string, number int32, props map[string]string) action 
 	}
 }
 
-// createResource spawns a resource from its group, which says where its replicas go.
+// createResource spawns a resource from its group, which determines the placement of its replicas.
 func createResource(r Resource) action {
 	group := r.ResourceGroup
 	if group == "" {
@@ -165,7 +165,7 @@ func createDefinition(r Resource) action {
 	}
 }
 
-// placeResource creates the replicas that the resource's group asks for.
+// placeResource creates the replicas that the resource's group requires.
 func placeResource(name string) action {
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
 		return api.Resources.Autoplace(ctx, name, v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{}})

@@ -1,14 +1,12 @@
-// Package args reads command lines the way the users' scripts write them, which is
-// the way of Python's argparse: options that take several values (-n a b c),
-// options whose value may be left out, positional lists before a last positional
-// (resource create n1 n2 RES), abbreviated long options, --opt=value, -pX and --.
-// Command line libraries such as cobra with pflag know no option with several
-// values, which is why this is our own.
+// Package args parses command lines like Python's argparse, which existing scripts rely on. It supports
+// options with several values (-n a b c), options with an optional value, positional lists before a final
+// positional (resource create n1 n2 RES), abbreviated long options, --opt=value, -pX and --. The package
+// exists because libraries such as cobra and pflag do not support options with several values.
 //
-// Unlike argparse, positionals may stand before, between and after options, and
-// an option that the command does not know is looked up among the global ones.
+// Unlike argparse, it allows positionals before, between and after options, and it looks up an option that
+// the command does not know among the global options.
 //
-// Invariant: the package decides by its declarations alone; it does no I/O.
+// Invariant: parsing depends only on the declarations. The package performs no I/O.
 package args
 
 import (
@@ -17,10 +15,10 @@ import (
 	"strings"
 )
 
-// Arity says how many values an argument takes.
+// Arity is the number of values that an argument takes.
 type Arity int
 
-// The arities; Flag takes none, One exactly one.
+// The arities. Flag takes no value, and One takes exactly one.
 const (
 	One Arity = iota
 	Flag
@@ -31,74 +29,74 @@ const (
 
 // Arg declares an option or a positional.
 type Arg struct {
-	// Names are the option's spellings with dashes; none for a positional.
+	// Names lists the option's names, including dashes. It is empty for a positional.
 	Names []string
-	// Dest is the key of the value.
+	// Dest is the key under which the value is stored.
 	Dest string
-	// Meta stands for the value in help texts.
+	// Meta is the placeholder for the value in help texts.
 	Meta  string
 	Arity Arity
-	// Choices limits the values.
+	// Choices lists the allowed values.
 	Choices []string
-	// Help is one sentence for the user.
+	// Help is a one-sentence description for the user.
 	Help string
 	// Required makes an option mandatory.
 	Required bool
 	// Hidden keeps the option out of usage and help.
 	Hidden bool
-	// Default is the value when the argument is not given.
+	// Default is the value to use if the argument is not given.
 	Default string
 
 	group    string
 	isInt    bool
 	min, max *int64
 	foldCase bool
-	hideRaw  bool
+	isSecret bool
 }
 
-// Int makes the values whole numbers.
+// Int requires the values to be integers.
 func (a *Arg) Int() *Arg { a.isInt = true; return a }
 
-// Range makes the values whole numbers within limits.
+// Range requires the values to be integers between min and max, inclusive.
 func (a *Arg) Range(min, max int64) *Arg {
 	a.isInt, a.min, a.max = true, &min, &max
 	return a
 }
 
-// Choose limits the values.
+// Choose restricts the values to choices.
 func (a *Arg) Choose(choices ...string) *Arg { a.Choices = choices; return a }
 
-// Fold makes the case of a choice not matter: the value is the choice's spelling.
-func (a *Arg) Fold() *Arg { a.foldCase = true; return a }
+// IgnoreCase matches choices case-insensitively. The stored value has the spelling of the choice.
+func (a *Arg) IgnoreCase() *Arg { a.foldCase = true; return a }
 
-// Many makes the option take one or more values.
-func (a *Arg) Many() *Arg { a.Arity = OneOrMore; return a }
+// OneOrMore makes the argument take one or more values.
+func (a *Arg) OneOrMore() *Arg { a.Arity = OneOrMore; return a }
 
-// Any makes the argument take any number of values.
-func (a *Arg) Any() *Arg { a.Arity = ZeroOrMore; return a }
+// ZeroOrMore makes the argument take any number of values.
+func (a *Arg) ZeroOrMore() *Arg { a.Arity = ZeroOrMore; return a }
 
-// Maybe makes the value optional.
-func (a *Arg) Maybe() *Arg { a.Arity = Optional; return a }
+// Optional makes the value optional.
+func (a *Arg) Optional() *Arg { a.Arity = Optional; return a }
 
-// Exclusive puts the option into a group of which only one may be given.
+// Exclusive adds the option to a group of mutually exclusive options.
 func (a *Arg) Exclusive(group string) *Arg { a.group = group; return a }
 
-// Must makes an option mandatory.
-func (a *Arg) Must() *Arg { a.Required = true; return a }
+// Require makes an option mandatory.
+func (a *Arg) Require() *Arg { a.Required = true; return a }
 
-// As sets how the value is called in help texts.
-func (a *Arg) As(meta string) *Arg { a.Meta = meta; return a }
+// Metavar sets the placeholder for the value in help texts.
+func (a *Arg) Metavar(meta string) *Arg { a.Meta = meta; return a }
 
-// Or sets the default.
-func (a *Arg) Or(value string) *Arg { a.Default = value; return a }
+// WithDefault sets the default value.
+func (a *Arg) WithDefault(value string) *Arg { a.Default = value; return a }
 
 // Hide keeps the option out of the help.
 func (a *Arg) Hide() *Arg { a.Hidden = true; return a }
 
 // Secret keeps the value out of error messages.
-func (a *Arg) Secret() *Arg { a.hideRaw = true; return a }
+func (a *Arg) Secret() *Arg { a.isSecret = true; return a }
 
-// Label is how error messages call the argument.
+// Label returns the name of the argument for error messages.
 func (a *Arg) Label() string {
 	if len(a.Names) > 0 {
 		return strings.Join(a.Names, "/")
@@ -106,7 +104,7 @@ func (a *Arg) Label() string {
 	return a.Dest
 }
 
-// check validates one value and gives its normal spelling.
+// check validates a value and returns its canonical spelling.
 func (a *Arg) check(v string) (string, error) {
 	if len(a.Choices) > 0 {
 		for _, c := range a.Choices {
@@ -138,7 +136,9 @@ func (a *Arg) inRange(v string) error {
 	if err != nil {
 		return fmt.Errorf("argument %s: invalid int value: '%s'", a.Label(), v)
 	}
-	if a.min != nil && n < *a.min || a.max != nil && n > *a.max {
+	tooSmall := a.min != nil && n < *a.min
+	tooLarge := a.max != nil && n > *a.max
+	if tooSmall || tooLarge {
 		return fmt.Errorf("argument %s: %s is not in the range [%d..%d]", a.Label(), v, *a.min, *a.max)
 	}
 	return nil
@@ -152,25 +152,25 @@ func quoteAll(list []string) string {
 	return strings.Join(out, ", ")
 }
 
-// Error is a wrong command line.
+// Error reports an invalid command line.
 type Error struct {
-	// Prog is the command with its objects and verbs.
+	// Prog is the full name of the command, including the binary.
 	Prog string
 	// Usage is the usage text of the command.
 	Usage string
 	Msg   string
 }
 
-// Error is the message alone.
+// Error returns the message without the usage text.
 func (e *Error) Error() string { return e.Prog + ": error: " + e.Msg }
 
-// Values are the parsed arguments of one command.
+// Values holds the parsed arguments of one command.
 type Values struct {
 	lists map[string][]string
 	given map[string]bool
 }
 
-// NewValues makes an empty set, for tests and for commands run by others.
+// NewValues returns an empty set of values, for tests and for commands that other commands invoke.
 func NewValues() *Values {
 	return &Values{lists: map[string][]string{}, given: map[string]bool{}}
 }
@@ -180,10 +180,10 @@ func (v *Values) Set(dest string, values ...string) {
 	v.lists[dest], v.given[dest] = values, true
 }
 
-// Given tells whether the argument was on the command line.
+// Given reports whether the argument was on the command line.
 func (v *Values) Given(dest string) bool { return v.given[dest] }
 
-// Str is the value, or the default, or "".
+// Str returns the value, or the default, or "".
 func (v *Values) Str(dest string) string {
 	if l := v.lists[dest]; len(l) > 0 {
 		return l[0]
@@ -191,13 +191,13 @@ func (v *Values) Str(dest string) string {
 	return ""
 }
 
-// List is all values.
+// List returns all values of the argument.
 func (v *Values) List(dest string) []string { return v.lists[dest] }
 
-// Bool tells whether a flag was given.
+// Bool reports whether a flag was given.
 func (v *Values) Bool(dest string) bool { return v.given[dest] }
 
-// Int is the value as a number; Parse has checked it.
+// Int returns the value as an integer. Parse has already validated it.
 func (v *Values) Int(dest string) int64 {
 	n, err := strconv.ParseInt(v.Str(dest), 10, 64)
 	if err != nil {
@@ -206,7 +206,7 @@ func (v *Values) Int(dest string) int64 {
 	return n
 }
 
-// Int32 is a pointer to the value, nil when it was not given.
+// Int32 returns a pointer to the value, or nil if there is no value.
 func (v *Values) Int32(dest string) *int32 {
 	if v.Str(dest) == "" {
 		return nil

@@ -2,15 +2,15 @@ package args
 
 import "slices"
 
-// Expected is what the next word of a command line may be.
+// Expected describes what the next word of a command line can be.
 type Expected struct {
-	// Args are the arguments that it may be a value of.
+	// Args lists the arguments for which the word can be a value.
 	Args []*Arg
-	// Options are those that may begin with it; none where a value has to come first.
+	// Options lists the options that the word can name. It is empty if a value is required first.
 	Options []*Arg
 }
 
-// Expect tells what may come after some words, for completion. Wrong words are passed over.
+// Expect returns what can follow words, for shell completion. It skips invalid words.
 func (s *Spec) Expect(words []string) Expected {
 	p := &parser{spec: s, values: NewValues(), globals: NewValues()}
 	var pending *Arg
@@ -20,14 +20,15 @@ func (s *Spec) Expect(words []string) Expected {
 			switch {
 			case pending == nil:
 				positions++
-			case most(pending) == 1:
+			case maxValues(pending) == 1:
 				pending = nil
 			}
 			continue
 		}
 		a, attached, _, err := p.find(w)
 		pending = nil
-		if err == nil && a != nil && attached == nil && a.Arity != Flag {
+		known := err == nil && a != nil
+		if known && attached == nil && a.Arity != Flag {
 			pending = a
 		}
 	}
@@ -38,7 +39,7 @@ func (s *Spec) Expect(words []string) Expected {
 			return out
 		}
 	}
-	out.Args = append(out.Args, s.at(positions)...)
+	out.Args = append(out.Args, s.positionalsAt(positions)...)
 	for _, a := range s.options() {
 		if !a.Hidden {
 			out.Options = append(out.Options, a)
@@ -47,15 +48,15 @@ func (s *Spec) Expect(words []string) Expected {
 	return out
 }
 
-// at are the positionals that a word may belong to, by its place.
-func (s *Spec) at(place int) (out []*Arg) {
+// positionalsAt returns the positionals to which the positional word at index can belong.
+func (s *Spec) positionalsAt(index int) (out []*Arg) {
 	first, last := 0, 0
 	for _, a := range s.positionals() {
-		last += most(a)
-		if first <= place && place < last {
+		last += maxValues(a)
+		if first <= index && index < last {
 			out = append(out, a)
 		}
-		first += least(a)
+		first += minValues(a)
 	}
 	return slices.Clip(out)
 }

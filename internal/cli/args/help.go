@@ -10,7 +10,7 @@ const (
 	helpColumn   = 24
 )
 
-// Usage is the usage text with a final newline, wrapped at the width (0 is 80).
+// Usage returns the usage text with a final newline, wrapped at width. A width of 0 means 80.
 func (s *Spec) Usage(width int) string {
 	if width <= 0 {
 		width = defaultWidth
@@ -50,7 +50,7 @@ func usageOption(a *Arg) string {
 	return "[" + text + "]"
 }
 
-// valueText shows the values that an option takes.
+// valueText returns the placeholder for the values that an option takes.
 func valueText(a *Arg) string {
 	meta := a.Meta
 	if len(a.Choices) > 0 {
@@ -87,7 +87,7 @@ func usagePositional(a *Arg) string {
 	}
 }
 
-// Help is the full help text.
+// Help returns the full help text.
 func (s *Spec) Help(width int) string {
 	if width <= 0 {
 		width = defaultWidth
@@ -145,8 +145,8 @@ func helpEntry(left, right string, width int) string {
 	return left + "\n" + wrapped + "\n"
 }
 
-// Wrap breaks text at blanks so that no line is longer than the width, if a word
-// fits at all; each line gets the indent.
+// Wrap breaks text at spaces so that lines do not exceed width, unless a single word is too long. Each line
+// is prefixed with indent.
 func Wrap(text string, width int, indent string) string {
 	var lines []string
 	line := ""

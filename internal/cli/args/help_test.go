@@ -10,12 +10,12 @@ import (
 
 func TestHelp(t *testing.T) {
 	s := &args.Spec{Prog: "prog create", Description: "Makes a thing."}
-	s.Opt("-n,--nodes", "only these nodes").Many()
+	s.Opt("-n,--nodes", "only these nodes").OneOrMore()
 	s.Opt("--port,-p", "port to use").Range(1, 65535)
-	s.Opt("--kind", "kind of thing").Choose("plain", "ssl").Or("plain")
-	s.Opt("--secret", "asked for when it is left out").Maybe()
+	s.Opt("--kind", "kind of thing").Choose("plain", "ssl").WithDefault("plain")
+	s.Opt("--secret", "asked for when it is left out").Optional()
 	s.Flag("--old", "kept for old scripts").Hide()
-	s.Pos("node", "names of the nodes, which may be quite a lot of nodes in a large cluster").Any()
+	s.Pos("node", "names of the nodes, which may be quite a lot of nodes in a large cluster").ZeroOrMore()
 	s.Pos("resource", "name of the resource")
 	want := `usage: prog create [-h] [-n NODES [NODES ...]] [--port PORT]
                    [--kind {plain,ssl}] [--secret [SECRET]] [node ...]

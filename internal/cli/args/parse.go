@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// HelpDest is the key that is set when -h or --help was given: then nothing else
-// has been checked.
+// HelpDest is the key that is set if -h or --help was given. In that case the remaining arguments have not
+// been validated.
 const HelpDest = "help"
 
 type parser struct {
@@ -21,17 +21,16 @@ type parser struct {
 	tail      tail
 }
 
-// tail is an option that has taken all words up to the end of the line. What positionals lack
-// was meant for them.
+// tail is an option that consumed all words to the end of the line. If positionals are missing, its last
+// values were meant for them.
 type tail struct {
 	arg    *Arg
 	into   *Values
 	values []string
 }
 
-// Parse reads a command line. Global options go into globals, which may be nil
-// when the spec has none. With StopEarly the words from the first positional on
-// are given back.
+// Parse parses a command line. It stores global options in globals, which may be nil if the spec has none.
+// With StopEarly, it also returns the words from the first positional onward.
 func (s *Spec) Parse(words []string, globals *Values) (*Values, []string, error) {
 	p := &parser{spec: s, values: NewValues(), globals: globals, words: words, seen: map[string]*Arg{}}
 	if err := p.run(); err != nil {
@@ -75,8 +74,8 @@ func (p *parser) run() error {
 	return p.finish()
 }
 
-// isOption tells whether a word is an option rather than a value: like argparse, a
-// lone dash, a negative number and a word with a blank are values.
+// isOption reports whether a word is an option rather than a value. As in argparse, a lone dash, a negative
+// number and a word that contains a space are values.
 func (p *parser) isOption(w string) bool {
 	if len(w) < 2 || w[0] != '-' {
 		return false
@@ -90,7 +89,7 @@ func (p *parser) isOption(w string) bool {
 	return !strings.Contains(w, " ")
 }
 
-// find resolves an option word to its declaration and an attached value.
+// find resolves an option word to its declaration and its attached value, if any.
 func (p *parser) find(w string) (a *Arg, value *string, into *Values, err error) {
 	name, attached, has := strings.Cut(w, "=")
 	if has {
@@ -110,7 +109,7 @@ func (p *parser) find(w string) (a *Arg, value *string, into *Values, err error)
 	if strings.HasPrefix(w, "--") {
 		return p.abbreviation(name, value)
 	}
-	// -pX and -abc
+	// Handle -pX and -abc.
 	if a := p.spec.exact(w[:2]); a != nil {
 		v := w[2:]
 		return a, &v, p.values, nil
@@ -146,7 +145,7 @@ func (p *parser) abbreviation(name string, value *string) (*Arg, *string, *Value
 	}
 }
 
-// option takes one option with its values.
+// option consumes one option and its values.
 func (p *parser) option(w string) error {
 	a, attached, into, err := p.find(w)
 	if err != nil {
@@ -154,8 +153,8 @@ func (p *parser) option(w string) error {
 	}
 	if a == nil {
 		p.unknown = append(p.unknown, w)
-		// argparse leaves the values of an unknown option to the positionals; saying
-		// them with the option tells the user more.
+		// As in argparse, the values of an unknown option are left to the positionals. Surplus words are
+		// reported together with the option, which makes the error more useful.
 		return nil
 	}
 	if a.group != "" {
@@ -171,16 +170,17 @@ func (p *parser) option(w string) error {
 	if err != nil {
 		return err
 	}
-	if most(a) > 1 && attached == nil && len(p.words) == 0 {
+	if maxValues(a) > 1 && attached == nil && len(p.words) == 0 {
 		p.tail = tail{a, into, values}
 	}
 	return store(a, values, into)
 }
 
-// giveBack takes words from the last option that positionals lack, but leaves it one.
-func (p *parser) giveBack(lacking int) error {
-	keep := len(p.tail.values) - lacking
-	if lacking <= 0 || keep < 1 {
+// reclaimTail moves the last values of the final option to the missing positionals, provided that the option
+// keeps at least one value.
+func (p *parser) reclaimTail(missing int) error {
+	keep := len(p.tail.values) - missing
+	if missing <= 0 || keep < 1 {
 		return nil
 	}
 	p.positions = append(p.positions, p.tail.values[keep:]...)
@@ -195,7 +195,7 @@ func (p *parser) flag(a *Arg, w string, attached *string, into *Values) error {
 	if strings.HasPrefix(w, "--") || *attached == "" || strings.HasPrefix(*attached, "=") {
 		return fmt.Errorf("argument %s: ignored explicit argument '%s'", a.Label(), *attached)
 	}
-	// -ab: the rest are further short options
+	// In -ab, the remaining letters are more short options.
 	return p.option("-" + *attached)
 }
 
@@ -208,7 +208,7 @@ func (p *parser) optionValues(a *Arg, attached *string) ([]string, error) {
 		limit = len(p.words)
 	}
 	var values []string
-	for len(values) < limit && len(p.words) > 0 && p.words[0] != "--" && !p.isOption(p.words[0]) {
+	for len(values) < limit && p.nextIsValue() {
 		values = append(values, p.words[0])
 		p.words = p.words[1:]
 	}
@@ -223,12 +223,17 @@ func (p *parser) optionValues(a *Arg, attached *string) ([]string, error) {
 	return values, nil
 }
 
+// nextIsValue reports whether there is a next word and it can be the value of an option.
+func (p *parser) nextIsValue() bool {
+	return len(p.words) > 0 && p.words[0] != "--" && !p.isOption(p.words[0])
+}
+
 func store(a *Arg, values []string, into *Values) error {
 	checked := make([]string, 0, len(values))
 	for _, v := range values {
 		c, err := a.check(v)
 		if err != nil {
-			if a.hideRaw {
+			if a.isSecret {
 				return fmt.Errorf("argument %s: invalid value", a.Label())
 			}
 			return err
@@ -239,24 +244,24 @@ func store(a *Arg, values []string, into *Values) error {
 	return nil
 }
 
-// assign gives the positional words to the positionals: each takes as many as it
-// can while the ones behind it still get what they need.
+// assign distributes the positional words. Each positional takes as many words as it can while leaving enough
+// for the positionals after it.
 func (p *parser) assign() error {
 	declared := p.spec.positionals()
 	var missing []string
 	need := 0
 	for _, a := range declared {
-		need += least(a)
+		need += minValues(a)
 	}
-	if err := p.giveBack(need - len(p.positions)); err != nil {
+	if err := p.reclaimTail(need - len(p.positions)); err != nil {
 		return err
 	}
 	words := p.positions
 	for i, a := range declared {
-		need -= least(a)
-		n := min(most(a), max(len(words)-need, 0))
-		if n < least(a) {
-			missing = append(missing, metas(declared[i:])...)
+		need -= minValues(a)
+		n := min(maxValues(a), max(len(words)-need, 0))
+		if n < minValues(a) {
+			missing = append(missing, requiredMetavars(declared[i:])...)
 			break
 		}
 		if n == 0 {
@@ -274,24 +279,24 @@ func (p *parser) assign() error {
 	return nil
 }
 
-func metas(list []*Arg) []string {
+func requiredMetavars(list []*Arg) []string {
 	var out []string
 	for _, a := range list {
-		if least(a) > 0 {
+		if minValues(a) > 0 {
 			out = append(out, a.Meta)
 		}
 	}
 	return out
 }
 
-func least(a *Arg) int {
+func minValues(a *Arg) int {
 	if a.Arity == One || a.Arity == OneOrMore {
 		return 1
 	}
 	return 0
 }
 
-func most(a *Arg) int {
+func maxValues(a *Arg) int {
 	if a.Arity == One || a.Arity == Optional {
 		return 1
 	}

@@ -9,21 +9,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// sample has one argument of each kind.
+// sample returns a spec with one argument of each kind.
 func sample() *args.Spec {
 	g := &args.Spec{Prog: "prog"}
 	g.Flag("-m,--machine", "")
 	g.Opt("--controllers", "")
 	s := &args.Spec{Prog: "prog create", Global: g}
-	s.Opt("-n,--nodes", "").Many()
-	s.Opt("--storage-pool,-s", "").Any()
-	s.Opt("--regex", "").Maybe()
+	s.Opt("-n,--nodes", "").OneOrMore()
+	s.Opt("--storage-pool,-s", "").ZeroOrMore()
+	s.Opt("--regex", "").Optional()
 	s.Opt("-p,--port", "").Range(1, 65535)
-	s.Opt("--kind", "").Choose("Plain", "ssl").Fold()
+	s.Opt("--kind", "").Choose("Plain", "ssl").IgnoreCase()
 	s.Flag("--full,-f", "")
 	s.Flag("--a-one", "").Exclusive("x")
 	s.Flag("--b-two,-b", "").Exclusive("x")
-	s.Pos("node", "").Any()
+	s.Pos("node", "").ZeroOrMore()
 	s.Pos("resource", "")
 	return s
 }
@@ -37,13 +37,13 @@ func TestParse(t *testing.T) {
 		{name: "last positional is the object", line: "n1 n2 res", want: map[string][]string{"node": {"n1", "n2"}, "resource": {"res"}}},
 		{name: "list may be empty", line: "res", want: map[string][]string{"resource": {"res"}}},
 		{name: "several values", line: "res -n a b c", want: map[string][]string{"resource": {"res"}, "nodes": {"a", "b", "c"}}},
-		{name: "a later one wins", line: "res -n a -n b", want: map[string][]string{"resource": {"res"}, "nodes": {"b"}}},
+		{name: "repeated option overrides", line: "res -n a -n b", want: map[string][]string{"resource": {"res"}, "nodes": {"b"}}},
 		{name: "no value", line: "res -s --regex", want: map[string][]string{"resource": {"res"}, "storage-pool": {}, "regex": {}}},
 		{name: "attached", line: "res --port=80 --nodes=a", want: map[string][]string{"resource": {"res"}, "port": {"80"}, "nodes": {"a"}}},
 		{name: "attached to short", line: "res -p80 -na", want: map[string][]string{"resource": {"res"}, "port": {"80"}, "nodes": {"a"}}},
 		{name: "short flags together", line: "res -fb", want: map[string][]string{"resource": {"res"}, "full": nil, "b-two": nil}},
 		{name: "flags with a value", line: "res -fp80", want: map[string][]string{"resource": {"res"}, "full": nil, "port": {"80"}}},
-		{name: "an option leaves positionals what they lack", line: "--storage-pool x y res", want: map[string][]string{"resource": {"res"}, "storage-pool": {"x", "y"}}},
+		{name: "positionals reclaim values from the last option", line: "--storage-pool x y res", want: map[string][]string{"resource": {"res"}, "storage-pool": {"x", "y"}}},
 		{name: "abbreviated", line: "res --po 80 --stor x", want: map[string][]string{"resource": {"res"}, "port": {"80"}, "storage-pool": {"x"}}},
 		{name: "double dash", line: "-n a -- -x -n", want: map[string][]string{"nodes": {"a"}, "node": {"-x"}, "resource": {"-n"}}},
 		{name: "options between positionals", line: "a -p 1 b", want: map[string][]string{"node": {"a"}, "resource": {"b"}, "port": {"1"}}},
@@ -52,8 +52,8 @@ func TestParse(t *testing.T) {
 		{name: "lone dash is a value", line: "-", want: map[string][]string{"resource": {"-"}}},
 
 		{name: "too few", line: "", err: "too few arguments, missing: resource"},
-		{name: "many without value", line: "res -n", err: "argument -n/--nodes: expected at least one argument"},
-		{name: "one without value", line: "res -p", err: "argument -p/--port: expected one argument"},
+		{name: "list option without value", line: "res -n", err: "argument -n/--nodes: expected at least one argument"},
+		{name: "single-value option without value", line: "res -p", err: "argument -p/--port: expected one argument"},
 		{name: "not a number", line: "res -p x", err: "argument -p/--port: invalid int value: 'x'"},
 		{name: "out of range", line: "res -p 0", err: "argument -p/--port: 0 is not in the range [1..65535]"},
 		{name: "bad choice", line: "res --kind x", err: "argument --kind: invalid choice: 'x' (choose from 'Plain', 'ssl')"},
@@ -124,14 +124,14 @@ func TestSecretsStayOutOfErrors(t *testing.T) {
 	s.Opt("--pin", "").Int().Secret()
 	_, _, err := s.Parse([]string{"--pin", "hunter2"}, nil)
 	if err == nil || strings.Contains(err.Error(), "hunter2") {
-		t.Fatalf("error %v must not carry the value", err)
+		t.Fatalf("got error %v, want an error without the value", err)
 	}
 }
 
 func TestRequiredAndDefault(t *testing.T) {
 	s := &args.Spec{Prog: "p"}
-	s.Opt("--name", "").Must()
-	s.Opt("--kind", "").Or("x")
+	s.Opt("--name", "").Require()
+	s.Opt("--kind", "").WithDefault("x")
 	if _, _, err := s.Parse(nil, nil); err == nil || !strings.Contains(err.Error(), "argument --name is required") {
 		t.Fatalf("error %v", err)
 	}
@@ -141,8 +141,8 @@ func TestRequiredAndDefault(t *testing.T) {
 	}
 }
 
-// FuzzParse checks that no command line makes the parser panic, and that every
-// value it gives was on the command line.
+// FuzzParse checks that no command line makes the parser panic, and that every parsed value occurs in the
+// command line.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"n1 n2 res", "-n a b", "--port=1 x", "-fp80 res", "-- -x", "--", "-", "--=x", "-=", "res --regex -5"} {
 		f.Add(seed)
@@ -156,7 +156,7 @@ func FuzzParse(f *testing.F) {
 		for _, a := range sample().Args() {
 			for _, value := range v.List(a.Dest) {
 				if len(a.Choices) == 0 && !strings.Contains(line, value) {
-					t.Errorf("%q gave %s the value %q", line, a.Dest, value)
+					t.Errorf("parsing %q set %s to %q", line, a.Dest, value)
 				}
 			}
 		}

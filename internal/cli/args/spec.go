@@ -7,22 +7,22 @@ import (
 
 // Spec declares the arguments of one command.
 type Spec struct {
-	// Prog is the command with its objects and verbs.
+	// Prog is the full name of the command, including the binary.
 	Prog        string
 	Description string
-	// Epilog stands at the end of the help.
+	// Epilog is printed at the end of the help.
 	Epilog string
-	// Global are options that are accepted everywhere; its values go to the values
-	// that Parse is given for them.
+	// Global declares the options that every command accepts. Their values are stored in the globals argument
+	// of Parse.
 	Global *Spec
-	// StopEarly ends parsing at the first positional; the rest is left over.
+	// StopEarly ends parsing at the first positional. Parse returns the remaining words.
 	StopEarly bool
 
 	args []*Arg
 }
 
-// Opt declares an option with one value; names are comma separated, the first long
-// one gives the key.
+// Opt declares an option with one value. names is a comma-separated list, and the first long name determines
+// the key.
 func (s *Spec) Opt(names, help string) *Arg {
 	a := &Arg{Names: strings.Split(names, ","), Help: help}
 	a.Dest = dest(a.Names)
@@ -54,7 +54,7 @@ func dest(names []string) string {
 	return strings.TrimLeft(names[0], "-")
 }
 
-// Args are all declared arguments.
+// Args returns all declared arguments.
 func (s *Spec) Args() []*Arg { return s.args }
 
 func (s *Spec) positionals() []*Arg {
@@ -77,7 +77,7 @@ func (s *Spec) options() []*Arg {
 	return out
 }
 
-// exact finds an option by a full spelling.
+// exact returns the option with exactly this name, or nil.
 func (s *Spec) exact(name string) *Arg {
 	for _, a := range s.args {
 		if slices.Contains(a.Names, name) {
@@ -87,7 +87,7 @@ func (s *Spec) exact(name string) *Arg {
 	return nil
 }
 
-// abbreviated finds the options that a shortened long option may mean.
+// abbreviated returns the options that an abbreviated long option matches.
 func (s *Spec) abbreviated(name string) (matches []*Arg, spellings []string) {
 	for _, a := range s.args {
 		for _, n := range a.Names {
@@ -102,7 +102,7 @@ func (s *Spec) abbreviated(name string) (matches []*Arg, spellings []string) {
 	return matches, spellings
 }
 
-// hasNumberOption tells whether -1 could be an option here.
+// hasNumberOption reports whether any option name looks like a negative number, such as -1.
 func (s *Spec) hasNumberOption() bool {
 	for _, a := range s.args {
 		if slices.ContainsFunc(a.Names, isNegativeNumber) {
@@ -117,19 +117,21 @@ func isNegativeNumber(s string) bool {
 		return false
 	}
 	for i, r := range s[1:] {
-		if (r < '0' || r > '9') && (r != '.' || i == 0) {
+		isDigit := r >= '0' && r <= '9'
+		isDecimalPoint := r == '.' && i > 0
+		if !isDigit && !isDecimalPoint {
 			return false
 		}
 	}
 	return true
 }
 
-// InsertPos declares a positional before the one that is now at the place.
+// InsertPos declares a positional and inserts it before the positional at index at.
 func (s *Spec) InsertPos(at int, name, help string) *Arg {
 	a := &Arg{Dest: name, Meta: name, Help: help}
 	n := 0
-	for i, have := range s.args {
-		if len(have.Names) > 0 {
+	for i, existing := range s.args {
+		if len(existing.Names) > 0 {
 			continue
 		}
 		if n == at {

@@ -1,4 +1,4 @@
-// Package backup holds the commands of backups on remotes.
+// Package backup implements the commands that manage backups on remotes.
 package backup
 
 import (
@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/snapshot"
 )
 
-// Command is the object backup.
+// Command returns the backup command.
 func Command() *cli.Command {
 	return &cli.Command{Name: "backup", Aliases: []string{"b"}, Short: "Manages backups on remotes.",
 		Sub: []*cli.Command{list(), create(), remove(), restore(), abort(), verify(), queue(), ship(), info(), schedule()}}
@@ -20,7 +20,7 @@ func create() *cli.Command {
 	return &cli.Command{
 		Name: "create", Aliases: []string{"c"}, Short: "Starts a backup.",
 		Args: func(s *args.Spec) {
-			s.Flag("-f,--full", "a full backup, not an incremental one")
+			s.Flag("-f,--full", "create a full backup instead of an incremental backup")
 			s.Opt("-n,--node", "node to send from; required if the resource has unreplicated disks on several nodes")
 			s.Opt("-s,--snapshot,--source-snapshot",
 				"snapshot to send: an existing snapshot is used, otherwise it is created")
@@ -28,19 +28,19 @@ func create() *cli.Command {
 			s.Pos("resource", "resource to back up")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			b := v1.BackupCreate{RscName: c.V.Str("resource"), NodeName: c.V.Str("node"), SnapName: c.V.Str("snapshot"), Incremental: notFull(c, "full")}
+			b := v1.BackupCreate{RscName: c.Args.Str("resource"), NodeName: c.Args.Str("node"), SnapName: c.Args.Str("snapshot"), Incremental: incrementalUnless(c, "full")}
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.Create(ctx, c.V.Str("remote"), b, c.Opts()...))
+			return c.Change(api.Backups.Create(ctx, c.Args.Str("remote"), b, c.Opts()...))
 		},
 	}
 }
 
-// notFull is false when the flag was given, else absent.
-func notFull(c *cli.Call, dest string) *bool {
-	if !c.V.Bool(dest) {
+// incrementalUnless returns a pointer to false if the flag dest was given, and nil otherwise.
+func incrementalUnless(c *cli.Call, dest string) *bool {
+	if !c.Args.Bool(dest) {
 		return nil
 	}
 	no := false
@@ -48,8 +48,8 @@ func notFull(c *cli.Call, dest string) *bool {
 }
 
 func targetArgs(s *args.Spec) {
-	s.Opt("--storpool-rename", "pairs old=new of storage pools").Any()
-	s.Flag("--download-only", "fetch the data, but make no resource").Exclusive("mode")
+	s.Opt("--storpool-rename", "storage pool renames as old=new pairs").ZeroOrMore()
+	s.Flag("--download-only", "download the data without creating a resource").Exclusive("mode")
 	s.Flag("--force-restore", "restore even if the resource exists").Exclusive("mode")
 	s.Opt("--target-resource-group", "resource group of the target")
 	s.Flag("--force-move-resource-group,--force-mv-rg", "has no effect; an existing target stays in its group")
@@ -57,23 +57,23 @@ func targetArgs(s *args.Spec) {
 
 func restore() *cli.Command {
 	return &cli.Command{
-		Name: "restore", Aliases: []string{"rst"}, Short: "Makes a resource out of a backup.",
+		Name: "restore", Aliases: []string{"rst"}, Short: "Creates a resource from a backup.",
 		Args: func(s *args.Spec) {
-			s.Opt("-r,--resource", "resource the backup is of")
-			s.Opt("-s,--snapshot", "snapshot the backup is of")
-			s.Opt("--id", "id of the backup")
-			s.Opt("--passphrase", "passphrase of the cluster the backup is from; asked for when it is left out").Maybe().Secret()
+			s.Opt("-r,--resource", "source resource of the backup")
+			s.Opt("-s,--snapshot", "source snapshot of the backup")
+			s.Opt("--id", "ID of the backup")
+			s.Opt("--passphrase", "passphrase of the source cluster; prompted for if no value is given").Optional().Secret()
 			targetArgs(s)
 			s.Pos("remote", "name of the remote")
 			s.Pos("target_node", "node to restore to")
 			s.Pos("target_resource", "name of the new resource")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			pools, err := snapshot.Pairs(c.V.List("storpool-rename"), "--storpool-rename")
+			pools, err := snapshot.Pairs(c.Args.List("storpool-rename"), "--storpool-rename")
 			if err != nil {
 				return err
 			}
-			if c.V.Str("resource") == "" && c.V.Str("id") == "" {
+			if c.Args.Str("resource") == "" && c.Args.Str("id") == "" {
 				return cli.Usagef("%s backup restore: error: --resource or --id is required", c.Prog())
 			}
 			secret, _, err := c.Secret("passphrase", "Passphrase: ")
@@ -84,11 +84,11 @@ func restore() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.Restore(ctx, c.V.Str("remote"), v1.BackupRestore{
-				SrcRscName: c.V.Str("resource"), SrcSnapName: c.V.Str("snapshot"), LastBackup: c.V.Str("id"), StorPoolMap: pools,
-				TargetRscName: c.V.Str("target_resource"), Passphrase: secret, NodeName: c.V.Str("target_node"),
-				DownloadOnly: c.V.Bool("download-only"), ForceRestore: c.V.Bool("force-restore"),
-				DstRscGrp: c.V.Str("target-resource-group"), ForceMvRscGrp: c.V.Bool("force-move-resource-group"),
+			return c.Change(api.Backups.Restore(ctx, c.Args.Str("remote"), v1.BackupRestore{
+				SrcRscName: c.Args.Str("resource"), SrcSnapName: c.Args.Str("snapshot"), LastBackup: c.Args.Str("id"), StorPoolMap: pools,
+				TargetRscName: c.Args.Str("target_resource"), Passphrase: secret, NodeName: c.Args.Str("target_node"),
+				DownloadOnly: c.Args.Bool("download-only"), ForceRestore: c.Args.Bool("force-restore"),
+				DstRscGrp: c.Args.Str("target-resource-group"), ForceMvRscGrp: c.Args.Bool("force-move-resource-group"),
 			}, c.Opts()...))
 		},
 	}
@@ -103,14 +103,14 @@ func ship() *cli.Command {
 			s.Opt("--target-net-if", "has no effect")
 			s.Opt("--target-storage-pool", "storage pool to send to")
 			targetArgs(s)
-			s.Flag("--force-full,--full", "send everything, not only what changed")
+			s.Flag("--force-full,--full", "send all data, not only the changes")
 			s.Opt("--source-snapshot", "snapshot to send: an existing snapshot is used, otherwise it is created")
 			s.Pos("remote", "name of the remote")
 			s.Pos("source_resource", "resource to send")
-			s.Pos("target_resource", "name of the resource there")
+			s.Pos("target_resource", "name of the resource in the target cluster")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			pools, err := snapshot.Pairs(c.V.List("storpool-rename"), "--storpool-rename")
+			pools, err := snapshot.Pairs(c.Args.List("storpool-rename"), "--storpool-rename")
 			if err != nil {
 				return err
 			}
@@ -118,12 +118,12 @@ func ship() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.Ship(ctx, c.V.Str("remote"), v1.BackupShip{
-				SrcNodeName: c.V.Str("source-node"), SrcRscName: c.V.Str("source_resource"), DstRscName: c.V.Str("target_resource"),
-				DstNodeName: c.V.Str("target-node"), DstNetIfName: c.V.Str("target-net-if"), DstStorPool: c.V.Str("target-storage-pool"),
-				StorPoolRename: pools, DownloadOnly: c.V.Bool("download-only"), ForceRestore: c.V.Bool("force-restore"),
-				AllowIncremental: notFull(c, "force-full"), SrcSnapName: c.V.Str("source-snapshot"),
-				DstRscGrp: c.V.Str("target-resource-group"), ForceMvRscGrp: c.V.Bool("force-move-resource-group"),
+			return c.Change(api.Backups.Ship(ctx, c.Args.Str("remote"), v1.BackupShip{
+				SrcNodeName: c.Args.Str("source-node"), SrcRscName: c.Args.Str("source_resource"), DstRscName: c.Args.Str("target_resource"),
+				DstNodeName: c.Args.Str("target-node"), DstNetIfName: c.Args.Str("target-net-if"), DstStorPool: c.Args.Str("target-storage-pool"),
+				StorPoolRename: pools, DownloadOnly: c.Args.Bool("download-only"), ForceRestore: c.Args.Bool("force-restore"),
+				AllowIncremental: incrementalUnless(c, "force-full"), SrcSnapName: c.Args.Str("source-snapshot"),
+				DstRscGrp: c.Args.Str("target-resource-group"), ForceMvRscGrp: c.Args.Bool("force-move-resource-group"),
 			}, c.Opts()...))
 		},
 	}
@@ -133,9 +133,9 @@ func abort() *cli.Command {
 	return &cli.Command{
 		Name: "abort", Aliases: []string{"a"}, Short: "Stops running backups or restores of a resource.",
 		Args: func(s *args.Spec) {
-			s.Flag("-r,--restore", "only restores")
-			s.Flag("-c,--create", "only backups")
-			s.Opt("-s,--snapshot", "only this snapshot")
+			s.Flag("-r,--restore", "abort only restores")
+			s.Flag("-c,--create", "abort only backups")
+			s.Opt("-s,--snapshot", "abort only transfers of this snapshot")
 			s.Pos("remote", "name of the remote")
 			s.Pos("resource", "name of the resource")
 		},
@@ -144,20 +144,20 @@ func abort() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.Abort(ctx, c.V.Str("remote"), v1.BackupAbort{RscName: c.V.Str("resource"),
-				Restore: c.V.Bool("restore"), Create: c.V.Bool("create"), Snapshot: c.V.Str("snapshot")}, c.Opts()...))
+			return c.Change(api.Backups.Abort(ctx, c.Args.Str("remote"), v1.BackupAbort{RscName: c.Args.Str("resource"),
+				Restore: c.Args.Bool("restore"), Create: c.Args.Bool("create"), Snapshot: c.Args.Str("snapshot")}, c.Opts()...))
 		},
 	}
 }
 
 func verify() *cli.Command {
 	return &cli.Command{
-		Name: "verify", Short: "Reads a backup back and checks it.",
+		Name: "verify", Short: "Downloads a backup and verifies it.",
 		Args: func(s *args.Spec) {
-			s.Opt("-r,--resource", "the newest backup of this resource")
-			s.Opt("--id", "the backup with this id")
-			s.Opt("-n,--node", "node that reads it")
-			s.Flag("--restore", "restore it on trial, check its file system, and remove it again")
+			s.Opt("-r,--resource", "verify the newest backup of this resource")
+			s.Opt("--id", "verify the backup with this ID")
+			s.Opt("-n,--node", "node that performs the verification")
+			s.Flag("--restore", "run a restore test: restore into a temporary volume, check its file system, and delete the volume")
 			s.Pos("remote", "name of the remote")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -165,53 +165,53 @@ func verify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.Verify(ctx, c.V.Str("remote"), v1.BackupVerify{RscName: c.V.Str("resource"),
-				LastBackup: c.V.Str("id"), NodeName: c.V.Str("node"), Restore: c.V.Bool("restore")}, c.Opts()...))
+			return c.Change(api.Backups.Verify(ctx, c.Args.Str("remote"), v1.BackupVerify{RscName: c.Args.Str("resource"),
+				LastBackup: c.Args.Str("id"), NodeName: c.Args.Str("node"), Restore: c.Args.Bool("restore")}, c.Opts()...))
 		},
 	}
 }
 
 func schedule() *cli.Command {
-	where := func(s *args.Spec) {
-		s.Opt("--rd,--resource-definition", "for this resource definition").As("RD").Exclusive("where")
-		s.Opt("--rg,--resource-group", "for this resource group").As("RG").Exclusive("where")
+	scopeArgs := func(s *args.Spec) {
+		s.Opt("--rd,--resource-definition", "for this resource definition").Metavar("RD").Exclusive("where")
+		s.Opt("--rg,--resource-group", "for this resource group").Metavar("RG").Exclusive("where")
 		s.Pos("remote_name", "name of the remote")
 		s.Pos("schedule_name", "name of the schedule")
 	}
-	enable := &cli.Command{Name: "enable", Aliases: []string{"en"}, Short: "Backs up by a schedule.", Args: func(s *args.Spec) {
+	enable := &cli.Command{Name: "enable", Aliases: []string{"en"}, Short: "Enables scheduled backups.", Args: func(s *args.Spec) {
 		s.Opt("--node,--preferred-node", "node to send from")
 		s.Opt("--target-storage-pool", "storage pool to send to")
-		s.Opt("--target-resource-name", "name of the resource there")
-		s.Opt("--storpool-rename", "pairs old=new of storage pools").Any()
+		s.Opt("--target-resource-name", "name of the resource in the target cluster")
+		s.Opt("--storpool-rename", "storage pool renames as old=new pairs").ZeroOrMore()
 		s.Flag("--force-restore", "restore even if the resource exists")
 		s.Opt("--target-resource-group", "resource group of the target")
 		s.Flag("--force-move-resource-group,--force-mv-rg", "move an existing target to the resource group")
-		where(s)
+		scopeArgs(s)
 	}, Run: enableSchedule}
-	disable := &cli.Command{Name: "disable", Aliases: []string{"dis"}, Short: "Stops backing up by a schedule.", Args: where,
+	disable := &cli.Command{Name: "disable", Aliases: []string{"dis"}, Short: "Disables scheduled backups.", Args: scopeArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.DisableSchedule(ctx, c.V.Str("remote_name"), c.V.Str("schedule_name"),
-				v1.BackupSchedule{RscName: c.V.Str("rd"), GrpName: c.V.Str("rg")}, c.Opts()...))
+			return c.Change(api.Backups.DisableSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"),
+				v1.BackupSchedule{RscName: c.Args.Str("rd"), GrpName: c.Args.Str("rg")}, c.Opts()...))
 		}}
-	forget := &cli.Command{Name: "delete", Aliases: []string{"d"}, Short: "Forgets whether a schedule is enabled here.", Args: where,
+	deleteCmd := &cli.Command{Name: "delete", Aliases: []string{"d"}, Short: "Removes the setting that enables or disables a schedule at this level.", Args: scopeArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			opts := queries(c, map[string]string{"rd": "rsc_dfn_name", "rg": "rsc_grp_name"}, nil)
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.DeleteSchedule(ctx, c.V.Str("remote_name"), c.V.Str("schedule_name"), c.Opts(opts...)...))
+			return c.Change(api.Backups.DeleteSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"), c.Opts(opts...)...))
 		}}
-	return &cli.Command{Name: "schedule", Aliases: []string{"sched"}, Short: "Says which resources a schedule backs up.",
-		Sub: []*cli.Command{enable, disable, forget}}
+	return &cli.Command{Name: "schedule", Aliases: []string{"sched"}, Short: "Selects which resources a schedule backs up.",
+		Sub: []*cli.Command{enable, disable, deleteCmd}}
 }
 
 func enableSchedule(ctx context.Context, c *cli.Call) error {
-	pools, err := snapshot.Pairs(c.V.List("storpool-rename"), "--storpool-rename")
+	pools, err := snapshot.Pairs(c.Args.List("storpool-rename"), "--storpool-rename")
 	if err != nil {
 		return err
 	}
@@ -219,9 +219,9 @@ func enableSchedule(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Change(api.Backups.EnableSchedule(ctx, c.V.Str("remote_name"), c.V.Str("schedule_name"), v1.BackupSchedule{
-		RscName: c.V.Str("rd"), GrpName: c.V.Str("rg"), NodeName: c.V.Str("node"), DstStorPool: c.V.Str("target-storage-pool"),
-		StorPoolRename: pools, ForceRestore: c.V.Bool("force-restore"), DstRscName: c.V.Str("target-resource-name"),
-		DstRscGrp: c.V.Str("target-resource-group"), ForceMvRscGrp: c.V.Bool("force-move-resource-group"),
+	return c.Change(api.Backups.EnableSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"), v1.BackupSchedule{
+		RscName: c.Args.Str("rd"), GrpName: c.Args.Str("rg"), NodeName: c.Args.Str("node"), DstStorPool: c.Args.Str("target-storage-pool"),
+		StorPoolRename: pools, ForceRestore: c.Args.Bool("force-restore"), DstRscName: c.Args.Str("target-resource-name"),
+		DstRscGrp: c.Args.Str("target-resource-group"), ForceMvRscGrp: c.Args.Bool("force-move-resource-group"),
 	}, c.Opts()...))
 }

@@ -20,16 +20,16 @@ func list() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the backups on a remote.",
 		Args: func(s *args.Spec) {
-			s.Opt("-r,--resource", "only of this resource")
-			s.Opt("-s,--snapshot", "only of this snapshot")
-			s.Flag("-o,--others", "print what is on the remote and is no backup")
-			s.Flag("-i,--show-id", "add a column with the backup's id")
+			s.Opt("-r,--resource", "only backups of this resource")
+			s.Opt("-s,--snapshot", "only backups of this snapshot")
+			s.Flag("-o,--others", "list the files on the remote that are not backups")
+			s.Flag("-i,--show-id", "add a column with the backup ID")
 			cli.Pastable(s)
 			s.Pos("remote_name", "name of the remote")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.BackupList, error) {
-				return api.Backups.List(ctx, c.V.Str("remote_name"),
+				return api.Backups.List(ctx, c.Args.Str("remote_name"),
 					append(o, queries(c, map[string]string{"resource": "rsc_name", "snapshot": "snap_name"}, nil)...)...)
 			}, nil, func(l v1.BackupList) error { return show(c, l) })
 		},
@@ -37,7 +37,7 @@ func list() *cli.Command {
 }
 
 func show(c *cli.Call, l v1.BackupList) error {
-	if c.V.Bool("others") {
+	if c.Args.Bool("others") {
 		t := c.Table().Columns("S3_Key")
 		if l.Other != nil {
 			for _, f := range l.Other.Files {
@@ -46,7 +46,7 @@ func show(c *cli.Call, l v1.BackupList) error {
 		}
 		return t.Render(c.Env.Out)
 	}
-	ids := c.V.Bool("show-id")
+	ids := c.Args.Bool("show-id")
 	t := c.Table().Columns("Resource", "Snapshot", "Finished_at", "Based_On", "Status")
 	if ids {
 		t.Columns("Backup_Name(ID)")
@@ -60,7 +60,7 @@ func show(c *cli.Call, l v1.BackupList) error {
 		case b.Restorable && b.FailMessages != "":
 			st = table.Colored("Damaged: "+b.FailMessages, table.Red)
 		case b.Restorable:
-			st = proven(b)
+			st = successCell(b)
 		case b.FailMessages != "":
 			st = table.Colored("Not restorable: "+b.FailMessages, table.Red)
 		}
@@ -74,7 +74,7 @@ func show(c *cli.Call, l v1.BackupList) error {
 	return t.Render(c.Env.Out)
 }
 
-// progress tells how far a backup is, and when it will be there.
+// progress formats the progress and the remaining time of a transfer.
 func progress(p *v1.BackupProgress) string {
 	if p == nil {
 		return ""
@@ -90,17 +90,17 @@ func duration(ms int64) string {
 	return (time.Duration(ms) * time.Millisecond).Round(time.Second).String()
 }
 
-// proven tells that a backup is complete, whether it was read back since, and what it lacks by now.
-func proven(b v1.Backup) table.Cell {
+// successCell returns the status of a complete backup, including its last verification and its age.
+func successCell(b v1.Backup) table.Cell {
 	text := "Success"
-	if p := b.Proof; p != nil {
+	if p := b.Verification; p != nil {
 		if p.Problem != "" {
-			return table.Colored("Check failed: "+p.Problem, table.Red)
+			return table.Colored("Verification failed: "+p.Problem, table.Red)
 		}
-		text += ", " + proofText(p)
+		text += ", " + verificationText(p)
 	}
 	if b.AgeMS > 0 {
-		text += ", newest: lacks the last " + duration(b.AgeMS)
+		text += ", newest, age " + duration(b.AgeMS)
 	}
 	if b.Progress != nil {
 		text += ", " + b.Progress.Kind + progress(b.Progress)
@@ -114,28 +114,28 @@ func proven(b v1.Backup) table.Cell {
 	return table.Colored(text, table.Lime)
 }
 
-func proofText(p *v1.BackupProof) string {
-	how, checked := "read back", ""
+func verificationText(p *v1.BackupVerification) string {
+	method, checked := "verified", ""
 	if p.Restored {
-		how = "restored on trial"
+		method = "restore-tested"
 	}
 	if p.FileSystem != "" {
 		checked = ", " + p.FileSystem + " checked"
 	}
-	return fmt.Sprintf("%s %s (%s in %s%s)", how, cli.Date(p.Timestamp), cli.FormatSize(p.SizeKiB), duration(p.TookMS), checked)
+	return fmt.Sprintf("%s %s (%s in %s%s)", method, cli.Date(p.Timestamp), cli.FormatSize(p.SizeKiB), duration(p.DurationMS), checked)
 }
 
-// queries turns options into query parameters: texts by their value, flags by
-// True.
+// queries converts options to query parameters. texts and flags map option keys to parameter names. A text
+// option is sent with its value, and a flag as "True".
 func queries(c *cli.Call, texts, flags map[string]string) []client.Option {
 	var opts []client.Option
 	for dest, key := range texts {
-		if v := c.V.Str(dest); v != "" {
+		if v := c.Args.Str(dest); v != "" {
 			opts = append(opts, client.Query(key, v))
 		}
 	}
 	for dest, key := range flags {
-		if c.V.Bool(dest) {
+		if c.Args.Bool(dest) {
 			opts = append(opts, client.Query(key, "True"))
 		}
 	}
@@ -143,21 +143,21 @@ func queries(c *cli.Call, texts, flags map[string]string) []client.Option {
 }
 
 func queue() *cli.Command {
-	return &cli.Command{Name: "queue", Aliases: []string{"q"}, Short: "Shows waiting shipments.", Sub: []*cli.Command{{
-		Name: "list", Aliases: []string{"l"}, Short: "Prints the shipments that wait.",
+	return &cli.Command{Name: "queue", Aliases: []string{"q"}, Short: "Shows queued shipments.", Sub: []*cli.Command{{
+		Name: "list", Aliases: []string{"l"}, Short: "Prints the queued shipments.",
 		Args: func(s *args.Spec) {
-			s.Opt("-n,--nodes", "only of these nodes").Any()
-			s.Opt("-s,--snaps,--snapshots", "only of these snapshots").Any()
-			s.Opt("--rscs,--resources", "only of these resources").Any()
-			s.Opt("--remotes", "only to these remotes").Any()
-			s.Flag("--show-reason", "add a column with what each shipment waits for")
+			s.Opt("-n,--nodes", "only shipments from these nodes").ZeroOrMore()
+			s.Opt("-s,--snaps,--snapshots", "only shipments of these snapshots").ZeroOrMore()
+			s.Opt("--rscs,--resources", "only shipments of these resources").ZeroOrMore()
+			s.Opt("--remotes", "only shipments to these remotes").ZeroOrMore()
+			s.Flag("--show-reason", "add a column with the reason why each shipment is waiting")
 			s.Flag("--snap-to-node,--stn,--s2n", "print the nodes per snapshot")
 			cli.Pastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.BackupQueues, error) {
-				o = append(o, client.Filter("nodes", c.V.List("nodes")...), client.Filter("snapshots", c.V.List("snaps")...),
-					client.Filter("resources", c.V.List("rscs")...), client.Filter("remotes", c.V.List("remotes")...))
+				o = append(o, client.Filter("nodes", c.Args.List("nodes")...), client.Filter("snapshots", c.Args.List("snaps")...),
+					client.Filter("resources", c.Args.List("rscs")...), client.Filter("remotes", c.Args.List("remotes")...))
 				return api.Backups.Queue(ctx, append(o, queries(c, nil, map[string]string{"snap-to-node": "snap_to_node"})...)...)
 			}, nil, func(q v1.BackupQueues) error { return showQueue(c, q) })
 		},
@@ -166,13 +166,13 @@ func queue() *cli.Command {
 
 func showQueue(c *cli.Call, q v1.BackupQueues) error {
 	columns := []string{"Resource", "Snapshot", "Remote", "Based_On", "Created_at", "Preferred_Node"}
-	if c.V.Bool("show-reason") {
+	if c.Args.Bool("show-reason") {
 		columns = append(columns, "Reason")
 	}
 	snap := func(s v1.SnapQueue) []string {
 		return []string{s.ResourceName, s.SnapshotName, s.RemoteName, strings.TrimSuffix(s.BasedOn, ".meta"), cli.Date(s.StartTimestamp), s.PrefNode, s.Reason}[:len(columns)]
 	}
-	if c.V.Bool("snap-to-node") {
+	if c.Args.Bool("snap-to-node") {
 		t := c.Table().Columns(append(columns, "Node")...)
 		for _, s := range q.SnapQueues {
 			for _, n := range s.Queue {
@@ -192,26 +192,26 @@ func showQueue(c *cli.Call, q v1.BackupQueues) error {
 
 func info() *cli.Command {
 	return &cli.Command{
-		Name: "info", Aliases: []string{"i"}, Short: "Prints how much a backup has to fetch and whether it fits.",
+		Name: "info", Aliases: []string{"i"}, Short: "Prints the download size of a backup and whether it fits into the target pools.",
 		Args: func(s *args.Spec) {
-			s.Opt("-r,--resource", "resource the backup is of")
-			s.Opt("-s,--snapshot", "snapshot the backup is of")
-			s.Opt("--id", "id of the backup")
+			s.Opt("-r,--resource", "source resource of the backup")
+			s.Opt("-s,--snapshot", "source snapshot of the backup")
+			s.Opt("--id", "ID of the backup")
 			s.Opt("-n,--target_node", "node to restore to")
-			s.Opt("--storpool-rename", "pairs old=new of storage pools").Any()
+			s.Opt("--storpool-rename", "storage pool renames as old=new pairs").ZeroOrMore()
 			cli.Pastable(s)
 			s.Pos("remote", "name of the remote")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			pools, err := snapshot.Pairs(c.V.List("storpool-rename"), "--storpool-rename")
+			pools, err := snapshot.Pairs(c.Args.List("storpool-rename"), "--storpool-rename")
 			if err != nil {
 				return err
 			}
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.BackupInfo, error) {
-				return api.Backups.Info(ctx, c.V.Str("remote"), v1.BackupInfoRequest{SrcRscName: c.V.Str("resource"),
-					SrcSnapName: c.V.Str("snapshot"), LastBackup: c.V.Str("id"), StorPoolMap: pools, NodeName: c.V.Str("target_node")}, o...)
+				return api.Backups.Info(ctx, c.Args.Str("remote"), v1.BackupInfoRequest{SrcRscName: c.Args.Str("resource"),
+					SrcSnapName: c.Args.Str("snapshot"), LastBackup: c.Args.Str("id"), StorPoolMap: pools, NodeName: c.Args.Str("target_node")}, o...)
 			}, nil, func(b v1.BackupInfo) error {
-				if c.G.Curl {
+				if c.Globals.Curl {
 					return nil
 				}
 				return showInfo(c, b)
@@ -226,7 +226,7 @@ func showInfo(c *cli.Call, b v1.BackupInfo) error {
 	if err := t.Render(c.Env.Out); err != nil {
 		return err
 	}
-	target := c.V.Str("target_node") != ""
+	target := c.Args.Str("target_node") != ""
 	t = c.Table().Columns("Origin_StorPool_(Type)")
 	if target {
 		t.Columns("Target_Pool", "Remaining_Free_Space")
@@ -242,14 +242,14 @@ func showInfo(c *cli.Call, b v1.BackupInfo) error {
 				cells = append(cells, remaining(p, i)...)
 			}
 			t.Row(append(cells, table.Text(v.Name), table.Text(string(v.LayerType)), table.Text(cli.FormatSize(v.DlSizeKiB)),
-				known(v.AllocSizeKiB), known(v.UsableSizeKiB))...)
+				optionalSize(v.AllocSizeKiB), optionalSize(v.UsableSizeKiB))...)
 		}
 	}
 	return t.Render(c.Env.Out)
 }
 
-// known is a size; older parts of a chain have none.
-func known(sizeKiB int64) table.Cell {
+// optionalSize formats a size, or "-" if it is unknown, as it is for the older parts of a backup chain.
+func optionalSize(sizeKiB int64) table.Cell {
 	if sizeKiB == 0 {
 		return table.Text("-")
 	}

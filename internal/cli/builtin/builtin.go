@@ -1,5 +1,5 @@
-// Package builtin holds the commands about the program itself: help, the list of
-// commands and the interactive mode.
+// Package builtin implements the commands that concern the client itself: help, the command list and
+// interactive mode.
 package builtin
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Commands are help, list-commands, interactive and exit.
+// Commands returns the help, list-commands, interactive and exit commands.
 func Commands() []*cli.Command {
 	return []*cli.Command{
 		{
@@ -18,14 +18,14 @@ func Commands() []*cli.Command {
 		},
 		{
 			Name: "help", Short: "Prints the help of a command.", Transaction: true,
-			Args: func(s *args.Spec) { s.Pos("command", "the command").Any() },
-			Run:  func(_ context.Context, c *cli.Call) error { return c.Help(c.V.List("command")) },
+			Args: func(s *args.Spec) { s.Pos("command", "the command").ZeroOrMore() },
+			Run:  func(_ context.Context, c *cli.Call) error { return c.Help(c.Args.List("command")) },
 		},
 		{
 			Name: "list-commands", Aliases: []string{"commands", "list"}, Short: "Prints all commands.", Transaction: true,
-			Args: func(s *args.Spec) { s.Flag("-t,--tree", "with sub-commands") },
+			Args: func(s *args.Spec) { s.Flag("-t,--tree", "include subcommands") },
 			Run: func(_ context.Context, c *cli.Call) error {
-				c.Printf("%s", c.App.Commandlist(c.V.Bool("tree")))
+				c.Printf("%s", c.App.CommandList(c.Args.Bool("tree")))
 				return nil
 			},
 		},

@@ -1,6 +1,6 @@
-// Package clitest is a controller for tests of the CLI: it answers reads with
-// fixed JSON files, accepts every change and remembers it. It has no behaviour of
-// a real controller, so that tests of the CLI test the CLI alone.
+// Package clitest provides a fake controller for CLI tests. It responds to reads with fixed JSON files,
+// accepts every change and records all requests. It has none of the logic of a real controller, so the tests
+// exercise only the CLI.
 package clitest
 
 import (
@@ -17,38 +17,38 @@ import (
 //go:embed testdata
 var data embed.FS
 
-// Server is the controller.
+// Server is a fake controller.
 type Server struct {
 	*httptest.Server
 
-	mu       sync.Mutex
-	requests []string
-	answers  map[string]answer
+	mu        sync.Mutex
+	requests  []string
+	responses map[string]response
 }
 
-type answer struct {
+type response struct {
 	status int
 	body   []byte
 }
 
-// New starts a controller.
+// New starts a fake controller.
 func New() *Server {
-	s := &Server{answers: map[string]answer{}}
+	s := &Server{responses: map[string]response{}}
 	s.Server = httptest.NewServer(http.HandlerFunc(s.serve))
 	return s
 }
 
-// Address is the controller as LS_CONTROLLERS wants it.
+// Address returns the controller's address in the format of LS_CONTROLLERS.
 func (s *Server) Address() string { return s.Listener.Addr().String() }
 
-// Answer sets what a method and path get from now on.
-func (s *Server) Answer(method, path string, status int, body []byte) {
+// Respond sets the response to all future requests with the given method and path.
+func (s *Server) Respond(method, path string, status int, body []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.answers[method+" "+path] = answer{status, body}
+	s.responses[method+" "+path] = response{status, body}
 }
 
-// Requests gives the requests since the last call, one line each.
+// Requests returns the requests received since the last call, one per line.
 func (s *Server) Requests() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,37 +69,37 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	s.mu.Lock()
 	s.requests = append(s.requests, line+"\n")
-	a, ok := s.answers[r.Method+" "+r.URL.Path]
+	a, ok := s.responses[r.Method+" "+r.URL.Path]
 	s.mu.Unlock()
 	if !ok {
-		a = fixed(r)
+		a = defaultResponse(r)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(a.status)
-	// A client that hung up shows in the client.
+	// A write error means that the client disconnected, which the client reports.
 	_, _ = w.Write(a.body)
 }
 
-// fixed is the answer that is not set by a test.
-func fixed(r *http.Request) answer {
+// defaultResponse returns the response to a request for which the test has set none.
+func defaultResponse(r *http.Request) response {
 	path := strings.TrimPrefix(strings.TrimRight(r.URL.Path, "/"), "/v1/")
 	if r.URL.Query().Get("dry_run") == "true" {
-		return file("plan")
+		return fileResponse("plan")
 	}
 	switch {
 	case r.Method == http.MethodGet, r.Method == http.MethodOptions, strings.HasSuffix(path, "query-size-info"), strings.HasSuffix(path, "backups/info"):
-		return file("api/" + path)
+		return fileResponse("api/" + path)
 	case strings.HasSuffix(path, "/clone"):
-		return answer{http.StatusCreated, []byte(`{"location":"/v1/x","source_name":"db","clone_name":"copy","messages":[{"ret_code":1,"message":"Clone started."}]}`)}
+		return response{http.StatusCreated, []byte(`{"location":"/v1/x","source_name":"db","clone_name":"copy","messages":[{"ret_code":1,"message":"Clone started."}]}`)}
 	default:
-		return answer{http.StatusOK, fmt.Appendf(nil, `[{"ret_code":1,"message":"%s %s"}]`, r.Method, path)}
+		return response{http.StatusOK, fmt.Appendf(nil, `[{"ret_code":1,"message":"%s %s"}]`, r.Method, path)}
 	}
 }
 
-func file(name string) answer {
+func fileResponse(name string) response {
 	text, err := data.ReadFile("testdata/" + name + ".json")
 	if err != nil {
-		return answer{http.StatusNotFound, fmt.Appendf(nil, `[{"ret_code":-4611686018427387604,"message":"%s not found"}]`, name)}
+		return response{http.StatusNotFound, fmt.Appendf(nil, `[{"ret_code":-4611686018427387604,"message":"%s not found"}]`, name)}
 	}
-	return answer{http.StatusOK, text}
+	return response{http.StatusOK, text}
 }

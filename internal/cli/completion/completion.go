@@ -1,5 +1,5 @@
-// Package completion has the scripts that make shells complete the program's command lines.
-// They ask the program itself, which asks the controller for names.
+// Package completion provides the shell completion scripts. The scripts call the client, which queries the
+// controller for object names.
 package completion
 
 import (
@@ -19,19 +19,19 @@ var (
 	fish string
 )
 
-// Commands print the scripts.
+// Commands returns the commands that print the scripts.
 func Commands() []*cli.Command {
 	return []*cli.Command{
 		{
-			Name: "completion", Short: "Prints the script that makes a shell complete commands and names.", Local: true,
+			Name: "completion", Short: "Prints the shell completion script for commands and object names.", Local: true,
 			Args: func(s *args.Spec) { s.Pos("shell", "the shell").Choose("bash", "zsh", "fish") },
 			Run: func(_ context.Context, c *cli.Call) error {
-				c.Printf("%s", map[string]string{"bash": bash, "zsh": zsh, "fish": fish}[c.V.Str("shell")])
+				c.Printf("%s", map[string]string{"bash": bash, "zsh": zsh, "fish": fish}[c.Args.Str("shell")])
 				return nil
 			},
 		},
 		{
-			// As LINSTOR's client has it.
+			// This command exists for compatibility with the LINSTOR client.
 			Name: "gen-zsh-completer", Short: "Prints the script for zsh.", Hidden: true, Local: true,
 			Run: func(_ context.Context, c *cli.Call) error { c.Printf("%s", zsh); return nil },
 		},

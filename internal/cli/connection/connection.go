@@ -1,5 +1,5 @@
-// Package connection holds the commands of node connections and resource
-// connections, which have the same verbs.
+// Package connection implements the node-connection and resource-connection commands, which have the same
+// verbs.
 package connection
 
 import (
@@ -20,9 +20,9 @@ type patch struct {
 	namespaces []string
 }
 
-// kind is what differs between the two objects.
+// kind holds the parts that differ between node connections and resource connections.
 type kind struct {
-	// resource is the positional with the resource, "" for node connections.
+	// resource is the name of the positional argument for the resource. It is empty for node connections.
 	resource string
 	modify   func(ctx context.Context, c *cli.Call, api *client.Client, nodeA, nodeB string, p patch) (*client.Reply, error)
 	props    func(ctx context.Context, c *cli.Call, nodeA, nodeB string) (map[string]string, error)
@@ -39,18 +39,18 @@ func (k kind) object(nodeA, nodeB string) []cli.Positional {
 func (k kind) commands() []*cli.Command {
 	change := func(a, b string) func(context.Context, *cli.Call, *client.Client, cli.PropsPatch) (*client.Reply, error) {
 		return func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-			return k.modify(ctx, c, api, c.V.Str(a), c.V.Str(b), patch{PropsPatch: p})
+			return k.modify(ctx, c, api, c.Args.Str(a), c.Args.Str(b), patch{PropsPatch: p})
 		}
 	}
 	options := func(name, alias string) *cli.Command {
 		return cli.DRBDOptions(name, alias, k.object("node_a", "node_b"), []cli.Section{cli.SectionPeer, cli.SectionNet}, change("node_a", "node_b"))
 	}
-	former := options("drbd-options", "opt")
-	former.Hidden = true // as LINSTOR's own guide has it
+	legacyOptions := options("drbd-options", "opt")
+	legacyOptions.Hidden = true // the name that the LINSTOR User's Guide uses
 	return []*cli.Command{
-		former,
+		legacyOptions,
 		cli.ListProperties(k.object("node_name_a", "node_name_b"), false, func(ctx context.Context, c *cli.Call) (map[string]string, error) {
-			return k.props(ctx, c, c.V.Str("node_name_a"), c.V.Str("node_name_b"))
+			return k.props(ctx, c, c.Args.Str("node_name_a"), c.Args.Str("node_name_b"))
 		}),
 		cli.SetProperty(k.object("node_name_a", "node_name_b"), change("node_name_a", "node_name_b")),
 		options("drbd-peer-options", "popt"),
@@ -73,13 +73,13 @@ func (k kind) paths() *cli.Command {
 			s.Pos("netinterface_b", "interface of the second node")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			a, b, ns := c.V.Str("node_a"), c.V.Str("node_b"), "Paths/"+c.V.Str("path_name")+"/"
+			a, b, ns := c.Args.Str("node_a"), c.Args.Str("node_b"), "Paths/"+c.Args.Str("path_name")+"/"
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
 			return c.Change(k.modify(ctx, c, api, a, b, patch{PropsPatch: cli.PropsPatch{Override: map[string]string{
-				ns + a: c.V.Str("netinterface_a"), ns + b: c.V.Str("netinterface_b")}}}))
+				ns + a: c.Args.Str("netinterface_a"), ns + b: c.Args.Str("netinterface_b")}}}))
 		},
 	}
 	remove := &cli.Command{
@@ -93,8 +93,8 @@ func (k kind) paths() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(k.modify(ctx, c, api, c.V.Str("node_a"), c.V.Str("node_b"),
-				patch{namespaces: []string{"Paths/" + c.V.Str("path_name")}}))
+			return c.Change(k.modify(ctx, c, api, c.Args.Str("node_a"), c.Args.Str("node_b"),
+				patch{namespaces: []string{"Paths/" + c.Args.Str("path_name")}}))
 		},
 	}
 	list := &cli.Command{
@@ -104,7 +104,7 @@ func (k kind) paths() *cli.Command {
 			object(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			props, err := k.props(ctx, c, c.V.Str("node_a"), c.V.Str("node_b"))
+			props, err := k.props(ctx, c, c.Args.Str("node_a"), c.Args.Str("node_b"))
 			if err != nil {
 				return err
 			}
@@ -118,7 +118,7 @@ func (k kind) paths() *cli.Command {
 
 const maxProps = 30
 
-// propsText is a short form of properties for a list.
+// propsText returns an abbreviated form of props for a table cell.
 func propsText(props map[string]string) string {
 	var parts []string
 	for _, k := range slices.Sorted(maps.Keys(props)) {
@@ -131,7 +131,7 @@ func propsText(props map[string]string) string {
 	return text
 }
 
-// NodeCommand is the object node-connection.
+// NodeCommand returns the node-connection command.
 func NodeCommand() *cli.Command {
 	k := kind{
 		modify: func(ctx context.Context, c *cli.Call, api *client.Client, a, b string, p patch) (*client.Reply, error) {
@@ -162,5 +162,7 @@ func nodeProps(ctx context.Context, c *cli.Call, a, b string) (map[string]string
 }
 
 func samePair(a, b, x, y string) bool {
-	return cli.SameName(a, x) && cli.SameName(b, y) || cli.SameName(a, y) && cli.SameName(b, x)
+	sameOrder := cli.SameName(a, x) && cli.SameName(b, y)
+	swapped := cli.SameName(a, y) && cli.SameName(b, x)
+	return sameOrder || swapped
 }

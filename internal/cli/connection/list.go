@@ -18,13 +18,13 @@ func listNodes() *cli.Command {
 			cli.GroupBy(s, "node a", "node b", "properties")
 			cli.ShowProps(s, "-s,--show-props")
 			cli.Pastable(s)
-			s.Pos("node_name_a", "only connections of this node").Maybe()
-			s.Pos("node_name_b", "and of this one").Maybe()
+			s.Pos("node_name_a", "only connections of this node").Optional()
+			s.Pos("node_name_b", "only the connection to this second node").Optional()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.NodeConnection, error) {
 				for _, p := range [][2]string{{"node_name_a", "node_a"}, {"node_name_b", "node_b"}} {
-					if v := c.V.Str(p[0]); v != "" {
+					if v := c.Args.Str(p[0]); v != "" {
 						o = append(o, client.Query(p[1], v))
 					}
 				}
@@ -36,18 +36,18 @@ func listNodes() *cli.Command {
 					cells := []table.Cell{table.Text(n.NodeA), table.Text(n.NodeB), table.Text(propsText(n.Props))}
 					t.Row(append(cells, c.PropCells(n.Props)...)...)
 				}
-				return t.GroupBy(c.V.List("groupby")...).Render(c.Env.Out)
+				return t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out)
 			})
 		},
 	}
 }
 
-// ResourceCommand is the object resource-connection.
+// ResourceCommand returns the resource-connection command.
 func ResourceCommand() *cli.Command {
 	k := kind{
 		resource: "resource_name",
 		modify: func(ctx context.Context, c *cli.Call, api *client.Client, a, b string, p patch) (*client.Reply, error) {
-			return api.Connections.ModifyResource(ctx, c.V.Str("resource_name"), a, b, v1.ResourceConnectionModify{
+			return api.Connections.ModifyResource(ctx, c.Args.Str("resource_name"), a, b, v1.ResourceConnectionModify{
 				OverrideProps: p.Override, DeleteProps: p.Delete, DeleteNamespaces: p.namespaces}, c.Opts()...)
 		},
 		props: resourceProps,
@@ -61,7 +61,7 @@ func resourceProps(ctx context.Context, c *cli.Call, a, b string) (map[string]st
 	if err != nil {
 		return nil, err
 	}
-	list, err := api.Connections.Resources(ctx, c.V.Str("resource_name"))
+	list, err := api.Connections.Resources(ctx, c.Args.Str("resource_name"))
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func listResources() *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ResourceConnection, error) {
-				return api.Connections.Resources(ctx, c.V.Str("resource_name"), o...)
+				return api.Connections.Resources(ctx, c.Args.Str("resource_name"), o...)
 			}, legacyResources, func(list []v1.ResourceConnection) error {
 				t := c.Table().Columns("Source", "Target", "Properties", "Port")
 				c.PropColumns(t)
@@ -96,13 +96,13 @@ func listResources() *cli.Command {
 					cells := []table.Cell{table.Text(r.NodeA), table.Text(r.NodeB), table.Text(propsText(r.Props)), table.Text(port)}
 					t.Row(append(cells, c.PropCells(r.Props)...)...)
 				}
-				return t.GroupBy(c.V.List("groupby")...).Render(c.Env.Out)
+				return t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out)
 			})
 		},
 	}
 }
 
-// legacyResources are connections in the v0 shape.
+// legacyResources converts connections to the v0 output format.
 func legacyResources(list []v1.ResourceConnection) any {
 	type connection struct {
 		NodeA string           `json:"node_name_1"`

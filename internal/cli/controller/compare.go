@@ -12,13 +12,13 @@ import (
 
 func compare() *cli.Command {
 	return &cli.Command{
-		Name: "compare", Short: "Says what the nodes would do by the controller's definitions, and lets them where their orders are held back.",
+		Name: "compare", Short: "Shows what the nodes would do to match the controller's database, and ends safe mode on request.",
 		Args: func(s *args.Spec) {
-			s.Flag("--confirm", "let the nodes get orders again")
-			s.Flag("--ignore-unreachable", "with --confirm: also if some nodes cannot be asked what they would do")
+			s.Flag("--confirm", "end safe mode and send instructions to the nodes again")
+			s.Flag("--ignore-unreachable", "with --confirm: proceed even if some nodes cannot be queried")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			if !c.V.Bool("confirm") {
+			if !c.Args.Bool("confirm") {
 				return showComparison(ctx, c)
 			}
 			api, err := c.API()
@@ -26,10 +26,10 @@ func compare() *cli.Command {
 				return err
 			}
 			opts := c.Opts()
-			if c.V.Bool("ignore-unreachable") {
+			if c.Args.Bool("ignore-unreachable") {
 				opts = append(opts, client.Query("ignore_unreachable", "true"))
 			}
-			return c.Change(api.Controller.Agree(ctx, opts...))
+			return c.Change(api.Controller.Confirm(ctx, opts...))
 		},
 	}
 }
@@ -38,15 +38,14 @@ func showComparison(ctx context.Context, c *cli.Call) error {
 	return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.Comparison, error) {
 		return api.Controller.Compare(ctx, o...)
 	}, nil, func(got v1.Comparison) error {
-		if got.HeldBack != "" {
-			c.Printf("%s The nodes get no orders, and stay as they are: %s.\n", c.Paint("WARNING:", table.Yellow), got.HeldBack)
+		if got.SafeMode != "" {
+			c.Printf("%s The controller is in safe mode and changes nothing on the nodes: %s.\n", c.Paint("WARNING:", table.Yellow), got.SafeMode)
 		}
 		for _, n := range got.Nodes {
 			c.PlanNode(n)
 		}
-		if got.HeldBack != "" {
-			c.Printf("\nIf that is right, '%s controller compare --confirm' lets the nodes get their orders.\n"+
-				"If not, stop the controller and put a newer copy of its database in place.\n", c.Prog())
+		if got.SafeMode != "" {
+			c.Printf("\nIf these steps are correct, run '%s controller compare --confirm' to end safe mode.\nOtherwise, stop the controller and restore a newer database backup.\n", c.Prog())
 		}
 		return nil
 	})

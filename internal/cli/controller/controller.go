@@ -1,4 +1,4 @@
-// Package controller holds the commands of the controller itself.
+// Package controller implements the commands that manage the controller.
 package controller
 
 import (
@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/resourcegroup"
 )
 
-// Command is the object controller.
+// Command returns the controller command.
 func Command() *cli.Command {
 	return &cli.Command{Name: "controller", Aliases: []string{"c"}, Short: "Manages the controller and the settings of the cluster.",
 		Sub: []*cli.Command{listProperties(), setProperty(), options(), setLogLevel(), version(), queryMaxVolumeSize(), which(), backup(), compare()}}
@@ -39,16 +39,16 @@ func options() *cli.Command {
 
 func setLogLevel() *cli.Command {
 	return &cli.Command{
-		Name: "set-log-level", Aliases: []string{"setloglevel"}, Short: "Sets the log level of the controller, or of all satellites too.",
+		Name: "set-log-level", Aliases: []string{"setloglevel"}, Short: "Sets the log level of the controller, and optionally of all satellites.",
 		Args: func(s *args.Spec) {
 			s.Flag("--library,--lib", "set the level of the libraries too")
 			s.Flag("--global", "set the level of all satellites too")
-			s.Pos("level", "new level").Choose("ERROR", "WARN", "INFO", "DEBUG", "TRACE").Fold()
+			s.Pos("level", "new level").Choose("ERROR", "WARN", "INFO", "DEBUG", "TRACE").IgnoreCase()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			level := v1.LogLevel(c.V.Str("level"))
+			level := v1.LogLevel(c.Args.Str("level"))
 			log := &v1.ControllerConfigLog{}
-			switch library, global := c.V.Bool("library"), c.V.Bool("global"); {
+			switch library, global := c.Args.Bool("library"), c.Args.Bool("global"); {
 			case library && global:
 				log.LevelGlobal = level
 			case library:
@@ -79,7 +79,7 @@ func version() *cli.Command {
 			if err != nil {
 				return err
 			}
-			if c.G.Machine {
+			if c.Globals.Machine {
 				return c.PrintJSONLine(v)
 			}
 			c.Printf("linstor controller %s; GIT-hash: %s\n", v.Version, v.GitHash)
@@ -96,13 +96,13 @@ func which() *cli.Command {
 			if err != nil {
 				return err
 			}
-			if !c.G.Curl {
+			if !c.Globals.Curl {
 				if _, err := api.Controller.Version(ctx); err != nil {
 					return err
 				}
 			}
 			uri := api.Endpoint().String()
-			if c.G.Machine {
+			if c.Globals.Machine {
 				return c.PrintJSONLine(map[string]string{"controller_uri": uri})
 			}
 			c.Printf("%s\n", uri)
@@ -113,14 +113,14 @@ func which() *cli.Command {
 
 func backup() *cli.Command {
 	return &cli.Command{
-		Name: "backupdb", Aliases: []string{"bakdb"}, Short: "Writes a copy of the controller's database.",
-		Args: func(s *args.Spec) { s.Pos("backup_name", "name of the copy") },
+		Name: "backupdb", Aliases: []string{"bakdb"}, Short: "Creates a backup of the controller's database.",
+		Args: func(s *args.Spec) { s.Pos("backup_name", "name of the backup") },
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Controller.BackupDatabase(ctx, c.V.Str("backup_name"), c.Opts()...))
+			return c.Change(api.Controller.BackupDatabase(ctx, c.Args.Str("backup_name"), c.Opts()...))
 		},
 	}
 }
@@ -130,11 +130,11 @@ func queryMaxVolumeSize() *cli.Command {
 		Name: "query-max-volume-size", Aliases: []string{"qmvs"}, Short: "Prints the largest possible volume per storage pool.",
 		Args: func(s *args.Spec) {
 			s.Opt("--storage-pool,-s", "only this storage pool")
-			s.Opt("--do-not-place-with", "avoid nodes that have one of these resources").Many()
-			s.Opt("--do-not-place-with-regex", "avoid nodes that have a resource that matches")
-			s.Opt("--replicas-on-same", "nodes with the same value of these Aux properties").Many()
-			s.Opt("--replicas-on-different", "nodes with different values of these Aux properties").Many()
-			s.Opt("--x-replicas-on-different", "pairs of an Aux property and the replicas allowed per value").Any()
+			s.Opt("--do-not-place-with", "avoid nodes that have one of these resources").OneOrMore()
+			s.Opt("--do-not-place-with-regex", "avoid nodes that have a resource whose name matches this regular expression")
+			s.Opt("--replicas-on-same", "nodes with the same value of these Aux properties").OneOrMore()
+			s.Opt("--replicas-on-different", "nodes with different values of these Aux properties").OneOrMore()
+			s.Opt("--x-replicas-on-different", "pairs of an Aux property and the number of replicas allowed per value").ZeroOrMore()
 			cli.Pastable(s)
 			s.Pos("replica_count", "number of replicas").Range(1, 1<<15)
 		},
@@ -143,7 +143,7 @@ func queryMaxVolumeSize() *cli.Command {
 			if err != nil {
 				return err
 			}
-			filter.StoragePoolList, filter.StoragePool = nil, c.V.Str("storage-pool")
+			filter.StoragePoolList, filter.StoragePool = nil, c.Args.Str("storage-pool")
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) (v1.MaxVolumeSizes, error) {
 				return api.Controller.QueryMaxVolumeSize(ctx, *filter, o...)
 			}, nil, func(m v1.MaxVolumeSizes) error { return resourcegroup.ShowMaxSizes(c, m) })

@@ -1,4 +1,4 @@
-// Package docker holds the command that serves volumes to Docker on the machine where it is called.
+// Package docker implements the command that runs the Docker volume plugin on the local host.
 package docker
 
 import (
@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli"
 )
 
-// Command is docker-volume.
+// Command returns the docker-volume command.
 func Command() *cli.Command {
 	return &cli.Command{Name: "docker-volume", Short: "Serves the cluster's volumes to Docker on this host.", Local: true,
 		Verbatim: func(ctx context.Context, env *cli.Env, words []string) error {

@@ -1,6 +1,5 @@
-// Package doctor holds the command that tells what is wrong with replicated resources
-// whose nodes have fallen out with each other, and joins them again. It shows what
-// the controller says and decides nothing itself.
+// Package doctor implements the command that diagnoses replicated resources, for example after a split brain,
+// and reconnects their nodes. It only displays the controller's results and makes no decisions of its own.
 package doctor
 
 import (
@@ -17,139 +16,139 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the command doctor.
+// Command returns the doctor command.
 func Command() *cli.Command {
 	return &cli.Command{
-		Name: "doctor", Short: "Tells what is wrong with resources, and mends split brains.",
+		Name: "doctor", Short: "Diagnoses resources and resolves split brains.",
 		Args: func(s *args.Spec) {
-			s.Opt("--survivor", "keep the data of this node; the nodes that have diverged from it take it over")
-			s.Flag("--without-snapshot", "take no snapshot of what is given up, and accept that it cannot be brought back")
-			s.Flag("--reconnect", "join the nodes again where nothing can get lost")
-			s.Pos("resource", "name of the resource (default: all)").Any()
+			s.Opt("--survivor", "keep the data of this node and overwrite the nodes that have diverged from it")
+			s.Flag("--without-snapshot", "do not snapshot the discarded data, and accept that it cannot be recovered")
+			s.Flag("--reconnect", "reconnect the nodes if no data can be lost")
+			s.Pos("resource", "name of the resource (default: all)").ZeroOrMore()
 		},
 		Run: run,
 	}
 }
 
 func run(ctx context.Context, c *cli.Call) error {
-	names := c.V.List("resource")
-	order := v1.DoctorOrder{Survivor: c.V.Str("survivor"), WithoutSnapshot: c.V.Bool("without-snapshot"), Reconnect: c.V.Bool("reconnect")}
-	if order == (v1.DoctorOrder{}) {
-		return look(ctx, c, names)
+	names := c.Args.List("resource")
+	req := v1.DoctorRequest{Survivor: c.Args.Str("survivor"), WithoutSnapshot: c.Args.Bool("without-snapshot"), Reconnect: c.Args.Bool("reconnect")}
+	if req == (v1.DoctorRequest{}) {
+		return diagnose(ctx, c, names)
 	}
 	if len(names) != 1 {
-		return errors.New("name the one resource whose nodes are to be joined")
+		return errors.New("specify exactly one resource to repair")
 	}
 	api, err := c.API()
 	if err != nil {
 		return err
 	}
-	return c.Change(api.Doctor.Order(ctx, names[0], order, c.Opts()...))
+	return c.Change(api.Doctor.Repair(ctx, names[0], req, c.Opts()...))
 }
 
-func look(ctx context.Context, c *cli.Call, names []string) error {
+func diagnose(ctx context.Context, c *cli.Call, names []string) error {
 	return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) ([]v1.Diagnosis, error) {
 		if len(names) != 1 {
 			return api.Doctor.List(ctx, append(o, client.Filter("resources", names...))...)
 		}
-		one, err := api.Doctor.Get(ctx, names[0], o...)
-		return []v1.Diagnosis{one}, err
+		diagnosis, err := api.Doctor.Get(ctx, names[0], o...)
+		return []v1.Diagnosis{diagnosis}, err
 	}, nil, func(list []v1.Diagnosis) error {
-		well := 0
+		healthy := 0
 		for _, d := range list {
 			if d.Healthy {
-				well++
+				healthy++
 				continue
 			}
 			show(c, d)
 		}
 		switch {
-		case len(list) == 1 && well == 1:
-			c.Printf("%s: all is well.\n", list[0].ResourceName)
-		case well == len(list):
-			c.Printf("All is well: %d resources.\n", well)
-		case well > 0:
-			c.Printf("All is well with the other %d.\n", well)
+		case len(list) == 1 && healthy == 1:
+			c.Printf("%s: no problems found.\n", list[0].ResourceName)
+		case healthy == len(list):
+			c.Printf("No problems found in %d resources.\n", healthy)
+		case healthy > 0:
+			c.Printf("No problems found in the other %d resources.\n", healthy)
 		}
 		return nil
 	})
 }
 
-// action says what a safe action does, and why it is safe.
-func action(a v1.DoctorAction) string {
+// describeAction describes a safe action and explains why it is safe.
+func describeAction(a v1.DoctorAction) string {
 	switch a.Kind {
-	case v1.DoctorTrust:
-		return fmt.Sprintf("let %s call its data up to date: %s.", a.Node, a.Why)
+	case v1.DoctorMarkUpToDate:
+		return fmt.Sprintf("mark the data on %s as UpToDate: %s.", a.Node, a.Reason)
 	case v1.DoctorRestart:
-		return fmt.Sprintf("let %s begin anew and connect it to %s: %s.", a.Node, a.Peer, a.Why)
+		return fmt.Sprintf("restart the resource on %s and connect it to %s: %s.", a.Node, a.Peer, a.Reason)
 	}
-	text := fmt.Sprintf("connect %s and %s again: %s.", a.Node, a.Peer, a.Why)
-	if a.Futile {
-		text += " That did not help so far."
+	text := fmt.Sprintf("reconnect %s and %s: %s.", a.Node, a.Peer, a.Reason)
+	if a.Ineffective {
+		text += " This has not helped so far."
 	}
 	return text
 }
 
-// show writes the diagnosis of one resource in sentences.
+// show prints the diagnosis of one resource.
 func show(c *cli.Call, d v1.Diagnosis) {
 	c.Printf("%s:\n", d.ResourceName)
 	for _, f := range d.Findings {
 		label := f.Kind
 		if label == v1.DoctorUnreachable {
-			label = v1.NeedUnknown // Only the satellite is known to be unreachable; status uses the same word.
+			label = v1.AlertUnknown // Only the satellite is known to be unreachable. The status command uses the same label.
 		}
-		text := "[" + label + "] " + f.Words
+		text := "[" + label + "] " + f.Message
 		if f.Since > 0 {
-			text += " Seen since " + time.UnixMilli(f.Since).Local().Format(time.DateTime) + "."
+			text += " First seen " + time.UnixMilli(f.Since).Local().Format(time.DateTime) + "."
 		}
 		if f.OutOfSyncKiB != nil {
 			text += fmt.Sprintf(" Out of sync: %d KiB.", *f.OutOfSyncKiB)
 		}
-		para(c, "  ", text)
+		printWrapped(c, "  ", text)
 		for _, a := range f.Advice {
-			para(c, "    ", a.Text)
+			printWrapped(c, "    ", a.Text)
 			if a.Command != "" {
 				c.Printf("      %s\n", a.Command)
 			}
 		}
 	}
 	if len(d.SafeActions) > 0 {
-		head := "What can be done without loss (holdfast doctor " + d.ResourceName + " --reconnect):"
-		if d.AutoHeal && !slices.ContainsFunc(d.SafeActions, func(a v1.DoctorAction) bool { return a.Futile }) {
-			head = "What Holdfast does by itself:"
+		heading := "Safe actions (holdfast doctor " + d.ResourceName + " --reconnect):"
+		if d.AutoHeal && !slices.ContainsFunc(d.SafeActions, func(a v1.DoctorAction) bool { return a.Ineffective }) {
+			heading = "Actions that Holdfast performs automatically:"
 		}
-		para(c, "  ", head)
+		printWrapped(c, "  ", heading)
 		for _, a := range d.SafeActions {
-			para(c, "    ", action(a))
+			printWrapped(c, "    ", describeAction(a))
 		}
 	}
 	for _, p := range d.Pending {
-		text := "You have chosen: " + p.Node + " takes over the data of " + strings.Join(p.Survivors, " and ") +
-			" once its own is kept in snapshot " + p.Snapshot + "."
-		if p.Waits != "" {
-			text += " Waits: " + strings.TrimSuffix(p.Waits, ".") + "."
+		text := "Pending choice: " + p.Node + " will be overwritten with the data of " + strings.Join(p.Survivors, " and ") +
+			" once its own data is saved in snapshot " + p.Snapshot + "."
+		if p.WaitingFor != "" {
+			text += " Waiting: " + strings.TrimSuffix(p.WaitingFor, ".") + "."
 		}
-		para(c, "  ", strings.TrimSpace(text+" "+p.Correction))
+		printWrapped(c, "  ", strings.TrimSpace(text+" "+p.Correction))
 	}
 	if len(d.Choices) > 0 {
-		para(c, "  ", "What you have to choose:")
+		printWrapped(c, "  ", "Choose one of the following:")
 	}
 	for _, ch := range d.Choices {
-		head := "keep the data of " + ch.Survivor
+		heading := "keep the data of " + ch.Survivor
 		if len(ch.SameData) > 0 {
-			head += ", which " + strings.Join(ch.SameData, ", ") + " has too"
+			heading += ", which is also on " + strings.Join(ch.SameData, ", ")
 		}
-		para(c, "    ", head+": "+ch.Loss)
+		printWrapped(c, "    ", heading+": "+ch.Loss)
 		if len(ch.NoSnapshot) > 0 {
-			para(c, "    ", strings.Join(ch.NoSnapshot, " ")+" Save what you need first.")
-		} else if len(ch.Losers) > 0 {
-			para(c, "    ", "A snapshot of "+strings.Join(ch.Losers, " and ")+" is taken first.")
+			printWrapped(c, "    ", strings.Join(ch.NoSnapshot, " ")+" Back up any data that you need first.")
+		} else if len(ch.Victims) > 0 {
+			printWrapped(c, "    ", "A snapshot of "+strings.Join(ch.Victims, " and ")+" is taken first.")
 		}
-		// Commands stay in one line, to be copied.
+		// Commands are not wrapped, so that they can be copied.
 		c.Printf("      %s\n", ch.Command)
 	}
 }
 
-func para(c *cli.Call, indent, text string) {
+func printWrapped(c *cli.Call, indent, text string) {
 	c.Printf("%s\n", args.Wrap(text, max(40, c.Env.Width), indent))
 }

@@ -1,4 +1,4 @@
-// Package drbdproxy holds the commands of DRBD proxies.
+// Package drbdproxy implements the commands that manage DRBD Proxy.
 package drbdproxy
 
 import (
@@ -10,53 +10,53 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object drbd-proxy.
+// Command returns the drbd-proxy command.
 func Command() *cli.Command {
 	return &cli.Command{Name: "drbd-proxy", Aliases: []string{"proxy"}, Short: "Manages DRBD proxies.",
 		Sub: []*cli.Command{enable(), disable(), options(), compression()}}
 }
 
-func pair(s *args.Spec) {
+func pairArgs(s *args.Spec) {
 	s.Pos("node_name_a", "first node")
 	s.Pos("node_name_b", "second node")
 	s.Pos("resource_name", "name of the resource")
 }
 
 func enable() *cli.Command {
-	return &cli.Command{Name: "enable", Aliases: []string{"e"}, Short: "Puts a proxy between two nodes.",
+	return &cli.Command{Name: "enable", Aliases: []string{"e"}, Short: "Enables DRBD Proxy between two nodes.",
 		Args: func(s *args.Spec) {
 			s.Opt("-p,--port", "port of the proxy").Range(1, 65535)
-			pair(s)
+			pairArgs(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceDefinitions.EnableProxy(ctx, c.V.Str("resource_name"), c.V.Str("node_name_a"), c.V.Str("node_name_b"),
-				v1.DrbdProxyEnable{Port: int32(c.V.Int("port"))}, c.Opts()...))
+			return c.Change(api.ResourceDefinitions.EnableProxy(ctx, c.Args.Str("resource_name"), c.Args.Str("node_name_a"), c.Args.Str("node_name_b"),
+				v1.DrbdProxyEnable{Port: int32(c.Args.Int("port"))}, c.Opts()...))
 		}}
 }
 
 func disable() *cli.Command {
-	return &cli.Command{Name: "disable", Aliases: []string{"d"}, Short: "Takes a proxy away.", Args: pair,
+	return &cli.Command{Name: "disable", Aliases: []string{"d"}, Short: "Disables DRBD Proxy between two nodes.", Args: pairArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceDefinitions.DisableProxy(ctx, c.V.Str("resource_name"), c.V.Str("node_name_a"), c.V.Str("node_name_b"), c.Opts()...))
+			return c.Change(api.ResourceDefinitions.DisableProxy(ctx, c.Args.Str("resource_name"), c.Args.Str("node_name_a"), c.Args.Str("node_name_b"), c.Opts()...))
 		}}
 }
 
-func names() []string {
+func optionNames() []string {
 	return []string{"memlimit", "ping-timeout", "rcvbuf-size", "read-loops", "sndbuf-size"}
 }
 
 func options() *cli.Command {
-	return &cli.Command{Name: "options", Aliases: []string{"opt"}, Short: "Sets proxy options; --unset-OPTION removes one.",
+	return &cli.Command{Name: "options", Aliases: []string{"opt"}, Short: "Sets proxy options; --unset-OPTION removes an option.",
 		Args: func(s *args.Spec) {
-			for _, n := range names() {
+			for _, n := range optionNames() {
 				s.Opt("--"+n, "proxy option")
 				s.Flag("--unset-"+n, "remove the option").Hide()
 			}
@@ -64,15 +64,15 @@ func options() *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			m := v1.DrbdProxyModify{OverrideProps: map[string]string{}}
-			for _, n := range names() {
-				switch set, unset := c.V.Given(n), c.V.Given("unset-"+n); {
+			for _, n := range optionNames() {
+				switch set, unset := c.Args.Given(n), c.Args.Given("unset-"+n); {
 				case set && unset:
 					return cli.Usagef("Error: You are not allowed to set and unset %s at the same time!", n)
 				case set:
-					if _, err := strconv.ParseUint(c.V.Str(n), 10, 63); err != nil {
-						return cli.Usagef("Error: --%s: '%s' is not a number", n, c.V.Str(n))
+					if _, err := strconv.ParseUint(c.Args.Str(n), 10, 63); err != nil {
+						return cli.Usagef("Error: --%s: '%s' is not a number", n, c.Args.Str(n))
 					}
-					m.OverrideProps["DrbdOptions/Proxy/"+n] = c.V.Str(n)
+					m.OverrideProps["DrbdOptions/Proxy/"+n] = c.Args.Str(n)
 				case unset:
 					m.DeleteProps = append(m.DeleteProps, "DrbdOptions/Proxy/"+n)
 				}
@@ -86,7 +86,7 @@ func modify(ctx context.Context, c *cli.Call, m v1.DrbdProxyModify) error {
 	if err != nil {
 		return err
 	}
-	return c.Change(api.ResourceDefinitions.ModifyProxy(ctx, c.V.Str("resource_name"), m, c.Opts()...))
+	return c.Change(api.ResourceDefinitions.ModifyProxy(ctx, c.Args.Str("resource_name"), m, c.Opts()...))
 }
 
 func compression() *cli.Command {
@@ -95,12 +95,12 @@ func compression() *cli.Command {
 		opts []string
 	}{{"none", nil}, {"zlib", []string{"level"}}, {"lz4", nil}, {"zstd", nil}, {"lzma", []string{"contexts", "depth", "dict-size",
 		"fallback-to-zlib", "lc", "level", "lp", "mf", "mode", "nice-len", "numa-threshold", "pb"}}}
-	cmd := &cli.Command{Name: "compression", Aliases: []string{"c"}, Short: "Sets how the proxy compresses."}
+	cmd := &cli.Command{Name: "compression", Aliases: []string{"c"}, Short: "Sets the compression method of the proxy."}
 	for _, k := range kinds {
-		cmd.Sub = append(cmd.Sub, &cli.Command{Name: k.name, Short: "Compression " + k.name + ".",
+		cmd.Sub = append(cmd.Sub, &cli.Command{Name: k.name, Short: "Sets the compression to " + k.name + ".",
 			Args: func(s *args.Spec) {
 				for _, o := range k.opts {
-					a := s.Opt("--"+o, "option of the compression")
+					a := s.Opt("--"+o, "compression option")
 					switch o {
 					case "fallback-to-zlib":
 						a.Choose("off", "on")
@@ -117,8 +117,8 @@ func compression() *cli.Command {
 			Run: func(ctx context.Context, c *cli.Call) error {
 				m := v1.DrbdProxyModify{CompressionType: k.name, CompressionProps: map[string]string{}}
 				for _, o := range k.opts {
-					if c.V.Given(o) {
-						m.CompressionProps["DrbdOptions/ProxyCompression/"+o] = c.V.Str(o)
+					if c.Args.Given(o) {
+						m.CompressionProps["DrbdOptions/ProxyCompression/"+o] = c.Args.Str(o)
 					}
 				}
 				return modify(ctx, c, m)

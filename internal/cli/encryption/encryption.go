@@ -1,4 +1,4 @@
-// Package encryption holds the commands of the cluster passphrase.
+// Package encryption implements the commands that manage the master passphrase.
 package encryption
 
 import (
@@ -9,21 +9,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object encryption.
+// Command returns the encryption command.
 func Command() *cli.Command {
 	return &cli.Command{Name: "encryption", Aliases: []string{"e"}, Short: "Manages the passphrase that protects the volumes' keys.",
 		Sub: []*cli.Command{enter(), create(), modify()}}
 }
 
 func passphraseArg(s *args.Spec) {
-	s.Opt("-p,--passphrase", "the passphrase; asked for when it is missing").Secret()
+	s.Opt("-p,--passphrase", "the passphrase; prompted for if omitted").Secret()
 }
 
 func enter() *cli.Command {
 	return &cli.Command{
-		Name: "enter-passphrase", Aliases: []string{"ep"}, Short: "Unlocks the keys after the controller was started.", Args: passphraseArg,
+		Name: "enter-passphrase", Aliases: []string{"ep"}, Short: "Unlocks the keys after a controller restart.", Args: passphraseArg,
 		Run: func(ctx context.Context, c *cli.Call) error {
-			secret, err := given(c, "passphrase", "Passphrase: ", false)
+			secret, err := readPassphrase(c, "passphrase", "Passphrase: ", false)
 			if err != nil {
 				return err
 			}
@@ -40,7 +40,7 @@ func create() *cli.Command {
 	return &cli.Command{
 		Name: "create-passphrase", Aliases: []string{"cp"}, Short: "Sets the first passphrase.", Args: passphraseArg,
 		Run: func(ctx context.Context, c *cli.Call) error {
-			secret, err := given(c, "passphrase", "Passphrase: ", true)
+			secret, err := readPassphrase(c, "passphrase", "Passphrase: ", true)
 			if err != nil {
 				return err
 			}
@@ -57,15 +57,15 @@ func modify() *cli.Command {
 	return &cli.Command{
 		Name: "modify-passphrase", Aliases: []string{"mp"}, Short: "Changes the passphrase.",
 		Args: func(s *args.Spec) {
-			s.Opt("--old-passphrase", "the present passphrase; asked for when it is missing").Secret()
-			s.Opt("--new-passphrase", "the new passphrase; asked for when it is missing").Secret()
+			s.Opt("--old-passphrase", "the current passphrase; prompted for if omitted").Secret()
+			s.Opt("--new-passphrase", "the new passphrase; prompted for if omitted").Secret()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			old, err := given(c, "old-passphrase", "Current passphrase: ", false)
+			old, err := readPassphrase(c, "old-passphrase", "Current passphrase: ", false)
 			if err != nil {
 				return err
 			}
-			secret, err := given(c, "new-passphrase", "New passphrase: ", true)
+			secret, err := readPassphrase(c, "new-passphrase", "New passphrase: ", true)
 			if err != nil {
 				return err
 			}
@@ -78,9 +78,10 @@ func modify() *cli.Command {
 	}
 }
 
-// given is the option's value, or what the user types, twice for a new one.
-func given(c *cli.Call, dest, prompt string, twice bool) (string, error) {
-	if s := c.V.Str(dest); s != "" {
+// readPassphrase returns the option's value or prompts for it. If twice is true, it prompts again for
+// confirmation.
+func readPassphrase(c *cli.Call, dest, prompt string, twice bool) (string, error) {
+	if s := c.Args.Str(dest); s != "" {
 		return s, nil
 	}
 	first, err := c.PromptSecret("--"+dest, prompt)
@@ -92,7 +93,7 @@ func given(c *cli.Call, dest, prompt string, twice bool) (string, error) {
 		return "", err
 	}
 	if first != second {
-		return "", cli.Usagef("Error: The passphrases are not the same")
+		return "", cli.Usagef("Error: The passphrases do not match")
 	}
 	return first, nil
 }

@@ -1,4 +1,4 @@
-// Package errorreport holds the commands of error reports.
+// Package errorreport implements the commands that list, show and delete error reports.
 package errorreport
 
 import (
@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object error-reports.
+// Command returns the error-reports command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "error-reports", Aliases: []string{"err"}, Short: "Shows the errors that controller and satellites kept.",
+	return &cli.Command{Name: "error-reports", Aliases: []string{"err"}, Short: "Shows the error reports of the controller and the satellites.",
 		Sub: []*cli.Command{list(), show(), remove()}}
 }
 
@@ -24,11 +24,11 @@ func list() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the error reports.",
 		Args: func(s *args.Spec) {
-			s.Opt("-s,--since", "only those since so long ago, such as 1d10h or 3h")
-			s.Opt("-t,--to", "only those up to the end of this day, YYYY-MM-DD")
-			s.Opt("-n,--nodes", "only those of these nodes").Many()
-			s.Opt("--report-id", "only these reports").Many()
-			s.Flag("-f,--full", "add columns with the place and the version")
+			s.Opt("-s,--since", "only reports newer than this age, such as 1d10h or 3h")
+			s.Opt("-t,--to", "only reports up to the end of this day (YYYY-MM-DD)")
+			s.Opt("-n,--nodes", "only reports from these nodes").OneOrMore()
+			s.Opt("--report-id", "only these reports").OneOrMore()
+			s.Flag("-f,--full", "add columns with the source location and the version")
 			cli.Pastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -36,10 +36,10 @@ func list() *cli.Command {
 			if err != nil {
 				return err
 			}
-			if c.G.Machine && c.G.V0 {
+			if c.Globals.Machine && c.Globals.V0 {
 				return c.PrintJSON(legacy(reports))
 			}
-			if c.G.Machine {
+			if c.Globals.Machine {
 				return c.PrintJSON(raw)
 			}
 			return showList(c, reports)
@@ -47,7 +47,7 @@ func list() *cli.Command {
 	}
 }
 
-// legacyReport has the node under the key that the v0 shape has for it.
+// legacyReport is a report in the v0 output format, which has the node under the key node_names.
 type legacyReport struct {
 	v1.ErrorReport
 	NoName   string `json:"node_name,omitempty"`
@@ -62,17 +62,17 @@ func legacy(reports []v1.ErrorReport) []legacyReport {
 	return out
 }
 
-// read asks once per node, since the endpoint takes one.
+// read sends one request per node, because the endpoint accepts only one node.
 func read(ctx context.Context, c *cli.Call) ([]v1.ErrorReport, []json.RawMessage, error) {
 	opts := []client.Option{client.Query("withContent", "False")}
-	if text := c.V.Str("since"); text != "" {
+	if text := c.Args.Str("since"); text != "" {
 		since, err := cli.Since(text, c.Env.Now())
 		if err != nil {
 			return nil, nil, err
 		}
 		opts = append(opts, client.Query("since", strconv.FormatInt(since, 10)))
 	}
-	if text := c.V.Str("to"); text != "" {
+	if text := c.Args.Str("to"); text != "" {
 		to, err := cli.EndOfDay(text)
 		if err != nil {
 			return nil, nil, err
@@ -83,7 +83,7 @@ func read(ctx context.Context, c *cli.Call) ([]v1.ErrorReport, []json.RawMessage
 	if err != nil {
 		return nil, nil, err
 	}
-	nodes := c.V.List("nodes")
+	nodes := c.Args.List("nodes")
 	if len(nodes) == 0 {
 		nodes = []string{""}
 	}
@@ -101,10 +101,10 @@ func read(ctx context.Context, c *cli.Call) ([]v1.ErrorReport, []json.RawMessage
 		}
 		var raws []json.RawMessage
 		if err := json.Unmarshal(text, &raws); err != nil {
-			return nil, nil, fmt.Errorf("error reports: %w", err)
+			return nil, nil, fmt.Errorf("cannot decode the error reports: %w", err)
 		}
 		for i, r := range list {
-			if ids := c.V.List("report-id"); len(ids) > 0 && !cli.HasFlag(ids, id(r)) {
+			if ids := c.Args.List("report-id"); len(ids) > 0 && !cli.HasFlag(ids, id(r)) {
 				continue
 			}
 			reports, raw = append(reports, r), append(raw, raws[i])
@@ -113,7 +113,7 @@ func read(ctx context.Context, c *cli.Call) ([]v1.ErrorReport, []json.RawMessage
 	return reports, raw, nil
 }
 
-// id is the report's id: the file name without its frame.
+// id returns the report's ID, which is its file name without the prefix and the extension.
 func id(r v1.ErrorReport) string {
 	return strings.TrimSuffix(strings.TrimPrefix(r.Filename, "ErrorReport-"), ".log")
 }
@@ -136,7 +136,7 @@ func exception(r v1.ErrorReport) string {
 
 func showList(c *cli.Call, reports []v1.ErrorReport) error {
 	t := c.Table().Columns("Id", "Datetime", "Node", "Exception")
-	full := c.V.Bool("full")
+	full := c.Args.Bool("full")
 	if full {
 		t.Columns("Location", "Version")
 	}
@@ -147,11 +147,11 @@ func showList(c *cli.Call, reports []v1.ErrorReport) error {
 		}
 		cells := []string{id(r), cli.Date(r.ErrorTime), module + r.NodeName, exception(r)}
 		if full {
-			place := ""
+			location := ""
 			if r.OriginFile != "" {
-				place = fmt.Sprintf("%s:%d", r.OriginFile, r.OriginLine)
+				location = fmt.Sprintf("%s:%d", r.OriginFile, r.OriginLine)
 			}
-			cells = append(cells, place, r.Version)
+			cells = append(cells, location, r.Version)
 		}
 		t.Strings(cells...)
 	}
@@ -161,30 +161,30 @@ func showList(c *cli.Call, reports []v1.ErrorReport) error {
 func show() *cli.Command {
 	return &cli.Command{
 		Name: "show", Aliases: []string{"s"}, Short: "Prints error reports.",
-		Args: func(s *args.Spec) { s.Pos("report_id", "ids of the reports").Many() },
+		Args: func(s *args.Spec) { s.Pos("report_id", "IDs of the reports").OneOrMore() },
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
 			var all []v1.ErrorReport
-			for _, name := range c.V.List("report_id") {
+			for _, name := range c.Args.List("report_id") {
 				r, err := api.ErrorReports.Get(ctx, name)
-				if c.G.Curl {
+				if c.Globals.Curl {
 					continue
 				}
 				if client.IsNotFound(err) {
-					return cli.Exitf(cli.ExitNotFound, "Error report '%s' not found on controller; 'error-reports list' shows those there are.", name)
+					return cli.Exitf(cli.ExitNotFound, "Error report '%s' not found on controller; run 'error-reports list' to see the existing reports.", name)
 				}
 				if err != nil {
 					return err
 				}
 				all = append(all, r)
-				if !c.G.Machine {
+				if !c.Globals.Machine {
 					c.Printf("%s\n", r.Text)
 				}
 			}
-			if c.G.Machine && !c.G.Curl {
+			if c.Globals.Machine && !c.Globals.Curl {
 				return c.PrintJSON(all)
 			}
 			return nil
@@ -194,18 +194,18 @@ func show() *cli.Command {
 
 func remove() *cli.Command {
 	return &cli.Command{
-		Name: "delete", Aliases: []string{"d"}, Short: "Removes error reports.",
+		Name: "delete", Aliases: []string{"d"}, Short: "Deletes error reports.",
 		Args: func(s *args.Spec) {
-			s.Opt("--nodes", "only those of these nodes").Many()
-			s.Opt("--since", "only those since so long ago or since a date")
-			s.Opt("--to", "only those until so long ago or until a date")
-			s.Opt("--exception", "only those with this exception")
-			s.Pos("id", "ids of the reports").Any()
+			s.Opt("--nodes", "only reports from these nodes").OneOrMore()
+			s.Opt("--since", "only reports newer than this age or date")
+			s.Opt("--to", "only reports older than this age or date")
+			s.Opt("--exception", "only reports with this exception")
+			s.Pos("id", "IDs of the reports").ZeroOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			d := v1.ErrorReportDelete{Nodes: c.V.List("nodes"), Exception: c.V.Str("exception")}
+			d := v1.ErrorReportDelete{Nodes: c.Args.List("nodes"), Exception: c.Args.Str("exception")}
 			for dest, dst := range map[string]*int64{"since": &d.Since, "to": &d.To} {
-				if text := c.V.Str(dest); text != "" {
+				if text := c.Args.Str(dest); text != "" {
 					ms, err := cli.SinceOrDate(text, c.Env.Now())
 					if err != nil {
 						return err
@@ -213,7 +213,7 @@ func remove() *cli.Command {
 					*dst = ms
 				}
 			}
-			for _, name := range c.V.List("id") {
+			for _, name := range c.Args.List("id") {
 				d.IDs = append(d.IDs, strings.TrimSuffix(strings.TrimPrefix(name, "ErrorReport-"), ".log"))
 			}
 			api, err := c.API()

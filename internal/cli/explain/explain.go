@@ -1,6 +1,6 @@
-// Package explain holds the command that tells why things are as they are: where a
-// resource would be placed and why, and what keeps a resource or node from being
-// in order. It shows what the controller says and decides nothing itself.
+// Package explain implements the command that explains where a resource would be placed, and why a resource
+// or node is not in its desired state. It only displays the controller's results and makes no decisions of
+// its own.
 package explain
 
 import (
@@ -18,15 +18,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/resourcegroup"
 )
 
-// Command is the object explain.
+// Command returns the explain command.
 func Command() *cli.Command {
 	return &cli.Command{
-		Name: "explain", Short: "Tells why something is as it is, or where a resource would be placed.",
+		Name: "explain", Short: "Explains the state of an object, or where a resource would be placed.",
 		Sub: []*cli.Command{placement(),
-			about("resource", "Tells what is the matter with a resource.", func(ctx context.Context, api *client.Client, name string) (json.RawMessage, error) {
+			objectCommand("resource", "Explains why a resource is not in its desired state.", func(ctx context.Context, api *client.Client, name string) (json.RawMessage, error) {
 				return api.Explain.Resource(ctx, name)
 			}),
-			about("node", "Tells what is the matter with a node.", func(ctx context.Context, api *client.Client, name string) (json.RawMessage, error) {
+			objectCommand("node", "Explains why a node is not in its desired state.", func(ctx context.Context, api *client.Client, name string) (json.RawMessage, error) {
 				return api.Explain.Node(ctx, name)
 			}),
 		},
@@ -35,31 +35,31 @@ func Command() *cli.Command {
 
 func placement() *cli.Command {
 	return &cli.Command{
-		Name: "placement", Short: "Tells where a group's next resource would be placed, and why not elsewhere.",
+		Name: "placement", Short: "Explains where a group's next resource would be placed, and why other pools were rejected.",
 		Args: func(s *args.Spec) {
-			s.Opt("-g,--resource-group", "the group (default: DfltRscGrp)").Or("DfltRscGrp")
+			s.Opt("-g,--resource-group", "resource group").WithDefault("DfltRscGrp")
 			cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,--prov")
-			s.Pos("volume_sizes", "sizes of the volumes, in GiB unless a unit is given").Any()
+			s.Pos("volume_sizes", "sizes of the volumes, in GiB unless a unit is given").ZeroOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			req, err := resourcegroup.SpawnRequest(c)
 			if err != nil {
 				return err
 			}
-			// The name is not used up: it is a dry run.
+			// This is a dry run, so the name is not reserved.
 			req.ResourceDefinitionName = "explain"
 			req.Partial = true
-			c.G.DryRun, c.VerdictsFirst = true, true
+			c.Globals.DryRun, c.PlacementFirst = true, true
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.Spawn(ctx, c.V.Str("resource-group"), req, c.Opts()...))
+			return c.Change(api.ResourceGroups.Spawn(ctx, c.Args.Str("resource-group"), req, c.Opts()...))
 		},
 	}
 }
 
-func about(kind, short string, get func(context.Context, *client.Client, string) (json.RawMessage, error)) *cli.Command {
+func objectCommand(kind, short string, get func(context.Context, *client.Client, string) (json.RawMessage, error)) *cli.Command {
 	return &cli.Command{
 		Name: kind, Short: short,
 		Args: func(s *args.Spec) {
@@ -71,55 +71,55 @@ func about(kind, short string, get func(context.Context, *client.Client, string)
 			if err != nil {
 				return err
 			}
-			raw, err := get(ctx, api, c.V.Str("name"))
+			raw, err := get(ctx, api, c.Args.Str("name"))
 			if err != nil {
 				return err
 			}
-			if c.G.Machine {
+			if c.Globals.Machine {
 				return c.PrintJSON(raw)
 			}
-			return rows(c, raw)
+			return printRows(c, raw)
 		},
 	}
 }
 
-// rows shows a list of flat objects as a table, with the columns in the order that
-// the objects have them in; anything else is printed as JSON.
-func rows(c *cli.Call, raw json.RawMessage) error {
+// printRows prints a list of flat JSON objects as a table, with the columns in the order of the objects'
+// keys. It prints any other value as JSON.
+func printRows(c *cli.Call, raw json.RawMessage) error {
 	var list []json.RawMessage
 	if json.Unmarshal(raw, &list) != nil {
 		return c.PrintJSON(raw)
 	}
 	if len(list) == 0 {
-		c.Printf("Everything is in order.\n")
+		c.Printf("No problems found.\n")
 		return nil
 	}
 	var columns []string
 	parsed := make([]map[string]any, len(list))
-	for i, one := range list {
-		if err := json.Unmarshal(one, &parsed[i]); err != nil {
+	for i, item := range list {
+		if err := json.Unmarshal(item, &parsed[i]); err != nil {
 			return c.PrintJSON(raw)
 		}
-		keys, err := keyOrder(one)
+		keys, err := keyOrder(item)
 		if err != nil {
 			return c.PrintJSON(raw)
 		}
-		columns = merge(columns, keys)
+		columns = mergeColumns(columns, keys)
 	}
 	t := c.Table().Fit(c.Env.Width).Columns(columns...)
 	for _, row := range parsed {
 		var cells []string
 		for _, k := range columns {
-			cells = append(cells, text(row[k]))
+			cells = append(cells, cellText(row[k]))
 		}
 		t.Strings(cells...)
 	}
 	return t.Render(c.Env.Out)
 }
 
-// merge adds the keys of a row that are new, each before the known one that it was
-// written before.
-func merge(columns, keys []string) []string {
+// mergeColumns adds the new keys of a row to columns. Each new key is inserted before the known key that
+// follows it in the row.
+func mergeColumns(columns, keys []string) []string {
 	at := len(columns)
 	for _, k := range slices.Backward(keys) {
 		if i := slices.Index(columns, k); i >= 0 {
@@ -131,41 +131,41 @@ func merge(columns, keys []string) []string {
 	return columns
 }
 
-// keyOrder gives an object's keys as they were written.
+// keyOrder returns the keys of a JSON object in their original order.
 func keyOrder(raw json.RawMessage) ([]string, error) {
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	if _, err := dec.Token(); err != nil {
-		return nil, fmt.Errorf("row: %w", err)
+		return nil, fmt.Errorf("invalid row: %w", err)
 	}
 	var keys []string
 	for dec.More() {
 		k, err := dec.Token()
 		if err != nil {
-			return nil, fmt.Errorf("row: %w", err)
+			return nil, fmt.Errorf("invalid row: %w", err)
 		}
 		keys = append(keys, fmt.Sprint(k))
 		var skip json.RawMessage
 		if err := dec.Decode(&skip); err != nil {
-			return nil, fmt.Errorf("row: %w", err)
+			return nil, fmt.Errorf("invalid row: %w", err)
 		}
 	}
 	return keys, nil
 }
 
-func text(v any) string {
+func cellText(v any) string {
 	switch v := v.(type) {
 	case nil:
 		return ""
 	case []any:
 		lines := make([]string, 0, len(v))
 		for _, e := range v {
-			lines = append(lines, text(e))
+			lines = append(lines, cellText(e))
 		}
 		return strings.Join(lines, "\n")
 	case map[string]any:
 		lines := make([]string, 0, len(v))
 		for _, k := range slices.Sorted(maps.Keys(v)) {
-			lines = append(lines, k+"="+text(v[k]))
+			lines = append(lines, k+"="+cellText(v[k]))
 		}
 		return strings.Join(lines, "\n")
 	default:

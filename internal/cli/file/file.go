@@ -1,4 +1,4 @@
-// Package file holds the commands of external files.
+// Package file implements the commands that manage external files.
 package file
 
 import (
@@ -14,14 +14,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object file.
+// Command returns the file command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "file", Aliases: []string{"f"}, Short: "Manages files that are written with resources.",
+	return &cli.Command{Name: "file", Aliases: []string{"f"}, Short: "Manages external files, which are deployed with resources.",
 		Sub: []*cli.Command{list(), show(), modify(), remove(),
-			place("deploy", "dep", "Writes a file wherever a resource is.", func(ctx context.Context, api *client.Client, res, file string, o ...client.Option) (*client.Reply, error) {
+			deploymentCommand("deploy", "dep", "Deploys a file to all nodes of a resource.", func(ctx context.Context, api *client.Client, res, file string, o ...client.Option) (*client.Reply, error) {
 				return api.ResourceDefinitions.DeployFile(ctx, res, file, o...)
 			}),
-			place("undeploy", "und", "Stops writing a file with a resource.", func(ctx context.Context, api *client.Client, res, file string, o ...client.Option) (*client.Reply, error) {
+			deploymentCommand("undeploy", "und", "Stops deploying a file with a resource.", func(ctx context.Context, api *client.Client, res, file string, o ...client.Option) (*client.Reply, error) {
 				return api.ResourceDefinitions.UndeployFile(ctx, res, file, o...)
 			}),
 		}}
@@ -44,23 +44,23 @@ func list() *cli.Command {
 	}
 }
 
-func name(s *args.Spec) { s.Pos("file_name", "path of the file") }
+func fileNameArg(s *args.Spec) { s.Pos("file_name", "path of the file") }
 
 func content(ctx context.Context, c *cli.Call, api *client.Client) ([]byte, error) {
-	f, err := api.Files.Get(ctx, c.V.Str("file_name"))
+	f, err := api.Files.Get(ctx, c.Args.Str("file_name"))
 	if err != nil {
 		return nil, err
 	}
 	text, err := base64.StdEncoding.DecodeString(f.Content)
 	if err != nil {
-		return nil, fmt.Errorf("content of %s: %w", f.Path, err)
+		return nil, fmt.Errorf("invalid content of %s: %w", f.Path, err)
 	}
 	return text, nil
 }
 
 func show() *cli.Command {
 	return &cli.Command{
-		Name: "show", Aliases: []string{"s"}, Short: "Prints the content of a file.", Args: name,
+		Name: "show", Aliases: []string{"s"}, Short: "Prints the content of a file.", Args: fileNameArg,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
@@ -78,7 +78,7 @@ func show() *cli.Command {
 
 func modify() *cli.Command {
 	return &cli.Command{
-		Name: "modify", Aliases: []string{"m"}, Short: "Changes a file in an editor, or takes its content from standard input.", Args: name,
+		Name: "modify", Aliases: []string{"m"}, Short: "Edits a file in an editor, or reads its content from standard input.", Args: fileNameArg,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
@@ -88,7 +88,7 @@ func modify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			f := v1.ExternalFile{Path: c.V.Str("file_name"), Content: base64.StdEncoding.EncodeToString(text)}
+			f := v1.ExternalFile{Path: c.Args.Str("file_name"), Content: base64.StdEncoding.EncodeToString(text)}
 			return c.Change(api.Files.Modify(ctx, f.Path, f, c.Opts()...))
 		},
 	}
@@ -111,22 +111,22 @@ func newContent(ctx context.Context, c *cli.Call, api *client.Client) ([]byte, e
 
 func remove() *cli.Command {
 	return &cli.Command{
-		Name: "delete", Aliases: []string{"d"}, Short: "Removes a file.", Args: name,
+		Name: "delete", Aliases: []string{"d"}, Short: "Deletes a file.", Args: fileNameArg,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Files.Delete(ctx, c.V.Str("file_name"), c.Opts()...))
+			return c.Change(api.Files.Delete(ctx, c.Args.Str("file_name"), c.Opts()...))
 		},
 	}
 }
 
-func place(verb, alias, short string, do func(context.Context, *client.Client, string, string, ...client.Option) (*client.Reply, error)) *cli.Command {
+func deploymentCommand(verb, alias, short string, send func(context.Context, *client.Client, string, string, ...client.Option) (*client.Reply, error)) *cli.Command {
 	return &cli.Command{
 		Name: verb, Aliases: []string{alias}, Short: short,
 		Args: func(s *args.Spec) {
-			name(s)
+			fileNameArg(s)
 			s.Pos("resource_name", "name of the resource")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -134,7 +134,7 @@ func place(verb, alias, short string, do func(context.Context, *client.Client, s
 			if err != nil {
 				return err
 			}
-			return c.Change(do(ctx, api, c.V.Str("resource_name"), c.V.Str("file_name"), c.Opts()...))
+			return c.Change(send(ctx, api, c.Args.Str("resource_name"), c.Args.Str("file_name"), c.Opts()...))
 		},
 	}
 }

@@ -1,4 +1,4 @@
-// Package keyvalue holds the commands of the key-value store.
+// Package keyvalue implements the commands that manage the key-value store.
 package keyvalue
 
 import (
@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object key-value-store.
+// Command returns the key-value-store command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "key-value-store", Aliases: []string{"kv"}, Short: "Keeps small data of other programs.",
+	return &cli.Command{Name: "key-value-store", Aliases: []string{"kv"}, Short: "Stores small amounts of data for other applications.",
 		Sub: []*cli.Command{list(), show(), modify()}}
 }
 
@@ -50,12 +50,12 @@ func show() *cli.Command {
 				return err
 			}
 			for _, kv := range list {
-				if cli.SameName(kv.Name, c.V.Str("instance")) {
+				if cli.SameName(kv.Name, c.Args.Str("instance")) {
 					return c.ShowProps(kv.Props)
 				}
 			}
-			// An instance exists as soon as it has a key, so one without is just empty.
-			if c.G.Machine {
+			// An instance exists only while it has keys, so an unknown instance is shown as empty.
+			if c.Globals.Machine {
 				return c.PrintJSON([]any{})
 			}
 			return c.ShowProps(nil)
@@ -65,22 +65,22 @@ func show() *cli.Command {
 
 func modify() *cli.Command {
 	return &cli.Command{
-		Name: "modify", Aliases: []string{"m"}, Short: "Sets a key; without a value the key is removed.",
+		Name: "modify", Aliases: []string{"m"}, Short: "Sets a key, or removes it if no value is given.",
 		Args: func(s *args.Spec) {
 			s.Pos("instance", "name of the instance")
 			s.Pos("key", "key")
-			s.Pos("value", "new value; none removes the key").Maybe()
+			s.Pos("value", "new value; omit it to remove the key").Optional()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			m := v1.KeyValueStoreModify{OverrideProps: map[string]string{c.V.Str("key"): c.V.Str("value")}}
-			if c.V.Str("value") == "" {
-				m = v1.KeyValueStoreModify{DeleteProps: []string{c.V.Str("key")}}
+			m := v1.KeyValueStoreModify{OverrideProps: map[string]string{c.Args.Str("key"): c.Args.Str("value")}}
+			if c.Args.Str("value") == "" {
+				m = v1.KeyValueStoreModify{DeleteProps: []string{c.Args.Str("key")}}
 			}
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.KeyValues.Modify(ctx, c.V.Str("instance"), m, c.Opts()...))
+			return c.Change(api.KeyValues.Modify(ctx, c.Args.Str("instance"), m, c.Opts()...))
 		},
 	}
 }

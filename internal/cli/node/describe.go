@@ -16,7 +16,7 @@ import (
 func describe() *cli.Command {
 	return &cli.Command{
 		Name: "describe", Aliases: []string{"dsc"}, Short: "Prints nodes with their storage pools, resources and volumes as a tree.",
-		Args: func(s *args.Spec) { s.Pos("name", "name of the node; all nodes when it is missing").Maybe() },
+		Args: func(s *args.Spec) { s.Pos("name", "name of the node; all nodes when it is missing").Optional() },
 		Run:  runDescribe,
 	}
 }
@@ -30,8 +30,8 @@ func runDescribe(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	if name := c.V.Str("name"); name != "" {
-		n, err := cli.One(nodes, "Node", name, func(n v1.Node) string { return n.Name })
+	if name := c.Args.Str("name"); name != "" {
+		n, err := cli.FindByName(nodes, "Node", name, func(n v1.Node) string { return n.Name })
 		if err != nil {
 			return err
 		}
@@ -50,14 +50,14 @@ func runDescribe(ctx context.Context, c *cli.Call) error {
 	for _, n := range nodes {
 		trees = append(trees, describeNode(n, pools, resources))
 	}
-	if c.G.Machine {
+	if c.Globals.Machine {
 		return c.PrintJSON(trees)
 	}
 	for i, t := range trees {
 		if i > 0 {
 			c.Printf("\n")
 		}
-		t.print(c, branches(!c.G.NoUTF8), "")
+		t.print(c, branches(!c.Globals.NoUTF8), "")
 	}
 	return nil
 }

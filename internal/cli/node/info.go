@@ -19,12 +19,12 @@ func info() *cli.Command {
 		Name: "info", Short: "Prints which providers and layers the nodes support.",
 		Args: func(s *args.Spec) {
 			s.Flag("-f,--full", "tell why something is not supported")
-			s.Opt("-n,--nodes", "only these nodes").Many()
+			s.Opt("-n,--nodes", "only these nodes").OneOrMore()
 			cli.Pastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.Node, error) {
-				return api.Nodes.List(ctx, append(o, client.Filter("nodes", c.V.List("nodes")...))...)
+				return api.Nodes.List(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...))...)
 			}, legacy, func(nodes []v1.Node) error { return showInfo(c, nodes) })
 		},
 	}
@@ -80,7 +80,7 @@ func showInfo(c *cli.Call, nodes []v1.Node) error {
 	if err := infoTable(c, shown, layerColumns(), func(n v1.Node) []string { return texts(n.ResourceLayers) }); err != nil {
 		return err
 	}
-	if c.V.Bool("full") {
+	if c.Args.Bool("full") {
 		reasons(c, "Unsupported storage providers", shown, func(n v1.Node) map[string][]string { return n.UnsupportedProviders })
 		reasons(c, "Unsupported resource layers", shown, func(n v1.Node) map[string][]string { return n.UnsupportedLayers })
 	}

@@ -19,7 +19,7 @@ func interfaces() *cli.Command {
 
 func connectionArgs(s *args.Spec) {
 	s.Opt("-p,--port", "port of the satellite").Range(1, 65535)
-	s.Opt("--communication-type", "whether the connection is encrypted (default: plain)").Choose("plain", "ssl").Fold()
+	s.Opt("--communication-type", "whether the connection is encrypted (default: plain)").Choose("plain", "ssl").IgnoreCase()
 	s.Flag("--active", "connect to the satellite by this interface")
 	s.Pos("node_name", "name of the node")
 }
@@ -28,15 +28,15 @@ func connectionArgs(s *args.Spec) {
 // with a port or when it was given: an interface without it is for data alone.
 func connection(c *cli.Call, name, address string) v1.NetInterface {
 	i := v1.NetInterface{Name: name, Address: address}
-	if c.V.Given("port") {
-		port := v1.FlexInt(c.V.Int("port"))
+	if c.Args.Given("port") {
+		port := v1.FlexInt(c.Args.Int("port"))
 		i.SatellitePort = &port
 		i.SatelliteEncryptionType = "plain"
 	}
-	if t := c.V.Str("communication-type"); t != "" {
+	if t := c.Args.Str("communication-type"); t != "" {
 		i.SatelliteEncryptionType = t
 	}
-	if c.V.Bool("active") {
+	if c.Args.Bool("active") {
 		active := true
 		i.IsActive = &active
 	}
@@ -56,8 +56,8 @@ func createInterface() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.CreateInterface(ctx, c.V.Str("node_name"),
-				connection(c, c.V.Str("interface_name"), c.V.Str("ip")), c.Opts()...))
+			return c.Change(api.Nodes.CreateInterface(ctx, c.Args.Str("node_name"),
+				connection(c, c.Args.Str("interface_name"), c.Args.Str("ip")), c.Opts()...))
 		},
 	}
 }
@@ -75,8 +75,8 @@ func modifyInterface() *cli.Command {
 			if err != nil {
 				return err
 			}
-			name := c.V.Str("interface_name")
-			return c.Change(api.Nodes.ModifyInterface(ctx, c.V.Str("node_name"), name, connection(c, name, c.V.Str("ip")), c.Opts()...))
+			name := c.Args.Str("interface_name")
+			return c.Change(api.Nodes.ModifyInterface(ctx, c.Args.Str("node_name"), name, connection(c, name, c.Args.Str("ip")), c.Opts()...))
 		},
 	}
 }
@@ -86,15 +86,15 @@ func deleteInterface() *cli.Command {
 		Name: "delete", Aliases: []string{"d"}, Short: "Removes network interfaces.",
 		Args: func(s *args.Spec) {
 			s.Pos("node_name", "name of the node")
-			s.Pos("interface_name", "names of the interfaces").Many()
+			s.Pos("interface_name", "names of the interfaces").OneOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Each(c.V.List("interface_name"), func(name string) (*client.Reply, error) {
-				return api.Nodes.DeleteInterface(ctx, c.V.Str("node_name"), name, c.Opts()...)
+			return c.Each(c.Args.List("interface_name"), func(name string) (*client.Reply, error) {
+				return api.Nodes.DeleteInterface(ctx, c.Args.Str("node_name"), name, c.Opts()...)
 			})
 		},
 	}
@@ -109,14 +109,14 @@ func listInterfaces() *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.Node, error) {
-				return api.Nodes.List(ctx, append(o, client.Filter("nodes", c.V.Str("node_name")))...)
+				return api.Nodes.List(ctx, append(o, client.Filter("nodes", c.Args.Str("node_name")))...)
 			}, legacy, func(nodes []v1.Node) error { return showInterfaces(c, nodes) })
 		},
 	}
 }
 
 func showInterfaces(c *cli.Call, nodes []v1.Node) error {
-	node, err := cli.One(nodes, "Node", c.V.Str("node_name"), func(n v1.Node) string { return n.Name })
+	node, err := cli.FindByName(nodes, "Node", c.Args.Str("node_name"), func(n v1.Node) string { return n.Name })
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ func list() *cli.Command {
 // ListArgs declares the options of List.
 func ListArgs(s *args.Spec) {
 	cli.GroupBy(s, "node", "nodetype", "addresses", "state")
-	s.Opt("-n,--nodes", "only these nodes").Many()
+	s.Opt("-n,--nodes", "only these nodes").OneOrMore()
 	s.Flag("--show-aux-props", "add a column with the Aux properties")
 	cli.Props(s)
 	cli.ShowProps(s, "-s,--show-props")
@@ -32,13 +32,13 @@ func ListArgs(s *args.Spec) {
 // List prints the nodes; watch uses it too.
 func List(ctx context.Context, c *cli.Call) error {
 	return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.Node, error) {
-		return api.Nodes.List(ctx, append(o, client.Filter("nodes", c.V.List("nodes")...), client.Filter("props", c.V.List("props")...))...)
+		return api.Nodes.List(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...), client.Filter("props", c.Args.List("props")...))...)
 	}, legacy, func(nodes []v1.Node) error { return show(c, nodes) })
 }
 
 func show(c *cli.Call, nodes []v1.Node) error {
 	t := c.Table().Columns("Node", "NodeType", "Addresses")
-	aux := c.V.Bool("show-aux-props")
+	aux := c.Args.Bool("show-aux-props")
 	if aux {
 		t.Columns("AuxProps")
 	}
@@ -51,12 +51,12 @@ func show(c *cli.Call, nodes []v1.Node) error {
 		if aux {
 			cells = append(cells, table.Text(auxProps(n.Props)))
 		}
-		if n.Unguarded {
+		if n.Unauthenticated {
 			unguarded = append(unguarded, n.Name)
 		}
 		t.Row(append(append(cells, state(n, evicting)), c.PropCells(n.Props)...)...)
 	}
-	if err := t.GroupBy(c.V.List("groupby")...).Render(c.Env.Out); err != nil {
+	if err := t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out); err != nil {
 		return err
 	}
 	if len(unguarded) > 0 {

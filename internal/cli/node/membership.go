@@ -21,7 +21,7 @@ func adopt() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Adopt(ctx, c.V.Str("node_name"), v1.NodeAdopt{Force: c.V.Bool("force")}, c.Opts()...))
+			return c.Change(api.Nodes.Adopt(ctx, c.Args.Str("node_name"), v1.NodeAdopt{Force: c.Args.Bool("force")}, c.Opts()...))
 		},
 	}
 }

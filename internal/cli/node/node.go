@@ -32,24 +32,24 @@ func create() *cli.Command {
 		Name: "create", Aliases: []string{"c"}, Short: "Registers a node.",
 		Args: func(s *args.Spec) {
 			s.Opt("-p,--port", "port (default: 3366 for a plain satellite, 3367 with ssl, 3370 for a plain controller, 3371 with ssl)").Range(1, 65535)
-			s.Opt("--node-type", "what runs on the node").Choose(nodeTypes()...).Fold().Or("satellite")
-			s.Opt("--communication-type", "whether the connection is encrypted").Choose("plain", "ssl").Fold().Or("plain")
-			s.Opt("--interface-type", "kind of interface").Choose("ip").Fold().Or("ip")
-			s.Opt("--interface-name", "name of the first network interface").Or("default")
+			s.Opt("--node-type", "what runs on the node").Choose(nodeTypes()...).IgnoreCase().WithDefault("satellite")
+			s.Opt("--communication-type", "whether the connection is encrypted").Choose("plain", "ssl").IgnoreCase().WithDefault("plain")
+			s.Opt("--interface-type", "kind of interface").Choose("ip").IgnoreCase().WithDefault("ip")
+			s.Opt("--interface-name", "name of the first network interface").WithDefault("default")
 			s.Pos("name", "the node's host name")
-			s.Pos("ip", "the node's address; the name is looked up when it is missing").Maybe()
+			s.Pos("ip", "the node's address; the name is looked up when it is missing").Optional()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			ip := c.V.Str("ip")
+			ip := c.Args.Str("ip")
 			if ip == "" {
-				found, err := c.Env.LookupHost(c.V.Str("name"))
+				found, err := c.Env.LookupHost(c.Args.Str("name"))
 				if err != nil || len(found) == 0 {
-					return cli.Exitf(cli.ExitArgs, "Error: Unable to resolve the address of node '%s': %v; give it as the second argument", c.V.Str("name"), err)
+					return cli.Exitf(cli.ExitArgs, "Error: Unable to resolve the address of node '%s': %v; give it as the second argument", c.Args.Str("name"), err)
 				}
 				ip = found[0]
 			}
-			kind, comm := c.V.Str("node-type"), c.V.Str("communication-type")
-			port := v1.FlexInt(c.V.Int("port"))
+			kind, comm := c.Args.Str("node-type"), c.Args.Str("communication-type")
+			port := v1.FlexInt(c.Args.Int("port"))
 			if port == 0 {
 				port = defaultPort(kind, comm)
 			}
@@ -58,8 +58,8 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Create(ctx, v1.Node{Name: c.V.Str("name"), Type: kind, NetInterfaces: []v1.NetInterface{{
-				Name: c.V.Str("interface-name"), Address: ip, SatellitePort: &port, SatelliteEncryptionType: comm, IsActive: &active,
+			return c.Change(api.Nodes.Create(ctx, v1.Node{Name: c.Args.Str("name"), Type: kind, NetInterfaces: []v1.NetInterface{{
+				Name: c.Args.Str("interface-name"), Address: ip, SatellitePort: &port, SatelliteEncryptionType: comm, IsActive: &active,
 			}}}, c.Opts()...))
 		},
 	}
@@ -83,17 +83,17 @@ func createSpdk() *cli.Command {
 			s.Opt("--api-port", "port of the target's API").Range(1, 65535)
 			s.Opt("--api-user", "user of the target's API")
 			s.Opt("--api-user-env", "environment variable of the controller with the user")
-			s.Opt("--api-pw", "password of the target's API; asked for when it is left out").Maybe().Secret()
+			s.Opt("--api-pw", "password of the target's API; asked for when it is left out").Optional().Secret()
 			s.Opt("--api-pw-env", "environment variable of the controller with the password")
 			s.Pos("node_name", "name of the new node")
 			s.Pos("api_host", "host of the target's API")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			const ns = "StorDriver/RemoteSpdk/"
-			props := map[string]string{ns + "ApiHost": c.V.Str("api_host")}
+			props := map[string]string{ns + "ApiHost": c.Args.Str("api_host")}
 			for dest, key := range map[string]string{"api-port": "ApiPort", "api-user": "UserName",
 				"api-user-env": "UserNameEnv", "api-pw-env": "UserPasswordEnv"} {
-				if v := c.V.Str(dest); v != "" {
+				if v := c.Args.Str(dest); v != "" {
 					props[ns+key] = v
 				}
 			}
@@ -109,7 +109,7 @@ func createSpdk() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Create(ctx, v1.Node{Name: c.V.Str("node_name"), Type: "Remote_Spdk", Props: props,
+			return c.Change(api.Nodes.Create(ctx, v1.Node{Name: c.Args.Str("node_name"), Type: "Remote_Spdk", Props: props,
 				NetInterfaces: []v1.NetInterface{{Name: "default", Address: "127.0.0.1", SatellitePort: &port, SatelliteEncryptionType: "Plain"}},
 			}, c.Opts()...))
 		},
@@ -128,7 +128,7 @@ func createEbs() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.CreateEbs(ctx, v1.NodeCreateEbs{Name: c.V.Str("node_name"), EbsRemoteName: c.V.Str("ebs_remote_name")}, c.Opts()...))
+			return c.Change(api.Nodes.CreateEbs(ctx, v1.NodeCreateEbs{Name: c.Args.Str("node_name"), EbsRemoteName: c.Args.Str("ebs_remote_name")}, c.Opts()...))
 		},
 	}
 }
@@ -137,7 +137,7 @@ func modify() *cli.Command {
 	return &cli.Command{
 		Name: "modify", Aliases: []string{"m"}, Short: "Changes what runs on a node.",
 		Args: func(s *args.Spec) {
-			s.Opt("--node-type,-t", "what runs on the node").Choose(nodeTypes()...).Fold().Or("satellite")
+			s.Opt("--node-type,-t", "what runs on the node").Choose(nodeTypes()...).IgnoreCase().WithDefault("satellite")
 			s.Pos("node_name", "name of the node")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -145,7 +145,7 @@ func modify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Modify(ctx, c.V.Str("node_name"), v1.NodeModify{NodeType: c.V.Str("node-type")}, c.Opts()...))
+			return c.Change(api.Nodes.Modify(ctx, c.Args.Str("node_name"), v1.NodeModify{NodeType: c.Args.Str("node-type")}, c.Opts()...))
 		},
 	}
 }
@@ -159,7 +159,7 @@ func simple(name string, aliases []string, short, pos string,
 			s.Flag("--async", "kept for old scripts").Hide()
 			p := s.Pos(pos, "name of the node")
 			if pos == "nodes" {
-				p.Many()
+				p.OneOrMore()
 			}
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -167,7 +167,7 @@ func simple(name string, aliases []string, short, pos string,
 			if err != nil {
 				return err
 			}
-			return c.Each(c.V.List(pos), func(name string) (*client.Reply, error) {
+			return c.Each(c.Args.List(pos), func(name string) (*client.Reply, error) {
 				return do(ctx, api, name, c.Opts()...)
 			})
 		},
@@ -208,8 +208,8 @@ func restore() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Restore(ctx, c.V.Str("node_name"), v1.NodeRestore{
-				DeleteResources: c.V.Bool("delete-resources"), DeleteSnapshots: c.V.Bool("delete-snapshots"),
+			return c.Change(api.Nodes.Restore(ctx, c.Args.Str("node_name"), v1.NodeRestore{
+				DeleteResources: c.Args.Bool("delete-resources"), DeleteSnapshots: c.Args.Bool("delete-snapshots"),
 			}, c.Opts()...))
 		},
 	}
@@ -219,8 +219,8 @@ func evacuate() *cli.Command {
 	return &cli.Command{
 		Name: "evacuate", Aliases: []string{"evac"}, Short: "Moves all resources away from a node.",
 		Args: func(s *args.Spec) {
-			s.Opt("--target", "move to these nodes only").Many().As("NODE_NAME").Exclusive("target")
-			s.Opt("--do-not-target", "do not move to these nodes").Many().As("NODE_NAME").Exclusive("target")
+			s.Opt("--target", "move to these nodes only").OneOrMore().Metavar("NODE_NAME").Exclusive("target")
+			s.Opt("--do-not-target", "do not move to these nodes").OneOrMore().Metavar("NODE_NAME").Exclusive("target")
 			s.Pos("node_name", "name of the node")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -228,8 +228,8 @@ func evacuate() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Evacuate(ctx, c.V.Str("node_name"), v1.NodeEvacuate{
-				Target: c.V.List("target"), DoNotTarget: c.V.List("do-not-target"),
+			return c.Change(api.Nodes.Evacuate(ctx, c.Args.Str("node_name"), v1.NodeEvacuate{
+				Target: c.Args.List("target"), DoNotTarget: c.Args.List("do-not-target"),
 			}, c.Opts()...))
 		},
 	}
@@ -241,18 +241,18 @@ func setLogLevel() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Flag("--library,--lib", "set the level of the libraries too")
 			s.Pos("node_name", "name of the node")
-			s.Pos("level", "new level").Choose("ERROR", "WARN", "INFO", "DEBUG", "TRACE").Fold()
+			s.Pos("level", "new level").Choose("ERROR", "WARN", "INFO", "DEBUG", "TRACE").IgnoreCase()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			log := &v1.SatelliteConfigLog{LevelLinstor: v1.LogLevel(c.V.Str("level"))}
-			if c.V.Bool("library") {
-				log = &v1.SatelliteConfigLog{Level: v1.LogLevel(c.V.Str("level"))}
+			log := &v1.SatelliteConfigLog{LevelLinstor: v1.LogLevel(c.Args.Str("level"))}
+			if c.Args.Bool("library") {
+				log = &v1.SatelliteConfigLog{Level: v1.LogLevel(c.Args.Str("level"))}
 			}
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.SetConfig(ctx, c.V.Str("node_name"), v1.SatelliteConfig{Log: log}, c.Opts()...))
+			return c.Change(api.Nodes.SetConfig(ctx, c.Args.Str("node_name"), v1.SatelliteConfig{Log: log}, c.Opts()...))
 		},
 	}
 }
@@ -260,14 +260,14 @@ func setLogLevel() *cli.Command {
 func setProperty() *cli.Command {
 	return cli.SetProperty([]cli.Positional{cli.Pos("node_name", "name of the node")},
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-			return api.Nodes.Modify(ctx, c.V.Str("node_name"), v1.NodeModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
+			return api.Nodes.Modify(ctx, c.Args.Str("node_name"), v1.NodeModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 		})
 }
 
 func listProperties() *cli.Command {
 	return cli.ListProperties([]cli.Positional{cli.Pos("node_name", "name of the node")}, true,
 		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
-			n, err := byName(ctx, c, c.V.Str("node_name"))
+			n, err := byName(ctx, c, c.Args.Str("node_name"))
 			return n.Props, err
 		})
 }
@@ -280,5 +280,5 @@ func byName(ctx context.Context, c *cli.Call, name string) (v1.Node, error) {
 	if err != nil {
 		return v1.Node{}, fmt.Errorf("read node: %w", err)
 	}
-	return cli.One(nodes, "Node", name, func(n v1.Node) string { return n.Name })
+	return cli.FindByName(nodes, "Node", name, func(n v1.Node) string { return n.Name })
 }

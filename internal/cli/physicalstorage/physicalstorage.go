@@ -70,19 +70,19 @@ func createPool() *cli.Command {
 	return &cli.Command{
 		Name: "create-device-pool", Aliases: []string{"cdp"}, Short: "Makes a volume group or zpool of devices, and a storage pool of it.",
 		Args: func(s *args.Spec) {
-			s.Opt("--pool-name", "name of the volume group or zpool").Must()
+			s.Opt("--pool-name", "name of the volume group or zpool").Require()
 			s.Flag("--vdo-enable", "compress and deduplicate with VDO")
 			s.Opt("--vdo-logical-size", "logical size of the VDO device, in KiB unless a unit is given")
 			s.Opt("--vdo-slab-size", "slab size of the VDO device, in KiB unless a unit is given")
 			s.Opt("--storage-pool", "make a storage pool with this name too")
 			s.Flag("--sed", "use the drives' own encryption")
-			s.Opt("--pv-create-arguments", "further arguments of pvcreate").Any()
-			s.Opt("--vg-create-arguments", "further arguments of vgcreate").Any()
-			s.Opt("--lv-create-arguments", "further arguments of lvcreate").Any()
-			s.Opt("--zpool-create-arguments", "further arguments of zpool create").Any()
-			s.Pos("provider_kind", "kind of the pool").Choose(words()...).Fold()
+			s.Opt("--pv-create-arguments", "further arguments of pvcreate").ZeroOrMore()
+			s.Opt("--vg-create-arguments", "further arguments of vgcreate").ZeroOrMore()
+			s.Opt("--lv-create-arguments", "further arguments of lvcreate").ZeroOrMore()
+			s.Opt("--zpool-create-arguments", "further arguments of zpool create").ZeroOrMore()
+			s.Pos("provider_kind", "kind of the pool").Choose(words()...).IgnoreCase()
 			s.Pos("node_name", "name of the node")
-			s.Pos("device_paths", "devices to use; their content is lost").Many()
+			s.Pos("device_paths", "devices to use; their content is lost").OneOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			req, err := request(c)
@@ -93,7 +93,7 @@ func createPool() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.PhysicalStorage.Create(ctx, c.V.Str("node_name"), req, c.Opts()...))
+			return c.Change(api.PhysicalStorage.Create(ctx, c.Args.Str("node_name"), req, c.Opts()...))
 		},
 	}
 }
@@ -109,13 +109,13 @@ func words() []string {
 
 func request(c *cli.Call) (v1.PhysicalStorageCreate, error) {
 	req := v1.PhysicalStorageCreate{
-		ProviderKind: capability.Named(c.V.Str("provider_kind")).Kind, DevicePaths: c.V.List("device_paths"), PoolName: c.V.Str("pool-name"),
-		VDOEnable: c.V.Bool("vdo-enable"), Sed: c.V.Bool("sed"),
-		PVCreateArguments: c.V.List("pv-create-arguments"), VGCreateArguments: c.V.List("vg-create-arguments"),
-		LVCreateArguments: c.V.List("lv-create-arguments"), ZpoolCreateArguments: c.V.List("zpool-create-arguments"),
+		ProviderKind: capability.Named(c.Args.Str("provider_kind")).Kind, DevicePaths: c.Args.List("device_paths"), PoolName: c.Args.Str("pool-name"),
+		VDOEnable: c.Args.Bool("vdo-enable"), Sed: c.Args.Bool("sed"),
+		PVCreateArguments: c.Args.List("pv-create-arguments"), VGCreateArguments: c.Args.List("vg-create-arguments"),
+		LVCreateArguments: c.Args.List("lv-create-arguments"), ZpoolCreateArguments: c.Args.List("zpool-create-arguments"),
 	}
 	for dest, dst := range map[string]*int64{"vdo-logical-size": &req.VDOLogicalSizeKiB, "vdo-slab-size": &req.VDOSlabSizeKiB} {
-		if text := c.V.Str(dest); text != "" {
+		if text := c.Args.Str(dest); text != "" {
 			size, err := cli.ParseSize(text, "KiB")
 			if err != nil {
 				return req, cli.Usagef("Error: --%s: %s", dest, err)
@@ -123,7 +123,7 @@ func request(c *cli.Call) (v1.PhysicalStorageCreate, error) {
 			*dst = size
 		}
 	}
-	if name := c.V.Str("storage-pool"); name != "" {
+	if name := c.Args.Str("storage-pool"); name != "" {
 		req.WithStoragePool = &v1.PhysicalStorageStoragePoolCreate{Name: name}
 	}
 	return req, nil

@@ -27,14 +27,14 @@ func Command() *cli.Command {
 			s.Flag("--now", "with disable: stop the services too")
 			s.Flag("--json", "print the answers of the nodes as JSON")
 			s.Pos("command", "what to do; 'reactor help' has the further commands for this host").Choose("status", "evict", "enable", "disable", "restart")
-			s.Pos("config", "name of a file in /etc/drbd-reactor.d").Maybe()
+			s.Pos("config", "name of a file in /etc/drbd-reactor.d").Optional()
 		},
 		Run: remote}
 }
 
 func remote(ctx context.Context, c *cli.Call) error {
-	verb, config, nodes := c.V.Str("command"), c.V.Str("config"), strings.Split(c.V.Str("nodes"), ",")
-	if c.G.DryRun && verb != "status" {
+	verb, config, nodes := c.Args.Str("command"), c.Args.Str("config"), strings.Split(c.Args.Str("nodes"), ",")
+	if c.Globals.DryRun && verb != "status" {
 		c.Printf("Would run 'reactor %s %s' on %s.\n", verb, config, strings.Join(nodes, ", "))
 		return nil
 	}
@@ -46,12 +46,12 @@ func remote(ctx context.Context, c *cli.Call) error {
 	if verb == "status" || verb == "evict" {
 		answers, err = api.Nodes.Reactor(ctx, verb, v1.ReactorExecRequest{Nodes: nodes, Resource: config, Wait: true})
 	} else {
-		answers, err = api.Nodes.ReactorPlugin(ctx, verb, v1.ReactorPluginRequest{Nodes: nodes, Config: config, Now: c.V.Bool("now")})
+		answers, err = api.Nodes.ReactorPlugin(ctx, verb, v1.ReactorPluginRequest{Nodes: nodes, Config: config, Now: c.Args.Bool("now")})
 	}
 	if err != nil {
 		return err
 	}
-	if c.G.Machine || c.V.Bool("json") {
+	if c.Globals.Machine || c.Args.Bool("json") {
 		err = json.NewEncoder(c.Env.Out).Encode(answers)
 	} else {
 		printAnswers(c, answers)

@@ -16,7 +16,7 @@ func modifyS3() *cli.Command {
 			s.Opt("--bucket", "name of the bucket")
 			s.Opt("--region", "region of the bucket")
 			s.Opt("--access_key", "access key")
-			s.Opt("--secret_key", "secret key; asked for when it is left out").Maybe().Secret()
+			s.Opt("--secret_key", "secret key; asked for when it is left out").Optional().Secret()
 			caOption(s)
 			limitOptions(s)
 			s.Pos("name", "name of the remote")
@@ -34,8 +34,8 @@ func modifyS3() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.ModifyS3(ctx, c.V.Str("name"), v1.S3Remote{RemoteName: c.V.Str("name"), Endpoint: c.V.Str("endpoint"),
-				Bucket: c.V.Str("bucket"), Region: c.V.Str("region"), AccessKey: c.V.Str("access_key"), SecretKey: secret, CACertificate: ca, RemoteLimits: limits(c)}, c.Opts()...))
+			return c.Change(api.Remotes.ModifyS3(ctx, c.Args.Str("name"), v1.S3Remote{RemoteName: c.Args.Str("name"), Endpoint: c.Args.Str("endpoint"),
+				Bucket: c.Args.Str("bucket"), Region: c.Args.Str("region"), AccessKey: c.Args.Str("access_key"), SecretKey: secret, CACertificate: ca, RemoteLimits: limits(c)}, c.Opts()...))
 		},
 	}
 }
@@ -46,8 +46,8 @@ func modifyLinstor() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Opt("--url", "address of the other controller")
 			s.Opt("--cluster-id", "the other cluster's id")
-			s.Opt("--passphrase", "the other cluster's passphrase; asked for when it is left out").Maybe().Secret()
-			s.Opt("--token", "a token of the other cluster; asked for when it is left out").Maybe().Secret()
+			s.Opt("--passphrase", "the other cluster's passphrase; asked for when it is left out").Optional().Secret()
+			s.Opt("--token", "a token of the other cluster; asked for when it is left out").Optional().Secret()
 			s.Opt("--fingerprint", "SHA-256 of the other controller's certificate, where no authority vouches for it")
 			limitOptions(s)
 			s.Pos("name", "name of the remote")
@@ -65,8 +65,8 @@ func modifyLinstor() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.ModifyLinstor(ctx, c.V.Str("name"), v1.LinstorRemote{RemoteName: c.V.Str("name"), URL: c.V.Str("url"),
-				ClusterID: c.V.Str("cluster-id"), Passphrase: secret, Token: token, Fingerprint: c.V.Str("fingerprint"), RemoteLimits: limits(c)}, c.Opts()...))
+			return c.Change(api.Remotes.ModifyLinstor(ctx, c.Args.Str("name"), v1.LinstorRemote{RemoteName: c.Args.Str("name"), URL: c.Args.Str("url"),
+				ClusterID: c.Args.Str("cluster-id"), Passphrase: secret, Token: token, Fingerprint: c.Args.Str("fingerprint"), RemoteLimits: limits(c)}, c.Opts()...))
 		},
 	}
 }
@@ -79,7 +79,7 @@ func modifyEbs() *cli.Command {
 			s.Opt("--availability-zone,--az", "availability zone")
 			s.Opt("--region", "region of the service")
 			s.Opt("--access_key", "access key")
-			s.Opt("--secret_key", "secret key; asked for when it is left out").Maybe().Secret()
+			s.Opt("--secret_key", "secret key; asked for when it is left out").Optional().Secret()
 			s.Pos("name", "name of the remote")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -91,8 +91,8 @@ func modifyEbs() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.ModifyEbs(ctx, c.V.Str("name"), v1.EbsRemote{RemoteName: c.V.Str("name"), Endpoint: c.V.Str("endpoint"),
-				Region: c.V.Str("region"), AvailabilityZone: c.V.Str("availability-zone"), AccessKey: c.V.Str("access_key"),
+			return c.Change(api.Remotes.ModifyEbs(ctx, c.Args.Str("name"), v1.EbsRemote{RemoteName: c.Args.Str("name"), Endpoint: c.Args.Str("endpoint"),
+				Region: c.Args.Str("region"), AvailabilityZone: c.Args.Str("availability-zone"), AccessKey: c.Args.Str("access_key"),
 				SecretKey: secret}, c.Opts()...))
 		},
 	}

@@ -16,7 +16,7 @@ func limitOptions(s *args.Spec) {
 }
 
 func limits(c *cli.Call) v1.RemoteLimits {
-	return v1.RemoteLimits{MaxRateKiB: c.V.Int32("max-rate"), MaxConcurrent: c.V.Int32("max-concurrent")}
+	return v1.RemoteLimits{MaxRateKiB: c.Args.Int32("max-rate"), MaxConcurrent: c.Args.Int32("max-concurrent")}
 }
 
 func caOption(s *args.Spec) {
@@ -25,13 +25,13 @@ func caOption(s *args.Spec) {
 
 // caCertificate is the content of --ca-file; nil without the option.
 func caCertificate(c *cli.Call) (*string, error) {
-	if !c.V.Given("ca-file") {
+	if !c.Args.Given("ca-file") {
 		return nil, nil
 	}
-	if c.V.Str("ca-file") == "" {
+	if c.Args.Str("ca-file") == "" {
 		return new(""), nil
 	}
-	pem, err := os.ReadFile(c.V.Str("ca-file"))
+	pem, err := os.ReadFile(c.Args.Str("ca-file"))
 	if err != nil {
 		return nil, fmt.Errorf("read --ca-file: %w", err)
 	}

@@ -55,14 +55,14 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.Delete(ctx, c.V.Str("name"), c.Opts()...))
+			return c.Change(api.Remotes.Delete(ctx, c.Args.Str("name"), c.Opts()...))
 		},
 	}
 }
 
 // secretKey is the positional's value, or what the user types.
 func secretKey(c *cli.Call) (string, error) {
-	if s := c.V.Str("secret_key"); s != "" {
+	if s := c.Args.Str("secret_key"); s != "" {
 		return s, nil
 	}
 	return c.PromptSecret("secret_key", "Secret key: ")
@@ -80,7 +80,7 @@ func createS3() *cli.Command {
 			s.Pos("bucket", "name of the bucket")
 			s.Pos("region", "region of the bucket")
 			s.Pos("access_key", "access key")
-			s.Pos("secret_key", "secret key; asked for when it is missing").Maybe().Secret()
+			s.Pos("secret_key", "secret key; asked for when it is missing").Optional().Secret()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			secret, err := secretKey(c)
@@ -95,9 +95,9 @@ func createS3() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.CreateS3(ctx, v1.S3Remote{RemoteName: c.V.Str("name"), Endpoint: c.V.Str("endpoint"),
-				Bucket: c.V.Str("bucket"), Region: c.V.Str("region"), AccessKey: c.V.Str("access_key"), SecretKey: secret, CACertificate: ca, RemoteLimits: limits(c),
-				UsePathStyle: c.V.Bool("use-path-style")}, c.Opts()...))
+			return c.Change(api.Remotes.CreateS3(ctx, v1.S3Remote{RemoteName: c.Args.Str("name"), Endpoint: c.Args.Str("endpoint"),
+				Bucket: c.Args.Str("bucket"), Region: c.Args.Str("region"), AccessKey: c.Args.Str("access_key"), SecretKey: secret, CACertificate: ca, RemoteLimits: limits(c),
+				UsePathStyle: c.Args.Bool("use-path-style")}, c.Opts()...))
 		},
 	}
 }
@@ -107,8 +107,8 @@ func createLinstor() *cli.Command {
 		Name: "linstor", Aliases: []string{"l"}, Short: "Adds another cluster.",
 		Args: func(s *args.Spec) {
 			s.Opt("--cluster-id", "the other cluster's id")
-			s.Opt("--passphrase", "the other cluster's passphrase; asked for when it is left out").Maybe().Secret()
-			s.Opt("--token", "a token of the other cluster; asked for when it is left out").Maybe().Secret()
+			s.Opt("--passphrase", "the other cluster's passphrase; asked for when it is left out").Optional().Secret()
+			s.Opt("--token", "a token of the other cluster; asked for when it is left out").Optional().Secret()
 			s.Opt("--fingerprint", "SHA-256 of the other controller's certificate, where no authority vouches for it")
 			limitOptions(s)
 			s.Pos("name", "name of the new remote")
@@ -127,8 +127,8 @@ func createLinstor() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.CreateLinstor(ctx, v1.LinstorRemote{RemoteName: c.V.Str("name"), URL: c.V.Str("url"),
-				ClusterID: c.V.Str("cluster-id"), Passphrase: secret, Token: token, Fingerprint: c.V.Str("fingerprint"), RemoteLimits: limits(c)}, c.Opts()...))
+			return c.Change(api.Remotes.CreateLinstor(ctx, v1.LinstorRemote{RemoteName: c.Args.Str("name"), URL: c.Args.Str("url"),
+				ClusterID: c.Args.Str("cluster-id"), Passphrase: secret, Token: token, Fingerprint: c.Args.Str("fingerprint"), RemoteLimits: limits(c)}, c.Opts()...))
 		},
 	}
 }
@@ -142,7 +142,7 @@ func createEbs() *cli.Command {
 			s.Pos("name", "name of the new remote")
 			s.Pos("availability_zone", "availability zone")
 			s.Pos("access_key", "access key")
-			s.Pos("secret_key", "secret key; asked for when it is missing").Maybe().Secret()
+			s.Pos("secret_key", "secret key; asked for when it is missing").Optional().Secret()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			secret, err := secretKey(c)
@@ -153,8 +153,8 @@ func createEbs() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.CreateEbs(ctx, v1.EbsRemote{RemoteName: c.V.Str("name"), Endpoint: c.V.Str("endpoint"),
-				Region: c.V.Str("region"), AvailabilityZone: c.V.Str("availability_zone"), AccessKey: c.V.Str("access_key"),
+			return c.Change(api.Remotes.CreateEbs(ctx, v1.EbsRemote{RemoteName: c.Args.Str("name"), Endpoint: c.Args.Str("endpoint"),
+				Region: c.Args.Str("region"), AvailabilityZone: c.Args.Str("availability_zone"), AccessKey: c.Args.Str("access_key"),
 				SecretKey: secret}, c.Opts()...))
 		},
 	}

@@ -22,7 +22,7 @@ func create() *cli.Command {
 			s.Flag("--inactive", "make it, but do not bring it up")
 			s.Opt("--drbd-tcp-port", "DRBD port to use").Range(1, 65535)
 			cli.SelectOptions(s, "--auto-place", "-l,--layer-list", "--providers,-p")
-			s.Pos("node_name", "names of the nodes; none with --auto-place").Any()
+			s.Pos("node_name", "names of the nodes; none with --auto-place").ZeroOrMore()
 			s.Pos("resource_definition_name", "name of the resource definition")
 		},
 		Run: runCreate,
@@ -30,11 +30,11 @@ func create() *cli.Command {
 }
 
 func runCreate(ctx context.Context, c *cli.Call) error {
-	name := c.V.Str("resource_definition_name")
-	if c.V.Given("auto-place") {
+	name := c.Args.Str("resource_definition_name")
+	if c.Args.Given("auto-place") {
 		return autoPlace(ctx, c, name)
 	}
-	nodes := c.V.List("node_name")
+	nodes := c.Args.List("node_name")
 	if len(nodes) == 0 {
 		return cli.Usagef("%s resource create: error: too few arguments: Node name missing; name the nodes or use --auto-place", c.Prog())
 	}
@@ -50,7 +50,7 @@ func runCreate(ctx context.Context, c *cli.Call) error {
 		r.Resource = &res
 		list = append(list, r)
 	}
-	if c.Collecting() {
+	if c.InTransaction() {
 		for _, r := range list {
 			c.Enqueue(cli.Queued{Resource: name, Create: r})
 		}
@@ -69,11 +69,11 @@ func template(c *cli.Call) (v1.ResourceCreate, error) {
 	res := &v1.Resource{}
 	for _, f := range []struct{ dest, flag string }{{"diskless", "DISKLESS"}, {"drbd-diskless", "DRBD_DISKLESS"},
 		{"nvme-initiator", "NVME_INITIATOR"}, {"ebs-initiator", "EBS_INITIATOR"}} {
-		if c.V.Bool(f.dest) {
+		if c.Args.Bool(f.dest) {
 			res.Flags = append(res.Flags, f.flag)
 		}
 	}
-	if pools := c.V.List("storage-pool"); len(pools) > 0 {
+	if pools := c.Args.List("storage-pool"); len(pools) > 0 {
 		if len(pools) > 1 {
 			return r, cli.Usagef("Error: A resource on a named node takes one storage pool; put --storage-pool last or use --auto-place")
 		}
@@ -83,10 +83,10 @@ func template(c *cli.Call) (v1.ResourceCreate, error) {
 	if err != nil {
 		return r, err
 	}
-	if c.V.Bool("inactive") {
+	if c.Args.Bool("inactive") {
 		res.Flags = append(res.Flags, "INACTIVE")
 	}
-	r.Resource, r.LayerList, r.DRBDNodeID, r.DRBDTCPPorts = res, layers, c.V.Int32("node-id"), ports(c)
+	r.Resource, r.LayerList, r.DRBDNodeID, r.DRBDTCPPorts = res, layers, c.Args.Int32("node-id"), ports(c)
 	return r, nil
 }
 
@@ -101,7 +101,7 @@ func autoPlace(ctx context.Context, c *cli.Call, name string) error {
 // AutoPlace places replicas by the options that were given; resource-definition
 // auto-place uses it too.
 func AutoPlace(ctx context.Context, c *cli.Call, name string, filter *v1.AutoSelectFilter) error {
-	if c.Collecting() {
+	if c.InTransaction() {
 		return cli.Exitf(cli.ExitIllegalState, "Error: --auto-place is not possible within a transaction")
 	}
 	req := v1.AutoPlaceRequest{SelectFilter: filter}
@@ -109,9 +109,9 @@ func AutoPlace(ctx context.Context, c *cli.Call, name string, filter *v1.AutoSel
 		req.DisklessOnRemaining = *filter.DisklessOnRemaining
 	}
 	switch {
-	case c.V.Bool("drbd-diskless"), c.V.Bool("diskless"):
+	case c.Args.Bool("drbd-diskless"), c.Args.Bool("diskless"):
 		filter.DisklessType = "DRBD_DISKLESS"
-	case c.V.Bool("nvme-initiator"):
+	case c.Args.Bool("nvme-initiator"):
 		filter.DisklessType = "NVME_INITIATOR"
 	}
 	layers, err := c.Layers("layer-list")
@@ -132,7 +132,7 @@ func transactional() *cli.Command {
 		Sub: []*cli.Command{
 			{Name: "begin", Aliases: []string{"b"}, Short: "Starts to collect.", Args: func(s *args.Spec) {
 				s.Flag("--terminate-on-error", "drop the transaction when a command fails")
-			}, Run: func(_ context.Context, c *cli.Call) error { return c.Begin(c.V.Bool("terminate-on-error")) }},
+			}, Run: func(_ context.Context, c *cli.Call) error { return c.Begin(c.Args.Bool("terminate-on-error")) }},
 			{Name: "abort", Aliases: []string{"a"}, Short: "Forgets what was collected.", Transaction: true,
 				Run: func(_ context.Context, c *cli.Call) error { _, err := c.End(); return err }},
 			{Name: "commit", Aliases: []string{"c"}, Short: "Makes what was collected.", Transaction: true,

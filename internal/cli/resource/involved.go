@@ -30,11 +30,11 @@ func involved() *cli.Command {
 			if err != nil {
 				return err
 			}
-			list := involvedWith(all, c.V.Str("node"), func(of []v1.ResourceWithVolumes) bool { return wanted(c, of) })
-			if c.G.Machine && c.G.V0 {
+			list := involvedWith(all, c.Args.Str("node"), func(of []v1.ResourceWithVolumes) bool { return wanted(c, of) })
+			if c.Globals.Machine && c.Globals.V0 {
 				return c.PrintJSON([]any{volume.Legacy(list)})
 			}
-			if c.G.Machine {
+			if c.Globals.Machine {
 				return c.PrintJSON([]any{list})
 			}
 			return show(c, list)
@@ -72,9 +72,9 @@ func wanted(c *cli.Call, of []v1.ResourceWithVolumes) bool {
 		}
 	}
 	switch {
-	case c.V.Bool("inuse") && !used, c.V.Bool("diskless-inuse") && !disklessUsed:
+	case c.Args.Bool("inuse") && !used, c.Args.Bool("diskless-inuse") && !disklessUsed:
 		return false
-	case c.V.Given("min-diskful") && diskful >= c.V.Int("min-diskful"):
+	case c.Args.Given("min-diskful") && diskful >= c.Args.Int("min-diskful"):
 		return false
 	}
 	return true

@@ -24,8 +24,8 @@ func list() *cli.Command {
 // ListArgs declares the options of List.
 func ListArgs(s *args.Spec) {
 	cli.GroupBy(s, "resourcename", "node", "layers", "usage", "conns", "state", "createdon")
-	s.Opt("-r,--resources", "only these resources").Many()
-	s.Opt("-n,--nodes", "only on these nodes").Many()
+	s.Opt("-r,--resources", "only these resources").OneOrMore()
+	s.Opt("-n,--nodes", "only on these nodes").OneOrMore()
 	s.Flag("-a,--all", "kept for old scripts: everything is shown")
 	s.Flag("--faulty", "only resources that are not in order")
 	cli.Props(s)
@@ -38,13 +38,13 @@ func ListArgs(s *args.Spec) {
 // List prints the resources; watch uses it too.
 func List(ctx context.Context, c *cli.Call) error {
 	return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ResourceWithVolumes, error) {
-		return api.Resources.View(ctx, append(o, client.Filter("nodes", c.V.List("nodes")...),
-			client.Filter("resources", c.V.List("resources")...), client.Filter("props", c.V.List("props")...))...)
+		return api.Resources.View(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
+			client.Filter("resources", c.Args.List("resources")...), client.Filter("props", c.Args.List("props")...))...)
 	}, volume.Legacy, func(list []v1.ResourceWithVolumes) error { return show(c, list) })
 }
 
 func show(c *cli.Call, list []v1.ResourceWithVolumes) error {
-	ports := c.V.Bool("show-drbd-ports")
+	ports := c.Args.Bool("show-drbd-ports")
 	t := c.Table().Columns("ResourceName", "Node")
 	if ports {
 		t.Columns("DRBD_Ports")
@@ -58,7 +58,7 @@ func show(c *cli.Call, list []v1.ResourceWithVolumes) error {
 		if conns.Color == table.Red {
 			state.Color = table.Red
 		}
-		if c.V.Bool("faulty") && state.Color == table.Green {
+		if c.Args.Bool("faulty") && state.Color == table.Green {
 			continue
 		}
 		hint = hint || volume.SkipDisk(r) != ""
@@ -70,7 +70,7 @@ func show(c *cli.Call, list []v1.ResourceWithVolumes) error {
 			conns, state, table.Text(cli.Date(r.CreateTimestamp)))
 		t.Row(append(cells, c.PropCells(r.Props)...)...)
 	}
-	if err := t.GroupBy(c.V.List("groupby")...).Render(c.Env.Out); err != nil {
+	if err := t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out); err != nil {
 		return err
 	}
 	if hint {

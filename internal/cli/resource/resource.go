@@ -37,18 +37,18 @@ func makeAvailable() *cli.Command {
 			if err != nil {
 				return err
 			}
-			req := v1.ResourceMakeAvailable{Diskful: c.V.Bool("diskful"), LayerList: layers, DRBDTCPPorts: ports(c)}
+			req := v1.ResourceMakeAvailable{Diskful: c.Args.Bool("diskful"), LayerList: layers, DRBDTCPPorts: ports(c)}
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Resources.MakeAvailable(ctx, c.V.Str("resource_name"), c.V.Str("node_name"), req, c.Opts()...))
+			return c.Change(api.Resources.MakeAvailable(ctx, c.Args.Str("resource_name"), c.Args.Str("node_name"), req, c.Opts()...))
 		},
 	}
 }
 
 func ports(c *cli.Call) []int32 {
-	if p := c.V.Int32("drbd-tcp-port"); p != nil {
+	if p := c.Args.Int32("drbd-tcp-port"); p != nil {
 		return []int32{*p}
 	}
 	return nil
@@ -60,20 +60,20 @@ func remove() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Flag("--keep-tiebreaker", "keep it as a diskless tiebreaker if one is needed")
 			s.Flag("--async", "kept for old scripts").Hide()
-			s.Pos("node_name", "names of the nodes").Many()
+			s.Pos("node_name", "names of the nodes").OneOrMore()
 			s.Pos("name", "name of the resource")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			opts := c.Opts()
-			if c.V.Bool("keep-tiebreaker") {
+			if c.Args.Bool("keep-tiebreaker") {
 				opts = append(opts, client.KeepTieBreaker())
 			}
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Each(c.V.List("node_name"), func(node string) (*client.Reply, error) {
-				return api.Resources.Delete(ctx, c.V.Str("name"), node, opts...)
+			return c.Each(c.Args.List("node_name"), func(node string) (*client.Reply, error) {
+				return api.Resources.Delete(ctx, c.Args.Str("name"), node, opts...)
 			})
 		},
 	}
@@ -86,7 +86,7 @@ func listProperties() *cli.Command {
 			if err != nil {
 				return nil, err
 			}
-			node, name := c.V.Str("node_name"), c.V.Str("resource_name")
+			node, name := c.Args.Str("node_name"), c.Args.Str("resource_name")
 			list, err := api.Resources.View(ctx, client.Filter("nodes", node), client.Filter("resources", name))
 			if err != nil {
 				return nil, err
@@ -103,7 +103,7 @@ func listProperties() *cli.Command {
 func setProperty() *cli.Command {
 	return cli.SetProperty([]cli.Positional{cli.Pos("node_name", "name of the node"), cli.Pos("name", "name of the resource")},
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-			return api.Resources.Modify(ctx, c.V.Str("name"), c.V.Str("node_name"),
+			return api.Resources.Modify(ctx, c.Args.Str("name"), c.Args.Str("node_name"),
 				v1.ResourceModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 		})
 }
@@ -113,7 +113,7 @@ func peerOptions() *cli.Command {
 		[]cli.Positional{cli.Pos("node_a", "first node"), cli.Pos("node_b", "second node"), cli.Pos("resource_name", "name of the resource")},
 		[]cli.Section{cli.SectionPeer, cli.SectionNet},
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-			return api.Connections.ModifyResource(ctx, c.V.Str("resource_name"), c.V.Str("node_a"), c.V.Str("node_b"),
+			return api.Connections.ModifyResource(ctx, c.Args.Str("resource_name"), c.Args.Str("node_a"), c.Args.Str("node_b"),
 				v1.ResourceConnectionModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 		})
 }
@@ -125,14 +125,14 @@ func toggleDisk() *cli.Command {
 			s.Opt("--storage-pool,-s", "storage pool for the disk").Exclusive("disk")
 			s.Flag("--default-storage-pool,--dflt", "use the default storage pool").Exclusive("disk")
 			s.Flag("--diskless,-d", "take the disk away").Exclusive("disk")
-			s.Opt("--migrate-from", "move the disk from this node").As("MIGRATION_SOURCE")
+			s.Opt("--migrate-from", "move the disk from this node").Metavar("MIGRATION_SOURCE")
 			s.Flag("--async", "kept for old scripts").Hide()
 			s.Pos("node_name", "name of the node")
 			s.Pos("name", "name of the resource")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			from, node, name, pool := c.V.Str("migrate-from"), c.V.Str("node_name"), c.V.Str("name"), c.V.Str("storage-pool")
-			if from != "" && c.V.Bool("diskless") {
+			from, node, name, pool := c.Args.Str("migrate-from"), c.Args.Str("node_name"), c.Args.Str("name"), c.Args.Str("storage-pool")
+			if from != "" && c.Args.Bool("diskless") {
 				return cli.Usagef("Error: --diskless and --migrate-from are mutually exclusive")
 			}
 			api, err := c.API()
@@ -142,7 +142,7 @@ func toggleDisk() *cli.Command {
 			switch {
 			case from != "":
 				return c.Change(api.Resources.MigrateDisk(ctx, name, node, from, pool, c.Opts()...))
-			case c.V.Bool("diskless"):
+			case c.Args.Bool("diskless"):
 				return c.Change(api.Resources.ToggleDiskless(ctx, name, node, "", c.Opts()...))
 			default:
 				return c.Change(api.Resources.ToggleDiskful(ctx, name, node, pool, c.Opts()...))
@@ -177,7 +177,7 @@ func upDown(name, alias, short string, do func(context.Context, *client.Client, 
 			if err != nil {
 				return err
 			}
-			return c.Change(do(ctx, api, c.V.Str("resource_name"), c.V.Str("node_name"), c.Opts()...))
+			return c.Change(do(ctx, api, c.Args.Str("resource_name"), c.Args.Str("node_name"), c.Opts()...))
 		},
 	}
 }

@@ -16,19 +16,19 @@ func clone() *cli.Command {
 			s.Flag("--no-wait", "do not wait until the copy is complete")
 			s.Opt("--wait-timeout", "stop waiting after so many seconds").Range(0, 1<<31-1)
 			s.Flag("--use-zfs-clone", "let the copy depend on the source (ZFS clone)")
-			s.Opt("--volume-passphrase", "new passphrases of the volumes").Any().Secret()
+			s.Opt("--volume-passphrase", "new passphrases of the volumes").ZeroOrMore().Secret()
 			s.Opt("-l,--layer-list", "layers of the copy, from top to bottom")
 			s.Opt("--resource-group,--rsc-grp", "resource group of the copy")
 			s.Opt("--node", "node whose disk is cloned; required if the source has unreplicated disks on several nodes")
 			s.Pos("source_resource", "resource to copy")
-			s.Pos("clone_name", "name of the copy").Maybe()
+			s.Pos("clone_name", "name of the copy").Optional()
 		},
 		Run: runClone,
 	}
 }
 
 func runClone(ctx context.Context, c *cli.Call) error {
-	if c.V.Str("clone_name") == "" && c.V.Str("external-name") == "" {
+	if c.Args.Str("clone_name") == "" && c.Args.Str("external-name") == "" {
 		return cli.Usagef("%s resource-definition clone: error: the clone's name or --external-name is required", c.Prog())
 	}
 	layers, err := c.Layers("layer-list")
@@ -36,24 +36,24 @@ func runClone(ctx context.Context, c *cli.Call) error {
 		return err
 	}
 	req := v1.ResourceDefinitionCloneRequest{
-		Name: c.V.Str("clone_name"), ExternalName: c.V.Str("external-name"), UseZfsClone: c.V.Bool("use-zfs-clone"),
-		LayerList: layers, VolumePassphrases: c.V.List("volume-passphrase"), ResourceGroup: c.V.Str("resource-group"),
-		Node: c.V.Str("node"),
+		Name: c.Args.Str("clone_name"), ExternalName: c.Args.Str("external-name"), UseZfsClone: c.Args.Bool("use-zfs-clone"),
+		LayerList: layers, VolumePassphrases: c.Args.List("volume-passphrase"), ResourceGroup: c.Args.Str("resource-group"),
+		Node: c.Args.Str("node"),
 	}
-	source := c.V.Str("source_resource")
+	source := c.Args.Str("source_resource")
 	api, err := c.API()
 	if err != nil {
 		return err
 	}
-	if c.G.DryRun {
+	if c.Globals.DryRun {
 		return c.Change(api.ResourceDefinitions.PlanClone(ctx, source, req))
 	}
 	started, err := api.ResourceDefinitions.Clone(ctx, source, req)
-	if err != nil || c.G.Curl {
+	if err != nil || c.Globals.Curl {
 		return err
 	}
-	if c.G.Machine {
-		if err := c.PrintJSON([]any{started}); err != nil || c.V.Bool("no-wait") {
+	if c.Globals.Machine {
+		if err := c.PrintJSON([]any{started}); err != nil || c.Args.Bool("no-wait") {
 			return err
 		}
 	} else {
@@ -61,7 +61,7 @@ func runClone(ctx context.Context, c *cli.Call) error {
 			c.ShowReply(*rc)
 		}
 	}
-	if c.V.Bool("no-wait") {
+	if c.Args.Bool("no-wait") {
 		return nil
 	}
 	return awaitClone(c, func() (string, error) {
@@ -72,7 +72,7 @@ func runClone(ctx context.Context, c *cli.Call) error {
 
 func awaitClone(c *cli.Call, ask func() (string, error)) error {
 	say := func(text string) {
-		if !c.G.Machine {
+		if !c.Globals.Machine {
 			c.Printf("%s\n", text)
 		}
 	}

@@ -17,7 +17,7 @@ func list() *cli.Command {
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the resource definitions.",
 		Args: func(s *args.Spec) {
 			cli.GroupBy(s, "resourcename", "resourcegroup", "layers", "state")
-			s.Opt("-r,--resource-definitions", "only these definitions").Many()
+			s.Opt("-r,--resource-definitions", "only these definitions").OneOrMore()
 			s.Flag("-e,--external-name", "add a column with the name given by the user")
 			cli.Props(s)
 			cli.ShowProps(s, "-s,--show-props")
@@ -27,8 +27,8 @@ func list() *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ResourceDefinition, error) {
-				return api.ResourceDefinitions.List(ctx, append(o, client.Filter("resource_definitions", c.V.List("resource-definitions")...),
-					client.Filter("props", c.V.List("props")...))...)
+				return api.ResourceDefinitions.List(ctx, append(o, client.Filter("resource_definitions", c.Args.List("resource-definitions")...),
+					client.Filter("props", c.Args.List("props")...))...)
 			}, Legacy, func(list []v1.ResourceDefinition) error { return show(c, list) })
 		},
 	}
@@ -36,7 +36,7 @@ func list() *cli.Command {
 
 func show(c *cli.Call, list []v1.ResourceDefinition) error {
 	t := c.Table().Columns("ResourceName")
-	external, ports := c.V.Bool("external-name"), c.V.Bool("show-preferred-drbd-ports")
+	external, ports := c.Args.Bool("external-name"), c.Args.Bool("show-preferred-drbd-ports")
 	if external {
 		t.Columns("External")
 	}
@@ -60,7 +60,7 @@ func show(c *cli.Call, list []v1.ResourceDefinition) error {
 		cells = append(cells, table.Text(d.ResourceGroupName), table.Text(strings.Join(layers, ",")), state(d.Flags))
 		t.Row(append(cells, c.PropCells(d.Props)...)...)
 	}
-	return t.GroupBy(c.V.List("groupby")...).Render(c.Env.Out)
+	return t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out)
 }
 
 func state(flags []string) table.Cell {

@@ -29,17 +29,17 @@ func create() *cli.Command {
 			s.Opt("-l,--layer-list", "layers from top to bottom, such as drbd,luks,storage")
 			s.Opt("--peer-slots", "how many peers the DRBD metadata has room for").Range(1, 31)
 			s.Opt("--resource-group", "resource group to belong to")
-			s.Pos("name", "name of the new definition").Maybe()
+			s.Pos("name", "name of the new definition").Optional()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			if c.V.Str("name") == "" && c.V.Str("external-name") == "" {
+			if c.Args.Str("name") == "" && c.Args.Str("external-name") == "" {
 				return cli.Usagef("%s resource-definition create: error: the name or --external-name is required", c.Prog())
 			}
 			layers, err := c.Layers("layer-list")
 			if err != nil {
 				return err
 			}
-			d := &v1.ResourceDefinition{Name: c.V.Str("name"), ExternalName: c.V.Str("external-name"), ResourceGroupName: c.V.Str("resource-group")}
+			d := &v1.ResourceDefinition{Name: c.Args.Str("name"), ExternalName: c.Args.Str("external-name"), ResourceGroupName: c.Args.Str("resource-group")}
 			for _, l := range layers {
 				d.LayerData = append(d.LayerData, v1.ResourceDefinitionLayer{Type: l})
 			}
@@ -48,7 +48,7 @@ func create() *cli.Command {
 				return err
 			}
 			return c.Change(api.ResourceDefinitions.Create(ctx, v1.ResourceDefinitionCreate{
-				ResourceDefinition: d, DRBDPort: c.V.Int32("port"), DRBDPeerSlots: cli.FlexInt(c, "peer-slots"),
+				ResourceDefinition: d, DRBDPort: c.Args.Int32("port"), DRBDPeerSlots: cli.FlexInt(c, "peer-slots"),
 			}, c.Opts()...))
 		},
 	}
@@ -68,7 +68,7 @@ func autoPlace() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return resource.AutoPlace(ctx, c, c.V.Str("resource_definition_name"), filter)
+			return resource.AutoPlace(ctx, c, c.Args.Str("resource_definition_name"), filter)
 		},
 	}
 }
@@ -87,8 +87,8 @@ func modify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceDefinitions.Modify(ctx, c.V.Str("name"), v1.ResourceDefinitionModify{
-				DRBDPort: c.V.Int32("port"), DRBDPeerSlots: cli.FlexInt(c, "peer-slots"), ResourceGroup: c.V.Str("resource-group"),
+			return c.Change(api.ResourceDefinitions.Modify(ctx, c.Args.Str("name"), v1.ResourceDefinitionModify{
+				DRBDPort: c.Args.Int32("port"), DRBDPeerSlots: cli.FlexInt(c, "peer-slots"), ResourceGroup: c.Args.Str("resource-group"),
 			}, c.Opts()...))
 		},
 	}
@@ -99,14 +99,14 @@ func remove() *cli.Command {
 		Name: "delete", Aliases: []string{"d"}, Short: "Removes resource definitions with all their resources and data.",
 		Args: func(s *args.Spec) {
 			s.Flag("--async", "kept for old scripts").Hide()
-			s.Pos("name", "names of the definitions").Many()
+			s.Pos("name", "names of the definitions").OneOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Each(c.V.List("name"), func(name string) (*client.Reply, error) {
+			return c.Each(c.Args.List("name"), func(name string) (*client.Reply, error) {
 				return api.ResourceDefinitions.Delete(ctx, name, c.Opts()...)
 			})
 		},
@@ -126,11 +126,11 @@ func waitSync() *cli.Command {
 				return err
 			}
 			done, err := poll(c, func() (bool, error) {
-				st, err := api.ResourceDefinitions.SyncStatus(ctx, c.V.Str("resource_name"))
+				st, err := api.ResourceDefinitions.SyncStatus(ctx, c.Args.Str("resource_name"))
 				return st.SyncedOnAll, err
 			})
 			if err == nil && !done {
-				return cli.Exitf(cli.ExitTimeout, "Error: Timeout while waiting for resource '%s' to be in sync", c.V.Str("resource_name"))
+				return cli.Exitf(cli.ExitTimeout, "Error: Timeout while waiting for resource '%s' to be in sync", c.Args.Str("resource_name"))
 			}
 			return err
 		},
@@ -142,8 +142,8 @@ const pollInterval = time.Second
 // poll asks until it is done or --wait-timeout is over.
 func poll(c *cli.Call, ask func() (bool, error)) (bool, error) {
 	var limit time.Duration
-	if c.V.Given("wait-timeout") {
-		limit = time.Duration(c.V.Int("wait-timeout")) * time.Second
+	if c.Args.Given("wait-timeout") {
+		limit = time.Duration(c.Args.Int("wait-timeout")) * time.Second
 	}
 	start := c.Env.Now()
 	for {
@@ -173,20 +173,20 @@ func options() *cli.Command {
 }
 
 func change(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch, name string) (*client.Reply, error) {
-	return api.ResourceDefinitions.Modify(ctx, c.V.Str(name), v1.ResourceDefinitionModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
+	return api.ResourceDefinitions.Modify(ctx, c.Args.Str(name), v1.ResourceDefinitionModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 }
 
 func listProperties() *cli.Command {
 	return cli.ListProperties([]cli.Positional{cli.Pos("resource_name", "name of the definition")}, true,
 		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
-			name := c.V.Str("resource_name")
+			name := c.Args.Str("resource_name")
 			list, _, err := cli.Read(c, func(api *client.Client, o ...client.Option) ([]v1.ResourceDefinition, error) {
 				return api.ResourceDefinitions.List(ctx, append(o, client.Filter("resource_definitions", name))...)
 			})
 			if err != nil {
 				return nil, err
 			}
-			d, err := cli.One(list, "Resource definition", name, func(d v1.ResourceDefinition) string { return d.Name })
+			d, err := cli.FindByName(list, "Resource definition", name, func(d v1.ResourceDefinition) string { return d.Name })
 			return d.Props, err
 		})
 }

@@ -19,7 +19,7 @@ func list() *cli.Command {
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the resource groups.",
 		Args: func(s *args.Spec) {
 			cli.GroupBy(s, "resourcegroup", "selectfilter", "vlmnrs", "description")
-			s.Opt("-r,--resource-groups", "only these groups").Many()
+			s.Opt("-r,--resource-groups", "only these groups").OneOrMore()
 			cli.Props(s)
 			cli.ShowProps(s, "-s,--show-props")
 			cli.Pastable(s)
@@ -27,8 +27,8 @@ func list() *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ResourceGroup, error) {
-				return api.ResourceGroups.List(ctx, append(o, client.Filter("resource_groups", c.V.List("resource-groups")...),
-					client.Filter("props", c.V.List("props")...))...)
+				return api.ResourceGroups.List(ctx, append(o, client.Filter("resource_groups", c.Args.List("resource-groups")...),
+					client.Filter("props", c.Args.List("props")...))...)
 			}, nil, func(list []v1.ResourceGroup) error { return show(ctx, c, list) })
 		},
 	}
@@ -45,12 +45,12 @@ func show(ctx context.Context, c *cli.Call, list []v1.ResourceGroup) error {
 		cells := []table.Cell{table.Text(g.Name), table.Text(filterText(g.SelectFilter)), table.Text(nrs), table.Text(g.Description)}
 		t.Row(append(cells, c.PropCells(g.Props)...)...)
 	}
-	return t.GroupBy(c.V.List("groupby")...).Render(c.Env.Out)
+	return t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out)
 }
 
 // volumeNumbers are not known when the groups come from a file.
 func volumeNumbers(ctx context.Context, c *cli.Call, group string) (string, error) {
-	if c.V.Str("from-file") != "" {
+	if c.Args.Str("from-file") != "" {
 		return "", nil
 	}
 	api, err := c.API()

@@ -21,7 +21,7 @@ func queryMaxVolumeSize() *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) (v1.MaxVolumeSizes, error) {
-				return api.ResourceGroups.QueryMaxVolumeSize(ctx, c.V.Str("resource_group_name"), o...)
+				return api.ResourceGroups.QueryMaxVolumeSize(ctx, c.Args.Str("resource_group_name"), o...)
 			}, nil, func(m v1.MaxVolumeSizes) error { return ShowMaxSizes(c, m) })
 		},
 	}
@@ -63,14 +63,14 @@ func querySizeInfo() *cli.Command {
 				return err
 			}
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.QuerySizeInfoResponse, error) {
-				return api.ResourceGroups.QuerySizeInfo(ctx, c.V.Str("resource_group_name"), v1.QuerySizeInfoRequest{SelectFilter: filter}, o...)
+				return api.ResourceGroups.QuerySizeInfo(ctx, c.Args.Str("resource_group_name"), v1.QuerySizeInfoRequest{SelectFilter: filter}, o...)
 			}, nil, func(r v1.QuerySizeInfoResponse) error { return showSizeInfo(c, r) })
 		},
 	}
 }
 
 func showSizeInfo(c *cli.Call, r v1.QuerySizeInfoResponse) error {
-	if c.G.Curl {
+	if c.Globals.Curl {
 		return nil
 	}
 	if info := r.SpaceInfo; info != nil {

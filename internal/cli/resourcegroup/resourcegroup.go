@@ -42,7 +42,7 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.Create(ctx, v1.ResourceGroup{Name: c.V.Str("name"), Description: c.V.Str("description"),
+			return c.Change(api.ResourceGroups.Create(ctx, v1.ResourceGroup{Name: c.Args.Str("name"), Description: c.Args.Str("description"),
 				SelectFilter: filter, PeerSlots: cli.FlexInt(c, "peer-slots")}, c.Opts()...))
 		},
 	}
@@ -57,15 +57,15 @@ func modify() *cli.Command {
 				return err
 			}
 			m := v1.ResourceGroupModify{SelectFilter: filter, PeerSlots: cli.FlexInt(c, "peer-slots")}
-			if c.V.Given("description") {
-				d := c.V.Str("description")
+			if c.Args.Given("description") {
+				d := c.Args.Str("description")
 				m.Description = &d
 			}
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.Modify(ctx, c.V.Str("name"), m, c.Opts()...))
+			return c.Change(api.ResourceGroups.Modify(ctx, c.Args.Str("name"), m, c.Opts()...))
 		},
 	}
 }
@@ -79,7 +79,7 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.Delete(ctx, c.V.Str("name"), c.Opts()...))
+			return c.Change(api.ResourceGroups.Delete(ctx, c.Args.Str("name"), c.Opts()...))
 		},
 	}
 }
@@ -89,14 +89,14 @@ func adjust() *cli.Command {
 		Name: "adjust", Aliases: []string{"adj"}, Short: "Places what the resources of a group, or of all groups, lack.",
 		Args: func(s *args.Spec) {
 			cli.Pastable(s)
-			s.Pos("resource_group_name", "name of the group; all groups when it is missing").Maybe()
+			s.Pos("resource_group_name", "name of the group; all groups when it is missing").Optional()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			if name := c.V.Str("resource_group_name"); name != "" {
+			if name := c.Args.Str("resource_group_name"); name != "" {
 				return c.Change(api.ResourceGroups.Adjust(ctx, name, v1.ResourceGroupAdjust{}, c.Opts()...))
 			}
 			return c.Change(api.ResourceGroups.AdjustAll(ctx, v1.ResourceGroupAdjust{}, c.Opts()...))
@@ -105,7 +105,7 @@ func adjust() *cli.Command {
 }
 
 func change(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-	return api.ResourceGroups.Modify(ctx, c.V.Str("name"), v1.ResourceGroupModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
+	return api.ResourceGroups.Modify(ctx, c.Args.Str("name"), v1.ResourceGroupModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 }
 
 func object() []cli.Positional { return []cli.Positional{cli.Pos("name", "name of the group")} }
@@ -118,14 +118,14 @@ func options() *cli.Command {
 
 func listProperties() *cli.Command {
 	return cli.ListProperties(object(), true, func(ctx context.Context, c *cli.Call) (map[string]string, error) {
-		name := c.V.Str("name")
+		name := c.Args.Str("name")
 		list, _, err := cli.Read(c, func(api *client.Client, o ...client.Option) ([]v1.ResourceGroup, error) {
 			return api.ResourceGroups.List(ctx, append(o, client.Filter("resource_groups", name))...)
 		})
 		if err != nil {
 			return nil, err
 		}
-		g, err := cli.One(list, "Resource group", name, func(g v1.ResourceGroup) string { return g.Name })
+		g, err := cli.FindByName(list, "Resource group", name, func(g v1.ResourceGroup) string { return g.Name })
 		return g.Props, err
 	})
 }

@@ -14,13 +14,13 @@ func spawn() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Flag("-p,--partial", "allow fewer sizes than the group has volumes")
 			s.Flag("-d,--definition-only", "make the definitions, but no resources")
-			s.Opt("--volume-passphrase", "passphrases of the volumes").Any().Secret()
+			s.Opt("--volume-passphrase", "passphrases of the volumes").ZeroOrMore().Secret()
 			s.Opt("--external-name", "name given by the user")
 			s.Opt("--peer-slots", "how many peers the DRBD metadata has room for").Range(1, 31)
 			cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,--prov")
 			s.Pos("resource_group_name", "name of the group")
 			s.Pos("resource_definition_name", "name of the new resource")
-			s.Pos("volume_sizes", "sizes of the volumes, in GiB unless a unit is given").Any()
+			s.Pos("volume_sizes", "sizes of the volumes, in GiB unless a unit is given").ZeroOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			req, err := SpawnRequest(c)
@@ -31,7 +31,7 @@ func spawn() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.Spawn(ctx, c.V.Str("resource_group_name"), req, c.Opts()...))
+			return c.Change(api.ResourceGroups.Spawn(ctx, c.Args.Str("resource_group_name"), req, c.Opts()...))
 		},
 	}
 }
@@ -39,11 +39,11 @@ func spawn() *cli.Command {
 // SpawnRequest reads the options of spawn-resources; explain uses it too.
 func SpawnRequest(c *cli.Call) (v1.ResourceGroupSpawn, error) {
 	req := v1.ResourceGroupSpawn{
-		ResourceDefinitionName: c.V.Str("resource_definition_name"), ResourceDefinitionExternalName: c.V.Str("external-name"),
-		Partial: c.V.Bool("partial"), DefinitionsOnly: c.V.Bool("definition-only"),
-		PeerSlots: cli.FlexInt(c, "peer-slots"), VolumePassphrases: c.V.List("volume-passphrase"),
+		ResourceDefinitionName: c.Args.Str("resource_definition_name"), ResourceDefinitionExternalName: c.Args.Str("external-name"),
+		Partial: c.Args.Bool("partial"), DefinitionsOnly: c.Args.Bool("definition-only"),
+		PeerSlots: cli.FlexInt(c, "peer-slots"), VolumePassphrases: c.Args.List("volume-passphrase"),
 	}
-	for _, text := range c.V.List("volume_sizes") {
+	for _, text := range c.Args.List("volume_sizes") {
 		size, err := cli.SizeArg(text)
 		if err != nil {
 			return req, err

@@ -29,15 +29,15 @@ func createVolume() *cli.Command {
 			s.Pos("name", "name of the group")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			v := v1.VolumeGroup{VolumeNumber: c.V.Int32("vlmnr")}
-			if c.V.Bool("gross") {
+			v := v1.VolumeGroup{VolumeNumber: c.Args.Int32("vlmnr")}
+			if c.Args.Bool("gross") {
 				v.Flags = []string{"GROSS_SIZE"}
 			}
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.CreateVolumeGroup(ctx, c.V.Str("name"), v, c.Opts()...))
+			return c.Change(api.ResourceGroups.CreateVolumeGroup(ctx, c.Args.Str("name"), v, c.Opts()...))
 		},
 	}
 }
@@ -54,12 +54,12 @@ func removeVolume() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.DeleteVolumeGroup(ctx, c.V.Str("name"), volumeNr(c), c.Opts()...))
+			return c.Change(api.ResourceGroups.DeleteVolumeGroup(ctx, c.Args.Str("name"), volumeNr(c), c.Opts()...))
 		},
 	}
 }
 
-func volumeNr(c *cli.Call) int32 { return int32(c.V.Int("volume_nr")) }
+func volumeNr(c *cli.Call) int32 { return int32(c.Args.Int("volume_nr")) }
 
 func listVolumes() *cli.Command {
 	return &cli.Command{
@@ -72,7 +72,7 @@ func listVolumes() *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.VolumeGroup, error) {
-				return api.ResourceGroups.VolumeGroups(ctx, c.V.Str("name"), o...)
+				return api.ResourceGroups.VolumeGroups(ctx, c.Args.Str("name"), o...)
 			}, nil, func(list []v1.VolumeGroup) error {
 				t := c.Table().Columns("VolumeNr", "Flags")
 				c.PropColumns(t)
@@ -83,7 +83,7 @@ func listVolumes() *cli.Command {
 					}
 					t.Row(append([]table.Cell{table.Text(nr), table.Text(strings.Join(v.Flags, ", "))}, c.PropCells(v.Props)...)...)
 				}
-				return t.GroupBy(c.V.List("groupby")...).Render(c.Env.Out)
+				return t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out)
 			})
 		},
 	}
@@ -104,7 +104,7 @@ func volumeProperties() *cli.Command {
 		if err != nil {
 			return nil, err
 		}
-		list, err := api.ResourceGroups.VolumeGroups(ctx, c.V.Str("name"))
+		list, err := api.ResourceGroups.VolumeGroups(ctx, c.Args.Str("name"))
 		if err != nil {
 			return nil, err
 		}
@@ -113,12 +113,12 @@ func volumeProperties() *cli.Command {
 				return v.Props, nil
 			}
 		}
-		return nil, cli.Exitf(cli.ExitNotFound, "Volume group %d of resource group '%s' not found on controller.", volumeNr(c), c.V.Str("name"))
+		return nil, cli.Exitf(cli.ExitNotFound, "Volume group %d of resource group '%s' not found on controller.", volumeNr(c), c.Args.Str("name"))
 	}))
 }
 
 func changeVolume(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-	return api.ResourceGroups.ModifyVolumeGroup(ctx, c.V.Str("name"), volumeNr(c),
+	return api.ResourceGroups.ModifyVolumeGroup(ctx, c.Args.Str("name"), volumeNr(c),
 		v1.VolumeGroupModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 }
 

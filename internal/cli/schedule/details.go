@@ -19,7 +19,7 @@ type level struct {
 }
 
 func showDetails(c *cli.Call, raw []byte) error {
-	if c.G.Machine {
+	if c.Globals.Machine {
 		return c.PrintJSON(json.RawMessage(raw))
 	}
 	var l struct {

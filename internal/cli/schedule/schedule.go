@@ -60,11 +60,11 @@ func byResource() *cli.Command {
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.ScheduledRscsList, error) {
 				for dest, key := range map[string]string{"resource": "rsc", "remote": "remote", "schedule": "schedule"} {
-					if v := c.V.Str(dest); v != "" {
+					if v := c.Args.Str(dest); v != "" {
 						o = append(o, client.Query(key, v))
 					}
 				}
-				if c.V.Bool("active-only") {
+				if c.Args.Bool("active-only") {
 					o = append(o, client.Query("active-only", "True"))
 				}
 				return api.Schedules.ByResource(ctx, o...)
@@ -103,7 +103,7 @@ func details() *cli.Command {
 				return err
 			}
 			var raw []byte
-			if _, err := api.Schedules.ByResourceDetails(ctx, c.V.Str("resource_name"), client.Raw(&raw)); err != nil {
+			if _, err := api.Schedules.ByResourceDetails(ctx, c.Args.Str("resource_name"), client.Raw(&raw)); err != nil {
 				return err
 			}
 			return showDetails(c, raw)
@@ -129,7 +129,7 @@ func state(v *bool, decided *bool) table.Cell {
 }
 
 func keep(c *cli.Call, dest, word string) (*int32, error) {
-	text := c.V.Str(dest)
+	text := c.Args.Str(dest)
 	if text == "" {
 		return nil, nil
 	}
@@ -149,14 +149,14 @@ func scheduleArgs(s *args.Spec) {
 	s.Opt("-i,--incremental-cron", "when to make incremental backups, as a cron expression")
 	s.Opt("-l,--keep-local", "how many snapshots to keep here, or all")
 	s.Opt("-r,--keep-remote", "how many backups to keep, or all")
-	s.Opt("--on-failure", "what to do when a backup fails").Choose("RETRY", "SKIP").Fold()
+	s.Opt("--on-failure", "what to do when a backup fails").Choose("RETRY", "SKIP").IgnoreCase()
 	s.Opt("--max-retries", "how often to try again, or forever")
 	s.Opt("--restore-test-cron", "when to restore the newest backup on trial, as a cron expression")
 	s.Pos("schedule_name", "name of the schedule")
 }
 
 func read(c *cli.Call) (v1.ScheduleModify, error) {
-	m := v1.ScheduleModify{IncCron: c.V.Str("incremental-cron"), OnFailure: c.V.Str("on-failure"), DrillCron: c.V.Str("restore-test-cron")}
+	m := v1.ScheduleModify{IncCron: c.Args.Str("incremental-cron"), OnFailure: c.Args.Str("on-failure"), RestoreTestCron: c.Args.Str("restore-test-cron")}
 	var err error
 	if m.KeepLocal, err = keep(c, "keep-local", "all"); err != nil {
 		return m, err
@@ -184,8 +184,8 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Schedules.Create(ctx, v1.Schedule{ScheduleName: c.V.Str("schedule_name"), FullCron: c.V.Str("full_cron"),
-				IncCron: m.IncCron, KeepLocal: m.KeepLocal, KeepRemote: m.KeepRemote, OnFailure: m.OnFailure, MaxRetries: m.MaxRetries, DrillCron: m.DrillCron}, c.Opts()...))
+			return c.Change(api.Schedules.Create(ctx, v1.Schedule{ScheduleName: c.Args.Str("schedule_name"), FullCron: c.Args.Str("full_cron"),
+				IncCron: m.IncCron, KeepLocal: m.KeepLocal, KeepRemote: m.KeepRemote, OnFailure: m.OnFailure, MaxRetries: m.MaxRetries, RestoreTestCron: m.RestoreTestCron}, c.Opts()...))
 		},
 	}
 }
@@ -202,12 +202,12 @@ func modify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			m.FullCron = c.V.Str("full-cron")
+			m.FullCron = c.Args.Str("full-cron")
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Schedules.Modify(ctx, c.V.Str("schedule_name"), m, c.Opts()...))
+			return c.Change(api.Schedules.Modify(ctx, c.Args.Str("schedule_name"), m, c.Opts()...))
 		},
 	}
 }
@@ -221,7 +221,7 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Schedules.Delete(ctx, c.V.Str("schedule_name"), c.Opts()...))
+			return c.Change(api.Schedules.Delete(ctx, c.Args.Str("schedule_name"), c.Opts()...))
 		},
 	}
 }

@@ -16,14 +16,14 @@ func list() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the snapshots.",
 		Args: func(s *args.Spec) {
-			s.Opt("-r,--resources", "only of these resources").Many()
-			s.Opt("-n,--nodes", "only on these nodes").Many()
+			s.Opt("-r,--resources", "only of these resources").OneOrMore()
+			s.Opt("-n,--nodes", "only on these nodes").OneOrMore()
 			cli.Pastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.Snapshot, error) {
-				return api.Snapshots.View(ctx, append(o, client.Filter("nodes", c.V.List("nodes")...),
-					client.Filter("resources", c.V.List("resources")...))...)
+				return api.Snapshots.View(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
+					client.Filter("resources", c.Args.List("resources")...))...)
 			}, legacy, func(list []v1.Snapshot) error {
 				t := c.Table().Columns("ResourceName", "SnapshotName", "NodeNames", "Volumes", "CreatedOn", "State")
 				for _, s := range list {

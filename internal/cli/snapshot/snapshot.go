@@ -29,7 +29,7 @@ func create() *cli.Command {
 		Name: "create", Aliases: []string{"c"}, Short: "Takes a snapshot of a resource, on all nodes with a disk or on the given ones.",
 		Args: func(s *args.Spec) {
 			s.Flag("--async", "kept for old scripts").Hide()
-			s.Pos("node_name", "names of the nodes").Any()
+			s.Pos("node_name", "names of the nodes").ZeroOrMore()
 			s.Pos("resource_definition_name", "name of the resource")
 			s.Pos("snapshot_name", "name of the new snapshot")
 		},
@@ -38,8 +38,8 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.Create(ctx, c.V.Str("resource_definition_name"),
-				v1.Snapshot{Name: c.V.Str("snapshot_name"), Nodes: c.V.List("node_name")}, c.Opts()...))
+			return c.Change(api.Snapshots.Create(ctx, c.Args.Str("resource_definition_name"),
+				v1.Snapshot{Name: c.Args.Str("snapshot_name"), Nodes: c.Args.List("node_name")}, c.Opts()...))
 		},
 	}
 }
@@ -48,14 +48,14 @@ func createMultiple() *cli.Command {
 	return &cli.Command{
 		Name: "create-multiple", Aliases: []string{"cm"}, Short: "Takes snapshots of several resources at one moment.",
 		Args: func(s *args.Spec) {
-			s.Opt("--node_names,-n", "names of the nodes").Any()
-			s.Opt("--resource_names,-r", "names of the resources").Many().Must()
+			s.Opt("--node_names,-n", "names of the nodes").ZeroOrMore()
+			s.Opt("--resource_names,-r", "names of the resources").OneOrMore().Require()
 			s.Pos("snapshot_name", "name of the new snapshots")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			var req v1.CreateMultiSnapshotRequest
-			for _, r := range c.V.List("resource_names") {
-				req.Snapshots = append(req.Snapshots, v1.Snapshot{Name: c.V.Str("snapshot_name"), ResourceName: r, Nodes: c.V.List("node_names")})
+			for _, r := range c.Args.List("resource_names") {
+				req.Snapshots = append(req.Snapshots, v1.Snapshot{Name: c.Args.Str("snapshot_name"), ResourceName: r, Nodes: c.Args.List("node_names")})
 			}
 			api, err := c.API()
 			if err != nil {
@@ -74,7 +74,7 @@ func remove() *cli.Command {
 	return &cli.Command{
 		Name: "delete", Aliases: []string{"d"}, Short: "Removes a snapshot.",
 		Args: func(s *args.Spec) {
-			s.Opt("-n,--nodes", "only on these nodes").Many()
+			s.Opt("-n,--nodes", "only on these nodes").OneOrMore()
 			s.Pos("resource_definition_name", "name of the resource")
 			s.Pos("snapshot_name", "name of the snapshot")
 		},
@@ -83,8 +83,8 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.Delete(ctx, c.V.Str("resource_definition_name"), c.V.Str("snapshot_name"),
-				c.Opts(client.Filter("nodes", c.V.List("nodes")...))...))
+			return c.Change(api.Snapshots.Delete(ctx, c.Args.Str("resource_definition_name"), c.Args.Str("snapshot_name"),
+				c.Opts(client.Filter("nodes", c.Args.List("nodes")...))...))
 		},
 	}
 }
@@ -102,16 +102,16 @@ func rollback() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.Rollback(ctx, c.V.Str("resource_definition_name"), c.V.Str("snapshot_name"),
-				v1.SnapshotRollback{ZfsRollbackStrategy: c.V.Str("zfs-rollback-strategy")}, c.Opts()...))
+			return c.Change(api.Snapshots.Rollback(ctx, c.Args.Str("resource_definition_name"), c.Args.Str("snapshot_name"),
+				v1.SnapshotRollback{ZfsRollbackStrategy: c.Args.Str("zfs-rollback-strategy")}, c.Opts()...))
 		},
 	}
 }
 
 func restoreArgs(s *args.Spec) {
-	s.Opt("--from-resource,--fr", "resource that the snapshot is of").Must()
-	s.Opt("--from-snapshot,--fs", "name of the snapshot").Must()
-	s.Opt("--to-resource,--tr", "resource to restore to").Must()
+	s.Opt("--from-resource,--fr", "resource that the snapshot is of").Require()
+	s.Opt("--from-snapshot,--fs", "name of the snapshot").Require()
+	s.Opt("--to-resource,--tr", "resource to restore to").Require()
 }
 
 func restoreVolumes() *cli.Command {
@@ -122,8 +122,8 @@ func restoreVolumes() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.RestoreVolumeDefinition(ctx, c.V.Str("from-resource"), c.V.Str("from-snapshot"),
-				v1.SnapshotRestore{ToResource: c.V.Str("to-resource")}, c.Opts()...))
+			return c.Change(api.Snapshots.RestoreVolumeDefinition(ctx, c.Args.Str("from-resource"), c.Args.Str("from-snapshot"),
+				v1.SnapshotRestore{ToResource: c.Args.Str("to-resource")}, c.Opts()...))
 		},
 	}
 }
@@ -133,11 +133,11 @@ func restoreResource() *cli.Command {
 		Name: "restore", Aliases: []string{"rst"}, Short: "Makes resources with the data of the snapshot.",
 		Args: func(s *args.Spec) {
 			restoreArgs(s)
-			s.Opt("--storpool-rename", "pairs old=new of storage pools").Any()
-			s.Pos("node_name", "names of the nodes").Any()
+			s.Opt("--storpool-rename", "pairs old=new of storage pools").ZeroOrMore()
+			s.Pos("node_name", "names of the nodes").ZeroOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			pools, err := Pairs(c.V.List("storpool-rename"), "--storpool-rename")
+			pools, err := Pairs(c.Args.List("storpool-rename"), "--storpool-rename")
 			if err != nil {
 				return err
 			}
@@ -145,8 +145,8 @@ func restoreResource() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.RestoreResource(ctx, c.V.Str("from-resource"), c.V.Str("from-snapshot"),
-				v1.SnapshotRestore{ToResource: c.V.Str("to-resource"), Nodes: c.V.List("node_name"), StorPoolRename: pools}, c.Opts()...))
+			return c.Change(api.Snapshots.RestoreResource(ctx, c.Args.Str("from-resource"), c.Args.Str("from-snapshot"),
+				v1.SnapshotRestore{ToResource: c.Args.Str("to-resource"), Nodes: c.Args.List("node_name"), StorPoolRename: pools}, c.Opts()...))
 		},
 	}
 }
@@ -169,7 +169,7 @@ func Pairs(list []string, option string) (map[string]string, error) {
 
 func setProperty() *cli.Command {
 	return cli.SetProperty(object(), func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-		return api.Snapshots.Modify(ctx, c.V.Str("resource_name"), c.V.Str("snapshot_name"),
+		return api.Snapshots.Modify(ctx, c.Args.Str("resource_name"), c.Args.Str("snapshot_name"),
 			v1.SnapshotModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 	})
 }
@@ -180,7 +180,7 @@ func listProperties() *cli.Command {
 		if err != nil {
 			return nil, err
 		}
-		res, name := c.V.Str("resource_name"), c.V.Str("snapshot_name")
+		res, name := c.Args.Str("resource_name"), c.Args.Str("snapshot_name")
 		list, err := api.Snapshots.View(ctx, client.Filter("resources", res))
 		if err != nil {
 			return nil, err

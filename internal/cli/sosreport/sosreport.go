@@ -21,7 +21,7 @@ func Command() *cli.Command {
 			{Name: "create", Aliases: []string{"c"}, Short: "Writes a report on the controller.", Args: reportArgs, Run: create},
 			{Name: "download", Aliases: []string{"dl"}, Short: "Fetches a report.", Args: func(s *args.Spec) {
 				reportArgs(s)
-				s.Pos("path", "file or folder to write to").Maybe()
+				s.Pos("path", "file or folder to write to").Optional()
 			}, Run: download},
 		}}
 }
@@ -44,23 +44,23 @@ func SpaceCommand() *cli.Command {
 
 func reportArgs(s *args.Spec) {
 	s.Opt("-s,--since", "only logs since so long ago, such as 1d10h or 3h")
-	s.Opt("-n,--nodes", "only these nodes").Many()
-	s.Opt("-r,--resources", "only nodes with these resources").Many()
-	s.Opt("-e,--exclude-nodes", "not these nodes").Many()
+	s.Opt("-n,--nodes", "only these nodes").OneOrMore()
+	s.Opt("-r,--resources", "only nodes with these resources").OneOrMore()
+	s.Opt("-e,--exclude-nodes", "not these nodes").OneOrMore()
 	s.Flag("--no-controller", "nothing of the controller")
 }
 
 func options(c *cli.Call) ([]client.Option, error) {
-	opts := []client.Option{client.Filter("nodes", c.V.List("nodes")...), client.Filter("rscs", c.V.List("resources")...),
-		client.Filter("exclude", c.V.List("exclude-nodes")...)}
-	if text := c.V.Str("since"); text != "" {
+	opts := []client.Option{client.Filter("nodes", c.Args.List("nodes")...), client.Filter("rscs", c.Args.List("resources")...),
+		client.Filter("exclude", c.Args.List("exclude-nodes")...)}
+	if text := c.Args.Str("since"); text != "" {
 		since, err := cli.Since(text, c.Env.Now())
 		if err != nil {
 			return nil, err
 		}
 		opts = append(opts, client.Query("since", strconv.FormatInt(since, 10)))
 	}
-	if c.V.Bool("no-controller") {
+	if c.Args.Bool("no-controller") {
 		opts = append(opts, client.Query("include-ctrl", "false"))
 	}
 	return opts, nil
@@ -96,7 +96,7 @@ func download(ctx context.Context, c *cli.Call) error {
 	if name = filepath.Base(name); name == "." || name == "/" {
 		name = defaultName
 	}
-	if path := c.V.Str("path"); path != "" {
+	if path := c.Args.Str("path"); path != "" {
 		if st, err := os.Stat(path); err == nil && st.IsDir() {
 			name = filepath.Join(path, name)
 		} else {

@@ -15,9 +15,9 @@ func list() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the storage pools.",
 		Args: func(s *args.Spec) {
-			s.Opt("-g,--groupby", "columns to sort by").Many()
-			s.Opt("-s,--storage-pools", "only these pools").Many()
-			s.Opt("-n,--nodes", "only on these nodes").Many()
+			s.Opt("-g,--groupby", "columns to sort by").OneOrMore()
+			s.Opt("-s,--storage-pools", "only these pools").OneOrMore()
+			s.Opt("-n,--nodes", "only on these nodes").OneOrMore()
 			cli.Props(s)
 			cli.ShowProps(s, "--show-props")
 			cli.Pastable(s)
@@ -25,8 +25,8 @@ func list() *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.StoragePool, error) {
-				return api.StoragePools.View(ctx, append(o, client.Filter("nodes", c.V.List("nodes")...),
-					client.Filter("storage_pools", c.V.List("storage-pools")...), client.Filter("props", c.V.List("props")...))...)
+				return api.StoragePools.View(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
+					client.Filter("storage_pools", c.Args.List("storage-pools")...), client.Filter("props", c.Args.List("props")...))...)
 			}, legacy, func(list []v1.StoragePool) error { return show(c, list) })
 		},
 	}
@@ -52,7 +52,7 @@ func show(c *cli.Call, list []v1.StoragePool) error {
 		t.Row(append(cells, c.PropCells(p.Props)...)...)
 		reports = append(reports, p.Reports...)
 	}
-	if err := t.GroupBy(c.V.List("groupby")...).Render(c.Env.Out); err != nil {
+	if err := t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out); err != nil {
 		return err
 	}
 	for _, rc := range reports {

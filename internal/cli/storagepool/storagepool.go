@@ -44,8 +44,8 @@ func createKind(k capability.Pool) *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return send(ctx, c, v1.StoragePool{
-				StoragePoolName: c.V.Str("name"), ProviderKind: k.Kind, Props: map[string]string{poolKey: c.V.Str("driver_pool_name")},
-				FreeSpaceMgrName: c.V.Str("shared-space"), ExternalLocking: c.V.Bool("external-locking"),
+				StoragePoolName: c.Args.Str("name"), ProviderKind: k.Kind, Props: map[string]string{poolKey: c.Args.Str("driver_pool_name")},
+				FreeSpaceMgrName: c.Args.Str("shared-space"), ExternalLocking: c.Args.Bool("external-locking"),
 			})
 		},
 	}
@@ -59,7 +59,7 @@ func createDiskless() *cli.Command {
 			s.Pos("name", "name of the new pool")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return send(ctx, c, v1.StoragePool{StoragePoolName: c.V.Str("name"), ProviderKind: v1.ProviderKindDiskless})
+			return send(ctx, c, v1.StoragePool{StoragePoolName: c.Args.Str("name"), ProviderKind: v1.ProviderKindDiskless})
 		},
 	}
 }
@@ -73,8 +73,8 @@ func createEbs() *cli.Command {
 			s.Pos("ebs_remote_name", "the EBS remote to use")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return send(ctx, c, v1.StoragePool{StoragePoolName: c.V.Str("name"), ProviderKind: v1.ProviderKindEbsInit,
-				Props: map[string]string{"StorDriver/EBS/Remote": c.V.Str("ebs_remote_name")}})
+			return send(ctx, c, v1.StoragePool{StoragePoolName: c.Args.Str("name"), ProviderKind: v1.ProviderKindEbsInit,
+				Props: map[string]string{"StorDriver/EBS/Remote": c.Args.Str("ebs_remote_name")}})
 		},
 	}
 }
@@ -84,7 +84,7 @@ func send(ctx context.Context, c *cli.Call, p v1.StoragePool) error {
 	if err != nil {
 		return err
 	}
-	return c.Change(api.StoragePools.Create(ctx, c.V.Str("node_name"), p, c.Opts()...))
+	return c.Change(api.StoragePools.Create(ctx, c.Args.Str("node_name"), p, c.Opts()...))
 }
 
 func remove() *cli.Command {
@@ -92,7 +92,7 @@ func remove() *cli.Command {
 		Name: "delete", Aliases: []string{"d"}, Short: "Removes a storage pool from nodes; the volume group or zpool stays.",
 		Args: func(s *args.Spec) {
 			s.Flag("-q,--quiet", "kept for old scripts").Hide()
-			s.Pos("node_name", "names of the nodes").Many()
+			s.Pos("node_name", "names of the nodes").OneOrMore()
 			s.Pos("name", "name of the pool")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -100,8 +100,8 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Each(c.V.List("node_name"), func(node string) (*client.Reply, error) {
-				return api.StoragePools.Delete(ctx, node, c.V.Str("name"), c.Opts()...)
+			return c.Each(c.Args.List("node_name"), func(node string) (*client.Reply, error) {
+				return api.StoragePools.Delete(ctx, node, c.Args.Str("name"), c.Opts()...)
 			})
 		},
 	}
@@ -110,7 +110,7 @@ func remove() *cli.Command {
 func setProperty() *cli.Command {
 	return cli.SetProperty([]cli.Positional{cli.Pos("node_name", "name of the node"), cli.Pos("name", "name of the pool")},
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-			return api.StoragePools.Modify(ctx, c.V.Str("node_name"), c.V.Str("name"),
+			return api.StoragePools.Modify(ctx, c.Args.Str("node_name"), c.Args.Str("name"),
 				v1.StoragePoolDefinitionModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 		})
 }
@@ -122,7 +122,7 @@ func listProperties() *cli.Command {
 			if err != nil {
 				return nil, err
 			}
-			node, name := c.V.Str("node_name"), c.V.Str("storage_pool_name")
+			node, name := c.Args.Str("node_name"), c.Args.Str("storage_pool_name")
 			list, err := api.StoragePools.View(ctx, client.Filter("nodes", node), client.Filter("storage_pools", name))
 			if err != nil {
 				return nil, err

@@ -6,13 +6,12 @@ import (
 	"unicode/utf8"
 )
 
-// ClearScreen moves the cursor home and clears what is below.
+// ClearScreen moves the cursor home and clears the screen.
 const ClearScreen = "\x1b[H\x1b[2J"
 
-// Clean passes on text for a terminal. Names and values come from others: a control
-// character in them could move the cursor, hide lines or answer in the user's place, so
-// that it is shown as '?'. Line feeds, tabs, the colours of this package and ClearScreen
-// stay.
+// Clean returns a writer that sanitizes text for a terminal. Names and values are untrusted, and a control
+// character in them could move the cursor, hide lines or inject input, so it is replaced with '?'. Newlines,
+// tabs, the colors of this package and ClearScreen are preserved.
 func Clean(w io.Writer) io.Writer {
 	allowed := []string{ClearScreen, reset}
 	for _, c := range []Color{DarkPink, Green, DarkBlue, Red, Lime, Yellow, Blue} {
@@ -34,7 +33,7 @@ func (c *cleaner) Write(p []byte) (int, error) {
 }
 
 func (c *cleaner) clean(s string) string {
-	if !strings.ContainsFunc(s, steers) && utf8.ValidString(s) {
+	if !strings.ContainsFunc(s, isUnsafe) && utf8.ValidString(s) {
 		return s
 	}
 	var out strings.Builder
@@ -45,7 +44,7 @@ func (c *cleaner) clean(s string) string {
 			continue
 		}
 		r, n := utf8.DecodeRuneInString(s)
-		if steers(r) || r == utf8.RuneError && n == 1 {
+		if isUnsafe(r) || r == utf8.RuneError && n == 1 {
 			r = '?'
 		}
 		out.WriteRune(r)
@@ -54,7 +53,7 @@ func (c *cleaner) clean(s string) string {
 	return out.String()
 }
 
-// sequence is the allowed one that a text begins with.
+// sequence returns the allowed escape sequence with which s starts, or "".
 func (c *cleaner) sequence(s string) string {
 	for _, a := range c.allowed {
 		if strings.HasPrefix(s, a) {
@@ -64,8 +63,13 @@ func (c *cleaner) sequence(s string) string {
 	return ""
 }
 
-// steers tells whether a character is a control character, or turns the direction of the
-// text around it.
-func steers(r rune) bool {
-	return r < ' ' && r != '\n' && r != '\t' || r >= 0x7f && r < 0xa0 || r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069
+// isUnsafe reports whether r is a control character other than newline and tab, or a bidirectional formatting
+// character.
+func isUnsafe(r rune) bool {
+	isC0 := r < ' ' && r != '\n' && r != '\t'
+	isDelOrC1 := r >= 0x7f && r < 0xa0
+	isBidiOverride := r >= 0x202a && r <= 0x202e
+	isBidiIsolate := r >= 0x2066 && r <= 0x2069
+	isBidi := isBidiOverride || isBidiIsolate
+	return isC0 || isDelOrC1 || isBidi
 }

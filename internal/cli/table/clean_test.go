@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-func TestNothingSteersTheTerminal(t *testing.T) {
+func TestCleanReplacesControlCharacters(t *testing.T) {
 	for in, want := range map[string]string{
 		"plain ┊ é\n\ttab":                        "plain ┊ é\n\ttab",
 		"\x1b[1;31mred\x1b[0m":                    "\x1b[1;31mred\x1b[0m",

@@ -6,35 +6,35 @@ import (
 	"unicode/utf8"
 )
 
-// readable is the width at which cells are broken where the table is too wide in any case.
-const readable = 24
+// fallbackWidth is the width at which cells are wrapped if the table cannot fit at all.
+const fallbackWidth = 24
 
-// fitted breaks the lines of the widest columns until the table has the width asked for.
-func (t *Table) fitted(rows [][]Cell) [][]Cell {
+// wrapRows wraps the cells of the widest columns until the table fits the requested width.
+func (t *Table) wrapRows(rows [][]Cell) [][]Cell {
 	widths, _ := t.measure(rows)
 	words := t.longestWords(rows)
-	room := t.fit - 3*len(widths) - 1
+	available := t.fit - 3*len(widths) - 1
 	limit := slices.Max(append([]int{0}, widths...))
-	for limit > 0 && sumUpTo(widths, words, limit) > room {
+	for limit > 0 && totalWidth(widths, words, limit) > available {
 		limit--
 	}
 	if limit == 0 {
-		limit = readable
+		limit = fallbackWidth
 	}
 	out := make([][]Cell, len(rows))
 	for i, r := range rows {
 		out[i] = slices.Clone(r)
-		for n := range t.heads {
-			out[i][n].Text = broken(r[n].Text, max(limit, words[n]))
+		for n := range t.headings {
+			out[i][n].Text = wrap(r[n].Text, max(limit, words[n]))
 		}
 	}
 	return out
 }
 
-// longestWords has by column the width below which it cannot go.
+// longestWords returns the minimum width of each column, which is that of its heading or its longest word.
 func (t *Table) longestWords(rows [][]Cell) []int {
-	out := make([]int, len(t.heads))
-	for n, h := range t.heads {
+	out := make([]int, len(t.headings))
+	for n, h := range t.headings {
 		out[n] = utf8.RuneCountInString(h)
 		for _, r := range rows {
 			for word := range strings.FieldsSeq(r[n].Text) {
@@ -45,8 +45,9 @@ func (t *Table) longestWords(rows [][]Cell) []int {
 	return out
 }
 
-// sumUpTo adds widths of which none counts for more than the limit, or its longest word.
-func sumUpTo(widths, words []int, limit int) int {
+// totalWidth returns the sum of the column widths, with each width capped at limit or at the column's longest
+// word, whichever is larger.
+func totalWidth(widths, words []int, limit int) int {
 	sum := 0
 	for i, w := range widths {
 		sum += min(w, max(limit, words[i]))
@@ -54,22 +55,22 @@ func sumUpTo(widths, words []int, limit int) int {
 	return sum
 }
 
-// broken breaks the lines of a text at spaces.
-func broken(text string, width int) string {
+// wrap breaks the lines of text at spaces.
+func wrap(text string, width int) string {
 	var lines []string
 	for line := range strings.SplitSeq(text, "\n") {
-		now := ""
+		current := ""
 		for word := range strings.SplitSeq(line, " ") {
-			if now != "" && utf8.RuneCountInString(now)+1+utf8.RuneCountInString(word) > width {
-				lines, now = append(lines, now), word
+			if current != "" && utf8.RuneCountInString(current)+1+utf8.RuneCountInString(word) > width {
+				lines, current = append(lines, current), word
 				continue
 			}
-			if now != "" {
-				now += " "
+			if current != "" {
+				current += " "
 			}
-			now += word
+			current += word
 		}
-		lines = append(lines, now)
+		lines = append(lines, current)
 	}
 	return strings.Join(lines, "\n")
 }

@@ -5,18 +5,18 @@ import (
 	"strings"
 )
 
-// Natural compares texts with the numbers in them by value: node2 comes before
+// Natural compares strings in natural order, in which embedded numbers compare by value: node2 sorts before
 // node10.
 func Natural(a, b string) int {
 	for a != "" && b != "" {
 		x, restA := chunk(a)
 		y, restB := chunk(b)
 		var d int
-		switch dx, dy := digit(x[0]), digit(y[0]); {
+		switch dx, dy := isDigit(x[0]), isDigit(y[0]); {
 		case dx && dy:
 			d = compareNumbers(x, y)
 		case dx != dy:
-			// A number sorts before a text at the same place.
+			// At the same position, a number sorts before text.
 			if dx {
 				return -1
 			}
@@ -32,12 +32,12 @@ func Natural(a, b string) int {
 	return cmp.Compare(len(a), len(b))
 }
 
-func digit(c byte) bool { return c >= '0' && c <= '9' }
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 // chunk splits off the leading run of digits or of other bytes.
 func chunk(s string) (head, rest string) {
 	n := 1
-	for n < len(s) && digit(s[n]) == digit(s[0]) {
+	for n < len(s) && isDigit(s[n]) == isDigit(s[0]) {
 		n++
 	}
 	return s[:n], s[n:]

@@ -1,8 +1,7 @@
-// Package table draws the CLI's tables: a frame of UTF-8 or ASCII characters,
-// coloured cells, cells of several lines, right-aligned columns and rows grouped
-// in natural order.
+// Package table renders the CLI's tables. It supports UTF-8 and ASCII borders, colored and multi-line cells,
+// right-aligned columns and natural sort order.
 //
-// Invariant: what is drawn depends on the rows and the options alone.
+// Invariant: the output depends only on the rows and the options.
 package table
 
 import (
@@ -12,10 +11,10 @@ import (
 	"unicode/utf8"
 )
 
-// Color is an ANSI escape; empty is no colour.
+// Color is an ANSI escape sequence. The empty Color means no color.
 type Color string
 
-// The colours that lists use.
+// The colors that tables use.
 const (
 	None     Color = ""
 	DarkPink Color = "\x1b[0;35m"
@@ -30,7 +29,7 @@ const (
 
 const reset = "\x1b[0m"
 
-// Paint colours a text.
+// Paint returns text in the given color if enabled is true.
 func Paint(text string, color Color, enabled bool) string {
 	if !enabled || color == None {
 		return text
@@ -38,19 +37,19 @@ func Paint(text string, color Color, enabled bool) string {
 	return string(color) + text + reset
 }
 
-// Cell is one field of a row; line feeds make it several lines high.
+// Cell is one field of a row. Its text may span several lines.
 type Cell struct {
 	Text  string
 	Color Color
 }
 
-// Text makes a cell without colour.
+// Text returns a cell without color.
 func Text(s string) Cell { return Cell{Text: s} }
 
-// Colored makes a coloured cell.
+// Colored returns a colored cell.
 func Colored(s string, c Color) Cell { return Cell{Text: s, Color: c} }
 
-// Options say how to draw.
+// Options controls how a table is rendered.
 type Options struct {
 	UTF8  bool
 	Color bool
@@ -58,22 +57,22 @@ type Options struct {
 
 // Table collects rows.
 type Table struct {
-	opts   Options
-	heads  []string
-	right  []bool
-	rows   [][]Cell
-	groups []int
-	sorted bool
-	fit    int
+	opts     Options
+	headings []string
+	right    []bool
+	rows     [][]Cell
+	groups   []int
+	sorted   bool
+	fit      int
 }
 
-// New makes an empty table.
+// New returns an empty table.
 func New(opts Options) *Table { return &Table{opts: opts} }
 
 // Columns adds left-aligned columns.
 func (t *Table) Columns(names ...string) *Table {
 	for _, n := range names {
-		t.heads = append(t.heads, strings.ReplaceAll(n, "_", " "))
+		t.headings = append(t.headings, strings.ReplaceAll(n, "_", " "))
 		t.right = append(t.right, false)
 	}
 	return t
@@ -88,14 +87,13 @@ func (t *Table) Right(names ...string) *Table {
 	return t
 }
 
-// GroupBy sorts the rows by the columns with these names, in natural order; the
-// case of the names does not matter and unknown ones do not count. No name means
-// the first column.
+// GroupBy sorts the rows by the named columns, in natural order. Names are case-insensitive, and unknown
+// names are ignored. The default is the first column.
 func (t *Table) GroupBy(names ...string) *Table {
 	t.sorted, t.groups = true, nil
 	for _, n := range names {
 		n = strings.ReplaceAll(n, "_", " ")
-		for i, h := range t.heads {
+		for i, h := range t.headings {
 			if strings.EqualFold(h, n) || strings.EqualFold(strings.ReplaceAll(h, " ", ""), n) {
 				t.groups = append(t.groups, i)
 				break
@@ -108,22 +106,22 @@ func (t *Table) GroupBy(names ...string) *Table {
 	return t
 }
 
-// Fit breaks the lines of long cells at spaces, so that the table is at most so many
-// characters wide; where words are too long for that, it is as narrow as they allow.
+// Fit wraps long cells at spaces so that the table is at most width characters wide. If words are too long
+// for that, the table is as narrow as they allow.
 func (t *Table) Fit(width int) *Table {
 	t.fit = width
 	return t
 }
 
-// Row adds a row; missing cells are empty.
+// Row adds a row. Missing cells are left empty.
 func (t *Table) Row(cells ...Cell) {
-	for len(cells) < len(t.heads) {
+	for len(cells) < len(t.headings) {
 		cells = append(cells, Cell{})
 	}
 	t.rows = append(t.rows, cells)
 }
 
-// Strings adds a row without colours.
+// Strings adds a row without colors.
 func (t *Table) Strings(texts ...string) {
 	cells := make([]Cell, len(texts))
 	for i, s := range texts {
@@ -132,7 +130,7 @@ func (t *Table) Strings(texts ...string) {
 	t.Row(cells...)
 }
 
-// Len is the number of rows.
+// Len returns the number of rows.
 func (t *Table) Len() int { return len(t.rows) }
 
 type frame struct {
@@ -151,16 +149,16 @@ var (
 func (t *Table) Render(w io.Writer) error {
 	rows := t.rows
 	if t.sorted {
-		rows = t.ordered()
+		rows = t.sortedRows()
 	}
 	if t.fit > 0 {
-		rows = t.fitted(rows)
+		rows = t.wrapRows(rows)
 	}
 	f := ascii
 	if t.opts.UTF8 {
 		f = utf
 	}
-	widths, tall := t.measure(rows)
+	widths, multiline := t.measure(rows)
 	inner := len(widths)*3 - 1
 	for _, n := range widths {
 		inner += n
@@ -170,14 +168,14 @@ func (t *Table) Render(w io.Writer) error {
 		b.WriteString(left + strings.Repeat(line, inner) + right + "\n")
 	}
 	rule(f.topLeft, f.line, f.topRight)
-	heads := make([]Cell, len(t.heads))
-	for i, h := range t.heads {
+	heads := make([]Cell, len(t.headings))
+	for i, h := range t.headings {
 		heads[i].Text = h
 	}
 	t.writeRow(&b, f, heads, widths)
 	rule(f.headLeft, f.headLine, f.headRight)
 	for i, r := range rows {
-		if tall && i > 0 {
+		if multiline && i > 0 {
 			rule(f.rowLeft, f.rowLine, f.rowRight)
 		}
 		t.writeRow(&b, f, r, widths)
@@ -187,20 +185,20 @@ func (t *Table) Render(w io.Writer) error {
 	return err
 }
 
-func (t *Table) measure(rows [][]Cell) (widths []int, tall bool) {
-	widths = make([]int, len(t.heads))
-	for i, h := range t.heads {
+func (t *Table) measure(rows [][]Cell) (widths []int, multiline bool) {
+	widths = make([]int, len(t.headings))
+	for i, h := range t.headings {
 		widths[i] = utf8.RuneCountInString(h)
 	}
 	for _, r := range rows {
-		for i := range t.heads {
+		for i := range t.headings {
 			for n, line := range strings.Split(r[i].Text, "\n") {
 				widths[i] = max(widths[i], utf8.RuneCountInString(line))
-				tall = tall || n > 0
+				multiline = multiline || n > 0
 			}
 		}
 	}
-	return widths, tall
+	return widths, multiline
 }
 
 func (t *Table) writeRow(b *strings.Builder, f frame, cells []Cell, widths []int) {
@@ -229,7 +227,7 @@ func (t *Table) writeRow(b *strings.Builder, f frame, cells []Cell, widths []int
 	}
 }
 
-func (t *Table) ordered() [][]Cell {
+func (t *Table) sortedRows() [][]Cell {
 	rows := slices.Clone(t.rows)
 	slices.SortStableFunc(rows, func(a, b []Cell) int {
 		for _, i := range t.groups {

@@ -50,7 +50,7 @@ func TestRender(t *testing.T) {
 ┊ node10 ┊ ok        ┊    1 ┊
 ╰───────────────────────────╯
 `},
-		{"colour", fill(table.Options{Color: true}, "bad"), "\n" +
+		{"color", fill(table.Options{Color: true}, "bad"), "\n" +
 			"+---------------------------+\n| Node   | Two Words | Size |\n|===========================|\n" +
 			"| node2  | \x1b[1;31mbad      \x1b[0m |  100 |\n| node10 | \x1b[0;32mok       \x1b[0m |    1 |\n+---------------------------+\n"},
 		{"empty", table.New(table.Options{}).Columns("A"), "\n+---+\n| A |\n|===|\n+---+\n"},
@@ -73,13 +73,13 @@ func TestNatural(t *testing.T) {
 	}
 }
 
-// TestNaturalIsAnOrder checks what sorting relies on.
+// TestNaturalIsAnOrder checks antisymmetry and transitivity, on which sorting relies.
 func TestNaturalIsAnOrder(t *testing.T) {
 	gen := rapid.StringMatching(`[a-c0-2]{0,6}`)
 	rapid.Check(t, func(t *rapid.T) {
 		a, b, c := gen.Draw(t, "a"), gen.Draw(t, "b"), gen.Draw(t, "c")
 		if table.Natural(a, b) > 0 && table.Natural(b, a) > 0 {
-			t.Fatalf("%q and %q are both greater", a, b)
+			t.Fatalf("%q and %q each compare greater than the other", a, b)
 		}
 		if table.Natural(a, b) <= 0 && table.Natural(b, c) <= 0 && table.Natural(a, c) > 0 {
 			t.Fatalf("%q ≤ %q ≤ %q, but not %q ≤ %q", a, b, c, a, c)
@@ -87,7 +87,7 @@ func TestNaturalIsAnOrder(t *testing.T) {
 	})
 }
 
-// TestFit: long cells are broken at spaces, names stay whole.
+// Long cells are wrapped at spaces, and words are never split.
 func TestFit(t *testing.T) {
 	tab := table.New(table.Options{}).Fit(40).Columns("Node", "Reason")
 	tab.Strings("alpha", "the pool has 10 GiB left, and 20 GiB are needed for the second volume")
@@ -107,7 +107,7 @@ func TestFit(t *testing.T) {
 	}
 }
 
-// TestFitWithLongWords: what cannot be broken takes no room from the other columns.
+// A word that cannot be wrapped does not take space from the other columns.
 func TestFitWithLongWords(t *testing.T) {
 	tab := table.New(table.Options{}).Fit(50).Columns("Why", "Correction")
 	tab.Strings("the quorum needs its vote", "unset DrbdOptions/auto-add-quorum-tiebreaker-for-all-of-them")

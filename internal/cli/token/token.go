@@ -22,8 +22,8 @@ func create() *cli.Command {
 	return &cli.Command{
 		Name: "create", Aliases: []string{"c"}, Short: "Makes a token and prints it, this once.",
 		Args: func(s *args.Spec) {
-			s.Opt("--role", "what the token lets do; administrator if not given").Choose("reader", "pool-creator", "operator", "provisioner", "administrator").Fold()
-			s.Opt("-g,--resource-groups", "limit an operator to what is in these resource groups").Many()
+			s.Opt("--role", "what the token lets do; administrator if not given").Choose("reader", "pool-creator", "operator", "provisioner", "administrator").IgnoreCase()
+			s.Opt("-g,--resource-groups", "limit an operator to what is in these resource groups").OneOrMore()
 			s.Opt("--expires", "day from which the token is no longer valid, YYYY-MM-DD")
 			s.Opt("--address", "the only IP address that the token may be used from")
 			s.Pos("description", "who or what the token is for")
@@ -33,9 +33,9 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			reply, err := api.Controller.CreateToken(ctx, v1.CreateAuthToken{Description: c.V.Str("description"), Role: c.V.Str("role"),
-				ResourceGroups: c.V.List("resource-groups"), ExpiresAt: c.V.Str("expires"), IpFilter: c.V.Str("address")}, c.Opts()...)
-			if err := c.Change(reply, err); err != nil || c.G.Machine || c.G.Curl || c.G.DryRun {
+			reply, err := api.Controller.CreateToken(ctx, v1.CreateAuthToken{Description: c.Args.Str("description"), Role: c.Args.Str("role"),
+				ResourceGroups: c.Args.List("resource-groups"), ExpiresAt: c.Args.Str("expires"), IpFilter: c.Args.Str("address")}, c.Opts()...)
+			if err := c.Change(reply, err); err != nil || c.Globals.Machine || c.Globals.Curl || c.Globals.DryRun {
 				return err
 			}
 			c.Printf("%s\n", reply.Ref("token"))
@@ -64,7 +64,7 @@ func show(c *cli.Call, tokens []v1.AuthToken) error {
 	for _, a := range tokens {
 		state := "Active"
 		switch {
-		case a.DeletedAt != "" && !c.V.Bool("all"):
+		case a.DeletedAt != "" && !c.Args.Bool("all"):
 			continue
 		case a.DeletedAt != "":
 			state = "Revoked"
@@ -89,13 +89,13 @@ func day(stamp string) string {
 func revoke() *cli.Command {
 	return &cli.Command{
 		Name: "delete", Aliases: []string{"d"}, Short: "Revokes tokens: nobody gets in with them any more.",
-		Args: func(s *args.Spec) { s.Pos("id", "numbers of the tokens, from the list").Many() },
+		Args: func(s *args.Spec) { s.Pos("id", "numbers of the tokens, from the list").OneOrMore() },
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Each(c.V.List("id"), func(id string) (*client.Reply, error) {
+			return c.Each(c.Args.List("id"), func(id string) (*client.Reply, error) {
 				n, err := strconv.ParseInt(id, 10, 64)
 				if err != nil {
 					return nil, cli.Usagef("Error: '%s' is not the number of a token", id)

@@ -14,7 +14,7 @@ func node(name, version, state string) v1.Node {
 // TestPlan: what is in the way is named first, and nodes that were forgotten come before others.
 func TestPlan(t *testing.T) {
 	nodes := []v1.Node{node("n1", "2.0", "ONLINE"), node("n2", "1.9", "ONLINE"), node("n3", "2.0", "OFFLINE"), {Name: "ctl", Type: "CONTROLLER"}}
-	first := strings.Join(before(v1.ClusterStatus{Resources: v1.ResourceTally{Total: 3, Syncing: 1}}, nodes), "\n")
+	first := strings.Join(before(v1.ClusterStatus{Resources: v1.ResourceCounts{Total: 3, Syncing: 1}}, nodes), "\n")
 	for _, want := range []string{"1 volumes", ": n3.", "db export"} {
 		if !strings.Contains(first, want) {
 			t.Errorf("no %q in\n%s", want, first)

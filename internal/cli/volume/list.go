@@ -17,9 +17,9 @@ func List(name, alias string, fromFile bool) *cli.Command {
 	return &cli.Command{
 		Name: name, Aliases: []string{alias}, Short: "Prints the volumes of all resources.",
 		Args: func(s *args.Spec) {
-			s.Opt("-n,--nodes", "only on these nodes").Many()
-			s.Opt("-s,--storage-pools", "only in these storage pools").Many()
-			s.Opt("-r,--resources", "only of these resources").Many()
+			s.Opt("-n,--nodes", "only on these nodes").OneOrMore()
+			s.Opt("-s,--storage-pools", "only in these storage pools").OneOrMore()
+			s.Opt("-r,--resources", "only of these resources").OneOrMore()
 			s.Flag("-a,--all", "kept for old scripts: everything is shown")
 			s.Flag("--hide-replication-states,--hrep", "leave the Repl column out")
 			cli.ShowProps(s, "--show-props")
@@ -30,8 +30,8 @@ func List(name, alias string, fromFile bool) *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ResourceWithVolumes, error) {
-				return api.Resources.View(ctx, append(o, client.Filter("nodes", c.V.List("nodes")...),
-					client.Filter("storage_pools", c.V.List("storage-pools")...), client.Filter("resources", c.V.List("resources")...))...)
+				return api.Resources.View(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
+					client.Filter("storage_pools", c.Args.List("storage-pools")...), client.Filter("resources", c.Args.List("resources")...))...)
 			}, Legacy, func(list []v1.ResourceWithVolumes) error { return show(c, list) })
 		},
 	}
@@ -40,7 +40,7 @@ func List(name, alias string, fromFile bool) *cli.Command {
 func show(c *cli.Call, list []v1.ResourceWithVolumes) error {
 	t := c.Table().Columns("Resource", "Node", "StoragePool").Right("VolNr", "MinorNr").Columns("DeviceName").
 		Right("Allocated").Columns("InUse").Right("State")
-	repl := !c.V.Bool("hide-replication-states")
+	repl := !c.Args.Bool("hide-replication-states")
 	if repl {
 		t.Columns("Repl")
 	}

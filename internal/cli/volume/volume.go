@@ -25,7 +25,7 @@ func object() []cli.Positional {
 
 func setProperty() *cli.Command {
 	cmd := cli.SetProperty(object(), func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-		return api.Resources.ModifyVolume(ctx, c.V.Str("resource_name"), c.V.Str("node_name"), int32(c.V.Int("volume_number")),
+		return api.Resources.ModifyVolume(ctx, c.Args.Str("resource_name"), c.Args.Str("node_name"), int32(c.Args.Int("volume_number")),
 			v1.VolumeModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 	})
 	return withNumber(cmd)
@@ -47,7 +47,7 @@ func listProperties() *cli.Command {
 		if err != nil {
 			return nil, err
 		}
-		node, res := c.V.Str("node_name"), c.V.Str("resource_name")
+		node, res := c.Args.Str("node_name"), c.Args.Str("resource_name")
 		list, err := api.Resources.View(ctx, client.Filter("nodes", node), client.Filter("resources", res))
 		if err != nil {
 			return nil, err
@@ -57,11 +57,11 @@ func listProperties() *cli.Command {
 				continue
 			}
 			for _, v := range r.Volumes {
-				if int64(v.VolumeNumber) == c.V.Int("volume_number") {
+				if int64(v.VolumeNumber) == c.Args.Int("volume_number") {
 					return v.Props, nil
 				}
 			}
 		}
-		return nil, cli.Exitf(cli.ExitNotFound, "Volume %d of resource '%s' on node '%s' not found on controller.", c.V.Int("volume_number"), res, node)
+		return nil, cli.Exitf(cli.ExitNotFound, "Volume %d of resource '%s' on node '%s' not found on controller.", c.Args.Int("volume_number"), res, node)
 	}))
 }

@@ -30,23 +30,23 @@ func create() *cli.Command {
 			s.Opt("-m,--minor", "DRBD minor number").Range(0, 1048575)
 			s.Flag("--encrypt", "encrypt the volume")
 			s.Flag("--gross", "the size is that of the storage, metadata included")
-			s.Opt("--passphrase", "passphrase of an encrypted volume; asked for when it is left out").Maybe().Secret()
+			s.Opt("--passphrase", "passphrase of an encrypted volume; asked for when it is left out").Optional().Secret()
 			s.Pos("resource_name", "name of the resource definition")
 			s.Pos("size", "size of the volume, in GiB unless a unit is given")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			size, err := cli.SizeArg(c.V.Str("size"))
+			size, err := cli.SizeArg(c.Args.Str("size"))
 			if err != nil {
 				return err
 			}
-			d := &v1.VolumeDefinition{SizeKiB: size, VolumeNumber: c.V.Int32("vlmnr")}
-			if c.V.Bool("encrypt") {
+			d := &v1.VolumeDefinition{SizeKiB: size, VolumeNumber: c.Args.Int32("vlmnr")}
+			if c.Args.Bool("encrypt") {
 				d.Flags = append(d.Flags, "ENCRYPTED")
 			}
-			if c.V.Bool("gross") {
+			if c.Args.Bool("gross") {
 				d.Flags = append(d.Flags, "GROSS_SIZE")
 			}
-			if p := c.V.Str("storage-pool"); p != "" {
+			if p := c.Args.Str("storage-pool"); p != "" {
 				d.Props = map[string]string{"StorPoolName": p}
 			}
 			secret, _, err := c.Secret("passphrase", "Passphrase: ")
@@ -57,8 +57,8 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.VolumeDefinitions.Create(ctx, c.V.Str("resource_name"),
-				v1.VolumeDefinitionCreate{VolumeDefinition: d, DRBDMinorNumber: c.V.Int32("minor"), Passphrase: secret}, c.Opts()...))
+			return c.Change(api.VolumeDefinitions.Create(ctx, c.Args.Str("resource_name"),
+				v1.VolumeDefinitionCreate{VolumeDefinition: d, DRBDMinorNumber: c.Args.Int32("minor"), Passphrase: secret}, c.Opts()...))
 		},
 	}
 }
@@ -67,7 +67,7 @@ func object(name string) []cli.Positional {
 	return []cli.Positional{cli.Pos(name, "name of the resource definition")}
 }
 
-func number(c *cli.Call) int32 { return int32(c.V.Int("volume_nr")) }
+func number(c *cli.Call) int32 { return int32(c.Args.Int("volume_nr")) }
 
 func withNumber(cmd *cli.Command) *cli.Command {
 	rest := cmd.Args
@@ -91,7 +91,7 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.VolumeDefinitions.Delete(ctx, c.V.Str("resource_name"), number(c), c.Opts()...))
+			return c.Change(api.VolumeDefinitions.Delete(ctx, c.Args.Str("resource_name"), number(c), c.Opts()...))
 		},
 	}
 }
@@ -106,19 +106,19 @@ func setSize() *cli.Command {
 			s.Pos("size", "new size, in GiB unless a unit is given")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			size, err := cli.SizeArg(c.V.Str("size"))
+			size, err := cli.SizeArg(c.Args.Str("size"))
 			if err != nil {
 				return err
 			}
 			m := v1.VolumeDefinitionModify{SizeKiB: &size}
-			if c.V.Bool("gross") {
+			if c.Args.Bool("gross") {
 				m.Flags = []string{"GROSS_SIZE"}
 			}
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.VolumeDefinitions.Modify(ctx, c.V.Str("resource_name"), number(c), m, c.Opts()...))
+			return c.Change(api.VolumeDefinitions.Modify(ctx, c.Args.Str("resource_name"), number(c), m, c.Opts()...))
 		},
 	}
 }
@@ -129,10 +129,10 @@ func passphrase() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Pos("resource_name", "name of the resource definition")
 			cli.InsertNumber(s, 1, "volume_nr")
-			s.Pos("new_passphrase", "new passphrase; asked for when it is missing").Maybe().Secret()
+			s.Pos("new_passphrase", "new passphrase; asked for when it is missing").Optional().Secret()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			secret := c.V.Str("new_passphrase")
+			secret := c.Args.Str("new_passphrase")
 			if secret == "" {
 				var err error
 				if secret, err = c.PromptSecret("new_passphrase", "New passphrase: "); err != nil {
@@ -143,14 +143,14 @@ func passphrase() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.VolumeDefinitions.SetPassphrase(ctx, c.V.Str("resource_name"), number(c),
+			return c.Change(api.VolumeDefinitions.SetPassphrase(ctx, c.Args.Str("resource_name"), number(c),
 				v1.VolumeDefinitionModifyPassphrase{NewPassphrase: secret}, c.Opts()...))
 		},
 	}
 }
 
 func change(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-	return api.VolumeDefinitions.Modify(ctx, c.V.Str("resource_name"), number(c),
+	return api.VolumeDefinitions.Modify(ctx, c.Args.Str("resource_name"), number(c),
 		v1.VolumeDefinitionModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 }
 
@@ -168,12 +168,12 @@ func definitions(ctx context.Context, names []string) func(*client.Client, ...cl
 
 func listProperties() *cli.Command {
 	return withNumber(cli.ListProperties(object("resource_definition"), false, func(ctx context.Context, c *cli.Call) (map[string]string, error) {
-		name := c.V.Str("resource_definition")
+		name := c.Args.Str("resource_definition")
 		list, _, err := cli.Read(c, definitions(ctx, []string{name}))
 		if err != nil {
 			return nil, err
 		}
-		d, err := cli.One(list, "Resource definition", name, func(d v1.ResourceDefinition) string { return d.Name })
+		d, err := cli.FindByName(list, "Resource definition", name, func(d v1.ResourceDefinition) string { return d.Name })
 		if err != nil {
 			return nil, err
 		}
@@ -191,20 +191,20 @@ func list() *cli.Command {
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the volume definitions.",
 		Args: func(s *args.Spec) {
 			cli.GroupBy(s, "resourcename", "volumenr", "volumeminor", "size", "gross", "state")
-			s.Opt("-r,--resource-definitions", "only of these definitions").Many()
+			s.Opt("-r,--resource-definitions", "only of these definitions").OneOrMore()
 			s.Flag("-e,--external-name", "add a column with the name given by the user")
 			cli.ShowProps(s, "-s,--show-props")
 			cli.Pastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return cli.Fetch(c, cli.Wrapped, definitions(ctx, c.V.List("resource-definitions")),
+			return cli.Fetch(c, cli.Wrapped, definitions(ctx, c.Args.List("resource-definitions")),
 				resourcedefinition.Legacy, func(list []v1.ResourceDefinition) error { return show(c, list) })
 		},
 	}
 }
 
 func show(c *cli.Call, list []v1.ResourceDefinition) error {
-	external := c.V.Bool("external-name")
+	external := c.Args.Bool("external-name")
 	t := c.Table().Columns("ResourceName")
 	if external {
 		t.Columns("External")
@@ -228,7 +228,7 @@ func show(c *cli.Call, list []v1.ResourceDefinition) error {
 			t.Row(append(cells, c.PropCells(v.Props)...)...)
 		}
 	}
-	return t.GroupBy(c.V.List("groupby")...).Render(c.Env.Out)
+	return t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out)
 }
 
 func minor(v v1.VolumeDefinition) string {

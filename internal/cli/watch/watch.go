@@ -30,8 +30,8 @@ func watched(name, alias, short string, declare func(*args.Spec), list func(cont
 		Name: name, Aliases: []string{alias}, Short: short,
 		Args: func(s *args.Spec) {
 			declare(s)
-			s.Opt("--interval", "seconds between two looks").Range(1, 3600).Or("1")
-			s.Opt("--count", "look so many times and end; 0 goes on until it is interrupted").Range(0, 1<<31-1).Or("0")
+			s.Opt("--interval", "seconds between two looks").Range(1, 3600).WithDefault("1")
+			s.Opt("--count", "look so many times and end; 0 goes on until it is interrupted").Range(0, 1<<31-1).WithDefault("0")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error { return run(ctx, c, list) },
 	}
@@ -60,9 +60,9 @@ func run(ctx context.Context, c *cli.Call, list func(context.Context, *cli.Call)
 			c.Printf("%s", now.String())
 			last = now.Bytes()
 		}
-		if limit := c.V.Int("count"); limit > 0 && n >= limit {
+		if limit := c.Args.Int("count"); limit > 0 && n >= limit {
 			return nil
 		}
-		c.Env.Sleep(time.Duration(c.V.Int("interval")) * time.Second)
+		c.Env.Sleep(time.Duration(c.Args.Int("interval")) * time.Second)
 	}
 }

@@ -35,10 +35,10 @@ func TestChanges(t *testing.T) {
 	nodes := func(state string) []byte {
 		return []byte(`[{"name":"alpha","type":"SATELLITE","connection_status":"` + state + `"}]`)
 	}
-	srv.Answer(http.MethodGet, "/v1/nodes", http.StatusOK, nodes("ONLINE"))
+	srv.Respond(http.MethodGet, "/v1/nodes", http.StatusOK, nodes("ONLINE"))
 	code, out, problems := watcher(t, t.Context(), srv, func(n int) {
 		if n == 2 {
-			srv.Answer(http.MethodGet, "/v1/nodes", http.StatusOK, nodes("OFFLINE"))
+			srv.Respond(http.MethodGet, "/v1/nodes", http.StatusOK, nodes("OFFLINE"))
 		}
 	}, "watch", "node", "--count", "4")
 	if code != 0 || problems != "" {

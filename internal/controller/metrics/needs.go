@@ -12,17 +12,17 @@ import (
 func (s *snapshot) needs(out chan<- prometheus.Metric) {
 	st := alerts.Status(s.world)
 	data := prometheus.NewDesc("holdfast_resources", "Number of resources by how their data is.", []string{"state"}, nil)
-	for state, n := range map[string]int{"healthy": st.Resources.Whole, "pending": st.Resources.Awaited, "syncing": st.Resources.Syncing,
+	for state, n := range map[string]int{"healthy": st.Resources.Healthy, "pending": st.Resources.Pending, "syncing": st.Resources.Syncing,
 		"unreplicated": st.Resources.Unreplicated,
 		"degraded":     st.Resources.Degraded, "unreachable": st.Resources.Unreachable,
 		"unknown": st.Resources.Unknown} {
 		gauge(out, data, float64(n), state)
 	}
 	count := map[[2]string]int{}
-	for _, k := range v1.NeedKinds() {
-		count[[2]string{k, v1.NeedCritical}], count[[2]string{k, v1.NeedWarning}] = 0, 0
+	for _, k := range v1.AlertKinds() {
+		count[[2]string{k, v1.AlertCritical}], count[[2]string{k, v1.AlertWarning}] = 0, 0
 	}
-	for _, n := range st.Needs {
+	for _, n := range st.Alerts {
 		count[[2]string{n.Kind, n.Severity}]++
 	}
 	need := prometheus.NewDesc("holdfast_alerts", "Number of things that need somebody.", []string{"kind", "severity"}, nil)

@@ -89,7 +89,7 @@ func TestNewReplicaWhileOneIsAway(t *testing.T) {
 func (c *cluster) kept(node string) {
 	c.t.Helper()
 	c.amend(node, func(st *model.ResourceStatus) {
-		st.Progress, st.DRBD = model.ProgressWorking, &link.DRBDReport{Kept: true}
+		st.Progress, st.DRBD = model.ProgressWorking, &link.DRBDReport{DiskKept: true}
 	})
 }
 
@@ -245,7 +245,7 @@ func TestNewReplicaWaitsWhereTellingFailed(t *testing.T) {
 	c := newCopy(t)
 	tells := func(progress model.Progress, follows bool) {
 		c.amend("n1", func(st *model.ResourceStatus) {
-			st.Progress, st.DRBD = progress, &link.DRBDReport{Role: "Secondary", Follows: follows}
+			st.Progress, st.DRBD = progress, &link.DRBDReport{Role: "Secondary", ConfigApplied: follows}
 		})
 	}
 	tells(model.ProgressFailed, false)

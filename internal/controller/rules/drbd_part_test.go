@@ -111,7 +111,7 @@ func TestDeletionWaitsForOneThatIsMet(t *testing.T) {
 	c.delete("n0")
 	c.amend("n0", func(st *model.ResourceStatus) {
 		st.Progress = model.ProgressWorking
-		st.DRBD = &link.DRBDReport{Kept: true, Links: []link.DRBDLink{away("n1")}}
+		st.DRBD = &link.DRBDReport{DiskKept: true, Links: []link.DRBDLink{away("n1")}}
 	})
 	if !membership.Stays(c.replica("n0")) {
 		t.Error("it is deleted although nobody is known to have its data")
@@ -130,7 +130,7 @@ func TestInactiveReplicaThatIsKeptStaysUp(t *testing.T) {
 	c.delete("n0")
 	c.amend("n0", func(st *model.ResourceStatus) {
 		st.Progress = model.ProgressWorking
-		st.DRBD = &link.DRBDReport{Kept: true, Links: []link.DRBDLink{away("n1"), away("n2")}}
+		st.DRBD = &link.DRBDReport{DiskKept: true, Links: []link.DRBDLink{away("n1"), away("n2")}}
 	})
 	if r := c.replica("n0"); !membership.Stays(r) || r.Inactive {
 		t.Errorf("waits %v, inactive %v", membership.Stays(r), r.Inactive)

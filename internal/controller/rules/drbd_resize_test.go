@@ -67,7 +67,7 @@ func stepOn(w *model.World, node string) string {
 	switch g := desired.Resource(w, r).DRBD.Volumes[0].Grow; {
 	case g == nil:
 		return ""
-	case g.Leads:
+	case g.IsLeader:
 		return string(g.Step) + "*"
 	default:
 		return string(g.Step)

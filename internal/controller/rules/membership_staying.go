@@ -48,7 +48,7 @@ func mustStay(tx *model.Tx, d *model.Definition, r *model.Resource) bool {
 	case !ok || st.DRBD == nil || !render.Online(tx.World, r.Node):
 		vanished := ok && st.Problem != nil && st.Problem.RetCode.Number() == v1.FailNotFoundVolume.Number()
 		return membership.Stays(r) && !vanished || ordered(tx, r) && !slices.ContainsFunc(others, func(o *model.Resource) bool { return mayBeGood(tx, r, o, volumes) })
-	case st.DRBD.Kept:
+	case st.DRBD.DiskKept:
 		return true
 	}
 	joinable := slices.ContainsFunc(others, func(o *model.Resource) bool { return !cutOff(st, o) })

@@ -95,10 +95,10 @@ func TestDataStaysOnTheTarget(t *testing.T) {
 			}
 		})
 		told := desired.Resource(w, mustReplica(t, w, "i")).Volumes[0]
-		if told.Elsewhere != c.want || told.Delete != (c.initiator || c.volume) {
+		if told.DataElsewhere != c.want || told.Delete != (c.initiator || c.volume) {
 			t.Errorf("%s: told %+v", name, told)
 		}
-		if desired.Resource(w, replicaOf(t, w)).Volumes[0].Elsewhere {
+		if desired.Resource(w, replicaOf(t, w)).Volumes[0].DataElsewhere {
 			t.Errorf("%s: the target's data is its own", name)
 		}
 	}

@@ -104,7 +104,7 @@ func onlyGoodCopyDeleted(t *testing.T) {
 	c.delete("n0")
 	keeps := func(links ...link.DRBDLink) {
 		c.amend("n0", func(st *model.ResourceStatus) {
-			st.Progress, st.DRBD = model.ProgressWorking, &link.DRBDReport{Kept: true, Links: links}
+			st.Progress, st.DRBD = model.ProgressWorking, &link.DRBDReport{DiskKept: true, Links: links}
 		})
 	}
 	keeps(away("n1"), away("n2"))

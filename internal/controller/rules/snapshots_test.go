@@ -28,8 +28,8 @@ func (w ward) choose(without bool) error {
 	w.now = w.now.Add(time.Minute)
 	return w.try(func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get("d")
-		_, err := repair.Order(tx, d, v1.Diagnosis{Choices: []v1.DoctorChoice{{Survivor: "n0", SameData: []string{"n2"}, Losers: []string{"n1"}}}},
-			v1.DoctorOrder{Survivor: "n0", WithoutSnapshot: without})
+		_, err := repair.Order(tx, d, v1.Diagnosis{Choices: []v1.DoctorChoice{{Survivor: "n0", SameData: []string{"n2"}, Victims: []string{"n1"}}}},
+			v1.DoctorRequest{Survivor: "n0", WithoutSnapshot: without})
 		return err
 	})
 }
@@ -51,7 +51,7 @@ func (w ward) tell(made, inUse bool) {
 	about, _ := desired.Snapshots(w.w, "d", "n1")
 	snaps := &model.SnapshotStatus{Definition: "d", Node: "n1", Fingerprint: about.Fingerprint, Progress: model.ProgressReady}
 	for _, s := range about.Snapshots {
-		snaps.Snapshots = append(snaps.Snapshots, link.SnapshotReport{Name: s.Name, UUID: s.UUID, Made: made && !s.Delete, Gone: made && s.Delete, InUse: inUse})
+		snaps.Snapshots = append(snaps.Snapshots, link.SnapshotReport{Name: s.Name, UUID: s.UUID, Created: made && !s.Delete, Deleted: made && s.Delete, InUse: inUse})
 	}
 	w.do(func(tx *model.Tx) error { tx.SetResourceStatus(st); tx.SetSnapshotStatus(snaps); return nil })
 }
@@ -179,7 +179,7 @@ func TestSnapshotEndsWithItsReports(t *testing.T) {
 	}
 	w.do(func(tx *model.Tx) error {
 		tx.SetSnapshotStatus(&model.SnapshotStatus{Definition: "d", Node: "n1", Fingerprint: in.Fingerprint, Progress: model.ProgressReady,
-			Snapshots: []link.SnapshotReport{{Name: in.Snapshots[0].Name, UUID: in.Snapshots[0].UUID, Gone: true}}})
+			Snapshots: []link.SnapshotReport{{Name: in.Snapshots[0].Name, UUID: in.Snapshots[0].UUID, Deleted: true}}})
 		return nil
 	})
 	if _, told := desired.Snapshots(w.w, "d", "n1"); told || len(w.snapshots()) > 0 {

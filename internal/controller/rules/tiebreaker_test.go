@@ -37,7 +37,7 @@ func TestTiebreakerOfThoseThatStay(t *testing.T) {
 	kept := func(kept bool) {
 		told := desired.Resource(c.w, c.replica("n2"))
 		c.do(func(tx *model.Tx) error {
-			tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n2", Fingerprint: told.Fingerprint, Progress: model.ProgressWorking, DRBD: &link.DRBDReport{Kept: kept}})
+			tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n2", Fingerprint: told.Fingerprint, Progress: model.ProgressWorking, DRBD: &link.DRBDReport{DiskKept: kept}})
 			return nil
 		})
 	}

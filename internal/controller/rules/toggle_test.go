@@ -438,7 +438,7 @@ func TestKeptDiskDoesNotHoldUpANewOne(t *testing.T) {
 	waiting := func(kept bool) {
 		c.do(func(tx *model.Tx) error {
 			tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n0", Progress: model.ProgressWorking,
-				Fingerprint: desired.Resource(tx.World, c.replica("n0")).Fingerprint, DRBD: &link.DRBDReport{Kept: kept}})
+				Fingerprint: desired.Resource(tx.World, c.replica("n0")).Fingerprint, DRBD: &link.DRBDReport{DiskKept: kept}})
 			return nil
 		})
 	}

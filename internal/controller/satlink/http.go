@@ -67,7 +67,7 @@ func (p *httpPeer) send(ctx context.Context, path string, in any) (*http.Respons
 func refusalOf(resp *http.Response, from string) error {
 	r := &link.Refused{}
 	data, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
-	if err != nil || json.Unmarshal(data, &r.Refusal) != nil || r.Problem.Message == "" {
+	if err != nil || json.Unmarshal(data, &r.ErrorResponse) != nil || r.Problem.Message == "" {
 		return fmt.Errorf("%s does not answer as a satellite: HTTP status %d", from, resp.StatusCode)
 	}
 	return r
@@ -114,48 +114,48 @@ func (p *httpPeer) Ping(ctx context.Context, f wire.Fence) error {
 	return err
 }
 
-func (p *httpPeer) Plan(ctx context.Context, req wire.PlanRequest) (wire.PlanAnswer, error) {
-	return ask[wire.PlanAnswer](ctx, p, wire.PathPlan, req, 0)
+func (p *httpPeer) Plan(ctx context.Context, req wire.PlanRequest) (wire.PlanResponse, error) {
+	return ask[wire.PlanResponse](ctx, p, wire.PathPlan, req, 0)
 }
 
-func (p *httpPeer) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalAnswer, error) {
-	return ask[wire.PhysicalAnswer](ctx, p, wire.PathPhysical, req, 0)
+func (p *httpPeer) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalResponse, error) {
+	return ask[wire.PhysicalResponse](ctx, p, wire.PathPhysical, req, 0)
 }
 
-func (p *httpPeer) Inspect(ctx context.Context, req wire.InspectRequest) (wire.InspectAnswer, error) {
-	return ask[wire.InspectAnswer](ctx, p, wire.PathInspect, req, deadline)
+func (p *httpPeer) Inspect(ctx context.Context, req wire.InspectRequest) (wire.InspectResponse, error) {
+	return ask[wire.InspectResponse](ctx, p, wire.PathInspect, req, deadline)
 }
 
-func (p *httpPeer) Snapshot(ctx context.Context, c wire.SnapshotCall) (wire.SnapshotAnswer, error) {
+func (p *httpPeer) Snapshot(ctx context.Context, c wire.SnapshotRequest) (wire.SnapshotResponse, error) {
 	limit := deadline
 	if c.Phase == wire.SnapshotPrepare {
 		limit = 0 // Data may be copied, for which the caller has a limit of its own.
 	}
-	return ask[wire.SnapshotAnswer](ctx, p, wire.PathSnapshot, c, limit)
+	return ask[wire.SnapshotResponse](ctx, p, wire.PathSnapshot, c, limit)
 }
 
-func (p *httpPeer) Services(ctx context.Context, req wire.ServicesRequest) (wire.ServicesAnswer, error) {
-	return ask[wire.ServicesAnswer](ctx, p, wire.PathServices, req, deadline)
+func (p *httpPeer) Services(ctx context.Context, req wire.ServicesRequest) (wire.ServicesResponse, error) {
+	return ask[wire.ServicesResponse](ctx, p, wire.PathServices, req, deadline)
 }
 
-func (p *httpPeer) Ship(ctx context.Context, req wire.ShipRequest) (wire.ShipAnswer, error) {
-	return ask[wire.ShipAnswer](ctx, p, wire.PathShip, req, deadline)
+func (p *httpPeer) Ship(ctx context.Context, req wire.ShipRequest) (wire.ShipResponse, error) {
+	return ask[wire.ShipResponse](ctx, p, wire.PathShip, req, deadline)
 }
 
-func (p *httpPeer) Files(ctx context.Context, req wire.FilesRequest) (wire.FilesAnswer, error) {
-	return ask[wire.FilesAnswer](ctx, p, wire.PathFiles, req, deadline)
+func (p *httpPeer) Files(ctx context.Context, req wire.FilesRequest) (wire.FilesResponse, error) {
+	return ask[wire.FilesResponse](ctx, p, wire.PathFiles, req, deadline)
 }
 
-func (p *httpPeer) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorAnswer, error) {
-	return ask[wire.ReactorAnswer](ctx, p, wire.PathReactor, req, 0)
+func (p *httpPeer) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorResponse, error) {
+	return ask[wire.ReactorResponse](ctx, p, wire.PathReactor, req, 0)
 }
 
-func (p *httpPeer) Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectAnswer, error) {
-	return ask[wire.CollectAnswer](ctx, p, wire.PathCollect, req, 0)
+func (p *httpPeer) Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectResponse, error) {
+	return ask[wire.CollectResponse](ctx, p, wire.PathCollect, req, 0)
 }
 
-func (p *httpPeer) LogLevel(ctx context.Context, req wire.LogLevelRequest) (wire.LogLevelAnswer, error) {
-	return ask[wire.LogLevelAnswer](ctx, p, wire.PathLogLevel, req, deadline)
+func (p *httpPeer) LogLevel(ctx context.Context, req wire.LogLevelRequest) (wire.LogLevelResponse, error) {
+	return ask[wire.LogLevelResponse](ctx, p, wire.PathLogLevel, req, deadline)
 }
 
 func (p *httpPeer) Watch(ctx context.Context, f wire.Fence, tell func(wire.Report)) error {

@@ -128,7 +128,7 @@ func (s *session) run(ctx context.Context) {
 			return
 		}
 		s.setState(ctx, stateOf(s.blame(err)), nil)
-		if r, ok := errors.AsType[*link.Refused](err); ok && r.Older {
+		if r, ok := errors.AsType[*link.Refused](err); ok && r.Superseded {
 			s.m.standBack(ctx, s.node.Name)
 		}
 		s.attempts++
@@ -183,7 +183,7 @@ func (s *session) once(ctx context.Context) error {
 	}
 	host := hostInfo(welcome)
 	s.setState(ctx, situation{state: model.ConnConnected, why: "the satellite is being told what its node shall have"}, host)
-	s.number = welcome.Have
+	s.number = welcome.SetNumber
 	if err := s.sendFull(ctx, peer, fence); err != nil {
 		return fmt.Errorf("hand over what the node shall have: %w", err)
 	}

@@ -94,7 +94,7 @@ func outdate(tx *model.Tx, node string) {
 		next := *st
 		if st.DRBD != nil {
 			told := *st.DRBD
-			told.Follows, next.DRBD = false, &told
+			told.ConfigApplied, next.DRBD = false, &told
 		}
 		next.Volumes = slices.Clone(st.Volumes)
 		for i := range next.Volumes {
@@ -133,7 +133,7 @@ func (s *session) take(ctx context.Context, rep wire.Report) {
 			takePool(tx, s.node.Name, p)
 		}
 		for _, r := range rep.Resources {
-			if definition, about := wire.Subject(r.Name); about {
+			if definition, about := wire.ParseInstructionName(r.Name); about {
 				takeSnapshots(tx, s.node.Name, definition, r)
 				continue
 			}
@@ -179,7 +179,7 @@ func takePool(tx *model.Tx, node string, p wire.PoolReport) {
 	}
 	next := model.PoolStatus{Node: node, Pool: p.Name, Known: p.Problem == nil, FreeKiB: p.FreeKiB, TotalKiB: p.TotalKiB,
 		DataPercent: p.DataPercent, MetaPercent: p.MetaPercent, GranularityKiB: p.GranularityKiB,
-		MinIOSizeBytes: p.MinIOSizeBytes, CopiesWhole: p.CopiesWhole, Leftovers: p.Leftovers, Problem: p.Problem,
+		MinIOSizeBytes: p.MinIOSizeBytes, CopiesWhole: p.FullCopyReason, Leftovers: p.Leftovers, Problem: p.Problem,
 		Degraded: p.Degraded}
 	if old, ok := tx.PoolStatus.Get(node, p.Name); !ok || !reflect.DeepEqual(*old, next) {
 		tx.SetPoolStatus(&next)
@@ -199,10 +199,10 @@ func takeResource(tx *model.Tx, node string, r wire.ResourceReport) {
 		return
 	}
 	next := model.ResourceStatus{Definition: r.Name, Node: node, Fingerprint: r.Fingerprint,
-		Progress: model.Progress(r.Progress), Doing: r.Doing, Problem: r.Problem, InUse: r.InUse, DRBD: r.DRBD, Since: tx.Now}
+		Progress: model.Progress(r.Progress), Doing: r.Activity, Problem: r.Problem, InUse: r.InUse, DRBD: r.DRBD, Since: tx.Now}
 	for _, v := range r.Volumes {
 		vs := model.VolumeStatus{Number: v.Number, DevicePath: v.DevicePath, AllocatedKiB: v.AllocatedKiB,
-			UsableKiB: v.UsableKiB, DiskState: v.DiskState, Gone: v.Gone, Dropped: v.Dropped, FileSystem: v.FileSystem, Identity: v.Identity, DRBD: v.DRBD}
+			UsableKiB: v.UsableKiB, DiskState: v.DiskState, Gone: v.Deleted, Dropped: v.Dropped, FileSystem: v.FileSystem, Identity: v.Identity, DRBD: v.DRBD}
 		for _, l := range v.Layers {
 			vs.Layers = append(vs.Layers, model.LayerStatus(l))
 		}

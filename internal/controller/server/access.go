@@ -47,7 +47,7 @@ func auditTo(cfg Config) (func(v1.AuditEntry), error) {
 			l = strangers
 		}
 		if err := l.Write(e); err != nil {
-			cfg.Log.Error("a change is missing in the audit log", "op", e.Method+" "+e.Path, "who", e.Who, "from", e.From, "err", err)
+			cfg.Log.Error("a change is missing in the audit log", "op", e.Method+" "+e.Path, "who", e.User, "from", e.Address, "err", err)
 		}
 	}, nil
 }
@@ -111,7 +111,7 @@ func readToken(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	text := client.TokenIn(data)
+	text := client.ParseToken(data)
 	if len(text) < authz.TokenBytes {
 		return "", fmt.Errorf("%s holds no token; remove it and start the controller again", path)
 	}

@@ -134,7 +134,7 @@ func (o otherCluster) ToLinstor(ctx context.Context, r v1.LinstorShipRequest) er
 }
 
 // unwilling is what a controller of LINSTOR's says that does not take a snapshot.
-func unwilling(words []v1.LinstorWords) error {
+func unwilling(words []v1.LinstorMessage) error {
 	var out []string
 	for _, w := range words {
 		out = append(out, strings.TrimSpace(w.Message+" "+w.Cause+" "+w.Correction))
@@ -177,5 +177,5 @@ func refused(err error) error {
 	if failover || client.HasCode(err, v1.FailSQL) {
 		return err
 	}
-	return fmt.Errorf("%w: %s", backuprunner.ErrRefused, said.Explained())
+	return fmt.Errorf("%w: %s", backuprunner.ErrRefused, said.Detailed())
 }

@@ -87,7 +87,7 @@ func (c *Controller) heal(ctx context.Context, now time.Time, tried map[string]a
 			continue
 		}
 		for _, a := range found.SafeActions {
-			c.cfg.Log.Info("the doctor heals", "action", a.Kind, "res", d.Name, "node", a.Node, "peer", a.Peer, "why", a.Why)
+			c.cfg.Log.Info("the doctor heals", "action", a.Kind, "res", d.Name, "node", a.Node, "peer", a.Peer, "why", a.Reason)
 		}
 	}
 	for name, t := range tried {

@@ -76,9 +76,9 @@ func statusOf(m *member, path string) int {
 }
 
 func controllerAlerts(m *member) (text string) {
-	for _, n := range alerts.Status(m.leads().eng.World()).Needs {
-		if n.Kind == v1.NeedController {
-			text += n.What + n.Why
+	for _, n := range alerts.Status(m.leads().eng.World()).Alerts {
+		if n.Kind == v1.AlertController {
+			text += n.Message + n.Cause
 		}
 	}
 	return text

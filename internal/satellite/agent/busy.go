@@ -52,8 +52,8 @@ func (it *item) bear(rep *link.ResourceReport, now time.Time) {
 	if now.Sub(it.busySince) >= grace {
 		return
 	}
-	rep.Progress, rep.Doing, rep.Problem = progressWorking, p.Message, nil
+	rep.Progress, rep.Activity, rep.Problem = progressWorking, p.Message, nil
 	if p.Cause != "" {
-		rep.Doing += " (" + p.Cause + ")"
+		rep.Activity += " (" + p.Cause + ")"
 	}
 }

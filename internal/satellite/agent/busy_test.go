@@ -34,8 +34,8 @@ func TestBusyForAMoment(t *testing.T) {
 			if got.Progress != s.progress || (got.Problem != nil) != (s.progress == progressFailed) {
 				t.Fatalf("after %s it is %+v", s.after, got)
 			}
-			if s.progress == progressWorking && !strings.Contains(got.Doing, "in use") {
-				t.Errorf("it does %q", got.Doing)
+			if s.progress == progressWorking && !strings.Contains(got.Activity, "in use") {
+				t.Errorf("it does %q", got.Activity)
 			}
 		}
 		if err := m.Release(dev); err != nil {

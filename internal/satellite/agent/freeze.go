@@ -23,7 +23,7 @@ const thawTimeout = 20 * time.Second
 
 // freezeGroup freezes the mounted file systems of the resources. It may use half of the time for which
 // writes may wait. After an error, the file systems that could be frozen stay frozen until the resume.
-func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotCall) error {
+func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotRequest) error {
 	a.mu.Lock()
 	g, ok := a.groups[c.Group]
 	a.mu.Unlock()

@@ -47,29 +47,29 @@ const forgetGroup = 10 * time.Minute
 const quietPause = 2 * time.Millisecond
 
 // Snapshot does this node's part of a phase of snapshots that are taken at one moment.
-func (a *Agent) Snapshot(ctx context.Context, c link.SnapshotCall) (link.SnapshotAnswer, error) {
+func (a *Agent) Snapshot(ctx context.Context, c link.SnapshotRequest) (link.SnapshotResponse, error) {
 	switch c.Phase {
 	case link.SnapshotPrepare:
 		return a.prepareGroup(ctx, c)
 	case link.SnapshotFreeze:
-		return link.SnapshotAnswer{}, a.freezeGroup(ctx, c)
+		return link.SnapshotResponse{}, a.freezeGroup(ctx, c)
 	case link.SnapshotSuspend:
 		return a.suspendGroup(ctx, c)
 	case link.SnapshotHold:
 		a.heard(c.Group)
-		return link.SnapshotAnswer{}, nil
+		return link.SnapshotResponse{}, nil
 	case link.SnapshotTake:
-		return link.SnapshotAnswer{}, a.takeGroup(ctx, c.Group)
+		return link.SnapshotResponse{}, a.takeGroup(ctx, c.Group)
 	case link.SnapshotResume:
 		return a.resumeGroup(ctx, c.Group)
 	}
-	return link.SnapshotAnswer{}, apierror.New(v1.FailInvalidRequest, "'%s' is no phase of a snapshot.", c.Phase).
+	return link.SnapshotResponse{}, apierror.New(v1.FailInvalidRequest, "'%s' is no phase of a snapshot.", c.Phase).
 		Because("this satellite is older than the controller").Fix("Update the satellite.")
 }
 
 // usedNow looks which resources are in use on this node, whatever was reported last.
-func (a *Agent) usedNow(ctx context.Context, g *snapshotGroup, resources []string) link.SnapshotAnswer {
-	var out link.SnapshotAnswer
+func (a *Agent) usedNow(ctx context.Context, g *snapshotGroup, resources []string) link.SnapshotResponse {
+	var out link.SnapshotResponse
 	for _, resource := range resources {
 		a.mu.Lock()
 		it, ok := a.items[resource]
@@ -82,14 +82,14 @@ func (a *Agent) usedNow(ctx context.Context, g *snapshotGroup, resources []strin
 		}
 		g.openDevices[resource] = devices
 		if out.InUse = append(out.InUse, resource); !holds {
-			out.Loose = append(out.Loose, resource)
+			out.Unsuspendable = append(out.Unsuspendable, resource)
 		}
 	}
 	return out
 }
 
 // prepareGroup works out the steps, so that nothing has to be looked at while writes wait.
-func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotCall) (link.SnapshotAnswer, error) {
+func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotRequest) (link.SnapshotResponse, error) {
 	g := &snapshotGroup{steps: map[string][]plannedStep{}, openDevices: map[string][]string{}}
 	for _, resource := range c.Resources {
 		a.mu.Lock()
@@ -108,7 +108,7 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotCall) (link.Sna
 		v := a.observeFor(ctx, spec, pools, a.freshNeed(spec, pools))
 		w := &walk{a: a, ctx: ctx, spec: spec, view: v, group: c.Group}
 		if p := w.snapshots(resource); p.err != nil {
-			return link.SnapshotAnswer{}, p.err
+			return link.SnapshotResponse{}, p.err
 		}
 		ahead, rest := apart(takes(w.plan.steps, spec, c.Group))
 		g.steps[resource] = rest
@@ -118,7 +118,7 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotCall) (link.Sna
 		err := a.owning(c.Group, resource, ahead, func() error { return a.copyAhead(ctx, g, resource, ahead) })
 		a.snapshotsChanged(resource)
 		if err != nil {
-			return link.SnapshotAnswer{}, err
+			return link.SnapshotResponse{}, err
 		}
 	}
 	used := a.usedNow(ctx, g, c.Resources)
@@ -141,8 +141,8 @@ func takes(steps []plannedStep, spec link.Resource, group string) []plannedStep 
 
 // suspendGroup holds back the writes to all devices that this node has of the resources,
 // and waits until those that were under way have come to their end.
-func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotCall) (link.SnapshotAnswer, error) {
-	var none link.SnapshotAnswer
+func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotRequest) (link.SnapshotResponse, error) {
+	var none link.SnapshotResponse
 	limit := time.Duration(c.LimitMS) * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -177,13 +177,13 @@ func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotCall) (link.Sna
 	}
 	work, ctx := errgroup.WithContext(ctx)
 	var mu sync.Mutex
-	out := link.SnapshotAnswer{Same: map[string][]string{}}
+	out := link.SnapshotResponse{InSync: map[string][]string{}}
 	for _, h := range holds {
 		work.Go(func() error {
 			same, err := a.hold(ctx, h)
 			mu.Lock()
 			defer mu.Unlock()
-			out.Same[h.spec.Name] = same
+			out.InSync[h.spec.Name] = same
 			return err
 		})
 	}
@@ -203,7 +203,7 @@ func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotCall) (link.Sna
 //
 // A node that is done must not let them go for itself: what is written then reaches the copies
 // and volumes of which others have yet to take their part.
-func (a *Agent) arm(g *snapshotGroup, c link.SnapshotCall, since time.Time) {
+func (a *Agent) arm(g *snapshotGroup, c link.SnapshotRequest, since time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if g.limit != nil {
@@ -369,18 +369,18 @@ func (a *Agent) groupChanged(g *snapshotGroup) {
 }
 
 // resumeGroup lets the writes go, and says how long they have waited.
-func (a *Agent) resumeGroup(ctx context.Context, group string) (link.SnapshotAnswer, error) {
+func (a *Agent) resumeGroup(ctx context.Context, group string) (link.SnapshotResponse, error) {
 	a.mu.Lock()
 	g, ok := a.groups[group]
 	delete(a.groups, group)
 	a.mu.Unlock()
 	if !ok {
-		return link.SnapshotAnswer{}, notPrepared()
+		return link.SnapshotResponse{}, notPrepared()
 	}
 	if err := a.letGo(ctx, g); err != nil {
-		return link.SnapshotAnswer{}, err
+		return link.SnapshotResponse{}, err
 	}
-	out := link.SnapshotAnswer{Late: g.late}
+	out := link.SnapshotResponse{TimedOut: g.late}
 	if !g.since.IsZero() {
 		out.WaitedUS = g.ended.Sub(g.since).Microseconds()
 	}

@@ -52,14 +52,14 @@ func (w *walk) asItIs(pc piece) (layer.Device, bool) {
 func (w *walk) let(l stacked, vols []link.Volume) map[int]bool {
 	out := map[int]bool{}
 	for _, v := range vols {
-		out[v.Number] = v.Elsewhere && w.made[w.letKey(l, v)]
+		out[v.Number] = v.DataElsewhere && w.made[w.letKey(l, v)]
 	}
 	return out
 }
 
 func (w *walk) noteLet(l stacked, vols []link.Volume) {
 	for _, v := range vols {
-		if v.Elsewhere {
+		if v.DataElsewhere {
 			w.plan.made = append(w.plan.made, w.letKey(l, v))
 		}
 	}
@@ -80,7 +80,7 @@ func (w *walk) drain(volumes layer.Goals) *resourcePlan {
 		if volumes[v.Number] == "" {
 			continue
 		}
-		v.Delete, v.Elsewhere, v.Create, v.Format = false, false, false, false
+		v.Delete, v.DataElsewhere, v.Create, v.Format = false, false, false, false
 		parts, err := w.partsOf(&spec, &v)
 		if err != nil {
 			w.fail(err)

@@ -93,10 +93,10 @@ func (p *resourcePlan) report(progress string, err error) link.ResourceReport {
 	}
 	switch {
 	case progress == progressWorking && len(p.steps) > 0:
-		rep.Doing = p.steps[0].Why
+		rep.Activity = p.steps[0].Why
 		rep.Problem = nil
 	case progress == progressWorking && len(p.waiting) > 0:
-		rep.Doing = p.waiting[0]
+		rep.Activity = p.waiting[0]
 	}
 	return rep
 }
@@ -125,11 +125,11 @@ func (a *Agent) Plan(ctx context.Context, set link.Set) []link.PlanStep {
 func (a *Agent) planForgotten(set link.Set) []link.PlanStep {
 	var out []link.PlanStep
 	for _, had := range a.Holds().Resources {
-		resource, about := link.Subject(had.Name)
+		resource, about := link.ParseInstructionName(had.Name)
 		if about || slices.ContainsFunc(set.Resources, func(r link.Resource) bool { return r.Name == had.Name }) {
 			continue
 		}
-		out = append(out, link.PlanStep{Resource: resource, Volume: -1, Why: "the node has it, and the definitions do not",
+		out = append(out, link.PlanStep{Resource: resource, Volume: -1, Reason: "the node has it, and the definitions do not",
 			Effect: "it stays as it is, and nobody looks after it"})
 	}
 	return out
@@ -164,10 +164,10 @@ func (a *Agent) lookOnce(ctx context.Context, resources []link.Resource, pools m
 // shown lists the steps, and what is in their way, as users see them.
 func (p *resourcePlan) shown() []link.PlanStep {
 	var out []link.PlanStep
-	resource, _ := link.Subject(p.spec.Name)
+	resource, _ := link.ParseInstructionName(p.spec.Name)
 	for _, s := range p.steps {
 		out = append(out, link.PlanStep{Resource: resource, Volume: s.volume, Layer: s.layer,
-			Command: s.String(), Why: s.Why, Effect: string(s.Effect), Destructive: s.Destructive})
+			Command: s.String(), Reason: s.Why, Effect: string(s.Effect), Destructive: s.Destructive})
 	}
 	if p.err != nil {
 		out = append(out, link.PlanStep{Resource: resource, Problem: problem(p.err)})

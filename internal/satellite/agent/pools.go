@@ -94,8 +94,8 @@ func poolReport(p provider.Pool, st provider.PoolState, err error) link.PoolRepo
 	rep := link.PoolReport{Name: p.Name, FreeKiB: st.Space.FreeKiB, TotalKiB: st.Space.TotalKiB,
 		DataPercent: st.Space.DataPercent, MetaPercent: st.Space.MetaPercent,
 		Identity: st.Identity, GranularityKiB: st.Space.GranularityKiB, MinIOSizeBytes: st.Space.MinIOSizeBytes,
-		CopiesWhole: st.FullCopyReason,
-		Degraded:    st.Degraded}
+		FullCopyReason: st.FullCopyReason,
+		Degraded:       st.Degraded}
 	if err == nil {
 		err = st.Err
 	}

@@ -276,7 +276,7 @@ func stepFault(name string, st plannedStep, err error) error {
 			return known
 		}
 	}
-	name, _ = link.Subject(name)
+	name, _ = link.ParseInstructionName(name)
 	what := fmt.Sprintf("volume %d of resource '%s'", st.volume, name)
 	if st.volume < 0 {
 		what = fmt.Sprintf("resource '%s'", name)

@@ -33,9 +33,9 @@ func (a *Agent) Differences(ctx context.Context, set link.Set) []link.PlanStep {
 		}
 		p.steps = steps
 		out = append(out, p.shown()...)
-		resource, _ := link.Subject(spec.Name)
+		resource, _ := link.ParseInstructionName(spec.Name)
 		for _, why := range p.waiting {
-			out = append(out, link.PlanStep{Resource: resource, Volume: -1, Why: why})
+			out = append(out, link.PlanStep{Resource: resource, Volume: -1, Reason: why})
 		}
 	}
 	return out

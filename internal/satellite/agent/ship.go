@@ -59,14 +59,14 @@ type shipWork struct {
 
 // Ship takes over what the node shall do for backups: work that is new begins, work that is not
 // asked for any more ends.
-func (a *Agent) Ship(req link.ShipRequest) link.ShipAnswer {
+func (a *Agent) Ship(req link.ShipRequest) link.ShipResponse {
 	a.ships.mu.Lock()
 	defer a.ships.mu.Unlock()
 	if a.ships.lease != nil {
 		a.ships.lease.Stop()
 	}
 	a.ships.rate.limit(req.RateKiB)
-	var out link.ShipAnswer
+	var out link.ShipResponse
 	if !a.ships.swept {
 		a.sweepProgress(req.Jobs)
 		a.ships.swept = true
@@ -95,13 +95,13 @@ func (a *Agent) Ship(req link.ShipRequest) link.ShipAnswer {
 		}
 		w.end()
 		if !w.over() {
-			out.Leaving = append(out.Leaving, id)
+			out.CleaningUp = append(out.CleaningUp, id)
 			continue
 		}
 		delete(a.ships.works, id)
 		a.forgetProgress(w.job)
 	}
-	slices.Sort(out.Leaving)
+	slices.Sort(out.CleaningUp)
 	if len(a.ships.works) > 0 {
 		a.ships.lease = time.AfterFunc(shipLease, a.endShips)
 	}
@@ -161,7 +161,7 @@ func (w *shipWork) report() link.ShipReport {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return link.ShipReport{ID: w.job.ID, Done: w.ended && w.problem == nil, Problem: w.problem, Volumes: slices.Clone(w.volumes), Offer: w.offer, Ports: w.ports,
-		TotalKiB: w.total.Load() / 1024, ReadKiB: w.looked.Load() / 1024, MovedKiB: w.moved.Load() / 1024}
+		TotalKiB: w.total.Load() / 1024, ReadKiB: w.looked.Load() / 1024, TransferredKiB: w.moved.Load() / 1024}
 }
 
 // run does the volumes one after the other: each of them is fast enough to fill a network.

@@ -15,17 +15,17 @@ import (
 func (w *walk) snapshots(resource string) *resourcePlan {
 	w.plan = &resourcePlan{spec: w.spec}
 	for _, s := range w.spec.Snapshots {
-		rep := link.SnapshotReport{Name: s.Name, UUID: s.UUID, Made: !s.Delete && len(s.Volumes) > 0, Gone: s.Delete}
+		rep := link.SnapshotReport{Name: s.Name, UUID: s.UUID, Created: !s.Delete && len(s.Volumes) > 0, Deleted: s.Delete}
 		var steps []plannedStep
 		for _, v := range s.Volumes {
 			got, err := w.snapshot(resource, s, v, &rep)
 			if err != nil {
-				rep.Made, rep.Gone, rep.Problem = false, false, problem(err)
+				rep.Created, rep.Deleted, rep.Problem = false, false, problem(err)
 				w.fail(err)
 				break
 			}
 			if len(got) > 0 {
-				rep.Made, rep.Gone = false, false
+				rep.Created, rep.Deleted = false, false
 			}
 			steps = append(steps, got...)
 		}
@@ -33,7 +33,7 @@ func (w *walk) snapshots(resource string) *resourcePlan {
 		if rep.Problem == nil {
 			w.add(steps)
 		}
-		if rep.Made && s.Create {
+		if rep.Created && s.Create {
 			rep.InUse, _ = w.a.inUse(w.ctx, resource, w.view.pools)
 		}
 		w.plan.snapshots = append(w.plan.snapshots, rep)
@@ -98,7 +98,7 @@ func (w *walk) snapshot(resource string, s link.Snapshot, v link.SnapshotVolume,
 	// The group that takes a snapshot owns its steps: any other pass would repeat them later, on other data.
 	owner := s.Group == "" || s.Group == w.group || w.foresee
 	if have == nil && !owner {
-		rep.Made = false
+		rep.Created = false
 		return nil, nil
 	}
 	if have == nil && (!s.Create || w.made[snap.UUID]) {
@@ -109,7 +109,7 @@ func (w *walk) snapshot(resource string, s link.Snapshot, v link.SnapshotVolume,
 	}
 	steps, err := keeper.PlanSnapshot(pool, state, source, found(obs, pool.Name, source.Name), snap, have)
 	if !owner && (len(steps) > 0 || err != nil) {
-		rep.Made = false // the group is still working on it
+		rep.Created = false // the group is still working on it
 		return nil, nil
 	}
 	if len(steps) > 0 && !s.Create && !taken(snap, have) {

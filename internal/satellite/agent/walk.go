@@ -64,7 +64,7 @@ type walk struct {
 // planResource plans all volumes of a resource.
 func (a *Agent) planResource(ctx context.Context, spec link.Resource, foresee bool, v view, made map[string]bool) *resourcePlan {
 	w := &walk{a: a, ctx: ctx, spec: spec, view: v, made: made, foresee: foresee}
-	if resource, about := link.Subject(spec.Name); about {
+	if resource, about := link.ParseInstructionName(spec.Name); about {
 		return w.snapshots(resource)
 	}
 	p := w.all()
@@ -530,9 +530,9 @@ func (w *walk) storageDown(going []link.Volume) {
 			rep.Dropped = gone
 			continue
 		}
-		rep.Gone = gone
+		rep.Deleted = gone
 		if gone {
-			*rep = link.VolumeReport{Number: v.Number, Gone: true}
+			*rep = link.VolumeReport{Number: v.Number, Deleted: true}
 		}
 	}
 }

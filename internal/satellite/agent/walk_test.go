@@ -128,7 +128,7 @@ func TestStackUpAndDown(t *testing.T) {
 		}
 		apply(t, a, link.Set{Resources: []link.Resource{stackedReplica("down", true)}})
 		time.Sleep(time.Minute)
-		if r := last(a); r.Progress != progressGone || !r.Volumes[0].Gone {
+		if r := last(a); r.Progress != progressGone || !r.Volumes[0].Deleted {
 			t.Fatalf("after the way down: %+v, %v", r, r.Problem)
 		}
 	})
@@ -161,7 +161,7 @@ func TestStackWaits(t *testing.T) {
 		a, _ := stackedAgent(t, top, &plain{kind: v1.LayerTypeLuks})
 		apply(t, a, link.Set{Full: true, Pools: pool(), Resources: []link.Resource{stackedReplica("up", false)}})
 		time.Sleep(time.Second)
-		if r := last(a); r.Progress != progressWorking || r.Doing != late || r.Volumes[0].DevicePath != "" {
+		if r := last(a); r.Progress != progressWorking || r.Activity != late || r.Volumes[0].DevicePath != "" {
 			t.Fatalf("while waiting: %+v, %v", r, r.Problem)
 		}
 		late = ""

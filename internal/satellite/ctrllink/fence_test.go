@@ -56,7 +56,7 @@ func TestADeposedControllerStaysOutAfterARestart(t *testing.T) {
 	}
 	s = d.start()
 	var refused *link.Refused
-	if err := hello(s, old); !errors.As(err, &refused) || refused.State != string(model.ConnOtherController) || !refused.Older {
+	if err := hello(s, old); !errors.As(err, &refused) || refused.State != string(model.ConnOtherController) || !refused.Superseded {
 		t.Errorf("the deposed controller got %v", err)
 	}
 	if err := s.Ping(context.Background(), old); err == nil {

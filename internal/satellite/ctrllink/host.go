@@ -10,33 +10,33 @@ import (
 // Host does what concerns the host rather than its volumes.
 type Host interface {
 	// Files puts external files in place, or tells how they are.
-	Files(ctx context.Context, req wire.FilesRequest) (wire.FilesAnswer, error)
+	Files(ctx context.Context, req wire.FilesRequest) (wire.FilesResponse, error)
 	// Reactor runs a command about services.
-	Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorAnswer, error)
+	Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorResponse, error)
 	// Collect gathers logs and state, without secrets.
-	Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectAnswer, error)
+	Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectResponse, error)
 }
 
 // Files implements link.Peer.
-func (s *Service) Files(ctx context.Context, req wire.FilesRequest) (wire.FilesAnswer, error) {
+func (s *Service) Files(ctx context.Context, req wire.FilesRequest) (wire.FilesResponse, error) {
 	if err := s.admit(ctx, req.Fence, false); err != nil {
-		return wire.FilesAnswer{}, err
+		return wire.FilesResponse{}, err
 	}
 	return s.cfg.Host.Files(ctx, req)
 }
 
 // Reactor implements link.Peer.
-func (s *Service) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorAnswer, error) {
+func (s *Service) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorResponse, error) {
 	if err := s.admit(ctx, req.Fence, false); err != nil {
-		return wire.ReactorAnswer{}, err
+		return wire.ReactorResponse{}, err
 	}
 	return s.cfg.Host.Reactor(ctx, req)
 }
 
 // Collect implements link.Peer.
-func (s *Service) Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectAnswer, error) {
+func (s *Service) Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectResponse, error) {
 	if err := s.admit(ctx, req.Fence, false); err != nil {
-		return wire.CollectAnswer{}, err
+		return wire.CollectResponse{}, err
 	}
 	return s.cfg.Host.Collect(ctx, req)
 }

@@ -77,7 +77,7 @@ func refuse(w http.ResponseWriter, err error) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusConflict)
-	_ = json.NewEncoder(w).Encode(r.Refusal)
+	_ = json.NewEncoder(w).Encode(r.ErrorResponse)
 }
 
 func watch(p link.Peer) http.HandlerFunc {

@@ -25,17 +25,17 @@ const heartbeat = time.Second
 
 // Physical lists and makes device pools on the node.
 type Physical interface {
-	Physical(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalAnswer, error)
+	Physical(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalResponse, error)
 }
 
 // Inspector reads what DRBD on the node knows of a resource.
 type Inspector interface {
-	Inspect(ctx context.Context, resource string) (wire.InspectAnswer, error)
+	Inspect(ctx context.Context, resource string) (wire.InspectResponse, error)
 }
 
 // Placer puts the files of the gateway's targets in place.
 type Placer interface {
-	Place(ctx context.Context, req wire.ServicesRequest) wire.ServicesAnswer
+	Place(ctx context.Context, req wire.ServicesRequest) wire.ServicesResponse
 }
 
 // Config is what a service is made of.
@@ -120,7 +120,7 @@ func refuseOlder(known, yours uint64) error {
 		Fix("Stop this controller if another one leads. If its database is a copy of an older one, export it and put " +
 			"the export back with 'holdfast-controller db import --force': nodes then do nothing before you have seen what would change.")
 	r := link.Refuse(string(model.ConnOtherController), f.RC())
-	r.Older = true
+	r.Superseded = true
 	return r
 }
 
@@ -149,7 +149,7 @@ func (s *Service) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error)
 		return wire.Welcome{}, err
 	}
 	w := s.cfg.Support(ctx)
-	w.Version, w.Session, w.Have = version, s.cfg.Session, s.cfg.Agent.Number()
+	w.Version, w.Session, w.SetNumber = version, s.cfg.Session, s.cfg.Agent.Number()
 	s.cfg.Log.Info("controller connected", "controller", h.Fence.Controller, "epoch", h.Fence.Epoch, "program", h.Program, "version", version)
 	return w, nil
 }
@@ -201,54 +201,54 @@ func (s *Service) Watch(ctx context.Context, f wire.Fence, tell func(wire.Report
 func (s *Service) Ping(ctx context.Context, f wire.Fence) error { return s.admit(ctx, f, false) }
 
 // Plan implements link.Peer.
-func (s *Service) Plan(ctx context.Context, req wire.PlanRequest) (wire.PlanAnswer, error) {
-	return wire.PlanAnswer{Steps: s.cfg.Agent.Plan(ctx, req.Set)}, nil
+func (s *Service) Plan(ctx context.Context, req wire.PlanRequest) (wire.PlanResponse, error) {
+	return wire.PlanResponse{Steps: s.cfg.Agent.Plan(ctx, req.Set)}, nil
 }
 
 // Physical implements link.Peer.
-func (s *Service) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalAnswer, error) {
+func (s *Service) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalResponse, error) {
 	if err := s.admit(ctx, req.Fence, false); err != nil {
-		return wire.PhysicalAnswer{}, err
+		return wire.PhysicalResponse{}, err
 	}
 	return s.cfg.Physical.Physical(ctx, req)
 }
 
 // Inspect implements link.Peer.
-func (s *Service) Inspect(ctx context.Context, req wire.InspectRequest) (wire.InspectAnswer, error) {
+func (s *Service) Inspect(ctx context.Context, req wire.InspectRequest) (wire.InspectResponse, error) {
 	if err := s.admit(ctx, req.Fence, false); err != nil {
-		return wire.InspectAnswer{}, err
+		return wire.InspectResponse{}, err
 	}
 	return s.cfg.Inspector.Inspect(ctx, req.Resource)
 }
 
 // Snapshot implements link.Peer.
-func (s *Service) Snapshot(ctx context.Context, c wire.SnapshotCall) (wire.SnapshotAnswer, error) {
+func (s *Service) Snapshot(ctx context.Context, c wire.SnapshotRequest) (wire.SnapshotResponse, error) {
 	// Writes that wait are let go for whoever asks.
 	if err := s.admit(ctx, c.Fence, false); err != nil && c.Phase != wire.SnapshotResume {
-		return wire.SnapshotAnswer{}, err
+		return wire.SnapshotResponse{}, err
 	}
 	return s.cfg.Agent.Snapshot(ctx, c)
 }
 
 // LogLevel implements link.Peer.
-func (s *Service) LogLevel(ctx context.Context, req wire.LogLevelRequest) (wire.LogLevelAnswer, error) {
+func (s *Service) LogLevel(ctx context.Context, req wire.LogLevelRequest) (wire.LogLevelResponse, error) {
 	if err := s.admit(ctx, req.Fence, false); err != nil {
-		return wire.LogLevelAnswer{}, err
+		return wire.LogLevelResponse{}, err
 	}
 	if s.cfg.Level == nil {
-		return wire.LogLevelAnswer{}, apierror.New(v1.FailUnknownError, "The log level of this satellite cannot be changed while it runs.").
+		return wire.LogLevelResponse{}, apierror.New(v1.FailUnknownError, "The log level of this satellite cannot be changed while it runs.").
 			Because("it was started without one that can").Fix("Set it in linstor_satellite.toml, section [logging], and restart the satellite.")
 	}
 	if req.Level != "" {
 		level, err := logging.Level(string(req.Level))
 		if err != nil {
-			return wire.LogLevelAnswer{}, apierror.New(v1.FailInvalidRequest, "'%s' is no log level.", req.Level).
+			return wire.LogLevelResponse{}, apierror.New(v1.FailInvalidRequest, "'%s' is no log level.", req.Level).
 				Because("field 'level' has an unknown value").Fix("Use ERROR, WARN, INFO, DEBUG or TRACE.")
 		}
 		s.cfg.Level.Set(level)
 		s.cfg.Log.Info("log level", "level", req.Level)
 	}
-	return wire.LogLevelAnswer{Level: v1.LogLevel(logging.LevelName(s.cfg.Level.Level()))}, nil
+	return wire.LogLevelResponse{Level: v1.LogLevel(logging.LevelName(s.cfg.Level.Level()))}, nil
 }
 
 // Leave implements link.Peer.
@@ -275,17 +275,17 @@ func (s *Service) Leave(ctx context.Context, req wire.LeaveRequest) error {
 func (s *Service) Close() {}
 
 // Services implements link.Peer.
-func (s *Service) Services(ctx context.Context, req wire.ServicesRequest) (wire.ServicesAnswer, error) {
+func (s *Service) Services(ctx context.Context, req wire.ServicesRequest) (wire.ServicesResponse, error) {
 	if err := s.admit(ctx, req.Fence, false); err != nil {
-		return wire.ServicesAnswer{}, err
+		return wire.ServicesResponse{}, err
 	}
 	return s.cfg.Placer.Place(ctx, req), nil
 }
 
 // Ship implements link.Peer.
-func (s *Service) Ship(ctx context.Context, req wire.ShipRequest) (wire.ShipAnswer, error) {
+func (s *Service) Ship(ctx context.Context, req wire.ShipRequest) (wire.ShipResponse, error) {
 	if err := s.admit(ctx, req.Fence, false); err != nil {
-		return wire.ShipAnswer{}, err
+		return wire.ShipResponse{}, err
 	}
 	return s.cfg.Agent.Ship(req), nil
 }

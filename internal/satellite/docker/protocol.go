@@ -95,7 +95,7 @@ func (d *Driver) serve(w http.ResponseWriter, r *http.Request, call func(context
 		}
 		out = answer{Err: err.Error()}
 		if said, ok := errors.AsType[*client.APIError](err); ok {
-			out.Err = said.Explained()
+			out.Err = said.Detailed()
 		}
 		w.WriteHeader(http.StatusInternalServerError)
 	}

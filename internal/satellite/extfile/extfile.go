@@ -63,17 +63,17 @@ func (p *Placer) allowed(file string) bool {
 
 // Place writes the files that are asked for, and removes those that no longer are. What cannot
 // be done to one does not keep the others back.
-func (p *Placer) Place(ctx context.Context, req link.FilesRequest) (link.FilesAnswer, error) {
+func (p *Placer) Place(ctx context.Context, req link.FilesRequest) (link.FilesResponse, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	known, err := p.read(ctx)
 	if err != nil {
-		return link.FilesAnswer{}, err
+		return link.FilesResponse{}, err
 	}
-	out := link.FilesAnswer{Files: map[string]link.FileState{}}
+	out := link.FilesResponse{Files: map[string]link.FileState{}}
 	for _, f := range req.Files {
 		state, err := p.look(ctx, f)
-		if err == nil && !req.Look && !state.Same {
+		if err == nil && !req.CheckOnly && !state.Same {
 			err = p.write(ctx, f, &state, known)
 		}
 		if err != nil {
@@ -81,7 +81,7 @@ func (p *Placer) Place(ctx context.Context, req link.FilesRequest) (link.FilesAn
 		}
 		out.Files[f.Path] = state
 	}
-	if req.Look {
+	if req.CheckOnly {
 		return out, nil
 	}
 	return out, p.sweep(ctx, req, known, out)
@@ -146,7 +146,7 @@ func (p *Placer) write(ctx context.Context, f link.ExternalFile, state *link.Fil
 }
 
 // sweep removes what was written before and is not asked for any more.
-func (p *Placer) sweep(ctx context.Context, req link.FilesRequest, known map[string]written, out link.FilesAnswer) error {
+func (p *Placer) sweep(ctx context.Context, req link.FilesRequest, known map[string]written, out link.FilesResponse) error {
 	changed := false
 	for _, f := range req.Files {
 		// What was there with the same content is the cluster's from now on.

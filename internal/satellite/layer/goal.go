@@ -35,7 +35,7 @@ func GoalOf(r *link.Resource, v *link.Volume) Goal {
 		return GoalDestroy
 	case v.Drop:
 		return GoalDrop
-	case r.Diskless && r.DRBD != nil && r.DRBD.MayKeep:
+	case r.Diskless && r.DRBD != nil && r.DRBD.MayKeepDisk:
 		return GoalSpare
 	}
 	return GoalUp

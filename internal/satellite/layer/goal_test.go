@@ -10,7 +10,7 @@ import (
 // TestGoalOf checks that each volume of an instruction has exactly one goal, and that the most destructive
 // granted goal takes precedence.
 func TestGoalOf(t *testing.T) {
-	mayKeep := &link.DRBD{MayKeep: true}
+	mayKeep := &link.DRBD{MayKeepDisk: true}
 	for _, c := range []struct {
 		name           string
 		resource       link.Resource

@@ -19,23 +19,23 @@ type devices struct{ host hostio.Host }
 const maxPlans = 8
 
 // Physical implements sat.Physical.
-func (d devices) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalAnswer, error) {
+func (d devices) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalResponse, error) {
 	if req.Create == nil {
 		return d.list(ctx)
 	}
 	m := physical.NewMaker(all.Providers()...)
 	backing, err := m.Backing(*req.Create)
 	if err != nil {
-		return wire.PhysicalAnswer{}, err
+		return wire.PhysicalResponse{}, err
 	}
-	out := wire.PhysicalAnswer{Backing: backing}
+	out := wire.PhysicalResponse{Backing: backing}
 	for range maxPlans {
 		steps, err := d.plan(ctx, m, *req.Create)
 		if err != nil || len(steps) == 0 {
 			return out, err
 		}
 		for _, s := range steps {
-			out.Steps = append(out.Steps, wire.PlanStep{Command: s.String(), Why: s.Why, Effect: string(s.Effect), Destructive: s.Destructive})
+			out.Steps = append(out.Steps, wire.PlanStep{Command: s.String(), Reason: s.Why, Effect: string(s.Effect), Destructive: s.Destructive})
 		}
 		if req.Plan {
 			return out, nil
@@ -60,12 +60,12 @@ func (d devices) plan(ctx context.Context, m *physical.Maker, req v1.PhysicalSto
 	return m.PlanCreate(req, o)
 }
 
-func (d devices) list(ctx context.Context) (wire.PhysicalAnswer, error) {
+func (d devices) list(ctx context.Context) (wire.PhysicalResponse, error) {
 	disks, err := physical.List(ctx, d.host)
 	if err != nil {
-		return wire.PhysicalAnswer{}, err
+		return wire.PhysicalResponse{}, err
 	}
-	out := wire.PhysicalAnswer{Devices: []wire.PhysicalDevice{}}
+	out := wire.PhysicalResponse{Devices: []wire.PhysicalDevice{}}
 	for _, k := range disks {
 		n := k.Node()
 		out.Devices = append(out.Devices, wire.PhysicalDevice{Device: n.Device, SizeBytes: n.Size, Rotational: n.Rotational,

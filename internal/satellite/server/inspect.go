@@ -18,12 +18,12 @@ type inspector struct {
 }
 
 // Inspect implements sat.Inspector.
-func (i inspector) Inspect(ctx context.Context, resource string) (wire.InspectAnswer, error) {
+func (i inspector) Inspect(ctx context.Context, resource string) (wire.InspectResponse, error) {
 	for _, r := range i.agent.Holds().Resources {
 		if r.Name == resource {
 			return drbd.Inspect(ctx, i.host, &r)
 		}
 	}
-	return wire.InspectAnswer{}, apierror.New(v1.FailNotFoundResource, "The satellite was not told of resource '%s'.", resource).
+	return wire.InspectResponse{}, apierror.New(v1.FailNotFoundResource, "The satellite was not told of resource '%s'.", resource).
 		Because("it has not received the newest instructions yet").Fix("Try again in a moment.")
 }

@@ -18,8 +18,8 @@ func withoutSecrets(set wire.Set) wire.Set {
 		r := &set.Resources[i]
 		r.Volumes = slices.Clone(r.Volumes)
 		for j := range r.Volumes {
-			if l := r.Volumes[j].LUKS; l != nil && (l.Passphrase != "" || l.Former != "") {
-				r.Volumes[j].LUKS = &wire.LUKS{Mark: l.Mark, Corrupt: l.Corrupt}
+			if l := r.Volumes[j].LUKS; l != nil && (l.Passphrase != "" || l.Previous != "") {
+				r.Volumes[j].LUKS = &wire.LUKS{ChangeToken: l.ChangeToken, Corrupt: l.Corrupt}
 				r.Fingerprint = ""
 			}
 		}

@@ -30,13 +30,13 @@ func newTools(cfg Config, can *kindSupport) tools {
 }
 
 // Files implements sat.Host.
-func (t tools) Files(ctx context.Context, req wire.FilesRequest) (wire.FilesAnswer, error) {
+func (t tools) Files(ctx context.Context, req wire.FilesRequest) (wire.FilesResponse, error) {
 	return t.Place(ctx, req)
 }
 
 // Collect implements sat.Host.
-func (t tools) Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectAnswer, error) {
-	out := wire.CollectAnswer{Files: sosreport.Node(ctx, t.host, req.Since)}
+func (t tools) Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectResponse, error) {
+	out := wire.CollectResponse{Files: sosreport.Node(ctx, t.host, req.Since)}
 	// What the satellite found out of its host, and of which version it is.
 	data, err := json.MarshalIndent(t.can.ask(ctx), "", "  ")
 	out.Files = append(out.Files, wire.CollectedFile{Name: "extTools", Data: data})
@@ -47,9 +47,9 @@ func (t tools) Collect(ctx context.Context, req wire.CollectRequest) (wire.Colle
 var configName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]*$`)
 
 // Reactor implements sat.Host.
-func (t tools) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorAnswer, error) {
+func (t tools) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorResponse, error) {
 	if req.Name != "" && !configName.MatchString(req.Name) {
-		return wire.ReactorAnswer{}, apierror.New(v1.FailInvalidRequest, "'%s' cannot be the name of a configuration file.", req.Name).
+		return wire.ReactorResponse{}, apierror.New(v1.FailInvalidRequest, "'%s' cannot be the name of a configuration file.", req.Name).
 			Because("it has other characters than letters, digits, '_', '-', '.' and '@'").Fix("Name a file in /etc/drbd-reactor.d.")
 	}
 	args := []string{req.Verb}
@@ -69,15 +69,15 @@ func (t tools) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.React
 		a := t.reactor(context.WithoutCancel(ctx), args)
 		t.log.Info("eviction", "file", req.Name, "exit", a.ExitCode, "stderr", a.Stderr)
 	}()
-	return wire.ReactorAnswer{Stdout: "The eviction has begun.\n"}, nil
+	return wire.ReactorResponse{Stdout: "The eviction has begun.\n"}, nil
 }
 
 // reactor runs one command, with the exit codes that it has on the command line.
-func (t tools) reactor(ctx context.Context, args []string) wire.ReactorAnswer {
+func (t tools) reactor(ctx context.Context, args []string) wire.ReactorResponse {
 	var stdout, stderr bytes.Buffer
 	m := ctl.Machine{Host: t.host, Sleep: sleep, Out: &stdout, Err: &stderr}
 	err := ctl.Run(ctx, m, args)
-	out := wire.ReactorAnswer{Stdout: stdout.String(), Stderr: stderr.String()}
+	out := wire.ReactorResponse{Stdout: stdout.String(), Stderr: stderr.String()}
 	if err != nil {
 		out.ExitCode = 1
 		out.Stderr += err.Error() + "\n"

@@ -14,7 +14,7 @@ const inspectTime = 10 * time.Second
 
 // Inspected is what one node tells of a resource, or why it does not.
 type Inspected struct {
-	Answer link.InspectAnswer
+	Answer link.InspectResponse
 	Err    error
 }
 

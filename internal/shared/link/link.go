@@ -22,27 +22,27 @@ type Peer interface {
 	// Ping tells the satellite that its controller is alive.
 	Ping(ctx context.Context, fence link.Fence) error
 	// Plan asks what would be done for a set.
-	Plan(ctx context.Context, req link.PlanRequest) (link.PlanAnswer, error)
+	Plan(ctx context.Context, req link.PlanRequest) (link.PlanResponse, error)
 	// Physical lists unused devices, or makes a device pool.
-	Physical(ctx context.Context, req link.PhysicalRequest) (link.PhysicalAnswer, error)
+	Physical(ctx context.Context, req link.PhysicalRequest) (link.PhysicalResponse, error)
 	// Inspect reads what DRBD on the node knows of a resource; it changes nothing.
-	Inspect(ctx context.Context, req link.InspectRequest) (link.InspectAnswer, error)
+	Inspect(ctx context.Context, req link.InspectRequest) (link.InspectResponse, error)
 	// LogLevel sets how much the satellite logs, or only asks.
-	LogLevel(ctx context.Context, req link.LogLevelRequest) (link.LogLevelAnswer, error)
+	LogLevel(ctx context.Context, req link.LogLevelRequest) (link.LogLevelResponse, error)
 	// Leave lets the satellite go from its cluster, if it holds no resource.
 	Leave(ctx context.Context, req link.LeaveRequest) error
 	// Snapshot asks for the node's part of a phase of taking snapshots at one moment.
-	Snapshot(ctx context.Context, c link.SnapshotCall) (link.SnapshotAnswer, error)
+	Snapshot(ctx context.Context, c link.SnapshotRequest) (link.SnapshotResponse, error)
 	// Services hands over the files of the gateway's targets.
-	Services(ctx context.Context, req link.ServicesRequest) (link.ServicesAnswer, error)
+	Services(ctx context.Context, req link.ServicesRequest) (link.ServicesResponse, error)
 	// Files hands over the external files that the node shall have, or asks how they are.
-	Files(ctx context.Context, req link.FilesRequest) (link.FilesAnswer, error)
+	Files(ctx context.Context, req link.FilesRequest) (link.FilesResponse, error)
 	// Reactor runs a command about the services of the node.
-	Reactor(ctx context.Context, req link.ReactorRequest) (link.ReactorAnswer, error)
+	Reactor(ctx context.Context, req link.ReactorRequest) (link.ReactorResponse, error)
 	// Collect answers logs and state of the node, without secrets.
-	Collect(ctx context.Context, req link.CollectRequest) (link.CollectAnswer, error)
+	Collect(ctx context.Context, req link.CollectRequest) (link.CollectResponse, error)
 	// Ship says what the node shall do for backups, and answers how far it is.
-	Ship(ctx context.Context, req link.ShipRequest) (link.ShipAnswer, error)
+	Ship(ctx context.Context, req link.ShipRequest) (link.ShipResponse, error)
 	// Extents answers where a snapshot holds data, or differs from an earlier snapshot.
 	Extents(ctx context.Context, req link.ExtentsRequest) (v1.SnapshotExtents, error)
 	// Close drops the connection.
@@ -51,7 +51,7 @@ type Peer interface {
 
 // Refused is a satellite's clear no.
 type Refused struct {
-	link.Refusal
+	link.ErrorResponse
 }
 
 // Error is the refusal's message with its cause.
@@ -64,5 +64,5 @@ func (r *Refused) Error() string {
 
 // Refuse makes a refusal.
 func Refuse(state string, rc v1.ApiCallRc) *Refused {
-	return &Refused{link.Refusal{Problem: rc, State: state}}
+	return &Refused{link.ErrorResponse{Problem: rc, State: state}}
 }

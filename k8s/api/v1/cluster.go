@@ -6,11 +6,12 @@ import (
 )
 
 // LinstorCluster describes a storage cluster: its controller, its satellites and the CSI driver.
+//
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:scope=Cluster
-// +kubebuilder:printcolumn:name="Available",type="string",JSONPath=".status.conditions[?(@.type=='Available')].status",description="If the controller can be reached"
-// +kubebuilder:printcolumn:name="Configured",type="string",JSONPath=".status.conditions[?(@.type=='Configured')].status",description="If the controller has the cluster's settings"
+// +kubebuilder:printcolumn:name="Available",type="string",JSONPath=".status.conditions[?(@.type=='Available')].status",description="Whether the controller is reachable"
+// +kubebuilder:printcolumn:name="Configured",type="string",JSONPath=".status.conditions[?(@.type=='Configured')].status",description="Whether the cluster settings are applied to the controller"
 // +kubebuilder:printcolumn:name="Version",type="string",JSONPath=".status.version",priority=10
 // +kubebuilder:printcolumn:name="Satellites",type="string",JSONPath=".status.satellites"
 // +kubebuilder:printcolumn:name="Used Capacity",type="string",JSONPath=".status.capacity"
@@ -30,6 +31,7 @@ type LinstorCluster struct {
 }
 
 // LinstorClusterList is a list of LinstorCluster objects.
+//
 // +kubebuilder:object:root=true
 type LinstorClusterList struct {
 	metav1.TypeMeta `json:",inline"`

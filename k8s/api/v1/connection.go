@@ -3,6 +3,7 @@ package v1
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 // LinstorNodeConnection configures the replication between pairs of nodes.
+//
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:scope=Cluster
@@ -21,6 +22,7 @@ type LinstorNodeConnection struct {
 }
 
 // LinstorNodeConnectionList is a list of LinstorNodeConnection objects.
+//
 // +kubebuilder:object:root=true
 type LinstorNodeConnectionList struct {
 	metav1.TypeMeta `json:",inline"`
@@ -54,7 +56,8 @@ type PairSelector struct {
 }
 
 // PairRequirement is a requirement on a label of two nodes.
-// +kubebuilder:validation:XValidation:rule="(self.op == 'In' || self.op == 'NotIn') == (has(self.values) && size(self.values) > 0)",message="give values with the operators In and NotIn, and only with these"
+//
+// +kubebuilder:validation:XValidation:rule="(self.op == 'In' || self.op == 'NotIn') == (has(self.values) && size(self.values) > 0)",message="specify values with the operators In and NotIn, and only with these"
 type PairRequirement struct {
 	// Key is the label key.
 	// +kubebuilder:validation:MinLength=1

@@ -2,6 +2,7 @@
 // and fields are those of the Piraeus operator, so that existing manifests keep working.
 //
 // Run 'make generate' to update the CRDs and the deepcopy functions.
+//
 // +kubebuilder:object:generate=true
 // +groupName=piraeus.io
 package v1

@@ -7,6 +7,7 @@ import (
 )
 
 // LinstorSatelliteConfiguration configures the satellites on a set of nodes.
+//
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:scope=Cluster
@@ -28,6 +29,7 @@ type LinstorSatelliteConfiguration struct {
 }
 
 // LinstorSatelliteConfigurationList is a list of LinstorSatelliteConfiguration objects.
+//
 // +kubebuilder:object:root=true
 type LinstorSatelliteConfigurationList struct {
 	metav1.TypeMeta `json:",inline"`
@@ -98,21 +100,22 @@ type EvacuationStrategy struct {
 	// AttachedVolumeReattachTimeout is how long to wait for a volume that is in use to be attached on another
 	// node.
 	// +kubebuilder:validation:Type=string
-	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="give a duration such as 5m"
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="specify a duration such as 5m"
 	// +optional
 	AttachedVolumeReattachTimeout *metav1.Duration `json:"attachedVolumeReattachTimeout,omitempty"`
 	// UnattachedVolumeAttachTimeout is how long to wait for a volume that is not in use to be attached on
 	// another node.
 	// +kubebuilder:validation:Type=string
-	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="give a duration such as 5m"
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('0s')",message="specify a duration such as 5m"
 	// +optional
 	UnattachedVolumeAttachTimeout *metav1.Duration `json:"unattachedVolumeAttachTimeout,omitempty"`
 }
 
 // StoragePool describes a storage pool. Exactly one pool type must be set.
+//
 // +kubebuilder:validation:XValidation:rule="[has(self.lvmPool), has(self.lvmThinPool), has(self.filePool), has(self.fileThinPool), has(self.zfsPool), has(self.zfsThinPool)].exists_one(set, set)",message="set exactly one of lvmPool, lvmThinPool, filePool, fileThinPool, zfsPool, zfsThinPool"
-// +kubebuilder:validation:XValidation:rule="!has(self.source) || !(has(self.filePool) || has(self.fileThinPool))",message="a pool of files is not made from devices; remove source"
-// +kubebuilder:validation:XValidation:rule="has(self.lvmPool) == has(oldSelf.lvmPool) && has(self.lvmThinPool) == has(oldSelf.lvmThinPool) && has(self.filePool) == has(oldSelf.filePool) && has(self.fileThinPool) == has(oldSelf.fileThinPool) && has(self.zfsPool) == has(oldSelf.zfsPool) && has(self.zfsThinPool) == has(oldSelf.zfsThinPool)",message="the kind cannot be changed, since volumes may be in the pool; add a pool with a new name"
+// +kubebuilder:validation:XValidation:rule="!has(self.source) || !(has(self.filePool) || has(self.fileThinPool))",message="a file pool cannot be created from devices; remove source"
+// +kubebuilder:validation:XValidation:rule="has(self.lvmPool) == has(oldSelf.lvmPool) && has(self.lvmThinPool) == has(oldSelf.lvmThinPool) && has(self.filePool) == has(oldSelf.filePool) && has(self.fileThinPool) == has(oldSelf.fileThinPool) && has(self.zfsPool) == has(oldSelf.zfsPool) && has(self.zfsThinPool) == has(oldSelf.zfsThinPool)",message="the pool type cannot be changed, because the pool may contain volumes; add a pool with a new name"
 type StoragePool struct {
 	// Name is the name of the storage pool.
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9][A-Za-z0-9_-]{1,46}[A-Za-z0-9]$`
@@ -159,7 +162,8 @@ type PoolSource struct {
 }
 
 // LvmPool is a storage pool on an LVM volume group.
-// +kubebuilder:validation:XValidation:rule="has(self.volumeGroup) ? has(oldSelf.volumeGroup) && self.volumeGroup == oldSelf.volumeGroup : !has(oldSelf.volumeGroup)",message="volumeGroup cannot be changed, since volumes may be in the pool; add a pool with a new name"
+//
+// +kubebuilder:validation:XValidation:rule="has(self.volumeGroup) ? has(oldSelf.volumeGroup) && self.volumeGroup == oldSelf.volumeGroup : !has(oldSelf.volumeGroup)",message="volumeGroup cannot be changed, because the pool may contain volumes; add a pool with a new name"
 type LvmPool struct {
 	// VolumeGroup is the name of the volume group. It defaults to the name of the storage pool.
 	// +kubebuilder:validation:MaxLength=127
@@ -181,8 +185,9 @@ type VolumeGroupArguments struct {
 }
 
 // LvmThinPool is a storage pool on an LVM thin pool.
-// +kubebuilder:validation:XValidation:rule="has(self.volumeGroup) ? has(oldSelf.volumeGroup) && self.volumeGroup == oldSelf.volumeGroup : !has(oldSelf.volumeGroup)",message="volumeGroup cannot be changed, since volumes may be in the pool; add a pool with a new name"
-// +kubebuilder:validation:XValidation:rule="has(self.thinPool) ? has(oldSelf.thinPool) && self.thinPool == oldSelf.thinPool : !has(oldSelf.thinPool)",message="thinPool cannot be changed, since volumes may be in the pool; add a pool with a new name"
+//
+// +kubebuilder:validation:XValidation:rule="has(self.volumeGroup) ? has(oldSelf.volumeGroup) && self.volumeGroup == oldSelf.volumeGroup : !has(oldSelf.volumeGroup)",message="volumeGroup cannot be changed, because the pool may contain volumes; add a pool with a new name"
+// +kubebuilder:validation:XValidation:rule="has(self.thinPool) ? has(oldSelf.thinPool) && self.thinPool == oldSelf.thinPool : !has(oldSelf.thinPool)",message="thinPool cannot be changed, because the pool may contain volumes; add a pool with a new name"
 type LvmThinPool struct {
 	// VolumeGroup is the name of the volume group. It defaults to "linstor_" followed by the name of the thin
 	// pool.
@@ -203,17 +208,19 @@ type LvmThinPool struct {
 }
 
 // FilePool is a storage pool in a directory.
-// +kubebuilder:validation:XValidation:rule="has(self.directory) ? has(oldSelf.directory) && self.directory == oldSelf.directory : !has(oldSelf.directory)",message="directory cannot be changed, since volumes may be in the pool; add a pool with a new name"
+//
+// +kubebuilder:validation:XValidation:rule="has(self.directory) ? has(oldSelf.directory) && self.directory == oldSelf.directory : !has(oldSelf.directory)",message="directory cannot be changed, because the pool may contain volumes; add a pool with a new name"
 type FilePool struct {
 	// Directory holds the volume files. It defaults to /var/lib/linstor-pools/NAME.
 	// +kubebuilder:validation:MaxLength=1024
-	// +kubebuilder:validation:XValidation:rule="self == '' || self.matches('^(/[^/]+)+$') && !self.matches('/[.][.]?(/|$)')",message="give an absolute path without . and .., such as /var/lib/linstor-pools/pool1"
+	// +kubebuilder:validation:XValidation:rule="self == '' || self.matches('^(/[^/]+)+$') && !self.matches('/[.][.]?(/|$)')",message="specify an absolute path without . and .., such as /var/lib/linstor-pools/pool1"
 	// +optional
 	Directory string `json:"directory,omitempty"`
 }
 
 // ZfsPool is a storage pool on a zpool.
-// +kubebuilder:validation:XValidation:rule="has(self.zPool) ? has(oldSelf.zPool) && self.zPool == oldSelf.zPool : !has(oldSelf.zPool)",message="zPool cannot be changed, since volumes may be in the pool; add a pool with a new name"
+//
+// +kubebuilder:validation:XValidation:rule="has(self.zPool) ? has(oldSelf.zPool) && self.zPool == oldSelf.zPool : !has(oldSelf.zPool)",message="zPool cannot be changed, because the pool may contain volumes; add a pool with a new name"
 type ZfsPool struct {
 	// ZPool is the name of the zpool. It defaults to the name of the storage pool.
 	// +kubebuilder:validation:MaxLength=255
@@ -236,6 +243,7 @@ type LinstorSatelliteConfigurationStatus struct {
 }
 
 // LinstorSatellite describes the satellite on one node. The operator creates it.
+//
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:scope=Cluster
@@ -262,6 +270,7 @@ type LinstorSatellite struct {
 }
 
 // LinstorSatelliteList is a list of LinstorSatellite objects.
+//
 // +kubebuilder:object:root=true
 type LinstorSatelliteList struct {
 	metav1.TypeMeta `json:",inline"`

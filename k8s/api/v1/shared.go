@@ -17,6 +17,7 @@ type Property struct {
 
 // NodeProperty is a property whose value can be taken from the Kubernetes node. Set only one of value,
 // valueFrom and expandFrom.
+//
 // +kubebuilder:validation:XValidation:rule="(has(self.value) && size(self.value) > 0 ? 1 : 0) + (has(self.valueFrom) ? 1 : 0) + (has(self.expandFrom) ? 1 : 0) <= 1",message="set only one of value, valueFrom and expandFrom"
 type NodeProperty struct {
 	// Name is the property key.
@@ -44,6 +45,7 @@ type NodeSource struct {
 }
 
 // NodeExpansion selects fields of a node with a wildcard.
+//
 // +kubebuilder:validation:XValidation:rule="!has(self.nameTemplate) || !has(self.delimiter)",message="set nameTemplate for a property per match or delimiter for a single property, not both"
 type NodeExpansion struct {
 	// NodeFieldRef is a field reference with a wildcard, for example metadata.labels['topology/*'].

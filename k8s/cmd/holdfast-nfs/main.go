@@ -51,10 +51,10 @@ func run(volume, squash, file string) error {
 	if err != nil {
 		return err
 	}
-	if err := checkFileHandles(nfs.DataFolder + volume); err != nil {
+	if err := checkFileHandles(nfs.DataDir + volume); err != nil {
 		return err
 	}
-	text := nfs.Usual
+	text := nfs.DefaultTemplate
 	if file != "" {
 		data, err := os.ReadFile(file)
 		if err != nil {

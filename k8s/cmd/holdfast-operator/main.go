@@ -79,7 +79,7 @@ func run(namespace, healthAddr, metricsAddr string, leaderElect bool, images map
 		Cache: cache.Options{DefaultNamespaces: map[string]cache.Config{namespace: {}}, DefaultTransform: cache.TransformStripManagedFields(), ByObject: map[client.Object]cache.ByObject{
 			&corev1.Node{}:             {Transform: reconcile.SlimNode},
 			&corev1.PersistentVolume{}: {Transform: reconcile.SlimVolume},
-			&corev1.Pod{}:              {Label: reconcile.OwnPods(), Transform: reconcile.SlimPod},
+			&corev1.Pod{}:              {Label: reconcile.ComponentPods(), Transform: reconcile.SlimPod},
 		}},
 		Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}},
 	})

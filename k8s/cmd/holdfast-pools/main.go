@@ -55,7 +55,7 @@ func watch(ctx context.Context, cfg offer.Config, conn connect.Settings, interva
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
-		if err := w.Pass(ctx); err != nil && ctx.Err() == nil {
+		if err := w.Reconcile(ctx); err != nil && ctx.Err() == nil {
 			cfg.Log.Warn("failed to process some LVM tags", "error", err)
 		}
 		select {

@@ -1,4 +1,4 @@
-# For the commands that are run in the controller's container when its API has certificates.
+# Client configuration for commands that run in the controller's container when the API uses TLS.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -34,16 +34,16 @@ spec:
       enableServiceLinks: false
       priorityClassName: system-cluster-critical
       serviceAccountName: linstor-controller
-      # With apiTLS, commands in the pod use the certificate's name, and not every network lets a pod reach itself by its Service.
+      # With apiTLS, commands in the pod must use the name in the certificate, and not every network lets a pod reach itself through its Service.
       hostAliases: [{ip: 127.0.0.1, hostnames: [linstor-controller]}]
       containers:
       - name: linstor-controller
         image: holdfast-controller:dev
         env:
-        # In objects of Kubernetes, so that the controller can run on any node.
+        # The database is stored in Kubernetes objects, so that the controller can run on any node.
         - name: HOLDFAST_DB_CONNECTION_URL
           value: k8s
-        # The pod's own directory does not outlive it. Backups of three days are kept.
+        # The pod's local directory does not outlive the pod. Backups are kept for three days.
         - name: HOLDFAST_DB_BACKUP_TO_KUBERNETES
           value: "true"
         - name: HOLDFAST_DB_BACKUP_INTERVAL
@@ -52,7 +52,7 @@ spec:
           value: "12"
         - name: HOLDFAST_LOGGING_DIRECTORY
           value: /var/lib/holdfast/log
-        # Also with a database server, whose settings would else mean that everybody is let in.
+        # Set explicitly, because with a database server the default would allow unauthenticated access.
         - name: HOLDFAST_ACCESS_MODE
           value: token
         ports:
@@ -108,7 +108,7 @@ spec:
       - name: tmp
         emptyDir: {}
 ---
-# Of a leader and its standby, a drain takes one at a time. A single replica never blocks a drain.
+# A drain evicts the leader and its standby one at a time. A single replica never blocks a drain.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -39,7 +39,7 @@ rules:
 - apiGroups: [snapshot.storage.k8s.io]
   resources: [volumesnapshotclasses]
   verbs: [get, list, watch]
-# The provisioner holds a snapshot by a finalizer while it is restored.
+# The provisioner protects a snapshot with a finalizer while it is being restored.
 - apiGroups: [snapshot.storage.k8s.io]
   resources: [volumesnapshots]
   verbs: [get, list, watch, update, patch]

@@ -105,7 +105,7 @@ spec:
       - name: token
         secret: {secretName: linstor-api-token, defaultMode: 0440}
 ---
-# Of a leader and its standby, a drain takes one at a time. A single replica never blocks a drain.
+# A drain evicts the leader and its standby one at a time. A single replica never blocks a drain.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -7,6 +7,6 @@ spec:
   podInfoOnMount: true
   storageCapacity: true
   seLinuxMount: true
-  # Also for ReadWriteMany volumes, which pods without root could otherwise not write to.
+  # Apply fsGroup to ReadWriteMany volumes too. Otherwise non-root pods could not write to them.
   fsGroupPolicy: File
   volumeLifecycleModes: [Persistent]

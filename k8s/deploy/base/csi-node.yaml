@@ -14,7 +14,7 @@ spec:
         app.kubernetes.io/component: linstor-csi-node
     spec:
       enableServiceLinks: false
-      # NFS goes on in the node's network when this pod is replaced.
+      # NFS mounts use the host network, so they keep working when this pod is replaced.
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       serviceAccountName: linstor-node

@@ -3,5 +3,5 @@ kind: Namespace
 metadata:
   name: holdfast
   labels:
-    # Satellites make block devices, and the node's driver mounts them.
+    # Satellites create block devices, and the CSI node plugin mounts them.
     pod-security.kubernetes.io/enforce: privileged

@@ -1,4 +1,4 @@
-# Cilium matches no node by its address, so it is told apart that nodes may reach the NFS servers.
+# Cilium does not match nodes by address, so it needs a separate policy that lets nodes reach the NFS servers.
 apiVersion: cilium.io/v2
 kind: CiliumNetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# NFS servers believe their clients, and the clients are the nodes' kernels: no pod may connect.
+# NFS servers trust their clients. The only legitimate clients are the nodes' kernels, so no pod may connect.
 # The operator adds the addresses of the nodes.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -13,5 +13,5 @@ spec:
   - ports:
     - {port: 12049, protocol: TCP}
     from:
-    # An empty list would admit everybody.
+    # An empty list would allow all sources.
     - ipBlock: {cidr: 127.0.0.1/32}

@@ -1,6 +1,6 @@
-# The pods that serve shared volumes. The operator makes a Deployment of this template for each
-# volume, with its claim; the object itself is never made. Its kind and name are those that users'
-# patches know.
+# Template for the pods that export shared volumes. For each volume, the operator creates a Deployment
+# and a claim from it; this object itself is never created. Its kind and name are those that existing
+# patches refer to.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -36,11 +36,11 @@ spec:
           requests: {cpu: 10m, memory: 32Mi}
         securityContext:
           allowPrivilegeEscalation: false
-          # It acts as the users of its clients, and opens files by their NFS handles.
+          # The server impersonates the users of its clients, and opens files by their NFS handles.
           capabilities:
             drop: [ALL]
             add: [CHOWN, DAC_OVERRIDE, DAC_READ_SEARCH, FOWNER, FSETID, SETGID, SETUID, MKNOD]
-          # Some runtimes' default profiles forbid the calls for these handles.
+          # The default profiles of some runtimes forbid the system calls for file handles.
           seccompProfile: {type: Unconfined}
         volumeMounts:
         - {name: run, mountPath: /run}

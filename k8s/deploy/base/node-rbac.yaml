@@ -1,4 +1,4 @@
-# The account of the pods that need the host. They never call the API; OpenShift admits them by this role.
+# Service account of the pods that need host access. They never use the API; OpenShift admits them based on this role.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -16,22 +16,22 @@ spec:
       enableServiceLinks: false
       serviceAccountName: linstor-node
       priorityClassName: system-node-critical
-      # Replication goes on while the pod is replaced, and addresses stay.
+      # With the host network, replication continues while the pod is replaced, and addresses do not change.
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       initContainers:
-      # Modules that the host has not got are left out: the satellite says what it lacks.
+      # Modules that the host does not have are skipped. The satellite reports which features are missing.
       - name: drbd-module-loader
         image: holdfast-satellite:dev
-        # The operator drops this command, by its last word, when a patch names the image of a different loader.
+        # The operator recognizes this command by its last argument, and drops it if a patch sets another loader image.
         command:
         - sh
         - -c
         - |
           modprobe -aq libcrc32c loop dm_thin_pool dm_snapshot dm_crypt dm_writecache dm_cache
           [ "$LB_HOW" = deps_only ] || modprobe -a drbd drbd_transport_tcp ||
-            echo "The host has no DRBD 9, and this image compiles none. Install the module, or set LB_HOW=compile for the container drbd-module-loader."
-          # The kernel runs its helper on the host. A drbdadm there does not know the pod's resources, and fails every resync.
+            echo "DRBD 9 is not installed on the host, and this image cannot compile it. Install the module, or set LB_HOW=compile for the container drbd-module-loader."
+          # The kernel runs its helper on the host, where drbdadm does not know the pod's resources and would fail every resync.
           helper=/sys/module/drbd/parameters/usermode_helper
           [ ! -e $helper ] || printf disabled >$helper
         - holdfast-module-loader
@@ -47,7 +47,7 @@ spec:
         env:
         - name: HOLDFAST_SATELLITE_NODE_NAME
           valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
-        # Pods reach the satellite's port. It starts when it knows its cluster, and no other can claim it.
+        # Any pod can reach the satellite's port. The satellite starts only with its cluster's fingerprint, so no other cluster can claim it.
         - name: HOLDFAST_NETCOM_CLUSTER
           valueFrom: {configMapKeyRef: {name: linstor-cluster, key: fingerprint}}
         - name: HOLDFAST_NETCOM_CLAIM_TIME
@@ -89,14 +89,14 @@ spec:
         hostPath: {path: /run/udev, type: DirectoryOrCreate}
       - name: lib-modules
         hostPath: {path: /lib/modules, type: DirectoryOrCreate}
-      # LVM commands in the pod and on the host must exclude each other.
+      # LVM commands in the pod and on the host must share their locks.
       - name: run-lock-lvm
         hostPath: {path: /run/lock/lvm, type: DirectoryOrCreate}
       - name: etc-lvm-archive
         hostPath: {path: /etc/lvm/archive, type: DirectoryOrCreate}
       - name: etc-lvm-backup
         hostPath: {path: /etc/lvm/backup, type: DirectoryOrCreate}
-      # The node's identity: without it the controller would not know the machine again.
+      # Holds the node's identity, without which the controller would not recognize the node after a restart.
       - name: var-lib-linstor-d
         hostPath: {path: /var/lib/linstor.d, type: DirectoryOrCreate}
       - name: var-lib-drbd

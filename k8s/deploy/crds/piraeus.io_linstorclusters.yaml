@@ -15,11 +15,11 @@ spec:
   scope: Cluster
   versions:
   - additionalPrinterColumns:
-    - description: If the controller can be reached
+    - description: Whether the controller is reachable
       jsonPath: .status.conditions[?(@.type=='Available')].status
       name: Available
       type: string
-    - description: If the controller has the cluster's settings
+    - description: Whether the cluster settings are applied to the controller
       jsonPath: .status.conditions[?(@.type=='Configured')].status
       name: Configured
       type: string
@@ -46,7 +46,8 @@ spec:
     name: v1
     schema:
       openAPIV3Schema:
-        description: LinstorCluster is the storage cluster.
+        description: 'LinstorCluster describes a storage cluster: its controller,
+          its satellites and the CSI driver.'
         properties:
           apiVersion:
             description: |-
@@ -66,258 +67,283 @@ spec:
           metadata:
             type: object
           spec:
-            description: Spec is what is wanted.
+            description: Spec is the desired state of the cluster.
             properties:
               affinityController:
-                description: AffinityController keeps volumes' node affinity as their
-                  replicas are.
+                description: |-
+                  AffinityController configures the component that updates the node affinity of persistent volumes when
+                  their replicas move.
                 properties:
                   enabled:
                     default: true
-                    description: Enabled runs the part.
+                    description: Enabled determines whether the component is deployed.
                     type: boolean
                   podTemplate:
-                    description: PodTemplate is merged over the part's own template.
+                    description: PodTemplate is merged into the default pod template
+                      of the component.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   replicas:
-                    description: Replicas is the number of pods, for parts that do
-                      not run on every node.
+                    description: Replicas is the number of pods, for components that
+                      do not run on every node.
                     format: int32
                     minimum: 0
                     type: integer
                 type: object
               apiTLS:
-                description: APITLS protects the API with certificates.
+                description: APITLS secures the API with TLS certificates.
                 nullable: true
                 properties:
                   affinityControllerSecretName:
-                    description: AffinityControllerSecretName is that of the affinity
-                      controller.
+                    description: AffinityControllerSecretName names the secret with
+                      the client certificate of the affinity controller.
                     type: string
                   apiSecretName:
-                    description: APISecretName is the server's.
+                    description: APISecretName names the secret with the server certificate.
                     type: string
                   caReference:
-                    description: CAReference is the authority of all.
+                    description: CAReference names the certificate authority that
+                      signs the server and client certificates.
                     properties:
                       key:
                         default: ca.crt
-                        description: Key in the object.
+                        description: Key is the key under which the object stores
+                          the certificate.
                         type: string
                       kind:
                         default: Secret
-                        description: Kind of the object.
+                        description: Kind is the kind of the object.
                         enum:
                         - ConfigMap
                         - Secret
                         type: string
                       name:
-                        description: Name of the object.
+                        description: Name is the name of the object.
                         minLength: 1
                         type: string
                       optional:
-                        description: Optional does without the object if it is missing.
+                        description: Optional allows the object to be missing.
                         type: boolean
                     required:
                     - name
                     type: object
                   certManager:
-                    description: CertManager has the certificates made.
+                    description: CertManager names the cert-manager issuer that creates
+                      the certificates.
                     properties:
                       group:
-                        description: Group of the issuer's API.
+                        description: Group is the API group of the issuer.
                         type: string
                       kind:
                         description: Kind is Issuer or ClusterIssuer.
                         type: string
                       name:
-                        description: Name of the issuer.
+                        description: Name is the name of the issuer.
                         minLength: 1
                         type: string
                     required:
                     - name
                     type: object
                   clientSecretName:
-                    description: ClientSecretName is that of the operator.
+                    description: ClientSecretName names the secret with the client
+                      certificate of the operator.
                     type: string
                   csiControllerSecretName:
-                    description: CSIControllerSecretName is that of the CSI controller.
+                    description: CSIControllerSecretName names the secret with the
+                      client certificate of the CSI controller.
                     type: string
                   csiNodeSecretName:
-                    description: CSINodeSecretName is that of the CSI driver on nodes.
+                    description: CSINodeSecretName names the secret with the client
+                      certificate of the CSI node plugin.
                     type: string
                   nfsServerSecretName:
-                    description: NFSServerSecretName is that of the NFS servers.
+                    description: NFSServerSecretName names the secret with the client
+                      certificate of the NFS servers.
                     type: string
                 type: object
               controller:
-                description: Controller is the storage controller.
+                description: Controller configures the storage controller.
                 properties:
                   enabled:
                     default: true
-                    description: Enabled runs the part.
+                    description: Enabled determines whether the component is deployed.
                     type: boolean
                   podTemplate:
-                    description: PodTemplate is merged over the part's own template.
+                    description: PodTemplate is merged into the default pod template
+                      of the component.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   replicas:
-                    description: Replicas is the number of pods, for parts that do
-                      not run on every node.
+                    description: Replicas is the number of pods, for components that
+                      do not run on every node.
                     format: int32
                     minimum: 0
                     type: integer
                 type: object
               csiController:
-                description: CSIController makes and attaches volumes.
+                description: CSIController configures the CSI controller, which creates
+                  and attaches volumes.
                 properties:
                   enabled:
                     default: true
-                    description: Enabled runs the part.
+                    description: Enabled determines whether the component is deployed.
                     type: boolean
                   podTemplate:
-                    description: PodTemplate is merged over the part's own template.
+                    description: PodTemplate is merged into the default pod template
+                      of the component.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   replicas:
-                    description: Replicas is the number of pods, for parts that do
-                      not run on every node.
+                    description: Replicas is the number of pods, for components that
+                      do not run on every node.
                     format: int32
                     minimum: 0
                     type: integer
                 type: object
               csiNode:
-                description: CSINode mounts volumes on every node.
+                description: CSINode configures the CSI node plugin, which mounts
+                  volumes on every node.
                 properties:
                   enabled:
                     default: true
-                    description: Enabled runs the part.
+                    description: Enabled determines whether the component is deployed.
                     type: boolean
                   podTemplate:
-                    description: PodTemplate is merged over the part's own template.
+                    description: PodTemplate is merged into the default pod template
+                      of the component.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   replicas:
-                    description: Replicas is the number of pods, for parts that do
-                      not run on every node.
+                    description: Replicas is the number of pods, for components that
+                      do not run on every node.
                     format: int32
                     minimum: 0
                     type: integer
                 type: object
               externalController:
-                description: ExternalController is used instead of one in the cluster.
+                description: ExternalController selects an existing controller instead
+                  of deploying a controller in the cluster.
                 properties:
                   url:
-                    description: URL of the controller; several are separated by commas.
+                    description: URL is the address of the controller. Separate several
+                      URLs with commas.
                     minLength: 3
                     type: string
                 required:
                 - url
                 type: object
               highAvailabilityController:
-                description: HighAvailabilityController moves pods away from nodes
-                  that have lost their storage.
+                description: |-
+                  HighAvailabilityController configures the component that evicts pods from nodes that have lost their
+                  storage.
                 properties:
                   enabled:
                     default: true
-                    description: Enabled runs the part.
+                    description: Enabled determines whether the component is deployed.
                     type: boolean
                   podTemplate:
-                    description: PodTemplate is merged over the part's own template.
+                    description: PodTemplate is merged into the default pod template
+                      of the component.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   replicas:
-                    description: Replicas is the number of pods, for parts that do
-                      not run on every node.
+                    description: Replicas is the number of pods, for components that
+                      do not run on every node.
                     format: int32
                     minimum: 0
                     type: integer
                 type: object
               internalTLS:
-                description: InternalTLS protects the link to the satellites with
-                  certificates of your own.
+                description: InternalTLS secures the connections to the satellites
+                  with user-provided certificates.
                 nullable: true
                 properties:
                   caReference:
-                    description: CAReference is the authority of the other side.
+                    description: CAReference names the certificate authority that
+                      signs the peer's certificate.
                     properties:
                       key:
                         default: ca.crt
-                        description: Key in the object.
+                        description: Key is the key under which the object stores
+                          the certificate.
                         type: string
                       kind:
                         default: Secret
-                        description: Kind of the object.
+                        description: Kind is the kind of the object.
                         enum:
                         - ConfigMap
                         - Secret
                         type: string
                       name:
-                        description: Name of the object.
+                        description: Name is the name of the object.
                         minLength: 1
                         type: string
                       optional:
-                        description: Optional does without the object if it is missing.
+                        description: Optional allows the object to be missing.
                         type: boolean
                     required:
                     - name
                     type: object
                   certManager:
-                    description: CertManager has the certificate made.
+                    description: CertManager names the cert-manager issuer that creates
+                      the certificate.
                     properties:
                       group:
-                        description: Group of the issuer's API.
+                        description: Group is the API group of the issuer.
                         type: string
                       kind:
                         description: Kind is Issuer or ClusterIssuer.
                         type: string
                       name:
-                        description: Name of the issuer.
+                        description: Name is the name of the issuer.
                         minLength: 1
                         type: string
                     required:
                     - name
                     type: object
                   secretName:
-                    description: SecretName is the secret with the certificate.
+                    description: SecretName names the secret with the certificate.
                     type: string
                   tlsHandshakeDaemon:
-                    description: 'TLSHandshakeDaemon is accepted without effect: satellites
-                      are in the host''s network, where the host''s tlshd serves DRBD.'
+                    description: |-
+                      TLSHandshakeDaemon is accepted but has no effect. Satellites use the host network, where the host's
+                      tlshd serves DRBD.
                     type: boolean
                 type: object
               linstorPassphraseSecret:
                 description: |-
-                  LinstorPassphraseSecret is a secret with the key MASTER_PASSPHRASE, which protects the
-                  keys of encrypted volumes.
+                  LinstorPassphraseSecret names a secret with the key MASTER_PASSPHRASE. The passphrase protects the keys
+                  of encrypted volumes.
                 type: string
               maxConcurrentEvacuations:
-                description: MaxConcurrentEvacuations limits how many nodes are emptied
-                  at once; 0 is no limit.
+                description: MaxConcurrentEvacuations limits how many nodes are evacuated
+                  at the same time. 0 means no limit.
                 format: int32
                 minimum: 0
                 type: integer
               nfsServer:
-                description: NFSServer exports volumes to several nodes.
+                description: NFSServer configures the NFS servers that export a volume
+                  to several nodes.
                 properties:
                   enabled:
                     default: true
-                    description: Enabled runs the part.
+                    description: Enabled determines whether the component is deployed.
                     type: boolean
                   podTemplate:
-                    description: PodTemplate is merged over the part's own template.
+                    description: PodTemplate is merged into the default pod template
+                      of the component.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   replicas:
-                    description: Replicas is the number of pods, for parts that do
-                      not run on every node.
+                    description: Replicas is the number of pods, for components that
+                      do not run on every node.
                     format: int32
                     minimum: 0
                     type: integer
                 type: object
               nodeAffinity:
-                description: NodeAffinity limits them further.
+                description: NodeAffinity further restricts the nodes that nodeSelector
+                  selects.
                 properties:
                   nodeSelectorTerms:
                     description: Required. A list of node selector terms. The terms
@@ -407,15 +433,15 @@ spec:
               nodeSelector:
                 additionalProperties:
                   type: string
-                description: NodeSelector limits the nodes that have storage and can
-                  use it.
+                description: NodeSelector restricts the nodes that provide and use
+                  storage.
                 type: object
               patches:
-                description: Patches of the objects that the operator makes for the
-                  cluster.
+                description: Patches are applied to the objects that the operator
+                  creates for the cluster.
                 items:
-                  description: Patch changes objects that the operator makes, in kustomize's
-                    format.
+                  description: Patch is a kustomize patch for objects that the operator
+                    creates.
                   properties:
                     options:
                       additionalProperties:
@@ -428,29 +454,29 @@ spec:
                       minLength: 1
                       type: string
                     target:
-                      description: Target selects the objects; a merge patch that
-                        names its object needs none.
+                      description: Target selects the objects to patch. It can be
+                        omitted if a strategic merge patch names its object.
                       properties:
                         annotationSelector:
                           description: AnnotationSelector matches annotations.
                           type: string
                         group:
-                          description: Group of the API.
+                          description: Group is the API group of the object.
                           type: string
                         kind:
-                          description: Kind of the object.
+                          description: Kind is the kind of the object.
                           type: string
                         labelSelector:
                           description: LabelSelector matches labels.
                           type: string
                         name:
-                          description: Name of the object.
+                          description: Name is the name of the object.
                           type: string
                         namespace:
-                          description: Namespace of the object.
+                          description: Namespace is the namespace of the object.
                           type: string
                         version:
-                          description: Version of the API.
+                          description: Version is the API version of the object.
                           type: string
                       type: object
                   required:
@@ -458,16 +484,17 @@ spec:
                   type: object
                 type: array
               properties:
-                description: Properties of the controller.
+                description: Properties are set on the controller.
                 items:
-                  description: Property is a setting of the storage cluster.
+                  description: Property is a key-value setting of an object in the
+                    storage cluster.
                   properties:
                     name:
-                      description: Name of the property.
+                      description: Name is the property key.
                       minLength: 1
                       type: string
                     value:
-                      description: Value of the property.
+                      description: Value is the property value.
                       type: string
                   required:
                   - name
@@ -477,11 +504,11 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               repository:
-                description: Repository is where all images come from, instead of
-                  the usual one.
+                description: Repository overrides the default repository of all container
+                  images.
                 type: string
               tolerations:
-                description: Tolerations are those of everything that runs on the
+                description: Tolerations apply to all pods that run on the storage
                   nodes.
                 items:
                   description: |-
@@ -523,17 +550,18 @@ spec:
                 type: array
             type: object
           status:
-            description: Status is what there is.
+            description: Status is the observed state of the cluster.
             properties:
               availableCapacityBytes:
-                description: AvailableCapacityBytes is the size of all storage pools.
+                description: AvailableCapacityBytes is the total size of all storage
+                  pools.
                 format: int64
                 type: integer
               capacity:
-                description: Capacity shows both.
+                description: Capacity shows the used and total capacity, for display.
                 type: string
               conditions:
-                description: Conditions of the object.
+                description: Conditions describe the current state of the object.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -593,30 +621,32 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               freeCapacityBytes:
-                description: FreeCapacityBytes is what is free of it.
+                description: FreeCapacityBytes is the free space in all storage pools.
                 format: int64
                 type: integer
               numberOfSnapshots:
-                description: NumberOfSnapshots counts the snapshots.
+                description: NumberOfSnapshots is the number of snapshots.
                 format: int32
                 type: integer
               numberOfVolumes:
-                description: NumberOfVolumes counts the volumes.
+                description: NumberOfVolumes is the number of volumes.
                 format: int32
                 type: integer
               runningSatellites:
-                description: RunningSatellites is how many are connected.
+                description: RunningSatellites is the number of connected satellites.
                 format: int32
                 type: integer
               satellites:
-                description: Satellites shows both.
+                description: Satellites shows the numbers of running and scheduled
+                  satellites, for display.
                 type: string
               scheduledSatellites:
-                description: ScheduledSatellites is how many nodes shall have one.
+                description: ScheduledSatellites is the number of nodes that should
+                  run a satellite.
                 format: int32
                 type: integer
               version:
-                description: Version of the controller.
+                description: Version is the version of the controller.
                 type: string
             type: object
         type: object

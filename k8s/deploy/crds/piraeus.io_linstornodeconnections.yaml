@@ -24,8 +24,8 @@ spec:
     name: v1
     schema:
       openAPIV3Schema:
-        description: LinstorNodeConnection says how pairs of nodes replicate to each
-          other.
+        description: LinstorNodeConnection configures the replication between pairs
+          of nodes.
         properties:
           apiVersion:
             description: |-
@@ -45,12 +45,12 @@ spec:
           metadata:
             type: object
           spec:
-            description: Spec is what is wanted.
+            description: Spec is the desired state of the connections.
             properties:
               paths:
-                description: Paths are networks for the replication.
+                description: Paths are the network paths used for replication.
                 items:
-                  description: Path is a network between two nodes.
+                  description: Path is a network path between two nodes.
                   properties:
                     interface:
                       description: Interface is the name of the network interface
@@ -58,7 +58,7 @@ spec:
                       minLength: 1
                       type: string
                     name:
-                      description: Name of the path.
+                      description: Name is the name of the path.
                       minLength: 1
                       type: string
                   required:
@@ -70,16 +70,17 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               properties:
-                description: Properties of the connection.
+                description: Properties are set on the node connection.
                 items:
-                  description: Property is a setting of the storage cluster.
+                  description: Property is a key-value setting of an object in the
+                    storage cluster.
                   properties:
                     name:
-                      description: Name of the property.
+                      description: Name is the property key.
                       minLength: 1
                       type: string
                     value:
-                      description: Value of the property.
+                      description: Value is the property value.
                       type: string
                   required:
                   - name
@@ -89,24 +90,28 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               selector:
-                description: Selector are terms of which one is enough; without any,
-                  all pairs are selected.
+                description: Selector selects the pairs of nodes that match at least
+                  one term. An empty list selects all pairs.
                 items:
-                  description: PairSelector holds if all its requirements do.
+                  description: PairSelector matches a pair of nodes if all of its
+                    requirements match.
                   properties:
                     matchLabels:
-                      description: MatchLabels are the requirements.
+                      description: MatchLabels lists the requirements on the labels
+                        of the two nodes.
                       items:
-                        description: PairRequirement compares a label of two nodes.
+                        description: PairRequirement is a requirement on a label of
+                          two nodes.
                         properties:
                           key:
-                            description: Key of the label.
+                            description: Key is the label key.
                             minLength: 1
                             type: string
                           op:
                             default: Exists
-                            description: Op is how it is compared. Same and NotSame
-                              compare both nodes; the others hold for each.
+                            description: |-
+                              Op is the comparison operator. Same and NotSame compare the two nodes with each other; the other
+                              operators must match on both nodes.
                             enum:
                             - Exists
                             - DoesNotExist
@@ -116,7 +121,8 @@ spec:
                             - NotSame
                             type: string
                           values:
-                            description: Values for In and NotIn.
+                            description: Values are the label values for the operators
+                              In and NotIn.
                             items:
                               type: string
                             type: array
@@ -124,8 +130,8 @@ spec:
                         - key
                         type: object
                         x-kubernetes-validations:
-                        - message: give values with the operators In and NotIn, and
-                            only with these
+                        - message: specify values with the operators In and NotIn,
+                            and only with these
                           rule: (self.op == 'In' || self.op == 'NotIn') == (has(self.values)
                             && size(self.values) > 0)
                       maxItems: 256
@@ -137,10 +143,10 @@ spec:
                 type: array
             type: object
           status:
-            description: Status is what there is.
+            description: Status is the observed state of the connections.
             properties:
               conditions:
-                description: Conditions of the object.
+                description: Conditions describe the current state of the object.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

@@ -34,8 +34,8 @@ spec:
     name: v1
     schema:
       openAPIV3Schema:
-        description: LinstorSatelliteConfiguration says what satellites on some nodes
-          shall be like.
+        description: LinstorSatelliteConfiguration configures the satellites on a
+          set of nodes.
         properties:
           apiVersion:
             description: |-
@@ -55,90 +55,98 @@ spec:
           metadata:
             type: object
           spec:
-            description: Spec is what is wanted.
+            description: Spec is the desired configuration.
             properties:
               deletionPolicy:
                 description: |-
-                  DeletionPolicy says what becomes of the node in the storage cluster when the satellite
-                  goes: Retain keeps it, Evacuate moves its replicas away first, Delete forgets it.
+                  DeletionPolicy determines what happens to the node in the storage cluster when the satellite is
+                  deleted. Retain keeps the node, Evacuate moves its replicas to other nodes first, and Delete removes it
+                  without an evacuation.
                 enum:
                 - Evacuate
                 - Retain
                 - Delete
                 type: string
               evacuationStrategy:
-                description: EvacuationStrategy says how long to wait for pods to
-                  move before the replicas do.
+                description: EvacuationStrategy sets how long an evacuation waits
+                  for pods to move before it moves the replicas.
                 properties:
                   attachedVolumeReattachTimeout:
-                    description: AttachedVolumeReattachTimeout is for volumes that
-                      are in use.
+                    description: |-
+                      AttachedVolumeReattachTimeout is how long to wait for a volume that is in use to be attached on another
+                      node.
                     type: string
                     x-kubernetes-validations:
-                    - message: give a duration such as 5m
+                    - message: specify a duration such as 5m
                       rule: duration(self) >= duration('0s')
                   unattachedVolumeAttachTimeout:
-                    description: UnattachedVolumeAttachTimeout is for the others.
+                    description: |-
+                      UnattachedVolumeAttachTimeout is how long to wait for a volume that is not in use to be attached on
+                      another node.
                     type: string
                     x-kubernetes-validations:
-                    - message: give a duration such as 5m
+                    - message: specify a duration such as 5m
                       rule: duration(self) >= duration('0s')
                 type: object
               internalTLS:
-                description: InternalTLS protects the link to the controller with
-                  certificates of your own.
+                description: InternalTLS secures the connection to the controller
+                  with user-provided certificates.
                 nullable: true
                 properties:
                   caReference:
-                    description: CAReference is the authority of the other side.
+                    description: CAReference names the certificate authority that
+                      signs the peer's certificate.
                     properties:
                       key:
                         default: ca.crt
-                        description: Key in the object.
+                        description: Key is the key under which the object stores
+                          the certificate.
                         type: string
                       kind:
                         default: Secret
-                        description: Kind of the object.
+                        description: Kind is the kind of the object.
                         enum:
                         - ConfigMap
                         - Secret
                         type: string
                       name:
-                        description: Name of the object.
+                        description: Name is the name of the object.
                         minLength: 1
                         type: string
                       optional:
-                        description: Optional does without the object if it is missing.
+                        description: Optional allows the object to be missing.
                         type: boolean
                     required:
                     - name
                     type: object
                   certManager:
-                    description: CertManager has the certificate made.
+                    description: CertManager names the cert-manager issuer that creates
+                      the certificate.
                     properties:
                       group:
-                        description: Group of the issuer's API.
+                        description: Group is the API group of the issuer.
                         type: string
                       kind:
                         description: Kind is Issuer or ClusterIssuer.
                         type: string
                       name:
-                        description: Name of the issuer.
+                        description: Name is the name of the issuer.
                         minLength: 1
                         type: string
                     required:
                     - name
                     type: object
                   secretName:
-                    description: SecretName is the secret with the certificate.
+                    description: SecretName names the secret with the certificate.
                     type: string
                   tlsHandshakeDaemon:
-                    description: 'TLSHandshakeDaemon is accepted without effect: satellites
-                      are in the host''s network, where the host''s tlshd serves DRBD.'
+                    description: |-
+                      TLSHandshakeDaemon is accepted but has no effect. Satellites use the host network, where the host's
+                      tlshd serves DRBD.
                     type: boolean
                 type: object
               ipFamilies:
-                description: IPFamilies are those that replication uses.
+                description: IPFamilies lists the IP families used for replication.
                 items:
                   description: |-
                     IPFamily represents the IP Family (IPv4 or IPv6). This type is used
@@ -149,7 +157,8 @@ spec:
                   type: string
                 type: array
               nodeAffinity:
-                description: NodeAffinity selects among them.
+                description: NodeAffinity further restricts the nodes that nodeSelector
+                  selects.
                 properties:
                   nodeSelectorTerms:
                     description: Required. A list of node selector terms. The terms
@@ -239,14 +248,15 @@ spec:
               nodeSelector:
                 additionalProperties:
                   type: string
-                description: NodeSelector selects the nodes.
+                description: NodeSelector selects the nodes to which the configuration
+                  applies.
                 type: object
               patches:
-                description: Patches of the objects that the operator makes for the
-                  satellite.
+                description: Patches are applied to the objects that the operator
+                  creates for the satellite.
                 items:
-                  description: Patch changes objects that the operator makes, in kustomize's
-                    format.
+                  description: Patch is a kustomize patch for objects that the operator
+                    creates.
                   properties:
                     options:
                       additionalProperties:
@@ -259,29 +269,29 @@ spec:
                       minLength: 1
                       type: string
                     target:
-                      description: Target selects the objects; a merge patch that
-                        names its object needs none.
+                      description: Target selects the objects to patch. It can be
+                        omitted if a strategic merge patch names its object.
                       properties:
                         annotationSelector:
                           description: AnnotationSelector matches annotations.
                           type: string
                         group:
-                          description: Group of the API.
+                          description: Group is the API group of the object.
                           type: string
                         kind:
-                          description: Kind of the object.
+                          description: Kind is the kind of the object.
                           type: string
                         labelSelector:
                           description: LabelSelector matches labels.
                           type: string
                         name:
-                          description: Name of the object.
+                          description: Name is the name of the object.
                           type: string
                         namespace:
-                          description: Namespace of the object.
+                          description: Namespace is the namespace of the object.
                           type: string
                         version:
-                          description: Version of the API.
+                          description: Version is the API version of the object.
                           type: string
                       type: object
                   required:
@@ -289,19 +299,19 @@ spec:
                   type: object
                 type: array
               podTemplate:
-                description: PodTemplate is merged over that of the satellite.
+                description: PodTemplate is merged into the pod template of the satellite.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               properties:
-                description: Properties of the node in the storage cluster.
+                description: Properties are set on the node in the storage cluster.
                 items:
                   description: |-
-                    NodeProperty is a property whose value may come from the node. Exactly one of value,
-                    valueFrom and expandFrom is set.
+                    NodeProperty is a property whose value can be taken from the Kubernetes node. Set only one of value,
+                    valueFrom and expandFrom.
                   properties:
                     expandFrom:
-                      description: ExpandFrom makes one property, or several, of all
-                        fields that a wildcard matches.
+                      description: ExpandFrom creates one or several properties from
+                        all node fields that match a wildcard.
                       properties:
                         delimiter:
                           description: Delimiter joins the values of all matches into
@@ -309,15 +319,17 @@ spec:
                           type: string
                         nameTemplate:
                           description: |-
-                            NameTemplate is added to the property's name; $1 is what the wildcard matched, $2 the
-                            field's value. There is then one property for each match.
+                            NameTemplate is appended to the property name, which creates one property per match. $1 expands to the
+                            text that the wildcard matched, and $2 to the value of the field.
                           type: string
                         nodeFieldRef:
-                          description: NodeFieldRef is such as metadata.labels['topology/*'].
+                          description: NodeFieldRef is a field reference with a wildcard,
+                            for example metadata.labels['topology/*'].
                           pattern: ^metadata\.(labels|annotations)(\['[^*']*\*[^*']*'\])?$
                           type: string
                         valueTemplate:
-                          description: ValueTemplate is the value, with the same signs.
+                          description: ValueTemplate is the property value. $1 and
+                            $2 expand as in nameTemplate.
                           type: string
                       required:
                       - nodeFieldRef
@@ -327,15 +339,14 @@ spec:
                           for a single property, not both
                         rule: '!has(self.nameTemplate) || !has(self.delimiter)'
                     name:
-                      description: Name of the property.
+                      description: Name is the property key.
                       minLength: 1
                       type: string
                     optional:
-                      description: Optional leaves the property out when its value
-                        is empty.
+                      description: Optional omits the property if its value is empty.
                       type: boolean
                     value:
-                      description: Value of the property.
+                      description: Value is the property value.
                       type: string
                     valueFrom:
                       description: ValueFrom takes the value from a field of the node.
@@ -361,135 +372,139 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               resourceNameSuffixSeparator:
-                description: ResourceNameSuffixSeparator stands between the satellite's
-                  name and those of its objects.
+                description: |-
+                  ResourceNameSuffixSeparator separates the name of each generated object from the satellite's name,
+                  which is its suffix.
                 type: string
               storagePools:
-                description: StoragePools of the node.
+                description: StoragePools are the storage pools of the node.
                 items:
-                  description: StoragePool is a place for volumes. Exactly one kind
-                    is set.
+                  description: StoragePool describes a storage pool. Exactly one pool
+                    type must be set.
                   properties:
                     filePool:
-                      description: FilePool is a directory with files of full size.
+                      description: FilePool configures a pool of fully allocated files
+                        in a directory.
                       properties:
                         directory:
-                          description: Directory is /var/lib/linstor-pools/NAME if
-                            it is not set.
+                          description: Directory holds the volume files. It defaults
+                            to /var/lib/linstor-pools/NAME.
                           maxLength: 1024
                           type: string
                           x-kubernetes-validations:
-                          - message: give an absolute path without . and .., such
+                          - message: specify an absolute path without . and .., such
                               as /var/lib/linstor-pools/pool1
                             rule: self == '' || self.matches('^(/[^/]+)+$') && !self.matches('/[.][.]?(/|$)')
                       type: object
                       x-kubernetes-validations:
-                      - message: directory cannot be changed, since volumes may be
-                          in the pool; add a pool with a new name
+                      - message: directory cannot be changed, because the pool may
+                          contain volumes; add a pool with a new name
                         rule: 'has(self.directory) ? has(oldSelf.directory) && self.directory
                           == oldSelf.directory : !has(oldSelf.directory)'
                     fileThinPool:
-                      description: FileThinPool is a directory with files that take
-                        what is written.
+                      description: FileThinPool configures a pool of sparse files
+                        in a directory.
                       properties:
                         directory:
-                          description: Directory is /var/lib/linstor-pools/NAME if
-                            it is not set.
+                          description: Directory holds the volume files. It defaults
+                            to /var/lib/linstor-pools/NAME.
                           maxLength: 1024
                           type: string
                           x-kubernetes-validations:
-                          - message: give an absolute path without . and .., such
+                          - message: specify an absolute path without . and .., such
                               as /var/lib/linstor-pools/pool1
                             rule: self == '' || self.matches('^(/[^/]+)+$') && !self.matches('/[.][.]?(/|$)')
                       type: object
                       x-kubernetes-validations:
-                      - message: directory cannot be changed, since volumes may be
-                          in the pool; add a pool with a new name
+                      - message: directory cannot be changed, because the pool may
+                          contain volumes; add a pool with a new name
                         rule: 'has(self.directory) ? has(oldSelf.directory) && self.directory
                           == oldSelf.directory : !has(oldSelf.directory)'
                     lvmPool:
-                      description: LvmPool is a volume group.
+                      description: LvmPool configures a pool on an LVM volume group.
                       properties:
                         physicalVolumeCreateArguments:
-                          description: PhysicalVolumeCreateArguments are given to
-                            pvcreate when the pool is made from devices.
+                          description: PhysicalVolumeCreateArguments are passed to
+                            pvcreate when the pool is created from devices.
                           items:
                             type: string
                           type: array
                         volumeGroup:
-                          description: VolumeGroup is the pool's name if it is not
-                            set.
+                          description: VolumeGroup is the name of the volume group.
+                            It defaults to the name of the storage pool.
                           maxLength: 127
                           pattern: ^([A-Za-z0-9.+_][A-Za-z0-9.+_-]*)?$
                           type: string
                         volumeGroupCreateArguments:
-                          description: VolumeGroupCreateArguments are given to vgcreate
-                            when the pool is made from devices.
+                          description: VolumeGroupCreateArguments are passed to vgcreate
+                            when the pool is created from devices.
                           items:
                             type: string
                           type: array
                       type: object
                       x-kubernetes-validations:
-                      - message: volumeGroup cannot be changed, since volumes may
-                          be in the pool; add a pool with a new name
+                      - message: volumeGroup cannot be changed, because the pool may
+                          contain volumes; add a pool with a new name
                         rule: 'has(self.volumeGroup) ? has(oldSelf.volumeGroup) &&
                           self.volumeGroup == oldSelf.volumeGroup : !has(oldSelf.volumeGroup)'
                     lvmThinPool:
-                      description: LvmThinPool is a thin pool in a volume group.
+                      description: LvmThinPool configures a pool on an LVM thin pool.
                       properties:
                         logicalVolumeCreateArguments:
-                          description: LogicalVolumeCreateArguments are given to lvcreate
-                            when the pool is made from devices.
+                          description: LogicalVolumeCreateArguments are passed to
+                            lvcreate when the pool is created from devices.
                           items:
                             type: string
                           type: array
                         physicalVolumeCreateArguments:
-                          description: PhysicalVolumeCreateArguments are given to
-                            pvcreate when the pool is made from devices.
+                          description: PhysicalVolumeCreateArguments are passed to
+                            pvcreate when the pool is created from devices.
                           items:
                             type: string
                           type: array
                         thinPool:
-                          description: ThinPool is the pool's name if it is not set.
+                          description: ThinPool is the name of the thin pool. It defaults
+                            to the name of the storage pool.
                           maxLength: 127
                           pattern: ^([A-Za-z0-9.+_][A-Za-z0-9.+_-]*)?$
                           type: string
                         volumeGroup:
-                          description: VolumeGroup is linstor_ and the thin pool's
-                            name if it is not set.
+                          description: |-
+                            VolumeGroup is the name of the volume group. It defaults to "linstor_" followed by the name of the thin
+                            pool.
                           maxLength: 127
                           pattern: ^([A-Za-z0-9.+_][A-Za-z0-9.+_-]*)?$
                           type: string
                         volumeGroupCreateArguments:
-                          description: VolumeGroupCreateArguments are given to vgcreate
-                            when the pool is made from devices.
+                          description: VolumeGroupCreateArguments are passed to vgcreate
+                            when the pool is created from devices.
                           items:
                             type: string
                           type: array
                       type: object
                       x-kubernetes-validations:
-                      - message: volumeGroup cannot be changed, since volumes may
-                          be in the pool; add a pool with a new name
+                      - message: volumeGroup cannot be changed, because the pool may
+                          contain volumes; add a pool with a new name
                         rule: 'has(self.volumeGroup) ? has(oldSelf.volumeGroup) &&
                           self.volumeGroup == oldSelf.volumeGroup : !has(oldSelf.volumeGroup)'
-                      - message: thinPool cannot be changed, since volumes may be
-                          in the pool; add a pool with a new name
+                      - message: thinPool cannot be changed, because the pool may
+                          contain volumes; add a pool with a new name
                         rule: 'has(self.thinPool) ? has(oldSelf.thinPool) && self.thinPool
                           == oldSelf.thinPool : !has(oldSelf.thinPool)'
                     name:
-                      description: Name of the pool.
+                      description: Name is the name of the storage pool.
                       pattern: ^[A-Za-z0-9][A-Za-z0-9_-]{1,46}[A-Za-z0-9]$
                       type: string
                     properties:
-                      description: Properties of the pool.
+                      description: Properties are set on the storage pool.
                       items:
                         description: |-
-                          NodeProperty is a property whose value may come from the node. Exactly one of value,
-                          valueFrom and expandFrom is set.
+                          NodeProperty is a property whose value can be taken from the Kubernetes node. Set only one of value,
+                          valueFrom and expandFrom.
                         properties:
                           expandFrom:
-                            description: ExpandFrom makes one property, or several,
-                              of all fields that a wildcard matches.
+                            description: ExpandFrom creates one or several properties
+                              from all node fields that match a wildcard.
                             properties:
                               delimiter:
                                 description: Delimiter joins the values of all matches
@@ -497,16 +512,17 @@ spec:
                                 type: string
                               nameTemplate:
                                 description: |-
-                                  NameTemplate is added to the property's name; $1 is what the wildcard matched, $2 the
-                                  field's value. There is then one property for each match.
+                                  NameTemplate is appended to the property name, which creates one property per match. $1 expands to the
+                                  text that the wildcard matched, and $2 to the value of the field.
                                 type: string
                               nodeFieldRef:
-                                description: NodeFieldRef is such as metadata.labels['topology/*'].
+                                description: NodeFieldRef is a field reference with
+                                  a wildcard, for example metadata.labels['topology/*'].
                                 pattern: ^metadata\.(labels|annotations)(\['[^*']*\*[^*']*'\])?$
                                 type: string
                               valueTemplate:
-                                description: ValueTemplate is the value, with the
-                                  same signs.
+                                description: ValueTemplate is the property value.
+                                  $1 and $2 expand as in nameTemplate.
                                 type: string
                             required:
                             - nodeFieldRef
@@ -516,15 +532,15 @@ spec:
                                 delimiter for a single property, not both
                               rule: '!has(self.nameTemplate) || !has(self.delimiter)'
                           name:
-                            description: Name of the property.
+                            description: Name is the property key.
                             minLength: 1
                             type: string
                           optional:
-                            description: Optional leaves the property out when its
-                              value is empty.
+                            description: Optional omits the property if its value
+                              is empty.
                             type: boolean
                           value:
-                            description: Value of the property.
+                            description: Value is the property value.
                             type: string
                           valueFrom:
                             description: ValueFrom takes the value from a field of
@@ -552,11 +568,11 @@ spec:
                       - name
                       x-kubernetes-list-type: map
                     source:
-                      description: Source is what the pool is made from if it is not
-                        there.
+                      description: Source lists the devices from which the pool is
+                        created if it does not exist.
                       properties:
                         hostDevices:
-                          description: HostDevices are paths below /dev.
+                          description: HostDevices are device paths below /dev.
                           items:
                             maxLength: 255
                             pattern: ^/dev(/[^/.\s][^/\s]*)+$
@@ -567,42 +583,45 @@ spec:
                           x-kubernetes-list-type: set
                       type: object
                     zfsPool:
-                      description: ZfsPool is a zpool.
+                      description: ZfsPool configures a pool of fully reserved volumes
+                        in a zpool.
                       properties:
                         zPool:
-                          description: ZPool is the pool's name if it is not set.
+                          description: ZPool is the name of the zpool. It defaults
+                            to the name of the storage pool.
                           maxLength: 255
                           type: string
                         zpoolCreateArguments:
-                          description: ZpoolCreateArguments are given to zpool create
-                            when the pool is made from devices.
+                          description: ZpoolCreateArguments are passed to zpool create
+                            when the pool is created from devices.
                           items:
                             type: string
                           type: array
                       type: object
                       x-kubernetes-validations:
-                      - message: zPool cannot be changed, since volumes may be in
-                          the pool; add a pool with a new name
+                      - message: zPool cannot be changed, because the pool may contain
+                          volumes; add a pool with a new name
                         rule: 'has(self.zPool) ? has(oldSelf.zPool) && self.zPool
                           == oldSelf.zPool : !has(oldSelf.zPool)'
                     zfsThinPool:
-                      description: ZfsThinPool is a zpool whose volumes take what
-                        is written.
+                      description: ZfsThinPool configures a pool of sparse volumes
+                        in a zpool.
                       properties:
                         zPool:
-                          description: ZPool is the pool's name if it is not set.
+                          description: ZPool is the name of the zpool. It defaults
+                            to the name of the storage pool.
                           maxLength: 255
                           type: string
                         zpoolCreateArguments:
-                          description: ZpoolCreateArguments are given to zpool create
-                            when the pool is made from devices.
+                          description: ZpoolCreateArguments are passed to zpool create
+                            when the pool is created from devices.
                           items:
                             type: string
                           type: array
                       type: object
                       x-kubernetes-validations:
-                      - message: zPool cannot be changed, since volumes may be in
-                          the pool; add a pool with a new name
+                      - message: zPool cannot be changed, because the pool may contain
+                          volumes; add a pool with a new name
                         rule: 'has(self.zPool) ? has(oldSelf.zPool) && self.zPool
                           == oldSelf.zPool : !has(oldSelf.zPool)'
                   required:
@@ -614,10 +633,10 @@ spec:
                     rule: '[has(self.lvmPool), has(self.lvmThinPool), has(self.filePool),
                       has(self.fileThinPool), has(self.zfsPool), has(self.zfsThinPool)].exists_one(set,
                       set)'
-                  - message: a pool of files is not made from devices; remove source
+                  - message: a file pool cannot be created from devices; remove source
                     rule: '!has(self.source) || !(has(self.filePool) || has(self.fileThinPool))'
-                  - message: the kind cannot be changed, since volumes may be in the
-                      pool; add a pool with a new name
+                  - message: the pool type cannot be changed, because the pool may
+                      contain volumes; add a pool with a new name
                     rule: has(self.lvmPool) == has(oldSelf.lvmPool) && has(self.lvmThinPool)
                       == has(oldSelf.lvmThinPool) && has(self.filePool) == has(oldSelf.filePool)
                       && has(self.fileThinPool) == has(oldSelf.fileThinPool) && has(self.zfsPool)
@@ -629,15 +648,16 @@ spec:
                 x-kubernetes-list-type: map
             type: object
           status:
-            description: Status is what there is.
+            description: Status is the observed state of the configuration.
             properties:
               appliedTo:
-                description: AppliedTo are their names.
+                description: AppliedTo lists the names of the satellites to which
+                  the configuration applies.
                 items:
                   type: string
                 type: array
               conditions:
-                description: Conditions of the object.
+                description: Conditions describe the current state of the object.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -697,7 +717,8 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               matched:
-                description: Matched is the number of satellites.
+                description: Matched is the number of satellites to which the configuration
+                  applies.
                 format: int64
                 type: integer
             type: object

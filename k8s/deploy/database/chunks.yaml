@@ -1,4 +1,4 @@
-# The storage controller's database is in a few objects of this kind; see internal/controller/store/crd.
+# The storage controller's database is stored in a few objects of this kind; see internal/controller/store/crd.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

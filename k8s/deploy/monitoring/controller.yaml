@@ -12,6 +12,6 @@ spec:
   - port: api
     path: /metrics
     interval: 30s
-    # A token with the role reader, which the operator makes.
+    # The operator creates this token, which has the role reader.
     authorization:
       credentials: {name: linstor-monitoring-token, key: token}

@@ -1,4 +1,4 @@
-# For the Prometheus operator: what is asked, and when somebody is told; and for Grafana a dashboard.
+# Scrape targets and alerting rules for the Prometheus operator, and a Grafana dashboard.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: piraeus-datastore

@@ -13,28 +13,28 @@ spec:
       for: 3m
       labels: {severity: critical}
       annotations:
-        summary: The storage controller does not answer.
-        description: Volumes go on, and none can be made or attached. 'kubectl describe pod' of linstor-controller says why.
+        summary: The storage controller is unreachable.
+        description: Existing volumes keep working, but no volume can be created or attached. Run 'kubectl describe pod' on linstor-controller for details.
     - alert: linstorErrorReports
       expr: delta(linstor_error_reports_count[15m]) > 0
       labels: {severity: warning}
       annotations:
         summary: There are new error reports.
-        description: "'linstor error-reports list' shows them."
+        description: "Run 'linstor error-reports list' to see them."
     - alert: linstorSatelliteNotOnline
       expr: linstor_node_state{nodetype="SATELLITE"} != 2
       for: 3m
       labels: {severity: critical}
       annotations:
         summary: Storage node {{ $labels.node }} is not connected.
-        description: Its volumes cannot be changed. 'linstor node list' says why.
+        description: Its volumes cannot be changed. Run 'linstor node list' for details.
     - alert: linstorStoragePoolErrors
       expr: linstor_storage_pool_error_count > 0
       for: 2m
       labels: {severity: critical}
       annotations:
-        summary: Storage pool {{ $labels.storage_pool }} on node {{ $labels.node }} has a problem.
-        description: "'linstor storage-pool list' names it."
+        summary: Storage pool {{ $labels.storage_pool }} on node {{ $labels.node }} reports an error.
+        description: "Run 'linstor storage-pool list' for details."
     - alert: linstorStoragePoolAtCapacity
       expr: linstor_storage_pool_capacity_free_bytes / linstor_storage_pool_capacity_total_bytes < 0.2
       for: 10m
@@ -47,72 +47,72 @@ spec:
       for: 5m
       labels: {severity: warning}
       annotations:
-        summary: "Volume {{ $labels.resource }}: node {{ $labels.node }} does not reach node {{ $labels.peer }}."
-        description: "'linstor doctor' says what to do."
+        summary: "Volume {{ $labels.resource }}: node {{ $labels.node }} is not connected to node {{ $labels.peer }}."
+        description: "Run 'linstor doctor' for a diagnosis and the recommended fix."
     - alert: drbdDeviceNotUpToDate
       expr: holdfast_drbd_disk_not_up_to_date > 0
       for: 15m
       labels: {severity: warning}
       annotations:
         summary: "Volume {{ $labels.resource }} on node {{ $labels.node }}: the disk is {{ $labels.state }}."
-        description: "'linstor doctor' says what to do."
+        description: "Run 'linstor doctor' for a diagnosis and the recommended fix."
     - alert: drbdDeviceUnintentionalDiskless
       expr: holdfast_drbd_disk_not_up_to_date{state="Diskless"} > 0
       for: 2m
       labels: {severity: warning}
       annotations:
         summary: "Volume {{ $labels.resource }} on node {{ $labels.node }}: the disk has failed."
-        description: "'linstor doctor' says what to do."
+        description: "Run 'linstor doctor' for a diagnosis and the recommended fix."
     - alert: drbdDeviceWithoutQuorum
       expr: holdfast_drbd_quorum_lost > 0
       for: 1m
       labels: {severity: warning}
       annotations:
         summary: "Volume {{ $labels.resource }} on node {{ $labels.node }}: there is no quorum."
-        description: "'linstor doctor' says what to do."
+        description: "Run 'linstor doctor' for a diagnosis and the recommended fix."
     - alert: drbdResourceSuspended
       expr: holdfast_drbd_suspended > 0
       for: 1m
       labels: {severity: critical}
       annotations:
         summary: "Volume {{ $labels.resource }} on node {{ $labels.node }}: I/O is suspended ({{ $labels.reason }})."
-        description: "'linstor doctor' says what to do."
+        description: "Run 'linstor doctor' for a diagnosis and the recommended fix."
     - alert: drbdResourceResyncWithoutProgress
       expr: delta(holdfast_drbd_out_of_sync_bytes[10m]) >= 0 and holdfast_drbd_out_of_sync_bytes > 0
       for: 5m
       labels: {severity: warning}
       annotations:
-        summary: "Volume {{ $labels.resource }}: the copy on node {{ $labels.peer }} is behind and does not catch up."
-        description: "'linstor doctor' says what to do."
+        summary: "Volume {{ $labels.resource }}: the replica on node {{ $labels.peer }} is out of sync and the resync makes no progress."
+        description: "Run 'linstor doctor' for a diagnosis and the recommended fix."
     - alert: drbdResourceWithNoUpToDateReplicas
       expr: holdfast_resources{state="unreachable"} > 0
       for: 1m
       labels: {severity: critical}
       annotations:
         summary: The data of {{ $value }} volumes cannot be reached.
-        description: "'holdfast status' lists them."
+        description: "Run 'holdfast status' to list them."
     - alert: holdfastResourceUnknown
       expr: holdfast_resources{state="unknown"} > 0
       for: 5m
       labels: {severity: critical}
       annotations:
         summary: The state of {{ $value }} volumes is unknown, because their satellites are offline.
-        description: "'holdfast status' lists them."
+        description: "Run 'holdfast status' to list them."
     - alert: drbdResourceDegraded
       expr: holdfast_resources{state="degraded"} > 0
       for: 15m
       labels: {severity: warning}
       annotations:
-        summary: "{{ $value }} volumes have fewer good copies than they should."
-        description: "'holdfast status' lists them."
-    - alert: holdfastNeedsSomebody
+        summary: "{{ $value }} volumes have fewer UpToDate replicas than configured."
+        description: "Run 'holdfast status' to list them."
+    - alert: holdfastCriticalAlert
       expr: sum by (kind) (holdfast_alerts{severity="critical"}) > 0
       for: 2m
       labels: {severity: critical}
       annotations:
-        summary: "The storage cluster needs somebody: {{ $labels.kind }}."
-        description: "'holdfast status' says where, and what to do."
-  # These need kube-state-metrics.
+        summary: "The storage cluster has a critical alert: {{ $labels.kind }}."
+        description: "Run 'holdfast status' for the affected objects and the recommended fix."
+  # These rules require kube-state-metrics.
   - name: components
     rules:
     - alert: linstorDeploymentUnavailable
@@ -121,11 +121,11 @@ spec:
       labels: {severity: warning}
       annotations:
         summary: "{{ $labels.deployment }} has pods that are not ready."
-        description: "'kubectl -n {{ $labels.namespace }} describe deployment {{ $labels.deployment }}' and the conditions of the LinstorCluster show why."
+        description: "Run 'kubectl -n {{ $labels.namespace }} describe deployment {{ $labels.deployment }}' and check the conditions of the LinstorCluster."
     - alert: linstorNodeAgentUnavailable
       expr: kube_daemonset_status_number_unavailable{daemonset=~"linstor-csi-node|ha-controller"} > 0
       for: 10m
       labels: {severity: warning}
       annotations:
         summary: "{{ $labels.daemonset }} is not ready on {{ $value }} nodes."
-        description: "'kubectl describe linstorcluster' shows why."
+        description: "Run 'kubectl describe linstorcluster' for details."

@@ -1,5 +1,5 @@
-# The operator with its definitions: kubectl apply --server-side -k k8s/deploy/operator
-# Then describe the cluster with a LinstorCluster.
+# The operator and its CRDs: kubectl apply --server-side -k k8s/deploy/operator
+# Then create a LinstorCluster.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: piraeus-datastore

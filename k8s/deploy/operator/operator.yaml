@@ -17,7 +17,7 @@ spec:
       enableServiceLinks: false
       priorityClassName: system-cluster-critical
       serviceAccountName: piraeus-operator-controller-manager
-      # Optional. If it exists, all pods of the storage cluster get it.
+      # Optional. If this secret exists, all pods of the storage cluster use it.
       imagePullSecrets: [{name: drbdio-pull-secret}]
       containers:
       - name: manager

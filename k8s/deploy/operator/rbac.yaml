@@ -31,8 +31,8 @@ rules:
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get, list, watch, patch]
-# Shared volumes are served by pods here, with persistent volumes of their own, and their claims
-# are told where.
+# Shared volumes are exported by pods in this namespace, which have their own persistent volumes.
+# Events on the users' claims report where each volume is exported.
 - apiGroups: [""]
   resources: [persistentvolumes]
   verbs: [get, list, watch, create, patch]
@@ -51,7 +51,7 @@ rules:
 - apiGroups: [snapshot.storage.k8s.io]
   resources: [volumesnapshotclasses]
   verbs: [list, watch]
-# Roles of the CSI driver and the other parts. With escalate and bind, whoever may change a LinstorCluster's patches is an administrator.
+# Roles of the CSI driver and the other components. Because of escalate and bind, any user who can change a LinstorCluster's patches is a cluster administrator.
 - apiGroups: [rbac.authorization.k8s.io]
   resources: [clusterroles, clusterrolebindings]
   verbs: [get, list, watch, create, patch, delete, escalate, bind]
@@ -82,7 +82,7 @@ rules:
 - apiGroups: [cert-manager.io]
   resources: [certificates]
   verbs: [get, list, watch, create, patch, delete]
-# Only nodes may reach the servers of shared volumes.
+# Only nodes may reach the NFS servers of shared volumes.
 - apiGroups: [networking.k8s.io, cilium.io]
   resources: [networkpolicies, ciliumnetworkpolicies]
   verbs: [get, list, watch, create, patch, delete]

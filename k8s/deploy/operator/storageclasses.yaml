@@ -1,5 +1,5 @@
-# Mistakes in storage classes are told when these are made, not when a claim waits for its
-# volume. Kubernetes checks this itself: nothing has to run for it.
+# Rejects an invalid storage class when it is created, rather than when a claim waits for its volume.
+# The API server evaluates the policy, so no webhook is needed.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -16,8 +16,8 @@ spec:
   - name: linstor
     expression: object.provisioner == 'linstor.csi.linbit.com' && has(object.parameters)
   variables:
-  # The driver's own parameters: their case does not count, and those with a slash are others'
-  # or properties.
+  # The driver's parameters are case-insensitive. Names with a slash belong to other components
+  # or are properties.
   - name: own
     expression: >-
       object.parameters.map(k, k.replace('linstor.csi.linbit.com/', '').lowerAscii()).filter(k, !k.startsWith('property.') && !k.contains('/'))
@@ -30,11 +30,11 @@ spec:
   validations:
   - expression: variables.own.all(k, k in variables.known)
     messageExpression: >-
-      'parameters: unknown: ' + variables.own.filter(k, !(k in variables.known)).join(', ') + '; known are ' + variables.known.join(', ')
+      'parameters: unknown: ' + variables.own.filter(k, !(k in variables.known)).join(', ') + '; valid parameters are ' + variables.known.join(', ')
   - expression: object.parameters.all(k, !k.matches('(?i)^(linstor.csi.linbit.com/)?(autoPlace|placementCount)$') || object.parameters[k].matches('^([1-9][0-9]*)?$'))
-    message: 'parameters: autoPlace (placementCount) is a number of replicas, at least 1'
+    message: 'parameters: autoPlace (placementCount) must be a replica count of at least 1'
   - expression: object.parameters.all(k, !k.matches('(?i)^(linstor.csi.linbit.com/)?layerList$') || object.parameters[k].matches('(?i)storage *$'))
-    message: 'parameters: layerList ends with storage, such as "drbd storage"'
+    message: 'parameters: layerList must end with storage, such as "drbd storage"'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -1,6 +1,6 @@
-# While there are volumes, Kubernetes refuses to delete what they depend on: the LinstorCluster, the database
-# with its namespace and definitions, and the operator. The operator keeps the annotations that are read here.
-# No admission policy applies to admission policies, so the operator protects these two objects with finalizers.
+# While volumes exist, Kubernetes refuses to delete the objects they depend on: the LinstorCluster, the database
+# with its namespace and CRDs, and the operator. The operator maintains the annotations that this policy reads.
+# Admission policies do not apply to other admission policies, so the operator protects these two objects with finalizers.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -49,7 +49,7 @@ spec:
       variables.notes[?'holdfast.storage/uninstall'].orValue('') == 'true'
     reason: Forbidden
     messageExpression: >-
-      'persistent volumes of linstor.csi.linbit.com are left, and could no longer be mounted; delete them first, or insist with:
+      'persistent volumes of linstor.csi.linbit.com still exist and could no longer be mounted; delete them first, or override this check with:
       kubectl annotate linstorcluster ' + params.metadata.name + ' holdfast.storage/uninstall=true'
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -28,7 +28,7 @@ spec:
           value: 32MiB
         resources:
           requests: {cpu: 5m, memory: 24Mi}
-        # LVM reads disks.
+        # LVM needs to read the disks.
         securityContext:
           privileged: true
         volumeMounts:
@@ -41,7 +41,7 @@ spec:
         hostPath: {path: /dev}
       - name: udev
         hostPath: {path: /run/udev, type: DirectoryOrCreate}
-      # LVM commands in the pod and on the host must exclude each other.
+      # LVM commands in the pod and on the host must share their locks.
       - name: run-lock-lvm
         hostPath: {path: /run/lock/lvm, type: DirectoryOrCreate}
       - name: token

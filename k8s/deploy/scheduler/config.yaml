@@ -4,13 +4,13 @@ leaderElection:
   leaderElect: false
 profiles:
 - schedulerName: linstor
-- schedulerName: linstor-scheduler # as in the user's guide
+- schedulerName: linstor-scheduler # the name used in the LINSTOR User's Guide
 extenders:
 - urlPrefix: http://127.0.0.1:8099
   filterVerb: filter
   prioritizeVerb: prioritize
   weight: 5
   nodeCacheCapable: true
-  # Pods are placed without it when it is away.
+  # If the extender is unavailable, pods are scheduled without it.
   ignorable: true
   httpTimeout: 10s

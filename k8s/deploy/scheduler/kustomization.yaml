@@ -1,5 +1,5 @@
-# A scheduler beside the default one that puts pods where their volumes are, for pods with
-# schedulerName: linstor. Give kube-scheduler the version of your cluster.
+# A secondary scheduler that places pods close to their volumes. It handles pods with
+# schedulerName: linstor. Set the kube-scheduler image to the version of your cluster.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: piraeus-datastore

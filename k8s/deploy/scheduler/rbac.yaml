@@ -3,7 +3,7 @@ kind: ServiceAccount
 metadata:
   name: linstor-scheduler
 ---
-# What every scheduler may do.
+# The standard permissions of a scheduler.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -20,7 +20,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:
 subjects:
 - {kind: ServiceAccount, name: linstor-scheduler}
 ---
-# kube-scheduler reads from this ConfigMap in kube-system who may call it.
+# kube-scheduler reads its client authentication settings from this ConfigMap in kube-system.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -92,7 +92,7 @@ func readToken(path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cannot read the token: %w", err)
 	}
-	return client.TokenIn(data), nil
+	return client.ParseToken(data), nil
 }
 
 // tlsConfig builds the TLS configuration from the variables LS_ROOT_CA, LS_USER_CERTIFICATE and LS_USER_KEY.

@@ -1,10 +1,10 @@
-// Package nfs writes the configuration of the NFS server of one shared volume.
+// Package nfs generates the configuration of the NFS server for one shared volume.
 //
-// The server is NFS-Ganesha: it is in distributions, runs in a pod as an ordinary process, and
-// there can be several on a node. The kernel has one server for all volumes of a network
-// namespace, whose threads go on when their pod ends.
+// The server is NFS-Ganesha. It is packaged by distributions, runs in a pod as an ordinary process, and
+// several instances can run on one node. The kernel server, in contrast, is shared by all volumes in a
+// network namespace, and its threads outlive their pod.
 //
-// The package is pure.
+// The package performs no I/O.
 package nfs
 
 import (
@@ -16,40 +16,40 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/share"
 )
 
-// Where the server finds its volume.
+// Directories below which the server's data and state are mounted.
 const (
-	DataFolder  = "/srv/exports/"
-	StateFolder = "/var/lib/nfs/ganesha/"
+	DataDir  = "/srv/exports/"
+	StateDir = "/var/lib/nfs/ganesha/"
 )
 
-// Export is what is served. Templates have its fields under these names.
+// Export describes the exported volume. Templates refer to its fields by name.
 type Export struct {
-	// Resource is the volume, and the path at which clients find it.
+	// Resource is the name of the volume, and the path under which clients mount it.
 	Resource string
-	// Squash says which users of clients are taken for nobody.
+	// Squash selects the client users that are mapped to the anonymous user.
 	Squash string
-	// Port, ExportID and DbusPrefix are the same for all: every server is alone in its pod.
+	// Port, ExportID and DbusPrefix are the same for all servers, because each runs in its own pod.
 	Port, ExportID int
 	DbusPrefix     string
 }
 
-var resource = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
+var validName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
 
-// New checks what is to be served.
+// New validates its arguments and returns an Export.
 func New(name, squash string) (Export, error) {
-	if !resource.MatchString(name) {
-		return Export{}, fmt.Errorf("%q is not the name of a volume", name)
+	if !validName.MatchString(name) {
+		return Export{}, fmt.Errorf("%q is not a valid volume name", name)
 	}
-	if !resource.MatchString(squash) {
-		return Export{}, fmt.Errorf("%q is no way to squash users, such as no_root_squash", squash)
+	if !validName.MatchString(squash) {
+		return Export{}, fmt.Errorf("%q is not a valid squash mode, such as no_root_squash", squash)
 	}
 	return Export{Resource: name, Squash: squash, Port: share.Port, ExportID: 1, DbusPrefix: "holdfast"}, nil
 }
 
-// Usual is the configuration of servers whose storage class names no other. What identifies a
-// server stays when it moves, so clients reclaim their files and locks, for which they get the
-// grace period; it ends early when all have done so.
-const Usual = `NFS_Core_Param {
+// DefaultTemplate is the configuration template for storage classes that do not specify a template. The
+// server's identity does not change when it moves, so clients can reclaim their files and locks during the
+// grace period. The grace period ends early once all clients have done so.
+const DefaultTemplate = `NFS_Core_Param {
   Protocols = 4;
   NFS_Port = {{.Port}};
   Enable_NLM = false;
@@ -79,15 +79,15 @@ EXPORT {
 }
 `
 
-// Config makes the configuration from a template.
+// Config renders a configuration template.
 func Config(text string, e Export) (string, error) {
 	t, err := template.New("configuration").Option("missingkey=error").Parse(text)
 	if err != nil {
-		return "", fmt.Errorf("read the template: %w", err)
+		return "", fmt.Errorf("cannot parse the template: %w", err)
 	}
 	var out strings.Builder
 	if err := t.Execute(&out, e); err != nil {
-		return "", fmt.Errorf("fill in the template; it may use Resource, Squash, Port, ExportID and DbusPrefix: %w", err)
+		return "", fmt.Errorf("cannot render the template; it may use Resource, Squash, Port, ExportID and DbusPrefix: %w", err)
 	}
 	return out.String(), nil
 }

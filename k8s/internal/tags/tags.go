@@ -1,7 +1,7 @@
-// Package tags finds storage pools by the tags of LVM: a volume group or a thin pool with the
-// tag linstor-NAME is the pool NAME.
+// Package tags discovers storage pools from LVM tags. A volume group or thin pool with the tag linstor-NAME
+// becomes the storage pool NAME.
 //
-// The package is pure: reports of LVM in, pools out.
+// The package performs no I/O.
 package tags
 
 import (
@@ -17,9 +17,9 @@ import (
 
 const prefix = "linstor-"
 
-var valid = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{1,46}[A-Za-z0-9]$`)
+var validPoolName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{1,46}[A-Za-z0-9]$`)
 
-// Pool is what a tag names.
+// Pool is a storage pool that a tag defines.
 type Pool struct {
 	Name string
 	Kind v1.ProviderKind
@@ -27,8 +27,8 @@ type Pool struct {
 	Backing string
 }
 
-// Skipped is something with a tag that is no pool.
-type Skipped struct{ Name, Why string }
+// Skipped is a tagged volume group or logical volume that cannot become a pool, with the reason.
+type Skipped struct{ Name, Reason string }
 
 type report struct {
 	Report []struct {
@@ -45,12 +45,12 @@ type report struct {
 	} `json:"report"`
 }
 
-// Find reads what vgs and lvs have reported as JSON.
+// Find extracts the tagged pools from the JSON reports of vgs and lvs.
 func Find(vgs, lvs []byte) ([]Pool, []Skipped, error) {
 	var groups, volumes report
 	for data, into := range map[*[]byte]*report{&vgs: &groups, &lvs: &volumes} {
 		if err := json.Unmarshal(*data, into); err != nil {
-			return nil, nil, fmt.Errorf("read a report of LVM: %w", err)
+			return nil, nil, fmt.Errorf("cannot parse the LVM report: %w", err)
 		}
 	}
 	var f finder
@@ -61,11 +61,11 @@ func Find(vgs, lvs []byte) ([]Pool, []Skipped, error) {
 	}
 	for _, r := range volumes.Report {
 		for _, v := range r.LV {
-			why := ""
+			reason := ""
 			if !strings.HasPrefix(v.Attr, "t") {
-				why = "it is no thin pool"
+				reason = "it is not a thin pool"
 			}
-			f.add(v.VG+"/"+v.Name, v.Tags, v1.ProviderKindLvmThin, why)
+			f.add(v.VG+"/"+v.Name, v.Tags, v1.ProviderKindLvmThin, reason)
 		}
 	}
 	pools, skipped := f.unique()
@@ -77,7 +77,7 @@ type finder struct {
 	skipped []Skipped
 }
 
-func (f *finder) add(what, tags string, kind v1.ProviderKind, why string) {
+func (f *finder) add(backing, tags string, kind v1.ProviderKind, reason string) {
 	var names []string
 	for t := range strings.SplitSeq(tags, ",") {
 		if name, ok := strings.CutPrefix(strings.TrimSpace(t), prefix); ok {
@@ -87,19 +87,19 @@ func (f *finder) add(what, tags string, kind v1.ProviderKind, why string) {
 	switch {
 	case len(names) == 0:
 		return
-	case why != "":
+	case reason != "":
 	case len(names) > 1:
-		why = "it has several tags: " + prefix + strings.Join(names, ", "+prefix)
-	case !valid.MatchString(names[0]):
-		why = fmt.Sprintf("%q is no name of a storage pool", names[0])
+		reason = "it has several tags: " + prefix + strings.Join(names, ", "+prefix)
+	case !validPoolName.MatchString(names[0]):
+		reason = fmt.Sprintf("%q is not a valid storage pool name", names[0])
 	default:
-		f.pools = append(f.pools, Pool{names[0], kind, what})
+		f.pools = append(f.pools, Pool{names[0], kind, backing})
 		return
 	}
-	f.skipped = append(f.skipped, Skipped{what, why})
+	f.skipped = append(f.skipped, Skipped{backing, reason})
 }
 
-// unique leaves out pools of the same name: nobody could tell which one is meant.
+// unique skips pools that share a name, because such a name is ambiguous.
 func (f *finder) unique() ([]Pool, []Skipped) {
 	var out []Pool
 	for _, p := range f.pools {
@@ -114,8 +114,8 @@ func (f *finder) unique() ([]Pool, []Skipped) {
 	return out, f.skipped
 }
 
-// Classes are the storage classes of a pool on that many nodes: with one, two and three
-// replicas, as far as there are nodes.
+// Classes returns the replica count by storage class name for a pool that exists on the given number of
+// nodes. There are classes for one, two and three replicas, up to the number of nodes.
 func Classes(pool string, nodes int) map[string]int {
 	out := map[string]int{}
 	for n := 1; n <= min(nodes, 3); n++ {

@@ -17,15 +17,15 @@ func TestFind(t *testing.T) {
 		t.Fatal(err)
 	}
 	if want := []Pool{{"data", "LVM", "vg0"}, {"thindata", "LVM_THIN", "vg1/thin"}}; !reflect.DeepEqual(pools, want) {
-		t.Errorf("the pools are %v, want %v", pools, want)
+		t.Errorf("got pools %v, want %v", pools, want)
 	}
-	want := []Skipped{{"vg2", "it has several tags: linstor-a01, linstor-b01"}, {"vg3", `"x" is no name of a storage pool`}, {"vg1/root", "it is no thin pool"},
+	want := []Skipped{{"vg2", "it has several tags: linstor-a01, linstor-b01"}, {"vg3", `"x" is not a valid storage pool name`}, {"vg1/root", "it is not a thin pool"},
 		{"vg4", "the tag linstor-twice is on vg5/t too"}, {"vg5/t", "the tag linstor-twice is on vg4 too"}}
 	if !reflect.DeepEqual(skipped, want) {
-		t.Errorf("skipped are %v, want %v", skipped, want)
+		t.Errorf("got skipped %v, want %v", skipped, want)
 	}
 	if _, _, err := Find([]byte("x"), []byte("{}")); err == nil {
-		t.Error("what is no report is read")
+		t.Error("Find accepted an invalid report")
 	}
 }
 

@@ -1,5 +1,5 @@
-# The storage classes of the user's guide, with the pool that is here. The pool of the last is missing on purpose.
-# The others lack nothing but DRBD, which these nodes do not have.
+# The storage classes of the User's Guide, with the testbed's pool. The pool of the last class is intentionally missing.
+# The other classes fail only because these nodes have no DRBD.
 # see: get linstorcluster linstorcluster -o jsonpath={.status.conditions} => "message":"\(storage class [a-z0-9-]*: too few nodes [^\\"]*does not support DRBD[^\\"]*\\n\)\+storage class unusable: [^\\"]*"
 apiVersion: storage.k8s.io/v1
 kind: StorageClass

@@ -1,4 +1,4 @@
-# Storage classes with all parameters that the guides set. Nobody has such a pool here, which the cluster says.
+# Storage classes with all parameters that the guides set. No node has their pool, which the LinstorCluster reports.
 # see: get storageclass linstor-csi-lvm-thin-r1 linstor-csi-lvm-thin-r2 linstor-csi-lvm-thin-r3 -o name => r2
 # see: describe linstorcluster => no node has the pool lvm-thin
 apiVersion: storage.k8s.io/v1

@@ -1,4 +1,4 @@
-# The first volume of the user's guide, without DRBD, and its pods; the second is placed by the scheduler linstor-scheduler.
+# The first volume of the User's Guide, without DRBD, and its pods. The second pod is placed by linstor-scheduler.
 # see: logs fedora => Z fedora
 # see: logs busybox => Z busybox
 # see: get events --field-selector involvedObject.name=busybox,reason=Scheduled -o yaml => reportingComponent: linstor-scheduler

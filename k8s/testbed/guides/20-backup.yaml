@@ -1,4 +1,4 @@
-# The claim that the Jenkins chart makes, and a class for snapshots in S3 whose secret is in another namespace.
+# The claim that the Jenkins chart creates, and a class for snapshots in S3 whose secret is in another namespace.
 # see: auth can-i get secret/linstor-csi-s3-access -n storage --as system:serviceaccount:linbit-sds:linstor-csi-controller => yes
 # see: auth can-i get secret/other -n storage --as system:serviceaccount:linbit-sds:linstor-csi-controller => ^no
 # see: logs -n jenkins jenkins-0 => Z jenkins-0

@@ -1,4 +1,4 @@
-# The snapshot from S3 in a cluster that does not have it any more.
+# Restores the snapshot from S3 after it was deleted from the cluster.
 # do: exec -n linbit-sds deploy/linstor-controller -- linstor snapshot delete VOLUME_NAME BACKUP_NAME
 # see: logs -n jenkins jenkins-restored => jenkins-0
 apiVersion: snapshot.storage.k8s.io/v1

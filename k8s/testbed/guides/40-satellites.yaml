@@ -1,4 +1,4 @@
-# Pools of disks, which are not there (replicated.yaml has them), and the settings of the module loader.
+# Pools on disks that do not exist here (replicated.yaml covers existing disks), and the settings of the module loader.
 # see: get linstorsatellite n3 -o jsonpath={.status.conditions} => /dev/nvme2n1
 # see: get daemonset -n linbit-sds linstor-satellite.n1 -o yaml => image: quay.io/piraeusdatastore/drbd9-
 # see: get daemonset -n linbit-sds linstor-satellite.n2 -o jsonpath={.spec.template.spec.initContainers} => ^$

@@ -1,4 +1,4 @@
-# What needs cert-manager, a registry or another controller, or would end the story: the API server only validates it. tls.sh runs certificates from secrets.
+# Only validated by the API server: these objects need cert-manager, a registry or another controller, or would break the scenario. tls.sh tests certificates from secrets.
 # with: --dry-run=server
 apiVersion: piraeus.io/v1
 kind: LinstorCluster

@@ -1,4 +1,4 @@
-# How the guides install the operator, into a namespace of their own.
+# Installs the operator as the guides do, into a dedicated namespace.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: linbit-sds

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Three machines with DRBD join the cluster, and Helm installs Holdfast from a repository and a registry.
+# Three virtual machines with DRBD join the cluster, and Helm installs Holdfast from a repository and a registry.
 cat >"$BED/registry.yaml" <<<"{version: 0.1, storage: {filesystem: {rootdirectory: $BED/registry}}, http: {addr: '10.77.0.1:5000'}}"
 daemon registry docker-registry serve "$BED/registry.yaml"
 daemon charts python3 -m http.server -b 10.77.0.1 -d "$BIN/lab/old/charts" 8080

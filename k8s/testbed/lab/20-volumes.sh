@@ -11,7 +11,7 @@ await pvc/data-jenkins-0 --for=jsonpath='{.status.capacity.storage}'=160Mi
 size=$(vm "$node" "df -m --output=size /var/lib/kubelet/pods/*/volumes/*/$volume/mount | tail -n 1")
 [ "$size" -gt 130 ] || fail "the file system has only $size MiB"
 progresses jenkins
-step "the volume and its file system have grown while in use"
+step "the volume and its file system were expanded while in use"
 
 writer vault encrypted
 progresses vault

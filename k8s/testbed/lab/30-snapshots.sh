@@ -33,4 +33,4 @@ restore downloaded offsite $replicated jenkins
 has_records downloaded "$synced"
 until_ok in_sync n2 "$(volume_of downloaded)" 3
 k delete pod,pvc downloaded --wait=false >/dev/null
-step "a backup went to S3 over HTTPS, and came back with all synced records"
+step "a backup was uploaded to S3 over HTTPS and restored with all synced records"

@@ -10,7 +10,7 @@ step "the upgrade stopped at the first satellite, whose image cannot be pulled"
 
 push new satellite
 until_ok shows 'satellite:new' k get -n "$ns" daemonset linstor-satellite.n4 -o wide
-k rollout status -n "$ns" deployments,daemonsets --timeout="${patience}s" >/dev/null
+k rollout status -n "$ns" deployments,daemonsets --timeout="${wait_timeout}s" >/dev/null
 await linstorcluster/linbit-sds --for=condition=Available
 shows new linstor controller version
 for n in n1 n2 n3 n4; do shows new k exec -n "$ns" daemonset/linstor-satellite.$n -c linstor-satellite -- holdfast-satellite --version; done

@@ -3,7 +3,7 @@
 label=holdfast.storage/database-backup
 restart_controller() {
   k delete pod -n "$ns" -l app.kubernetes.io/component=linstor-controller >/dev/null
-  k rollout status -n "$ns" deploy/linstor-controller --timeout="${patience}s" >/dev/null
+  k rollout status -n "$ns" deploy/linstor-controller --timeout="${wait_timeout}s" >/dev/null
 }
 fingerprint() { k get configmap -n "$ns" linstor-cluster -o jsonpath='{.data.fingerprint}'; }
 original=$(fingerprint) before=$(writers)
@@ -32,4 +32,4 @@ await linstorcluster/linbit-sds --for=condition=VolumesKnown
 writer later encrypted
 progresses later
 [ "$(writers)" = "$before" ] || fail "a writer was restarted during the restore"
-step "the backup has brought the volumes back, and a new encrypted volume works"
+step "the backup restored the volumes, and a new encrypted volume works"

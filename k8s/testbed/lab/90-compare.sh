@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# At the end, every writer finds its records again, and the replicas are equal on the disks.
+# Finally, every writer verifies its records, and the replicas are compared on the disks.
 for name in $(k get statefulsets -o jsonpath='{.items[*].metadata.name}'); do
   synced=$(acknowledged "$name")
   k delete pod "$name-0" >/dev/null
@@ -10,5 +10,5 @@ k scale statefulset --all --replicas 0 >/dev/null
 until_ok shows 'No resources' k get volumeattachments
 sums=$(for n in n2 n3 n4; do vm $n "dd if=/dev/drbdpool/${volume}_00000 bs=1M count=160 iflag=direct status=none | md5sum"; done)
 [ "$(sort -u <<<"$sums" | wc -l)" = 1 ] || fail "the replicas differ: $sums"
-! k get events | grep 'code = Internal' || fail "an operation has failed before its retry succeeded"
-step "all acknowledged records are there, and the three replicas are equal"
+! k get events | grep 'code = Internal' || fail "an operation failed before its retry succeeded"
+step "all acknowledged records are present, and the three replicas are identical"

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Runs in a machine of vms.sh after each boot, and starts its Kubernetes node from the disk in /k8s.
+# Runs in each virtual machine of vms.sh after boot, and starts its Kubernetes node from the disk in /k8s.
 set -eu
 n=${HOSTNAME#n} d=/k8s/$HOSTNAME
 start() { setsid "$@" >>"$d/$1.log" 2>&1 </dev/null & }

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What the steps of the lab share. They run in the directory above this one.
+# Helpers for the lab steps, which run in the parent directory.
 . ./lib.sh
 registry=10.77.0.1:5000/storage
 replicated=linstor-csi-lvm-thin-r3
@@ -17,7 +17,7 @@ push() {
   for image in "${@:2}"; do ./bed.sh in 1 "$BIN/image" push -to $registry "$BIN/lab/$1/images/holdfast-$image.tar" >/dev/null; done
 }
 
-# writer NAME CLASS: a StatefulSet that appends to a ledger on a new volume.
+# writer NAME CLASS: creates a StatefulSet that appends to a ledger on a new volume.
 writer() {
   k apply -f - >/dev/null <<X
 apiVersion: apps/v1
@@ -37,13 +37,13 @@ spec:
 X
 }
 
-# acknowledged NAME: how many records the writer has synced, according to the witness on n1.
+# acknowledged NAME: prints how many records the writer has synced, according to the witness on n1.
 acknowledged() { awk -v name="$1" '$1 == name && $2 > most {most = $2} END {print most + 0}' "$BED/witness.log"; }
 has_acknowledged() { [ "$(acknowledged "$1")" -ge "$2" ]; }
 # progresses NAME: waits until the writer has synced ten more records.
 progresses() { until_ok has_acknowledged "$1" $(($(acknowledged "$1") + 10)); }
 
-# has_records POD COUNT: the pod found at least so many intact records when it started.
+# has_records POD COUNT: checks that the pod found at least COUNT intact records when it started.
 has_records() {
   local found
   until_ok shows '^verified\|^ledger:' k logs "$1"
@@ -51,7 +51,7 @@ has_records() {
   [ "${found:-0}" -ge "$2" ] || fail "$1 should have $2 records: $(k logs "$1")"
 }
 
-# restore NAME SNAPSHOT CLASS LEDGER: a claim from a snapshot, and a pod that verifies it through a read-only mount.
+# restore NAME SNAPSHOT CLASS LEDGER: creates a claim from a snapshot, and a pod that verifies it through a read-only mount.
 restore() {
   k apply -f - >/dev/null <<X
 apiVersion: v1
@@ -81,7 +81,7 @@ snapshot() {
   await "volumesnapshot/$1" --for=jsonpath='{.status.readyToUse}'=true
 }
 
-# in_sync NODE VOLUME REPLICAS: DRBD on the node sees so many up-to-date replicas.
+# in_sync NODE VOLUME REPLICAS: checks that DRBD on the node sees that many UpToDate replicas.
 in_sync() { [ "$(vm "$1" "drbdsetup status $2" | grep -c 'disk:UpToDate')" = "$3" ]; }
 
 # writers identifies the running containers of the first two writers.

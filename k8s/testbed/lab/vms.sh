@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Adds the lab's virtual machines n2, n3 and n4 to a Kubernetes of bed.sh, whose node n1 keeps the control plane.
-#   vms.sh up IMAGE…       boots and joins them, with these images of the registry on n1 already pulled
+# Adds the lab's virtual machines n2, n3 and n4 to a cluster of bed.sh, whose node n1 keeps the control plane.
+#   vms.sh up IMAGE…       boots and joins them, with these images preloaded from the registry on n1
 #   vms.sh in 2 SCRIPT     runs a shell script on n2
-#   vms.sh off 2, on 2     the power of n2 fails, or returns
-#   vms.sh down            stops the machines
+#   vms.sh off 2, on 2     powers n2 off or on
+#   vms.sh down            stops the virtual machines
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . ./lib.sh
@@ -11,7 +11,7 @@ memory_mib=3072
 
 lab() { curl -sS --fail-with-body --unix-socket "$BED/lab.sock" --data-binary "${2:-}" "http://lab/$1"; }
 
-# disk IMAGE…: one disk for all machines, with their software and containerd's store. Unpacking images
+# disk IMAGE…: builds one disk image for all virtual machines, with their software and containerd's store. Unpacking images
 # on an emulated processor would take minutes.
 disk() {
   local d=$BED/disk n image
@@ -49,7 +49,7 @@ up() {
   echo $! >"$BED/lab.pid"
   until [ -S "$BED/lab.sock" ]; do kill -0 $! 2>/dev/null || fail "the lab did not start: $(cat "$BED/lab.log")"; sleep 1; done
   disk "$@"
-  lab 1/off # the node n1 takes this machine's name and address
+  lab 1/off # node n1 takes over the name and address of this virtual machine
   namespace=$(lab namespace)
   ip -n "$namespace" link add bed type veth peer name lab netns "$(cat "$BED/n1/init")"
   ip -n "$namespace" link set bed master br0 up

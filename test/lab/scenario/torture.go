@@ -88,7 +88,7 @@ func (c cluster) testbed(ctx context.Context, t *testing.T) torture.Testbed {
 	first := c.lab.Node(1)
 	token, err := first.Get(ctx, "/var/lib/linstor.d/auth.json")
 	do(t, err)
-	api, err := client.New(client.Config{Controllers: []string{first.ManagementAddr()}, Token: client.TokenIn(token),
+	api, err := client.New(client.Config{Controllers: []string{first.ManagementAddr()}, Token: client.ParseToken(token),
 		Transport: &http.Transport{DialContext: c.lab.Dial}})
 	do(t, err)
 	var names []string

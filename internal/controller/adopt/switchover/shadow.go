@@ -22,7 +22,7 @@ func (s *Switchover) Shadow(ctx context.Context, c Cluster) error {
 }
 
 func (s *Switchover) shadow(ctx context.Context, c Cluster, nodes []node) error {
-	answers := make([]*link.PlanAnswer, len(nodes))
+	answers := make([]*link.PlanResponse, len(nodes))
 	err := s.on(nodes, "Comparing devices and DRBD with the database", func(ctx context.Context, n node) (err error) {
 		answers[slices.Index(nodes, n)], err = s.compare(ctx, n, desired.Node(c.World, n.Name, link.Fence{}))
 		return err
@@ -37,7 +37,7 @@ func (s *Switchover) shadow(ctx context.Context, c Cluster, nodes []node) error 
 	return s.judge(c.Findings, differences)
 }
 
-func (s *Switchover) compare(ctx context.Context, n node, set link.Set) (*link.PlanAnswer, error) {
+func (s *Switchover) compare(ctx context.Context, n node, set link.Set) (*link.PlanResponse, error) {
 	if err := s.copyProgram(satellite)(ctx, n); err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (s *Switchover) compare(ctx context.Context, n node, set link.Set) (*link.P
 	if err != nil {
 		return nil, err
 	}
-	var answer link.PlanAnswer
+	var answer link.PlanResponse
 	if err := json.Unmarshal(out, &answer); err != nil {
 		return nil, fmt.Errorf("read the satellite's answer: %w", err)
 	}
@@ -57,7 +57,7 @@ func (s *Switchover) compare(ctx context.Context, n node, set link.Set) (*link.P
 }
 
 // show prints the differences of a node, and counts them.
-func (s *Switchover) show(n node, answer *link.PlanAnswer) int {
+func (s *Switchover) show(n node, answer *link.PlanResponse) int {
 	if answer == nil {
 		s.say("  %s: not compared", n.Name)
 		return 0
@@ -70,9 +70,9 @@ func (s *Switchover) show(n node, answer *link.PlanAnswer) int {
 		case p != nil:
 			s.say("  %s: %s: %s\n      %s", n.Name, step.Resource, strings.TrimSpace(p.Message+" "+p.Cause), p.Correction)
 		case step.Command == "":
-			s.say("  %s: %s would wait: %s", n.Name, step.Resource, step.Why)
+			s.say("  %s: %s would wait: %s", n.Name, step.Resource, step.Reason)
 		default:
-			s.say("  %s: %s: %s\n      %s", n.Name, step.Resource, step.Why, step.Command)
+			s.say("  %s: %s: %s\n      %s", n.Name, step.Resource, step.Reason, step.Command)
 		}
 	}
 	return len(answer.Steps)

@@ -37,7 +37,7 @@ func TestOldFilesArePutAside(t *testing.T) {
 	defer l.Close()
 	l.max = 300
 	for range 20 * older {
-		if err := l.Write(v1.AuditEntry{Who: "alice", Method: "PUT", Path: "/v1/nodes/alpha"}); err != nil {
+		if err := l.Write(v1.AuditEntry{User: "alice", Method: "PUT", Path: "/v1/nodes/alpha"}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -39,7 +39,7 @@ func (s *Server) attend(r *http.Request, pattern string) (end func(r *http.Reque
 	path = path[:min(len(path), longestPath)]
 	return func(r *http.Request, status int) {
 		who := caller(r)
-		e := v1.AuditEntry{Time: s.cfg.Now().UTC(), Who: who.String(), Role: who.Role.String(), From: r.RemoteAddr,
+		e := v1.AuditEntry{Time: s.cfg.Now().UTC(), User: who.String(), Role: who.Role.String(), Address: r.RemoteAddr,
 			Method: r.Method, Path: path, Status: status, Request: audit.Mask(r.URL.Path, body.text)}
 		if s.cfg.Audit != nil {
 			s.cfg.Audit(e)

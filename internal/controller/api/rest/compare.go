@@ -11,11 +11,11 @@ import (
 
 // compare says what the nodes would do by the definitions as they are.
 func (s *Server) compare(r *http.Request) (any, error) {
-	out := v1.Comparison{HeldBack: s.cfg.Engine.World().Guard().HeldBack, Nodes: []v1.NodePlan{}}
+	out := v1.Comparison{SafeMode: s.cfg.Engine.World().Guard().HeldBack, Nodes: []v1.NodePlan{}}
 	for _, c := range s.cfg.Compare(r.Context()) {
 		n := v1.NodePlan{Node: c.Node, Reachable: c.Err == nil, Steps: planSteps(c.Steps)}
 		if c.Err != nil {
-			n.Why = c.Err.Error()
+			n.Reason = c.Err.Error()
 		}
 		out.Nodes = append(out.Nodes, n)
 	}

@@ -90,7 +90,7 @@ func (s *Server) doctorOne(r *http.Request) (any, error) {
 const doctorMask = v1.MaskResourceDefinition | v1.MaskModify
 
 func (s *Server) doctorOrder(w http.ResponseWriter, r *http.Request) {
-	var in v1.DoctorOrder
+	var in v1.DoctorRequest
 	if err := decode(r, &in, false); err != nil {
 		s.fail(w, r, err, doctorMask)
 		return

@@ -30,22 +30,22 @@ func (s *Server) explainNode(r *http.Request) (any, error) {
 	}
 	w := s.cfg.Engine.World()
 	rendered := render.Node(w, n)
-	out := []v1.Explanation{{Object: render.NodeName(n.Name), Wanted: "ONLINE", Have: rendered.ConnectionStatus, Why: rendered.ConnectionReason}}
+	out := []v1.Explanation{{Object: render.NodeName(n.Name), Desired: "ONLINE", Observed: rendered.ConnectionStatus, Reason: rendered.ConnectionReason}}
 	for _, warning := range rendered.Warnings {
-		out = append(out, v1.Explanation{Object: render.NodeName(n.Name), Have: "a warning", Why: warning})
+		out = append(out, v1.Explanation{Object: render.NodeName(n.Name), Observed: "a warning", Reason: warning})
 	}
 	for _, m := range []map[string][]string{rendered.UnsupportedLayers, rendered.UnsupportedProviders} {
 		for _, kind := range slices.Sorted(maps.Keys(m)) {
 			e, why := v1.Explanation{Object: kind, Missing: "not supported"}, m[kind]
 			if len(why) > 0 {
-				e.Why = strings.Join(why, "; ")
+				e.Reason = strings.Join(why, "; ")
 			}
 			out = append(out, e)
 		}
 	}
 	for res := range w.ResourcesOn(n.Name) {
 		if p := render.Pending(w, res); p != "" {
-			out = append(out, v1.Explanation{Object: render.ResourceName(res.Definition, res.Node), Wanted: explanation.Wanted(res), Missing: p})
+			out = append(out, v1.Explanation{Object: render.ResourceName(res.Definition, res.Node), Desired: explanation.Wanted(res), Missing: p})
 		}
 	}
 	return out, nil

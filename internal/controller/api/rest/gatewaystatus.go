@@ -46,18 +46,18 @@ func (s *Server) explainTargetOf(w *model.World, d *model.Definition) []v1.Expla
 	if !ok {
 		return nil
 	}
-	e := v1.Explanation{Object: gateway.Inline(t.Kind, t.ID), Wanted: "stopped", Have: "active on no node"}
+	e := v1.Explanation{Object: gateway.Inline(t.Kind, t.ID), Desired: "stopped", Observed: "active on no node"}
 	if t.Serves() {
-		e.Wanted = "served at " + strings.Join(t.Addresses, ", ")
+		e.Desired = "served at " + strings.Join(t.Addresses, ", ")
 	}
 	if on := gateway.Active(w, t); on != "" {
-		e.Have = "active on " + render.NodeName(on)
+		e.Observed = "active on " + render.NodeName(on)
 	} else if t.Serves() {
-		e.Missing, e.Why = "a node that serves it", "a node needs quorum and good data, and all services have to start there"
+		e.Missing, e.Reason = "a node that serves it", "a node needs quorum and good data, and all services have to start there"
 	}
 	out, problems := []v1.Explanation{e}, s.cfg.Targets.Problems(t)
 	for _, node := range slices.Sorted(maps.Keys(problems)) {
-		out = append(out, v1.Explanation{Object: e.Object + " on " + render.NodeName(node), Missing: "the node cannot serve it", Why: problems[node]})
+		out = append(out, v1.Explanation{Object: e.Object + " on " + render.NodeName(node), Missing: "the node cannot serve it", Reason: problems[node]})
 	}
 	return out
 }

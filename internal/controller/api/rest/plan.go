@@ -65,10 +65,10 @@ func afterSnapshots(tx *model.Tx, req *routes.Request, wanted []*model.SnapshotD
 	return rcs, err
 }
 
-func verdicts(in []placer.Row) []v1.PlacementVerdict {
-	var out []v1.PlacementVerdict
+func verdicts(in []placer.Row) []v1.PlacementDecision {
+	var out []v1.PlacementDecision
 	for _, v := range in {
-		row := v1.PlacementVerdict{Node: v.NodeName, StoragePool: v.StoragePool, Verdict: string(v.Verdict), Reason: v.Reason, Code: string(v.Code)}
+		row := v1.PlacementDecision{Node: v.NodeName, StoragePool: v.StoragePool, Decision: string(v.Verdict), Reason: v.Reason, Code: string(v.Code)}
 		if v.Score != nil {
 			row.Score = *v.Score
 		}

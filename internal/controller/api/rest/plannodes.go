@@ -111,7 +111,7 @@ func joined(have, more v1.NodePlan, later bool) v1.NodePlan {
 			continue
 		}
 		if later {
-			st.Why = afterOthers + st.Why
+			st.Reason = afterOthers + st.Reason
 		}
 		have.Steps = append(have.Steps, st)
 	}
@@ -121,13 +121,13 @@ func joined(have, more v1.NodePlan, later bool) v1.NodePlan {
 func (s *Server) nodePlan(ctx context.Context, node string, set wire.Set) v1.NodePlan {
 	peer, ok := s.cfg.Satellites.Peer(node)
 	if !ok {
-		return v1.NodePlan{Node: node, Why: render.WhyOffline(s.cfg.Engine.World(), node)}
+		return v1.NodePlan{Node: node, Reason: render.WhyOffline(s.cfg.Engine.World(), node)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, planTime)
 	defer cancel()
 	a, err := peer.Plan(ctx, wire.PlanRequest{Set: set})
 	if err != nil {
-		return v1.NodePlan{Node: node, Why: err.Error()}
+		return v1.NodePlan{Node: node, Reason: err.Error()}
 	}
 	return v1.NodePlan{Node: node, Reachable: true, Steps: planSteps(a.Steps)}
 }
@@ -135,13 +135,13 @@ func (s *Server) nodePlan(ctx context.Context, node string, set wire.Set) v1.Nod
 func planSteps(in []wire.PlanStep) []v1.PlanStep {
 	var out []v1.PlanStep
 	for _, st := range in {
-		step := v1.PlanStep{Resource: st.Resource, Layer: string(st.Layer), Command: st.Command, Why: st.Why, Effect: st.Effect, Destructive: st.Destructive}
+		step := v1.PlanStep{Resource: st.Resource, Layer: string(st.Layer), Command: st.Command, Reason: st.Reason, Effect: st.Effect, Destructive: st.Destructive}
 		// What concerns the whole resource has no volume.
 		if nr := int32(st.Volume); nr >= 0 {
 			step.Volume = &nr
 		}
 		if st.Problem != nil {
-			step.Why, step.Effect = st.Problem.Message+" "+st.Problem.Cause, "blocked"
+			step.Reason, step.Effect = st.Problem.Message+" "+st.Problem.Cause, "blocked"
 		}
 		out = append(out, step)
 	}

@@ -80,7 +80,7 @@ func (s *Server) reactorOn(ctx context.Context, node string, cmd wire.ReactorReq
 	out := v1.ReactorExecResponse{Node: node}
 	peer, ok := s.cfg.Satellites.Peer(node)
 	err := error(nil)
-	var a wire.ReactorAnswer
+	var a wire.ReactorResponse
 	if ok {
 		a, err = peer.Reactor(ctx, cmd)
 	} else {

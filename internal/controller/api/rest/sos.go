@@ -157,7 +157,7 @@ func (s *Server) nodeFiles(ctx context.Context, node string, since time.Time) []
 	reports := s.reportFiles(node, since)
 	peer, ok := s.cfg.Satellites.Peer(node)
 	err := error(nil)
-	var a wire.CollectAnswer
+	var a wire.CollectResponse
 	if ok {
 		a, err = peer.Collect(ctx, wire.CollectRequest{Fence: s.cfg.Satellites.Fence(), Since: since})
 	} else {

@@ -309,7 +309,7 @@ func unreachable(w *model.World, r replicaRef, res *model.Resource) v1.ApiCallRc
 		Correction: "See 'node list'; for a node that will never come back use 'node lost " + r.node + "'.", ObjRefs: refs(r)}
 	if d, ok := w.Definitions.Get(r.definition); ok && res != nil && membership.Stays(res) {
 		e := explanation.Replica(w, d, res)
-		rc.Details = "The deletion of " + inline + " is stored, and is put off: " + e.Why + "."
+		rc.Details = "The deletion of " + inline + " is stored, and is put off: " + e.Reason + "."
 		rc.Correction = e.Correction
 	}
 	return rc

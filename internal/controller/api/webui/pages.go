@@ -120,7 +120,7 @@ func (s *Site) look(path, name string, make func(page.Facts, *http.Request) (pag
 		seen := s.changes.last()
 		facts := s.facts()
 		f, ok := make(facts, r)
-		f.Seen, f.Alarm = seen, len(facts.Status.Needs)
+		f.Seen, f.Alarm = seen, len(facts.Status.Alerts)
 		if !ok {
 			s.missing(w, r, f.Section, r.PathValue("name"))
 			return

@@ -50,8 +50,8 @@ func volume(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *m
 	out := link.Volume{
 		Number: v.Number, UUID: v.UUID, Pool: v.Pool, SizeKiB: vd.SizeKiB, Gross: vd.Gross,
 		Create: !v.Created && !v.TakeOver && MayMake(r) && (r.Deleting == nil || deleted(w, r)), Delete: deleted(w, r) || vd.Deleting != nil,
-		Elsewhere: deleted(w, r) && vd.Deleting == nil && elsewhere(w, d, r, v),
-		Drop:      r.Toggle == model.ToggleRemoving, Props: inherited(w, r, v, volumeProps(w, d, vd, r, v)), Parts: parts(v),
+		DataElsewhere: deleted(w, r) && vd.Deleting == nil && elsewhere(w, d, r, v),
+		Drop:          r.Toggle == model.ToggleRemoving, Props: inherited(w, r, v, volumeProps(w, d, vd, r, v)), Parts: parts(v),
 		Format: v.Format && r.Deleting == nil && vd.Deleting == nil, TakeOver: v.TakeOver,
 	}
 	if r.Standby != "" || r.Inactive && v.Created && !v.TakeOver && len(r.Stack) == 1 {
@@ -175,7 +175,7 @@ func fingerprint(r link.Resource, of *model.Resource) string {
 		d := *r.DRBD
 		d.Volumes = slices.Clone(d.Volumes)
 		for i := range d.Volumes {
-			d.Volumes[i].Start, d.Volumes[i].Anew, d.Volumes[i].KeepsData = "", false, false
+			d.Volumes[i].Start, d.Volumes[i].Reinitialize, d.Volumes[i].KeepsData = "", false, false
 		}
 		r.DRBD = &d
 	}

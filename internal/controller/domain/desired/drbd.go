@@ -38,9 +38,9 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 	out.Nodes = append(out.Nodes, local)
 	down := membership.Leaves(r) || r.Inactive || membership.Joining(r)
 	if !down {
-		out.SkipDisk, out.MayKeep = skipDisk(me), membership.MayKeep(r)
+		out.SkipDisk, out.MayKeepDisk = skipDisk(me), membership.MayKeep(r)
 	}
-	out.Staying = staying(w, d, r)
+	out.RemainingPeers = staying(w, d, r)
 	for _, v := range r.Volumes {
 		if vd, ok := d.Volume(v.Number); ok && !tooEarly(w, d, vd, r, v) {
 			out.Volumes = append(out.Volumes, drbdVolume(w, d, vd, r, v))
@@ -162,7 +162,7 @@ func drbdVolume(w *model.World, d *model.Definition, vd model.VolumeDefinition, 
 	out.Start, out.Day0, out.Random = start(vd, r, v), vd.Props[keyCurrentGI], random(v.UUID, r.Deletions)
 	out.KeepsData = v.From != nil
 	// Nobody knows how far the removal has come, and peers have all data.
-	out.Anew = r.Toggle == model.ToggleAdding && r.Removals > 0 && out.Start == string(drbd.StartFull)
+	out.Reinitialize = r.Toggle == model.ToggleAdding && r.Removals > 0 && out.Start == string(drbd.StartFull)
 	out.Grow = grow(w, d, vd, r, v)
 	return out
 }
@@ -174,7 +174,7 @@ func grow(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *mod
 		return nil
 	}
 	out := &link.DRBDGrow{Step: z.Step, FromKiB: z.NetKiB, ToKiB: DeviceKiB(w, d, vd),
-		Leads: z.Node != "" && model.Key(z.Node) == model.Key(r.Node)}
+		IsLeader: z.Node != "" && model.Key(z.Node) == model.Key(r.Node)}
 	if ZeroedNew(w, r.Node, v.Pool, r.Stack) {
 		out.ZeroToKiB = z.EndKiB
 	}

@@ -32,14 +32,14 @@ func encrypted(w *model.World, r *model.Resource, v model.Volume, out *link.Volu
 		}
 		if v.FormerKey != "" && !l.Corrupt {
 			// A key that cannot be decrypted could open nothing.
-			l.Former, _ = key.Decrypt(v.FormerKey)
+			l.Previous, _ = key.Decrypt(v.FormerKey)
 		}
 	}
 	// What is encrypted starts at random, so that its sum tells nothing.
 	sum := sha256.Sum256([]byte(v.Key + "/" + v.FormerKey))
-	l.Mark = hex.EncodeToString(sum[:8])
+	l.ChangeToken = hex.EncodeToString(sum[:8])
 	if l.Passphrase == "" {
-		l.Mark += " locked"
+		l.ChangeToken += " locked"
 	}
 }
 
@@ -74,7 +74,7 @@ func luksProps(w *model.World, r *model.Resource, v model.Volume, props map[stri
 func withoutPassphrases(volumes []link.Volume) {
 	for i := range volumes {
 		if l := volumes[i].LUKS; l != nil {
-			volumes[i].LUKS = &link.LUKS{Mark: l.Mark, Corrupt: l.Corrupt}
+			volumes[i].LUKS = &link.LUKS{ChangeToken: l.ChangeToken, Corrupt: l.Corrupt}
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 // Instruction is what a node shall have under the name of an instruction: a replica, or
 // the snapshots of a resource; ok is false where it shall have nothing.
 func Instruction(w *model.World, name, node string) (out link.Resource, ok bool) {
-	definition, about := link.Subject(name)
+	definition, about := link.ParseInstructionName(name)
 	if about {
 		return Snapshots(w, definition, node)
 	}

@@ -27,7 +27,7 @@ func (d *doctor) choices() {
 		if slices.ContainsFunc(d.out.Choices, func(c v1.DoctorChoice) bool { return slices.Contains(c.SameData, n.Node) }) {
 			continue
 		}
-		if c := d.choice(n); len(c.Losers) > 0 {
+		if c := d.choice(n); len(c.Victims) > 0 {
 			d.out.Choices = append(d.out.Choices, c)
 		}
 	}
@@ -81,7 +81,7 @@ func (d *doctor) survives(n *NodeFacts) bool {
 }
 
 func (d *doctor) choice(n *NodeFacts) v1.DoctorChoice {
-	c := v1.DoctorChoice{Survivor: n.Node, Losers: []string{}}
+	c := v1.DoctorChoice{Survivor: n.Node, Victims: []string{}}
 	var lost []string
 	for _, p := range d.pairs {
 		if !p.of(n) {
@@ -90,7 +90,7 @@ func (d *doctor) choice(n *NodeFacts) v1.DoctorChoice {
 		other := p.other(n)
 		switch {
 		case p.conflict():
-			c.Losers = append(c.Losers, other.Node)
+			c.Victims = append(c.Victims, other.Node)
 			if other.used() {
 				c.InUse = append(c.InUse, other.Node)
 			}

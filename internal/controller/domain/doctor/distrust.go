@@ -19,13 +19,13 @@ func (d *doctor) distrust() {
 		if disk == nil {
 			continue
 		}
-		d.find(v1.DoctorFinding{Kind: v1.DoctorDistrust, Nodes: []string{n.Node}, Words: fmt.Sprintf(
+		d.find(v1.DoctorFinding{Kind: v1.DoctorDisklessMismatch, Nodes: []string{n.Node}, Message: fmt.Sprintf(
 			"%s has no disk and does not take volume %d on %s for good, because it has seen other data.", n.Node, nr, disk.Node)})
 		if n.used() || len(d.facts.Hidden) > 0 || !d.leadsAll(disk) {
 			continue
 		}
 		d.out.SafeActions = append(d.out.SafeActions, v1.DoctorAction{Kind: v1.DoctorRestart, Node: n.Node, Peer: disk.Node,
-			Why: fmt.Sprintf("%s has no disk and is not in use, and all nodes with a disk answer: newer data that it may have seen is nowhere any more", n.Node)})
+			Reason: fmt.Sprintf("%s has no disk and is not in use, and all nodes with a disk answer: newer data that it may have seen is nowhere any more", n.Node)})
 	}
 }
 

@@ -53,7 +53,7 @@ func (d *doctor) find(f v1.DoctorFinding) { d.out.Findings = append(d.out.Findin
 // node tells what is wrong with one node alone.
 func (d *doctor) node(n *NodeFacts) {
 	tell := func(kind, format string, args ...any) {
-		d.find(v1.DoctorFinding{Kind: kind, Nodes: []string{n.Node}, Words: fmt.Sprintf(format, args...)})
+		d.find(v1.DoctorFinding{Kind: kind, Nodes: []string{n.Node}, Message: fmt.Sprintf(format, args...)})
 	}
 	switch {
 	case !n.Reachable:
@@ -116,20 +116,20 @@ func (d *doctor) copies() {
 	for _, nr := range slices.Sorted(maps.Keys(good)) {
 		if len(volumes[nr]) > 0 {
 			d.find(v1.DoctorFinding{Kind: v1.DoctorResync, Nodes: volumes[nr],
-				Words: fmt.Sprintf("DRBD is bringing volume %d on %s up to date; this ends by itself. Where it stands still for longer than a minute, the satellite there connects anew to the node with the data.", nr, and(volumes[nr]))})
+				Message: fmt.Sprintf("DRBD is bringing volume %d on %s up to date; this ends by itself. Where it stands still for longer than a minute, the satellite there connects anew to the node with the data.", nr, and(volumes[nr]))})
 		}
 		if !good[nr] && d.alike(nr) {
-			d.find(v1.DoctorFinding{Kind: v1.DoctorNoGoodCopy, Nodes: asked, Words: fmt.Sprintf(
+			d.find(v1.DoctorFinding{Kind: v1.DoctorNoUpToDateReplica, Nodes: asked, Message: fmt.Sprintf(
 				"All copies of volume %d are there, connected and the same, and all are called outdated, so nobody can use them. That comes where a node in use that was cut off is met again in an unlucky order.", nr)})
 			continue
 		}
 		if n := d.lone(); !good[nr] && n != nil {
-			d.find(v1.DoctorFinding{Kind: v1.DoctorNoGoodCopy, Nodes: asked, Words: fmt.Sprintf(
+			d.find(v1.DoctorFinding{Kind: v1.DoctorNoUpToDateReplica, Nodes: asked, Message: fmt.Sprintf(
 				"%s has the last copy of volume %d, and DRBD calls it outdated: it could not see what was written elsewhere. Nobody is left from whom it could get that.", n.Node, nr)})
 			continue
 		}
 		if !good[nr] {
-			d.find(v1.DoctorFinding{Kind: v1.DoctorNoGoodCopy, Nodes: asked, Words: fmt.Sprintf(
+			d.find(v1.DoctorFinding{Kind: v1.DoctorNoUpToDateReplica, Nodes: asked, Message: fmt.Sprintf(
 				"None of the nodes that answer has volume %d up to date. %sBring back the node that was used last; if there is none, a backup is what is left. Holdfast makes no copy good by force.", nr, unusedWords(unused[nr]))})
 		}
 	}

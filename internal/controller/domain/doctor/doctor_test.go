@@ -281,13 +281,13 @@ func TestDiagnose(t *testing.T) {
 func summary(d v1.Diagnosis) (kinds, safe, choices []string, words string) {
 	for _, f := range d.Findings {
 		kinds = append(kinds, f.Kind+" "+strings.Join(f.Nodes, " "))
-		words += f.Words + "\n"
+		words += f.Message + "\n"
 	}
 	for _, a := range d.SafeActions {
 		safe = append(safe, strings.TrimPrefix(a.Kind+" ", v1.DoctorReconnect+" ")+a.Node+"-"+a.Peer)
 	}
 	for _, c := range d.Choices {
-		text := strings.Join(append([]string{c.Survivor}, c.SameData...), "=") + ">" + strings.Join(c.Losers, " ")
+		text := strings.Join(append([]string{c.Survivor}, c.SameData...), "=") + ">" + strings.Join(c.Victims, " ")
 		if len(c.InUse) > 0 {
 			text += " in use " + strings.Join(c.InUse, " ")
 		}
@@ -304,7 +304,7 @@ func TestInVain(t *testing.T) {
 		return w.gi("n3", "n2", alien, 0).gi("n3", "n1", alien, 0).disk("n3", "Inconsistent")
 	}
 	first := doctor.Diagnose(unfinished().f).SafeActions
-	if len(first) != 1 || first[0].Futile {
+	if len(first) != 1 || first[0].Ineffective {
 		t.Fatalf("at first: %+v", first)
 	}
 	tried := func(times int) *ward {
@@ -325,7 +325,7 @@ func TestInVain(t *testing.T) {
 	} {
 		got := doctor.Diagnose(c.w.f)
 		_, _, _, words := summary(got)
-		if len(got.SafeActions) != 1 || got.SafeActions[0].Futile != c.futile || strings.Contains(words, "Delete the replica of n3 and create it again") != c.futile {
+		if len(got.SafeActions) != 1 || got.SafeActions[0].Ineffective != c.futile || strings.Contains(words, "Delete the replica of n3 and create it again") != c.futile {
 			t.Errorf("%s: %+v: %s", c.name, got.SafeActions, words)
 		}
 	}
@@ -346,8 +346,8 @@ func TestDiagnosisTells(t *testing.T) {
 		t.Errorf("choice without a snapshot %+v", c)
 	}
 	for _, id := range []drbd.UUID{mine, yours} {
-		if !strings.Contains(f.Words, id.String()) {
-			t.Errorf("no generation %s in %q", id, f.Words)
+		if !strings.Contains(f.Message, id.String()) {
+			t.Errorf("no generation %s in %q", id, f.Message)
 		}
 	}
 }

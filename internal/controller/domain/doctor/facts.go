@@ -68,7 +68,7 @@ type LinkVolume struct {
 
 // NodeFactsOf turns a node's answer into what the doctor looks at. Identifiers that
 // cannot be read are left out: then nothing is known of them.
-func NodeFactsOf(node string, diskless bool, in link.InspectAnswer) NodeFacts {
+func NodeFactsOf(node string, diskless bool, in link.InspectResponse) NodeFacts {
 	out := NodeFacts{Node: node, Diskless: diskless, Reachable: true, Running: in.Running, Role: in.Role, Open: in.Open,
 		Suspended: in.Suspended, Volumes: map[int]VolumeFacts{}, Links: map[string]LinkFacts{}}
 	for _, v := range in.Volumes {

@@ -195,7 +195,7 @@ func (d *doctor) pair(p *pair) {
 		f.Kind = v1.DoctorUnrelated
 		head += " Delete one of the two replicas and create it again; it then gets all data from the others."
 	case bondDoubt:
-		f.Kind = v1.DoctorDoubtful
+		f.Kind = v1.DoctorPossibleSplitBrain
 		head += " The node with the older data may have writes of its own."
 	default:
 		f.Kind = v1.DoctorDisconnected
@@ -225,15 +225,15 @@ func (d *doctor) pair(p *pair) {
 	if futile {
 		head += " " + p.wayOut()
 	}
-	f.Words = strings.Join(append([]string{head}, p.words...), " ")
+	f.Message = strings.Join(append([]string{head}, p.words...), " ")
 	d.find(f)
 	if !alone || why == "" {
 		return
 	}
-	action := v1.DoctorAction{Kind: v1.DoctorReconnect, Node: p.a.Node, Peer: p.b.Node, Why: why, Situation: p.situation(), Futile: futile}
+	action := v1.DoctorAction{Kind: v1.DoctorReconnect, Node: p.a.Node, Peer: p.b.Node, Reason: why, Situation: p.situation(), Ineffective: futile}
 	if n := d.stranded(p); n != nil {
 		action.Kind, action.Node, action.Peer = v1.DoctorRestart, n.Node, p.other(n).Node
-		action.Why = fmt.Sprintf("%s has no disk and is not in use, and all nodes with a disk answer: newer data that it may have seen is nowhere any more", n.Node)
+		action.Reason = fmt.Sprintf("%s has no disk and is not in use, and all nodes with a disk answer: newer data that it may have seen is nowhere any more", n.Node)
 	}
 	d.out.SafeActions = append(d.out.SafeActions, action)
 }

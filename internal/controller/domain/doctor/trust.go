@@ -35,8 +35,8 @@ func (d *doctor) trust() {
 		return
 	}
 	if source, peer := d.inSyncWithAll(outdated...); source != nil {
-		d.out.SafeActions = append(d.out.SafeActions, v1.DoctorAction{Kind: v1.DoctorTrust, Node: source.Node, Peer: peer.Node,
-			Why: "all diskful replicas are connected, unused and have the same data, so none is newer"})
+		d.out.SafeActions = append(d.out.SafeActions, v1.DoctorAction{Kind: v1.DoctorMarkUpToDate, Node: source.Node, Peer: peer.Node,
+			Reason: "all diskful replicas are connected, unused and have the same data, so none is newer"})
 	}
 }
 
@@ -100,7 +100,7 @@ func (d *doctor) last() {
 	if n == nil {
 		return
 	}
-	d.out.Choices = append(d.out.Choices, v1.DoctorChoice{Survivor: n.Node, Losers: []string{},
+	d.out.Choices = append(d.out.Choices, v1.DoctorChoice{Survivor: n.Node, Victims: []string{},
 		Loss: fmt.Sprintf("%s has the last copy, and it is called up to date as it is. What was written without it, on copies that are gone, is lost with them; "+
 			"if a backup is newer, that may be worth more.", n.Node),
 		Command: fmt.Sprintf("holdfast doctor %s --survivor %s", d.facts.Resource, n.Node)})

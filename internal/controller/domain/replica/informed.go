@@ -47,7 +47,7 @@ func failed(w *model.World, r *model.Resource) bool {
 		// Nothing was seen of it in the kernel; it comes up with all peers, or not at all.
 		return !Unreached(w, r)
 	}
-	return !st.DRBD.Follows
+	return !st.DRBD.ConfigApplied
 }
 
 // keptOut tells whether all that can be told keep from a node that cannot.

@@ -294,7 +294,7 @@ func PutOff(w *model.World, r *model.Resource) bool {
 		return true
 	}
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && r.Deleting != nil && st.DRBD != nil && st.DRBD.Kept
+	return ok && r.Deleting != nil && st.DRBD != nil && st.DRBD.DiskKept
 }
 
 // Follows tells whether a replica has done all it was told, but for what waits for peers: otherwise
@@ -304,14 +304,14 @@ func Follows(w *model.World, r *model.Resource) bool {
 		return true
 	}
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && st.DRBD != nil && st.DRBD.Follows && st.Fingerprint == desired.Resource(w, r).Fingerprint
+	return ok && st.DRBD != nil && st.DRBD.ConfigApplied && st.Fingerprint == desired.Resource(w, r).Fingerprint
 }
 
 // keeps tells whether a replica has done all there is to do but to let go of its disk, which waits
 // until peers have the data.
 func keeps(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && st.DRBD != nil && st.DRBD.Kept && st.Fingerprint == desired.Resource(w, r).Fingerprint
+	return ok && st.DRBD != nil && st.DRBD.DiskKept && st.Fingerprint == desired.Resource(w, r).Fingerprint
 }
 
 // Unreached tells whether peers say of a replica that their kernels have no connection with it. Where

@@ -110,7 +110,7 @@ func (s *Shipper) fetched(ctx context.Context, t *model.Transfer, rep wire.ShipR
 	case state.Problem != "":
 		return fmt.Errorf("%w: %s", ErrRefused, state.Problem)
 	}
-	if s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Stored(tx, t, rep.MovedKiB*1024); return nil }) {
+	if s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Stored(tx, t, rep.TransferredKiB*1024); return nil }) {
 		s.retain(ctx, t)
 	}
 	return nil

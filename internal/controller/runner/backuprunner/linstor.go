@@ -55,7 +55,7 @@ func (s *Shipper) toLinstor(ctx context.Context, t *model.Transfer, rep wire.Shi
 		}
 		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Accepted(tx, t); return nil })
 	case rep.Done:
-		if s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Stored(tx, t, rep.MovedKiB*1024); return nil }) {
+		if s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Stored(tx, t, rep.TransferredKiB*1024); return nil }) {
 			s.retain(ctx, t)
 		}
 	case t.To.Linstor.Host == "" && time.Since(*t.Started) > patience:

@@ -53,7 +53,7 @@ func (s *Shipper) ask(name string, ts []*model.Transfer) func(context.Context) {
 		}()
 		s.mu.Lock()
 		if err == nil {
-			n.at, n.holds = time.Now(), append(asked, answer.Leaving...)
+			n.at, n.holds = time.Now(), append(asked, answer.CleaningUp...)
 			for _, r := range answer.Jobs {
 				s.reports[r.ID], s.histories[r.ID] = r, s.histories[r.ID].add(n.at, r)
 			}
@@ -72,7 +72,7 @@ func (s *Shipper) ask(name string, ts []*model.Transfer) func(context.Context) {
 }
 
 // tell hands a node its work, and answers the ids of what it was asked for.
-func (s *Shipper) tell(ctx context.Context, peer link.Peer, name string, ts []*model.Transfer) (wire.ShipAnswer, []string, error) {
+func (s *Shipper) tell(ctx context.Context, peer link.Peer, name string, ts []*model.Transfer) (wire.ShipResponse, []string, error) {
 	req := wire.ShipRequest{Fence: s.cfg.Fence(), RateKiB: backup.Rate(s.cfg.Engine.World(), name)}
 	var ids []string
 	for _, t := range ts {

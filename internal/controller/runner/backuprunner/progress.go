@@ -26,7 +26,7 @@ func (h history) add(at time.Time, r link.ShipReport) history {
 	for len(h) > 1 && at.Sub(h[1].at) >= rateWindow {
 		h = h[1:]
 	}
-	return append(h, sample{at, r.TotalKiB, r.ReadKiB, r.MovedKiB})
+	return append(h, sample{at, r.TotalKiB, r.ReadKiB, r.TransferredKiB})
 }
 
 func (h history) progress() (p v1.BackupProgress) {

@@ -205,6 +205,6 @@ func (k *Keeper) warnings(w *model.World, wanted map[string][]wire.ExternalFile)
 func (k *Keeper) Look(ctx context.Context, peer link.Peer, f wire.ExternalFile) (wire.FileState, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
-	answer, err := peer.Files(ctx, wire.FilesRequest{Fence: k.cfg.Fence(), Files: []wire.ExternalFile{f}, Look: true})
+	answer, err := peer.Files(ctx, wire.FilesRequest{Fence: k.cfg.Fence(), Files: []wire.ExternalFile{f}, CheckOnly: true})
 	return answer.Files[f.Path], err
 }

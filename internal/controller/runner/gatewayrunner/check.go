@@ -21,12 +21,12 @@ import (
 const checkLimit = 15 * time.Second
 
 // ask puts the same checks to nodes at once. Nodes that do not answer are left out.
-func (k *Keeper) ask(ctx context.Context, nodes []string, checks map[string]wire.ServiceCheck) map[string]wire.ServicesAnswer {
+func (k *Keeper) ask(ctx context.Context, nodes []string, checks map[string]wire.ServiceCheck) map[string]wire.ServicesResponse {
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	out := map[string]wire.ServicesAnswer{}
+	out := map[string]wire.ServicesResponse{}
 	for _, name := range nodes {
 		peer, online := k.cfg.Peer(name)
 		if !online {
@@ -65,8 +65,8 @@ func (k *Keeper) Check(ctx context.Context, next *model.World, kind model.Target
 		case len(found.InUse) > 0:
 			return apierror.New(v1.FailInvalidRequest, "The service address %s is in use.", found.InUse[0]).
 				Because("node '%s' gets an answer from a host with this address", name).Fix("Give an address that no host has.")
-		case found.Lacks != "":
-			lacks = append(lacks, "on node '"+name+"': "+found.Lacks)
+		case found.Missing != "":
+			lacks = append(lacks, "on node '"+name+"': "+found.Missing)
 		}
 	}
 	if t.Deleting != nil || len(lacks) == 0 || len(lacks) < len(answers) {
@@ -111,9 +111,9 @@ func (k *Keeper) Health(ctx context.Context) []v1.GatewayHealth {
 		for _, server := range slices.Sorted(maps.Keys(checks)) {
 			found, answered := answers[name].Findings[server]
 			if !answered {
-				found.Lacks = "the satellite does not answer; see 'node list'"
+				found.Missing = "the satellite does not answer; see 'node list'"
 			}
-			out = append(out, v1.GatewayHealth{Node: name, Server: server, Problem: cmp.Or(found.Lacks, k.lacksDRBD(name))})
+			out = append(out, v1.GatewayHealth{Node: name, Server: server, Problem: cmp.Or(found.Missing, k.lacksDRBD(name))})
 		}
 	}
 	return out

@@ -62,7 +62,7 @@ type node struct {
 	at         time.Time
 	// failed is why the satellite could not be told; nil once it was.
 	failed error
-	wire.ServicesAnswer
+	wire.ServicesResponse
 }
 
 // New makes a Keeper.
@@ -135,7 +135,7 @@ func request(w *model.World, name string) (req wire.ServicesRequest) {
 		text, gone := gateway.FileOn(w, t, name)
 		switch {
 		case gone:
-			req.Gone = append(req.Gone, gatewayconf.Path(t))
+			req.Remove = append(req.Remove, gatewayconf.Path(t))
 		case text != "":
 			req.Files = append(req.Files, wire.ServiceFile{Path: gatewayconf.Path(t), Text: text, ExportedKiB: gateway.ExportedKiB(w, t)})
 		}
@@ -214,7 +214,7 @@ func (k *Keeper) tell(ctx context.Context, n *node, name string, peer link.Peer,
 			k.cfg.Log.Warn("a node cannot serve a target", "node", name, "file", path, "why", why)
 		}
 	}
-	n.told, n.ServicesAnswer = sum, answer
+	n.told, n.ServicesResponse = sum, answer
 }
 
 // settled tells whether every target is served, or by nobody where it is stopped; the caller
@@ -231,7 +231,7 @@ func (k *Keeper) settled(w *model.World) bool {
 // serving is the node where all services of a target run as they shall be; the caller holds mu.
 func (k *Keeper) serving(w *model.World, t *model.Target) string {
 	for name, n := range k.nodes {
-		if missing, here := n.Here[gatewayconf.Path(t)]; here && missing == "" && n.told == hash(request(w, name)) {
+		if missing, here := n.Local[gatewayconf.Path(t)]; here && missing == "" && n.told == hash(request(w, name)) {
 			return name
 		}
 	}
@@ -272,7 +272,7 @@ func (k *Keeper) Problems(t *model.Target) map[string]string {
 			out[name] = why
 		} else if n.failed != nil && placed {
 			out[name] = "its satellite could not be told of the target; is it as new as the controller? " + n.failed.Error()
-		} else if missing := n.Here[path]; missing != "" && t.Serves() {
+		} else if missing := n.Local[path]; missing != "" && t.Serves() {
 			out[name] = missing + " does not run yet; the log of the satellite says why: journalctl -u holdfast-satellite"
 		}
 	}

@@ -128,7 +128,7 @@ func (t *Taker) take(ctx context.Context, group string) (out routes.Taken, err e
 	out.NotFrozen = t.freeze(ctx, group, ready.inUse)
 	held, err := t.phase(ctx, wire.SnapshotSuspend, group, nodes)
 	if err == nil {
-		err = alike(w, group, held.Same)
+		err = alike(w, group, held.InSync)
 	}
 	if err == nil {
 		_, err = t.phase(ctx, wire.SnapshotTake, group, nodes)
@@ -138,7 +138,7 @@ func (t *Taker) take(ctx context.Context, group string) (out routes.Taken, err e
 	switch {
 	case err != nil:
 		return out, err
-	case end.Late:
+	case end.TimedOut:
 		return out, late(out.Waited, limit(w, group))
 	}
 	return out, resumed
@@ -207,7 +207,7 @@ func (t *Taker) prepare(ctx context.Context, group string, nodes map[string][]st
 // answers are what all nodes have said of a phase. The answer has the longest time of all; inUse
 // and loose have the nodes by the resource's key.
 type answers struct {
-	wire.SnapshotAnswer
+	wire.SnapshotResponse
 	inUse, loose map[string][]string
 }
 
@@ -239,7 +239,7 @@ func (t *Taker) assure(ctx context.Context, group string, nodes map[string][]str
 				case <-tick.C:
 				}
 				// What does not arrive shows when the node is asked to resume.
-				_, _ = t.ask(ctx, node, wire.SnapshotCall{Fence: t.cfg.Fence(), Group: group, Phase: wire.SnapshotHold})
+				_, _ = t.ask(ctx, node, wire.SnapshotRequest{Fence: t.cfg.Fence(), Group: group, Phase: wire.SnapshotHold})
 			}
 		})
 	}
@@ -319,24 +319,24 @@ func alike(w *model.World, group string, same map[string][]string) error {
 func (t *Taker) phase(ctx context.Context, phase wire.SnapshotPhase, group string, nodes map[string][]string) (answers, error) {
 	pause := limit(t.cfg.Engine.World(), group)
 	var mu sync.Mutex
-	sum := answers{wire.SnapshotAnswer{Same: map[string][]string{}}, map[string][]string{}, map[string][]string{}}
+	sum := answers{wire.SnapshotResponse{InSync: map[string][]string{}}, map[string][]string{}, map[string][]string{}}
 	failed := map[string]error{}
 	var wg sync.WaitGroup
 	for node, resources := range nodes {
 		wg.Go(func() {
-			a, err := t.ask(ctx, node, wire.SnapshotCall{Fence: t.cfg.Fence(), Group: group, Phase: phase, Resources: resources,
+			a, err := t.ask(ctx, node, wire.SnapshotRequest{Fence: t.cfg.Fence(), Group: group, Phase: phase, Resources: resources,
 				LimitMS: pause.Milliseconds(), SilenceMS: silence.Milliseconds()})
 			mu.Lock()
 			defer mu.Unlock()
-			sum.WaitedUS, sum.Late = max(sum.WaitedUS, a.WaitedUS), sum.Late || a.Late
+			sum.WaitedUS, sum.TimedOut = max(sum.WaitedUS, a.WaitedUS), sum.TimedOut || a.TimedOut
 			for _, resource := range a.InUse {
 				sum.inUse[model.Key(resource)] = append(sum.inUse[model.Key(resource)], node)
 			}
-			for _, resource := range a.Loose {
+			for _, resource := range a.Unsuspendable {
 				sum.loose[model.Key(resource)] = append(sum.loose[model.Key(resource)], node)
 			}
-			for resource, same := range a.Same {
-				sum.Same[node+"/"+resource] = same
+			for resource, same := range a.InSync {
+				sum.InSync[node+"/"+resource] = same
 			}
 			if err != nil {
 				failed[node] = err
@@ -354,10 +354,10 @@ func (t *Taker) phase(ctx context.Context, phase wire.SnapshotPhase, group strin
 	return sum, blamed(first, failed[first])
 }
 
-func (t *Taker) ask(ctx context.Context, node string, c wire.SnapshotCall) (wire.SnapshotAnswer, error) {
+func (t *Taker) ask(ctx context.Context, node string, c wire.SnapshotRequest) (wire.SnapshotResponse, error) {
 	peer, ok := t.cfg.Peer(node)
 	if !ok {
-		return wire.SnapshotAnswer{}, fmt.Errorf("the satellite of node '%s' is not connected", node)
+		return wire.SnapshotResponse{}, fmt.Errorf("the satellite of node '%s' is not connected", node)
 	}
 	return peer.Snapshot(ctx, c)
 }

@@ -16,8 +16,8 @@ func (f *finder) unsnapped(d *model.Definition) {
 	if d.Unsnapped == nil {
 		return
 	}
-	f.add("unsnapped "+d.Unsnapped.Why, d.Name, func() v1.Need {
-		return v1.Need{Kind: v1.NeedBackup, Severity: v1.NeedWarning, What: "Automatic snapshots are not taken.", Why: d.Unsnapped.Why,
+	f.add("unsnapped "+d.Unsnapped.Why, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Message: "Automatic snapshots are not taken.", Cause: d.Unsnapped.Why,
 			Correction: "Mend the cause; they go on by themselves.", Command: "linstor snapshot list", Since: d.Unsnapped.Since.UnixMilli()}
 	})
 }
@@ -33,9 +33,9 @@ func (f *finder) lostSnapshots() {
 			if !render.SnapshotLost(f.w, s, n) {
 				continue
 			}
-			f.add("lost snapshot "+s.Name+" "+model.Key(n.Node), d.Name, func() v1.Need {
-				return v1.Need{Kind: v1.NeedBackup, Severity: v1.NeedWarning, Node: n.Node, What: "Snapshot " + s.Name + " has vanished from the storage of node " + n.Node + ".",
-					Why: "something other than Holdfast removed it, or its storage was replaced", Correction: "Bring the storage back, or delete what is lost of the snapshot.",
+			f.add("lost snapshot "+s.Name+" "+model.Key(n.Node), d.Name, func() v1.Alert {
+				return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Node: n.Node, Message: "Snapshot " + s.Name + " has vanished from the storage of node " + n.Node + ".",
+					Cause: "something other than Holdfast removed it, or its storage was replaced", Correction: "Bring the storage back, or delete what is lost of the snapshot.",
 					Command: "linstor snapshot delete " + d.Name + " " + s.Name + " -n " + n.Node}
 			})
 		}
@@ -58,7 +58,7 @@ func (f *finder) backups() {
 		if t.Problem == "" || t.FoundDamage {
 			continue
 		}
-		need := v1.Need{Kind: v1.NeedBackup, Severity: v1.NeedWarning, What: "The last backup of " + t.Definition + " to " + t.Remote + " has failed.", Why: t.Problem,
+		need := v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Message: "The last backup of " + t.Definition + " to " + t.Remote + " has failed.", Cause: t.Problem,
 			Correction: "Mend the cause and make a new backup.", Command: "linstor backup create " + t.Remote + " " + t.Definition, Since: t.Begun.UnixMilli()}
 		if replica.Unreplicated(f.w, t.Definition) != nil {
 			need.Command += " --node " + cmp.Or(t.Wanted, "NODE")
@@ -67,10 +67,10 @@ func (f *finder) backups() {
 			need.Command = "linstor backup list " + t.Remote
 		}
 		if t.Kind != model.TransferBackup {
-			need.What = "A backup of " + t.Definition + " at " + t.Remote + " could not be restored on trial, or read back."
+			need.Message = "A backup of " + t.Definition + " at " + t.Remote + " could not be restored on trial, or read back."
 			need.Command = "linstor backup list " + t.Remote
 		}
-		f.add("backup "+key, t.Definition, func() v1.Need { return need })
+		f.add("backup "+key, t.Definition, func() v1.Alert { return need })
 	}
 }
 
@@ -84,9 +84,9 @@ func (f *finder) failedSnapshots() {
 		if slices.ContainsFunc(st.Snapshots, func(r link.SnapshotReport) bool { return r.Lost }) {
 			continue // See lostSnapshots.
 		}
-		f.add("failed snapshot "+st.Node+" "+p.Cause, st.Definition, func() v1.Need {
-			return v1.Need{Kind: v1.NeedFailed, Severity: v1.NeedWarning, Node: st.Node, What: sentence(p.Message),
-				Why: p.Cause, Correction: p.Correction, Command: "linstor snapshot list -r " + st.Definition}
+		f.add("failed snapshot "+st.Node+" "+p.Cause, st.Definition, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertFailed, Severity: v1.AlertWarning, Node: st.Node, Message: sentence(p.Message),
+				Cause: p.Cause, Correction: p.Correction, Command: "linstor snapshot list -r " + st.Definition}
 		})
 	}
 }

@@ -26,7 +26,7 @@ func BenchmarkStatus(b *testing.B) {
 		}
 	})
 	for b.Loop() {
-		if got := alerts.Status(w); got.Resources.Whole != 10_001 {
+		if got := alerts.Status(w); got.Resources.Healthy != 10_001 {
 			b.Fatalf("%+v", got.Resources)
 		}
 	}

@@ -9,10 +9,10 @@ import (
 func (f *finder) controllers() {
 	c := f.w.Guard().Controllers
 	if c.Unannounced != "" {
-		f.add("unannounced", "", func() v1.Need {
-			return v1.Need{Kind: v1.NeedController, Severity: v1.NeedWarning,
-				What: "The leader cannot announce its address, so standby controllers cannot forward requests.",
-				Why:  c.Unannounced, Command: "systemctl cat holdfast-controller",
+		f.add("unannounced", "", func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertController, Severity: v1.AlertWarning,
+				Message: "The leader cannot announce its address, so standby controllers cannot forward requests.",
+				Cause:   c.Unannounced, Command: "systemctl cat holdfast-controller",
 				Correction: "Fix the cause on the leader's host. Under systemd, RestrictAddressFamilies must " +
 					"include AF_NETLINK."}
 		})
@@ -23,10 +23,10 @@ func (f *finder) controllers() {
 		if c.Members {
 			remove = "holdfast-controller member remove " + name
 		}
-		f.add("controller "+name, "", func() v1.Need {
-			return v1.Need{Kind: v1.NeedController, Severity: v1.NeedWarning,
-				What: "Controller " + name + " is unreachable.",
-				Why:  "it is not running, or cannot reach the database or the leader's API port",
+		f.add("controller "+name, "", func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertController, Severity: v1.AlertWarning,
+				Message: "Controller " + name + " is unreachable.",
+				Cause:   "it is not running, or cannot reach the database or the leader's API port",
 				Correction: "Start the controller on that host, or repair its network. If it is gone for good, " +
 					"run '" + remove + "'.",
 				Command: "systemctl status holdfast-controller"}

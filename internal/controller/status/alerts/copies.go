@@ -256,16 +256,16 @@ func seenGood(w *model.World, r *model.Resource) bool {
 }
 
 // tally counts resources by state.
-func tally(t *v1.ResourceTally, s State) {
+func tally(t *v1.ResourceCounts, s State) {
 	switch s {
 	case StateEmpty:
 		return
 	case StateWhole:
-		t.Whole++
+		t.Healthy++
 	case StateUnreplicated:
 		t.Unreplicated++
 	case StateAwaited:
-		t.Awaited++
+		t.Pending++
 	case StateMaking, StateSyncing:
 		t.Syncing++
 	case StateDegraded:

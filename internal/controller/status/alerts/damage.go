@@ -12,9 +12,9 @@ func (f *finder) damagedBackups() {
 			if _, ok := f.w.Definitions.Get(d.Resource); ok {
 				resource = d.Resource
 			}
-			f.add("damage "+r.Name+" "+d.Backup, resource, func() v1.Need {
-				return v1.Need{Kind: v1.NeedBackup, Severity: v1.NeedWarning, Why: d.Why, Since: d.Since.UnixMilli(),
-					What: "Backup " + d.Backup + " at " + r.Name + " is damaged, and so are its incrementals.",
+			f.add("damage "+r.Name+" "+d.Backup, resource, func() v1.Alert {
+				return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Cause: d.Why, Since: d.Since.UnixMilli(),
+					Message: "Backup " + d.Backup + " at " + r.Name + " is damaged, and so are its incrementals.",
 					Correction: "Create a new backup; it will not be based on the damaged one. Then delete the " +
 						"damaged backup, or repair it and run 'backup verify'.",
 					Command: "linstor backup delete id --cascade " + r.Name + " " + d.Backup}

@@ -20,9 +20,9 @@ func (f *finder) evacuation(n *model.Node) {
 			f.immovable(n, r)
 			continue
 		}
-		f.add("evacuation "+n.Name, r.Definition, func() v1.Need {
-			return v1.Need{Kind: v1.NeedNode, Severity: v1.NeedWarning, Node: n.Name, What: "Node " + n.Name + " is being evacuated, and does not get empty.",
-				Why:        "there is no place for what is left on it, or it is in use there",
+		f.add("evacuation "+n.Name, r.Definition, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name, Message: "Node " + n.Name + " is being evacuated, and does not get empty.",
+				Cause:      "there is no place for what is left on it, or it is in use there",
 				Correction: "Add storage or a node, or use the volumes elsewhere; the evacuation then goes on by itself.", Command: "holdfast explain resource " + r.Definition}
 		})
 	}
@@ -30,10 +30,10 @@ func (f *finder) evacuation(n *model.Node) {
 
 // immovable reports a resource without DRBD on a node that is evacuated: it is never moved.
 func (f *finder) immovable(n *model.Node, r *model.Resource) {
-	f.add("evacuation unreplicated "+n.Name, r.Definition, func() v1.Need {
-		return v1.Need{Kind: v1.NeedNode, Severity: v1.NeedWarning, Node: n.Name,
-			What: "Node " + n.Name + " is being evacuated, and has volumes that cannot be moved.",
-			Why:  "their layer list has no DRBD, so an evacuation cannot copy their data",
+	f.add("evacuation unreplicated "+n.Name, r.Definition, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name,
+			Message: "Node " + n.Name + " is being evacuated, and has volumes that cannot be moved.",
+			Cause:   "their layer list has no DRBD, so an evacuation cannot copy their data",
 			Correction: "Copy the data to another node, for example with 'backup ship @local RESOURCE NEW " +
 				"--source-node " + n.Name + " --target-node NODE', then delete the resource on " + n.Name + ".",
 			Command: "linstor resource list -n " + n.Name}
@@ -48,10 +48,10 @@ func leaving(w *model.World, r *model.Resource) bool {
 // stayingSnapshots reports the snapshots on a node that is evacuated: they are not moved.
 func (f *finder) stayingSnapshots(n *model.Node) {
 	for _, s := range snapshotting.KeptOn(f.w, n.Name) {
-		f.add("evacuation snapshots "+n.Name, "", func() v1.Need {
-			return v1.Need{Kind: v1.NeedNode, Severity: v1.NeedWarning, Node: n.Name,
-				What: "Node " + n.Name + " is being evacuated, and still has snapshots.",
-				Why:  "snapshots such as " + s.Name + " of " + s.Definition + " are not moved",
+		f.add("evacuation snapshots "+n.Name, "", func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name,
+				Message: "Node " + n.Name + " is being evacuated, and still has snapshots.",
+				Cause:   "snapshots such as " + s.Name + " of " + s.Definition + " are not moved",
 				Correction: "Back up those that you need, then delete them with 'snapshot delete RESOURCE SNAPSHOT " +
 					"-n " + n.Name + "'.",
 				Command: "linstor snapshot list -n " + n.Name}
@@ -70,9 +70,9 @@ func (f *finder) migrations(d *model.Definition, h Health) {
 		if source, ok := f.w.Resources.Get(d.Name, from); !ok || !replica.InUse(f.w, source) {
 			continue
 		}
-		f.add("migration "+model.Key(from), d.Name, func() v1.Need {
-			return v1.Need{Kind: v1.NeedNode, Severity: v1.NeedWarning, Node: from,
-				What: "A replica cannot be moved off node " + from + ".", Why: "it is in use there",
+		f.add("migration "+model.Key(from), d.Name, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: from,
+				Message: "A replica cannot be moved off node " + from + ".", Cause: "it is in use there",
 				Correction: "Stop using the volume on " + from + "; the replica is then removed automatically.",
 				Command:    "holdfast explain resource " + d.Name}
 		})

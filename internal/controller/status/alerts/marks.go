@@ -14,23 +14,23 @@ import (
 func (f *finder) outOfSync(d *model.Definition) {
 	for _, m := range replica.MarkedPairs(f.w, d.Name, render.Online) {
 		nodes := m.A.Node + " and " + m.B.Node
-		need := v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning, Command: "holdfast doctor " + d.Name,
-			What: "The replicas on " + nodes + " have blocks that are marked out of sync."}
+		need := v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Command: "holdfast doctor " + d.Name,
+			Message: "The replicas on " + nodes + " have blocks that are marked out of sync."}
 		switch m.Marks {
 		case link.MarksVerifying:
-			need.Why = "a resync can leave stale marks; the replicas are being compared"
+			need.Cause = "a resync can leave stale marks; the replicas are being compared"
 			need.Correction = "Wait: the marks are cleared automatically if the data is equal."
 		case link.MarksUnresolved:
-			need.Why = "the marks could not be verified or cleared automatically"
+			need.Cause = "the marks could not be verified or cleared automatically"
 			need.Correction = "Compare the replicas with the commands that the doctor prints."
 		case link.MarksDiffer:
-			need.Severity, need.What = v1.NeedCritical, "The replicas on "+nodes+" have different data."
-			need.Why = "an online verification has found blocks that are out of sync"
+			need.Severity, need.Message = v1.AlertCritical, "The replicas on "+nodes+" have different data."
+			need.Cause = "an online verification has found blocks that are out of sync"
 			need.Correction = "Choose the replica whose data is kept; the doctor prints the commands."
 		}
 		key := "marks " + nodes + " " + string(m.Marks)
 		if old := f.groups[key]; old == nil || !slices.Contains(old.Resources, d.Name) {
-			f.add(key, d.Name, func() v1.Need { return need })
+			f.add(key, d.Name, func() v1.Alert { return need })
 		}
 	}
 }

@@ -28,7 +28,7 @@ func Status(w *model.World) v1.ClusterStatus {
 // Look judges the whole cluster, and answers as well how the data of each resource is that is not
 // being deleted, for those who show many of them.
 func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
-	f := finder{w: w, groups: map[string]*v1.Need{}, lacking: map[string]int{}, healths: make(map[*model.Definition]Health, w.Definitions.Len())}
+	f := finder{w: w, groups: map[string]*v1.Alert{}, lacking: map[string]int{}, healths: make(map[*model.Definition]Health, w.Definitions.Len())}
 	all := allMembers(w)
 	for d := range w.Definitions.All {
 		f.blockedRollback(d)
@@ -55,34 +55,34 @@ func Look(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
 	f.locked()
 	f.backups()
 	f.damagedBackups()
-	f.out.Needs = make([]v1.Need, 0, len(f.groups))
+	f.out.Alerts = make([]v1.Alert, 0, len(f.groups))
 	for _, n := range f.groups {
-		f.out.Needs = append(f.out.Needs, *n)
+		f.out.Alerts = append(f.out.Alerts, *n)
 	}
-	slices.SortFunc(f.out.Needs, worseFirst)
+	slices.SortFunc(f.out.Alerts, worseFirst)
 	return f.out, f.healths
 }
 
 // worseFirst orders by severity, then by kind, then by age.
-func worseFirst(a, b v1.Need) int {
+func worseFirst(a, b v1.Alert) int {
 	return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(rank(a.Kind), rank(b.Kind)),
-		cmp.Compare(a.Since, b.Since), cmp.Compare(a.What, b.What))
+		cmp.Compare(a.Since, b.Since), cmp.Compare(a.Message, b.Message))
 }
 
-func rank(kind string) int { return slices.Index(v1.NeedKinds(), kind) }
+func rank(kind string) int { return slices.Index(v1.AlertKinds(), kind) }
 
 // finder gathers needs. Those of one cause have the same key.
 type finder struct {
 	w      *model.World
 	out    v1.ClusterStatus
-	groups map[string]*v1.Need
+	groups map[string]*v1.Alert
 	// lacking counts, by node key, the resources that lack the copy there.
 	lacking map[string]int
 	healths map[*model.Definition]Health
 }
 
 // add counts a resource to the need of a cause, which first makes.
-func (f *finder) add(key, resource string, first func() v1.Need) {
+func (f *finder) add(key, resource string, first func() v1.Alert) {
 	n, ok := f.groups[key]
 	if !ok {
 		made := first()
@@ -114,15 +114,15 @@ func (f *finder) nodes() {
 		f.files(n)
 		switch {
 		case n.Evicted:
-			f.add("node "+n.Name, "", func() v1.Need {
-				return v1.Need{Kind: v1.NeedNode, Severity: v1.NeedWarning, Node: n.Name, What: "Node " + n.Name + " was given up.",
-					Why:        "it stayed away for too long, and its replicas are made on other nodes",
+			f.add("node "+n.Name, "", func() v1.Alert {
+				return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name, Message: "Node " + n.Name + " was given up.",
+					Cause:      "it stayed away for too long, and its replicas are made on other nodes",
 					Correction: "Restore it when it is back, or declare it lost if it never will be.", Command: "linstor node restore " + n.Name}
 			})
 		case render.Online(f.w, n.Name):
 			f.out.Nodes.Online++
 		case Awaited(f.w, n.Name):
-			f.out.Nodes.Awaited++
+			f.out.Nodes.Pending++
 		default:
 			f.silent(n)
 		}
@@ -137,12 +137,12 @@ func (f *finder) silent(n *model.Node) {
 	} else {
 		what += "."
 	}
-	need := v1.Need{Kind: v1.NeedNode, Severity: v1.NeedWarning, Node: n.Name, What: what, Why: render.WhyOffline(f.w, n.Name),
+	need := v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name, Message: what, Cause: render.WhyOffline(f.w, n.Name),
 		Correction: render.BackOnline(f.w, n.Name), Command: "linstor node info -n " + n.Name, Since: st.Since.UnixMilli()}
 	if at, armed := render.EvictionTime(f.w, n); armed {
-		need.Why += "; unless it returns, its replicas are made on other nodes from " + at.UTC().Format("15:04 UTC") + " on"
+		need.Cause += "; unless it returns, its replicas are made on other nodes from " + at.UTC().Format("15:04 UTC") + " on"
 	}
-	f.add("node "+n.Name, "", func() v1.Need { return need })
+	f.add("node "+n.Name, "", func() v1.Alert { return need })
 }
 
 func lack(n int) string {
@@ -158,9 +158,9 @@ func (f *finder) locked() {
 	}
 	for r := range f.w.Resources.All {
 		if model.HasLayer(r.Stack, v1.LayerTypeLuks) {
-			f.add("locked", "", func() v1.Need {
-				return v1.Need{Kind: v1.NeedLocked, Severity: v1.NeedCritical, What: "Encrypted volumes are locked.",
-					Why:        "the master passphrase has not been entered since the controller was started",
+			f.add("locked", "", func() v1.Alert {
+				return v1.Alert{Kind: v1.AlertLocked, Severity: v1.AlertCritical, Message: "Encrypted volumes are locked.",
+					Cause:      "the master passphrase has not been entered since the controller was started",
 					Correction: "Enter the master passphrase.", Command: "linstor encryption enter-passphrase"}
 			})
 			return

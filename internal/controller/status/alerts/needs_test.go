@@ -88,23 +88,23 @@ func TestStatus(t *testing.T) {
 	tests := map[string]struct {
 		change func(c *tx)
 		// tally has the states that volume web counts for.
-		tally v1.ResourceTally
+		tally v1.ResourceCounts
 		want  []string
 	}{
-		"all is well": {func(*tx) {}, v1.ResourceTally{Whole: 1}, nil},
-		"a node is away": {func(c *tx) { c.state("n2", model.ConnOffline) }, v1.ResourceTally{Degraded: 1},
+		"all is well": {func(*tx) {}, v1.ResourceCounts{Healthy: 1}, nil},
+		"a node is away": {func(c *tx) { c.state("n2", model.ConnOffline) }, v1.ResourceCounts{Degraded: 1},
 			[]string{"warning node: Node n2 is not heard from; 1 volume lacks a copy that can be used. (OFFLINE: no route to host)"}},
 		"only a satellite is away": {func(c *tx) {
 			c.state("n2", model.ConnOffline)
 			c.replica("n1", "UpToDate", sees("n2", "UpToDate"))
-		}, v1.ResourceTally{Whole: 1}, []string{"warning node: Node n2 is not heard from. (OFFLINE: no route to host)"}},
+		}, v1.ResourceCounts{Healthy: 1}, []string{"warning node: Node n2 is not heard from. (OFFLINE: no route to host)"}},
 		"the controller was just started": {func(c *tx) { c.state("n1", model.ConnConnected); c.state("n2", model.ConnConnected) },
-			v1.ResourceTally{Awaited: 1}, nil},
+			v1.ResourceCounts{Pending: 1}, nil},
 		"both satellites are offline": {func(c *tx) {
 			c.state("n1", model.ConnOffline)
 			c.state("n2",
 				model.ConnOffline)
-		}, v1.ResourceTally{Unknown: 1},
+		}, v1.ResourceCounts{Unknown: 1},
 			[]string{"warning unknown: It is not known whether the data can be used. (no satellite answers on n1 and " +
 				"n2; I/O continues if only the satellite has stopped)",
 				"warning node: Node n1 is not heard from. (OFFLINE: no route to host)",
@@ -116,7 +116,7 @@ func TestStatus(t *testing.T) {
 				r.Diskless = model.Tiebreaker
 				st.DRBD.Links = []link.DRBDLink{{Peer: "n1", State: "Connecting"}, {Peer: "n2", State: "Connecting"}}
 			})
-		}, v1.ResourceTally{Unreachable: 1},
+		}, v1.ResourceCounts{Unreachable: 1},
 			[]string{"critical unreachable: No copy of the data can be used. (copies are on n1 and n2, not heard from)",
 				"warning node: Node n1 is not heard from; 1 volume lacks a copy that can be used. (OFFLINE: no route to host)",
 				"warning node: Node n2 is not heard from; 1 volume lacks a copy that can be used. (OFFLINE: no route to host)"}},
@@ -128,7 +128,7 @@ func TestStatus(t *testing.T) {
 					st.DRBD.Suspended = []string{"quorum"}
 				})
 			}
-		}, v1.ResourceTally{Syncing: 1}, nil},
+		}, v1.ResourceCounts{Syncing: 1}, nil},
 		"no node has quorum": {func(c *tx) {
 			for _, n := range []string{"n1", "n2"} {
 				c.replica(n, "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
@@ -136,39 +136,39 @@ func TestStatus(t *testing.T) {
 					st.LinkDownOverdue = true
 				})
 			}
-		}, v1.ResourceTally{Degraded: 1}, []string{"critical suspended: Writes are held on n1 and n2. (DRBD gives as " +
+		}, v1.ResourceCounts{Degraded: 1}, []string{"critical suspended: Writes are held on n1 and n2. (DRBD gives as " +
 			"reason: quorum)"}},
 		"a change fails on all nodes": {func(c *tx) {
 			c.replica("n1", "UpToDate", fails)
 			c.replica("n2",
 				"UpToDate", fails)
-		}, v1.ResourceTally{Degraded: 1},
+		}, v1.ResourceCounts{Degraded: 1},
 			[]string{"warning failed: It failed on n1. (no space)", "warning failed: It failed on n2. (no space)"}},
 		"a deletion fails": {func(c *tx) {
 			c.change(func(d *model.Definition) { d.Deleting = &noon })
 			c.replica("n1", "UpToDate", fails)
-		}, v1.ResourceTally{}, []string{"warning failed: It failed on n1. (no space)"}},
+		}, v1.ResourceCounts{}, []string{"warning failed: It failed on n1. (no space)"}},
 		"a snapshot fails": {func(c *tx) {
 			c.PutSnapshot(&model.SnapshotDefinition{Definition: "web", Name: "s",
 				Nodes: []model.SnapshotNode{{Node: "n1"}}})
 			c.SetSnapshotStatus(&model.SnapshotStatus{Definition: "web", Node: "n1", Progress: model.ProgressFailed,
 				Problem: &v1.ApiCallRc{Message: "It was not deleted", Cause: "busy"}})
-		}, v1.ResourceTally{Whole: 1}, []string{"warning failed: It was not deleted. (busy)"}},
+		}, v1.ResourceCounts{Healthy: 1}, []string{"warning failed: It was not deleted. (busy)"}},
 		"a pool is degraded": {func(c *tx) {
 			c.SetPoolStatus(&model.PoolStatus{Node: "n1", Pool: "pool", Degraded: "Replace the disk."})
 		},
-			v1.ResourceTally{Whole: 1}, []string{"warning pool: Storage pool pool on n1 is degraded. (it works, but " +
+			v1.ResourceCounts{Healthy: 1}, []string{"warning pool: Storage pool pool on n1 is degraded. (it works, but " +
 				"one of its disks has failed)"}},
 		"a file cannot be written": {func(c *tx) {
 			c.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOnline,
 				FileProblems: map[string]string{"/etc/x": "not allowed"}})
-		}, v1.ResourceTally{Whole: 1}, []string{"warning config: Node n1 cannot apply /etc/x. (not allowed)"}},
+		}, v1.ResourceCounts{Healthy: 1}, []string{"warning config: Node n1 cannot apply /etc/x. (not allowed)"}},
 		"settings name deleted objects": {func(c *tx) {
 			c.PutGroup(&model.Group{Name: "old", Filter: v1.AutoSelectFilter{StoragePoolList: []string{"POOL", "ssd"}}})
 			c.change(func(d *model.Definition) {
 				d.Props = map[string]string{"Schedule/s3/daily/PrefNode": "n9", model.KeyPool: "pool"}
 			})
-		}, v1.ResourceTally{Whole: 1},
+		}, v1.ResourceCounts{Healthy: 1},
 			[]string{"warning config: Resource definition web refers to node n9, which does not exist. (it was " +
 				"deleted, or not created yet)",
 				"warning config: Resource group old refers to storage pool ssd, which does not exist. (it was " +
@@ -177,12 +177,12 @@ func TestStatus(t *testing.T) {
 			c.replica("n2", "Inconsistent", func(_ *model.Resource, st *model.ResourceStatus) {
 				st.DRBD.Links = []link.DRBDLink{{Peer: "n1", State: "Connected", Volumes: []link.DRBDPeerVolume{{Replication: "SyncTarget"}}}}
 			})
-		}, v1.ResourceTally{Syncing: 1}, nil},
-		"a copy stays old": {func(c *tx) { c.replica("n2", "Outdated", nil) }, v1.ResourceTally{Degraded: 1},
+		}, v1.ResourceCounts{Syncing: 1}, nil},
+		"a copy stays old": {func(c *tx) { c.replica("n2", "Outdated", nil) }, v1.ResourceCounts{Degraded: 1},
 			[]string{"warning redundancy: A copy on n2 is not up to date. (nothing brings it up to date now)"}},
 		"nodes were cut off from each other": {func(c *tx) {
 			c.replica("n1", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) { st.Apart = map[string]time.Time{"n2": noon} })
-		}, v1.ResourceTally{Degraded: 1},
+		}, v1.ResourceCounts{Degraded: 1},
 			[]string{"critical split: n1 and n2 no longer replicate to each other. " +
 				"(DRBD is disconnected (StandAlone); this may be a split brain)"}},
 		"writes are held": {func(c *tx) {
@@ -190,43 +190,43 @@ func TestStatus(t *testing.T) {
 			c.replica("n1", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
 				st.DRBD.Suspended, st.InUse = []string{"quorum"}, &inUse
 			})
-		}, v1.ResourceTally{Degraded: 1}, []string{"critical suspended: Writes are held on n1. (DRBD gives as reason: quorum)"}},
+		}, v1.ResourceCounts{Degraded: 1}, []string{"critical suspended: Writes are held on n1. (DRBD gives as reason: quorum)"}},
 		"a satellite fails": {func(c *tx) {
 			c.replica("n2", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
 				st.Progress, st.Problem = model.ProgressFailed, &v1.ApiCallRc{Message: "The volume could not be made", Cause: "no space"}
 			})
-		}, v1.ResourceTally{Degraded: 1}, []string{"warning failed: The volume could not be made. (no space)"}},
-		"there are fewer copies than asked for": {func(c *tx) { c.DeleteResource("web", "n2") }, v1.ResourceTally{Degraded: 1},
+		}, v1.ResourceCounts{Degraded: 1}, []string{"warning failed: The volume could not be made. (no space)"}},
+		"there are fewer copies than asked for": {func(c *tx) { c.DeleteResource("web", "n2") }, v1.ResourceCounts{Degraded: 1},
 			[]string{"warning redundancy: There are fewer copies than resource group g asks for. (it asks for 2)"}},
-		"pools fill up": {func(c *tx) { c.fill("n1", 86, 0); c.fill("n2", 50, 96) }, v1.ResourceTally{Whole: 1},
+		"pools fill up": {func(c *tx) { c.fill("n1", 86, 0); c.fill("n2", 50, 96) }, v1.ResourceCounts{Healthy: 1},
 			[]string{"critical space: The metadata of storage pool pool on n2 is 96 % full. (a thin pool that is full holds up all writes to it)",
 				"warning space: Storage pool pool on n1 is 86 % full. (a thin pool that is full holds up all writes to it)"}},
-		"a node does not get empty": {func(c *tx) { c.evacuate("n2") }, v1.ResourceTally{Whole: 1},
+		"a node does not get empty": {func(c *tx) { c.evacuate("n2") }, v1.ResourceCounts{Healthy: 1},
 			[]string{"warning node: Node n2 is being evacuated, and does not get empty. (there is no place for what is left on it, or it is in use there)"}},
 		"a node gets empty": {func(c *tx) {
 			c.evacuate("n2")
 			c.replica("n3", "UpToDate", func(r *model.Resource, _ *model.ResourceStatus) {
 				r.Props = map[string]string{replica.KeyMigrateFrom: "n2"}
 			})
-		}, v1.ResourceTally{Whole: 1}, nil},
+		}, v1.ResourceCounts{Healthy: 1}, nil},
 		"a volume is being deleted": {func(c *tx) {
 			d, _ := c.Definitions.Get("web")
 			next, now := *d, noon
 			next.Deleting = &now
 			c.PutDefinition(&next)
-		}, v1.ResourceTally{}, nil},
+		}, v1.ResourceCounts{}, nil},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			got := alerts.Status(cluster(tt.change))
-			tt.tally.Total = tt.tally.Whole + tt.tally.Awaited + tt.tally.Syncing + tt.tally.Degraded +
+			tt.tally.Total = tt.tally.Healthy + tt.tally.Pending + tt.tally.Syncing + tt.tally.Degraded +
 				tt.tally.Unreachable + tt.tally.Unknown
 			if d := cmp.Diff(tt.tally, got.Resources); d != "" {
 				t.Errorf("tally (-want +got):\n%s", d)
 			}
 			var lines []string
-			for _, n := range got.Needs {
-				lines = append(lines, n.Severity+" "+n.Kind+": "+n.What+" ("+n.Why+")")
+			for _, n := range got.Alerts {
+				lines = append(lines, n.Severity+" "+n.Kind+": "+n.Message+" ("+n.Cause+")")
 			}
 			if d := cmp.Diff(tt.want, lines); d != "" {
 				t.Errorf("needs (-want +got):\n%s", d)
@@ -250,8 +250,8 @@ func TestOneCause(t *testing.T) {
 		}
 		c.state("n1", model.ConnOffline)
 	})
-	got := alerts.Status(w).Needs
-	if len(got) != 2 || got[0].Kind != v1.NeedUnknown || got[0].Count != 3 || got[0].Resource != "" ||
+	got := alerts.Status(w).Alerts
+	if len(got) != 2 || got[0].Kind != v1.AlertUnknown || got[0].Count != 3 || got[0].Resource != "" ||
 		len(got[0].Resources) != 3 || got[0].Since != noon.UnixMilli() {
 		t.Errorf("got %+v", got)
 	}

@@ -25,14 +25,14 @@ func (f *finder) pools() {
 			continue
 		}
 		if st.Problem != nil {
-			f.add("pool "+model.Key(p.Node, p.Name), "", func() v1.Need { return poolAlert(p, st.Problem) })
+			f.add("pool "+model.Key(p.Node, p.Name), "", func() v1.Alert { return poolAlert(p, st.Problem) })
 			continue
 		}
 		if st.Degraded != "" {
-			f.add("degraded pool "+model.Key(p.Node, p.Name), "", func() v1.Need {
-				return v1.Need{Kind: v1.NeedPool, Severity: v1.NeedWarning, Node: p.Node, StoragePool: p.Name,
-					What: "Storage pool " + p.Name + " on " + p.Node + " is degraded.",
-					Why:  "it works, but one of its disks has failed", Correction: st.Degraded}
+			f.add("degraded pool "+model.Key(p.Node, p.Name), "", func() v1.Alert {
+				return v1.Alert{Kind: v1.AlertPool, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
+					Message: "Storage pool " + p.Name + " on " + p.Node + " is degraded.",
+					Cause:   "it works, but one of its disks has failed", Correction: st.Degraded}
 			})
 		}
 		if p.Thin() {
@@ -42,12 +42,12 @@ func (f *finder) pools() {
 }
 
 // poolAlert reports a pool that cannot be used. A full pool is critical: it stops writes to its volumes.
-func poolAlert(p *model.Pool, problem *v1.ApiCallRc) v1.Need {
-	need := v1.Need{Kind: v1.NeedPool, Severity: v1.NeedWarning, Node: p.Node, StoragePool: p.Name,
-		What: sentence(problem.Message), Why: problem.Cause, Correction: problem.Correction,
+func poolAlert(p *model.Pool, problem *v1.ApiCallRc) v1.Alert {
+	need := v1.Alert{Kind: v1.AlertPool, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
+		Message: sentence(problem.Message), Cause: problem.Cause, Correction: problem.Correction,
 		Command: "linstor storage-pool list -n " + p.Node}
 	if problem.RetCode.Number() == v1.FailNotEnoughFreeSpace.Number() {
-		need.Severity, need.What = v1.NeedCritical, fmt.Sprintf("Storage pool %s on %s is full.", p.Name, p.Node)
+		need.Severity, need.Message = v1.AlertCritical, fmt.Sprintf("Storage pool %s on %s is full.", p.Name, p.Node)
 		need.Correction += " Then follow 'holdfast doctor' for replicas that have lost their disks."
 	}
 	return need
@@ -81,10 +81,10 @@ func (f *finder) fillsUp(p *model.Pool, fill float64) {
 	if !known || ahead.FullInDays == 0 || ahead.FullInDays > fillingDays {
 		return
 	}
-	f.add("space "+model.Key(p.Node, p.Name), "", func() v1.Need {
-		return v1.Need{Kind: v1.NeedSpace, Severity: v1.NeedWarning, Node: p.Node, StoragePool: p.Name,
-			What: fmt.Sprintf("Storage pool %s on %s will be full in about %d days.", p.Name, p.Node, ahead.FullInDays),
-			Why:  fmt.Sprintf("it grows by %s a day, as in the last weeks", name.FormatKiB(ahead.DailyKiB)), Correction: "Add space to it, or move volumes to other nodes.",
+	f.add("space "+model.Key(p.Node, p.Name), "", func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertSpace, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
+			Message: fmt.Sprintf("Storage pool %s on %s will be full in about %d days.", p.Name, p.Node, ahead.FullInDays),
+			Cause:   fmt.Sprintf("it grows by %s a day, as in the last weeks", name.FormatKiB(ahead.DailyKiB)), Correction: "Add space to it, or move volumes to other nodes.",
 			Command: "linstor space-reporting query"}
 	})
 }
@@ -95,16 +95,16 @@ func (f *finder) space(p *model.Pool, st *model.PoolStatus) {
 		f.fillsUp(p, fill)
 		return
 	}
-	need := v1.Need{Kind: v1.NeedSpace, Severity: v1.NeedWarning, Node: p.Node, StoragePool: p.Name,
-		What: fmt.Sprintf("Storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill),
-		Why:  "a thin pool that is full holds up all writes to it", Correction: "Add space to it, or move volumes to other nodes.",
+	need := v1.Alert{Kind: v1.AlertSpace, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
+		Message: fmt.Sprintf("Storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill),
+		Cause:   "a thin pool that is full holds up all writes to it", Correction: "Add space to it, or move volumes to other nodes.",
 		Command: "linstor storage-pool list -n " + p.Node}
 	if meta {
-		need.What = fmt.Sprintf("The metadata of storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill)
+		need.Message = fmt.Sprintf("The metadata of storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill)
 		need.Correction = "Extend the pool's metadata volume."
 	}
 	if fill >= FillCritical {
-		need.Severity = v1.NeedCritical
+		need.Severity = v1.AlertCritical
 	}
-	f.add("space "+model.Key(p.Node, p.Name), "", func() v1.Need { return need })
+	f.add("space "+model.Key(p.Node, p.Name), "", func() v1.Alert { return need })
 }

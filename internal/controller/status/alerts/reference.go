@@ -71,9 +71,9 @@ func namesNode(key string) bool {
 }
 
 func (f *finder) dangling(owner, missing, fix string) {
-	f.add("reference "+owner+" "+missing, "", func() v1.Need {
-		return v1.Need{Kind: v1.NeedConfig, Severity: v1.NeedWarning, Correction: fix,
-			What: owner + " refers to " + missing + ", which does not exist.",
-			Why:  "it was deleted, or not created yet"}
+	f.add("reference "+owner+" "+missing, "", func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertConfig, Severity: v1.AlertWarning, Correction: fix,
+			Message: owner + " refers to " + missing + ", which does not exist.",
+			Cause:   "it was deleted, or not created yet"}
 	})
 }

@@ -59,8 +59,8 @@ func (f *finder) empty(d *model.Definition) {
 	if !slices.ContainsFunc(d.Volumes, func(v model.VolumeDefinition) bool { return v.Deleting == nil }) {
 		return
 	}
-	f.add("empty", d.Name, func() v1.Need {
-		return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning, What: "No node has a copy of the data.", Why: "the last copy is gone, or none was made yet",
+	f.add("empty", d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Message: "No node has a copy of the data.", Cause: "the last copy is gone, or none was made yet",
 			Correction: "Restore a backup or a snapshot, or have new, empty copies made; or delete the resource.",
 			Command:    "linstor " + replica.PlaceCommand(f.w, d)}
 	})
@@ -79,37 +79,37 @@ func (h Health) on(c Copy) []string {
 
 func (f *finder) unreachable(d *model.Definition, h Health) {
 	silent := h.on(CopySilent)
-	need := v1.Need{Kind: v1.NeedUnreachable, Severity: v1.NeedCritical, What: "No copy of the data can be used.", Command: "holdfast explain resource " + d.Name}
+	need := v1.Alert{Kind: v1.AlertUnreachable, Severity: v1.AlertCritical, Message: "No copy of the data can be used.", Command: "holdfast explain resource " + d.Name}
 	if h.Unreplicated != nil {
-		need.What = "An unreplicated disk cannot be used."
+		need.Message = "An unreplicated disk cannot be used."
 	}
 	switch {
 	case d.DataLost != nil:
-		need.What, need.Why = "The data is lost: no node has a disk any more.", "the last disk was deleted or lost"
+		need.Message, need.Cause = "The data is lost: no node has a disk any more.", "the last disk was deleted or lost"
 		need.Correction = "Restore a backup or a snapshot, or delete the resource definition."
 		need.Command, need.Since = "linstor snapshot list -r "+d.Name, d.DataLost.UnixMilli()
 	case len(silent) > 0:
-		need.Why = "copies are on " + and(silent) + ", not heard from"
+		need.Cause = "copies are on " + and(silent) + ", not heard from"
 		need.Correction = "Bring back " + and(silent) + ". The data is there unless the disks are lost."
 		need.Since = f.silentSince(silent)
 	case len(h.on(CopyFailed)) > 0:
-		need.Why = "the satellites of " + and(h.on(CopyFailed)) + " could not bring it up"
+		need.Cause = "the satellites of " + and(h.on(CopyFailed)) + " could not bring it up"
 		need.Correction = "See what they report, and mend that."
 	default:
-		need.Why = "no copy on " + and(h.on(CopyStale)) + " is up to date"
+		need.Cause = "no copy on " + and(h.on(CopyStale)) + " is up to date"
 		need.Correction = "Ask the doctor what is safe to do."
 		need.Command = "holdfast doctor " + d.Name
 	}
-	f.add("unreachable "+need.Why, d.Name, func() v1.Need { return need })
+	f.add("unreachable "+need.Cause, d.Name, func() v1.Alert { return need })
 }
 
 // unknown reports a resource whose replicas are all on nodes with an offline satellite.
 func (f *finder) unknown(d *model.Definition, h Health) {
 	offline := slices.Concat(h.on(CopySilent), h.on(CopyAwaited))
-	f.add("unknown "+and(offline), d.Name, func() v1.Need {
-		return v1.Need{Kind: v1.NeedUnknown, Severity: v1.NeedWarning, Since: f.silentSince(offline),
-			What:       "It is not known whether the data can be used.",
-			Why:        "no satellite answers on " + and(offline) + "; I/O continues if only the satellite has stopped",
+	f.add("unknown "+and(offline), d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertUnknown, Severity: v1.AlertWarning, Since: f.silentSince(offline),
+			Message:    "It is not known whether the data can be used.",
+			Cause:      "no satellite answers on " + and(offline) + "; I/O continues if only the satellite has stopped",
 			Correction: "Start the satellite, or the host, of " + and(offline) + ".", Command: "linstor node list"}
 	})
 }
@@ -127,32 +127,32 @@ func (f *finder) silentSince(nodes []string) int64 {
 // degraded names what no other need tells: silent nodes and failures have their own.
 func (f *finder) degraded(d *model.Definition, h Health) {
 	if stale := h.on(CopyStale); len(stale) > 0 && !h.Apart {
-		f.add("stale "+and(stale), d.Name, func() v1.Need {
-			return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning, What: "A copy on " + and(stale) + " is not up to date.",
-				Why: "nothing brings it up to date now", Correction: "Ask the doctor what holds it up.", Command: "holdfast doctor " + d.Name}
+		f.add("stale "+and(stale), d.Name, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Message: "A copy on " + and(stale) + " is not up to date.",
+				Cause: "nothing brings it up to date now", Correction: "Ask the doctor what holds it up.", Command: "holdfast doctor " + d.Name}
 		})
 	}
 	if nodes := and(h.Disconnected); nodes != "" {
-		f.add("disconnected "+nodes, d.Name, func() v1.Need {
-			return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning,
-				What:       "Replication links are down on " + nodes + ".",
-				Why:        "the nodes are online, but DRBD cannot connect them",
+		f.add("disconnected "+nodes, d.Name, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning,
+				Message:    "Replication links are down on " + nodes + ".",
+				Cause:      "the nodes are online, but DRBD cannot connect them",
 				Correction: "Check the replication network and the firewalls.", Command: "holdfast doctor " + d.Name}
 		})
 	}
 	if nodes := and(h.stalled); nodes != "" {
-		f.add("stalled "+nodes, d.Name, func() v1.Need {
-			return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning,
-				What:       "Replication is stalled on " + nodes + ".",
-				Why:        "a handshake or resync of DRBD makes no progress",
+		f.add("stalled "+nodes, d.Name, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning,
+				Message:    "Replication is stalled on " + nodes + ".",
+				Cause:      "a handshake or resync of DRBD makes no progress",
 				Correction: "The satellite reconnects as soon as that is safe. If the alert stays, run the doctor.",
 				Command:    "holdfast doctor " + d.Name}
 		})
 	}
 	if missing := h.Want - len(h.Copies); missing > 0 {
-		f.add("few "+d.Group, d.Name, func() v1.Need {
-			return v1.Need{Kind: v1.NeedCopies, Severity: v1.NeedWarning, ResourceGroup: d.Group, What: fmt.Sprintf("There are fewer copies than resource group %s asks for.", d.Group),
-				Why:        fmt.Sprintf("it asks for %d", h.Want),
+		f.add("few "+d.Group, d.Name, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, ResourceGroup: d.Group, Message: fmt.Sprintf("There are fewer copies than resource group %s asks for.", d.Group),
+				Cause:      fmt.Sprintf("it asks for %d", h.Want),
 				Correction: "Place the missing ones; the plan says if there is room.", Command: "linstor resource-group adjust " + d.Group}
 		})
 	}
@@ -176,9 +176,9 @@ func (f *finder) split(d *model.Definition) {
 		}
 	}
 	names := and(slices.Sorted(maps.Keys(nodes)))
-	f.add("split "+d.Name, d.Name, func() v1.Need {
-		return v1.Need{Kind: v1.NeedSplit, Severity: v1.NeedCritical, What: fmt.Sprintf("%s no longer replicate to each other.", names),
-			Why: "DRBD is disconnected (StandAlone); this may be a split brain", Since: first.UnixMilli(),
+	f.add("split "+d.Name, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertSplit, Severity: v1.AlertCritical, Message: fmt.Sprintf("%s no longer replicate to each other.", names),
+			Cause: "DRBD is disconnected (StandAlone); this may be a split brain", Since: first.UnixMilli(),
 			Correction: "Run the doctor: it shows whether the data has diverged, and how to reconnect.",
 			Command:    "holdfast doctor " + d.Name}
 	})
@@ -195,9 +195,9 @@ func (f *finder) suspended(d *model.Definition, h Health) {
 		}
 	}
 	why := strings.Join(slices.Sorted(maps.Keys(reasons)), ", ")
-	f.add("suspended "+and(nodes)+why, d.Name, func() v1.Need {
-		return v1.Need{Kind: v1.NeedSuspended, Severity: v1.NeedCritical, What: "Writes are held on " + and(nodes) + ".",
-			Why:        "DRBD gives as reason: " + why,
+	f.add("suspended "+and(nodes)+why, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertSuspended, Severity: v1.AlertCritical, Message: "Writes are held on " + and(nodes) + ".",
+			Cause:      "DRBD gives as reason: " + why,
 			Correction: "Ask the doctor: the cause can be offline nodes, failed disks or a full pool.",
 			Command:    "holdfast doctor " + d.Name}
 	})
@@ -211,8 +211,8 @@ func (f *finder) failed(d *model.Definition) {
 			continue
 		}
 		p := st.Problem
-		f.add(fmt.Sprintf("failed %s %d %s", r.Node, p.RetCode, p.Cause), d.Name, func() v1.Need {
-			return v1.Need{Kind: v1.NeedFailed, Severity: v1.NeedWarning, Node: r.Node, What: sentence(p.Message), Why: p.Cause, Correction: p.Correction,
+		f.add(fmt.Sprintf("failed %s %d %s", r.Node, p.RetCode, p.Cause), d.Name, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertFailed, Severity: v1.AlertWarning, Node: r.Node, Message: sentence(p.Message), Cause: p.Cause, Correction: p.Correction,
 				Command: "holdfast explain resource " + d.Name, Since: st.Since.UnixMilli()}
 		})
 	}

@@ -20,18 +20,18 @@ func (f *finder) blockedRollback(d *model.Definition) {
 	if why == "" {
 		return
 	}
-	alert := v1.Need{Kind: v1.NeedFailed, Severity: v1.NeedWarning, Why: why,
-		What:       "The rollback of " + d.Name + " to snapshot " + d.Rollback.Snapshot + " is waiting.",
+	alert := v1.Alert{Kind: v1.AlertFailed, Severity: v1.AlertWarning, Cause: why,
+		Message:    "The rollback of " + d.Name + " to snapshot " + d.Rollback.Snapshot + " is waiting.",
 		Correction: "Fix the cause; the rollback then continues automatically.",
 		Command:    "holdfast explain resource " + d.Name}
 	if d.Deleting != nil {
-		alert.Kind, alert.Severity, alert.Since = v1.NeedUnreachable, v1.NeedCritical, d.Deleting.UnixMilli()
+		alert.Kind, alert.Severity, alert.Since = v1.AlertUnreachable, v1.AlertCritical, d.Deleting.UnixMilli()
 	}
 	if rollback.Reversible(d) {
 		alert.Correction += " To cancel it and get the previous data back, roll back to the safety snapshot."
 		alert.Command = "linstor snapshot rollback " + d.Name + " " + d.Rollback.Safety
 	}
-	f.add("rollback "+d.Name, d.Name, func() v1.Need { return alert })
+	f.add("rollback "+d.Name, d.Name, func() v1.Alert { return alert })
 }
 
 // failedRollbacks raises an alert for each failed rollback, until its safety snapshot is deleted.
@@ -40,9 +40,9 @@ func (f *finder) failedRollbacks() {
 		if !rollback.Failed(s) || s.Deleting != nil {
 			continue
 		}
-		f.add("failed rollback "+s.UUID, s.Definition, func() v1.Need {
-			return v1.Need{Kind: v1.NeedFailed, Severity: v1.NeedWarning, Why: s.Safety.Failure, Since: s.Safety.FailedAt.UnixMilli(),
-				What: "The rollback of " + s.Definition + " to snapshot " + s.Safety.Target + " failed.",
+		f.add("failed rollback "+s.UUID, s.Definition, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertFailed, Severity: v1.AlertWarning, Cause: s.Safety.Failure, Since: s.Safety.FailedAt.UnixMilli(),
+				Message: "The rollback of " + s.Definition + " to snapshot " + s.Safety.Target + " failed.",
 				Correction: "Snapshot " + s.Name + " has the data from before the rollback. Check that the resource " +
 					"has this data, or restore it; then delete the snapshot to acknowledge the failure.",
 				Command: "linstor snapshot delete " + s.Definition + " " + s.Name}

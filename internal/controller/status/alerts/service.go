@@ -30,9 +30,9 @@ func (f *finder) services() {
 		if !wanted[name] || !ok || !f.runsNowhere(d) {
 			continue
 		}
-		f.add("service", d.Name, func() v1.Need {
-			return v1.Need{Kind: v1.NeedService, Severity: v1.NeedCritical, What: "The service runs on no node.",
-				Why: "a node needs quorum, up-to-date data and services that start",
+		f.add("service", d.Name, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertService, Severity: v1.AlertCritical, Message: "The service runs on no node.",
+				Cause: "a node needs quorum, up-to-date data and services that start",
 				Correction: "See 'journalctl -u holdfast-satellite' on its nodes, and 'holdfast doctor " + d.Name +
 					"'.",
 				Command: "holdfast explain resource " + d.Name}
@@ -57,10 +57,10 @@ func (f *finder) ioPolicy(t *model.Target) {
 	if !ok || t.Deleting != nil || gatewayconf.SuspendsIO(f.w, d) {
 		return
 	}
-	f.add("io policy "+d.Name, d.Name, func() v1.Need {
-		return v1.Need{Kind: v1.NeedConfig, Severity: v1.NeedWarning,
-			What:       "Clients of the target get I/O errors if its node loses its replication links.",
-			Why:        "on-no-quorum or on-no-data-accessible is not suspend-io",
+	f.add("io policy "+d.Name, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertConfig, Severity: v1.AlertWarning,
+			Message:    "Clients of the target get I/O errors if its node loses its replication links.",
+			Cause:      "on-no-quorum or on-no-data-accessible is not suspend-io",
 			Correction: "Set both options to suspend-io.",
 			Command: "linstor resource-definition drbd-options --on-no-quorum suspend-io " +
 				"--on-no-data-accessible suspend-io " + d.Name}
@@ -75,13 +75,13 @@ func (f *finder) files(n *model.Node) {
 	}
 	add := func(kind string, problems map[string]string, command string) {
 		for path, why := range problems {
-			f.add("file "+n.Name+" "+path, "", func() v1.Need {
-				return v1.Need{Kind: kind, Severity: v1.NeedWarning, Node: n.Name, Why: why, Command: command,
-					What:       "Node " + n.Name + " cannot apply " + path + ".",
+			f.add("file "+n.Name+" "+path, "", func() v1.Alert {
+				return v1.Alert{Kind: kind, Severity: v1.AlertWarning, Node: n.Name, Cause: why, Command: command,
+					Message:    "Node " + n.Name + " cannot apply " + path + ".",
 					Correction: "Fix the cause; the satellite retries automatically."}
 			})
 		}
 	}
-	add(v1.NeedService, st.TargetProblems, "holdfast gateway check-health")
-	add(v1.NeedConfig, st.FileProblems, "linstor file list")
+	add(v1.AlertService, st.TargetProblems, "holdfast gateway check-health")
+	add(v1.AlertConfig, st.FileProblems, "linstor file list")
 }

@@ -33,10 +33,10 @@ func (h *Health) discountUnreplicated() {
 }
 
 func (f *finder) unreplicated(d *model.Definition) {
-	f.add("unreplicated", d.Name, func() v1.Need {
-		return v1.Need{Kind: v1.NeedUnreplicated, Severity: v1.NeedWarning,
-			What: "The disks on different nodes are not replicated.",
-			Why:  "the layer list has no DRBD, so each node has different data and none of it is redundant",
+	f.add("unreplicated", d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertUnreplicated, Severity: v1.AlertWarning,
+			Message: "The disks on different nodes are not replicated.",
+			Cause:   "the layer list has no DRBD, so each node has different data and none of it is redundant",
 			Correction: "Delete the disks that you do not use. For redundancy, clone the disk with the data: " +
 				"'resource-definition clone RESOURCE NEW --node NODE --layer-list drbd,storage', then add replicas.",
 			Command: "linstor volume list -r " + d.Name}

@@ -81,21 +81,21 @@ func warned(w *model.World, d *model.Definition, r *model.Resource) (missing, wh
 
 // verify says with which algorithm replicas are compared.
 func verify(w *model.World, d *model.Definition) []v1.Explanation {
-	e := v1.Explanation{Object: "verify algorithm of " + render.DefinitionName(d.Name), Have: "none"}
+	e := v1.Explanation{Object: "verify algorithm of " + render.DefinitionName(d.Name), Observed: "none"}
 	off, _ := w.Prop(d, keyVerifyOff)
 	user, byUser := w.Prop(d, keyVerify)
 	switch {
 	case byUser:
-		e.Have, e.Why = user, "a user has set property "+keyVerify
+		e.Observed, e.Reason = user, "a user has set property "+keyVerify
 	case replica.IsTrue(off):
-		e.Why = "property " + keyVerifyOff + " leaves it to the user"
+		e.Reason = "property " + keyVerifyOff + " leaves it to the user"
 	case d.Props[keyAutoVerify] != "":
-		e.Have, e.Why = d.Props[keyAutoVerify], "the first allowed algorithm that the kernels of all nodes have"
+		e.Observed, e.Reason = d.Props[keyAutoVerify], "the first allowed algorithm that the kernels of all nodes have"
 	default:
-		e.Why = "no allowed algorithm is known to be in the kernels of all nodes"
+		e.Reason = "no allowed algorithm is known to be in the kernels of all nodes"
 		e.Correction = "Set " + keyVerify + ", or allow more with DrbdOptions/auto-verify-algo-allowed-user-list."
 		if untold := untoldCrypto(w, d); len(untold) > 0 {
-			e.Why, e.Correction = "it is not known which algorithms "+render.NodeNames(untold)+" can use", ""
+			e.Reason, e.Correction = "it is not known which algorithms "+render.NodeNames(untold)+" can use", ""
 		}
 	}
 	return []v1.Explanation{e}
@@ -119,9 +119,9 @@ func balance(w *model.World, d *model.Definition) []v1.Explanation {
 	if want == 0 || have == want || d.Deleting != nil || !replica.Replicated(d) {
 		return nil
 	}
-	e := v1.Explanation{Object: "balancing of " + render.DefinitionName(d.Name), Wanted: plural(want), Have: plural(have)}
+	e := v1.Explanation{Object: "balancing of " + render.DefinitionName(d.Name), Desired: plural(want), Observed: plural(have)}
 	if !placement.Balances(w, d) {
-		e.Why, e.Correction = "property BalanceResourcesEnabled is false", "Set it to true, or place and delete replicas by hand."
+		e.Reason, e.Correction = "property BalanceResourcesEnabled is false", "Set it to true, or place and delete replicas by hand."
 		return []v1.Explanation{e}
 	}
 	why, notBefore := placement.BalanceWaits(w, d.Name)
@@ -129,7 +129,7 @@ func balance(w *model.World, d *model.Definition) []v1.Explanation {
 	if !notBefore.IsZero() {
 		why = append(why, "replicas are left alone until "+moment(notBefore)+", as property BalanceResourcesGracePeriod says")
 	}
-	e.Why = strings.Join(why, "; ")
+	e.Reason = strings.Join(why, "; ")
 	return []v1.Explanation{e}
 }
 
@@ -141,10 +141,10 @@ func blockSizes(d *model.Definition) []v1.Explanation {
 		if size == "" {
 			continue
 		}
-		e := v1.Explanation{Object: "block size of " + render.VolumeDefinitionName(d.Name, vd.Number), Have: size + " bytes",
-			Why: "no storage below may have larger blocks"}
+		e := v1.Explanation{Object: "block size of " + render.VolumeDefinitionName(d.Name, vd.Number), Observed: size + " bytes",
+			Reason: "no storage below may have larger blocks"}
 		if replica.IsTrue(vd.Props[keyFreezeBlock]) {
-			e.Why += "; it stays, as the volume has been in use"
+			e.Reason += "; it stays, as the volume has been in use"
 		}
 		out = append(out, e)
 	}

@@ -28,7 +28,7 @@ func Resource(w *model.World, d *model.Definition) []v1.Explanation {
 	out = append(out, count(w, d)...)
 	for _, f := range flows.Waits(w, d) {
 		if f.Object != "" {
-			out = append(out, v1.Explanation{Object: f.Object, Wanted: f.Wanted, Have: f.Have, Missing: f.Missing, Why: f.Why, Correction: f.Fix})
+			out = append(out, v1.Explanation{Object: f.Object, Desired: f.Wanted, Observed: f.Have, Missing: f.Missing, Reason: f.Why, Correction: f.Fix})
 		}
 	}
 	out = append(out, deletion(w, d)...)
@@ -43,17 +43,17 @@ func Resource(w *model.World, d *model.Definition) []v1.Explanation {
 
 // Replica explains one replica.
 func Replica(w *model.World, d *model.Definition, r *model.Resource) v1.Explanation {
-	e := v1.Explanation{Object: render.ResourceName(d.Name, r.Node), Wanted: Wanted(r), Missing: render.Pending(w, r)}
+	e := v1.Explanation{Object: render.ResourceName(d.Name, r.Node), Desired: Wanted(r), Missing: render.Pending(w, r)}
 	if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok {
-		e.Have = have(w, r, st)
+		e.Observed = have(w, r, st)
 		if st.Problem != nil {
-			e.Why, e.Correction = st.Problem.Cause, st.Problem.Correction
+			e.Reason, e.Correction = st.Problem.Cause, st.Problem.Correction
 		}
 	}
 	for _, more := range []func(*model.World, *model.Definition, *model.Resource) (string, string, string){leaving, changing, skipping, keptApart, gettingDisk, givingUp, warned} {
 		if missing, why, fix := more(w, d, r); missing != "" {
 			e.Missing = join(e.Missing, missing)
-			e.Why = join(e.Why, why)
+			e.Reason = join(e.Reason, why)
 			e.Correction = join(e.Correction, fix)
 		}
 	}
@@ -177,7 +177,7 @@ func count(w *model.World, d *model.Definition) []v1.Explanation {
 	if have == g.PlaceCount() || !replica.CanReplicate(w, d) || d.DataLost != nil {
 		return nil
 	}
-	e := v1.Explanation{Object: render.DefinitionName(d.Name), Wanted: plural(g.PlaceCount()), Have: plural(have)}
+	e := v1.Explanation{Object: render.DefinitionName(d.Name), Desired: plural(g.PlaceCount()), Observed: plural(have)}
 	if have < g.PlaceCount() {
 		e.Missing, e.Correction = plural(g.PlaceCount()-have), "'explain placement' shows where they could go; 'resource-group adjust "+g.Name+"' places them now."
 	}
@@ -200,9 +200,9 @@ func deletion(w *model.World, d *model.Definition) []v1.Explanation {
 	for r := range w.Resources.Under(d.Name) {
 		on = append(on, r.Node)
 	}
-	e := v1.Explanation{Object: render.DefinitionName(d.Name), Wanted: "to be removed", Missing: "the end of its deletion"}
+	e := v1.Explanation{Object: render.DefinitionName(d.Name), Desired: "to be removed", Missing: "the end of its deletion"}
 	if len(on) > 0 {
-		e.Why = "there are still replicas on " + render.NodeNames(on)
+		e.Reason = "there are still replicas on " + render.NodeNames(on)
 	}
 	return []v1.Explanation{e}
 }
@@ -214,16 +214,16 @@ func quorum(w *model.World, d *model.Definition) []v1.Explanation {
 		return nil
 	}
 	q := drbd.Quorum(in)
-	out := []v1.Explanation{{Object: "quorum of " + render.DefinitionName(d.Name), Wanted: q.Value, Have: in.Current, Why: q.Why}}
+	out := []v1.Explanation{{Object: "quorum of " + render.DefinitionName(d.Name), Desired: q.Value, Observed: in.Current, Reason: q.Why}}
 	t := drbd.Tiebreaker(in)
-	e := v1.Explanation{Object: "tiebreaker of " + render.DefinitionName(d.Name), Wanted: "none", Why: t.Why}
+	e := v1.Explanation{Object: "tiebreaker of " + render.DefinitionName(d.Name), Desired: "none", Reason: t.Why}
 	wanted, _ := drbd.TiebreakerWanted(in)
 	if wanted {
-		e.Wanted = "one"
+		e.Desired = "one"
 	}
-	e.Have = "none"
+	e.Observed = "none"
 	if i := slices.IndexFunc(in.Members, func(m drbd.Member) bool { return m.Tiebreaker && !m.Deleting && !m.Inactive }); i >= 0 {
-		e.Have = "on node '" + in.Members[i].Node + "'"
+		e.Observed = "on node '" + in.Members[i].Node + "'"
 	}
 	if t.Action == drbd.TiebreakerCreate {
 		e.Missing, e.Correction = "a node for the tiebreaker", "Add a node with a satellite and DRBD; it is then used by itself."

@@ -185,7 +185,7 @@ func TestExplanations(t *testing.T) {
 			var b strings.Builder
 			for _, e := range explain.Resource(w, d) {
 				fmt.Fprintf(&b, "%s\n", e.Object)
-				for _, f := range [][2]string{{"wanted", e.Wanted}, {"have", e.Have}, {"missing", e.Missing}, {"why", e.Why}, {"correction", e.Correction}} {
+				for _, f := range [][2]string{{"wanted", e.Desired}, {"have", e.Observed}, {"missing", e.Missing}, {"why", e.Reason}, {"correction", e.Correction}} {
 					if f[1] != "" {
 						fmt.Fprintf(&b, "    %s: %s\n", f[0], f[1])
 					}

@@ -19,7 +19,7 @@ func Node(w *model.World, n *model.Node) v1.Node {
 		out.StorageProviders, out.ResourceLayers = st.Host.Providers, st.Host.Layers
 		out.UnsupportedProviders, out.UnsupportedLayers = st.Host.UnsupportedProviders, st.Host.UnsupportedLayers
 		out.OsVariant, out.Warnings = st.Host.OS, st.Host.Warnings
-		out.Unguarded = st.Host.Plain
+		out.Unauthenticated = st.Host.Plain
 		out.Versions = withProp(st.Host.Versions, "satellite", st.Host.Version)
 	}
 	out.OpenAPI = w.Guard().Open

@@ -32,34 +32,34 @@ func withoutCopy(w *model.World, d *model.Definition) bool {
 func reported(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	out := outOfSync(w, d)
 	if d.Deleting == nil && withoutCopy(w, d) {
-		out = append(out, v1.DoctorFinding{Kind: v1.DoctorNoCopy, Nodes: []string{},
-			Words: "No node has a copy of the data: the last one is gone, or none was made yet. '" +
+		out = append(out, v1.DoctorFinding{Kind: v1.DoctorNoReplica, Nodes: []string{},
+			Message: "No node has a copy of the data: the last one is gone, or none was made yet. '" +
 				replica.PlaceCommand(w, d) + "' makes new, empty ones."})
 	}
 	if why := rollback.Blocked(w, d); why != "" {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorError, Nodes: []string{},
-			Words: "The rollback to snapshot '" + d.Rollback.Snapshot + "' is waiting: " + why})
+			Message: "The rollback to snapshot '" + d.Rollback.Snapshot + "' is waiting: " + why})
 	}
 	if nodes := replica.Unreplicated(w, d.Name); nodes != nil {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorUnreplicated, Nodes: nodes,
-			Words: "The layer list has no DRBD: " + render.NodeNames(nodes) +
+			Message: "The layer list has no DRBD: " + render.NodeNames(nodes) +
 				" each have different data, and none of it is redundant."})
 	}
 	for r := range w.Resources.Under(d.Name) {
 		if r.Diskless == model.Diskful && !model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !render.Online(w, r.Node) {
 			out = append(out, v1.DoctorFinding{Kind: v1.DoctorUnreachable, Nodes: []string{r.Node},
-				Words: fmt.Sprintf("Node '%s' is offline, and no other node replicates the data there: %s.", r.Node, render.WhyOffline(w, r.Node))})
+				Message: fmt.Sprintf("Node '%s' is offline, and no other node replicates the data there: %s.", r.Node, render.WhyOffline(w, r.Node))})
 		}
 		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok && st.DRBD != nil && st.DRBD.Stalled && render.Online(w, r.Node) {
 			out = append(out, v1.DoctorFinding{Kind: v1.DoctorResync, Nodes: []string{r.Node},
-				Words: "A handshake or resync of DRBD is stalled on " + r.Node + ". The satellite reconnects, " +
+				Message: "A handshake or resync of DRBD is stalled on " + r.Node + ". The satellite reconnects, " +
 					"unless the resource is in use there and has only one UpToDate peer: then move or stop its user first. " +
 					"If this lasts, run 'drbdadm disconnect --force " + d.Name + "' and 'drbdadm connect " + d.Name +
 					"' on the node whose disk is not UpToDate, while the resource is not in use there."})
 		}
 		if why := failed(w, r); why != nil {
 			out = append(out, v1.DoctorFinding{Kind: v1.DoctorError, Nodes: []string{r.Node},
-				Words: fmt.Sprintf("Node '%s' cannot do its part: %s %s %s", r.Node, why.Message, why.Cause, why.Correction)})
+				Message: fmt.Sprintf("Node '%s' cannot do its part: %s %s %s", r.Node, why.Message, why.Cause, why.Correction)})
 		}
 	}
 	return slices.Concat(out, poolProblems(w, d), detachedDisks(w, d))

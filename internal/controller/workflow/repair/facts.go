@@ -28,7 +28,7 @@ const KeyAutoHeal = "Holdfast/Doctor/AutoHeal"
 
 // Told is what a node told, or why it did not.
 type Told struct {
-	Answer link.InspectAnswer
+	Answer link.InspectResponse
 	// Why is empty for a node that answered.
 	Why string
 }

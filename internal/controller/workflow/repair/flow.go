@@ -37,7 +37,7 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	var out []workflow.Wait
 	for _, p := range Yields(w, d.Name) {
 		out = append(out, workflow.Wait{Node: p.Node, Missing: "its data is given up for that of " + render.NodeNames(p.Survivors) + " once snapshot '" + p.Snapshot + "' keeps it",
-			Why: strings.TrimSuffix(p.Waits, "."), Fix: p.Correction})
+			Why: strings.TrimSuffix(p.WaitingFor, "."), Fix: p.Correction})
 	}
 	return out
 }

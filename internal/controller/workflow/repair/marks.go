@@ -22,13 +22,13 @@ func outOfSync(w *model.World, d *model.Definition) []v1.DoctorFinding {
 		choices := []v1.DoctorAdvice{keepData(d, m.A, m.B, m.Volume), keepData(d, m.B, m.A, m.Volume)}
 		switch m.Marks {
 		case link.MarksVerifying:
-			f.Words = volume + " has blocks that are marked out of sync. Holdfast is comparing the replicas, " +
+			f.Message = volume + " has blocks that are marked out of sync. Holdfast is comparing the replicas, " +
 				"and clears the marks if the data is equal."
 		case link.MarksDiffer:
-			f.Words, f.Advice = volume+" has different data, as an online verification has found. DRBD cannot know "+
+			f.Message, f.Advice = volume+" has different data, as an online verification has found. DRBD cannot know "+
 				"which is correct: look for disk errors on both nodes, or verify both against a third replica.", choices
 		case link.MarksUnresolved:
-			f.Words = volume + " has blocks that are marked out of sync, and Holdfast could not verify or clear them."
+			f.Message = volume + " has blocks that are marked out of sync, and Holdfast could not verify or clear them."
 			f.Advice = append([]v1.DoctorAdvice{{
 				Node: m.A.Node,
 				Text: "Compare the replicas on " + m.A.Node + "; this needs DrbdOptions/Net/verify-alg. " +

@@ -13,7 +13,7 @@ import (
 
 // Order turns what the user has chosen into orders for the replicas. The diagnosis
 // must be a fresh one.
-func Order(tx *model.Tx, d *model.Definition, found v1.Diagnosis, in v1.DoctorOrder) ([]v1.ApiCallRc, error) {
+func Order(tx *model.Tx, d *model.Definition, found v1.Diagnosis, in v1.DoctorRequest) ([]v1.ApiCallRc, error) {
 	switch {
 	case in.Survivor != "" && in.Reconnect:
 		return nil, apierror.New(v1.FailInvalidRequest, "Only one of two ways to join the nodes can be taken.").
@@ -38,7 +38,7 @@ func reconnect(tx *model.Tx, d *model.Definition, found v1.Diagnosis) ([]v1.ApiC
 			Because("%s", words(found)).Fix("Choose the node whose data is kept: %s", commands(found)).Ref("RscDfn", d.Name)
 	}
 	if slices.ContainsFunc(found.Findings, func(f v1.DoctorFinding) bool {
-		return f.Kind == v1.DoctorStandAlone || f.Kind == v1.DoctorUnrelated || f.Kind == v1.DoctorDoubtful
+		return f.Kind == v1.DoctorStandAlone || f.Kind == v1.DoctorUnrelated || f.Kind == v1.DoctorPossibleSplitBrain
 	}) {
 		return nil, apierror.New(v1.FailInvalidResourceState, "The nodes of %s cannot be joined now.", inline(d.Name)).
 			Because("%s", words(found)).Fix("Clear up what is said there, and repeat the command.").Ref("RscDfn", d.Name)
@@ -48,14 +48,14 @@ func reconnect(tx *model.Tx, d *model.Definition, found v1.Diagnosis) ([]v1.ApiC
 
 // Promising leaves out of a diagnosis the actions that were taken and did not help.
 func Promising(found v1.Diagnosis) v1.Diagnosis {
-	found.SafeActions = slices.DeleteFunc(slices.Clone(found.SafeActions), func(a v1.DoctorAction) bool { return a.Futile })
+	found.SafeActions = slices.DeleteFunc(slices.Clone(found.SafeActions), func(a v1.DoctorAction) bool { return a.Ineffective })
 	return found
 }
 
 // Heal orders the safe actions of a diagnosis, and tells how many.
 func Heal(tx *model.Tx, d *model.Definition, found v1.Diagnosis) int {
 	for _, a := range found.SafeActions {
-		if a.Kind != v1.DoctorTrust {
+		if a.Kind != v1.DoctorMarkUpToDate {
 			attempt(tx, d.Name, a)
 			mark(tx, d.Name, a.Node, a.Peer, false)
 			mark(tx, d.Name, a.Peer, a.Node, false)
@@ -67,7 +67,7 @@ func Heal(tx *model.Tx, d *model.Definition, found v1.Diagnosis) int {
 		case !ok || r.DRBD == nil:
 		case a.Kind == v1.DoctorRestart:
 			set(tx, r, func(d *model.ReplicaDRBD) { d.Restart = true })
-		case a.Kind == v1.DoctorTrust:
+		case a.Kind == v1.DoctorMarkUpToDate:
 			orderTrust(tx, r)
 		}
 	}
@@ -93,7 +93,7 @@ func attempt(tx *model.Tx, definition string, a v1.DoctorAction) {
 	})
 }
 
-func survive(tx *model.Tx, d *model.Definition, found v1.Diagnosis, in v1.DoctorOrder) ([]v1.ApiCallRc, error) {
+func survive(tx *model.Tx, d *model.Definition, found v1.Diagnosis, in v1.DoctorRequest) ([]v1.ApiCallRc, error) {
 	i := slices.IndexFunc(found.Choices, func(c v1.DoctorChoice) bool {
 		return slices.ContainsFunc(append([]string{c.Survivor}, c.SameData...), func(n string) bool { return model.Key(n) == model.Key(in.Survivor) })
 	})
@@ -101,7 +101,7 @@ func survive(tx *model.Tx, d *model.Definition, found v1.Diagnosis, in v1.Doctor
 		return nil, noChoice(d, found, in.Survivor)
 	}
 	c := found.Choices[i]
-	if len(c.Losers) == 0 {
+	if len(c.Victims) == 0 {
 		return trustLast(tx, d, found, c)
 	}
 	if len(c.InUse) > 0 {
@@ -110,23 +110,23 @@ func survive(tx *model.Tx, d *model.Definition, found v1.Diagnosis, in v1.Doctor
 			Ref("RscDfn", d.Name).Ref("Node", c.InUse[0])
 	}
 	if !in.WithoutSnapshot && len(c.NoSnapshot) > 0 {
-		return nil, apierror.New(v1.FailSnapshotsNotSupported, "Nothing was done: what %s would give up cannot be kept.", strings.Join(c.Losers, " and ")).
+		return nil, apierror.New(v1.FailSnapshotsNotSupported, "Nothing was done: what %s would give up cannot be kept.", strings.Join(c.Victims, " and ")).
 			Because("%s Field 'without_snapshot' is not set", strings.Join(c.NoSnapshot, " ")).
 			Fix("Save what you need from there; then repeat the command with --without-snapshot. %s", c.Loss).Ref("RscDfn", d.Name)
 	}
-	if len(replicasOn(tx, d.Name, c.Losers)) != len(c.Losers) {
+	if len(replicasOn(tx, d.Name, c.Victims)) != len(c.Victims) {
 		return nil, noChoice(d, found, in.Survivor)
 	}
 	withdraw(tx, d.Name)
 	keepers := append([]string{c.Survivor}, c.SameData...)
 	out := v1.ApiCallRc{RetCode: v1.Modified, Details: c.Loss, ObjRefs: refs(d),
-		Message: fmt.Sprintf("The data of %s on %s is kept; %s takes it over.", inline(d.Name), c.Survivor, strings.Join(c.Losers, " and "))}
+		Message: fmt.Sprintf("The data of %s on %s is kept; %s takes it over.", inline(d.Name), c.Survivor, strings.Join(c.Victims, " and "))}
 	if in.WithoutSnapshot {
-		giveUp(tx, d.Name, c.Losers, keepers)
+		giveUp(tx, d.Name, c.Victims, keepers)
 	} else {
-		s := keep(tx, d, replicasOn(tx, d.Name, c.Losers), keepers)
+		s := keep(tx, d, replicasOn(tx, d.Name, c.Victims), keepers)
 		out.Message = fmt.Sprintf("The data of %s on %s is kept; %s takes it over once its own is kept in snapshot '%s'.",
-			inline(d.Name), c.Survivor, strings.Join(c.Losers, " and "), s.Name)
+			inline(d.Name), c.Survivor, strings.Join(c.Victims, " and "), s.Name)
 		out.ObjRefs["Snapshot"] = s.Name
 		out.Details += fmt.Sprintf(" The order stands until the snapshot is made; 'holdfast doctor %s' shows what it waits for.", d.Name)
 	}
@@ -217,7 +217,7 @@ func mark(tx *model.Tx, definition, node, peer string, discard bool) {
 func deeds(found v1.Diagnosis) []string {
 	var out []string
 	for _, a := range found.SafeActions {
-		if a.Kind == v1.DoctorTrust {
+		if a.Kind == v1.DoctorMarkUpToDate {
 			out = append(out, a.Node+" calls its data up to date")
 			continue
 		}
@@ -229,7 +229,7 @@ func deeds(found v1.Diagnosis) []string {
 func words(found v1.Diagnosis) string {
 	var out []string
 	for _, f := range found.Findings {
-		out = append(out, f.Words)
+		out = append(out, f.Message)
 	}
 	if len(out) == 0 {
 		return "All is well."

@@ -59,7 +59,7 @@ func TestHealCounts(t *testing.T) {
 			t.Errorf("%s later in situation %s: %d attempts, want %d", c.after, c.situation, got, c.want)
 		}
 	}
-	found := Promising(v1.Diagnosis{SafeActions: []v1.DoctorAction{{Node: "n1", Futile: true}, {Node: "n2"}}})
+	found := Promising(v1.Diagnosis{SafeActions: []v1.DoctorAction{{Node: "n1", Ineffective: true}, {Node: "n2"}}})
 	if len(found.SafeActions) != 1 || found.SafeActions[0].Node != "n2" {
 		t.Errorf("promising are %+v", found.SafeActions)
 	}

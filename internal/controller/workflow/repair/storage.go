@@ -20,8 +20,8 @@ func poolProblems(w *model.World, d *model.Definition) []v1.DoctorFinding {
 				continue
 			}
 			out = append(out, v1.DoctorFinding{Kind: v1.DoctorStoragePool, Nodes: []string{r.Node},
-				Words:  fmt.Sprintf("On %s, %s: %s.", r.Node, st.Problem.Message, st.Problem.Cause),
-				Advice: []v1.DoctorAdvice{{Node: r.Node, Text: st.Problem.Correction}}})
+				Message: fmt.Sprintf("On %s, %s: %s.", r.Node, st.Problem.Message, st.Problem.Cause),
+				Advice:  []v1.DoctorAdvice{{Node: r.Node, Text: st.Problem.Correction}}})
 		}
 	}
 	return out
@@ -57,7 +57,7 @@ func detachedDisks(w *model.World, d *model.Definition) []v1.DoctorFinding {
 		return nil
 	}
 	return []v1.DoctorFinding{{Kind: v1.DoctorDisk, Nodes: nodes, Advice: append(closeDevices(w, d), attach...),
-		Words: fmt.Sprintf("Property %s is set on %s, as it is after I/O errors from a failed disk or a full pool. "+
+		Message: fmt.Sprintf("Property %s is set on %s, as it is after I/O errors from a failed disk or a full pool. "+
 			"If no replica is UpToDate, attach all disks before you use the volume: any may have the newest data.",
 			replica.KeySkipDisk, render.NodeNames(nodes))}}
 }

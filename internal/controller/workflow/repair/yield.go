@@ -128,13 +128,13 @@ func Yields(w *model.World, definition string) []v1.DoctorPending {
 		part, has := snapshotPart(w, r)
 		switch {
 		case y.Used:
-			p.Phase = v1.DoctorPhaseUsed
-			p.Waits = "the resource was in use on " + r.Node + " after the snapshot was taken: what was written then is not in it"
+			p.Phase = v1.DoctorPhaseModified
+			p.WaitingFor = "the resource was in use on " + r.Node + " after the snapshot was taken: what was written then is not in it"
 			p.Correction = "Stop using it there and give the order again; a new snapshot is taken then. The old one stays until it is deleted."
 		case has:
 			s, _ := w.Snapshots.Get(definition, y.Snapshot)
 			p.Phase = v1.DoctorPhaseSnapshot
-			p.Waits, p.Correction = snapshotting.Waits(w, s, part)
+			p.WaitingFor, p.Correction = snapshotting.Waits(w, s, part)
 			back := "'holdfast snapshot delete " + definition + " " + y.Snapshot + "' takes the order back; with --without-snapshot the data is given up for good."
 			p.Correction = strings.TrimSpace(p.Correction + " " + back)
 		}

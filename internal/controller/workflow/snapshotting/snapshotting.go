@@ -164,13 +164,13 @@ func note(tx *model.Tx, s *model.SnapshotDefinition) {
 		st, _ := tx.SnapshotStatus.Get(s.Definition, n.Node)
 		rep, told := st.Snapshot(n.UUID)
 		switch {
-		case told && n.Deleting != nil && rep.Gone:
+		case told && n.Deleting != nil && rep.Deleted:
 			changed = true
 			continue
-		case told && n.Deleting == nil && n.Created == nil && s.Group == "" && rep.Made:
+		case told && n.Deleting == nil && n.Created == nil && s.Group == "" && rep.Created:
 			now := tx.Now
 			n.Created, n.TakeOver, changed = &now, false, true
-		case told && n.Deleting == nil && n.TakeOver && rep.Made:
+		case told && n.Deleting == nil && n.TakeOver && rep.Created:
 			n.TakeOver, changed = false, true
 		}
 		next.Nodes = append(next.Nodes, n)

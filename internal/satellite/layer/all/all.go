@@ -1,4 +1,4 @@
-// Package all lists the layers that a satellite can drive above its storage.
+// Package all lists the layers and finishers that a satellite can use on top of its storage.
 package all
 
 import (
@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer/writecache"
 )
 
-// Layers is the list; a new layer is one line. DRBD may run the given programs as handlers
-// beside those of drbd-utils.
+// Layers returns all layers. To register a new layer, add it here. handlers lists the binaries that DRBD may
+// run as handlers in addition to those of drbd-utils.
 func Layers(handlers ...string) []layer.Layer {
 	return []layer.Layer{
 		drbd.New(handlers...),
@@ -26,7 +26,7 @@ func Layers(handlers ...string) []layer.Layer {
 	}
 }
 
-// Finishers lists what is done for a volume once its stack is up.
+// Finishers returns the finishers that run for a volume once its layer stack is up.
 func Finishers() []layer.Finisher {
 	return []layer.Finisher{
 		filesystem.Finisher{},

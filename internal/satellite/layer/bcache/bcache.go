@@ -1,15 +1,15 @@
-// Package bcache is the layer that puts a bcache in front of a volume: a fast device,
-// the part .bcache, keeps what is often used, and what was written if so wanted.
+// Package bcache implements the layer that puts a bcache in front of a volume. A fast cache device, the
+// volume's .bcache part, caches frequently used data and, in writeback mode, also writes.
 //
 // Invariants:
-//   - A cache set is ours by its UUID, which is made of the volume's. It is in the
-//     superblocks of both devices; one with another UUID is never registered.
-//   - The device is offered only with its cache attached: the cache may hold the only
-//     copy of what was written.
-//   - Before a device is stopped its cache is written back, deletions included, for they
-//     can be taken back. It stays attached, so that it is still known as ours.
-//   - A superblock is written only with the grant to make the volume, and never on a
-//     cache whose volume has one already.
+//   - Holdfast recognizes a cache set by its UUID, which is derived from the volume's UUID and stored in the
+//     superblocks of both devices. A device with a different UUID is never registered.
+//   - The bcache device is provided only with its cache attached, because the cache may hold the only copy of
+//     recent writes.
+//   - The cache is written back before the device is stopped, even for a deletion, because a deletion can be
+//     canceled. The cache stays attached, so that the device is still recognized as Holdfast's.
+//   - A superblock is written only under the grant to create the volume, and never to a cache device whose
+//     backing device already has one.
 package bcache
 
 import (
@@ -36,13 +36,13 @@ const (
 	keyDiscard = "BCache/Discard"
 	keyWrite   = "BCache/Writeback"
 	keyPolicy  = "BCache/CacheReplacementPolicy"
-	// leastKiB is the least size of a cache that the property's documentation allows.
-	leastKiB = 524288
-	// leastOffset is where data begins on the slow device at the earliest, in sectors.
-	leastOffset = 16
+	// minCacheKiB is the minimum cache size according to the documentation of the property.
+	minCacheKiB = 524288
+	// minDataOffset is the smallest offset of the data on the backing device, in sectors.
+	minDataOffset = 16
 )
 
-// Layer drives bcache; New makes one.
+// Layer is the bcache layer.
 type Layer struct{}
 
 var (
@@ -50,27 +50,27 @@ var (
 	_ layer.Explainer = Layer{}
 )
 
-// New makes the layer.
+// New returns the bcache layer.
 func New() Layer { return Layer{} }
 
-// Kind is BCACHE.
+// Kind returns v1.LayerTypeBcache.
 func (Layer) Kind() v1.LayerType { return v1.LayerTypeBcache }
 
-// Support asks for the tool and the kernel's module.
+// Support checks for make-bcache and the kernel module.
 func (Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 	var out layer.Support
-	// It has no option that ends well: without a device it shows its usage and fails.
+	// make-bcache has no option that exits successfully. Without a device it prints its usage and fails.
 	r, err := h.Run(ctx, hostio.Command("make-bcache", "--help"))
 	if err != nil || !strings.Contains(string(r.Stdout)+string(r.Stderr), "--cset-uuid") {
-		out.Reasons = append(out.Reasons, "the tool make-bcache cannot be run; install the package bcache-tools")
+		out.Reasons = append(out.Reasons, "cannot run make-bcache; install the package bcache-tools")
 	}
-	if why := devmapper.Module(ctx, h, "bcache"); why != "" {
-		out.Reasons = append(out.Reasons, why)
+	if reason := devmapper.CheckModule(ctx, h, "bcache"); reason != "" {
+		out.Reasons = append(out.Reasons, reason)
 	}
 	return out
 }
 
-// LowerKiB adds the superblock, which comes in front of the data.
+// LowerKiB adds the space for the superblock, which precedes the data.
 func (Layer) LowerKiB(_ *link.Resource, v *link.Volume, sizeKiB int64) (int64, error) {
 	offset, err := dataOffset(v.Props)
 	if err != nil {
@@ -79,7 +79,7 @@ func (Layer) LowerKiB(_ *link.Resource, v *link.Volume, sizeKiB int64) (int64, e
 	return devmapper.AlignKiB(sizeKiB) + offset/2, nil
 }
 
-// UpperKiB is what is left behind the superblock, in whole 4 KiB.
+// UpperKiB returns the space after the superblock, rounded down to a multiple of 4 KiB.
 func (Layer) UpperKiB(r *link.Resource, v *link.Volume, lowerKiB int64) (int64, error) {
 	offset, err := dataOffset(v.Props)
 	if err != nil {
@@ -87,69 +87,69 @@ func (Layer) UpperKiB(r *link.Resource, v *link.Volume, lowerKiB int64) (int64, 
 	}
 	kib := (lowerKiB - offset/2) &^ 3
 	if kib <= 0 {
-		return 0, apierror.New(v1.FailInvalidVolumeSize, "Volume %d of resource '%s' is too small for the layer BCACHE.", v.Number, r.Name).
+		return 0, apierror.New(v1.FailInvalidVolumeSize, "Volume %d of resource '%s' is too small for the BCACHE layer.", v.Number, r.Name).
 			Because("its superblock takes %d KiB of the device's %d KiB", offset/2, lowerKiB).Fix("Use a larger volume.")
 	}
 	return kib, nil
 }
 
-// Parts gives the size of the cache.
+// Parts returns the cache device and its size.
 func (Layer) Parts(_ *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Part, error) {
-	kib, err := devmapper.PartKiB(v.Props, keySize, "5%", sizeKiB, leastKiB)
+	kib, err := devmapper.PartKiB(v.Props, keySize, "5%", sizeKiB, minCacheKiB)
 	if err != nil {
 		return nil, err
 	}
 	return []link.Part{{Suffix: suffix, SizeKiB: kib}}, nil
 }
 
-// setUUID is the identity of a volume's cache set.
-func setUUID(v *link.Volume) string {
+// cacheSetUUID returns the UUID of a volume's cache set.
+func cacheSetUUID(v *link.Volume) string {
 	return uuid.NewSHA1(uuid.NameSpaceOID, []byte("bcache/"+v.UUID)).String()
 }
 
-// dataOffset is where the data begins, in sectors of 512 bytes.
+// dataOffset returns the offset of the data on the backing device, in 512-byte sectors.
 func dataOffset(props map[string]string) (int64, error) {
-	n, err := devmapper.Whole(props, keyOffset, leastOffset)
+	n, err := devmapper.IntProperty(props, keyOffset, minDataOffset)
 	if err != nil {
 		return 0, err
 	}
-	if n < leastOffset || n%8 != 0 || n > 1<<31 {
-		return 0, devmapper.BadProperty(keyOffset, props[keyOffset], "a multiple of 8 from 16 on; it counts sectors of 512 bytes")
+	if n < minDataOffset || n%8 != 0 || n > 1<<31 {
+		return 0, devmapper.BadProperty(keyOffset, props[keyOffset], "a number of 512-byte sectors that is a multiple of 8 and at least 16")
 	}
 	return n, nil
 }
 
-// power reads a property that is a power of two; empty where it is not set.
-func power(props map[string]string, key string, least, most int64, right string) (string, error) {
-	n, err := devmapper.Whole(props, key, 0)
+// powerOfTwoProperty returns the value of a property that must be a power of two, or "" if it is not set.
+func powerOfTwoProperty(props map[string]string, key string, lowest, highest int64, expected string) (string, error) {
+	n, err := devmapper.IntProperty(props, key, 0)
 	if err != nil || props[key] == "" {
 		return "", err
 	}
-	if n < least || n > most || n&(n-1) != 0 {
-		return "", devmapper.BadProperty(key, props[key], right)
+	if n < lowest || n > highest || n&(n-1) != 0 {
+		return "", devmapper.BadProperty(key, props[key], expected)
 	}
 	return strconv.FormatInt(n, 10), nil
 }
 
-// formatting are the arguments of make-bcache for the cache and for the slow device.
-func formatting(v *link.Volume) (cache, data []string, err error) {
-	both := []string{"make-bcache", "--cset-uuid", setUUID(v)}
+// formatCommands returns the make-bcache command lines for the cache device and the backing device.
+func formatCommands(v *link.Volume) (cache, data []string, err error) {
+	common := []string{"make-bcache", "--cset-uuid", cacheSetUUID(v)}
 	for _, o := range []struct {
-		key, option, right string
-		least, most        int64
+		key, option, expected string
+		lowest, highest       int64
 	}{
-		{keyBlock, "--block", "a power of two from 512 to 4096; it counts bytes", 512, 4096},
-		{keyBucket, "--bucket", "a power of two from 4096 to 16777216; it counts bytes", 4096, 16 << 20},
+		{keyBlock, "--block", "a number of bytes that is a power of two from 512 to 4096", 512, 4096},
+		{keyBucket, "--bucket", "a number of bytes that is a power of two from 4096 to 16777216", 4096, 16 << 20},
 	} {
-		value, err := power(v.Props, o.key, o.least, o.most, o.right)
+		value, err := powerOfTwoProperty(v.Props, o.key, o.lowest, o.highest, o.expected)
 		if err != nil {
 			return nil, nil, err
 		}
 		if value != "" {
-			both = append(both, o.option, value)
+			common = append(common, o.option, value)
 		}
 	}
-	cache = append(cache, both...)
+	cache = append(cache, common...)
 	if isTrue(v.Props[keyDiscard]) {
 		cache = append(cache, "--discard")
 	}
@@ -160,12 +160,12 @@ func formatting(v *link.Volume) (cache, data []string, err error) {
 	default:
 		return nil, nil, devmapper.BadProperty(keyPolicy, p, "lru or fifo")
 	}
-	data = append(data, both...)
+	data = append(data, common...)
 	offset, err := dataOffset(v.Props)
 	if err != nil {
 		return nil, nil, err
 	}
-	if offset != leastOffset {
+	if offset != minDataOffset {
 		data = append(data, "--data-offset", strconv.FormatInt(offset, 10))
 	}
 	if isTrue(v.Props[keyWrite]) {
@@ -176,36 +176,36 @@ func formatting(v *link.Volume) (cache, data []string, err error) {
 
 func isTrue(value string) bool { return strings.EqualFold(value, "true") }
 
-// mode is the wanted cache mode in the kernel's words.
-func mode(v *link.Volume) string {
+// cacheMode returns the desired cache mode, as the kernel names it.
+func cacheMode(v *link.Volume) string {
 	if isTrue(v.Props[keyWrite]) {
 		return "writeback"
 	}
 	return "writethrough"
 }
 
-// complaints are what make-bcache and the kernel say when something is refused.
-var complaints = []struct {
-	words, message, fix string
+// knownErrors maps error output of make-bcache and the kernel to explanations.
+var knownErrors = []struct {
+	match, message, fix string
 	code                v1.Code
 }{
-	{"Not enough buckets", "The cache device is too small for bcache.", "Set a larger BCache/Size, or a smaller BCache/Bucketsize.", v1.FailInvalidProp},
-	{"non-bcache superblock", "A device for bcache holds something else already.", "Look with wipefs what it is. Nothing was changed.", v1.FailExistsVolume},
-	{"Already a bcache device", "A device for bcache has a superblock of bcache already.", "Look with bcache-super-show whose it is. Nothing was changed.", v1.FailExistsVolume},
-	{"resource busy", "A device for bcache is in use.", "Find out with lsblk what uses it.", v1.FailInUse},
+	{"Not enough buckets", "The cache device is too small for bcache.", "Increase BCache/Size or decrease BCache/Bucketsize.", v1.FailInvalidProp},
+	{"non-bcache superblock", "A device for bcache already contains other data.", "Run wipefs to identify the data. Nothing was changed.", v1.FailExistsVolume},
+	{"Already a bcache device", "A device for bcache already has a bcache superblock.", "Run bcache-super-show to find out which cache set it belongs to. Nothing was changed.", v1.FailExistsVolume},
+	{"resource busy", "A device for bcache is in use.", "Run lsblk to find out what is using it.", v1.FailInUse},
 }
 
-// Explain turns a complaint into a fault; nil where it means nothing.
+// Explain implements layer.Explainer. It returns nil if it does not recognize the output.
 func (Layer) Explain(c hostio.Cmd, r hostio.Result) error {
-	said := strings.TrimSpace(string(r.Stderr) + "\n" + string(r.Stdout))
-	for _, k := range complaints {
-		if strings.Contains(said, k.words) {
-			return apierror.New(k.code, "%s", k.message).Because("%s said: %s", c.Argv[0], strings.ReplaceAll(said, "\n", "; ")).Fix("%s", k.fix)
+	output := strings.TrimSpace(string(r.Stderr) + "\n" + string(r.Stdout))
+	for _, k := range knownErrors {
+		if strings.Contains(output, k.match) {
+			return apierror.New(k.code, "%s", k.message).Because("%s reported: %s", c.Argv[0], strings.ReplaceAll(output, "\n", "; ")).Fix("%s", k.fix)
 		}
 	}
-	if c.Argv[0] == "tee" && strings.Contains(said, "Invalid argument") {
-		return apierror.New(v1.FailUnknownError, "The kernel refuses a request to bcache.").
-			Because("%s said: %s", c, strings.ReplaceAll(said, "\n", "; ")).Fix("Look at the kernel's log (dmesg) for the reason.")
+	if c.Argv[0] == "tee" && strings.Contains(output, "Invalid argument") {
+		return apierror.New(v1.FailUnknownError, "The kernel rejected a bcache request.").
+			Because("%s reported: %s", c, strings.ReplaceAll(output, "\n", "; ")).Fix("See the kernel log (dmesg) for the reason.")
 	}
 	return nil
 }

@@ -18,85 +18,85 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Where the kernel shows cache sets, and all slow devices.
+// The sysfs locations of cache sets and of all backing devices.
 const (
-	setDir  = "/sys/fs/bcache"
-	slowDev = "/sys/class/block/*/bcache/running"
+	setDir         = "/sys/fs/bcache"
+	backingDevGlob = "/sys/class/block/*/bcache/running"
 )
 
-// superSector is where the superblock is on both devices.
+// superSector is the sector of the superblock on both devices.
 const superSector = 8
 
-// seen is everything of bcache on a node.
-type seen struct {
-	// loaded tells that the kernel's module is there.
+// scanResult is the bcache state of a node.
+type scanResult struct {
+	// loaded reports that the kernel module is loaded.
 	loaded bool
 	// sets are the cache sets by UUID.
-	sets map[string]*set
+	sets map[string]*cacheSet
 }
 
-// set is a registered cache; slow is nil where no device is attached.
-type set struct{ slow *slow }
+// cacheSet is a registered cache. backing is nil if no device is attached to it.
+type cacheSet struct{ backing *backingDevice }
 
-// slow is a device that is attached to a cache.
-type slow struct {
-	// dir is where the kernel shows it, device the name of what users see.
+// backingDevice is a device that is attached to a cache.
+type backingDevice struct {
+	// dir is the sysfs directory, and device is the name of the resulting bcache device.
 	dir, device          string
 	state, mode, percent string
 	dirty                string
 	sectors              int64
-	// busy says who uses the device; empty for nobody.
+	// busy describes what is using the device. It is empty if the device is unused.
 	busy string
-	// err is why the state of the device is unknown; nothing is planned for it.
+	// err is set if the state of the device is unknown. Nothing is planned for such a device.
 	err error
 }
 
-// Scan reads the kernel's files with one command.
+// Scan reads the bcache state from sysfs with a single command.
 func (Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
-	s := &seen{sets: map[string]*set{}}
+	s := &scanResult{sets: map[string]*cacheSet{}}
 	register, err := h.Glob(ctx, setDir+"/register_quiet")
 	if err != nil {
-		return nil, fmt.Errorf("look for bcache: %w", err)
+		return nil, fmt.Errorf("cannot check for bcache: %w", err)
 	}
 	if s.loaded = len(register) > 0; !s.loaded {
 		return s, nil
 	}
 	sets, err := h.Glob(ctx, setDir+"/*-*-*-*-*")
 	if err != nil {
-		return nil, fmt.Errorf("look for cache sets: %w", err)
+		return nil, fmt.Errorf("cannot list cache sets: %w", err)
 	}
 	for _, dir := range sets {
-		s.sets[path.Base(dir)] = &set{}
+		s.sets[path.Base(dir)] = &cacheSet{}
 	}
-	slows, err := h.Glob(ctx, setDir+"/*-*-*-*-*/bdev*")
+	backingDirs, err := h.Glob(ctx, setDir+"/*-*-*-*-*/bdev*")
 	if err != nil {
-		return nil, fmt.Errorf("look for devices of cache sets: %w", err)
+		return nil, fmt.Errorf("cannot list the backing devices of cache sets: %w", err)
 	}
-	if len(slows) == 0 {
+	if len(backingDirs) == 0 {
 		return s, nil
 	}
-	values, err := attributes(ctx, h, slows)
+	values, err := readAttributes(ctx, h, backingDirs)
 	if err != nil {
-		return nil, fmt.Errorf("look at devices of cache sets: %w", err)
+		return nil, fmt.Errorf("cannot read the state of bcache devices: %w", err)
 	}
 	mounts, err := h.ReadFile(ctx, "/proc/self/mountinfo")
 	if err != nil {
-		return nil, fmt.Errorf("look for mounted devices: %w", err)
+		return nil, fmt.Errorf("cannot list mounted devices: %w", err)
 	}
-	for _, dir := range slows {
-		of := s.sets[path.Base(path.Dir(dir))]
-		if of == nil {
-			return nil, fmt.Errorf("%s has changed in the middle", dir)
+	for _, dir := range backingDirs {
+		owner := s.sets[path.Base(path.Dir(dir))]
+		if owner == nil {
+			return nil, fmt.Errorf("%s changed during the scan", dir)
 		}
-		if of.slow, err = read(ctx, h, dir, values, strings.Fields(string(mounts))); err != nil {
+		if owner.backing, err = parseBackingDevice(ctx, h, dir, values, strings.Fields(string(mounts))); err != nil {
 			return nil, err
 		}
 	}
 	return s, nil
 }
 
-// attributes reads the files of attached devices; a file has as many lines as it has.
-func attributes(ctx context.Context, h hostio.Host, dirs []string) (map[string][]string, error) {
+// readAttributes reads the sysfs attributes of the backing devices and returns the lines of each file.
+func readAttributes(ctx context.Context, h hostio.Host, dirs []string) (map[string][]string, error) {
 	argv := []string{"grep", "-H", ""}
 	for _, dir := range dirs {
 		for _, f := range []string{"state", "cache_mode", "writeback_percent", "dirty_data", "dev/size", "dev/uevent"} {
@@ -109,7 +109,7 @@ func attributes(ctx context.Context, h hostio.Host, dirs []string) (map[string][
 		return nil, err
 	}
 	if r.ExitCode > 1 {
-		// A file went away in the middle: what was read is half of something.
+		// A file disappeared during the read, so the output is incomplete.
 		return nil, &hostio.ExitError{Cmd: c, Result: r}
 	}
 	out := map[string][]string{}
@@ -120,15 +120,15 @@ func attributes(ctx context.Context, h hostio.Host, dirs []string) (map[string][
 	return out, nil
 }
 
-func read(ctx context.Context, h hostio.Host, dir string, values map[string][]string, mounts []string) (*slow, error) {
+func parseBackingDevice(ctx context.Context, h hostio.Host, dir string, values map[string][]string, mounts []string) (*backingDevice, error) {
 	get := func(file string) string { return strings.Join(values[dir+"/"+file], "\n") }
-	out := &slow{dir: dir, state: get("state"), mode: chosen(get("cache_mode")), percent: get("writeback_percent"), dirty: get("dirty_data")}
+	out := &backingDevice{dir: dir, state: get("state"), mode: selectedMode(get("cache_mode")), percent: get("writeback_percent"), dirty: get("dirty_data")}
 	var err error
 	if out.sectors, err = strconv.ParseInt(get("dev/size"), 10, 64); err != nil || out.sectors < 0 {
 		out.err = provider.UnparsableError("cat "+dir+"/dev/size", "the bcache device")
 	}
 	for _, l := range values[dir+"/dev/uevent"] {
-		if name, is := strings.CutPrefix(l, "DEVNAME="); is {
+		if name, ok := strings.CutPrefix(l, "DEVNAME="); ok {
 			out.device = name
 		}
 	}
@@ -139,7 +139,7 @@ func read(ctx context.Context, h hostio.Host, dir string, values map[string][]st
 	}
 	holders, err := h.Glob(ctx, dir+"/dev/holders/*")
 	if err != nil {
-		return nil, fmt.Errorf("look who holds %s: %w", out.device, err)
+		return nil, fmt.Errorf("cannot list the holders of %s: %w", out.device, err)
 	}
 	switch {
 	case len(holders) > 0:
@@ -150,47 +150,47 @@ func read(ctx context.Context, h hostio.Host, dir string, values map[string][]st
 	return out, nil
 }
 
-// chosen is the word in brackets: writethrough [writeback] none.
-func chosen(modes string) string {
+// selectedMode returns the bracketed word of a list such as "writethrough [writeback] none".
+func selectedMode(modes string) string {
 	_, rest, _ := strings.Cut(modes, "[")
 	word, _, _ := strings.Cut(rest, "]")
 	return word
 }
 
-// super is what is where a superblock of bcache would be.
-type super int
+// superblockState classifies the content at the location of the bcache superblock.
+type superblockState int
 
 const (
-	blank super = iota
-	ours
-	other
+	superblockBlank superblockState = iota
+	superblockOwned
+	superblockForeign
 )
 
-// heads are what is on the devices of a volume that is not in use yet.
-type heads struct {
-	cache, data super
-	// left is the directory of the slow device where it is registered without a cache.
-	left string
+// superblocks describes the devices of a volume that is not running.
+type superblocks struct {
+	cache, data superblockState
+	// orphanDir is the sysfs directory of the backing device if it is registered without a cache.
+	orphanDir string
 }
 
-// Probe looks at the superblocks of volumes whose devices do not run, and, when they
-// are taken down, for a slow device that waits for its cache.
+// Probe reads the superblocks of volumes that are not running. When taking down, it instead checks for a
+// backing device that is waiting for its cache.
 func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, error) {
-	out := map[int]heads{}
-	s, _ := in.Observed.(*seen)
+	out := map[int]superblocks{}
+	s, _ := in.Observed.(*scanResult)
 	if s == nil {
 		return out, nil
 	}
 	for i := range in.Volumes {
 		v := &in.Volumes[i]
-		if known := s.sets[setUUID(v)]; known != nil && known.slow != nil {
+		if known := s.sets[cacheSetUUID(v)]; known != nil && known.backing != nil {
 			continue
 		}
 		lower := in.Lower[v.Number]
-		var found heads
+		var found superblocks
 		var err error
 		if in.Down {
-			if found.left, err = waiting(ctx, h, lower); err != nil {
+			if found.orphanDir, err = findOrphanBackingDevice(ctx, h, lower); err != nil {
 				return nil, err
 			}
 			out[v.Number] = found
@@ -200,10 +200,10 @@ func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, err
 		if !lower.Present || !part.Present {
 			continue
 		}
-		if found.cache, err = superblock(ctx, h, part.Path, v); err != nil {
+		if found.cache, err = readSuperblock(ctx, h, part.Path, v); err != nil {
 			return nil, err
 		}
-		if found.data, err = superblock(ctx, h, lower.Path, v); err != nil {
+		if found.data, err = readSuperblock(ctx, h, lower.Path, v); err != nil {
 			return nil, err
 		}
 		out[v.Number] = found
@@ -211,48 +211,50 @@ func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, err
 	return out, nil
 }
 
-// magic marks a superblock of bcache.
+// magic identifies a bcache superblock.
 var magic = []byte{0xc6, 0x85, 0x73, 0xf6, 0x4e, 0x1a, 0x45, 0xca, 0x82, 0x65, 0xf5, 0x7f, 0x48, 0xba, 0x6d, 0x81}
 
-// Where magic and the set's UUID are in a superblock.
+// Offsets of the magic number and the cache set UUID in a superblock.
 const (
-	magicAt = 24
-	setAt   = 56
+	magicOffset   = 24
+	setUUIDOffset = 56
 )
 
-func superblock(ctx context.Context, h hostio.Host, device string, v *link.Volume) (super, error) {
-	head, err := devmapper.Head(ctx, h, device, superSector)
+func readSuperblock(ctx context.Context, h hostio.Host, device string, v *link.Volume) (superblockState, error) {
+	head, err := devmapper.ReadHeader(ctx, h, device, superSector)
 	if err != nil {
-		return other, err
+		return superblockForeign, err
 	}
-	want, err := hex.DecodeString(strings.ReplaceAll(setUUID(v), "-", ""))
+	want, err := hex.DecodeString(strings.ReplaceAll(cacheSetUUID(v), "-", ""))
 	if err != nil {
-		return other, fmt.Errorf("identity of volume %d: %w", v.Number, err)
+		return superblockForeign, fmt.Errorf("invalid cache set UUID for volume %d: %w", v.Number, err)
 	}
 	switch {
-	case bytes.HasPrefix(head[magicAt:], magic) && bytes.HasPrefix(head[setAt:], want):
-		return ours, nil
+	case bytes.HasPrefix(head[magicOffset:], magic) && bytes.HasPrefix(head[setUUIDOffset:], want):
+		return superblockOwned, nil
 	case !slices.ContainsFunc(head, func(b byte) bool { return b != 0 }):
-		return blank, nil
+		return superblockBlank, nil
 	}
-	return other, nil
+	return superblockForeign, nil
 }
 
-// waiting finds the slow device where the kernel knows it without its cache.
-func waiting(ctx context.Context, h hostio.Host, lower layer.Device) (string, error) {
-	all, err := h.Glob(ctx, slowDev)
-	if err != nil || len(all) == 0 || lower.Path == "" || !lower.Present {
+// findOrphanBackingDevice returns the sysfs directory of a backing device that is registered without its
+// cache.
+func findOrphanBackingDevice(ctx context.Context, h hostio.Host, lower layer.Device) (string, error) {
+	all, err := h.Glob(ctx, backingDevGlob)
+	lowerExists := lower.Path != "" && lower.Present
+	if err != nil || len(all) == 0 || !lowerExists {
 		return "", err
 	}
 	r, err := hostio.Must(ctx, h, hostio.Command("stat", "--dereference", "--format=%t:%T", lower.Path))
 	if err != nil {
-		return "", fmt.Errorf("find the number of %s: %w", lower.Path, err)
+		return "", fmt.Errorf("cannot determine the device number of %s: %w", lower.Path, err)
 	}
 	major, minor, _ := strings.Cut(strings.TrimSpace(string(r.Stdout)), ":")
 	a, err1 := strconv.ParseUint(major, 16, 32)
 	b, err2 := strconv.ParseUint(minor, 16, 32)
 	if err := errors.Join(err1, err2); err != nil {
-		return "", fmt.Errorf("find the number of %s: %w", lower.Path, err)
+		return "", fmt.Errorf("cannot determine the device number of %s: %w", lower.Path, err)
 	}
 	dirs, err := h.Glob(ctx, fmt.Sprintf("/sys/dev/block/%d:%d/bcache", a, b))
 	if err != nil || len(dirs) == 0 {

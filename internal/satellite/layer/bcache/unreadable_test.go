@@ -9,13 +9,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// garbled replaces the values of one attribute in the output of commands.
-type garbled struct {
+// garbledHost replaces the value of one sysfs attribute in the output of commands.
+type garbledHost struct {
 	hostio.Host
 	attribute string
 }
 
-func (g garbled) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+func (g garbledHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	r, err := g.Host.Run(ctx, c)
 	r.Stdout = regexp.MustCompile("("+g.attribute+":).*").ReplaceAll(r.Stdout, []byte("${1}x"))
 	return r, err
@@ -23,17 +23,18 @@ func (g garbled) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 
 func TestUnusableValueAffectsOnlyItsVolume(t *testing.T) {
 	for _, attribute := range []string{"dev/size", "dev/uevent"} {
-		b := newBench(t)
-		b.must(b.m, b.input(false, true))
-		h := garbled{b.m, attribute}
+		b := newFixture(t)
+		b.mustSettle(b.m, b.input(false, true))
+		h := garbledHost{b.m, attribute}
 		for _, down := range []bool{false, true} {
-			out, err := look(h, b.input(down, true))
-			if err == nil || !strings.Contains(err.Error(), "unknown") || len(out.Steps) > 0 || out.Released[0] {
+			out, err := planOnce(h, b.input(down, true))
+			reportsUnknown := err != nil && strings.Contains(err.Error(), "unknown")
+			if !reportsUnknown || len(out.Steps) > 0 || out.Released[0] {
 				t.Errorf("bad %s, down %v: %+v, %v", attribute, down, out, err)
 			}
 		}
 		b.uuid = "another"
-		if out, err := look(h, b.input(true, false)); err != nil || !out.Released[0] {
+		if out, err := planOnce(h, b.input(true, false)); err != nil || !out.Released[0] {
 			t.Errorf("bad %s, another volume: %+v, %v", attribute, out, err)
 		}
 	}

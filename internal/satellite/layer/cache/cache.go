@@ -1,6 +1,6 @@
-// Package cache is the layer that puts a dm-cache in front of a volume: what is often
-// used is kept on a fast device. The fast device is the part .dmcache_cache, and
-// .dmcache_meta remembers what is on it.
+// Package cache implements the layer that puts a dm-cache in front of a volume, keeping frequently used data
+// on a fast device. The volume's .dmcache_cache part holds the cached data, and its .dmcache_meta part holds
+// the cache metadata.
 package cache
 
 import (
@@ -25,64 +25,64 @@ const (
 	keyBlock    = "Cache/Blocksize"
 	keyPolicy   = "Cache/Policy"
 	keyMode     = "Cache/OpMode"
-	// cleaner is the policy that writes everything back and caches nothing new.
+	// cleaner is the dm-cache policy that writes all dirty blocks back and caches no new blocks.
 	cleaner = "cleaner"
 )
 
-// Limits of the block size in sectors, by the kernel.
+// The kernel's limits for the cache block size, in sectors.
 const (
-	leastBlock = 64
-	mostBlock  = 2097152
+	minBlockSectors = 64
+	maxBlockSectors = 2097152
 )
 
-// Layer drives dm-cache; New makes one.
+// Layer is the dm-cache layer. Use New to create one.
 type Layer struct{ kind devmapper.Kind }
 
-// New makes the layer.
+// New returns the dm-cache layer.
 func New() *Layer {
 	return &Layer{devmapper.Kind{Layer: v1.LayerTypeCache, Target: "cache", Module: "dm-cache",
-		Prefix: "linstor_cache_", Mark: "HOLDFAST-CACHE-", Suffixes: []string{suffixMeta, suffixCache},
-		Magic: magic, Start: func(*link.Volume) (int64, error) { return 0, nil }, Table: table,
-		Drain: drain, Outdated: outdated, Trouble: trouble}}
+		Prefix: "linstor_cache_", UUIDPrefix: "HOLDFAST-CACHE-", Suffixes: []string{suffixMeta, suffixCache},
+		HasMagic: hasMagic, Start: func(*link.Volume) (int64, error) { return 0, nil }, Table: table,
+		Drain: drain, NeedsReload: needsReload, FailureReason: failureReason}}
 }
 
-// Kind is CACHE.
+// Kind returns v1.LayerTypeCache.
 func (*Layer) Kind() v1.LayerType { return v1.LayerTypeCache }
 
-// Support asks for dmsetup, the kernel's target and its policy.
+// Support checks for dmsetup and for the kernel modules of the target and its policy.
 func (l *Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 	out := l.kind.Support(ctx, h)
-	if why := devmapper.Module(ctx, h, "dm-cache-smq"); why != "" {
-		out.Reasons = append(out.Reasons, why)
+	if reason := devmapper.CheckModule(ctx, h, "dm-cache-smq"); reason != "" {
+		out.Reasons = append(out.Reasons, reason)
 	}
 	return out
 }
 
-// Scan lists the devices of the device mapper.
+// Scan lists the device-mapper devices.
 func (l *Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 	return devmapper.Scan(ctx, h, l.kind.Target)
 }
 
-// Probe looks at the metadata of devices that do not run.
+// Probe reads the cache metadata of devices that are not running.
 func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, error) {
 	return l.kind.Probe(ctx, h, in)
 }
 
-// Plan gives the next steps.
+// Plan implements layer.Layer.
 func (l *Layer) Plan(in layer.Input) (layer.Output, error) { return l.kind.Plan(in) }
 
-// LowerKiB is the same size, in whole 4 KiB.
+// LowerKiB returns the size rounded up to a multiple of 4 KiB.
 func (*Layer) LowerKiB(_ *link.Resource, _ *link.Volume, sizeKiB int64) (int64, error) {
 	return devmapper.AlignKiB(sizeKiB), nil
 }
 
-// UpperKiB is the same size, in whole 4 KiB.
+// UpperKiB returns the size rounded down to a multiple of 4 KiB.
 func (*Layer) UpperKiB(_ *link.Resource, _ *link.Volume, lowerKiB int64) (int64, error) {
 	return lowerKiB &^ 3, nil
 }
 
-// Parts gives the sizes of the cache and its metadata. The metadata is made larger
-// than asked for where it would not be enough for the cache.
+// Parts returns the cache and metadata devices with their sizes. If the configured metadata size is too small
+// for the cache, it is increased.
 func (*Layer) Parts(_ *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Part, error) {
 	block, err := blockSectors(v.Props)
 	if err != nil {
@@ -92,7 +92,7 @@ func (*Layer) Parts(_ *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Par
 	if err != nil {
 		return nil, err
 	}
-	// The kernel's rule: 4 MiB, and 16 bytes for each block.
+	// The kernel requires 4 MiB plus 16 bytes per cache block.
 	metaKiB, err := devmapper.PartKiB(v.Props, "Cache/Metasize", "12288", sizeKiB, 4096+(cacheKiB*2/block*16+1023)/1024)
 	if err != nil {
 		return nil, err
@@ -100,28 +100,27 @@ func (*Layer) Parts(_ *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Par
 	return []link.Part{{Suffix: suffixCache, SizeKiB: cacheKiB}, {Suffix: suffixMeta, SizeKiB: metaKiB}}, nil
 }
 
-// Explain knows what dmsetup complains about.
+// Explain interprets the error output of dmsetup.
 func (l *Layer) Explain(c hostio.Cmd, r hostio.Result) error { return l.kind.Explain(c, r) }
 
-// superblock is the magic number of used metadata, octal as in the kernel's source, and
-// where it is.
+// The magic number of initialized cache metadata, in octal as in the kernel source, and its offset.
 const (
-	superblock   = 0o6142003
-	superblockAt = 32
+	superblockMagic = 0o6142003
+	magicOffset     = 32
 )
 
-func magic(head []byte) bool {
-	return len(head) >= superblockAt+8 && binary.LittleEndian.Uint64(head[superblockAt:]) == superblock
+func hasMagic(head []byte) bool {
+	return len(head) >= magicOffset+8 && binary.LittleEndian.Uint64(head[magicOffset:]) == superblockMagic
 }
 
-// blockSectors is the size of the cache's blocks in 512 byte sectors.
+// blockSectors returns the cache block size in 512-byte sectors.
 func blockSectors(props map[string]string) (int64, error) {
-	n, err := devmapper.Whole(props, keyBlock, 4096)
+	n, err := devmapper.IntProperty(props, keyBlock, 4096)
 	if err != nil {
 		return 0, err
 	}
-	if n < leastBlock || n > mostBlock || n%leastBlock != 0 {
-		return 0, devmapper.BadProperty(keyBlock, props[keyBlock], fmt.Sprintf("a multiple of %d from %d to %d; it counts sectors of 512 bytes", leastBlock, leastBlock, mostBlock))
+	if n < minBlockSectors || n > maxBlockSectors || n%minBlockSectors != 0 {
+		return 0, devmapper.BadProperty(keyBlock, props[keyBlock], fmt.Sprintf("a number of 512-byte sectors that is a multiple of %d from %d to %d", minBlockSectors, minBlockSectors, maxBlockSectors))
 	}
 	return n, nil
 }
@@ -133,7 +132,7 @@ func policy(props map[string]string) string {
 	return "smq"
 }
 
-// table is all after the name of the target: META CACHE ORIGIN BLOCK COUNT FEATURES...
+// table returns the target arguments of the device-mapper table: META CACHE ORIGIN BLOCK COUNT FEATURES...
 // POLICY COUNT ARGUMENTS...
 func table(v *link.Volume, lower layer.Device) (string, error) {
 	block, err := blockSectors(v.Props)
@@ -144,28 +143,29 @@ func table(v *link.Volume, lower layer.Device) (string, error) {
 	if mode == "" {
 		mode = "writethrough"
 	}
-	words := []string{lower.Parts[suffixMeta].Path, lower.Parts[suffixCache].Path, lower.Path, strconv.FormatInt(block, 10)}
+	fields := []string{lower.Parts[suffixMeta].Path, lower.Parts[suffixCache].Path, lower.Path, strconv.FormatInt(block, 10)}
 	for key, word := range map[string]string{keyMode: mode, keyPolicy: policy(v.Props)} {
 		if !toolopt.IsKeyword(word) {
-			return "", devmapper.BadProperty(key, word, "one word, such as writethrough or smq")
+			return "", devmapper.BadProperty(key, word, "a single word, such as writethrough or smq")
 		}
 	}
-	given, err := namespace(v.Props, "Cache/Features/", false)
+	extraFeatures, err := propertyArgs(v.Props, "Cache/Features/", false)
 	if err != nil {
 		return "", err
 	}
-	features := append([]string{mode}, given...)
-	words = append(append(words, strconv.Itoa(len(features))), features...)
-	args, err := namespace(v.Props, "Cache/Policy/", true)
+	features := append([]string{mode}, extraFeatures...)
+	fields = append(append(fields, strconv.Itoa(len(features))), features...)
+	args, err := propertyArgs(v.Props, "Cache/Policy/", true)
 	if err != nil {
 		return "", err
 	}
-	words = append(append(words, policy(v.Props), strconv.Itoa(len(args))), args...)
-	return strings.Join(words, " "), nil
+	fields = append(append(fields, policy(v.Props), strconv.Itoa(len(args))), args...)
+	return strings.Join(fields, " "), nil
 }
 
-// namespace gives the names below a prefix, sorted, with their values where wanted.
-func namespace(props map[string]string, prefix string, values bool) ([]string, error) {
+// propertyArgs returns the sorted names of the properties under prefix. If withValues is set, each name is
+// followed by its value.
+func propertyArgs(props map[string]string, prefix string, withValues bool) ([]string, error) {
 	var names, out []string
 	for k := range props {
 		if name, ok := strings.CutPrefix(k, prefix); ok && name != "" {
@@ -175,73 +175,73 @@ func namespace(props map[string]string, prefix string, values bool) ([]string, e
 	slices.Sort(names)
 	for _, n := range names {
 		value := props[prefix+n]
-		if !toolopt.IsKeyword(n) || values && !toolopt.IsKeyword(value) {
-			return nil, devmapper.BadProperty(prefix+n, value, "a whole number; the name is one word of small letters, digits and '_'")
+		if !toolopt.IsKeyword(n) || withValues && !toolopt.IsKeyword(value) {
+			return nil, devmapper.BadProperty(prefix+n, value, "an integer; the name must be a single word of lowercase letters, digits and '_'")
 		}
-		if out = append(out, n); values {
+		if out = append(out, n); withValues {
 			out = append(out, value)
 		}
 	}
 	return out, nil
 }
 
-// position finds the policy in a table: after META CACHE ORIGIN BLOCK and the
-// features.
-func position(words []string) (int, bool) {
-	if len(words) < 5 {
+// policyIndex returns the index of the policy in the table arguments. The policy follows META CACHE ORIGIN
+// BLOCK and the features.
+func policyIndex(fields []string) (int, bool) {
+	if len(fields) < 5 {
 		return 0, false
 	}
-	n, err := strconv.Atoi(words[4])
+	n, err := strconv.Atoi(fields[4])
 	at := 5 + n
-	return at, err == nil && n >= 0 && at < len(words)
+	return at, err == nil && n >= 0 && at < len(fields)
 }
 
-// outdated tells that a device was about to be taken down and is wanted again.
-func outdated(v *link.Volume, d devmapper.Device) bool {
-	at, ok := position(d.Table)
+// needsReload reports whether a device still uses the cleaner policy from a takedown that was canceled.
+func needsReload(v *link.Volume, d devmapper.Device) bool {
+	at, ok := policyIndex(d.Table)
 	return ok && d.Table[at] == cleaner && policy(v.Props) != cleaner
 }
 
-// dirty is the number of blocks that are not written back.
-func dirty(d devmapper.Device) (int64, error) {
+// dirtyBlocks returns the number of blocks that have not been written back.
+func dirtyBlocks(d devmapper.Device) (int64, error) {
 	const at = 10
 	if len(d.Status) <= at {
-		return 0, fmt.Errorf("the state of %s is not known: '%s'", d.Name, strings.Join(d.Status, " "))
+		return 0, fmt.Errorf("cannot parse the status of %s: '%s'", d.Name, strings.Join(d.Status, " "))
 	}
 	n, err := strconv.ParseInt(d.Status[at], 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("the state of %s is not known: %w", d.Name, err)
+		return 0, fmt.Errorf("cannot parse the status of %s: %w", d.Name, err)
 	}
 	return n, nil
 }
 
-func trouble(d devmapper.Device) string {
+func failureReason(d devmapper.Device) string {
 	if len(d.Status) > 0 && (d.Status[0] == "Fail" || d.Status[0] == "Error") {
-		return fmt.Sprintf("the kernel has given the cache %s up: %s", d.Name, d.Status[0])
+		return fmt.Sprintf("the kernel reports cache %s as failed: %s", d.Name, d.Status[0])
 	}
 	if slices.Contains(d.Status, "needs_check") || slices.Contains(d.Status, "ro") {
-		return fmt.Sprintf("the metadata of the cache %s is damaged and read-only; it needs cache_check or cache_repair", d.Name)
+		return fmt.Sprintf("the metadata of cache %s is damaged and read-only; run cache_check or cache_repair", d.Name)
 	}
 	return ""
 }
 
-// drain changes to the policy that writes everything back, and waits until it has.
-func drain(d devmapper.Device) (devmapper.Drained, error) {
-	left, err := dirty(d)
+// drain switches to the cleaner policy and waits until it has written back all dirty blocks.
+func drain(d devmapper.Device) (devmapper.DrainState, error) {
+	dirty, err := dirtyBlocks(d)
 	if err != nil {
-		return devmapper.Drained{}, err
+		return devmapper.DrainState{}, err
 	}
-	if left == 0 {
-		return devmapper.Drained{Clean: true}, nil
+	if dirty == 0 {
+		return devmapper.DrainState{Clean: true}, nil
 	}
-	at, ok := position(d.Table)
+	at, ok := policyIndex(d.Table)
 	if !ok {
-		return devmapper.Drained{}, fmt.Errorf("the table of %s is not known: '%s'", d.Name, strings.Join(d.Table, " "))
+		return devmapper.DrainState{}, fmt.Errorf("cannot parse the table of %s: '%s'", d.Name, strings.Join(d.Table, " "))
 	}
 	if d.Table[at] == cleaner {
-		return devmapper.Drained{Waiting: fmt.Sprintf("%d blocks of the cache %s are yet to be written back.", left, d.Name)}, nil
+		return devmapper.DrainState{Waiting: fmt.Sprintf("%d blocks of cache %s still have to be written back.", dirty, d.Name)}, nil
 	}
-	words := append(slices.Clone(d.Table[:at]), cleaner, "0")
-	table := fmt.Sprintf("0 %d cache %s", d.Sectors, strings.Join(words, " "))
-	return devmapper.Drained{Steps: devmapper.Reload("write the cache of "+d.Name+" back", d.Name, table)}, nil
+	fields := append(slices.Clone(d.Table[:at]), cleaner, "0")
+	table := fmt.Sprintf("0 %d cache %s", d.Sectors, strings.Join(fields, " "))
+	return devmapper.DrainState{Steps: devmapper.Reload("write back the cache of "+d.Name, d.Name, table)}, nil
 }

@@ -22,13 +22,13 @@ func TestTable(t *testing.T) {
 	}
 	for _, bad := range []string{"63", "65", "2097216", "big"} {
 		if _, err := table(&link.Volume{Props: map[string]string{keyBlock: bad}}, lower); err == nil || !strings.Contains(err.Error(), keyBlock) {
-			t.Errorf("block size %s: error %v, want one that names the property", bad, err)
+			t.Errorf("block size %s: error %v does not name the property", bad, err)
 		}
 	}
 }
 
-// TestMetadataIsLargeEnough: a large cache with small blocks gets more metadata than
-// the default.
+// TestMetadataIsLargeEnough checks that a large cache with small blocks gets more than the default amount of
+// metadata.
 func TestMetadataIsLargeEnough(t *testing.T) {
 	const cacheKiB = 1 << 30
 	parts, err := New().Parts(nil, &link.Volume{Props: map[string]string{"Cache/Cachesize": "1073741824", keyBlock: "64"}}, cacheKiB)
@@ -40,8 +40,8 @@ func TestMetadataIsLargeEnough(t *testing.T) {
 	}
 }
 
-// TestDrain: what the kernel says decides, and what it does not say is no reason to
-// remove anything.
+// TestDrain checks that only the kernel's status decides whether a cache is clean. An unknown status is never
+// a reason to remove the device.
 func TestDrain(t *testing.T) {
 	status := func(dirty, policy string) devmapper.Device {
 		return devmapper.Device{Name: "c", Sectors: 8, Table: strings.Fields("1:1 1:2 1:3 4096 1 writeback " + policy + " 0"),
@@ -54,30 +54,31 @@ func TestDrain(t *testing.T) {
 		waiting string
 		fails   bool
 	}{
-		"clean":      {d: status("0", "smq"), clean: true},
-		"dirty":      {d: status("3", "smq"), steps: 2},
-		"under way":  {d: status("3", cleaner), waiting: "3 blocks"},
-		"not known":  {d: devmapper.Device{Name: "c", Status: []string{"Fail"}}, fails: true},
-		"not parsed": {d: status("x", "smq"), fails: true},
+		"clean":             {d: status("0", "smq"), clean: true},
+		"dirty":             {d: status("3", "smq"), steps: 2},
+		"in progress":       {d: status("3", cleaner), waiting: "3 blocks"},
+		"unknown status":    {d: devmapper.Device{Name: "c", Status: []string{"Fail"}}, fails: true},
+		"unparsable status": {d: status("x", "smq"), fails: true},
 	} {
 		got, err := drain(c.d)
-		if got.Clean != c.clean || len(got.Steps) != c.steps || !strings.HasPrefix(got.Waiting, c.waiting) || (err != nil) != c.fails {
+		matches := got.Clean == c.clean && len(got.Steps) == c.steps && strings.HasPrefix(got.Waiting, c.waiting)
+		if !matches || (err != nil) != c.fails {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 	}
-	if trouble(status("0", "smq")) != "" || trouble(devmapper.Device{Status: []string{"Fail"}}) == "" {
-		t.Error("trouble is not told from health")
+	if failureReason(status("0", "smq")) != "" || failureReason(devmapper.Device{Status: []string{"Fail"}}) == "" {
+		t.Error("failureReason does not distinguish a failed cache from a healthy one")
 	}
 }
 
-// TestMagic: the bytes are those that the kernel writes.
+// TestMagic checks hasMagic against the bytes that the kernel writes.
 func TestMagic(t *testing.T) {
 	head := make([]byte, 4096)
-	if magic(head) {
-		t.Error("an empty device is taken for used metadata")
+	if hasMagic(head) {
+		t.Error("an empty device is recognized as initialized metadata")
 	}
 	copy(head[32:], []byte{0x03, 0xc4, 0x18, 0, 0, 0, 0, 0})
-	if !magic(head) {
-		t.Error("the kernel's superblock is not known")
+	if !hasMagic(head) {
+		t.Error("the kernel's superblock is not recognized")
 	}
 }

@@ -12,109 +12,110 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// leaving is the order to delete a replica whose data stays on another node.
-func (b *bench) leaving() layer.Input {
+// deleteKeepingRemoteData returns the input that deletes a replica whose data remains on another node.
+func (b *fixture) deleteKeepingRemoteData() layer.Input {
 	up := b.input(false, false)
 	in := b.input(true, false)
-	in.Volumes[0].Delete, in.Volumes[0].Elsewhere = true, true
+	in.Volumes[0].Delete, in.Volumes[0].DataElsewhere = true, true
 	in.Lower = map[int]layer.Device{0: {Parts: up.Lower[0].Parts}}
 	return in
 }
 
-// TestDataElsewhere: a cache whose data stays elsewhere is given up after it was written
-// back, and then not taken for one that may hold data.
+// TestDataElsewhere checks that a cache whose data remains on another node is discarded after it has been
+// written back, and is then no longer assumed to hold data.
 func TestDataElsewhere(t *testing.T) {
-	each(t, func(t *testing.T, b *bench) {
-		b.must(b.m, b.input(false, true))
+	forEachLayer(t, func(t *testing.T, b *fixture) {
+		b.mustSettle(b.m, b.input(false, true))
 		b.write("precious")
-		out := b.must(b.m, b.leaving())
+		out := b.mustSettle(b.m, b.deleteKeepingRemoteData())
 		if !out.Released[0] || len(out.Goals) > 0 {
 			t.Errorf("released %v, goals %v", out.Released, out.Goals)
 		}
 		if got := b.m.Mark("/dev/vdb", simhost.MarkData); got != "precious" {
-			t.Errorf("the slow device has %q", got)
+			t.Errorf("the origin device has %q", got)
 		}
 	})
 }
 
-// TestNotStartedHoldsData: a cache that does not run is not released as long as its
-// superblock is there, can not be read, or nobody knows.
-func TestNotStartedHoldsData(t *testing.T) {
-	each(t, func(t *testing.T, b *bench) {
-		b.must(b.m, b.input(false, true))
+// TestStoppedCacheIsNotReleased checks that a cache that is not running is not released while its superblock
+// is present, unreadable or unknown.
+func TestStoppedCacheIsNotReleased(t *testing.T) {
+	forEachLayer(t, func(t *testing.T, b *fixture) {
+		b.mustSettle(b.m, b.input(false, true))
 		b.write("precious")
 		b.m.PowerLoss(0)
 		p := b.m.Process()
-		revives := func(when string, in layer.Input) {
-			out, err := b.look(p, in)
-			if err != nil || out.Goals[0] != layer.GoalDrain || out.Released[0] || len(out.Steps) > 0 {
+		wantDrainGoal := func(when string, in layer.Input) {
+			out, err := b.planOnce(p, in)
+			requestsDrain := out.Goals[0] == layer.GoalDrain && !out.Released[0] && len(out.Steps) == 0
+			if err != nil || !requestsDrain {
 				t.Errorf("%s: goals %v, released %v, steps %v, %v", when, out.Goals, out.Released, out.Steps, err)
 			}
 		}
-		revives("after a power loss", b.leaving())
-		in := b.leaving()
+		wantDrainGoal("after a power loss", b.deleteKeepingRemoteData())
+		in := b.deleteKeepingRemoteData()
 		for s, d := range in.Lower[0].Parts {
 			d.Path, d.Present = "", false
 			in.Lower[0].Parts[s] = d
 		}
-		revives("with parts that are not attached", in)
+		wantDrainGoal("with inactive cache devices", in)
 		in.Released = map[int]bool{0: true}
-		if out, err := b.look(p, in); err != nil || !out.Released[0] {
-			t.Errorf("released before: %+v, %v", out, err)
+		if out, err := b.planOnce(p, in); err != nil || !out.Released[0] {
+			t.Errorf("already released: %+v, %v", out, err)
 		}
-		in = b.leaving()
+		in = b.deleteKeepingRemoteData()
 		in.Lower[0] = layer.Device{}
-		_, err := b.look(p, in)
-		layertest.Refused(t, err, "not known whether")
-		in = b.leaving()
+		_, err := b.planOnce(p, in)
+		layertest.WantError(t, err, "unknown whether")
+		in = b.deleteKeepingRemoteData()
 		in.Lower[0] = layer.Device{Parts: map[string]layer.Device{}}
 		for s := range b.suffixes {
 			in.Lower[0].Parts[s] = layer.Device{}
 		}
-		if out, err := b.look(p, in); err != nil || !out.Released[0] {
-			t.Errorf("without any part: %+v, %v", out, err)
+		if out, err := b.planOnce(p, in); err != nil || !out.Released[0] {
+			t.Errorf("without cache devices: %+v, %v", out, err)
 		}
 	})
 }
 
-// TestVolumeGoesEverywhere: what is in the cache of a volume that its target deletes at the
-// same time is not written back: the target may be without it by now.
-func TestVolumeGoesEverywhere(t *testing.T) {
-	each(t, func(t *testing.T, b *bench) {
-		b.must(b.m, b.input(false, true))
-		b.write("of no use")
-		in := b.leaving()
-		in.Volumes[0].Elsewhere = false
+// TestClusterWideDeletionSkipsWriteback checks that the cache of a volume that the NVMe target is also
+// deleting is not written back, because the volume may already be gone from the target.
+func TestClusterWideDeletionSkipsWriteback(t *testing.T) {
+	forEachLayer(t, func(t *testing.T, b *fixture) {
+		b.mustSettle(b.m, b.input(false, true))
+		b.write("obsolete")
+		in := b.deleteKeepingRemoteData()
+		in.Volumes[0].DataElsewhere = false
 		in.Resource.NVMe = &link.NVMe{Initiator: true}
-		out, err := b.look(b.m, in)
+		out, err := b.planOnce(b.m, in)
 		if err != nil || len(out.Steps) != 1 || !strings.HasPrefix(out.Steps[0].String(), "dmsetup remove") {
 			t.Errorf("steps %v, %v", out.Steps, err)
 		}
 		in.Resource.Delete = true
-		if out, err = b.look(b.m, in); err != nil || len(out.Steps) == 1 {
-			t.Errorf("when the replica goes: steps %v, %v", out.Steps, err)
+		if out, err = b.planOnce(b.m, in); err != nil || len(out.Steps) == 1 {
+			t.Errorf("when only the replica is deleted: steps %v, %v", out.Steps, err)
 		}
 	})
 }
 
-// TestBrokenCacheIsKept: a cache that cannot be written back is given up with its data,
-// and kept where the data stays elsewhere.
+// TestBrokenCacheIsKept checks that a cache that cannot be written back is removed if its data is being
+// destroyed, but kept if the data remains on another node.
 func TestBrokenCacheIsKept(t *testing.T) {
-	b := benches()["writecache"](t)
+	b := fixtures()["writecache"](t)
 	for _, elsewhere := range []bool{false, true} {
-		in := b.leaving()
-		in.Volumes[0].Elsewhere = elsewhere
+		in := b.deleteKeepingRemoteData()
+		in.Volumes[0].DataElsewhere = elsewhere
 		in.Observed = map[string]devmapper.Device{"linstor_writecache_r_00000": {Name: "linstor_writecache_r_00000", UUID: "HOLDFAST-WRITECACHE-u-0",
 			Sectors: 1 << 20, Table: []string{"s", "/dev/vdb", "/dev/vdc", "4096", "0"}, Status: []string{"5", "1000", "900", "0"}}}
 		out, err := writecache.New().Plan(in)
 		if !elsewhere && (err != nil || len(out.Steps) != 1) {
-			t.Errorf("with its data it goes: %v, %v", out.Steps, err)
+			t.Errorf("want a single removal step if the data is destroyed: %v, %v", out.Steps, err)
 		}
 		if elsewhere && len(out.Steps) > 0 {
 			t.Errorf("steps %v", out.Steps)
 		}
 		if elsewhere {
-			layertest.Refused(t, err, "not written back")
+			layertest.WantError(t, err, "not written back")
 		}
 	}
 }

@@ -8,29 +8,30 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// complaints are what dmsetup says when the kernel refuses something.
-var complaints = []struct {
-	words   string
+// knownErrors maps error output of dmsetup to explanations.
+var knownErrors = []struct {
+	match   string
 	code    v1.Code
 	message string
 	fix     string
 }{
-	{"Device or resource busy", v1.FailInUse, "The cached device or one of the devices below it is in use.", "Unmount it or stop what uses it."},
-	{"unknown target type", v1.FailSatelliteDoesNotSupportLayer, "The kernel does not know the cache's target.", "Load its module (modprobe), or install the kernel package that has it."},
-	{"Invalid argument", v1.FailInvalidProp, "The kernel refuses the options of the cache.", "Look at the kernel's log (dmesg) for the reason, and at the properties of the cache."},
-	{"No space left", v1.FailNotEnoughFreeSpace, "The device for the cache's metadata is too small.", "Set a larger size for it."},
-	{"Input/output error", v1.FailUnknownError, "A device below the cache cannot be read or written.", "Look at the kernel's log (dmesg)."},
+	{"Device or resource busy", v1.FailInUse, "The cached device or one of the devices below it is in use.", "Unmount it or stop the processes that use it."},
+	{"unknown target type", v1.FailSatelliteDoesNotSupportLayer, "The kernel does not support the device-mapper target of the cache.", "Load its module with modprobe, or install the kernel package that contains it."},
+	{"Invalid argument", v1.FailInvalidProp, "The kernel rejected the cache options.", "See the kernel log (dmesg) for the reason, and check the cache properties."},
+	{"No space left", v1.FailNotEnoughFreeSpace, "The cache metadata device is too small.", "Increase its size."},
+	{"Input/output error", v1.FailUnknownError, "A device below the cache cannot be read or written.", "See the kernel log (dmesg)."},
 }
 
-// Explain turns a complaint of dmsetup into a fault; nil where it means nothing.
+// Explain converts the error output of dmsetup into an error for the user. It returns nil if it does not
+// recognize the output.
 func (k *Kind) Explain(c hostio.Cmd, r hostio.Result) error {
 	if c.Argv[0] != "dmsetup" {
 		return nil
 	}
-	said := strings.TrimSpace(string(r.Stderr))
-	for _, known := range complaints {
-		if strings.Contains(said, known.words) {
-			return apierror.New(known.code, "%s", known.message).Because("dmsetup said: %s", strings.ReplaceAll(said, "\n", "; ")).Fix("%s", known.fix)
+	output := strings.TrimSpace(string(r.Stderr))
+	for _, known := range knownErrors {
+		if strings.Contains(output, known.match) {
+			return apierror.New(known.code, "%s", known.message).Because("dmsetup reported: %s", strings.ReplaceAll(output, "\n", "; ")).Fix("%s", known.fix)
 		}
 	}
 	return nil

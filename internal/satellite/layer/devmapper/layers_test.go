@@ -20,44 +20,44 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// bench is a machine with a slow disk and two fast ones, and a layer on it.
-type bench struct {
+// fixture is a simulated node with one origin disk, two cache disks and the layer under test.
+type fixture struct {
 	t     *testing.T
 	m     *simhost.Machine
 	l     layer.Layer
 	props map[string]string
-	// top is the device that the layer makes.
+	// top is the device that the layer creates.
 	top      string
 	suffixes map[string]string
-	// lowerKiB is the size of the slow device.
+	// lowerKiB is the size of the origin device.
 	lowerKiB int64
 	deleting bool
 }
 
-func benches() map[string]func(t *testing.T) *bench {
-	return map[string]func(t *testing.T) *bench{
-		"writecache": func(t *testing.T) *bench {
-			return newBench(t, writecache.New(), "/dev/mapper/linstor_writecache_r_00000", map[string]string{"Writecache/Size": "1%"},
+func fixtures() map[string]func(t *testing.T) *fixture {
+	return map[string]func(t *testing.T) *fixture{
+		"writecache": func(t *testing.T) *fixture {
+			return newFixture(t, writecache.New(), "/dev/mapper/linstor_writecache_r_00000", map[string]string{"Writecache/Size": "1%"},
 				map[string]string{".cache": "/dev/vdc"})
 		},
-		"cache": func(t *testing.T) *bench {
-			return newBench(t, cache.New(), "/dev/mapper/linstor_cache_r_00000", map[string]string{"Cache/OpMode": "writeback"},
+		"cache": func(t *testing.T) *fixture {
+			return newFixture(t, cache.New(), "/dev/mapper/linstor_cache_r_00000", map[string]string{"Cache/OpMode": "writeback"},
 				map[string]string{".dmcache_meta": "/dev/vdc", ".dmcache_cache": "/dev/vdd"})
 		},
 	}
 }
 
-func newBench(t *testing.T, l layer.Layer, top string, props, suffixes map[string]string) *bench {
+func newFixture(t *testing.T, l layer.Layer, top string, props, suffixes map[string]string) *fixture {
 	t.Helper()
 	m := simhost.NewMachine("n1")
 	simhost.NewCaches(m)
 	for i, d := range []string{"/dev/vdb", "/dev/vdc", "/dev/vdd"} {
 		m.AddDisk(d, fmt.Sprint("s", i), 1<<30)
 	}
-	return &bench{t: t, m: m, l: l, props: props, top: top, suffixes: suffixes, lowerKiB: 512 << 10}
+	return &fixture{t: t, m: m, l: l, props: props, top: top, suffixes: suffixes, lowerKiB: 512 << 10}
 }
 
-func (b *bench) input(down, mayMake bool) layer.Input {
+func (b *fixture) input(down, mayCreate bool) layer.Input {
 	v := link.Volume{Number: 0, UUID: "u-0", SizeKiB: b.lowerKiB, Props: b.props, Delete: b.deleting}
 	in := layer.Input{Resource: &link.Resource{Name: "r", UUID: "u", Volumes: []link.Volume{v}}, Volumes: []link.Volume{v}, Down: down, EntireResource: down}
 	if down {
@@ -67,174 +67,177 @@ func (b *bench) input(down, mayMake bool) layer.Input {
 	for s, p := range b.suffixes {
 		lower.Parts[s] = layer.Device{Path: p, SizeKiB: 1 << 20, Present: true}
 	}
-	in.Lower, in.MayCreate = map[int]layer.Device{0: lower}, map[int]bool{0: mayMake}
+	in.Lower, in.MayCreate = map[int]layer.Device{0: lower}, map[int]bool{0: mayCreate}
 	return in
 }
 
-func (b *bench) look(h hostio.Host, in layer.Input) (layer.Output, error) {
-	return layertest.Look(b.l, h, in)
+func (b *fixture) planOnce(h hostio.Host, in layer.Input) (layer.Output, error) {
+	return layertest.PlanOnce(b.l, h, in)
 }
 
-func (b *bench) settle(h hostio.Host, in layer.Input) (layer.Output, error) {
+func (b *fixture) settle(h hostio.Host, in layer.Input) (layer.Output, error) {
 	return layertest.Settle(b.t, b.l, h, in)
 }
 
-func (b *bench) must(h hostio.Host, in layer.Input) layer.Output {
+func (b *fixture) mustSettle(h hostio.Host, in layer.Input) layer.Output {
 	b.t.Helper()
-	return layertest.Must(b.t, b.l, h, in)
+	return layertest.MustSettle(b.t, b.l, h, in)
 }
 
-func (b *bench) write(value string) {
+func (b *fixture) write(value string) {
 	b.t.Helper()
 	if err := b.m.SetMark(b.top, simhost.MarkData, value); err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-func each(t *testing.T, test func(t *testing.T, b *bench)) {
+func forEachLayer(t *testing.T, test func(t *testing.T, b *fixture)) {
 	t.Helper()
-	all := benches()
+	all := fixtures()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		t.Run(name, func(t *testing.T) { test(t, all[name](t)) })
 	}
 }
 
-// TestUpWriteDown: what was written is on the slow device once the layer is gone.
+// TestUpWriteDown checks that written data is on the origin device after the layer is taken down.
 func TestUpWriteDown(t *testing.T) {
-	each(t, func(t *testing.T, b *bench) {
-		out := b.must(b.m, b.input(false, true))
+	forEachLayer(t, func(t *testing.T, b *fixture) {
+		out := b.mustSettle(b.m, b.input(false, true))
 		d := out.Devices[0]
-		if !out.Created[0] || !d.Present || d.Path != b.top || d.SizeKiB != b.lowerKiB || d.ZeroFilled {
-			t.Errorf("made %v, device %+v", out.Created[0], d)
+		provided := d.Present && d.Path == b.top && d.SizeKiB == b.lowerKiB
+		if !out.Created[0] || !provided || d.ZeroFilled {
+			t.Errorf("created %v, device %+v", out.Created[0], d)
 		}
 		b.write("precious")
 		if got := b.m.Mark("/dev/vdb", simhost.MarkData); got != "" {
-			t.Fatalf("the slow device has %q at once; this test would show nothing", got)
+			t.Fatalf("the origin device has %q immediately, so the test would prove nothing", got)
 		}
-		if out = b.must(b.m, b.input(true, false)); !out.Released[0] {
+		if out = b.mustSettle(b.m, b.input(true, false)); !out.Released[0] {
 			t.Error("not released")
 		}
 		if got := b.m.Mark("/dev/vdb", simhost.MarkData); got != "precious" {
-			t.Errorf("the slow device has %q after the layer was taken down", got)
+			t.Errorf("the origin device has %q after the layer was taken down", got)
 		}
 	})
 }
 
-// TestCrashAtEveryStep: wherever the satellite or the power fails, written data is
-// there afterwards, and the layer ends up as wanted.
+// TestCrashAtEveryStep checks that, after a crash or power loss at any step, no written data is lost and the
+// layer reaches the desired state.
 func TestCrashAtEveryStep(t *testing.T) {
 	for name, kind := range map[string]simhost.Kind{"crash": simhost.Crash, "power": simhost.Power, "hang": simhost.Hang, "unknown": simhost.Half} {
-		each(t, func(t *testing.T, fresh *bench) {
+		forEachLayer(t, func(t *testing.T, fresh *fixture) {
 			for n := range 6 {
-				b := benches()[strings.Split(fresh.top, "_")[1]](t)
+				b := fixtures()[strings.Split(fresh.top, "_")[1]](t)
 				b.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, Lost: -1}))
 				_, _ = b.settle(b.m.Process(), b.input(false, true))
 				b.m.SetFaults(nil)
-				b.must(b.m.Process(), b.input(false, true))
+				b.mustSettle(b.m.Process(), b.input(false, true))
 				b.write("precious")
 				b.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, Lost: -1}))
 				_, _ = b.settle(b.m.Process(), b.input(true, false))
 				b.m.SetFaults(nil)
-				// The order is taken back: the grant is there again, and must not cost the data.
-				b.must(b.m.Process(), b.input(false, true))
+				// The deletion is canceled. The create grant is present again and must not destroy the data.
+				b.mustSettle(b.m.Process(), b.input(false, true))
 				if got := b.m.Mark(b.top, simhost.MarkData); got != "precious" {
 					t.Fatalf("%s after change %d: the device has %q", name, n, got)
 				}
-				b.must(b.m.Process(), b.input(true, false))
+				b.mustSettle(b.m.Process(), b.input(true, false))
 				if got := b.m.Mark("/dev/vdb", simhost.MarkData); got != "precious" {
-					t.Fatalf("%s after change %d: the slow device has %q", name, n, got)
+					t.Fatalf("%s after change %d: the origin device has %q", name, n, got)
 				}
 			}
 		})
 	}
 }
 
-// TestPowerLossKeepsTheCache: after a boot the device comes back without any grant,
-// and with what was in the cache alone.
-func TestPowerLossKeepsTheCache(t *testing.T) {
-	each(t, func(t *testing.T, b *bench) {
-		b.must(b.m, b.input(false, true))
+// TestPowerLossPreservesCache checks that the device comes back after a reboot without a grant, including
+// data that was only in the cache.
+func TestPowerLossPreservesCache(t *testing.T) {
+	forEachLayer(t, func(t *testing.T, b *fixture) {
+		b.mustSettle(b.m, b.input(false, true))
 		b.write("precious")
 		b.m.PowerLoss(0)
 		p := b.m.Process()
-		out, err := b.look(p, b.input(false, false))
+		out, err := b.planOnce(p, b.input(false, false))
 		if err != nil || len(out.Steps) != 1 || out.Steps[0].Effect != provider.EffectAttach {
-			t.Fatalf("steps %v, error %v; want one that attaches", out.Steps, err)
+			t.Fatalf("steps %v, error %v; want a single attach step", out.Steps, err)
 		}
-		b.must(p, b.input(false, false))
+		b.mustSettle(p, b.input(false, false))
 		if got := b.m.Mark(b.top, simhost.MarkData); got != "precious" {
 			t.Errorf("the device has %q", got)
 		}
 	})
 }
 
-// TestLostCacheIsNoEmptyCache: a cache without its superblock is a loss that is told.
-func TestLostCacheIsNoEmptyCache(t *testing.T) {
-	each(t, func(t *testing.T, b *bench) {
+// TestLostCacheIsReported checks that a cache without a superblock is reported as an error instead of being
+// treated as empty.
+func TestLostCacheIsReported(t *testing.T) {
+	forEachLayer(t, func(t *testing.T, b *fixture) {
 		_, err := b.settle(b.m, b.input(false, false))
-		layertest.Refused(t, err, "superblock")
+		layertest.WantError(t, err, "superblock")
 		if b.m.DeviceSize(b.top) >= 0 {
 			t.Error("the device was started")
 		}
 	})
 }
 
-// TestPartsAreNeeded: without the cache the slow device is not offered.
-func TestPartsAreNeeded(t *testing.T) {
-	each(t, func(t *testing.T, b *bench) {
+// TestCacheDevicesAreRequired checks that the origin device is not provided without its cache.
+func TestCacheDevicesAreRequired(t *testing.T) {
+	forEachLayer(t, func(t *testing.T, b *fixture) {
 		for s := range b.suffixes {
 			in := b.input(false, true)
 			in.Lower[0].Parts[s] = layer.Device{}
-			out, err := b.look(b.m, in)
-			if err != nil || len(out.Steps) != 0 || len(out.Devices) != 0 || len(out.Waiting) != 1 {
+			out, err := b.planOnce(b.m, in)
+			onlyWaits := len(out.Steps) == 0 && len(out.Devices) == 0 && len(out.Waiting) == 1
+			if err != nil || !onlyWaits {
 				t.Errorf("without %s: %+v, %v", s, out, err)
 			}
 		}
 	})
 }
 
-// TestForeign: what bears the name without the identity is left alone.
+// TestForeign checks that a device with the same name but a different UUID is left untouched.
 func TestForeign(t *testing.T) {
-	each(t, func(t *testing.T, b *bench) {
-		b.must(b.m, b.input(false, true))
+	forEachLayer(t, func(t *testing.T, b *fixture) {
+		b.mustSettle(b.m, b.input(false, true))
 		other := b.input(false, true)
 		other.Volumes[0].UUID = "u-other"
-		_, err := b.look(b.m, other)
-		layertest.Refused(t, err, "UUID")
+		_, err := b.planOnce(b.m, other)
+		layertest.WantError(t, err, "UUID")
 		other = b.input(true, false)
 		other.Volumes[0].UUID = "u-other"
-		if out := b.must(b.m, other); !out.Released[0] || b.m.DeviceSize(b.top) < 0 {
-			t.Error("a device of another identity was removed, or blocks the deletion")
+		if out := b.mustSettle(b.m, other); !out.Released[0] || b.m.DeviceSize(b.top) < 0 {
+			t.Error("a foreign device was removed or blocks the deletion")
 		}
 	})
 }
 
-// TestInUse: an open device is not taken down.
+// TestInUse checks that an open device is not taken down.
 func TestInUse(t *testing.T) {
-	each(t, func(t *testing.T, b *bench) {
-		b.must(b.m, b.input(false, true))
+	forEachLayer(t, func(t *testing.T, b *fixture) {
+		b.mustSettle(b.m, b.input(false, true))
 		if err := b.m.Mount(b.top, "/mnt"); err != nil {
 			t.Fatal(err)
 		}
 		_, err := b.settle(b.m, b.input(true, false))
-		layertest.Refused(t, err, "open")
+		layertest.WantError(t, err, "open")
 	})
 }
 
-// TestGrow: a grown slow device grows the cached one, and its data stays.
+// TestGrow checks that growing the origin device grows the cached device and preserves its data.
 func TestGrow(t *testing.T) {
-	each(t, func(t *testing.T, b *bench) {
-		b.must(b.m, b.input(false, true))
+	forEachLayer(t, func(t *testing.T, b *fixture) {
+		b.mustSettle(b.m, b.input(false, true))
 		b.write("precious")
 		b.lowerKiB *= 2
-		out := b.must(b.m, b.input(false, false))
+		out := b.mustSettle(b.m, b.input(false, false))
 		if got := b.m.Mark(b.top, simhost.MarkData); out.Devices[0].SizeKiB != b.lowerKiB || got != "precious" {
 			t.Errorf("size %d, data %q", out.Devices[0].SizeKiB, got)
 		}
 	})
 }
 
-// TestCommands are the command lines, word by word.
+// TestCommands checks the exact command lines.
 func TestCommands(t *testing.T) {
 	want := map[string][]string{
 		"writecache": {
@@ -248,10 +251,10 @@ func TestCommands(t *testing.T) {
 			"dmsetup resume linstor_cache_r_00000",
 		},
 	}
-	each(t, func(t *testing.T, b *bench) {
+	forEachLayer(t, func(t *testing.T, b *fixture) {
 		var got []string
-		note := func(in layer.Input) {
-			out, err := b.look(b.m, in)
+		record := func(in layer.Input) {
+			out, err := b.planOnce(b.m, in)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -259,21 +262,21 @@ func TestCommands(t *testing.T) {
 				got = append(got, s.String())
 			}
 		}
-		note(b.input(false, true))
-		b.must(b.m, b.input(false, true))
+		record(b.input(false, true))
+		b.mustSettle(b.m, b.input(false, true))
 		b.write("precious")
-		note(b.input(true, false))
+		record(b.input(true, false))
 		if diff := cmp.Diff(want[strings.Split(b.top, "_")[1]], got); diff != "" {
 			t.Error(diff)
 		}
 	})
 }
 
-// TestSupport: a node without the tool or the module says what is missing.
+// TestSupport checks that a missing tool or module is reported.
 func TestSupport(t *testing.T) {
-	each(t, func(t *testing.T, b *bench) {
+	forEachLayer(t, func(t *testing.T, b *fixture) {
 		if s := b.l.Support(context.Background(), b.m); len(s.Reasons) > 0 {
-			t.Errorf("reasons on a good node: %v", s.Reasons)
+			t.Errorf("unexpected reasons on a supported node: %v", s.Reasons)
 		}
 		b.m.Uninstall("modprobe")
 		b.m.Uninstall("dmsetup")

@@ -13,103 +13,105 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Kind is one kind of cached device.
+// Kind describes one type of device-mapper cache.
 type Kind struct {
 	Layer v1.LayerType
-	// Target is the name of the kernel's target, Module that of its module.
+	// Target is the name of the device-mapper target, and Module is the name of its kernel module.
 	Target, Module string
-	// Prefix begins the names of the devices, Mark their UUIDs.
-	Prefix, Mark string
-	// Suffixes are the parts that a device is made with; the superblock is on the first.
+	// Prefix is the prefix of the device names, and UUIDPrefix is the prefix of their UUIDs.
+	Prefix, UUIDPrefix string
+	// Suffixes name the auxiliary devices that the cache consists of. The superblock is on the first.
 	Suffixes []string
-	// Magic tells whether 4 KiB are the target's superblock.
-	Magic func(head []byte) bool
-	// Start is the sector of the first part at which the superblock is.
+	// HasMagic reports whether a 4 KiB block is the target's superblock.
+	HasMagic func(header []byte) bool
+	// Start returns the sector of the superblock on the first auxiliary device.
 	Start func(v *link.Volume) (int64, error)
-	// Table is the wanted table, without size and target.
+	// Table returns the desired table, without the size and the target name.
 	Table func(v *link.Volume, lower layer.Device) (string, error)
-	// Drain brings a running device to where it can be removed without loss.
-	Drain func(d Device) (Drained, error)
-	// Outdated tells whether a running device needs its table anew; nil for never.
-	Outdated func(v *link.Volume, d Device) bool
-	// Trouble says what the kernel reports to be wrong with a device; empty for nothing.
-	Trouble func(d Device) string
+	// Drain plans the writeback that allows removing a running device without data loss.
+	Drain func(d Device) (DrainState, error)
+	// NeedsReload reports whether the table of a running device must be reloaded. It may be nil.
+	NeedsReload func(v *link.Volume, d Device) bool
+	// FailureReason returns the problem that the kernel reports for a device, or "" if there is none.
+	FailureReason func(d Device) string
 }
 
-// Drained is how far a cache is written back.
-type Drained struct {
-	// Steps write back; the device may be removed right after them if Clean is set.
+// DrainState describes the progress of writing back a cache.
+type DrainState struct {
+	// Steps write the cache back. If Clean is set, the device may be removed immediately after them.
 	Steps []provider.Step
 	Clean bool
-	// Waiting says what is waited for while it is not clean.
+	// Waiting describes what remains to be done while the cache is not clean.
 	Waiting string
 }
 
-// state is what is at the beginning of a cache.
-type state int
+// headerState classifies the content at the start of a cache device.
+type headerState int
 
 const (
-	blank state = iota
-	used
-	other
+	headerBlank headerState = iota
+	headerUsed
+	headerForeign
 )
 
-// Name is the name of a volume's device: linstor_cache_rsc_00000.
+// Name returns the name of a volume's device, such as linstor_cache_rsc_00000.
 func (k *Kind) Name(resource string, volume int) string {
 	return fmt.Sprintf("%s%s_%05d", k.Prefix, resource, volume)
 }
 
-// Probe looks at the superblocks of caches whose devices do not run; when they are taken
-// down, where the data outlives the replica.
-func (k *Kind) Probe(ctx context.Context, h hostio.Host, in layer.Input) (map[int]state, error) {
-	out := map[int]state{}
+// Probe reads the superblocks of caches whose devices are not running. When taking down, it does so only if
+// the data outlives the replica.
+func (k *Kind) Probe(ctx context.Context, h hostio.Host, in layer.Input) (map[int]headerState, error) {
+	out := map[int]headerState{}
 	seen, _ := in.Observed.(map[string]Device)
 	for i := range in.Volumes {
 		v := &in.Volumes[i]
 		part := in.Lower[v.Number].Parts[k.Suffixes[0]]
-		if _, runs := seen[k.Name(in.Resource.Name, v.Number)]; runs || !part.Present || in.Down && !v.Elsewhere {
+		_, running := seen[k.Name(in.Resource.Name, v.Number)]
+		discardsData := in.Down && !v.DataElsewhere
+		if running || !part.Present || discardsData {
 			continue
 		}
 		sector, err := k.Start(v)
 		if err != nil {
 			return nil, err
 		}
-		head, err := Head(ctx, h, part.Path, sector)
+		header, err := ReadHeader(ctx, h, part.Path, sector)
 		if err != nil {
 			return nil, err
 		}
-		out[v.Number] = other
+		out[v.Number] = headerForeign
 		switch {
-		case k.Magic(head):
-			out[v.Number] = used
-		case !slices.ContainsFunc(head, func(b byte) bool { return b != 0 }):
-			out[v.Number] = blank
+		case k.HasMagic(header):
+			out[v.Number] = headerUsed
+		case !slices.ContainsFunc(header, func(b byte) bool { return b != 0 }):
+			out[v.Number] = headerBlank
 		}
 	}
 	return out, nil
 }
 
-// Plan is the plan of a cache layer.
+// Plan implements layer.Layer's Plan method for a cache layer.
 func (k *Kind) Plan(in layer.Input) (layer.Output, error) {
 	seen, ok := in.Observed.(map[string]Device)
 	if !ok {
-		return layer.Output{}, fmt.Errorf("plan layer %s: nothing was observed", k.Layer)
+		return layer.Output{}, fmt.Errorf("cannot plan the %s layer without a scan result", k.Layer)
 	}
-	p := &planner{Kind: k, in: in, seen: seen, out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
+	p := &planner{Kind: k, in: in, devices: seen, out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
 		Released: map[int]bool{}, Created: map[int]bool{}, Goals: layer.Goals{}}}
-	p.heads, _ = in.Probed.(map[int]state)
+	p.headers, _ = in.Probed.(map[int]headerState)
 	err := layer.PlanEach(in, &p.out, p.up, p.down, func(v *link.Volume) bool {
-		return p.seen[k.Name(in.Resource.Name, v.Number)].Open > 0
+		return p.devices[k.Name(in.Resource.Name, v.Number)].Open > 0
 	})
 	return p.out, err
 }
 
 type planner struct {
 	*Kind
-	in    layer.Input
-	seen  map[string]Device
-	heads map[int]state
-	out   layer.Output
+	in      layer.Input
+	devices map[string]Device
+	headers map[int]headerState
+	out     layer.Output
 }
 
 func (p *planner) add(v *link.Volume, steps ...provider.Step) {
@@ -122,63 +124,63 @@ func (p *planner) wait(format string, args ...any) {
 	p.out.Waiting = append(p.out.Waiting, fmt.Sprintf(format, args...))
 }
 
-func (p *planner) uuid(v *link.Volume) string { return p.Mark + v.UUID }
+func (p *planner) uuid(v *link.Volume) string { return p.UUIDPrefix + v.UUID }
 
-func (p *planner) fault(v *link.Volume, format string, args ...any) *apierror.Fault {
-	return apierror.New(v1.FailInvalidResourceState, "The layer %s of volume %d of resource '%s' cannot be used.", p.Layer, v.Number, p.in.Resource.Name).
+func (p *planner) stateError(v *link.Volume, format string, args ...any) *apierror.Fault {
+	return apierror.New(v1.FailInvalidResourceState, "Cannot use the %s layer of volume %d of resource '%s'.", p.Layer, v.Number, p.in.Resource.Name).
 		Because(format, args...).Ref("RscDfn", p.in.Resource.Name)
 }
 
-// foreign refuses a device that bears the name but not the identity.
-func (p *planner) foreign(v *link.Volume, d Device) error {
+// checkOwnership rejects a device that has the volume's name but not its UUID.
+func (p *planner) checkOwnership(v *link.Volume, d Device) error {
 	if d.UUID == p.uuid(v) {
 		return nil
 	}
-	return apierror.New(v1.FailExistsVolume, "The device %s%s is not that of volume %d of resource '%s'.", Dir, d.Name, v.Number, p.in.Resource.Name).
-		Because("its UUID in the device mapper is '%s', and '%s' is wanted", d.UUID, p.uuid(v)).
-		Fix("Rename or remove that device if nothing needs it, or use another name for the resource.").Ref("RscDfn", p.in.Resource.Name)
+	return apierror.New(v1.FailExistsVolume, "The device %s%s does not belong to volume %d of resource '%s'.", Dir, d.Name, v.Number, p.in.Resource.Name).
+		Because("its device-mapper UUID is '%s' instead of '%s'", d.UUID, p.uuid(v)).
+		Fix("If that device is not needed, rename or remove it. Otherwise, use another name for the resource.").Ref("RscDfn", p.in.Resource.Name)
 }
 
 // up brings one volume up.
 func (p *planner) up(v *link.Volume) error {
 	name := p.Name(p.in.Resource.Name, v.Number)
 	lower := p.in.Lower[v.Number]
-	d, runs := p.seen[name]
-	if runs {
-		if err := p.foreign(v, d); err != nil {
+	d, running := p.devices[name]
+	if running {
+		if err := p.checkOwnership(v, d); err != nil {
 			return err
 		}
-		return p.running(v, d, lower)
+		return p.updateRunning(v, d, lower)
 	}
-	if lower.Planned || p.in.Preview && p.foreseen(lower) {
-		return p.foresee(v, lower)
+	if lower.Planned || p.in.Preview && p.hasPlannedParts(lower) {
+		return p.preview(v, lower)
 	}
-	if missing := p.missing(lower); missing != "" {
-		p.wait("%s of volume %d is not there yet.", missing, v.Number)
+	if missing := p.missingDevice(lower); missing != "" {
+		p.wait("%s of volume %d does not exist yet.", missing, v.Number)
 		return nil
 	}
 	return p.start(v, name, lower)
 }
 
-// missing names a device that is needed and not there; empty for none.
-func (p *planner) missing(lower layer.Device) string {
+// missingDevice describes a required device that does not exist, or returns "" if all exist.
+func (p *planner) missingDevice(lower layer.Device) string {
 	if !lower.Present {
-		return "The device below the layer " + string(p.Layer)
+		return "The device below layer " + string(p.Layer)
 	}
 	for _, s := range p.Suffixes {
 		if !lower.Parts[s].Present {
-			return "The part " + s
+			return "The auxiliary device " + s
 		}
 	}
 	return ""
 }
 
-func (p *planner) foreseen(lower layer.Device) bool {
+func (p *planner) hasPlannedParts(lower layer.Device) bool {
 	return slices.ContainsFunc(p.Suffixes, func(s string) bool { return lower.Parts[s].Planned })
 }
 
-// foresee says how a device will be started whose storage is yet to be made.
-func (p *planner) foresee(v *link.Volume, lower layer.Device) error {
+// preview plans the start of a device whose storage has not been created yet.
+func (p *planner) preview(v *link.Volume, lower layer.Device) error {
 	name := p.Name(p.in.Resource.Name, v.Number)
 	table, err := p.table(v, lower)
 	if err != nil {
@@ -197,25 +199,25 @@ func (p *planner) table(v *link.Volume, lower layer.Device) (string, error) {
 	return fmt.Sprintf("0 %d %s %s", sectors(lower), p.Target, rest), nil
 }
 
-// sectors is the size of the device above; whole 4 KiB blocks only.
+// sectors returns the size of the cached device, rounded down to a multiple of 4 KiB.
 func sectors(lower layer.Device) int64 { return lower.SizeKiB * 2 &^ 7 }
 
-// start starts a device that does not run.
+// start starts a device that is not running.
 func (p *planner) start(v *link.Volume, name string, lower layer.Device) error {
 	table, err := p.table(v, lower)
 	if err != nil {
 		return err
 	}
-	head, looked := p.heads[v.Number]
-	if !looked {
-		return p.fault(v, "the beginning of its cache was not looked at").Fix("Nothing needs to be done; the satellite looks again.")
+	header, probed := p.headers[v.Number]
+	if !probed {
+		return p.stateError(v, "the header of its cache has not been read").Fix("No action is needed. The satellite retries automatically.")
 	}
 	effect := provider.EffectAttach
-	if head != used {
+	if header != headerUsed {
 		if !p.in.MayCreate[v.Number] {
-			return p.fault(v, "its cache %s has no superblock any more, and may have held data that was not written back",
+			return p.stateError(v, "its cache device %s has lost its superblock and may have held data that was not written back",
 				lower.Parts[p.Suffixes[0]].Path).
-				Fix("Find out who has overwritten the cache. If the data is really lost, delete the resource on this node and create it again.")
+				Fix("Find out what overwrote the cache. If the data is really lost, delete the resource on this node and recreate it.")
 		}
 		effect = provider.EffectCreate
 	}
@@ -223,22 +225,22 @@ func (p *planner) start(v *link.Volume, name string, lower layer.Device) error {
 	if err != nil {
 		return err
 	}
-	// Storage is made with zeroes at its beginning; further in may be what an
-	// earlier volume has left.
-	if head == other || sector > 0 && p.in.MayCreate[v.Number] && head != blank {
+	mayBeStale := sector > 0 && p.in.MayCreate[v.Number] && header != headerBlank
+	// New storage is zeroed at its start, but further in it may contain leftovers of an earlier volume.
+	if header == headerForeign || mayBeStale {
 		effect = provider.EffectCreate
-		p.add(v, ZeroHead(lower.Parts[p.Suffixes[0]].Path, sector))
+		p.add(v, ZeroHeader(lower.Parts[p.Suffixes[0]].Path, sector))
 	}
 	p.add(v, create(effect, name, p.uuid(v), table))
 	return nil
 }
 
-// running looks after a device that is there.
-func (p *planner) running(v *link.Volume, d Device, lower layer.Device) error {
+// updateRunning reports on a running device and updates it if necessary.
+func (p *planner) updateRunning(v *link.Volume, d Device, lower layer.Device) error {
 	if d.Sectors == 0 {
-		// A crash of dmsetup create leaves a device without a table, and it is removed.
+		// An interrupted dmsetup create leaves a device without a table. Remove it.
 		if d.Open > 0 {
-			return p.fault(v, "its device %s has no table and is open", d.Name).Fix("Find out with dmsetup info what uses it.")
+			return p.stateError(v, "its device %s has no table and is open", d.Name).Fix("Run dmsetup info to find out what is using it.")
 		}
 		p.add(v, remove(d.Name))
 		return nil
@@ -246,8 +248,8 @@ func (p *planner) running(v *link.Volume, d Device, lower layer.Device) error {
 	p.out.Created[v.Number] = true
 	rep := link.LayerReport{Layer: p.Layer, DevicePath: Dir + d.Name, BackingPath: lower.Path,
 		AllocatedKiB: lower.AllocatedKiB, UsableKiB: d.Sectors / 2, DiskState: "Created"}
-	trouble := p.Trouble(d)
-	if trouble != "" {
+	failure := p.FailureReason(d)
+	if failure != "" {
 		rep.DiskState = "Failed"
 	}
 	p.out.Volumes[v.Number] = rep
@@ -258,9 +260,9 @@ func (p *planner) running(v *link.Volume, d Device, lower layer.Device) error {
 	}
 	p.out.Devices[v.Number] = dev
 	switch {
-	case trouble != "":
-		return p.fault(v, "%s", trouble).Fix("Look at the kernel's log (dmesg) and at the devices below. The device is left as it is.")
-	case p.missing(lower) == "" && sectors(lower) > d.Sectors:
+	case failure != "":
+		return p.stateError(v, "%s", failure).Fix("See the kernel log (dmesg) and check the underlying devices. The device was left unchanged.")
+	case p.missingDevice(lower) == "" && sectors(lower) > d.Sectors:
 		table, err := p.table(v, lower)
 		if err != nil {
 			return err
@@ -271,13 +273,13 @@ func (p *planner) running(v *link.Volume, d Device, lower layer.Device) error {
 		p.out.Devices[v.Number] = dev
 		p.add(v, Reload(fmt.Sprintf("grow %s to %d KiB", d.Name, sectors(lower)/2), d.Name, table)...)
 	case d.Suspended:
-		p.add(v, resume("let "+d.Name+" go on", d.Name))
-	case p.missing(lower) == "" && p.Outdated != nil && p.Outdated(v, d):
+		p.add(v, resume("resume "+d.Name, d.Name))
+	case p.missingDevice(lower) == "" && p.NeedsReload != nil && p.NeedsReload(v, d):
 		table, err := p.table(v, lower)
 		if err != nil {
 			return err
 		}
-		p.add(v, Reload("let "+d.Name+" cache again", d.Name, table)...)
+		p.add(v, Reload("restore the cache policy of "+d.Name, d.Name, table)...)
 	}
 	return nil
 }

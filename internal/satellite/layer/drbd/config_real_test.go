@@ -13,59 +13,59 @@ import (
 	drbdlayer "github.com/holdfast-storage/holdfast/internal/satellite/layer/drbd"
 )
 
-// TestConfigReal lets the installed drbdadm read what is written for it.
+// TestConfigReal checks that the installed drbdadm accepts the rendered resource files.
 func TestConfigReal(t *testing.T) {
 	tools := realTools(t)
 	for _, c := range configCases() {
 		t.Run(c.name, func(t *testing.T) {
 			node, _ := c.res.LocalUname()
 			t.Setenv("__DRBD_NODE__", node)
-			accepted(t, t.TempDir(), config(t, c.res, tools), c.res)
+			checkAccepted(t, t.TempDir(), renderConfig(t, c.res, tools), c.res)
 			if tools.Utils.AtLeast(c.tools.Utils) {
-				accepted(t, t.TempDir(), config(t, c.res, c.tools), c.res)
+				checkAccepted(t, t.TempDir(), renderConfig(t, c.res, c.tools), c.res)
 			}
 		})
 	}
 }
 
-// accepted checks that drbdadm reads the file and would do what is meant.
-func accepted(t testing.TB, dir string, f drbdlayer.File, r drbdlayer.Resource) string {
+// checkAccepted checks that drbdadm parses the file and would run the expected commands.
+func checkAccepted(t testing.TB, dir string, f drbdlayer.File, r drbdlayer.Resource) string {
 	t.Helper()
-	out, why := admDryRun(t, dir, f, r)
-	if why != "" {
-		t.Fatalf("%s\n%s", why, f.Text)
+	out, problem := admDryRun(t, dir, f, r)
+	if problem != "" {
+		t.Fatalf("%s\n%s", problem, f.Text)
 	}
 	return out
 }
 
-func admDryRun(t testing.TB, dir string, f drbdlayer.File, r drbdlayer.Resource) (out, why string) {
+func admDryRun(t testing.TB, dir string, f drbdlayer.File, r drbdlayer.Resource) (out, problem string) {
 	path := filepath.Join(dir, "x.res")
 	if err := os.WriteFile(path, f.Text, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	node, id := r.LocalUname()
 	cmd := []string{"env", "__DRBD_NODE__=" + node, "drbdadm", "-c", path}
-	if _, said, code := tool(t, append(cmd, "dump", r.FullName())...); code != 0 {
-		return "", fmt.Sprintf("dump exits with %d: %s", code, said)
+	if _, stderr, code := runTool(t, append(cmd, "dump", r.FullName())...); code != 0 {
+		return "", fmt.Sprintf("dump exited with %d: %s", code, stderr)
 	}
-	out, said, code := tool(t, append(cmd, "-d", "adjust", r.FullName())...)
+	out, stderr, code := runTool(t, append(cmd, "-d", "adjust", r.FullName())...)
 	if code != 0 {
-		return "", fmt.Sprintf("adjust exits with %d: %s", code, said)
+		return "", fmt.Sprintf("adjust exited with %d: %s", code, stderr)
 	}
 	if want := fmt.Sprintf("new-resource %s %d", r.FullName(), id); !strings.Contains(out, want) {
-		return "", fmt.Sprintf("adjust does not %s:\n%s", want, out)
+		return "", fmt.Sprintf("adjust output is missing %s:\n%s", want, out)
 	}
-	disks, peers := r.Expectation()
+	disks, peers := r.ExpectedCounts()
 	if got := strings.Count(out, "drbdsetup attach "); got != disks {
 		return "", fmt.Sprintf("adjust attaches %d disks, want %d:\n%s", got, disks, out)
 	}
 	if got := strings.Count(out, "drbdsetup new-peer "); got != peers {
-		return "", fmt.Sprintf("adjust knows %d peers, want %d:\n%s", got, peers, out)
+		return "", fmt.Sprintf("adjust creates %d peers, want %d:\n%s", got, peers, out)
 	}
 	return out, ""
 }
 
-func TestConfigRealAny(t *testing.T) {
+func TestConfigRealRandomResources(t *testing.T) {
 	tools := realTools(t)
 	dir := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
@@ -74,8 +74,8 @@ func TestConfigRealAny(t *testing.T) {
 		if err != nil {
 			rt.Fatal(err)
 		}
-		if _, why := admDryRun(t, dir, f, r); why != "" {
-			rt.Fatalf("%s\n%s", why, f.Text)
+		if _, problem := admDryRun(t, dir, f, r); problem != "" {
+			rt.Fatalf("%s\n%s", problem, f.Text)
 		}
 	})
 }
@@ -113,14 +113,13 @@ func anyResource(rt *rapid.T) drbdlayer.Resource {
 	return r
 }
 
-// anyText is text as a user may set it, short enough for drbdadm.
+// anyText generates arbitrary user-supplied text that is short enough for drbdadm.
 func anyText(rt *rapid.T, label string) string {
 	return rapid.StringMatching(`[ -~äß€]{1,60}`).Draw(rt, label)
 }
 
-// TestResyncAfterReal: drbdadm understands an order of resyncs where it reads the files
-// of both resources, and leaves it out where it cannot find the other one. ADR 6 stands
-// on that.
+// TestResyncAfterReal checks that drbdadm applies resync-after if it reads the files of both resources, and
+// drops the option if it cannot find the other resource. ADR 6 depends on this behavior.
 func TestResyncAfterReal(t *testing.T) {
 	tools := realTools(t)
 	dir := t.TempDir()
@@ -142,19 +141,19 @@ func TestResyncAfterReal(t *testing.T) {
 		if err := os.WriteFile(path, text, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		out, _, code := tool(t, "env", "__DRBD_NODE__="+node, "drbdadm", "-c", path, "-d", "adjust", second.FullName())
+		out, _, code := runTool(t, "env", "__DRBD_NODE__="+node, "drbdadm", "-c", path, "-d", "adjust", second.FullName())
 		return out, code
 	}
-	a, b := config(t, first, tools), config(t, second, tools)
+	a, b := renderConfig(t, first, tools), renderConfig(t, second, tools)
 	if out, code := adjust(a, b); code != 0 || !strings.Contains(out, "--resync-after=1000") {
-		t.Errorf("both files: exits with %d:\n%s", code, out)
+		t.Errorf("with both files: exit code %d:\n%s", code, out)
 	}
 	second.Disk[0].Value = "gone/0"
-	if out, code := adjust(a, config(t, second, tools)); code == 0 && strings.Contains(out, "--resync-after") {
-		t.Errorf("a resource that is gone: drbdadm would do\n%s", out)
+	if out, code := adjust(a, renderConfig(t, second, tools)); code == 0 && strings.Contains(out, "--resync-after") {
+		t.Errorf("with a reference to a deleted resource: drbdadm would run\n%s", out)
 	}
 	second.Disk[0].Value = first.FullName() + "/0"
-	if out, code := adjust(config(t, second, tools)); code == 0 && strings.Contains(out, "--resync-after") {
-		t.Errorf("its own file alone: drbdadm would do\n%s", out)
+	if out, code := adjust(renderConfig(t, second, tools)); code == 0 && strings.Contains(out, "--resync-after") {
+		t.Errorf("with only the resource's own file: drbdadm would run\n%s", out)
 	}
 }

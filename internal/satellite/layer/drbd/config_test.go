@@ -13,10 +13,10 @@ import (
 )
 
 type configCase struct {
-	name  string
-	res   drbdlayer.Resource
-	tools drbd.Tools
-	warns int
+	name         string
+	res          drbdlayer.Resource
+	tools        drbd.Tools
+	wantWarnings int
 }
 
 func configCases() []configCase {
@@ -36,8 +36,8 @@ func configCases() []configCase {
 			r.Suffix = ".x"
 			r.Volumes = append(r.Volumes, drbdlayer.Volume{Number: 12, Minor: 1001, BackingPath: "/dev/zvol/tank/web_00012", MetaPath: "/dev/vg/web.meta_00012", SizeKiB: 1 << 40})
 		}), debian, 0},
-		{"options", with(manyOptions), newest, 0},
-		{"old-tools", with(manyOptions), debian, 4},
+		{"options", with(setManyOptions), newest, 0},
+		{"old-tools", with(setManyOptions), debian, 4},
 		{"paths", with(func(r *drbdlayer.Resource) {
 			r.Connections = []drbdlayer.Connection{
 				{A: "beta", B: "alpha", Net: []drbdlayer.Option{{Name: "protocol", Value: "A"}}, PeerDevice: []drbdlayer.Option{{Name: "c-max-rate", Value: "4096"}},
@@ -54,8 +54,8 @@ func configCases() []configCase {
 			r.Connections = []drbdlayer.Connection{{A: "alpha", B: "beta", PeerDevice: []drbdlayer.Option{{Name: "c-max-rate", Value: "4096"}},
 				VolumeOptions: map[int][]drbdlayer.Option{1: {{Name: "bitmap", Value: "no"}}, 7: {{Name: "bitmap", Value: "no"}}}}}
 		}), debian, 0},
-		{"outside", with(outside), newest, 0},
-		{"outside-old-tools", with(outside), debian, 1},
+		{"outside", with(setOutsideAddress), newest, 0},
+		{"outside-old-tools", with(setOutsideAddress), debian, 1},
 		{"proxy", with(func(r *drbdlayer.Resource) {
 			r.Connections = []drbdlayer.Connection{{A: "alpha", B: "beta", Proxy: true}}
 			r.Proxy = &drbdlayer.Proxy{Options: []drbdlayer.Option{{Name: "memlimit", Value: "104857600"}}, Compression: "zlib",
@@ -64,9 +64,11 @@ func configCases() []configCase {
 	}
 }
 
-func outside(r *drbdlayer.Resource) { r.Nodes[2].Endpoint.Outside = netip.MustParseAddr("192.0.2.7") }
+func setOutsideAddress(r *drbdlayer.Resource) {
+	r.Nodes[2].Endpoint.Outside = netip.MustParseAddr("192.0.2.7")
+}
 
-func manyOptions(r *drbdlayer.Resource) {
+func setManyOptions(r *drbdlayer.Resource) {
 	r.Handlers = []drbdlayer.Option{{Name: "split-brain", Value: `/usr/bin/mail -s "split \ brain" root`}}
 	r.Net = []drbdlayer.Option{
 		{Name: "verify-alg", Value: "crct10dif", Overrides: []drbdlayer.Override{{Value: "sha1", From: "RD (web)"}, {Value: "crct10dif", From: "C"}}},
@@ -84,19 +86,19 @@ func manyOptions(r *drbdlayer.Resource) {
 func TestConfig(t *testing.T) {
 	for _, c := range configCases() {
 		t.Run(c.name, func(t *testing.T) {
-			f := config(t, c.res, c.tools)
+			f := renderConfig(t, c.res, c.tools)
 			golden(t, c.name+".res", f.Text)
-			if len(f.Warnings) != c.warns {
-				t.Errorf("%d warnings, want %d: %q", len(f.Warnings), c.warns, f.Warnings)
+			if len(f.Warnings) != c.wantWarnings {
+				t.Errorf("%d warnings, want %d: %q", len(f.Warnings), c.wantWarnings, f.Warnings)
 			}
 			if !drbdlayer.IsManaged(f.Text) || len(drbdlayer.Body(f.Text)) == 0 {
-				t.Error("the file is not known as ours")
+				t.Error("the file is not recognized as managed by Holdfast")
 			}
 		})
 	}
 }
 
-func config(t testing.TB, r drbdlayer.Resource, tools drbd.Tools) drbdlayer.File {
+func renderConfig(t testing.TB, r drbdlayer.Resource, tools drbd.Tools) drbdlayer.File {
 	t.Helper()
 	f, err := drbdlayer.Config(&r, tools, drbdlayer.Header{Program: "holdfast", Version: "1.0"})
 	if err != nil {
@@ -105,71 +107,72 @@ func config(t testing.TB, r drbdlayer.Resource, tools drbd.Tools) drbdlayer.File
 	return f
 }
 
-func TestConfigOrderIsOfNoMatter(t *testing.T) {
+func TestConfigIgnoresNodeOrder(t *testing.T) {
 	a, b := threeNodes(), threeNodes()
 	b.Nodes[0], b.Nodes[2] = b.Nodes[2], b.Nodes[0]
-	if diff := cmp.Diff(string(config(t, a, debian).Text), string(config(t, b, debian).Text)); diff != "" {
+	if diff := cmp.Diff(string(renderConfig(t, a, debian).Text), string(renderConfig(t, b, debian).Text)); diff != "" {
 		t.Error(diff)
 	}
 }
 
-func TestConfigLeavesOut(t *testing.T) {
+func TestConfigOmitsUnsupportedOptions(t *testing.T) {
 	r := threeNodes()
 	r.Net = []drbdlayer.Option{{Name: "no-such", Value: "1"}}
 	r.Disk = []drbdlayer.Option{{Name: "diskless", Value: "yes"}}
-	f := config(t, r, newest)
-	for _, word := range []string{"no-such", "diskless yes"} {
-		if strings.Contains(string(f.Text), word) {
-			t.Errorf("%s is in the file", word)
+	f := renderConfig(t, r, newest)
+	for _, substr := range []string{"no-such", "diskless yes"} {
+		if strings.Contains(string(f.Text), substr) {
+			t.Errorf("the file contains %s", substr)
 		}
 	}
 	if len(f.Warnings) != 2 {
-		t.Errorf("warnings %q", f.Warnings)
+		t.Errorf("got warnings %q, want 2", f.Warnings)
 	}
 }
 
-// TestConfigRefuses has what must never be written, with a word of the cause.
-func TestConfigRefuses(t *testing.T) {
-	for word, change := range map[string]func(*drbdlayer.Resource){
-		"no name":             func(r *drbdlayer.Resource) { r.Name = "" },
-		"not a member":        func(r *drbdlayer.Resource) { r.Local = "nobody" },
-		"same DRBD node id":   func(r *drbdlayer.Resource) { r.Nodes[0].NodeID = 1 },
-		"allowed are 0 to 31": func(r *drbdlayer.Resource) { r.Nodes[0].NodeID = 32 },
-		"not known yet":       func(r *drbdlayer.Resource) { r.Nodes[0].Uname = "" },
-		"same host name":      func(r *drbdlayer.Resource) { r.Nodes[0].Uname = "n1" },
-		"no volumes":          func(r *drbdlayer.Resource) { r.Volumes = nil },
-		"not absolute":        func(r *drbdlayer.Resource) { r.Volumes[0].BackingPath = "vg/x" },
-		"no TCP port":         func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Port = 0 },
-		"no address":          func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Addr = netip.Addr{} },
-		"IPv4 and an IPv6":    func(r *drbdlayer.Resource) { r.Nodes[2].Endpoint = endpoint("::1", 1) },
-		"is a client":         func(r *drbdlayer.Resource) { r.Nodes[2].Client = true },
+// TestConfigRejectsInvalidResources lists resources that must never be rendered, keyed by a substring of the
+// expected cause.
+func TestConfigRejectsInvalidResources(t *testing.T) {
+	for substr, change := range map[string]func(*drbdlayer.Resource){
+		"no name":                    func(r *drbdlayer.Resource) { r.Name = "" },
+		"not a member":               func(r *drbdlayer.Resource) { r.Local = "unknown" },
+		"same DRBD node ID":          func(r *drbdlayer.Resource) { r.Nodes[0].NodeID = 1 },
+		"the valid range is 0 to 31": func(r *drbdlayer.Resource) { r.Nodes[0].NodeID = 32 },
+		"not known yet":              func(r *drbdlayer.Resource) { r.Nodes[0].Uname = "" },
+		"same host name":             func(r *drbdlayer.Resource) { r.Nodes[0].Uname = "n1" },
+		"no volumes":                 func(r *drbdlayer.Resource) { r.Volumes = nil },
+		"not absolute":               func(r *drbdlayer.Resource) { r.Volumes[0].BackingPath = "vg/x" },
+		"no TCP port":                func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Port = 0 },
+		"no address":                 func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Addr = netip.Addr{} },
+		"IPv4 and an IPv6":           func(r *drbdlayer.Resource) { r.Nodes[2].Endpoint = endpoint("::1", 1) },
+		"is a client":                func(r *drbdlayer.Resource) { r.Nodes[2].Client = true },
 		"same minor number": func(r *drbdlayer.Resource) {
 			r.Volumes = append(r.Volumes, drbdlayer.Volume{Number: 1, Minor: 1000, BackingPath: "/d"})
 		},
-		"control character":   func(r *drbdlayer.Resource) { r.Secret = "a\nb" },
-		"longer than 255":     func(r *drbdlayer.Resource) { r.Secret = strings.Repeat("\\", 130) },
-		"is there twice":      func(r *drbdlayer.Resource) { r.Nodes[0].Name = "beta" },
-		"something else than": func(r *drbdlayer.Resource) { r.Options[0].Value = "majority; } resource x {" },
-		"no shared secret":    func(r *drbdlayer.Resource) { r.Secret = "" },
-		"leads to itself":     func(r *drbdlayer.Resource) { r.Connections = []drbdlayer.Connection{{A: "beta", B: "beta"}} },
-		"cannot be connected": func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Addr = netip.IPv4Unspecified() },
-		"there twice or leads": func(r *drbdlayer.Resource) {
+		"control character":              func(r *drbdlayer.Resource) { r.Secret = "a\nb" },
+		"exceeds drbdadm's limit of 255": func(r *drbdlayer.Resource) { r.Secret = strings.Repeat("\\", 130) },
+		"is listed twice":                func(r *drbdlayer.Resource) { r.Nodes[0].Name = "beta" },
+		"characters other than":          func(r *drbdlayer.Resource) { r.Options[0].Value = "majority; } resource x {" },
+		"no shared secret":               func(r *drbdlayer.Resource) { r.Secret = "" },
+		"connects a node to itself":      func(r *drbdlayer.Resource) { r.Connections = []drbdlayer.Connection{{A: "beta", B: "beta"}} },
+		"that peers can connect to":      func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Addr = netip.IPv4Unspecified() },
+		"listed twice or connects": func(r *drbdlayer.Resource) {
 			r.Connections = []drbdlayer.Connection{{A: "a", B: "b"}, {A: "b", B: "a"}}
 		},
 	} {
-		t.Run(word, func(t *testing.T) {
+		t.Run(substr, func(t *testing.T) {
 			r := threeNodes()
 			change(&r)
 			_, err := drbdlayer.Config(&r, debian, drbdlayer.Header{})
 			f, ok := apierror.As(err)
 			if !ok {
-				t.Fatalf("got %v, want a fault", err)
+				t.Fatalf("got %v, want an API error", err)
 			}
-			if !strings.Contains(f.Cause, word) || f.Correction == "" {
+			if !strings.Contains(f.Cause, substr) || f.Correction == "" {
 				t.Errorf("cause %q, correction %q", f.Cause, f.Correction)
 			}
 			if strings.Contains(f.Error(), "c2VjcmV0") {
-				t.Error("the error shows the secret")
+				t.Error("the error contains the secret")
 			}
 		})
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-const wrapped = "18446744073709551608"
+const wrappedCounter = "18446744073709551608"
 
 func eventsOf(name string) []string {
 	peer := " name:" + name + " peer-node-id:1 conn-name:n2"
@@ -29,10 +29,11 @@ func readEvents(resources ...[]string) *drbdlayer.Tree {
 	return drbdlayer.ReadEvents(strings.Join(slices.Concat(resources...), "\n") + "\nexists -\n")
 }
 
-// FuzzBadLineAffectsItsOwnResource replaces one line of the second of three resources.
+// FuzzBadLineAffectsItsOwnResource corrupts one line of the second of three resources and checks that the
+// other two are unaffected.
 func FuzzBadLineAffectsItsOwnResource(f *testing.F) {
 	f.Add(uint8(0), "exists resource role:Primary")
-	f.Add(uint8(1), "exists device name:bb volume:0 minor:1000 size:"+wrapped)
+	f.Add(uint8(1), "exists device name:bb volume:0 minor:1000 size:"+wrappedCounter)
 	f.Add(uint8(2), "exists connection peer-node-id:1")
 	f.Add(uint8(3), "no colon")
 	f.Fuzz(func(t *testing.T, at uint8, line string) {
@@ -42,24 +43,25 @@ func FuzzBadLineAffectsItsOwnResource(f *testing.F) {
 		damaged := eventsOf("bb")
 		i := int(at) % len(damaged)
 		if i == 0 && !strings.Contains(line, "exists resource") {
-			i = 1 // Before the first line of bb, an object without a name counts as one of aa.
+			i = 1 // Before bb's first line, an object without a name belongs to aa.
 		}
 		damaged[i] = line
 		got, want := readEvents(eventsOf("aa"), damaged, eventsOf("cc")), readEvents(eventsOf("aa"), eventsOf("cc"))
 		for name, s := range want.Resources {
 			if diff := cmp.Diff(s, got.Resources[name]); diff != "" {
-				t.Errorf("resource %s has changed: %s", name, diff)
+				t.Errorf("resource %s changed: %s", name, diff)
 			}
 		}
 		if _, running, err := got.State("bb"); !running && err == nil && !strings.Contains(line, "resource") {
-			t.Error("the damaged resource counts as absent")
+			t.Error("the damaged resource is reported as absent")
 		}
 	})
 }
 
-// FuzzBadStatisticIsIgnored gives all counters one value, in both formats of drbdsetup.
+// FuzzBadStatisticIsIgnored sets all counters to the same arbitrary value, in both output formats of
+// drbdsetup.
 func FuzzBadStatisticIsIgnored(f *testing.F) {
-	for _, value := range []string{wrapped, "-8", "nan", "-nan", "inf", "1e99", "0.5"} {
+	for _, value := range []string{wrappedCounter, "-8", "nan", "-nan", "inf", "1e99", "0.5"} {
 		f.Add(value)
 	}
 	const counters = `(read|written|upper-pending|ap-in-flight|rs-in-flight|out-of-sync|unacked|promotion_score)`
@@ -73,8 +75,8 @@ func FuzzBadStatisticIsIgnored(f *testing.F) {
 		if err != nil || s.Devices[0].Disk != "UpToDate" || s.Connections[1].APInFlight < 0 {
 			t.Errorf("events: %+v, %v", s, err)
 		}
-		if value == wrapped && s.Connections[1].Volumes[0].OutOfSyncKiB == 0 {
-			t.Error("an unknown amount of out-of-sync data counts as none")
+		if value == wrappedCounter && s.Connections[1].Volumes[0].OutOfSyncKiB == 0 {
+			t.Error("an unknown amount of out-of-sync data is reported as zero")
 		}
 		if !printable.MatchString(value) {
 			return
@@ -86,7 +88,7 @@ func FuzzBadStatisticIsIgnored(f *testing.F) {
 	})
 }
 
-func TestExplainShowsTheKernelsReason(t *testing.T) {
+func TestExplainIncludesKernelReason(t *testing.T) {
 	for stderr, want := range map[string]string{
 		"r: Failure: (103) Remote address(port) already in use.\n":                                      "Remote address(port) already in use",
 		"r: State change failed: (-19) Concurrent state changes detected and aborted\n":                 "Concurrent state changes",
@@ -96,7 +98,7 @@ func TestExplainShowsTheKernelsReason(t *testing.T) {
 		stderr += "Command 'drbdsetup new-path r 1' terminated with exit code 10\n"
 		err := drbdlayer.Explain(hostio.Command("drbdadm", "adjust", "r"), hostio.Result{ExitCode: 1, Stderr: []byte(stderr)})
 		if f, _ := apierror.As(err); !strings.Contains(f.RC().Message+f.RC().Cause, want) {
-			t.Errorf("%q is explained as %+v", stderr, f.RC())
+			t.Errorf("%q was explained as %+v", stderr, f.RC())
 		}
 	}
 }

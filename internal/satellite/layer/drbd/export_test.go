@@ -1,13 +1,13 @@
 package drbd
 
-// LocalUname is the host that a resource is seen from, with its id.
+// LocalUname returns the host name and node ID of the local node.
 func (r *Resource) LocalUname() (string, int) {
 	n, _ := r.local()
 	return n.Uname, n.NodeID
 }
 
-// Expectation is the number of disks and peers that DRBD shall have.
-func (r *Resource) Expectation() (disks, peers int) {
+// ExpectedCounts returns the number of disks and peers that DRBD should have.
+func (r *Resource) ExpectedCounts() (disks, peers int) {
 	n, _ := r.local()
 	if !n.Diskless {
 		disks = len(r.Volumes)
@@ -15,7 +15,7 @@ func (r *Resource) Expectation() (disks, peers int) {
 	return disks, len(r.linkedPeers())
 }
 
-// WithNetKiB is metadata with so much space before it.
+// WithNetKiB returns m with a data area of the given size in front of the metadata.
 func (m Metadata) WithNetKiB(kib int64) Metadata {
 	m.bmOffset = kib << 10
 	return m

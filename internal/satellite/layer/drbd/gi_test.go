@@ -2,6 +2,7 @@ package drbd_test
 
 import (
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -28,28 +29,31 @@ func TestGISample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if md.NodeID != 1 || md.MaxPeers != 7 || !md.Unclean || md.NeedsMove || md.NetKiB() != 262052 || md.DataSectors != 524104 ||
-		md.DeviceUUID != 0x62F7E5910853C288 || md.Current != 0xF71749D873628583 || md.Bitmap[31] != 0x4EBEF1B1BE827A9A {
-		t.Errorf("metadata %+v", md)
+	idsOK := md.NodeID == 1 && md.MaxPeers == 7
+	flagsOK := md.Unclean && !md.NeedsMove
+	sizesOK := md.NetKiB() == 262052 && md.DataSectors == 524104
+	uuidsOK := md.DeviceUUID == 0x62F7E5910853C288 && md.Current == 0xF71749D873628583 && md.Bitmap[31] == 0x4EBEF1B1BE827A9A
+	if slices.Contains([]bool{idsOK, flagsOK, sizesOK, uuidsOK}, false) {
+		t.Errorf("unexpected metadata %+v", md)
 	}
 	if diff := cmp.Diff([]int{0, 2}, md.Slots); diff != "" {
 		t.Error(diff)
 	}
 }
 
-func TestDumpMDRefuses(t *testing.T) {
+func TestParseDumpMDRejectsInvalidOutput(t *testing.T) {
 	for name, c := range map[string]struct {
-		out, said string
-		code      int
+		out, stderr string
+		code        int
 	}{
-		"empty":  {},
-		"busy":   {said: "open(/dev/x) failed: Device or resource busy", code: 20},
-		"cut":    {out: "version \"v09\";\nmax-peers 7;\n"},
-		"format": {out: "version \"v08\";\n"},
-		"digits": {out: "version \"v09\";\nmax-peers 7;\nnode-id 1;\ndevice-uuid 0x1;\ncurrent-uuid 0xZZ;\n"},
+		"empty":     {},
+		"busy":      {stderr: "open(/dev/x) failed: Device or resource busy", code: 20},
+		"truncated": {out: "version \"v09\";\nmax-peers 7;\n"},
+		"format":    {out: "version \"v08\";\n"},
+		"digits":    {out: "version \"v09\";\nmax-peers 7;\nnode-id 1;\ndevice-uuid 0x1;\ncurrent-uuid 0xZZ;\n"},
 	} {
-		if md, err := drbdlayer.ParseDumpMD(c.out, c.said, c.code); err == nil {
-			t.Errorf("%s: read %+v", name, md)
+		if md, err := drbdlayer.ParseDumpMD(c.out, c.stderr, c.code); err == nil {
+			t.Errorf("%s: got %+v, want an error", name, md)
 		}
 	}
 	if md, err := drbdlayer.ParseDumpMD("", "No valid meta data found\n", 1); err != nil || md.Found {
@@ -57,36 +61,36 @@ func TestDumpMDRefuses(t *testing.T) {
 	}
 }
 
-// TestStartReal writes the identifiers of a winner and of others with drbdmeta,
-// and looks at how they relate.
+// TestStartReal uses drbdmeta to write the initial generation identifiers for each start mode, and checks how
+// they compare.
 func TestStartReal(t *testing.T) {
 	realTools(t)
 	needTool(t, "drbdmeta")
 	const day0, random = drbd.UUID(0xABCDEF0123456780), drbd.UUID(0x1122334455667788)
-	make1 := func(start drbd.Start, id int) drbdlayer.Metadata {
+	create := func(start drbd.Start, id int) drbdlayer.Metadata {
 		path := filepath.Join(t.TempDir(), "disk")
-		makeMetadata(t, path, 8192, drbd.MetaLayout{})
+		createMetadata(t, path, 8192, drbd.MetaLayout{})
 		for _, gi := range drbd.StartGIs(start, id, []int{5, 7}, day0, random) {
 			argv := []string{"drbdmeta", "--force", "--node-id", strconv.Itoa(gi.NodeID), realMinor, "v09", path, "internal", "set-gi", gi.Arg}
-			if _, said, code := tool(t, argv...); code != 0 {
-				t.Fatalf("%q exits with %d: %s", argv, code, said)
+			if _, said, code := runTool(t, argv...); code != 0 {
+				t.Fatalf("%q exited with %d: %s", argv, code, said)
 			}
 		}
 		return dumpMetadata(t, path)
 	}
-	winner, skip, full := make1(drbd.StartWinner, 3), make1(drbd.StartSkip, 5), make1(drbd.StartFull, 7)
+	winner, skip, full := create(drbd.StartWinner, 3), create(drbd.StartSkip, 5), create(drbd.StartFull, 7)
 	if winner.Current != random || skip.Current != day0 || !full.IsFresh() {
-		t.Fatalf("current identifiers %s, %s, %s", winner.Current, skip.Current, full.Current)
+		t.Fatalf("unexpected current UUIDs %s, %s, %s", winner.Current, skip.Current, full.Current)
 	}
 	for _, id := range []int{5, 7} {
 		if winner.Bitmap[id] != day0 {
-			t.Errorf("the winner's bitmap for node id %d is based on %s", id, winner.Bitmap[id])
+			t.Errorf("the winner's bitmap UUID for node ID %d is %s, want day0", id, winner.Bitmap[id])
 		}
 	}
-	// A replica that the winner did not know gets everything, and is no stranger.
-	late := make1(drbd.StartSkip, 9)
+	// A replica that the winner did not know gets a full sync and is not treated as unrelated data.
+	late := create(drbd.StartSkip, 9)
 	if got := drbd.Compare(winner.ForPeer("w", 9), late.ForPeer("l", 3)); got.Ahead != "w" || !got.Full {
-		t.Errorf("winner and one that it did not know: %+v", got)
+		t.Errorf("winner and unknown replica: %+v", got)
 	}
 	if got := drbd.Compare(winner.ForPeer("w", 5), skip.ForPeer("s", 3)); got.Ahead != "w" || got.Full {
 		t.Errorf("winner and skip: %+v", got)

@@ -8,14 +8,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// TestTheOnlyCopyIsNotAdvisedAway: an old database may want this node to be another one.
-func TestTheOnlyCopyIsNotAdvisedAway(t *testing.T) {
+// TestConflictAdviceProtectsLastUpToDateReplica checks that the user is not advised to take down the only
+// UpToDate replica. An outdated database may assign this node a different node ID.
+func TestConflictAdviceProtectsLastUpToDateReplica(t *testing.T) {
 	w := &Wanted{Resource: Resource{Name: "web", Local: "n1", Nodes: []Node{{Name: "n1", NodeID: 0}}}}
 	s := &State{NodeID: 3, Devices: map[int]Device{0: {Disk: drbd.DiskUpToDate}}}
 	advice := func() string {
 		f, ok := apierror.As(checkRunningIdentity(w, s))
 		if !ok {
-			t.Fatal("no fault")
+			t.Fatal("want an API error")
 		}
 		return f.Correction
 	}
@@ -28,15 +29,15 @@ func TestTheOnlyCopyIsNotAdvisedAway(t *testing.T) {
 	}
 }
 
-func TestHandlersComeFromTheNodesOwnList(t *testing.T) {
-	const mine = "/opt/fence"
-	programs := New(mine).handlers
-	kept, barred := filterHandlers([]Option{{Name: "split-brain", Value: "/usr/lib/drbd/notify-split-brain.sh root"}, {Name: "fence-peer", Value: mine},
-		{Name: "pri-lost", Value: "/opt/other"}, {Name: "quorum-lost", Value: mine + "; reboot"}}, programs)
-	if len(kept) != 2 || kept[1].Value != mine {
-		t.Errorf("kept %+v", kept)
+func TestHandlersAreFilteredByNodeAllowlist(t *testing.T) {
+	const custom = "/opt/fence"
+	allowed := New(custom).handlers
+	kept, warnings := filterHandlers([]Option{{Name: "split-brain", Value: "/usr/lib/drbd/notify-split-brain.sh root"}, {Name: "fence-peer", Value: custom},
+		{Name: "pri-lost", Value: "/opt/other"}, {Name: "quorum-lost", Value: custom + "; reboot"}}, allowed)
+	if len(kept) != 2 || kept[1].Value != custom {
+		t.Errorf("allowed handlers = %+v", kept)
 	}
-	if len(barred) != 2 || !strings.Contains(barred[0], "linstor_satellite.toml") || !strings.Contains(barred[1], "quorum-lost") {
-		t.Errorf("barred %q", barred)
+	if len(warnings) != 2 || !strings.Contains(warnings[0], "linstor_satellite.toml") || !strings.Contains(warnings[1], "quorum-lost") {
+		t.Errorf("warnings = %q", warnings)
 	}
 }

@@ -17,12 +17,12 @@ import (
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-var update = flag.Bool("update", false, "write golden files anew")
+var update = flag.Bool("update", false, "update the golden files")
 
-// samples has output of real tools of DRBD that was recorded.
+// samples is the directory with recorded output of the real DRBD tools.
 const samples = "testdata/recorded"
 
-// sample reads real output of DRBD's tools.
+// sample returns the content of a file in the samples directory.
 func sample(t testing.TB, name string) []byte {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(samples, name))
@@ -32,7 +32,7 @@ func sample(t testing.TB, name string) []byte {
 	return data
 }
 
-// golden compares with a file in testdata.
+// golden compares got with a golden file in testdata.
 func golden(t *testing.T, name string, got []byte) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
@@ -50,12 +50,12 @@ func golden(t *testing.T, name string, got []byte) {
 	}
 }
 
-// realMinor is what drbdmeta is told; it remembers sizes by minor, so take one
-// that no resource has.
+// realMinor is the minor number passed to the real drbdmeta. drbdmeta remembers device sizes by minor number,
+// so this must be a number that no resource uses.
 const realMinor = "1048573"
 
-// tool runs a real command; code is its exit code.
-func tool(t testing.TB, argv ...string) (out, said string, code int) {
+// runTool runs a real command and returns its output and exit code.
+func runTool(t testing.TB, argv ...string) (out, errOut string, code int) {
 	t.Helper()
 	cmd := exec.Command(argv[0], argv[1:]...)
 	var stdout, stderr bytes.Buffer
@@ -71,23 +71,23 @@ func tool(t testing.TB, argv ...string) (out, said string, code int) {
 	return stdout.String(), stderr.String(), 0
 }
 
-// needTool skips where a tool of DRBD is not installed.
+// needTool skips the test if a DRBD tool is not installed.
 func needTool(t testing.TB, name string) {
 	t.Helper()
 	tools.Need(t, name)
 }
 
-// realTools are the versions that the installed tools report.
+// realTools returns the versions that the installed tools report.
 func realTools(t testing.TB) drbd.Tools {
 	t.Helper()
 	needTool(t, "drbdadm")
-	out, _, _ := tool(t, "drbdadm", "--version")
+	out, _, _ := runTool(t, "drbdadm", "--version")
 	tools, err := drbdlayer.ParseAdmVersion(out)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !tools.Utils.AtLeast(drbd.Version{Major: 9, Minor: 22}) {
-		t.Skipf("drbd-utils %s are too old to compare with", tools.Utils)
+		t.Skipf("drbd-utils %s is too old for this test", tools.Utils)
 	}
 	return tools
 }
@@ -96,7 +96,7 @@ func endpoint(addr string, port uint16) drbdlayer.Endpoint {
 	return drbdlayer.Endpoint{Addr: netip.MustParseAddr(addr), Port: port}
 }
 
-// threeNodes is a resource with two disks and a diskless third node.
+// threeNodes returns a resource with two diskful nodes and one diskless node.
 func threeNodes() drbdlayer.Resource {
 	return drbdlayer.Resource{
 		Name: "web", Secret: "c2VjcmV0c2VjcmV0c2Vj", Local: "alpha",

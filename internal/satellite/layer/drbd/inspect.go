@@ -16,8 +16,8 @@ import (
 // Inspect returns the node's complete DRBD state for a resource, including the generation identifiers. It
 // changes nothing. A problem with a single volume is reported in that volume's entry; an error means that the
 // entire state is unknown.
-func Inspect(ctx context.Context, h hostio.Host, r *link.Resource) (link.InspectAnswer, error) {
-	var out link.InspectAnswer
+func Inspect(ctx context.Context, h hostio.Host, r *link.Resource) (link.InspectResponse, error) {
+	var out link.InspectResponse
 	if r.DRBD == nil {
 		return out, nil
 	}
@@ -35,7 +35,7 @@ func Inspect(ctx context.Context, h hostio.Host, r *link.Resource) (link.Inspect
 		return out, err
 	}
 	if running {
-		out = link.InspectAnswer{Running: true, Role: s.Role, Open: s.InUse(), Suspended: s.Suspended.reasons(), Links: linksOf(r, s)}
+		out = link.InspectResponse{Running: true, Role: s.Role, Open: s.InUse(), Suspended: s.Suspended.reasons(), Links: linksOf(r, s)}
 	}
 	file, err := readFile(ctx, h, (&Wanted{Dir: resourceDir, Resource: Resource{Name: r.Name}}).Path())
 	if err != nil {

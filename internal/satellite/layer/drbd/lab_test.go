@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	labSecret  = "dGhlc2VjcmV0b2Z3ZWI="
-	labRes     = "/var/lib/linstor.d/web.res"
-	labDevice  = "/dev/drbd1000"
-	labLower   = "/dev/vg/web_00000"
-	labNetKiB  = 64 << 10
-	labDay0    = "A0B0C0D0E0F01234"
-	labRandom  = "1122334455667788"
-	labUnknown = -1
+	labSecret     = "dGhlc2VjcmV0b2Z3ZWI="
+	labRes        = "/var/lib/linstor.d/web.res"
+	labDevice     = "/dev/drbd1000"
+	labLower      = "/dev/vg/web_00000"
+	labNetKiB     = 64 << 10
+	labDay0       = "A0B0C0D0E0F01234"
+	labRandom     = "1122334455667788"
+	labStorageKey = -1
 )
 
 // lab is a simulated cluster whose nodes have thin pools and the DRBD layer.
@@ -36,21 +36,21 @@ type lab struct {
 	spec  link.DRBD
 }
 
-// labNode is one node with a satellite that walks over two layers: thin volumes of
-// LVM, made by hand here, and DRBD.
+// labNode is one node with a minimal satellite that manages two layers: LVM thin volumes, which the test
+// creates directly, and DRBD.
 type labNode struct {
 	lab   *lab
 	m     *simhost.Machine
 	drbd  *simhost.DRBD
 	layer *drbdlayer.Layer
-	// process is the satellite's; it is a new one after a crash.
+	// process is the satellite process. It is replaced after a crash.
 	process *simhost.Process
 	spec    link.Resource
-	made    map[int]bool
+	created map[int]bool
 }
 
-// newLab makes n1, n2 … of which the first ones have disks. The first is the winner
-// where others may skip the first resync.
+// newLab creates the nodes n1, n2 and so on, of which the first disks nodes are diskful. n1 is the initial
+// sync source. If skip is set, the other nodes skip the initial sync.
 func newLab(t *testing.T, nodes, disks int, skip bool) *lab {
 	l := &lab{t: t, net: simhost.NewNetwork(), spec: link.DRBD{Secret: labSecret, Options: []link.DRBDOption{{Name: "quorum", Value: "off"}},
 		Volumes: []link.DRBDVolume{{Number: 0, Minor: 1000, Peers: 7, Day0: labDay0, Random: labRandom}}}}
@@ -66,20 +66,20 @@ func newLab(t *testing.T, nodes, disks int, skip bool) *lab {
 		if err := lvm.AddThinPool("vg", "pool"); err != nil {
 			t.Fatal(err)
 		}
-		n := &labNode{lab: l, m: m, drbd: simhost.NewDRBD(m, l.net), layer: drbdlayer.New(), made: map[int]bool{}}
+		n := &labNode{lab: l, m: m, drbd: simhost.NewDRBD(m, l.net), layer: drbdlayer.New(), created: map[int]bool{}}
 		n.spec = link.Resource{Name: "web", Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}, Diskless: i >= disks,
 			Volumes: []link.Volume{{Number: 0, UUID: "u", Pool: "p", SizeKiB: labNetKiB, Create: true}}}
 		n.restart()
 		l.nodes = append(l.nodes, n)
 	}
 	for i, n := range l.nodes {
-		n.spec.DRBD = l.copyFor(map[bool]map[bool]string{true: {true: "winner", false: "skip"}, false: {true: "winner", false: "full"}}[skip][i == 0])
+		n.spec.DRBD = l.specWithStart(map[bool]map[bool]string{true: {true: "winner", false: "skip"}, false: {true: "winner", false: "full"}}[skip][i == 0])
 	}
 	return l
 }
 
-// copyFor is the instruction for DRBD with a way to begin.
-func (l *lab) copyFor(start string) *link.DRBD {
+// specWithStart returns a copy of the DRBD instruction with the given initial sync mode.
+func (l *lab) specWithStart(start string) *link.DRBD {
 	d := l.spec
 	d.Nodes = append([]link.DRBDNode{}, d.Nodes...)
 	d.Volumes = append([]link.DRBDVolume{}, d.Volumes...)
@@ -87,7 +87,7 @@ func (l *lab) copyFor(start string) *link.DRBD {
 	return &d
 }
 
-// each changes the instruction of all nodes.
+// each applies change to the instruction of every node.
 func (l *lab) each(change func(d *link.DRBD)) {
 	for _, n := range l.nodes {
 		change(n.spec.DRBD)
@@ -100,8 +100,8 @@ func (n *labNode) restart() {
 	n.layer = drbdlayer.New()
 }
 
-// must runs a tool by hand, beside the satellite.
-func (n *labNode) must(argv ...string) {
+// mustRun runs a command as an administrator would, outside the satellite.
+func (n *labNode) mustRun(argv ...string) {
 	n.lab.t.Helper()
 	if strings.HasPrefix(argv[0], "lv") {
 		argv = slices.Insert(argv, 1, "--config", `devices { filter=["r|^/dev/drbd.*|"] }`)
@@ -111,11 +111,12 @@ func (n *labNode) must(argv ...string) {
 	}
 }
 
-// storage makes or activates the thin volumes, and answers them.
+// storage creates the thin volumes if necessary and returns their devices.
 func (n *labNode) storage() map[int]layer.Device {
 	out := map[int]layer.Device{}
 	for _, v := range n.spec.Volumes {
-		if n.spec.Diskless && !v.Drop || v.Delete || n.spec.Delete {
+		deleted := v.Delete || n.spec.Delete
+		if n.spec.Diskless && !v.Drop || deleted {
 			continue
 		}
 		kib, err := n.layer.LowerKiB(&n.spec, &v, v.SizeKiB)
@@ -124,9 +125,9 @@ func (n *labNode) storage() map[int]layer.Device {
 		}
 		name := fmt.Sprintf("web_%05d", v.Number)
 		path := "/dev/vg/" + name
-		if n.m.DeviceSize(path) <= 0 && !n.made[labUnknown] {
-			n.must("lvcreate", "--yes", "--name", name, "--virtualsize", fmt.Sprintf("%dk", kib), "--thinpool", "pool", "vg")
-			n.made[labUnknown] = true
+		if n.m.DeviceSize(path) <= 0 && !n.created[labStorageKey] {
+			n.mustRun("lvcreate", "--yes", "--name", name, "--virtualsize", fmt.Sprintf("%dk", kib), "--thinpool", "pool", "vg")
+			n.created[labStorageKey] = true
 		}
 		out[v.Number] = layer.Device{Path: path, SizeKiB: n.m.DeviceSize(path) >> 10, Present: n.m.DeviceSize(path) > 0, Thin: true, ZeroFilled: true}
 	}
@@ -138,32 +139,32 @@ func (n *labNode) input(down bool) layer.Input {
 	for _, v := range n.spec.Volumes {
 		if down == (v.Delete || n.spec.Delete) {
 			in.Volumes = append(in.Volumes, v)
-			in.MayCreate[v.Number] = v.Create && !n.made[v.Number]
+			in.MayCreate[v.Number] = v.Create && !n.created[v.Number]
 		}
 	}
 	return in
 }
 
-// plan looks at the machine and plans.
+// plan scans and probes the node and returns the plan.
 func (n *labNode) plan(in layer.Input) (layer.Input, layer.Output, error) {
-	seen, err := n.layer.Scan(context.Background(), n.process)
+	scanned, err := n.layer.Scan(context.Background(), n.process)
 	if err != nil {
 		return in, layer.Output{}, err
 	}
-	in.Observed = seen
+	in.Observed = scanned
 	if in.Probed, err = n.layer.Probe(context.Background(), n.process, in); err != nil {
 		return in, layer.Output{}, err
 	}
 	out, err := n.layer.Plan(in)
-	n.noSecret(out, err)
+	n.checkNoSecret(out, err)
 	for v := range out.Created {
-		n.made[v] = true
+		n.created[v] = true
 	}
 	return in, out, err
 }
 
-// noSecret looks at everything that is shown to people.
-func (n *labNode) noSecret(out layer.Output, err error) {
+// checkNoSecret checks that the shared secret does not appear in any user-visible output.
+func (n *labNode) checkNoSecret(out layer.Output, err error) {
 	n.lab.t.Helper()
 	var shown strings.Builder
 	for _, s := range out.Steps {
@@ -174,15 +175,15 @@ func (n *labNode) noSecret(out layer.Output, err error) {
 		fmt.Fprintf(&shown, "%+v", f.RC())
 	}
 	if strings.Contains(shown.String(), labSecret) {
-		n.lab.t.Fatalf("the secret is shown: %s", shown.String())
+		n.lab.t.Fatalf("the secret is visible: %s", shown.String())
 	}
 }
 
-// round plans and executes once; done tells that nothing was left to do.
+// round plans once and executes the steps. done reports that there were no steps.
 func (n *labNode) round() (done bool, out layer.Output, err error) {
 	in, out, err := n.plan(n.input(n.spec.Delete))
 	if err == nil && len(out.Goals) > 0 {
-		// The satellite asks again for disks that are kept.
+		// Like the satellite, plan again for disks that must be kept.
 		in.Goals = out.Goals
 		in, out, err = n.plan(in)
 	}
@@ -191,14 +192,14 @@ func (n *labNode) round() (done bool, out layer.Output, err error) {
 	}
 	for _, s := range out.Steps {
 		if err := provider.Execute(context.Background(), n.process, s.Step); err != nil {
-			n.noSecret(layer.Output{Steps: n.layer.Recover(in)}, err)
+			n.checkNoSecret(layer.Output{Steps: n.layer.Recover(in)}, err)
 			return false, out, err
 		}
 	}
 	return len(out.Steps) == 0, out, nil
 }
 
-// settle goes on until there is nothing left to do.
+// settle runs rounds until there are no more steps.
 func (n *labNode) settle() layer.Output {
 	n.lab.t.Helper()
 	for range 8 {
@@ -210,11 +211,11 @@ func (n *labNode) settle() layer.Output {
 			return out
 		}
 	}
-	n.lab.t.Fatalf("%s: there is always something left to do", n.m.Name())
+	n.lab.t.Fatalf("%s: the plan does not converge", n.m.Name())
 	return layer.Output{}
 }
 
-// settle lets all nodes reach their goals.
+// settle runs all nodes until they have reached the desired state.
 func (l *lab) settle() []layer.Output {
 	l.t.Helper()
 	for _, n := range l.nodes {
@@ -227,8 +228,8 @@ func (l *lab) settle() []layer.Output {
 	return out
 }
 
-// disks are the states of the first volume's disks.
-func disks(outs []layer.Output) string {
+// diskStates returns the disk state of the first volume on each node.
+func diskStates(outs []layer.Output) string {
 	var all []string
 	for _, o := range outs {
 		all = append(all, o.Volumes[0].DiskState)
@@ -236,7 +237,7 @@ func disks(outs []layer.Output) string {
 	return strings.Join(all, " ")
 }
 
-// commands are those that the satellite has run, in short.
+// commands returns the commands that the satellite has run, except for the LVM commands.
 func (n *labNode) commands() []string {
 	var out []string
 	for _, r := range n.m.Commands() {
@@ -247,7 +248,7 @@ func (n *labNode) commands() []string {
 	return out
 }
 
-// execute plans once with an input and carries it out.
+// execute plans once with the given input and executes the steps.
 func (n *labNode) execute(in layer.Input) layer.Output {
 	n.lab.t.Helper()
 	_, out, err := n.plan(in)

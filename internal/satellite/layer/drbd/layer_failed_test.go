@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 )
 
-// watch lets a node hear what its kernel reports, until what it returns is called.
+// watch makes a node follow its DRBD events until the returned function is called.
 func watch(t *testing.T, n *labNode) context.CancelFunc {
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() { _ = n.layer.Watch(ctx, n.process, func(string) {}) }()
@@ -17,10 +17,10 @@ func watch(t *testing.T, n *labNode) context.CancelFunc {
 	return cancel
 }
 
-// The kernel gives a broken disk up and shows that for a moment only. The failure is
-// reported until the controller has dealt with it, the disk is left alone meanwhile,
-// and attached again once a user says that it is mended.
-func TestLayerRemembersAFailedDisk(t *testing.T) {
+// The kernel detaches a failed disk and shows the Failed state only briefly. The layer must report the
+// failure until the controller has handled it, leave the disk untouched in the meantime, and attach it again
+// once the user declares it repaired.
+func TestLayerRemembersFailedDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 2, 2, true)
 		l.settle()
@@ -31,17 +31,18 @@ func TestLayerRemembersAFailedDisk(t *testing.T) {
 		before := len(n.commands())
 		for range 3 {
 			done, out, err := n.round()
-			if err != nil || !done || out.Volumes[0].DiskState != "Failed" || len(out.Waiting) == 0 {
+			reportsFailure := out.Volumes[0].DiskState == "Failed" && len(out.Waiting) > 0
+			if err != nil || !done || !reportsFailure {
 				t.Fatalf("done %v, %+v, %v", done, out, err)
 			}
 		}
 		for _, c := range n.commands()[before:] {
 			if strings.Contains(c, "drbdmeta") || strings.Contains(c, "adjust") {
-				t.Errorf("the failed disk is touched: %s", c)
+				t.Errorf("the failed disk was accessed: %s", c)
 			}
 		}
 
-		// A plan that is only shown leaves the memory as it is.
+		// A preview must not clear the recorded failure.
 		l.each(func(d *link.DRBD) { d.SkipDisk = true })
 		in := n.input(false)
 		in.Preview = true
@@ -54,18 +55,18 @@ func TestLayerRemembersAFailedDisk(t *testing.T) {
 		}
 
 		l.each(func(d *link.DRBD) { d.SkipDisk = true })
-		if got := disks(l.settle()); got != "Diskless UpToDate" {
+		if got := diskStates(l.settle()); got != "Diskless UpToDate" {
 			t.Errorf("while the disk is skipped: %s", got)
 		}
 		l.each(func(d *link.DRBD) { d.SkipDisk = false })
-		if got := disks(l.settle()); got != "UpToDate UpToDate" {
-			t.Errorf("once it is mended: %s", got)
+		if got := diskStates(l.settle()); got != "UpToDate UpToDate" {
+			t.Errorf("after the repair: %s", got)
 		}
 	})
 }
 
-// A disk that somebody has attached by hand has failed no more.
-func TestLayerForgetsAFailureThatWasMended(t *testing.T) {
+// A disk that a user has attached manually no longer counts as failed.
+func TestLayerForgetsFailureAfterManualAttach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 2, 2, true)
 		l.settle()
@@ -76,16 +77,16 @@ func TestLayerForgetsAFailureThatWasMended(t *testing.T) {
 		if _, out, err := n.round(); err != nil || out.Volumes[0].DiskState != "Failed" {
 			t.Fatalf("%+v, %v", out, err)
 		}
-		n.must("drbdadm", "adjust", "web")
-		if got := disks(l.settle()); got != "UpToDate UpToDate" {
+		n.mustRun("drbdadm", "adjust", "web")
+		if got := diskStates(l.settle()); got != "UpToDate UpToDate" {
 			t.Errorf("disks: %s", got)
 		}
 	})
 }
 
-// What a scan shows that began before the failure was heard of does not mean that
-// somebody has mended the disk.
-func TestLayerRemembersAFailureBesideAnOlderScan(t *testing.T) {
+// A scan that started before the failure was noticed must not be taken as evidence that the disk was
+// repaired.
+func TestLayerRemembersFailureDespiteOlderScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 2, 2, true)
 		l.settle()

@@ -26,8 +26,8 @@ func drbdMachine() (*simhost.Machine, *simhost.DRBD) {
 	return m, simhost.NewDRBD(m, simhost.NewNetwork())
 }
 
-// says lets drbdadm report versions; the kernel's is that of the answer of kernel.
-func says(m *simhost.Machine, utils string, kernel func() string) {
+// fakeVersions makes drbdadm report the given utils version and the kernel version that kernel returns.
+func fakeVersions(m *simhost.Machine, utils string, kernel func() string) {
 	m.Register("drbdadm", func(*simhost.Machine, hostio.Cmd) hostio.Result {
 		return hostio.Result{Stdout: []byte("DRBD_KERNEL_VERSION=" + kernel() + "\nDRBDADM_VERSION=" + utils + "\n")}
 	})
@@ -41,48 +41,48 @@ func TestSupport(t *testing.T) {
 		reason  string
 		warning string
 	}{
-		"sound":        {prepare: func(m *simhost.Machine) { says(m, "9.22.0", always("9.2.19")) }},
-		"as installed": {prepare: func(*simhost.Machine) {}, warning: "silently come to differ"},
-		"no tools":     {prepare: func(m *simhost.Machine) { m.Uninstall("drbdmeta") }, reason: "drbdmeta is not installed (package drbd-utils)"},
-		"no drbdadm":   {prepare: func(m *simhost.Machine) { m.Uninstall("drbdadm") }, reason: "drbdadm is not installed"},
-		"old module":   {prepare: func(m *simhost.Machine) { says(m, "9.22.0", always("8.4.11")) }, reason: "the module of the plain kernel is DRBD 8"},
+		"supported":            {prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("9.2.19")) }},
+		"default installation": {prepare: func(*simhost.Machine) {}, warning: "silently come to differ"},
+		"no tools":             {prepare: func(m *simhost.Machine) { m.Uninstall("drbdmeta") }, reason: "drbdmeta is not installed (package drbd-utils)"},
+		"no drbdadm":           {prepare: func(m *simhost.Machine) { m.Uninstall("drbdadm") }, reason: "drbdadm is not installed"},
+		"old module":           {prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("8.4.11")) }, reason: "the module of the plain kernel is DRBD 8"},
 		"no module": {prepare: func(m *simhost.Machine) {
-			says(m, "9.22.0", always(""))
+			fakeVersions(m, "9.22.0", always(""))
 			m.Register("modprobe", func(*simhost.Machine, hostio.Cmd) hostio.Result {
 				return hostio.Result{ExitCode: 1, Stderr: []byte("modprobe: FATAL: Module drbd not found in directory /lib/modules/6.1\n")}
 			})
 		}, reason: "(modprobe drbd: modprobe: FATAL: Module drbd not found"},
-		"no modprobe": {prepare: func(m *simhost.Machine) { says(m, "9.22.0", always("")) }, reason: "modprobe is not installed"},
-		"module to be loaded": {prepare: func(m *simhost.Machine) {
+		"no modprobe": {prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("")) }, reason: "modprobe is not installed"},
+		"module not yet loaded": {prepare: func(m *simhost.Machine) {
 			loaded := ""
-			says(m, "9.22.0", func() string { return map[bool]string{true: "9.2.19"}[loaded == "drbd drbd_transport_tcp "] })
+			fakeVersions(m, "9.22.0", func() string { return map[bool]string{true: "9.2.19"}[loaded == "drbd drbd_transport_tcp "] })
 			m.Register("modprobe", func(_ *simhost.Machine, c hostio.Cmd) hostio.Result {
 				loaded += c.Argv[1] + " "
 				return hostio.Result{}
 			})
 		}},
-		"another's include": {prepare: func(m *simhost.Machine) {
-			says(m, "9.22.0", always("9.2.19"))
+		"foreign include file": {prepare: func(m *simhost.Machine) {
+			fakeVersions(m, "9.22.0", always("9.2.19"))
 			if err := m.WriteFile(context.Background(), hostio.File{Path: includeFile, Data: []byte("# nothing\n")}); err != nil {
 				t.Fatal(err)
 			}
-		}, warning: "is left as it is"},
+		}, warning: "was left unchanged"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m, _ := drbdMachine()
 			c.prepare(m)
 			got := drbdlayer.New().Support(context.Background(), m)
-			for what, pair := range map[string][2]string{"reasons": {strings.Join(got.Reasons, "\n"), c.reason}, "warnings": {strings.Join(got.Warnings, "\n"), c.warning}} {
+			for field, pair := range map[string][2]string{"reasons": {strings.Join(got.Reasons, "\n"), c.reason}, "warnings": {strings.Join(got.Warnings, "\n"), c.warning}} {
 				if !strings.Contains(pair[0], pair[1]) || (pair[0] == "") != (pair[1] == "") {
-					t.Errorf("%s: %q, want %q", what, pair[0], pair[1])
+					t.Errorf("%s: %q, want %q", field, pair[0], pair[1])
 				}
 			}
 		})
 	}
 }
 
-// The folders and the line for drbdadm are made once; what is there stays.
-func TestSupportLaysOutTheNode(t *testing.T) {
+// The directories and the include file are created once, and an existing include file is preserved.
+func TestSupportCreatesDirectories(t *testing.T) {
 	m, _ := drbdMachine()
 	l := drbdlayer.New()
 	if _, err := l.Scan(context.Background(), m); err != nil {
@@ -93,7 +93,7 @@ func TestSupportLaysOutTheNode(t *testing.T) {
 		t.Errorf("include: %q %v", text, err)
 	}
 	if info, ok := m.File("/var/lib/linstor.d/.backup"); !ok {
-		t.Errorf("no folder: %+v", info)
+		t.Errorf("the directory was not created: %+v", info)
 	}
 	m.ForgetCommands()
 	for range 3 {
@@ -102,24 +102,24 @@ func TestSupportLaysOutTheNode(t *testing.T) {
 		}
 	}
 	if got := m.Commands(); len(got) != 3 {
-		t.Errorf("three scans cost %v", got)
+		t.Errorf("three scans ran %v, want three commands", got)
 	}
-	own := []byte("  include \"/var/lib/linstor.d/*.res\" ; # by hand\n")
-	if err := m.WriteFile(context.Background(), hostio.File{Path: includeFile, Data: own}); err != nil {
+	custom := []byte("  include \"/var/lib/linstor.d/*.res\" ; # by hand\n")
+	if err := m.WriteFile(context.Background(), hostio.File{Path: includeFile, Data: custom}); err != nil {
 		t.Fatal(err)
 	}
 	if s := drbdlayer.New().Support(context.Background(), m); len(s.Reasons) > 0 || len(s.Warnings) > 1 {
 		t.Errorf("%+v", s)
 	}
-	if text, _ := m.ReadFile(context.Background(), includeFile); string(text) != string(own) {
-		t.Errorf("overwritten: %s", text)
+	if text, _ := m.ReadFile(context.Background(), includeFile); string(text) != string(custom) {
+		t.Errorf("the include file was overwritten: %s", text)
 	}
 }
 
-func TestScanIsSureOrNothing(t *testing.T) {
+func TestScanFailsOnIncompleteOutput(t *testing.T) {
 	for name, r := range map[string]hostio.Result{
-		"cut off": {Stdout: []byte("exists resource name:web role:Secondary\n")},
-		"failed":  {ExitCode: 20, Stderr: []byte("could not connect to 'drbd' generic netlink family\n")},
+		"truncated": {Stdout: []byte("exists resource name:web role:Secondary\n")},
+		"failed":    {ExitCode: 20, Stderr: []byte("could not connect to 'drbd' generic netlink family\n")},
 	} {
 		m, _ := drbdMachine()
 		m.Register("drbdsetup", func(*simhost.Machine, hostio.Cmd) hostio.Result { return r })
@@ -129,42 +129,42 @@ func TestScanIsSureOrNothing(t *testing.T) {
 	}
 }
 
-// A change of a resource is told by its name, and what is there at the beginning as
-// a change of all.
+// A change is reported with the name of its resource. The initial state dump is reported as a change to all
+// resources.
 func TestWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 2, 2, true)
 		l.settle()
 		ctx, cancel := context.WithCancel(t.Context())
-		var heard []string
+		var changes []string
 		ended := make(chan error, 1)
 		go func() {
-			ended <- l.nodes[0].layer.Watch(ctx, l.nodes[0].process, func(name string) { heard = append(heard, name) })
+			ended <- l.nodes[0].layer.Watch(ctx, l.nodes[0].process, func(name string) { changes = append(changes, name) })
 		}()
 		synctest.Wait()
-		if !slices.Equal(heard, []string{""}) {
-			t.Errorf("at the beginning: %q", heard)
+		if !slices.Equal(changes, []string{""}) {
+			t.Errorf("after the initial dump: %q", changes)
 		}
-		heard = nil
+		changes = nil
 		l.net.Cut("n1", "n2")
 		synctest.Wait()
-		if heard = slices.Compact(heard); !slices.Equal(heard, []string{"web"}) {
-			t.Errorf("after a change: %q", heard)
+		if changes = slices.Compact(changes); !slices.Equal(changes, []string{"web"}) {
+			t.Errorf("after a change: %q", changes)
 		}
-		heard = nil
+		changes = nil
 		cancel()
 		if err := <-ended; !errors.Is(err, context.Canceled) {
 			t.Errorf("error: %v", err)
 		}
 		l.net.HealAll()
-		if len(heard) > 0 {
-			t.Errorf("after the end: %q", heard)
+		if len(changes) > 0 {
+			t.Errorf("after cancellation: %q", changes)
 		}
 	})
 }
 
-// A source of news that is lost is told, not waited for.
-func TestWatchEnds(t *testing.T) {
+// Watch returns an error if the event source is lost, instead of blocking.
+func TestWatchReturnsWhenStreamIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, _ := drbdMachine()
 		process := m.Process()
@@ -230,6 +230,6 @@ func TestLayerSizes(t *testing.T) {
 		t.Errorf("internal metadata: %+v, %v", parts, err)
 	}
 	if _, err := l.LowerKiB(r, &link.Volume{Number: 5}, 1<<20); err == nil {
-		t.Error("an unknown volume has a size")
+		t.Error("LowerKiB succeeded for an unknown volume")
 	}
 }

@@ -14,7 +14,7 @@ import (
 // deferDeletion returns an output that keeps a replica that is due for deletion, and reports the reason.
 func deferDeletion(v view, reason string) layer.Output {
 	rep := v.report(Outcome{})
-	rep.Kept = true
+	rep.DiskKept = true
 	return layer.Output{Waiting: []string{reason}, Released: map[int]bool{}, InUse: inUse(*v.o), DRBD: rep}
 }
 
@@ -27,8 +27,8 @@ func (o Observed) deletionBlocker(r *link.Resource) string {
 	if o.State == nil || r.DRBD == nil {
 		return ""
 	}
-	for _, number := range slices.Sorted(maps.Keys(r.DRBD.Staying)) {
-		if o.State.Devices[number].Disk == drbd.DiskUpToDate && o.peersAwaitData(r.DRBD.Staying[number], number) {
+	for _, number := range slices.Sorted(maps.Keys(r.DRBD.RemainingPeers)) {
+		if o.State.Devices[number].Disk == drbd.DiskUpToDate && o.peersAwaitData(r.DRBD.RemainingPeers[number], number) {
 			return fmt.Sprintf("The deletion is waiting for another replica to have the data of volume %d: no remaining replica is connected and UpToDate. Bring the node of a remaining replica back online, or activate the replica. Deleting the remaining replicas as well discards the data.", number)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Metadata on a device of its own leaves the volume's device to the data.
+// With external metadata, the entire backing device is available for data.
 func TestLayerExternalMetadata(t *testing.T) {
 	const meta = "/dev/vg/web.meta_00000"
 	l := newLab(t, 2, 2, true)
@@ -24,7 +24,7 @@ func TestLayerExternalMetadata(t *testing.T) {
 		for _, n := range l.nodes {
 			n.spec.DRBD.Volumes[0].ExternalMeta = true
 			if n.m.DeviceSize(meta) <= 0 {
-				n.must("lvcreate", "--yes", "--name", "web.meta_00000", "--virtualsize", "4096k", "--thinpool", "pool", "vg")
+				n.mustRun("lvcreate", "--yes", "--name", "web.meta_00000", "--virtualsize", "4096k", "--thinpool", "pool", "vg")
 			}
 			for range 3 {
 				in := n.input(false)
@@ -35,7 +35,7 @@ func TestLayerExternalMetadata(t *testing.T) {
 			}
 		}
 	}
-	if got := disks(outs); got != strings.TrimSpace(strings.Repeat("UpToDate ", 6)) {
+	if got := diskStates(outs); got != strings.TrimSpace(strings.Repeat("UpToDate ", 6)) {
 		t.Errorf("disks: %s", got)
 	}
 	last := outs[len(outs)-1]
@@ -44,7 +44,7 @@ func TestLayerExternalMetadata(t *testing.T) {
 	}
 }
 
-// Without its part a volume waits, and nothing is written to its device.
+// A volume waits for its external metadata device, and nothing is written to its backing device.
 func TestLayerWaitsForParts(t *testing.T) {
 	l := newLab(t, 2, 2, true)
 	n := l.nodes[0]
@@ -54,8 +54,8 @@ func TestLayerWaitsForParts(t *testing.T) {
 	}
 }
 
-// A plan for a user has the whole way, although nothing is there yet.
-func TestLayerForesees(t *testing.T) {
+// A preview contains all steps even though no device exists yet.
+func TestLayerPreview(t *testing.T) {
 	l := newLab(t, 2, 2, true)
 	n := l.nodes[1]
 	in := n.input(false)
@@ -78,72 +78,73 @@ func TestLayerForesees(t *testing.T) {
 	}
 }
 
-// A host that has another name than the cluster knows does nothing.
-func TestLayerOfAnotherHost(t *testing.T) {
+// A host whose name is not among the resource's members does nothing.
+func TestLayerRejectsUnknownHost(t *testing.T) {
 	l := newLab(t, 2, 2, true)
 	n := l.nodes[0]
 	n.spec.DRBD.Nodes[0].Uname = "other"
-	if _, _, err := n.plan(n.input(false)); err == nil || !strings.Contains(err.Error(), "no member") {
+	if _, _, err := n.plan(n.input(false)); err == nil || !strings.Contains(err.Error(), "not a member") {
 		t.Errorf("error: %v", err)
 	}
 }
 
-// Without numbers nothing is started, and the fault says what to do.
-func TestLayerWithoutNumbers(t *testing.T) {
-	for want, spoil := range map[string]func(r *link.Resource){
-		"no node id":      func(r *link.Resource) { r.DRBD = nil },
-		"its volume 0":    func(r *link.Resource) { r.DRBD.Volumes = nil },
-		"no minor number": func(r *link.Resource) { r.DRBD.Volumes[0].Minor = -1 },
+// Without stored DRBD settings nothing is started, and the error says how to fix it.
+func TestLayerRejectsMissingSettings(t *testing.T) {
+	for want, corrupt := range map[string]func(r *link.Resource){
+		"no node ID":          func(r *link.Resource) { r.DRBD = nil },
+		"stored for volume 0": func(r *link.Resource) { r.DRBD.Volumes = nil },
+		"no minor number":     func(r *link.Resource) { r.DRBD.Volumes[0].Minor = -1 },
 	} {
 		n := newLab(t, 2, 2, true).nodes[0]
 		in := n.input(false)
-		spoil(in.Resource)
+		corrupt(in.Resource)
 		_, out, err := n.plan(in)
-		if want == "its volume 0" {
+		if want == "stored for volume 0" {
 			_, err = n.layer.LowerKiB(in.Resource, &link.Volume{}, 1<<20)
 		}
 		f, ok := apierror.As(err)
-		if !ok || !strings.Contains(f.Cause, want) || f.Correction == "" || len(out.Steps) > 0 {
+		explained := ok && strings.Contains(f.Cause, want) && f.Correction != ""
+		if !explained || len(out.Steps) > 0 {
 			t.Errorf("%s: %v, %d steps", want, err, len(out.Steps))
 		}
 	}
 }
 
-// A replica whose numbers are lost can be deleted, but no volume alone: that would take
-// the others down with it. What is not ours stays.
-func TestLayerWithoutNumbersGoes(t *testing.T) {
+// A replica whose DRBD settings are lost can be deleted. A single volume cannot, because that would take down
+// the other volumes too. A foreign file is left untouched.
+func TestLayerDeletesReplicaWithMissingSettings(t *testing.T) {
 	l := newLab(t, 2, 2, true)
 	l.settle()
 	node := l.nodes[0]
-	going := func(whole bool) layer.Input {
+	downInput := func(entireResource bool) layer.Input {
 		in := node.input(true)
 		r := node.spec
-		r.DRBD, r.Delete = nil, whole
-		in.Resource, in.Volumes, in.EntireResource = &r, r.Volumes, whole
+		r.DRBD, r.Delete = nil, entireResource
+		in.Resource, in.Volumes, in.EntireResource = &r, r.Volumes, entireResource
 		return in
 	}
-	alone := going(false)
-	if _, out, err := node.plan(alone); err == nil || len(out.Steps) > 0 {
-		t.Errorf("a volume alone: %v, %d steps", err, len(out.Steps))
+	singleVolume := downInput(false)
+	if _, out, err := node.plan(singleVolume); err == nil || len(out.Steps) > 0 {
+		t.Errorf("deleting a single volume: %v, %d steps", err, len(out.Steps))
 	}
-	node.execute(going(true))
-	if out := node.execute(going(true)); len(out.Steps) > 0 || !out.Released[0] {
-		t.Errorf("deleted: %+v", out)
+	node.execute(downInput(true))
+	if out := node.execute(downInput(true)); len(out.Steps) > 0 || !out.Released[0] {
+		t.Errorf("after the deletion: %+v", out)
 	}
 	if _, err := node.m.ReadFile(context.Background(), labRes); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("the file is left: %v", err)
+		t.Errorf("the resource file still exists: %v", err)
 	}
 	if err := node.m.WriteFile(context.Background(), hostio.File{Path: labRes, Data: []byte("resource web { }")}); err != nil {
 		t.Fatal(err)
 	}
-	if _, out, err := node.plan(going(true)); err == nil || len(out.Steps) > 0 {
-		t.Errorf("another's file: %v, %d steps", err, len(out.Steps))
+	if _, out, err := node.plan(downInput(true)); err == nil || len(out.Steps) > 0 {
+		t.Errorf("foreign resource file: %v, %d steps", err, len(out.Steps))
 	}
 }
 
-// After a reboot without its disk, a replica stays down: its peers would count its vote as
-// if it had the data. It is up when the disk is back, and without it where the user says so.
-func TestLayerWithoutItsDisk(t *testing.T) {
+// After a reboot without its disk, a replica stays down, because its peers would count its vote as if it had
+// the data. It comes up when the disk is back, or without the disk if the user sets SkipDisk.
+func TestLayerStaysDownWithoutDisk(t *testing.T) {
 	for _, skip := range []bool{false, true} {
 		l := newLab(t, 2, 2, true)
 		l.settle()
@@ -161,48 +162,51 @@ func TestLayerWithoutItsDisk(t *testing.T) {
 			in.Lower = nil
 			out = n.execute(in)
 		}
-		if up := len(n.drbd.Running()) == 1; up != skip || !skip && (len(out.Waiting) == 0 || !strings.Contains(out.Waiting[0], "DRBD stays down")) || len(out.Steps) > 0 {
+		up := len(n.drbd.Running()) == 1
+		reportsDown := len(out.Waiting) > 0 && strings.Contains(out.Waiting[0], "DRBD stays down")
+		unexplained := !skip && !reportsDown
+		if up != skip || unexplained || len(out.Steps) > 0 {
 			t.Errorf("skip %v: %+v", skip, out)
 		}
 		if skip && (out.Volumes[0].DiskState != "Diskless" || out.DRBD.Links[0].State != "Connected") {
-			t.Errorf("not used over the network: %+v %+v", out, out.DRBD)
+			t.Errorf("the replica is not running diskless: %+v %+v", out, out.DRBD)
 		}
 		if after, err := n.m.ReadFile(context.Background(), labRes); err != nil || string(after) != string(before) {
-			t.Errorf("the file has changed: %v\n%s", err, after)
+			t.Errorf("the resource file changed: %v\n%s", err, after)
 		}
 		n.spec.DRBD.SkipDisk = false
-		n.must("lvchange", "--activate", "y", "vg/web_00000")
-		if got := disks(l.settle()); got != "UpToDate UpToDate" {
+		n.mustRun("lvchange", "--activate", "y", "vg/web_00000")
+		if got := diskStates(l.settle()); got != "UpToDate UpToDate" {
 			t.Errorf("disks: %s", got)
 		}
 	}
 }
 
-// A resource whose only volume goes is taken down as a whole.
-func TestLayerDropsTheLastVolume(t *testing.T) {
+// Deleting the only volume of a resource takes the entire resource down.
+func TestLayerDropsLastVolume(t *testing.T) {
 	l := newLab(t, 2, 2, true)
 	l.settle()
 	n := l.nodes[0]
 	n.spec.Volumes[0].Delete = true
 	in := n.input(true)
 	if n.execute(in); in.EntireResource {
-		t.Fatal("the test is not about this")
+		t.Fatal("test setup: EntireResource must not be set")
 	}
 	if out := n.execute(n.input(true)); !out.Released[0] || len(out.Steps) > 0 {
 		t.Errorf("%+v", out)
 	}
-	n.must("lvremove", "--yes", "vg/web_00000")
+	n.mustRun("lvremove", "--yes", "vg/web_00000")
 }
 
-func TestLayerRefusesBadInstructions(t *testing.T) {
+func TestLayerRejectsInvalidInstructions(t *testing.T) {
 	for name, change := range map[string]func(r *link.Resource){
-		"no DRBD":      func(r *link.Resource) { r.DRBD = nil },
-		"start":        func(r *link.Resource) { r.DRBD.Volumes[0].Start = "somehow" },
-		"identifier":   func(r *link.Resource) { r.DRBD.Volumes[0].Day0 = "no" },
-		"address":      func(r *link.Resource) { r.DRBD.Nodes[1].Address = "nowhere" },
-		"port":         func(r *link.Resource) { r.DRBD.Nodes[0].Port = 70000 },
-		"secret":       func(r *link.Resource) { r.DRBD.Secret = "" },
-		"no own disks": func(r *link.Resource) { r.DRBD.Volumes = nil },
+		"no DRBD":    func(r *link.Resource) { r.DRBD = nil },
+		"start":      func(r *link.Resource) { r.DRBD.Volumes[0].Start = "somehow" },
+		"identifier": func(r *link.Resource) { r.DRBD.Volumes[0].Day0 = "no" },
+		"address":    func(r *link.Resource) { r.DRBD.Nodes[1].Address = "nowhere" },
+		"port":       func(r *link.Resource) { r.DRBD.Nodes[0].Port = 70000 },
+		"secret":     func(r *link.Resource) { r.DRBD.Secret = "" },
+		"no volumes": func(r *link.Resource) { r.DRBD.Volumes = nil },
 	} {
 		l := newLab(t, 2, 2, true)
 		n := l.nodes[0]

@@ -64,7 +64,7 @@ func (l *Layer) Plan(in layer.Input) (layer.Output, error) {
 	}
 	l.planMarks(&w, o.State, found.verifyLogs, &out)
 	res := v.output(out)
-	res.DRBD.Kept = len(in.Goals) > 0 && len(res.Steps) == 0
+	res.DRBD.DiskKept = len(in.Goals) > 0 && len(res.Steps) == 0
 	return res, nil
 }
 

@@ -51,7 +51,7 @@ func (v view) output(plan Outcome) layer.Output {
 // keepGoals requests GoalKeep for the volumes whose disks must stay attached, if the instruction contains
 // enough information to use them.
 func (v view) keepGoals(plan Outcome) layer.Goals {
-	if !v.in.Resource.DRBD.MayKeep || len(plan.Keep) == 0 {
+	if !v.in.Resource.DRBD.MayKeepDisk || len(plan.Keep) == 0 {
 		return nil
 	}
 	out := layer.Goals{}
@@ -114,7 +114,7 @@ func (v view) layerReport(vol Volume, d Device, running bool) link.LayerReport {
 
 // report returns the resource-level state.
 func (v view) report(plan Outcome) *link.DRBDReport {
-	rep := &link.DRBDReport{Warnings: plan.Warnings, Follows: plan.ConfigApplied, Adjusting: plan.Adjusts, Stalled: plan.Stalled,
+	rep := &link.DRBDReport{Warnings: plan.Warnings, ConfigApplied: plan.ConfigApplied, Adjusting: plan.Adjusts, Stalled: plan.Stalled,
 		Forgotten: completedForgetRequests(v.in.Resource, v.o, v.w)}
 	s := v.o.State
 	if s == nil {

@@ -281,5 +281,5 @@ func scanResultOf(in layer.Input) (*scanResult, error) {
 
 // ignoresDisks reports whether the instruction tells the local node not to use any disks.
 func ignoresDisks(d *link.DRBD, me link.DRBDNode) bool {
-	return me.Diskless && !d.MayKeep || d.SkipDisk
+	return me.Diskless && !d.MayKeepDisk || d.SkipDisk
 }

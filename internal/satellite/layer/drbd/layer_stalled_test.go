@@ -10,16 +10,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// An answer of a peer that DRBD has lost while a disk was attached is noticed, and one
-// connection is made anew, which lets DRBD go on.
-func TestLayerEndsAStalledAttach(t *testing.T) {
+// If DRBD loses a peer's reply during an attach, the layer detects the stall and reconnects one peer, which
+// lets DRBD continue.
+func TestLayerRecoversFromStalledAttach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, 3, true)
 		l.settle()
 		n := l.nodes[2]
-		n.must("drbdsetup", "detach", "1000")
+		n.mustRun("drbdsetup", "detach", "1000")
 		n.drbd.StallAttach()
-		n.must("drbdadm", "adjust", "web")
+		n.mustRun("drbdadm", "adjust", "web")
 		before := len(n.commands())
 		for range 2 {
 			if _, out, err := n.round(); err != nil || out.Volumes[0].DiskState != "Negotiating" {
@@ -27,10 +27,10 @@ func TestLayerEndsAStalledAttach(t *testing.T) {
 			}
 		}
 		if c := strings.Join(n.commands()[before:], "\n"); strings.Contains(c, "disconnect") {
-			t.Fatalf("a connection is cut off at once:\n%s", c)
+			t.Fatalf("a peer was disconnected before the timeout:\n%s", c)
 		}
 		time.Sleep(6 * time.Second)
-		if got := disks(l.settle()); got != "UpToDate UpToDate UpToDate" {
+		if got := diskStates(l.settle()); got != "UpToDate UpToDate UpToDate" {
 			t.Errorf("disks: %s", got)
 		}
 		if c := strings.Join(n.commands()[before:], "\n"); strings.Count(c, "disconnect") != 1 {
@@ -39,36 +39,35 @@ func TestLayerEndsAStalledAttach(t *testing.T) {
 	})
 }
 
-// A resync that DRBD does not go on with is begun anew, and not more than once in a minute;
-// one that moves is left alone.
-func TestLayerEndsAStalledResync(t *testing.T) {
+// A stalled resync is restarted, at most once per minute. A resync that makes progress is left alone.
+func TestLayerRecoversFromStalledResync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 2, 2, false)
 		l.net.HoldResync(true)
 		l.settle()
 		n := l.nodes[1]
-		cuts := func() int { return strings.Count(strings.Join(n.commands(), "\n"), "drbdsetup disconnect") }
+		disconnects := func() int { return strings.Count(strings.Join(n.commands(), "\n"), "drbdsetup disconnect") }
 		time.Sleep(59 * time.Second)
 		l.settle()
-		if got := cuts(); got != 0 {
-			t.Fatalf("cut off %d times within a minute", got)
+		if got := disconnects(); got != 0 {
+			t.Fatalf("disconnected %d times within a minute, want 0", got)
 		}
 		time.Sleep(2 * time.Second)
 		l.settle()
 		l.settle()
-		if got := cuts(); got != 1 {
-			t.Fatalf("cut off %d times after a minute", got)
+		if got := disconnects(); got != 1 {
+			t.Fatalf("disconnected %d times after a minute, want 1", got)
 		}
 		time.Sleep(30 * time.Second)
 		l.net.HoldResync(false)
-		if got := disks(l.settle()); got != "UpToDate UpToDate" || cuts() != 1 {
-			t.Errorf("disks: %s, cut off %d times", got, cuts())
+		if got := diskStates(l.settle()); got != "UpToDate UpToDate" || disconnects() != 1 {
+			t.Errorf("disks: %s, disconnected %d times", got, disconnects())
 		}
 	})
 }
 
-// TestStalled: which connection is cut off, and when none is.
-func TestStalled(t *testing.T) {
+// TestStallRecoveryChoosesPeer checks which peer, if any, is disconnected to recover from a stall.
+func TestStallRecoveryChoosesPeer(t *testing.T) {
 	disk, resync := []drbdlayer.Stall{{Volume: 0, Peer: -1}}, []drbdlayer.Stall{{Volume: 0, Peer: 1, RemainingKiB: 4}}
 	peer := func(w *drbdlayer.Observed, disk2, disk3 string) {
 		for id, disk := range map[int]string{1: disk2, 2: disk3} {
@@ -83,56 +82,56 @@ func TestStalled(t *testing.T) {
 		o.State.Connections[id] = l
 	}
 	for _, c := range []struct {
-		name    string
-		stalled []drbdlayer.Stall
-		change  func(*drbdlayer.Observed)
-		cut     string
-		waits   bool
-		inUse   bool
+		name       string
+		stalled    []drbdlayer.Stall
+		change     func(*drbdlayer.Observed)
+		disconnect string
+		waits      bool
+		inUse      bool
 	}{
-		{name: "not for long", change: func(*drbdlayer.Observed) {}, waits: true},
-		{name: "the only peer with a disk", stalled: disk, change: func(o *drbdlayer.Observed) { peer(o, drbd.DiskUpToDate, drbd.DiskDiskless) }, cut: "1 --force"},
+		{name: "timeout not yet reached", change: func(*drbdlayer.Observed) {}, waits: true},
+		{name: "the only peer with a disk", stalled: disk, change: func(o *drbdlayer.Observed) { peer(o, drbd.DiskUpToDate, drbd.DiskDiskless) }, disconnect: "1 --force"},
 		{name: "no peer with a disk", stalled: disk, change: func(o *drbdlayer.Observed) { peer(o, drbd.DiskDiskless, drbd.DiskDiskless) }, waits: true},
-		{name: "the peer without good data", stalled: disk, change: func(o *drbdlayer.Observed) {
+		{name: "the peer without UpToDate data", stalled: disk, change: func(o *drbdlayer.Observed) {
 			peer(o, drbd.DiskUpToDate, "Inconsistent")
 			o.State.Role = drbd.RolePrimary
-		}, cut: "2"},
+		}, disconnect: "2"},
 		{name: "in use, another peer has the data", stalled: disk, change: func(o *drbdlayer.Observed) {
 			peer(o, drbd.DiskUpToDate, drbd.DiskUpToDate)
 			o.State.Role = drbd.RolePrimary
-		}, cut: "1"},
+		}, disconnect: "1"},
 		{name: "in use, no other peer has the data", stalled: disk, change: func(o *drbdlayer.Observed) {
 			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
 			o.State.Role = drbd.RolePrimary
-		}, cut: "1", inUse: true},
+		}, disconnect: "1", inUse: true},
 		{name: "a Secondary instead of the Primary", stalled: disk, change: func(o *drbdlayer.Observed) {
 			peer(o, drbd.DiskUpToDate, drbd.DiskUpToDate)
 			promote(o, 1)
-		}, cut: "2 --force"},
+		}, disconnect: "2 --force"},
 		{name: "a diskless Secondary instead of the Primary", stalled: disk, change: func(o *drbdlayer.Observed) {
 			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
 			promote(o, 1)
-		}, cut: "2 --force"},
+		}, disconnect: "2 --force"},
 		{name: "only the Primary", stalled: disk, change: func(o *drbdlayer.Observed) {
 			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
 			promote(o, 1)
 			l := o.State.Connections[2]
 			l.Connection = "Connecting"
 			o.State.Connections[2] = l
-		}, cut: "1"},
-		{name: "a bitmap", stalled: []drbdlayer.Stall{{Volume: 0, Peer: 2}}, change: func(o *drbdlayer.Observed) {
+		}, disconnect: "1"},
+		{name: "a bitmap exchange", stalled: []drbdlayer.Stall{{Volume: 0, Peer: 2}}, change: func(o *drbdlayer.Observed) {
 			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: drbd.DiskUpToDate}
 			o.State.Role = drbd.RolePrimary
-		}, cut: "2"},
+		}, disconnect: "2"},
 		{name: "a resync", stalled: resync, change: func(o *drbdlayer.Observed) {
 			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
 			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
-		}, cut: "1 --force"},
+		}, disconnect: "1 --force"},
 		{name: "a resync to a volume in use, another peer has the data", stalled: resync, change: func(o *drbdlayer.Observed) {
 			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
 			peer(o, drbd.DiskUpToDate, drbd.DiskUpToDate)
 			o.State.Role = drbd.RolePrimary
-		}, cut: "1"},
+		}, disconnect: "1"},
 		{name: "a resync to a volume in use, no other peer has the data", stalled: resync, change: func(o *drbdlayer.Observed) {
 			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
 			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
@@ -149,18 +148,18 @@ func TestStalled(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := string(show(out))
-			if (len(out.Waiting) > 0) != c.waits || (len(out.Steps) > 0) != (c.cut != "") {
+			got := string(formatPlan(out))
+			if (len(out.Waiting) > 0) != c.waits || (len(out.Steps) > 0) != (c.disconnect != "") {
 				t.Fatalf("plan:\n%s", got)
 			}
 			if want := len(c.stalled) > 0; out.Stalled != want {
 				t.Errorf("reported as stalled: %t, want %t", out.Stalled, want)
 			}
-			if c.cut == "" {
+			if c.disconnect == "" {
 				return
 			}
-			// A crash after any of them must lead to the configuration being applied again.
-			order := []string{"remove /var/lib/linstor.d/.backup/web.res", "drbdsetup disconnect web " + c.cut + " #", "adjust web"}
+			// After a crash at any of these steps, the configuration must be applied again.
+			order := []string{"remove /var/lib/linstor.d/.backup/web.res", "drbdsetup disconnect web " + c.disconnect + " #", "adjust web"}
 			if c.inUse {
 				order = []string{order[0], "drbdsetup resource-options web --on-no-data-accessible=suspend-io --on-no-quorum=suspend-io", "drbdsetup disconnect web 1 --force", "drbdsetup connect web 1 #"}
 			}
@@ -168,20 +167,21 @@ func TestStalled(t *testing.T) {
 			for _, step := range order {
 				i := strings.Index(got[at:], step)
 				if i < 0 {
-					t.Fatalf("no %q at its place:\n%s", step, got)
+					t.Fatalf("step %q is missing or out of order:\n%s", step, got)
 				}
 				at += i
 			}
 			if c.inUse && strings.Contains(got, "adjust") {
-				t.Errorf("the users fail:\n%s", got)
+				t.Errorf("adjust would fail the suspended I/O:\n%s", got)
 			}
 		})
 	}
 }
 
-// TestUsersWaitForTheConnection: what was cut off under a user is connected before the
-// configuration is applied again, which would make the user fail; see Stall.
-func TestUsersWaitForTheConnection(t *testing.T) {
+// TestReconnectPrecedesAdjustWhileSuspended checks that a peer that was disconnected while the resource is in
+// use is reconnected before the configuration is applied again. Applying it first would fail the suspended
+// I/O; see Stall.
+func TestReconnectPrecedesAdjustWhileSuspended(t *testing.T) {
 	w := wantWeb()
 	o := running(t, w)
 	o.LastApplied, o.State.Role = nil, drbd.RolePrimary
@@ -192,30 +192,30 @@ func TestUsersWaitForTheConnection(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return string(show(out))
+		return string(formatPlan(out))
 	}
 	if got := plan(drbd.StandAlone); !strings.Contains(got, "drbdsetup connect web 1 ") || strings.Contains(got, "adjust") {
-		t.Errorf("cut off:\n%s", got)
+		t.Errorf("StandAlone:\n%s", got)
 	}
-	if got := plan("Connecting"); strings.Contains(got, "drbdsetup") || !strings.Contains(got, "waits: I/O waits") {
+	if got := plan("Connecting"); strings.Contains(got, "drbdsetup") || !strings.Contains(got, "waits: I/O is suspended until") {
 		t.Errorf("connecting:\n%s", got)
 	}
 	o.State.Role = "Secondary"
 	if got := plan(drbd.StandAlone); !strings.Contains(got, "adjust") {
-		t.Errorf("nobody waits:\n%s", got)
+		t.Errorf("not in use:\n%s", got)
 	}
 	o.State.Role, o.Stalled = drbd.RolePrimary, []drbdlayer.Stall{{Volume: -1, Peer: -1}}
 	if got := plan("Connecting"); !strings.Contains(got, "adjust") {
-		t.Errorf("connecting for long:\n%s", got)
+		t.Errorf("still connecting after the timeout:\n%s", got)
 	}
 	o.Stalled, o.State.Suspended.NoData = nil, false
 	if got := plan(drbd.Connected); !strings.Contains(got, "adjust") {
 		t.Errorf("connected:\n%s", got)
 	}
-	// A new configuration may be what brings the data back.
+	// A changed configuration may be necessary to regain access to the data.
 	o.State.Suspended.NoData, o.File = true, append([]byte("# older\n"), o.File...)
 	w.Resource.Options = nil
 	if got := plan("Connecting"); !strings.Contains(got, "adjust") {
-		t.Errorf("another configuration:\n%s", got)
+		t.Errorf("changed configuration:\n%s", got)
 	}
 }

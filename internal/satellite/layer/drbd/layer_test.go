@@ -13,29 +13,33 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-const threeUp = "UpToDate UpToDate UpToDate"
+const threeUpToDate = "UpToDate UpToDate UpToDate"
 
-// Replicas on storage that reads as zeroes come up without a resync.
+// Replicas on storage that reads as zeros come up without an initial sync.
 func TestLayerBringsUpWithoutResync(t *testing.T) {
 	l := newLab(t, 3, 3, true)
-	l.net.HoldResync(true) // a resync would never end
+	l.net.HoldResync(true) // A resync would never finish.
 	outs := l.settle()
-	if got := disks(outs); got != threeUp {
+	if got := diskStates(outs); got != threeUpToDate {
 		t.Fatalf("disks: %s", got)
 	}
 	for i, o := range outs {
 		d := o.Devices[0]
-		if !d.Present || d.Path != labDevice || d.SizeKiB < labNetKiB || d.Open || !d.Thin {
-			t.Errorf("n%d offers %+v", i+1, d)
+		provided := d.Present && d.Path == labDevice && d.SizeKiB >= labNetKiB
+		if !provided || d.Open || !d.Thin {
+			t.Errorf("n%d provides device %+v", i+1, d)
 		}
 		v := o.Volumes[0]
-		if v.DevicePath != labDevice || v.BackingPath != labLower || v.UsableKiB != d.SizeKiB || v.AllocatedKiB <= v.UsableKiB {
+		pathsOK := v.DevicePath == labDevice && v.BackingPath == labLower
+		if !pathsOK || v.UsableKiB != d.SizeKiB || v.AllocatedKiB <= v.UsableKiB {
 			t.Errorf("n%d reports %+v", i+1, v)
 		}
-		if !o.Created[0] || !o.DRBDVolumes[0].MetaReady || o.DRBDVolumes[0].Minor != 1000 || *o.InUse {
-			t.Errorf("n%d: made %v, volume %+v", i+1, o.Created, o.DRBDVolumes[0])
+		initialized := o.Created[0] && o.DRBDVolumes[0].MetaReady
+		if !initialized || o.DRBDVolumes[0].Minor != 1000 || *o.InUse {
+			t.Errorf("n%d: created %v, volume %+v", i+1, o.Created, o.DRBDVolumes[0])
 		}
-		if len(o.DRBD.Links) != 2 || !*o.DRBD.MayPromote || o.DRBD.PromotionScore == 0 || o.DRBD.Role != "Secondary" {
+		promotable := *o.DRBD.MayPromote && o.DRBD.PromotionScore != 0
+		if len(o.DRBD.Links) != 2 || !promotable || o.DRBD.Role != "Secondary" {
 			t.Fatalf("n%d: %+v", i+1, o.DRBD)
 		}
 	}
@@ -46,48 +50,47 @@ func TestLayerBringsUpWithoutResync(t *testing.T) {
 	}
 }
 
-// Without knowing what is on the disks, all is copied from the winner.
+// If the content of the disks is unknown, all data is synced from the initial sync source.
 func TestLayerBringsUpWithResync(t *testing.T) {
 	l := newLab(t, 3, 3, false)
 	l.net.HoldResync(true)
 	outs := l.settle()
-	if got := disks(outs); got != "UpToDate Inconsistent Inconsistent" {
+	if got := diskStates(outs); got != "UpToDate Inconsistent Inconsistent" {
 		t.Fatalf("disks: %s", got)
 	}
 	if p := outs[0].DRBD.Links[0].Volumes[0]; p.Replication != "SyncSource" || p.OutOfSyncKiB < labNetKiB || p.DonePercent < 0 {
-		t.Errorf("the winner sees %+v", p)
+		t.Errorf("the sync source reports its peer as %+v", p)
 	}
 	l.net.HoldResync(false)
-	if got := disks(l.settle()); got != threeUp {
+	if got := diskStates(l.settle()); got != threeUpToDate {
 		t.Errorf("after the resync: %s", got)
 	}
 }
 
-// A crash after any change, or a loss of power, is healed by looking and planning
-// again.
+// After a crash or power loss at any change, scanning and planning again reaches the desired state.
 func TestLayerSurvivesCrashes(t *testing.T) {
 	for _, kind := range []simhost.Kind{simhost.Crash, simhost.Half, simhost.Power} {
 		for n := 1; ; n++ {
 			l := newLab(t, 2, 2, true)
 			first := l.nodes[0]
 			first.m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, Lost: -1}))
-			struck := false
-			for done := false; !done && !struck; {
+			injected := false
+			for done := false; !done && !injected; {
 				var err error
 				done, _, err = first.round()
-				struck = err != nil
+				injected = err != nil
 			}
 			first.m.SetFaults(nil)
 			first.restart()
 			if kind == simhost.Power {
-				first.must("lvchange", "--activate", "y", "vg/web_00000")
+				first.mustRun("lvchange", "--activate", "y", "vg/web_00000")
 			}
-			if got := disks(l.settle()); got != "UpToDate UpToDate" {
+			if got := diskStates(l.settle()); got != "UpToDate UpToDate" {
 				t.Fatalf("fault %v after change %d: disks %s", kind, n, got)
 			}
-			if !struck {
+			if !injected {
 				if n < 8 {
-					t.Errorf("only %d changes were struck", n-1)
+					t.Errorf("the fault was injected after only %d changes", n-1)
 				}
 				break
 			}
@@ -104,23 +107,22 @@ func TestLayerTakesDown(t *testing.T) {
 	}
 	n.spec.Delete = true
 	if _, _, err := n.round(); err == nil || !strings.Contains(err.Error(), "in use") {
-		t.Errorf("a resource in use is taken down: %v", err)
+		t.Errorf(`taking down a resource in use: error = %v, want "in use"`, err)
 	}
 	if err := n.m.Release(labDevice); err != nil {
 		t.Fatal(err)
 	}
 	out := n.settle()
 	if !out.Released[0] {
-		t.Error("the lower device is not released")
+		t.Error("the backing device was not released")
 	}
 	if files, err := n.m.Glob(context.Background(), "/var/lib/linstor.d/*.res"); err != nil || len(files) > 0 {
-		t.Errorf("left: %v %v", files, err)
+		t.Errorf("leftover files: %v %v", files, err)
 	}
-	n.must("lvremove", "--yes", "vg/web_00000")
+	n.mustRun("lvremove", "--yes", "vg/web_00000")
 }
 
-// A replica that becomes diskless lets go of its disk only while a peer has the
-// data.
+// A replica that becomes diskless detaches its disk only while a peer has the data.
 func TestLayerTogglesToDiskless(t *testing.T) {
 	l := newLab(t, 2, 2, true)
 	l.settle()
@@ -130,43 +132,43 @@ func TestLayerTogglesToDiskless(t *testing.T) {
 	l.net.Cut("n1", "n2")
 	out := n.settle()
 	if out.Released[0] || len(out.Waiting) == 0 {
-		t.Errorf("the last good disk is let go: %+v", out)
+		t.Errorf("the last UpToDate disk was released: %+v", out)
 	}
 	l.net.HealAll()
 	out = n.settle()
-	if !out.Released[0] || out.Created[0] || out.Volumes[0].DiskState != "Diskless" || !out.Devices[0].Present {
-		t.Errorf("released %v, made %v, %+v", out.Released, out.Created, out.Volumes[0])
+	runsDiskless := out.Volumes[0].DiskState == "Diskless" && out.Devices[0].Present
+	if !out.Released[0] || out.Created[0] || !runsDiskless {
+		t.Errorf("released %v, created %v, %+v", out.Released, out.Created, out.Volumes[0])
 	}
-	n.must("lvremove", "--yes", "vg/web_00000")
+	n.mustRun("lvremove", "--yes", "vg/web_00000")
 	n.spec.Volumes[0].Drop = false
-	if got := disks(l.settle()); got != "Diskless UpToDate" {
+	if got := diskStates(l.settle()); got != "Diskless UpToDate" {
 		t.Errorf("disks: %s", got)
 	}
 }
 
-// A volume grows step by step; at the end no node has anything in the new part that others
-// do not have.
+// A volume grows step by step. Afterward, the new area is identical on all nodes.
 func TestLayerGrows(t *testing.T) {
 	l := newLab(t, 2, 2, true)
-	was := l.settle()[0].Devices[0].SizeKiB
+	oldSize := l.settle()[0].Devices[0].SizeKiB
 	for _, n := range l.nodes {
 		n.spec.Volumes[0].SizeKiB = 2 * labNetKiB
 		kib, err := n.layer.LowerKiB(&n.spec, &n.spec.Volumes[0], 2*labNetKiB)
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.must("lvextend", "--size", fmt.Sprintf("%dk", kib), "vg/web_00000")
+		n.mustRun("lvextend", "--size", fmt.Sprintf("%dk", kib), "vg/web_00000")
 	}
 	for _, step := range []link.GrowStep{link.GrowMetadata, link.GrowZeroing, link.GrowZeroed, link.GrowUse} {
 		for i, n := range l.nodes {
-			n.spec.DRBD.Volumes[0].Grow = &link.DRBDGrow{Step: step, FromKiB: was, ToKiB: 2 * labNetKiB, Leads: i == 0}
+			n.spec.DRBD.Volumes[0].Grow = &link.DRBDGrow{Step: step, FromKiB: oldSize, ToKiB: 2 * labNetKiB, IsLeader: i == 0}
 		}
 		for i, o := range l.settle() {
 			if got := o.DRBDVolumes[0].Grown; got != step {
-				t.Errorf("n%d reports step %q, not %q", i+1, got, step)
+				t.Errorf("n%d reports step %q, want %q", i+1, got, step)
 			}
-			if got := o.Devices[0].SizeKiB; step != link.GrowUse && got != was {
-				t.Errorf("n%d has %d KiB after step %q, before %d", i+1, got, step, was)
+			if got := o.Devices[0].SizeKiB; step != link.GrowUse && got != oldSize {
+				t.Errorf("n%d has %d KiB after step %q, want %d", i+1, got, step, oldSize)
 			}
 		}
 	}
@@ -177,17 +179,17 @@ func TestLayerGrows(t *testing.T) {
 	}
 }
 
-// A volume that goes leaves the configuration; then its device is free.
-func TestLayerDropsAVolume(t *testing.T) {
+// A deleted volume is first removed from the configuration, and then its device is released.
+func TestLayerDropsVolume(t *testing.T) {
 	l := newLab(t, 2, 2, true)
 	for _, n := range l.nodes {
 		second := n.spec.DRBD.Volumes[0]
 		second.Number, second.Minor = 1, 1001
 		n.spec.DRBD.Volumes = append(n.spec.DRBD.Volumes, second)
 		n.spec.Volumes = append(n.spec.Volumes, link.Volume{Number: 1, UUID: "v", SizeKiB: labNetKiB, Create: true})
-		n.must("lvcreate", "--yes", "--name", "web_00001", "--virtualsize", "65588k", "--thinpool", "pool", "vg")
+		n.mustRun("lvcreate", "--yes", "--name", "web_00001", "--virtualsize", "65588k", "--thinpool", "pool", "vg")
 	}
-	l.nodes[0].made[labUnknown], l.nodes[1].made[labUnknown] = false, false
+	l.nodes[0].created[labStorageKey], l.nodes[1].created[labStorageKey] = false, false
 	l.settle()
 	n := l.nodes[0]
 	n.spec.Volumes[1].Delete = true
@@ -198,15 +200,15 @@ func TestLayerDropsAVolume(t *testing.T) {
 	if _, out, err := n.plan(n.input(true)); err != nil || !out.Released[1] {
 		t.Errorf("after: %+v %v", out, err)
 	}
-	n.must("lvremove", "--yes", "vg/web_00001")
+	n.mustRun("lvremove", "--yes", "vg/web_00001")
 }
 
-func TestLayerRefusesAForeignResource(t *testing.T) {
+func TestLayerRejectsForeignResource(t *testing.T) {
 	l := newLab(t, 2, 1, true)
 	n := l.nodes[0]
 	other := *n.spec.DRBD
 	other.Secret = "c29tZWJvZHkgZWxzZQ=="
-	mine := n.spec.DRBD
+	original := n.spec.DRBD
 	n.spec.DRBD = &other
 	n.settle()
 	for _, f := range []string{labRes, "/var/lib/linstor.d/.backup/web.res"} {
@@ -214,11 +216,11 @@ func TestLayerRefusesAForeignResource(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	n.spec.DRBD = mine
-	if _, _, err := n.round(); err == nil || !strings.Contains(err.Error(), "not Holdfast's") {
+	n.spec.DRBD = original
+	if _, _, err := n.round(); err == nil || !strings.Contains(err.Error(), "does not belong to Holdfast") {
 		t.Errorf("error: %v", err)
 	}
-	// It is not in the way of a deletion, but its disk is.
+	// A foreign resource does not block a deletion, but a disk that it uses is not released.
 	n.spec.Delete = true
 	if _, out, err := n.round(); err != nil || len(out.Steps) > 0 {
 		t.Errorf("steps %v, error %v", out.Steps, err)
@@ -226,41 +228,41 @@ func TestLayerRefusesAForeignResource(t *testing.T) {
 	in := n.input(true)
 	in.Lower = map[int]layer.Device{0: {Path: labLower}}
 	if _, out, _ := n.plan(in); out.Released[0] {
-		t.Error("a disk of another resource is released")
+		t.Error("a disk that another resource uses was released")
 	}
 	in.Lower = map[int]layer.Device{0: {Path: "/dev/vg/else"}}
 	if _, out, _ := n.plan(in); !out.Released[0] {
-		t.Error("a disk that nobody uses is not released")
+		t.Error("an unused disk was not released")
 	}
-	// With the secret that the nodes share it is ours.
+	// With the matching shared secret, the resource is recognized as Holdfast's.
 	n.spec.Delete, n.spec.DRBD = false, &other
 	n.settle()
 }
 
-// Data that is not DRBD's is never overwritten, and what cannot be looked at neither.
-func TestLayerKeepsDataOfOthers(t *testing.T) {
+// The layer never overwrites foreign data or a device that it cannot inspect.
+func TestLayerPreservesForeignData(t *testing.T) {
 	l := newLab(t, 2, 2, true)
 	n := l.nodes[0]
 	n.storage()
-	n.must("mkfs.ext4", labLower)
+	n.mustRun("mkfs.ext4", labLower)
 	if _, _, err := n.round(); err == nil || !strings.Contains(err.Error(), "ext4") {
 		t.Errorf("error: %v", err)
 	}
-	n.must("wipefs", "--all", labLower)
+	n.mustRun("wipefs", "--all", labLower)
 	n.m.Register("blkid", func(*simhost.Machine, hostio.Cmd) hostio.Result {
 		return hostio.Result{ExitCode: 2, Stderr: []byte("blkid: error: " + labLower + ": Input/output error")}
 	})
-	if _, _, err := n.round(); err == nil || !strings.Contains(err.Error(), "could not be found out") {
+	if _, _, err := n.round(); err == nil || !strings.Contains(err.Error(), "could not be checked") {
 		t.Errorf("error: %v", err)
 	}
 }
 
-// When DRBD refuses a configuration, the last good one takes its place.
+// If DRBD rejects a configuration, the last applied configuration is restored.
 func TestLayerRecovers(t *testing.T) {
 	l := newLab(t, 2, 2, true)
 	l.settle()
 	n := l.nodes[0]
-	good, err := n.m.ReadFile(context.Background(), labRes)
+	applied, err := n.m.ReadFile(context.Background(), labRes)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -270,30 +272,31 @@ func TestLayerRecovers(t *testing.T) {
 		t.Fatal(out.Steps, err)
 	}
 	steps := n.layer.Recover(in)
-	if len(steps) != 1 || steps[0].Write == nil || steps[0].Write.Path != labRes || string(steps[0].Write.Data) != string(good) {
+	writesFile := len(steps) == 1 && steps[0].Write != nil && steps[0].Write.Path == labRes
+	if !writesFile || string(steps[0].Write.Data) != string(applied) {
 		t.Errorf("steps: %v", steps)
 	}
 }
 
-// The bitmap of a peer that is gone is freed once.
+// The bitmap slot of a deleted peer is freed exactly once.
 func TestLayerForgetsPeers(t *testing.T) {
 	l := newLab(t, 3, 3, true)
 	l.settle()
-	gone := l.nodes[2]
-	gone.spec.Delete = true
-	gone.settle()
+	deleted := l.nodes[2]
+	deleted.spec.Delete = true
+	deleted.settle()
 	l.nodes = l.nodes[:2]
 	l.each(func(d *link.DRBD) { d.Nodes, d.Forget = d.Nodes[:2], map[int]int64{2: 1} })
 	l.settle()
 	forgets := slices.DeleteFunc(l.nodes[0].commands(), func(c string) bool { return !strings.Contains(c, "forget-peer") })
 	if len(forgets) != 1 {
-		t.Errorf("forgets: %q", forgets)
+		t.Errorf("forget-peer commands = %q, want one", forgets)
 	}
 }
 
-// TestLayerBudget counts the commands of making three replicas. A bare script needs
-// the same but for the looks.
-func TestLayerBudget(t *testing.T) {
+// TestLayerCommandBudget counts the commands needed to create three replicas. Apart from the read-only
+// commands, a handwritten script would need the same number.
+func TestLayerCommandBudget(t *testing.T) {
 	l := newLab(t, 3, 3, true)
 	for _, n := range l.nodes {
 		if _, err := n.layer.Scan(context.Background(), n.process); err != nil {
@@ -305,29 +308,29 @@ func TestLayerBudget(t *testing.T) {
 	var b strings.Builder
 	for i, want := range []int{1 + 3 + 1, 1 + 1 + 1, 1 + 1 + 1} {
 		n := l.nodes[i]
-		changes, looks := 0, map[string]int{}
+		changes, reads := 0, map[string]int{}
 		for _, r := range n.m.Commands() {
 			switch {
 			case strings.HasPrefix(r.Argv[0], "lv"):
 			case r.Changing:
 				changes++
 			default:
-				looks[r.Argv[0]]++
+				reads[r.Argv[0]]++
 			}
 		}
 		if changes != want {
-			t.Errorf("%s: %d changing commands, want %d", n.m.Name(), changes, want)
+			t.Errorf("%s: %d modifying commands, want %d", n.m.Name(), changes, want)
 		}
-		if looks["drbdmeta"] > 1 || looks["blkid"] > 1 || looks["drbdsetup"] > 4 {
-			t.Errorf("%s: looks %v", n.m.Name(), looks)
+		if reads["drbdmeta"] > 1 || reads["blkid"] > 1 || reads["drbdsetup"] > 4 {
+			t.Errorf("%s: too many read-only commands: %v", n.m.Name(), reads)
 		}
 		fmt.Fprintf(&b, "%s\n    %s\n", n.m.Name(), strings.Join(n.commands(), "\n    "))
 	}
 	golden(t, "commands-three-replicas.txt", []byte(b.String()))
 }
 
-// A node that has settled is looked at with one command, however often.
-func TestLayerAtRest(t *testing.T) {
+// In the steady state, each round runs a single command.
+func TestLayerSteadyStateRunsOneCommand(t *testing.T) {
 	l := newLab(t, 2, 2, true)
 	l.settle()
 	n := l.nodes[0]

@@ -48,12 +48,12 @@ func buildWanted(in layer.Input, scanned *scanResult, found *probeResult, down b
 		return Wanted{}, missingSettingsError(r).Because("no node ID or TCP port is stored for this replica")
 	}
 	w := Wanted{Tools: scanned.tools, Header: Header{Program: "Holdfast"}, Dir: resourceDir, Down: down, SkipDisk: d.SkipDisk, Reconnect: d.Reconnect, Discard: d.Discard, CancelDiscard: d.Retract,
-		Restart: d.Restart != 0, ForceUpToDate: d.Trust, Meta: map[int]MetaWanted{},
+		Restart: d.Restart != 0, ForceUpToDate: d.MarkUpToDate, Meta: map[int]MetaWanted{},
 		Resource: Resource{Name: r.Name, Secret: d.Secret, Options: convertOptions(d.Options), Net: convertOptions(d.Net),
 			Disk: convertOptions(d.Disk), Connections: convertConnections(d.Connections), Proxy: convertProxy(d.Proxy)}}
 	w.Resource.Handlers, w.HandlerWarnings = filterHandlers(convertOptions(d.Handlers), scanned.handlers)
 	me, member := memberOf(r, scanned.uname)
-	w.MayKeep, w.KeepingDisks = d.MayKeep, len(in.Goals) > 0
+	w.MayKeep, w.KeepingDisks = d.MayKeepDisk, len(in.Goals) > 0
 	for _, n := range d.Nodes {
 		if w.KeepingDisks && n.Name == me.Name {
 			n.Diskless, n.Client, me.Diskless = false, false, false
@@ -156,7 +156,7 @@ func buildMetaWanted(v link.DRBDVolume, mayCreate bool) (MetaWanted, error) {
 	if !mayCreate {
 		return m, nil
 	}
-	c := &Create{Start: drbd.Start(v.Start), Reinitialize: v.Anew, KeepsData: v.KeepsData}
+	c := &Create{Start: drbd.Start(v.Start), Reinitialize: v.Reinitialize, KeepsData: v.KeepsData}
 	switch c.Start {
 	case drbd.StartWinner, drbd.StartSkip, drbd.StartFull:
 	default:

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// TestOnlyOwnCompleteVerificationClearsMarks feeds the kernel log after the satellite's verify command.
+// TestOnlyOwnCompleteVerificationClearsMarks checks, for different kernel logs after the satellite's verify
+// command, whether the marks are cleared.
 func TestOnlyOwnCompleteVerificationClearsMarks(t *testing.T) {
 	const (
 		start   = "n2: Starting Online Verify from sector 0"
@@ -43,7 +44,7 @@ func TestOnlyOwnCompleteVerificationClearsMarks(t *testing.T) {
 		log := parse(append([]string{start, done}, tc.after...)...)
 		h.observe(log, false, now)
 		if _, action := h.decide(log, false, marksGrace, now); (action == marksClear) != tc.clears {
-			t.Errorf("%s: action %d", name, action)
+			t.Errorf("%s: unexpected action %d", name, action)
 		}
 	}
 }

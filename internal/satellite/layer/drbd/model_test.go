@@ -14,26 +14,26 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// machine is a small model of a node with DRBD: files, lower devices, a kernel.
-// It refuses whatever would do harm.
-type machine struct {
+// modelNode is a small model of a DRBD node: files, backing devices and kernel state. It fails the test on
+// any harmful command.
+type modelNode struct {
 	rt   *rapid.T
 	want *drbdlayer.Wanted
-	// now is what the present steps lead to; it differs as long as disks are kept.
-	now    *drbdlayer.Wanted
-	files  map[string][]byte
-	lower  map[int]*drbdlayer.Lower
-	kernel *drbdlayer.State
-	// mayReplace has the volumes whose metadata may be overwritten.
+	// current is the target of the steps being run. It differs from want while disks are kept.
+	current *drbdlayer.Wanted
+	files   map[string][]byte
+	lower   map[int]*drbdlayer.Lower
+	kernel  *drbdlayer.State
+	// mayReplace contains the volumes whose metadata may be overwritten.
 	mayReplace map[int]bool
 	nextUUID   drbd.UUID
 }
 
-func (m *machine) observe() drbdlayer.Observed {
+func (m *modelNode) observe() drbdlayer.Observed {
 	o := drbdlayer.Observed{File: m.files[m.want.Path()], LastApplied: m.files[m.want.LastAppliedPath()], Lower: map[int]drbdlayer.Lower{}, Zeroed: map[int][]byte{}}
 	for _, v := range m.want.Resource.Volumes {
-		if note := m.files[m.want.ZeroedPath(v.Number)]; note != nil {
-			o.Zeroed[v.Number] = note
+		if record := m.files[m.want.ZeroedPath(v.Number)]; record != nil {
+			o.Zeroed[v.Number] = record
 		}
 	}
 	if m.kernel != nil {
@@ -41,57 +41,57 @@ func (m *machine) observe() drbdlayer.Observed {
 		o.State = &s
 	}
 	for n, l := range m.lower {
-		seen := *l
-		seen.StorageExists = true
-		seen.Meta.Bitmap = maps.Clone(l.Meta.Bitmap)
-		seen.Meta = seen.Meta.WithNetKiB(room(l))
-		o.Lower[n] = seen
+		observed := *l
+		observed.StorageExists = true
+		observed.Meta.Bitmap = maps.Clone(l.Meta.Bitmap)
+		observed.Meta = observed.Meta.WithNetKiB(dataAreaKiB(l))
+		o.Lower[n] = observed
 	}
 	return o
 }
 
-// run executes a step; cut ends it somewhere in the middle.
-func (m *machine) run(s provider.Step, cut bool) {
+// run executes a step. If interrupted is set, the step is aborted partway through.
+func (m *modelNode) run(s provider.Step, interrupted bool) {
 	switch {
 	case s.Write != nil:
-		if !cut {
+		if !interrupted {
 			m.files[s.Write.Path] = s.Write.Data
 		}
 	case s.Remove != "":
-		if !cut {
+		if !interrupted {
 			delete(m.files, s.Remove)
 		}
 	default:
-		m.command(s.Cmd.Argv, cut)
+		m.command(s.Cmd.Argv, interrupted)
 	}
 }
 
-func (m *machine) command(argv []string, cut bool) {
+func (m *modelNode) command(argv []string, interrupted bool) {
 	line := strings.Join(argv, " ")
 	if strings.Contains(line, m.want.Resource.Secret) {
-		m.rt.Fatalf("the secret is in a command: %s", line)
+		m.rt.Fatalf("the command contains the secret: %s", line)
 	}
 	switch {
 	case argv[0] == "drbdmeta":
-		m.drbdmeta(argv, cut)
+		m.drbdmeta(argv, interrupted)
 	case argv[0] == "flock":
 		m.zero(argv[2:])
 	case strings.Contains(line, "adjust"):
-		m.adjust(slices.Contains(argv, "--skip-disk"), cut)
+		m.adjust(slices.Contains(argv, "--skip-disk"), interrupted)
 	case strings.Contains(line, "resize"):
-		m.resize(argv, cut)
+		m.resize(argv, interrupted)
 	case argv[1] == "down":
-		m.down(cut)
+		m.down(interrupted)
 	case argv[1] == "detach":
-		m.detach(argv, cut)
+		m.detach(argv, interrupted)
 	case argv[1] == "forget-peer":
 	default:
 		m.rt.Fatalf("unknown command %s", line)
 	}
 }
 
-// volumeOf finds the volume of a minor number.
-func (m *machine) volumeOf(minor string) int {
+// volumeOf returns the number of the volume with the given minor number.
+func (m *modelNode) volumeOf(minor string) int {
 	for _, v := range m.want.Resource.Volumes {
 		if strconv.Itoa(v.Minor) == minor {
 			return v.Number
@@ -101,41 +101,42 @@ func (m *machine) volumeOf(minor string) int {
 	return 0
 }
 
-func (m *machine) drbdmeta(argv []string, cut bool) {
+func (m *modelNode) drbdmeta(argv []string, interrupted bool) {
 	id := ""
 	if i := slices.Index(argv, "--node-id"); i > 0 {
 		id, argv = argv[i+1], slices.Delete(slices.Clone(argv), i, i+2)
 	}
 	n := m.volumeOf(argv[2])
 	l := m.lower[n]
-	if l == nil || !l.Present || m.attached(n) {
+	if l == nil || !l.Present || m.isAttached(n) {
 		m.rt.Fatalf("drbdmeta on a device that is missing or in use: %q", argv)
 	}
 	switch argv[6] {
 	case "create-md":
-		if l.Meta.Found && !l.Meta.IsFresh() && !m.mayReplace[n] || l.Signature != "" {
-			m.rt.Fatalf("metadata of volume %d is overwritten", n)
+		protected := l.Meta.Found && !l.Meta.IsFresh() && !m.mayReplace[n]
+		if protected || l.Signature != "" {
+			m.rt.Fatalf("the metadata of volume %d was overwritten", n)
 		}
 		l.Meta = drbdlayer.Metadata{}
-		if !cut {
+		if !interrupted {
 			l.Meta = drbdlayer.Metadata{Found: true, NodeID: -1, MaxPeers: 7, Current: drbd.JustCreated, Bitmap: map[int]drbd.UUID{}}
 			delete(m.mayReplace, n)
 		}
 	case "set-gi":
 		if l.Meta.NodeID >= 0 {
-			m.rt.Fatalf("identifiers of volume %d are overwritten after it was in use", n)
+			m.rt.Fatalf("the generation identifiers of volume %d were overwritten after it had been in use", n)
 		}
-		if !cut {
+		if !interrupted {
 			m.setGI(l, id, argv[7])
 		}
 	case "check-resize":
-		l.Meta.NeedsMove = l.Meta.NeedsMove && cut
+		l.Meta.NeedsMove = l.Meta.NeedsMove && interrupted
 	default:
 		m.rt.Fatalf("unknown command %q", argv)
 	}
 }
 
-func (m *machine) setGI(l *drbdlayer.Lower, id, arg string) {
+func (m *modelNode) setGI(l *drbdlayer.Lower, id, arg string) {
 	parts := strings.Split(arg, ":")
 	if parts[0] != "" {
 		l.Meta.Current, _ = drbd.ParseUUID(parts[0])
@@ -146,19 +147,20 @@ func (m *machine) setGI(l *drbdlayer.Lower, id, arg string) {
 	}
 }
 
-func (m *machine) attached(n int) bool {
+func (m *modelNode) isAttached(n int) bool {
 	return m.kernel != nil && m.kernel.Devices[n].Minor != 0 && m.kernel.Devices[n].Disk != drbd.DiskDiskless
 }
 
-// some decides, for what is cut off, what was still done.
-func (m *machine) some(cut bool, what string) bool {
-	return !cut || rapid.Bool().Draw(m.rt, what)
+// completes reports whether a part of a command takes effect. For an interrupted command the result is
+// random.
+func (m *modelNode) completes(interrupted bool, label string) bool {
+	return !interrupted || rapid.Bool().Draw(m.rt, label)
 }
 
-func (m *machine) adjust(skipDisk, cut bool) {
-	r := &m.now.Resource
+func (m *modelNode) adjust(skipDisk, interrupted bool) {
+	r := &m.current.Resource
 	if !strings.Contains(string(m.files[m.want.Path()]), fmt.Sprintf("resource %q", r.FullName())) {
-		m.rt.Fatal("adjust without a file")
+		m.rt.Fatal("adjust ran without a resource file")
 	}
 	if m.kernel == nil {
 		m.kernel = &drbdlayer.State{Name: r.FullName(), NodeID: 0, Role: "Secondary", Devices: map[int]drbdlayer.Device{}, Connections: map[int]drbdlayer.Link{}}
@@ -171,32 +173,32 @@ func (m *machine) adjust(skipDisk, cut bool) {
 		}
 	}
 	for id := range m.kernel.Connections {
-		if _, ok := peers[id]; !ok && m.some(cut, "del-peer") {
+		if _, ok := peers[id]; !ok && m.completes(interrupted, "del-peer") {
 			delete(m.kernel.Connections, id)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(peers)) {
-		if m.some(cut, "new-peer") {
-			m.connect(peers[id], cut)
+		if m.completes(interrupted, "new-peer") {
+			m.connect(peers[id], interrupted)
 		}
 	}
 	wanted := map[int]bool{}
 	for _, v := range r.Volumes {
 		wanted[v.Number] = true
-		if m.some(cut, "new-minor") {
-			m.attach(v, me.Diskless || skipDisk || v.NoDisk, cut)
+		if m.completes(interrupted, "new-minor") {
+			m.attach(v, me.Diskless || skipDisk || v.NoDisk, interrupted)
 		}
 	}
 	for n := range m.kernel.Devices {
-		if !wanted[n] && m.some(cut, "del-minor") {
+		if !wanted[n] && m.completes(interrupted, "del-minor") {
 			delete(m.kernel.Devices, n)
 		}
 	}
 }
 
-func (m *machine) connect(n drbdlayer.Node, cut bool) {
+func (m *modelNode) connect(n drbdlayer.Node, interrupted bool) {
 	l := drbdlayer.Link{Name: n.Uname, Connection: drbd.StandAlone, Volumes: map[int]drbdlayer.PeerDevice{}}
-	if m.some(cut, "connect") {
+	if m.completes(interrupted, "connect") {
 		l.Connection = drbd.Connected
 		for _, v := range m.want.Resource.Volumes {
 			disk := drbd.DiskUpToDate
@@ -209,12 +211,12 @@ func (m *machine) connect(n drbdlayer.Node, cut bool) {
 	m.kernel.Connections[n.NodeID] = l
 }
 
-func (m *machine) attach(v drbdlayer.Volume, diskless, cut bool) {
+func (m *modelNode) attach(v drbdlayer.Volume, diskless, interrupted bool) {
 	d, ok := m.kernel.Devices[v.Number]
 	if !ok {
 		d = drbdlayer.Device{Minor: v.Minor, Disk: drbd.DiskDiskless}
 	}
-	if !diskless && d.Disk == drbd.DiskDiskless && m.some(cut, "attach") {
+	if !diskless && d.Disk == drbd.DiskDiskless && m.completes(interrupted, "attach") {
 		m.checkMetadata(v.Number)
 		l := m.lower[v.Number]
 		l.Meta.NodeID = 0
@@ -226,16 +228,16 @@ func (m *machine) attach(v drbdlayer.Volume, diskless, cut bool) {
 			l.Meta.Current = 0x777770
 		}
 		if l.Meta.DataSectors == 0 {
-			l.Meta.DataSectors = 2 * room(l)
+			l.Meta.DataSectors = 2 * dataAreaKiB(l)
 		}
 		d.Disk, d.SizeKiB, d.Client = drbd.DiskUpToDate, l.Meta.DataSectors/2, drbd.No
-		m.inSync(l)
+		m.markPeersInSync(l)
 	}
 	m.kernel.Devices[v.Number] = d
 }
 
-// inSync notes that the connected peers have all.
-func (m *machine) inSync(l *drbdlayer.Lower) {
+// markPeersInSync records that the connected peers have all data.
+func (m *modelNode) markPeersInSync(l *drbdlayer.Lower) {
 	for id, peer := range m.kernel.Connections {
 		if peer.Connection == drbd.Connected {
 			delete(l.Meta.Bitmap, id)
@@ -243,11 +245,12 @@ func (m *machine) inSync(l *drbdlayer.Lower) {
 	}
 }
 
-// checkMetadata makes sure that nothing half made is ever attached.
-func (m *machine) checkMetadata(n int) {
+// checkMetadata checks that half-initialized metadata is never attached.
+func (m *modelNode) checkMetadata(n int) {
 	l := m.lower[n]
-	if l == nil || !l.Present || !l.Meta.Found || l.Meta.NeedsMove {
-		m.rt.Fatalf("volume %d is attached without metadata in place", n)
+	present := l != nil && l.Present
+	if !present || !l.Meta.Found || l.Meta.NeedsMove {
+		m.rt.Fatalf("volume %d was attached without valid metadata", n)
 	}
 	c := m.want.Meta[n].Create
 	if c == nil || l.Meta.NodeID >= 0 {
@@ -257,41 +260,41 @@ func (m *machine) checkMetadata(n int) {
 	case drbd.StartWinner:
 		for _, peer := range m.want.Resource.Nodes {
 			if peer.Name != m.want.Resource.Local && l.Meta.Bitmap[peer.NodeID] != c.Day0 || l.Meta.Current != c.Random {
-				m.rt.Fatalf("volume %d is attached before its identifiers are complete", n)
+				m.rt.Fatalf("volume %d was attached before its generation identifiers were complete", n)
 			}
 		}
 	case drbd.StartSkip:
 		if l.Meta.Current != c.Day0 {
-			m.rt.Fatalf("volume %d is attached before its identifiers are complete", n)
+			m.rt.Fatalf("volume %d was attached before its generation identifiers were complete", n)
 		}
 	}
 }
 
-// room is the space before the metadata of a device.
-func room(l *drbdlayer.Lower) int64 { return l.SizeKiB - 64 }
+// dataAreaKiB returns the size of the area in front of a device's metadata.
+func dataAreaKiB(l *drbdlayer.Lower) int64 { return l.SizeKiB - 64 }
 
-// resize moves metadata with a change of size alone.
-func (m *machine) resize(argv []string, cut bool) {
+// resize models that DRBD moves the metadata only if the size changes.
+func (m *modelNode) resize(argv []string, interrupted bool) {
 	_, number, _ := strings.Cut(argv[len(argv)-1], "/")
 	n, _ := strconv.Atoi(number)
 	d, l := m.kernel.Devices[n], m.lower[n]
-	to := room(l)
+	to := dataAreaKiB(l)
 	for _, a := range argv {
 		if size, ok := strings.CutPrefix(a, "--size="); ok {
 			to, _ = strconv.ParseInt(strings.TrimSuffix(size, "K"), 10, 64)
 		}
 	}
-	if to > room(l) {
-		m.rt.Fatalf("volume %d is to have %d KiB of %d KiB", n, to, room(l))
+	if to > dataAreaKiB(l) {
+		m.rt.Fatalf("volume %d was resized to %d KiB, but only %d KiB are available", n, to, dataAreaKiB(l))
 	}
-	if to != d.SizeKiB && m.some(cut, "resize") {
+	if to != d.SizeKiB && m.completes(interrupted, "resize") {
 		d.SizeKiB, l.Meta.DataSectors, l.Meta.NeedsMove = to, 2*to, false
 		m.kernel.Devices[n] = d
 	}
 }
 
-// zero allows what is beyond the volume and before its metadata.
-func (m *machine) zero(argv []string) {
+// zero permits zeroing only between the end of the volume and the start of its metadata.
+func (m *modelNode) zero(argv []string) {
 	from, count := int64(0), int64(0)
 	for _, a := range argv {
 		if v, ok := strings.CutPrefix(a, "seek="); ok {
@@ -305,30 +308,31 @@ func (m *machine) zero(argv []string) {
 		if !slices.Contains(argv, "of="+m.want.Resource.Volumes[n].BackingPath) {
 			continue
 		}
-		if !m.attached(n) || l.Meta.NeedsMove || from>>10 < m.kernel.Devices[n].SizeKiB || (from+count)>>10 > room(l) {
-			m.rt.Fatalf("data or metadata of volume %d is zeroed: %q", n, argv)
+		ready := m.isAttached(n) && !l.Meta.NeedsMove
+		if !ready || from>>10 < m.kernel.Devices[n].SizeKiB || (from+count)>>10 > dataAreaKiB(l) {
+			m.rt.Fatalf("data or metadata of volume %d was zeroed: %q", n, argv)
 		}
 	}
 }
 
-func (m *machine) detach(argv []string, cut bool) {
+func (m *modelNode) detach(argv []string, interrupted bool) {
 	n := m.volumeOf(argv[2])
-	if d := m.kernel.Devices[n]; !cut {
+	if d := m.kernel.Devices[n]; !interrupted {
 		d.Disk, d.Client = drbd.DiskDiskless, drbd.Yes
 		m.kernel.Devices[n] = d
 	}
 }
 
-func (m *machine) down(cut bool) {
+func (m *modelNode) down(interrupted bool) {
 	if m.kernel.InUse() {
-		m.rt.Fatal("a resource in use is taken down")
+		m.rt.Fatal("a resource in use was taken down")
 	}
-	if !cut {
+	if !interrupted {
 		m.kernel = nil
 		return
 	}
 	clear(m.kernel.Connections)
-	if m.some(cut, "del-minor") {
+	if m.completes(interrupted, "del-minor") {
 		clear(m.kernel.Devices)
 	}
 }

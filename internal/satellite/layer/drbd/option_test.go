@@ -9,10 +9,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// optionFact is an option as users know it.
+// optionFact describes a DRBD option as it is exposed to users.
 type optionFact struct{ key, kind, rule, name string }
 
-// optionFacts are all that users can set of DRBD.
+// optionFacts returns all DRBD options that users can set.
 func optionFacts(t *testing.T) []optionFact {
 	t.Helper()
 	data, err := os.ReadFile("../../../shared/model/prop/testdata/interface.tsv")
@@ -26,33 +26,33 @@ func optionFacts(t *testing.T) []optionFact {
 		}
 	}
 	if len(out) != 91 {
-		t.Fatalf("the table has %d options", len(out))
+		t.Fatalf("the table has %d options, want 91", len(out))
 	}
 	return out
 }
 
 var sectionOf = map[string]string{"Handlers": "handlers", "Resource": "options", "Net": "net", "Disk": "disk", "PeerDevice": "peer-device"}
 
-// TestOptionsKnown compares the table with the properties that users can set.
+// TestOptionsKnown checks the option table against the properties that users can set.
 func TestOptionsKnown(t *testing.T) {
 	for _, f := range optionFacts(t) {
 		parts := strings.Split(f.key, "/")
-		got, why := newest.Take(drbd.Section(sectionOf[parts[1]]), parts[2], "")
-		if why != "" && !drbd.Reserved(f.name) {
-			t.Errorf("%s is not taken: %s", f.key, why)
+		got, problem := newest.Take(drbd.Section(sectionOf[parts[1]]), parts[2], "")
+		if problem != "" && !drbd.Reserved(f.name) {
+			t.Errorf("%s is rejected: %s", f.key, problem)
 		}
-		if want := f.kind == "string" || f.kind == "symbol"; why == "" && got.Quoted != want {
+		if want := f.kind == "string" || f.kind == "symbol"; problem == "" && got.Quoted != want {
 			t.Errorf("%s is quoted: %v, want %v", f.key, got.Quoted, want)
 		}
 	}
 }
 
-// TestOptionsReal lets drbdadm read each option that its version should know.
+// TestOptionsReal checks that the installed drbdadm accepts every option that its version should support.
 func TestOptionsReal(t *testing.T) {
 	tools := realTools(t)
 	dir := t.TempDir()
 	for _, f := range optionFacts(t) {
-		if f.name == "resync-after" { // names another volume, which would have to exist
+		if f.name == "resync-after" { // It refers to another volume, which would have to exist.
 			continue
 		}
 		r := threeNodes()
@@ -69,24 +69,24 @@ func TestOptionsReal(t *testing.T) {
 		case "PeerDevice":
 			r.Connections = []drbdlayer.Connection{{A: "alpha", B: "beta", PeerDevice: opts}}
 		}
-		file := config(t, r, tools)
-		if _, why := admDryRun(t, dir, file, r); why != "" {
-			t.Errorf("%s: %s", f.key, why)
+		file := renderConfig(t, r, tools)
+		if _, problem := admDryRun(t, dir, file, r); problem != "" {
+			t.Errorf("%s: %s", f.key, problem)
 		}
 		if !strings.Contains(string(file.Text), f.name) && len(file.Warnings) != 1 {
-			t.Errorf("%s is left out without a word", f.key)
+			t.Errorf("%s was omitted without a warning", f.key)
 		}
 	}
 }
 
-// Numbers that older tools refuse are left out, and the user is told.
+// Values that older tools reject are omitted with a warning.
 func TestOptionsTooLarge(t *testing.T) {
 	for value, fits := range map[string]bool{"10485760": true, "10M": true, "10485761": false, "11M": false, "128m": false, "20481s": false,
 		"20480s": true, "1G": false, "0": true} {
 		for tools, want := range map[*drbd.Tools]bool{&debian: fits, &newest: true} {
 			r := threeNodes()
 			r.Net = []drbdlayer.Option{{Name: "sndbuf-size", Value: value}}
-			f := config(t, r, *tools)
+			f := renderConfig(t, r, *tools)
 			if got := strings.Contains(string(f.Text), "sndbuf-size"); got != want || (len(f.Warnings) == 0) != want {
 				t.Errorf("%s for drbd-utils %s: written %v, warnings %q", value, tools.Utils, got, f.Warnings)
 			}
@@ -104,8 +104,8 @@ func sampleValue(f optionFact) string {
 	case "numeric-or-symbol":
 		return "majority"
 	case "range":
-		least, _, _ := strings.Cut(first, "..")
-		return least
+		minimum, _, _ := strings.Cut(first, "..")
+		return minimum
 	}
 	return "abc"
 }

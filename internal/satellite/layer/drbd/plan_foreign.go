@@ -135,7 +135,7 @@ func deviceConflict(w *Wanted, other State) error {
 			}
 			return apierror.New(v1.FailInvalidMinorNumber, "Volume %d of resource '%s' cannot use minor number %d on this node.",
 				v.Number, w.Resource.FullName(), v.Minor).
-				Because("resource '%s' uses it", other.Name).
+				Because("resource '%s' uses that minor number", other.Name).
 				Fix("If '%s' is not needed, run drbdsetup down %s. Otherwise, exclude its minor numbers with the property MinorNrAutoRange.", other.Name, other.Name).
 				Ref("RscDfn", w.Resource.Name)
 		}

@@ -50,13 +50,13 @@ func (p *planner) grow() error {
 		done := true
 		switch g.Step {
 		case link.GrowMetadata:
-			done = !g.Leads || p.moveMetadata(v, d, g)
+			done = !g.IsLeader || p.moveMetadata(v, d, g)
 		case link.GrowZeroing:
 			done = p.zeroNewArea(v, d, g)
 		case link.GrowZeroed:
 			p.removeZeroingRecord(v.Number)
 		case link.GrowUse:
-			done = !g.Leads || p.growVolume(v, d, g)
+			done = !g.IsLeader || p.growVolume(v, d, g)
 		}
 		if done {
 			p.markGrowStepDone(v.Number, g.Step)

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// TestSizeReal compares with what drbdmeta makes of files.
+// TestSizeReal compares the computed sizes with the metadata that drbdmeta creates on files.
 func TestSizeReal(t *testing.T) {
 	realTools(t)
 	needTool(t, "drbdmeta")
@@ -18,10 +18,10 @@ func TestSizeReal(t *testing.T) {
 	for i, gross := range []int64{68, 72, 76, 100, 1024, 4100, 65532, 65536, 131072, 262144, 1 << 20, 1<<20 + 4, 5<<20 + 12, 1 << 24} {
 		for _, m := range []drbd.MetaLayout{{Peers: 1}, {Peers: 2}, {}, {Peers: 31}, {Peers: 3, ALStripes: 4, ALStripeSizeKiB: 64}} {
 			path := filepath.Join(dir, strconv.Itoa(i))
-			md, ok := makeMetadata(t, path, gross, m)
+			md, ok := createMetadata(t, path, gross, m)
 			net, err := drbd.NetKiB(gross, m)
 			if !ok {
-				continue // The tool refuses more than needed on tiny devices.
+				continue // drbdmeta is stricter than necessary on tiny devices.
 			}
 			if err != nil || md.NetKiB() != net {
 				t.Errorf("%d KiB with %+v: drbdmeta leaves %d KiB, computed %d, %v", gross, m, md.NetKiB(), net, err)
@@ -30,8 +30,8 @@ func TestSizeReal(t *testing.T) {
 	}
 }
 
-// createMetadata makes internal metadata on a file; false if drbdmeta refuses.
-func makeMetadata(t *testing.T, path string, grossKiB int64, m drbd.MetaLayout) (drbdlayer.Metadata, bool) {
+// createMetadata creates internal metadata on a file. It returns false if drbdmeta rejects the size.
+func createMetadata(t *testing.T, path string, grossKiB int64, m drbd.MetaLayout) (drbdlayer.Metadata, bool) {
 	t.Helper()
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -47,9 +47,9 @@ func makeMetadata(t *testing.T, path string, grossKiB int64, m drbd.MetaLayout) 
 	if peers == 0 {
 		peers = drbd.DefaultPeers
 	}
-	if _, said, code := tool(t, append(argv, strconv.Itoa(peers))...); code != 0 {
+	if _, stderr, code := runTool(t, append(argv, strconv.Itoa(peers))...); code != 0 {
 		if grossKiB > 1024 {
-			t.Fatalf("create-md on %d KiB exits with %d: %s", grossKiB, code, said)
+			t.Fatalf("create-md on %d KiB exited with %d: %s", grossKiB, code, stderr)
 		}
 		return drbdlayer.Metadata{}, false
 	}
@@ -58,8 +58,8 @@ func makeMetadata(t *testing.T, path string, grossKiB int64, m drbd.MetaLayout) 
 
 func dumpMetadata(t *testing.T, path string) drbdlayer.Metadata {
 	t.Helper()
-	out, said, code := tool(t, "drbdmeta", "--force", realMinor, "v09", path, "internal", "dump-md")
-	md, err := drbdlayer.ParseDumpMD(out, said, code)
+	out, stderr, code := runTool(t, "drbdmeta", "--force", realMinor, "v09", path, "internal", "dump-md")
+	md, err := drbdlayer.ParseDumpMD(out, stderr, code)
 	if err != nil {
 		t.Fatal(err)
 	}

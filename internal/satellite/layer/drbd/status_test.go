@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-func feed(t testing.TB, text string) *drbdlayer.Tree {
+func applyEvents(t testing.TB, text string) *drbdlayer.Tree {
 	t.Helper()
 	tree := drbdlayer.NewTree()
 	for line := range strings.Lines(text) {
@@ -22,8 +22,8 @@ func feed(t testing.TB, text string) *drbdlayer.Tree {
 	return tree
 }
 
-// common keeps what both the status and the event stream tell.
-func common(in map[string]drbdlayer.State) map[string]drbdlayer.State {
+// commonFields clears the fields that are not reported by both drbdsetup status and the event stream.
+func commonFields(in map[string]drbdlayer.State) map[string]drbdlayer.State {
 	for name, s := range in {
 		s.NodeID, s.MayPromote, s.PromotionScore = -1, drbd.Untold, 0
 		for n, d := range s.Devices {
@@ -39,21 +39,22 @@ func common(in map[string]drbdlayer.State) map[string]drbdlayer.State {
 	return in
 }
 
-// TestEventsAreStatus compares both tools' view of one moment.
-func TestEventsAreStatus(t *testing.T) {
+// TestEventsMatchStatus checks that both commands describe the same state.
+func TestEventsMatchStatus(t *testing.T) {
 	status, err := drbdlayer.ParseStatus(sample(t, "status-verbose.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	tree := feed(t, string(sample(t, "events2-now.txt")))
+	tree := applyEvents(t, string(sample(t, "events2-now.txt")))
 	if !tree.Complete {
 		t.Error("the tree is not complete")
 	}
 	r1 := tree.Resources["r1"]
-	if r1.MayPromote != drbd.Yes || r1.PromotionScore != 10102 || r1.Devices[0].Backing != "/dev/lab/r1_00000" || len(r1.Connections[1].Paths) != 2 {
-		t.Errorf("the stream tells more: %+v", r1)
+	promotable := r1.MayPromote == drbd.Yes && r1.PromotionScore == 10102
+	if !promotable || r1.Devices[0].Backing != "/dev/lab/r1_00000" || len(r1.Connections[1].Paths) != 2 {
+		t.Errorf("the fields that only the event stream reports are wrong: %+v", r1)
 	}
-	if diff := cmp.Diff(common(status), common(tree.Clone())); diff != "" {
+	if diff := cmp.Diff(commonFields(status), commonFields(tree.Clone())); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -99,7 +100,7 @@ func TestStatusNewerKeys(t *testing.T) {
 	}
 	for _, bad := range []string{"", "{", "[{}]", `[{"name":1}]`} {
 		if _, err := drbdlayer.ParseStatus([]byte(bad)); err == nil {
-			t.Errorf("%q is taken", bad)
+			t.Errorf("%q was accepted, want an error", bad)
 		}
 	}
 }
@@ -107,26 +108,26 @@ func TestStatusNewerKeys(t *testing.T) {
 func TestEventsHistory(t *testing.T) {
 	text := string(sample(t, "events2-full.txt"))
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
-	tree := feed(t, strings.Join(lines[:len(lines)-1], "\n"))
+	tree := applyEvents(t, strings.Join(lines[:len(lines)-1], "\n"))
 	before := tree.Clone()
-	// The sample's last line is cut off in the middle.
+	// The last line of the sample is truncated.
 	if _, err := tree.Apply(lines[len(lines)-1]); err == nil {
-		t.Error("half a line is taken")
+		t.Error("a truncated line was accepted")
 	}
 	if diff := cmp.Diff(before, tree.Clone()); diff != "" {
-		t.Errorf("half a line changed the tree: %s", diff)
+		t.Errorf("a truncated line changed the tree: %s", diff)
 	}
 	if len(tree.Resources["r1"].Connections) != 0 || tree.Resources["r1"].Devices[0].Disk != drbd.DiskDiskless {
-		t.Errorf("r1 at its end: %+v", tree.Resources["r1"])
+		t.Errorf("unexpected final state of r1: %+v", tree.Resources["r1"])
 	}
-	n1 := feed(t, string(sample(t, "events2-partition-n1.txt")))
+	n1 := applyEvents(t, string(sample(t, "events2-partition-n1.txt")))
 	if len(n1.Resources) != 0 {
 		t.Errorf("left over: %+v", n1.Resources)
 	}
 }
 
 func TestEventsProgress(t *testing.T) {
-	tree := feed(t, `exists resource name:r role:Secondary suspended:user,quorum
+	tree := applyEvents(t, `exists resource name:r role:Secondary suspended:user,quorum
 exists device name:r volume:0 minor:9 disk:UpToDate shiny:yes
 exists peer-device name:r peer-node-id:1 conn-name:b volume:0 replication:SyncTarget done:20.80 eta:nan
 exists -
@@ -135,17 +136,18 @@ response helper name:r helper:x status:0
 change widget name:r
 `)
 	r := tree.Resources["r"]
-	if r.Connections[1].Volumes[0].DonePercent != 20.8 || !r.Suspended.User || !r.Suspended.Quorum || r.Connections[1].Name != "b" {
+	suspended := r.Suspended.User && r.Suspended.Quorum
+	if r.Connections[1].Volumes[0].DonePercent != 20.8 || !suspended || r.Connections[1].Name != "b" {
 		t.Errorf("%+v", r)
 	}
 	for _, bad := range []string{"change", "change device name:r volume:x minor:1", "change device name:r minor:1", "change resource role:Primary",
 		"destroy device name:r", "change path name:r peer-node-id:1", "exists device name:r volume:0 minor:1 size:much"} {
 		if _, err := tree.Apply(bad); err == nil {
-			t.Errorf("%q is taken", bad)
+			t.Errorf("%q was accepted, want an error", bad)
 		}
 	}
 	for _, line := range []string{"change peer-device name:r peer-node-id:1 volume:0 replication:Established", "destroy device name:r volume:0",
-		"destroy connection name:r peer-node-id:1", "rename resource name:r new_name:s", "destroy device name:nobody volume:0"} {
+		"destroy connection name:r peer-node-id:1", "rename resource name:r new_name:s", "destroy device name:unknown volume:0"} {
 		if _, err := tree.Apply(line); err != nil {
 			t.Error(err)
 		}
@@ -168,7 +170,7 @@ func FuzzStatus(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		got, err := drbdlayer.ParseStatus([]byte(text))
 		if err != nil && len(got) > 0 {
-			t.Error("an error with a state")
+			t.Error("got both an error and a state")
 		}
 	})
 }
@@ -182,12 +184,12 @@ func FuzzEvents(f *testing.F) {
 			before := tree.Clone()
 			_, err := tree.Apply(line)
 			if err != nil && !cmp.Equal(before, tree.Clone()) {
-				t.Errorf("a broken line changed the tree: %q", line)
+				t.Errorf("a malformed line changed the tree: %q", line)
 			}
 		}
 		for name, s := range tree.Resources {
 			if name == "" || s.Name != name {
-				t.Errorf("resource %q under %q", s.Name, name)
+				t.Errorf("resource %q is stored under the key %q", s.Name, name)
 			}
 		}
 	})
@@ -196,13 +198,13 @@ func FuzzEvents(f *testing.F) {
 func FuzzDumpMD(f *testing.F) {
 	f.Add("version \"v09\";\nmax-peers 7;\nnode-id -1;\ncurrent-uuid 0x4;\ndevice-uuid 0x0;\npeer[0] {\n bitmap-uuid 0x1;\n}\n", "", 0)
 	f.Add("", "No valid meta data found", 1)
-	f.Fuzz(func(t *testing.T, out, said string, code int) {
-		m, err := drbdlayer.ParseDumpMD(out, said, code)
+	f.Fuzz(func(t *testing.T, out, stderr string, code int) {
+		m, err := drbdlayer.ParseDumpMD(out, stderr, code)
 		if err != nil && m.Found {
-			t.Error("an error with metadata")
+			t.Error("got both an error and metadata")
 		}
 		if _, err := drbdlayer.ParseGI(out); err == nil && !strings.Contains(out, ":") {
-			t.Error("identifiers from nothing")
+			t.Error("parsed generation identifiers from input that has none")
 		}
 	})
 }

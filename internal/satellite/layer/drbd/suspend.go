@@ -81,7 +81,7 @@ func nodesInSync(d *link.DRBD, s *State, logs map[peerVolume]verifyLog) []string
 	return out
 }
 
-// inSync reports whether a peer has all data of all volumes. Out-of-sync marks are considered stale unless a
+// markPeersInSync reports whether a peer has all data of all volumes. Out-of-sync marks are considered stale unless a
 // verification has found differences or the kernel log cannot be read.
 func inSync(s *State, peer int, volumes []link.DRBDVolume, logs map[peerVolume]verifyLog) bool {
 	l := s.Connections[peer]

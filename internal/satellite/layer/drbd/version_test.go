@@ -9,7 +9,7 @@ import (
 
 func TestParseAdmVersion(t *testing.T) {
 	if v, err := drbdlayer.ParseProcDRBD("no version here"); err == nil {
-		t.Errorf("read %v from nothing", v)
+		t.Errorf("parsed version %v from text that has none", v)
 	}
 	if tools, err := drbdlayer.ParseAdmVersion("DRBD_KERNEL_VERSION=0\nDRBDADM_VERSION=9.22.0\n"); err != nil || tools.Kernel.Known() || tools.Utils != debian.Utils {
 		t.Errorf("without a module: %+v, %v", tools, err)
@@ -21,7 +21,7 @@ func TestShow(t *testing.T) {
 		got, err := drbdlayer.ParseShow(sample(t, name))
 		res, secret, _ := strings.Cut(want, ":")
 		if err != nil || got[res].Secret != secret || got[res].NodeID < 0 {
-			t.Errorf("%s: node id %d, %v", name, got[res].NodeID, err)
+			t.Errorf("%s: node ID %d, %v", name, got[res].NodeID, err)
 		}
 	}
 	if _, err := drbdlayer.ParseShow([]byte(`[{"connections":"s3cr3t"}]`)); err == nil || strings.Contains(err.Error(), "s3cr3t") {

@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { fixedseed.Cases(m) }
 
-func machine() *simhost.Machine {
+func newMachine() *simhost.Machine {
 	m := simhost.NewMachine("n1")
 	m.AddDisk("/dev/vdb", "b", 1<<30)
 	m.Register("id", func(_ *simhost.Machine, c hostio.Cmd) hostio.Result {
@@ -32,7 +32,7 @@ func machine() *simhost.Machine {
 	return m
 }
 
-func tend(m hostio.Host, v link.Volume) (steps []string, found string, err error) {
+func probeAndCreate(m hostio.Host, v link.Volume) (steps []string, found string, err error) {
 	top := layer.Device{Path: "/dev/vdb", SizeKiB: 1 << 20, Present: true}
 	st, err := Probe(context.Background(), m, &v, top)
 	if err != nil {
@@ -53,43 +53,43 @@ func TestCommands(t *testing.T) {
 		props map[string]string
 		want  []string
 	}{
-		"ext4":            {map[string]string{KeyType: "ext4"}, []string{"mkfs.ext4 -q -E nodiscard /dev/vdb"}},
-		"ext4 of a user":  {map[string]string{KeyType: "ext4", KeyUser: "alice"}, []string{"mkfs.ext4 -q -E nodiscard,root_owner=1000:1001 /dev/vdb"}},
-		"ext4 of a group": {map[string]string{KeyType: "ext4", KeyGroup: "staff", KeyParams: "-L 'my data'"}, []string{"mkfs.ext4 -q -E nodiscard,root_owner=1000:50 -L 'my data' /dev/vdb"}},
-		"xfs":             {map[string]string{KeyType: "xfs", KeyParams: "-L data"}, []string{"mkfs.xfs -q -K -L data /dev/vdb"}},
-		"xfs by numbers": {map[string]string{KeyType: "xfs", KeyUser: "7", KeyGroup: "8"},
+		"ext4":              {map[string]string{KeyType: "ext4"}, []string{"mkfs.ext4 -q -E nodiscard /dev/vdb"}},
+		"ext4 with a user":  {map[string]string{KeyType: "ext4", KeyUser: "alice"}, []string{"mkfs.ext4 -q -E nodiscard,root_owner=1000:1001 /dev/vdb"}},
+		"ext4 with a group": {map[string]string{KeyType: "ext4", KeyGroup: "staff", KeyParams: "-L 'my data'"}, []string{"mkfs.ext4 -q -E nodiscard,root_owner=1000:50 -L 'my data' /dev/vdb"}},
+		"xfs":               {map[string]string{KeyType: "xfs", KeyParams: "-L data"}, []string{"mkfs.xfs -q -K -L data /dev/vdb"}},
+		"xfs with numeric IDs": {map[string]string{KeyType: "xfs", KeyUser: "7", KeyGroup: "8"},
 			[]string{"write /run/holdfast-r-0.proto (19 bytes)", "mkfs.xfs -q -K -p /run/holdfast-r-0.proto /dev/vdb"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := machine()
+			m := newMachine()
 			v := link.Volume{Format: true, Props: c.props}
-			got, _, err := tend(m, v)
+			got, _, err := probeAndCreate(m, v)
 			if diff := cmp.Diff(c.want, got); diff != "" || err != nil {
 				t.Errorf("%v\n%s", err, diff)
 			}
-			// The next look finds it, and that ends the grant.
-			if steps, found, err := tend(m, v); len(steps) > 0 || found != c.props[KeyType] || err != nil {
-				t.Errorf("second look: steps %v, found %q, %v", steps, found, err)
+			// The next probe finds the file system, which ends the grant.
+			if steps, found, err := probeAndCreate(m, v); len(steps) > 0 || found != c.props[KeyType] || err != nil {
+				t.Errorf("second run: steps %v, found %q, %v", steps, found, err)
 			}
 		})
 	}
 }
 
-// TestNothingIsOverwritten: without the grant, with a signature, or where it is not
-// known what is there, nothing is made.
+// TestNothingIsOverwritten checks that no file system is created without the grant, on a device with a
+// signature, or if the content of the device is unknown.
 func TestNothingIsOverwritten(t *testing.T) {
 	ext4 := map[string]string{KeyType: "ext4"}
 	t.Run("no grant", func(t *testing.T) {
-		if steps, _, err := tend(machine(), link.Volume{Props: ext4}); len(steps) > 0 || err != nil {
+		if steps, _, err := probeAndCreate(newMachine(), link.Volume{Props: ext4}); len(steps) > 0 || err != nil {
 			t.Errorf("steps %v, %v", steps, err)
 		}
 	})
 	t.Run("signature", func(t *testing.T) {
-		m := machine()
+		m := newMachine()
 		if err := m.SetMark("/dev/vdb", simhost.MarkFS, "btrfs"); err != nil {
 			t.Fatal(err)
 		}
-		if steps, found, err := tend(m, link.Volume{Format: true, Props: ext4}); len(steps) > 0 || found != "btrfs" || err != nil {
+		if steps, found, err := probeAndCreate(m, link.Volume{Format: true, Props: ext4}); len(steps) > 0 || found != "btrfs" || err != nil {
 			t.Errorf("steps %v, found %q, %v", steps, found, err)
 		}
 	})
@@ -99,17 +99,17 @@ func TestNothingIsOverwritten(t *testing.T) {
 		"several signatures": {ExitCode: 8},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := machine()
+			m := newMachine()
 			m.Register("blkid", func(*simhost.Machine, hostio.Cmd) hostio.Result { return r })
-			if steps, found, err := tend(m, link.Volume{Format: true, Props: ext4}); len(steps) > 0 || err == nil && found == "" {
+			if steps, found, err := probeAndCreate(m, link.Volume{Format: true, Props: ext4}); len(steps) > 0 || err == nil && found == "" {
 				t.Errorf("steps %v, found %q, %v", steps, found, err)
 			}
 		})
 	}
 	t.Run("unknown owner", func(t *testing.T) {
-		_, _, err := tend(machine(), link.Volume{Format: true, Props: map[string]string{KeyType: "ext4", KeyUser: "bob"}})
+		_, _, err := probeAndCreate(newMachine(), link.Volume{Format: true, Props: map[string]string{KeyType: "ext4", KeyUser: "bob"}})
 		if err == nil || !strings.Contains(err.Error(), KeyUser) {
-			t.Errorf("error %v, want one that names the property", err)
+			t.Errorf("error %v does not name the property", err)
 		}
 	})
 }

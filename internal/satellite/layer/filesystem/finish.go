@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Finisher makes file systems on new volumes.
+// Finisher creates file systems on new volumes.
 type Finisher struct{}
 
 // Name implements layer.Finisher.

@@ -1,5 +1,4 @@
-// Package layertest drives a layer in tests as the agent does. It is never part of a
-// product.
+// Package layertest runs a layer in tests the way the agent does. It must not be imported by production code.
 package layertest
 
 import (
@@ -13,11 +12,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// rounds is how often a layer may plan before it is said to make no progress.
-const rounds = 12
+// maxRounds is the number of rounds after which a layer is considered to make no progress.
+const maxRounds = 12
 
-// Look observes and plans once.
-func Look(l layer.Layer, h hostio.Host, in layer.Input) (layer.Output, error) {
+// PlanOnce scans, probes and plans once.
+func PlanOnce(l layer.Layer, h hostio.Host, in layer.Input) (layer.Output, error) {
 	ctx := context.Background()
 	var err error
 	if in.Observed, err = l.Scan(ctx, h); err != nil {
@@ -29,11 +28,11 @@ func Look(l layer.Layer, h hostio.Host, in layer.Input) (layer.Output, error) {
 	return l.Plan(in)
 }
 
-// Settle works round after round until nothing is left, or something fails.
+// Settle plans and executes steps until there is nothing left to do or an error occurs.
 func Settle(t testing.TB, l layer.Layer, h hostio.Host, in layer.Input) (layer.Output, error) {
 	t.Helper()
-	for range rounds {
-		out, err := Look(l, h, in)
+	for range maxRounds {
+		out, err := PlanOnce(l, h, in)
 		if err != nil || len(out.Steps) == 0 && len(out.Waiting) == 0 {
 			return out, err
 		}
@@ -47,8 +46,8 @@ func Settle(t testing.TB, l layer.Layer, h hostio.Host, in layer.Input) (layer.O
 	return layer.Output{}, nil
 }
 
-// Must is Settle where nothing may fail.
-func Must(t testing.TB, l layer.Layer, h hostio.Host, in layer.Input) layer.Output {
+// MustSettle is like Settle but fails the test on an error.
+func MustSettle(t testing.TB, l layer.Layer, h hostio.Host, in layer.Input) layer.Output {
 	t.Helper()
 	out, err := Settle(t, l, h, in)
 	if err != nil {
@@ -57,11 +56,11 @@ func Must(t testing.TB, l layer.Layer, h hostio.Host, in layer.Input) layer.Outp
 	return out
 }
 
-// Refused checks for a fault whose text holds the words, with a way out.
-func Refused(t testing.TB, err error, words string) {
+// WantError checks that err is an API error that contains substr and has a correction.
+func WantError(t testing.TB, err error, substr string) {
 	t.Helper()
 	f, ok := apierror.As(err)
-	if !ok || !strings.Contains(f.Error(), words) || f.Correction == "" {
-		t.Errorf("error = %v, want a fault with %q and a correction", err, words)
+	if !ok || !strings.Contains(f.Error(), substr) || f.Correction == "" {
+		t.Errorf("error = %v, want an API error with %q and a correction", err, substr)
 	}
 }

@@ -8,45 +8,45 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// complaints are what cryptsetup says, and what it means. The first that fits counts.
-var complaints = []struct {
+// knownErrors maps exit codes and error output of cryptsetup to explanations. The first match wins.
+var knownErrors = []struct {
 	exit    int
-	words   string
+	match   string
 	code    v1.Code
 	message string
 	fix     string
 }{
 	{cryptNoKey, "", v1.FailInvalidCryptPassphrase, "The volume's passphrase does not open its LUKS device.",
-		"Somebody may have changed it by hand; set it to the right one with 'volume-definition modify-passphrase'."},
-	{0, "No usable keyslot", v1.FailInvalidCryptPassphrase, "The LUKS header has no key any more.",
-		"Restore the header from a backup; or delete the resource on this node and create it again."},
-	{0, "still in use", v1.FailInUse, "The encrypted device is in use.", "Unmount it or stop what uses it; it is closed then."},
-	{0, "already exists", v1.FailInUse, "A device with the name of the encrypted volume exists already.", "It is looked at again; nothing has to be done."},
-	{0, "which is in use", v1.FailInUse, "The device below the encrypted volume is in use.", "Unmount it or stop what uses it."},
+		"The passphrase may have been changed manually. Set the correct passphrase with 'volume-definition modify-passphrase'."},
+	{0, "No usable keyslot", v1.FailInvalidCryptPassphrase, "The LUKS header has no keys left.",
+		"Restore the header from a backup, or delete the resource on this node and recreate it."},
+	{0, "still in use", v1.FailInUse, "The encrypted device is in use.", "Unmount it or stop the processes that use it. It is then closed automatically."},
+	{0, "already exists", v1.FailInUse, "A device with the name of the encrypted volume already exists.", "No action is needed. The satellite scans the device again."},
+	{0, "which is in use", v1.FailInUse, "The device below the encrypted volume is in use.", "Unmount it or stop the processes that use it."},
 	{0, "too small", v1.FailInvalidVolumeSize, "The device is too small for its LUKS header.", "Use a larger volume."},
-	{0, "reload ioctl", v1.FailSatelliteDoesNotSupportLayer, "The kernel does not take the encrypted device.",
-		"Load the module dm_crypt (modprobe dm_crypt) and look at the kernel's log (dmesg)."},
-	{0, "Cannot initialize device-mapper", v1.FailSatelliteDoesNotSupportLayer, "The kernel has no device mapper.", "Load the module dm_mod."},
-	{0, "Not enough available memory", v1.FailUnknownError, "The node has too little memory to work with the passphrase.", "Free some memory; the node tries again."},
-	{cryptBusy, "", v1.FailInUse, "The encrypted device is in use.", "Unmount it or stop what uses it."},
-	{cryptNoDevice, "", v1.FailUnknownError, "The device of the encrypted volume is missing.", "Look at the storage pool; the node tries again."},
+	{0, "reload ioctl", v1.FailSatelliteDoesNotSupportLayer, "The kernel rejected the encrypted device.",
+		"Load the dm_crypt module (modprobe dm_crypt) and see the kernel log (dmesg)."},
+	{0, "Cannot initialize device-mapper", v1.FailSatelliteDoesNotSupportLayer, "The kernel has no device-mapper support.", "Load the dm_mod module."},
+	{0, "Not enough available memory", v1.FailUnknownError, "The node does not have enough memory to derive the key from the passphrase.", "Free some memory. The satellite retries automatically."},
+	{cryptBusy, "", v1.FailInUse, "The encrypted device is in use.", "Unmount it or stop the processes that use it."},
+	{cryptNoDevice, "", v1.FailUnknownError, "The device of the encrypted volume is missing.", "Check the storage pool. The satellite retries automatically."},
 }
 
-// Explain implements layer.Explainer. The words of cryptsetup never hold a passphrase.
+// Explain implements layer.Explainer. The output of cryptsetup never contains a passphrase.
 func (Layer) Explain(c hostio.Cmd, r hostio.Result) error {
 	if len(c.Argv) == 0 || c.Argv[0] != "cryptsetup" {
 		return nil
 	}
-	said := strings.TrimSpace(string(r.Stderr))
-	for _, k := range complaints {
-		if k.exit != 0 && k.exit != r.ExitCode || !strings.Contains(said, k.words) {
+	output := strings.TrimSpace(string(r.Stderr))
+	for _, k := range knownErrors {
+		if k.exit != 0 && k.exit != r.ExitCode || !strings.Contains(output, k.match) {
 			continue
 		}
 		f := apierror.New(k.code, "%s", k.message).Fix("%s", k.fix).Detail("%s", c.String())
-		if said == "" {
+		if output == "" {
 			return f.Because("cryptsetup exited with %d", r.ExitCode)
 		}
-		return f.Because("cryptsetup said: %s", strings.ReplaceAll(said, "\n", "; "))
+		return f.Because("cryptsetup reported: %s", strings.ReplaceAll(output, "\n", "; "))
 	}
 	return nil
 }

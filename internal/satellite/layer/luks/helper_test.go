@@ -18,49 +18,49 @@ import (
 )
 
 const (
-	lv      = "/dev/vg/web_00000"
-	mapped  = "/dev/mapper/Linstor-Crypt-web_00000"
-	uuid    = "11111111-2222-4333-8444-555555555555"
-	other   = "99999999-2222-4333-8444-555555555555"
-	keyOne  = "hush-one"
-	keyTwo  = "hush-two"
-	lowKiB  = 128 << 10
-	headKiB = 16 << 10
+	lv        = "/dev/vg/web_00000"
+	mapped    = "/dev/mapper/Linstor-Crypt-web_00000"
+	uuid      = "11111111-2222-4333-8444-555555555555"
+	otherUUID = "99999999-2222-4333-8444-555555555555"
+	keyOne    = "hush-one"
+	keyTwo    = "hush-two"
+	lowerKiB  = 128 << 10
+	headerKiB = 16 << 10
 )
 
-// bench is a machine with one volume of a pool, and what is wanted of it.
-type bench struct {
+// fixture is a simulated node with one logical volume, and the desired state of that volume.
+type fixture struct {
 	t    *testing.T
 	m    *simhost.Machine
 	luks *simhost.LUKS
-	// volume and resource are what is wanted.
-	volume   link.Volume
-	resource link.Resource
-	lowKiB   int64
-	mayMake  bool
-	down     bool
+	// volume and resource are the desired state.
+	volume    link.Volume
+	resource  link.Resource
+	lowerKiB  int64
+	mayCreate bool
+	down      bool
 }
 
-func newBench(t *testing.T) *bench {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	m := simhost.NewMachine("n1")
 	m.AddDisk("/dev/vdb", "b", 1<<30)
 	if err := simhost.NewLVM(m).AddVG("vg", "/dev/vdb"); err != nil {
 		t.Fatal(err)
 	}
-	b := &bench{t: t, m: m, luks: simhost.NewLUKS(m), lowKiB: lowKiB, mayMake: true,
-		volume:   link.Volume{UUID: uuid, SizeKiB: lowKiB - headKiB, LUKS: &link.LUKS{Passphrase: keyOne}},
+	b := &fixture{t: t, m: m, luks: simhost.NewLUKS(m), lowerKiB: lowerKiB, mayCreate: true,
+		volume:   link.Volume{UUID: uuid, SizeKiB: lowerKiB - headerKiB, LUKS: &link.LUKS{Passphrase: keyOne}},
 		resource: link.Resource{Name: "web", Stack: []v1.LayerType{v1.LayerTypeLuks, v1.LayerTypeStorage}}}
-	b.lvm("lvcreate", "--yes", "--name", "web_00000", "--size", fmt.Sprint(lowKiB, "k"), "vg")
+	b.lvm("lvcreate", "--yes", "--name", "web_00000", "--size", fmt.Sprint(lowerKiB, "k"), "vg")
 	return b
 }
 
-func (b *bench) lvm(tool string, args ...string) {
+func (b *fixture) lvm(tool string, args ...string) {
 	b.t.Helper()
-	b.do("", append([]string{tool, "--config", `devices { filter=["r|^/dev/drbd.*|"] }`}, args...)...)
+	b.run("", append([]string{tool, "--config", `devices { filter=["r|^/dev/drbd.*|"] }`}, args...)...)
 }
 
-func (b *bench) do(stdin string, argv ...string) {
+func (b *fixture) run(stdin string, argv ...string) {
 	b.t.Helper()
 	r, err := b.m.Observer().Run(context.Background(), hostio.Cmd{Argv: argv, Stdin: []byte(stdin)})
 	if err != nil || r.ExitCode != 0 {
@@ -68,18 +68,18 @@ func (b *bench) do(stdin string, argv ...string) {
 	}
 }
 
-// activate is what the storage layer does after a reboot.
-func (b *bench) activate() { b.lvm("lvchange", "--activate", "y", "vg/web_00000") }
+// activate activates the logical volume, as the storage provider does after a reboot.
+func (b *fixture) activate() { b.lvm("lvchange", "--activate", "y", "vg/web_00000") }
 
-func (b *bench) input() layer.Input {
+func (b *fixture) input() layer.Input {
 	b.resource.Volumes = []link.Volume{b.volume}
-	return layer.Input{Resource: &b.resource, Volumes: b.resource.Volumes, Down: b.down, EntireResource: b.down, MayCreate: map[int]bool{0: b.mayMake},
-		Lower: map[int]layer.Device{0: {Path: lv, SizeKiB: b.lowKiB, Present: true, AllocatedKiB: b.lowKiB, Thin: true,
+	return layer.Input{Resource: &b.resource, Volumes: b.resource.Volumes, Down: b.down, EntireResource: b.down, MayCreate: map[int]bool{0: b.mayCreate},
+		Lower: map[int]layer.Device{0: {Path: lv, SizeKiB: b.lowerKiB, Present: true, AllocatedKiB: b.lowerKiB, Thin: true,
 			Parts: map[string]layer.Device{".meta": {Path: "/dev/vg/web.meta_00000"}}}}}
 }
 
-// plan looks once and plans.
-func (b *bench) plan() (layer.Output, error) {
+// plan scans, probes and plans once.
+func (b *fixture) plan() (layer.Output, error) {
 	b.t.Helper()
 	in := b.input()
 	var err error
@@ -91,34 +91,34 @@ func (b *bench) plan() (layer.Output, error) {
 		return layer.Output{}, err
 	}
 	out, err := l.Plan(in)
-	b.quiet(out, err)
+	b.checkPlanHasNoSecret(out, err)
 	if out.Created[0] {
-		b.mayMake = false
+		b.mayCreate = false
 	}
 	return out, err
 }
 
-// quiet checks that no passphrase shows in a plan.
-func (b *bench) quiet(out layer.Output, err error) {
+// checkPlanHasNoSecret checks that no passphrase appears in a plan.
+func (b *fixture) checkPlanHasNoSecret(out layer.Output, err error) {
 	b.t.Helper()
 	text := fmt.Sprint(out.Waiting, out.Volumes, err)
 	for _, s := range out.Steps {
 		text += s.String() + s.Why
 	}
-	b.secretFree(text)
+	b.checkNoSecret(text)
 }
 
-func (b *bench) secretFree(text string) {
+func (b *fixture) checkNoSecret(text string) {
 	b.t.Helper()
 	if strings.Contains(text, "hush") {
-		b.t.Errorf("a passphrase shows in: %s", text)
+		b.t.Errorf("a passphrase appears in: %s", text)
 	}
 }
 
-var errTurns = errors.New("no end of steps")
+var errNoConvergence = errors.New("the plan does not converge")
 
-// settle plans and executes until there is nothing to do.
-func (b *bench) settle() (layer.Output, error) {
+// settle plans and executes steps until there is nothing left to do.
+func (b *fixture) settle() (layer.Output, error) {
 	b.t.Helper()
 	for range 8 {
 		out, err := b.plan()
@@ -133,15 +133,15 @@ func (b *bench) settle() (layer.Output, error) {
 				}
 			}
 			if err != nil {
-				b.secretFree(fmt.Sprintf("%v %+v", err, err))
+				b.checkNoSecret(fmt.Sprintf("%v %+v", err, err))
 				return out, err
 			}
 		}
 	}
-	return layer.Output{}, errTurns
+	return layer.Output{}, errNoConvergence
 }
 
-func (b *bench) must() layer.Output {
+func (b *fixture) mustSettle() layer.Output {
 	b.t.Helper()
 	out, err := b.settle()
 	if err != nil {
@@ -150,12 +150,12 @@ func (b *bench) must() layer.Output {
 	return out
 }
 
-// records checks that the machine's record of commands holds no passphrase.
-func (b *bench) records() {
+// checkCommandsHaveNoSecret checks that no passphrase appears in the recorded command lines.
+func (b *fixture) checkCommandsHaveNoSecret() {
 	b.t.Helper()
 	var all bytes.Buffer
 	for _, r := range b.m.Commands() {
 		fmt.Fprintln(&all, r)
 	}
-	b.secretFree(all.String())
+	b.checkNoSecret(all.String())
 }

@@ -12,24 +12,24 @@ import (
 
 var _ layer.Identifier = Layer{}
 
-// Identity implements layer.Identifier: it is the one in the LUKS2 header. The name of the open
-// container is the same under LINSTOR; one with another header below it is a fault.
+// Identity implements layer.Identifier by returning the UUID in the LUKS2 header. LINSTOR uses the same name
+// for the open container, so it is an error if that container is open with a different header.
 func (l Layer) Identity(ctx context.Context, h hostio.Host, observed any, resource string, volume int, lower string) (string, error) {
-	head, err := look(ctx, h, lower)
+	head, err := readHeader(ctx, h, lower)
 	if err != nil {
 		return "", err
 	}
-	refuse := apierror.New(v1.FailUUIDVolume, "The encryption of volume %d of resource '%s' cannot be taken over from LINSTOR.", volume, resource).
-		Fix("Nothing was changed. Find out what is on the device before anything else is done with it.").Ref("RscDfn", resource)
-	seen, _ := observed.(scanned)
-	m, open := seen[mappingName(resource, volume)]
+	apiErr := apierror.New(v1.FailUUIDVolume, "Cannot take over the encryption of volume %d of resource '%s' from LINSTOR.", volume, resource).
+		Fix("Nothing was changed. Find out what is on the device before you use it.").Ref("RscDfn", resource)
+	mappings, _ := observed.(scanResult)
+	m, open := mappings[mappingName(resource, volume)]
 	switch {
 	case len(head.uuid) != 32:
-		return "", refuse.Because("%s has no LUKS header that can be read", lower)
+		return "", apiErr.Because("%s has no readable LUKS header", lower)
 	case head.version == "1":
-		return "", refuse.Because("the header on %s is of LUKS1, and only LUKS2 is known", lower)
+		return "", apiErr.Because("%s has a LUKS1 header, but only LUKS2 is supported", lower)
 	case open && m.uuid != head.uuid:
-		return "", refuse.Because("%s is open with another header than that on %s", mapperDir+mappingName(resource, volume), lower)
+		return "", apiErr.Because("%s is open with a header other than the header on %s", mapperDir+mappingName(resource, volume), lower)
 	}
 	u := head.uuid
 	return strings.Join([]string{u[:8], u[8:12], u[12:16], u[16:20], u[20:]}, "-"), nil

@@ -1,13 +1,12 @@
-// Package luks is the layer that encrypts volumes with LUKS2 through cryptsetup.
+// Package luks implements the layer that encrypts volumes with LUKS2, using cryptsetup.
 //
 // Invariants:
-//   - A container is ours by the UUID in its header, which is that of the volume.
-//     Another one of the same name, or on the same device, is never opened, changed
-//     or formatted.
-//   - A device is formatted only with the grant to make the volume, and only while it
-//     carries no signature at all, or our own header without a single key.
-//   - Passphrases go to cryptsetup through its standard input. They are in no command
-//     line, step, report or error.
+//   - Holdfast recognizes a container by the UUID in its header, which is the volume's UUID. A foreign
+//     container with the same name or on the same device is never opened, changed or formatted.
+//   - A device is formatted only under the grant to create the volume, and only if it has no signature at all
+//     or has the volume's own header without any key.
+//   - Passphrases are passed to cryptsetup on standard input. They never appear in a command line, step
+//     description, report or error.
 package luks
 
 import (
@@ -20,7 +19,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 )
 
-// Layer drives LUKS.
+// Layer is the LUKS layer.
 type Layer struct{}
 
 var (
@@ -28,28 +27,28 @@ var (
 	_ layer.Explainer = Layer{}
 )
 
-// New makes the layer.
+// New returns the LUKS layer.
 func New() Layer { return Layer{} }
 
 // Kind implements layer.Layer.
 func (Layer) Kind() v1.LayerType { return v1.LayerTypeLuks }
 
-// mapperDir is where open containers are.
+// mapperDir is the directory of the open containers.
 const mapperDir = "/dev/mapper/"
 
-// mappingName is the name of a volume's open container.
+// mappingName returns the name of a volume's open container.
 func mappingName(resource string, volume int) string {
 	return fmt.Sprintf("Linstor-Crypt-%s_%05d", resource, volume)
 }
 
-// plain is an identifier in the form that the device mapper keeps.
-func plain(uuid string) string { return strings.ToLower(strings.ReplaceAll(uuid, "-", "")) }
+// compactUUID returns a UUID in the device mapper's format: lowercase and without dashes.
+func compactUUID(uuid string) string { return strings.ToLower(strings.ReplaceAll(uuid, "-", "")) }
 
-// blockKiB is what usable sizes are whole multiples of: the largest sector that
-// cryptsetup chooses by itself.
+// blockKiB is the granularity of usable sizes. It is the largest sector size that cryptsetup chooses
+// automatically.
 const blockKiB = 4
 
-// LowerKiB implements layer.Layer: the header comes in front of the data.
+// LowerKiB implements layer.Layer. It adds the space for the header, which precedes the data.
 func (Layer) LowerKiB(_ *link.Resource, v *link.Volume, sizeKiB int64) (int64, error) {
 	o, err := formatOptions(v.Props)
 	if err != nil {
@@ -58,8 +57,7 @@ func (Layer) LowerKiB(_ *link.Resource, v *link.Volume, sizeKiB int64) (int64, e
 	return (sizeKiB+blockKiB-1)/blockKiB*blockKiB + o.headerKiB, nil
 }
 
-// UpperKiB implements layer.Layer. A device that leaves no space behind the header
-// is a fault.
+// UpperKiB implements layer.Layer. It returns an error if the device has no space after the header.
 func (Layer) UpperKiB(r *link.Resource, v *link.Volume, lowerKiB int64) (int64, error) {
 	o, err := formatOptions(v.Props)
 	if err != nil {
@@ -69,10 +67,10 @@ func (Layer) UpperKiB(r *link.Resource, v *link.Volume, lowerKiB int64) (int64, 
 	if kib <= 0 {
 		return 0, apierror.New(v1.FailInvalidVolumeSize, "Volume %d of resource '%s' is too small to be encrypted.", v.Number, r.Name).
 			Because("the LUKS header takes %d KiB of the device's %d KiB", o.headerKiB, lowerKiB).
-			Fix("Use a larger volume; with a gross size add at least %d KiB.", o.headerKiB)
+			Fix("Use a larger volume. If you specify a gross size, add at least %d KiB.", o.headerKiB)
 	}
 	return kib, nil
 }
 
-// Parts implements layer.Layer: there are none.
+// Parts implements layer.Layer. LUKS needs no auxiliary devices.
 func (Layer) Parts(*link.Resource, *link.Volume, int64) ([]link.Part, error) { return nil, nil }

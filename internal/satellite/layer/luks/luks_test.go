@@ -16,72 +16,77 @@ import (
 )
 
 func TestLifecycle(t *testing.T) {
-	b := newBench(t)
-	out := b.must()
+	b := newFixture(t)
+	out := b.mustSettle()
 	d := out.Devices[0]
-	if d.Path != mapped || d.SizeKiB != lowKiB-headKiB || !d.Present || d.Open || d.ZeroFilled || !d.Thin || len(d.Parts) != 1 {
+	provided := d.Path == mapped && d.SizeKiB == lowerKiB-headerKiB && d.Present
+	inheritsLower := d.Thin && len(d.Parts) == 1
+	flagsOK := !d.Open && !d.ZeroFilled
+	if !provided || !inheritsLower || !flagsOK {
 		t.Errorf("device %+v", d)
 	}
-	if r := out.Volumes[0]; !r.Opened || r.DevicePath != mapped || r.BackingPath != lv || !out.Created[0] {
-		t.Errorf("report %+v, made %v", r, out.Created)
+	r := out.Volumes[0]
+	reported := r.Opened && r.DevicePath == mapped && r.BackingPath == lv
+	if !reported || !out.Created[0] {
+		t.Errorf("report %+v, created %v", r, out.Created)
 	}
-	// What is there stays as it is: nothing is done, and nothing is tried.
+	// In the steady state, the layer only scans.
 	b.m.ForgetCommands()
-	b.must()
+	b.mustSettle()
 	if got := b.m.Commands(); len(got) != 2 {
-		t.Errorf("a look at a settled volume took %d commands: %v", len(got), got)
+		t.Errorf("the steady state took %d commands, want 2: %v", len(got), got)
 	}
 
-	b.lvm("lvextend", "--size", fmt.Sprint(2*lowKiB, "k"), "vg/web_00000")
-	b.lowKiB *= 2
-	if got := b.must().Devices[0].SizeKiB; got != 2*lowKiB-headKiB {
+	b.lvm("lvextend", "--size", fmt.Sprint(2*lowerKiB, "k"), "vg/web_00000")
+	b.lowerKiB *= 2
+	if got := b.mustSettle().Devices[0].SizeKiB; got != 2*lowerKiB-headerKiB {
 		t.Errorf("size after growing %d", got)
 	}
 
 	b.volume.Props = map[string]string{"Luks/AllowDiscards": "True"}
-	b.must()
-	b.do("", "dmsetup", "table", "--target", "crypt")
+	b.mustSettle()
+	b.run("", "dmsetup", "table", "--target", "crypt")
 	b.m.ForgetCommands()
-	b.must()
+	b.mustSettle()
 	if got := b.m.Changes(); len(got) != 0 {
-		t.Errorf("discards were not let through at once: %v", got)
+		t.Errorf("enabling discards needed more than one round: %v", got)
 	}
 	b.volume.Props = nil
 	if out, err := b.plan(); err != nil || len(out.Steps) != 1 || !strings.Contains(out.Steps[0].String(), "refresh") {
 		t.Errorf("switching discards off: %v %v", out.Steps, err)
 	}
-	b.must()
+	b.mustSettle()
 
 	b.down = true
-	if out := b.must(); !out.Released[0] || b.m.DeviceSize(mapped) >= 0 {
+	if out := b.mustSettle(); !out.Released[0] || b.m.DeviceSize(mapped) >= 0 {
 		t.Error("the container was not closed")
 	}
-	b.records()
+	b.checkCommandsHaveNoSecret()
 }
 
 func TestDataSurvivesReboot(t *testing.T) {
-	b := newBench(t)
-	b.must()
+	b := newFixture(t)
+	b.mustSettle()
 	if err := b.m.SetMark(mapped, simhost.MarkData, "precious"); err != nil {
 		t.Fatal(err)
 	}
 	b.m.PowerLoss(0)
 	b.m.Restart()
 	b.activate()
-	b.must()
+	b.mustSettle()
 	if got := b.m.Mark(mapped, simhost.MarkData); got != "precious" {
 		t.Errorf("data after a reboot: %q", got)
 	}
 }
 
 func TestBusyDeviceIsExplained(t *testing.T) {
-	b := newBench(t)
-	b.must()
+	b := newFixture(t)
+	b.mustSettle()
 	if err := b.m.Hold(mapped); err != nil {
 		t.Fatal(err)
 	}
 	if out, _ := b.plan(); out.InUse == nil || !*out.InUse {
-		t.Error("an open device is not in use")
+		t.Error("an open device is not reported as in use")
 	}
 	b.down = true
 	out, err := b.settle()
@@ -90,106 +95,106 @@ func TestBusyDeviceIsExplained(t *testing.T) {
 	}
 }
 
-// Without the master passphrase nothing can be opened, but what is open goes on, and
-// everything can be taken down.
+// Without the master passphrase no container can be opened, but open containers keep working and can be taken
+// down.
 func TestLocked(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.volume.LUKS = &link.LUKS{}
-	locked := func(state string) {
+	wantWaiting := func(state string) {
 		t.Helper()
-		out := b.must()
+		out := b.mustSettle()
 		if len(out.Waiting) != 1 || !strings.Contains(out.Waiting[0], "enter-passphrase") || out.Volumes[0].DiskState != state {
 			t.Errorf("waiting %q, state %q, want %q", out.Waiting, out.Volumes[0].DiskState, state)
 		}
 	}
-	locked("Locked")
+	wantWaiting("Locked")
 	b.volume.LUKS = &link.LUKS{Passphrase: keyOne}
-	b.must()
+	b.mustSettle()
 	b.volume.LUKS = &link.LUKS{}
-	if out := b.must(); len(out.Waiting) != 0 || !out.Devices[0].Present {
-		t.Errorf("an open volume does not go on: %v", out.Waiting)
+	if out := b.mustSettle(); len(out.Waiting) != 0 || !out.Devices[0].Present {
+		t.Errorf("an open volume stopped working: %v", out.Waiting)
 	}
 	b.volume.Props = map[string]string{"Luks/AllowDiscards": "true"}
-	locked("Opened")
+	wantWaiting("Opened")
 	b.volume.Props = nil
-	b.do("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/"))
-	locked("Locked")
+	b.run("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/"))
+	wantWaiting("Locked")
 	b.volume.LUKS = &link.LUKS{Passphrase: keyOne}
-	b.must()
+	b.mustSettle()
 	b.volume.LUKS, b.down = nil, true
-	if out := b.must(); !out.Released[0] {
+	if out := b.mustSettle(); !out.Released[0] {
 		t.Error("a locked volume cannot be taken down")
 	}
 }
 
 func TestWrongKey(t *testing.T) {
-	b := newBench(t)
-	b.must()
-	b.do("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/"))
+	b := newFixture(t)
+	b.mustSettle()
+	b.run("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/"))
 	b.volume.LUKS.Passphrase = keyTwo
-	for _, former := range []string{"", "hush-three"} {
-		b.volume.LUKS.Former = former
+	for _, previous := range []string{"", "hush-three"} {
+		b.volume.LUKS.Previous = previous
 		_, err := b.settle()
 		if f, ok := apierror.As(err); !ok || f.Code != v1.FailInvalidCryptPassphrase {
-			t.Errorf("former %q: %v", former, err)
+			t.Errorf("previous passphrase %q: %v", previous, err)
 		}
 	}
-	b.records()
+	b.checkCommandsHaveNoSecret()
 }
 
-func TestChangeOfPassphrase(t *testing.T) {
-	tests := map[string]func(b *bench){
-		"open":             func(*bench) {},
-		"closed":           func(b *bench) { b.do("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/")) },
-		"cut off half way": func(b *bench) { b.luks.AddKey(lv, keyTwo) },
-		"done before": func(b *bench) {
-			b.do(keyOne+"\n"+keyTwo+"\n", "cryptsetup", "luksChangeKey", lv)
+func TestPassphraseChange(t *testing.T) {
+	tests := map[string]func(b *fixture){
+		"open":                func(*fixture) {},
+		"closed":              func(b *fixture) { b.run("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/")) },
+		"interrupted halfway": func(b *fixture) { b.luks.AddKey(lv, keyTwo) },
+		"already changed": func(b *fixture) {
+			b.run(keyOne+"\n"+keyTwo+"\n", "cryptsetup", "luksChangeKey", lv)
 		},
 	}
-	for what, before := range tests {
-		t.Run(what, func(t *testing.T) {
-			b := newBench(t)
-			b.must()
+	for label, before := range tests {
+		t.Run(label, func(t *testing.T) {
+			b := newFixture(t)
+			b.mustSettle()
 			before(b)
-			b.volume.LUKS = &link.LUKS{Passphrase: keyTwo, Former: keyOne}
-			if !b.must().Devices[0].Present {
+			b.volume.LUKS = &link.LUKS{Passphrase: keyTwo, Previous: keyOne}
+			if !b.mustSettle().Devices[0].Present {
 				t.Error("the volume is not open")
 			}
 			if b.luks.UnlockedBy(lv, keyOne) || !b.luks.UnlockedBy(lv, keyTwo) {
-				t.Error("the former passphrase still opens the volume, or the new one does not")
+				t.Error("the previous passphrase still opens the volume, or the new passphrase does not")
 			}
-			b.records()
+			b.checkCommandsHaveNoSecret()
 		})
 	}
 }
 
-// TestForeign wants that nothing is done to what is not ours, with and without the
-// grant to make the volume.
+// TestForeign checks that foreign devices are left untouched, with and without the grant to create the
+// volume.
 func TestForeign(t *testing.T) {
-	plants := map[string]func(b *bench){
-		"another LUKS header": func(b *bench) { b.do("k", "cryptsetup", "luksFormat", "--uuid", other, "--key-file=-", lv) },
-		"a file system":       func(b *bench) { b.do("", "mkfs.ext4", lv) },
-		"another open container of that name": func(b *bench) {
+	setups := map[string]func(b *fixture){
+		"another LUKS header": func(b *fixture) { b.run("k", "cryptsetup", "luksFormat", "--uuid", otherUUID, "--key-file=-", lv) },
+		"a file system":       func(b *fixture) { b.run("", "mkfs.ext4", lv) },
+		"another open container of that name": func(b *fixture) {
 			b.m.AddDisk("/dev/vdz", "z", 1<<28)
 			if err := b.luks.PlantLUKS("/dev/vdz", strings.TrimPrefix(mapped, "/dev/mapper/"), "k"); err != nil {
 				b.t.Fatal(err)
 			}
 		},
 	}
-	for what, plant := range plants {
-		for _, mayMake := range []bool{true, false} {
-			t.Run(fmt.Sprint(what, mayMake), func(t *testing.T) {
-				b := newBench(t)
-				plant(b)
-				b.mayMake = mayMake
+	for label, setup := range setups {
+		for _, mayCreate := range []bool{true, false} {
+			t.Run(fmt.Sprint(label, mayCreate), func(t *testing.T) {
+				b := newFixture(t)
+				setup(b)
+				b.mayCreate = mayCreate
 				b.m.ForgetCommands()
 				_, err := b.settle()
 				if f, ok := apierror.As(err); !ok || f.Code != v1.FailUUIDVolume || f.Correction == "" {
-					t.Errorf("fault %v", err)
+					t.Errorf("unexpected error %v", err)
 				}
 				b.down = true
-				if out := b.must(); !out.Released[0] {
-					t.Error("what is not ours keeps the volume from going")
+				if out := b.mustSettle(); !out.Released[0] {
+					t.Error("a foreign device blocks the deletion of the volume")
 				}
 				if got := b.m.Changes(); len(got) != 0 {
 					t.Errorf("changed: %v", got)
@@ -202,49 +207,48 @@ func TestForeign(t *testing.T) {
 	}
 }
 
-// A header that has vanished is never replaced by a new one.
+// A header that has disappeared is never replaced with a new header.
 func TestLostHeader(t *testing.T) {
-	b := newBench(t)
-	b.must()
-	b.do("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/"))
-	b.do("", "wipefs", "--all", lv)
+	b := newFixture(t)
+	b.mustSettle()
+	b.run("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/"))
+	b.run("", "wipefs", "--all", lv)
 	_, err := b.settle()
 	if f, ok := apierror.As(err); !ok || f.Code != v1.FailUUIDVolume {
-		t.Errorf("fault %v", err)
+		t.Errorf("unexpected error %v", err)
 	}
-	// One whose key is gone can be made again only while it is new.
-	b = newBench(t)
-	b.do(keyOne, "cryptsetup", "luksFormat", "--uuid", uuid, "--key-file=-", lv)
-	b.do("", "cryptsetup", "--batch-mode", "erase", lv)
-	b.mayMake = false
+	// A header without keys is recreated only while the volume is new.
+	b = newFixture(t)
+	b.run(keyOne, "cryptsetup", "luksFormat", "--uuid", uuid, "--key-file=-", lv)
+	b.run("", "cryptsetup", "--batch-mode", "erase", lv)
+	b.mayCreate = false
 	_, err = b.settle()
 	if f, ok := apierror.As(err); !ok || f.Code != v1.FailInvalidCryptPassphrase {
-		t.Errorf("fault %v", err)
+		t.Errorf("unexpected error %v", err)
 	}
-	b.mayMake = true
-	b.must()
+	b.mayCreate = true
+	b.mustSettle()
 }
 
-// TestCrash stops every operation after each of its changes and wants the next run
-// to get there.
+// TestCrash interrupts every operation after each of its changes and checks that the next run completes it.
 func TestCrash(t *testing.T) {
 	faults := map[string]simhost.Fault{"killed": {Kind: simhost.Crash}, "lost reply": {Kind: simhost.Half}, "hung": {Kind: simhost.Hang},
 		"power loss": {Kind: simhost.Power}, "power loss, newest change lost": {Kind: simhost.Power, Lost: 1}}
-	operations := map[string]struct{ before, change func(b *bench) }{
-		"create": {func(*bench) {}, func(*bench) {}},
-		"grow": {func(b *bench) { b.must() }, func(b *bench) {
-			b.lvm("lvextend", "--size", fmt.Sprint(2*lowKiB, "k"), "vg/web_00000")
-			b.lowKiB = 2 * lowKiB
+	operations := map[string]struct{ before, change func(b *fixture) }{
+		"create": {func(*fixture) {}, func(*fixture) {}},
+		"grow": {func(b *fixture) { b.mustSettle() }, func(b *fixture) {
+			b.lvm("lvextend", "--size", fmt.Sprint(2*lowerKiB, "k"), "vg/web_00000")
+			b.lowerKiB = 2 * lowerKiB
 		}},
-		"change of passphrase": {func(b *bench) { b.must() }, func(b *bench) { b.volume.LUKS = &link.LUKS{Passphrase: keyTwo, Former: keyOne} }},
-		"discards":             {func(b *bench) { b.must() }, func(b *bench) { b.volume.Props = map[string]string{"Luks/AllowDiscards": "true"} }},
-		"close":                {func(b *bench) { b.must() }, func(b *bench) { b.down = true }},
+		"passphrase change": {func(b *fixture) { b.mustSettle() }, func(b *fixture) { b.volume.LUKS = &link.LUKS{Passphrase: keyTwo, Previous: keyOne} }},
+		"discards":          {func(b *fixture) { b.mustSettle() }, func(b *fixture) { b.volume.Props = map[string]string{"Luks/AllowDiscards": "true"} }},
+		"close":             {func(b *fixture) { b.mustSettle() }, func(b *fixture) { b.down = true }},
 	}
-	for what, f := range faults {
+	for label, f := range faults {
 		for name, op := range operations {
-			t.Run(name+", "+what, func(t *testing.T) {
+			t.Run(name+", "+label, func(t *testing.T) {
 				for k := range 10 {
-					b := newBench(t)
+					b := newFixture(t)
 					op.before(b)
 					op.change(b)
 					b.m.SetFaults(simhost.AfterChange(k, f))
@@ -255,16 +259,16 @@ func TestCrash(t *testing.T) {
 					}
 					b.m.Restart()
 					b.activate()
-					out := b.must()
+					out := b.mustSettle()
 					if b.down != out.Released[0] || b.down == out.Devices[0].Present {
 						t.Errorf("after a fault at change %d: %+v", k, out)
 					}
 					if !b.luks.UnlockedBy(lv, b.volume.LUKS.Passphrase) {
-						t.Errorf("after a fault at change %d the passphrase does not fit", k)
+						t.Errorf("after a fault at change %d the passphrase does not work", k)
 					}
-					b.records()
+					b.checkCommandsHaveNoSecret()
 				}
-				t.Error("the operation has no end")
+				t.Error("the operation never completes")
 			})
 		}
 	}
@@ -279,11 +283,11 @@ func TestSizes(t *testing.T) {
 			size := rapid.Int64Range(4, 1<<40).Draw(t, "size")
 			lower, err := l.LowerKiB(r, v, size)
 			if err != nil || lower < size+header || lower >= size+header+4 {
-				t.Fatalf("%q: lower of %d is %d, %v", options, size, lower, err)
+				t.Fatalf("%q: LowerKiB(%d) = %d, %v", options, size, lower, err)
 			}
 			upper, err := l.UpperKiB(r, v, lower)
 			if err != nil || upper < size || upper+header > lower {
-				t.Fatalf("%q: upper of %d is %d, %v", options, lower, upper, err)
+				t.Fatalf("%q: UpperKiB(%d) = %d, %v", options, lower, upper, err)
 			}
 		})
 	}
@@ -293,13 +297,13 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-func TestOptionsThatCannotBeUsed(t *testing.T) {
+func TestInvalidOptions(t *testing.T) {
 	for _, props := range []map[string]string{
 		{"StorDriver/LuksFormatOptions": "--key-file /etc/key"}, {"StorDriver/LuksFormatOptions": "--header=x"}, {"StorDriver/LuksFormatOptions": "-d /x"},
-		{"StorDriver/LuksFormatOptions": "--uuid " + other}, {"StorDriver/LuksFormatOptions": "--offset many"}, {"StorDriver/LuksFormatOptions": "'open"},
+		{"StorDriver/LuksFormatOptions": "--uuid " + otherUUID}, {"StorDriver/LuksFormatOptions": "--offset many"}, {"StorDriver/LuksFormatOptions": "'open"},
 		{"StorDriver/LuksOpenOptions": "--readonly"}, {"StorDriver/LuksOpenOptions": "--test-passphrase"},
 	} {
-		b := newBench(t)
+		b := newFixture(t)
 		b.volume.Props = props
 		b.m.ForgetCommands()
 		_, err := b.settle()
@@ -312,34 +316,34 @@ func TestOptionsThatCannotBeUsed(t *testing.T) {
 	}
 }
 
-func TestOptionsReachTheTool(t *testing.T) {
-	b := newBench(t)
+func TestOptionsArePassedToCryptsetup(t *testing.T) {
+	b := newFixture(t)
 	b.volume.Props = map[string]string{"StorDriver/LuksFormatOptions": "--sector-size 4096 --pbkdf pbkdf2", "StorDriver/LuksOpenOptions": "--perf-no_read_workqueue"}
-	b.must()
+	b.mustSettle()
 	var all string
 	for _, r := range b.m.Commands() {
 		all += r.String() + "\n"
 	}
 	for _, want := range []string{"--sector-size 4096", "--pbkdf pbkdf2", "--perf-no_read_workqueue", "--offset 32768"} {
 		if !strings.Contains(all, want) {
-			t.Errorf("no %s in\n%s", want, all)
+			t.Errorf("%s is missing from\n%s", want, all)
 		}
 	}
 	if strings.Contains(all, "--pbkdf-memory") {
-		t.Errorf("the user's choice is overruled:\n%s", all)
+		t.Errorf("the user's options were overridden:\n%s", all)
 	}
 }
 
 func TestCorruptKey(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.volume.LUKS = &link.LUKS{Corrupt: true}
 	if _, err := b.settle(); err == nil || !strings.Contains(err.Error(), "cannot be decrypted") {
-		t.Errorf("fault %v", err)
+		t.Errorf("unexpected error %v", err)
 	}
 }
 
 func TestSupport(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	if s := luks.New().Support(context.Background(), b.m); len(s.Reasons) != 0 {
 		t.Errorf("reasons %q", s.Reasons)
 	}

@@ -9,61 +9,60 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// Properties that the layer goes by.
+// Property keys.
 const (
 	keyDiscards = "Luks/AllowDiscards"
 	keyFormat   = "StorDriver/LuksFormatOptions"
 	keyOpen     = "StorDriver/LuksOpenOptions"
 )
 
-// Sizes of the header of LUKS2, in bytes.
+// LUKS2 header sizes, in bytes.
 const (
 	defaultHeader   = 16 << 20
 	defaultMetadata = 16 << 10
 	alignment       = 1 << 20
 )
 
-// format are the options of luksFormat with what follows from them.
-type format struct {
-	words     []string
+// formatArgs holds the luksFormat arguments and the resulting header size.
+type formatArgs struct {
+	args      []string
 	headerKiB int64
 }
 
-// formatOptions reads the user's options for luksFormat. Where they leave the size
-// of the header open it is fixed here, so that it is the same on all nodes whatever
-// their disks prefer.
-func formatOptions(props map[string]string) (format, error) {
+// formatOptions parses the user's luksFormat options. If they do not determine the header size, it sets a
+// fixed size, so that the size is the same on all nodes regardless of the alignment that their disks prefer.
+func formatOptions(props map[string]string) (formatArgs, error) {
 	opts, err := userOptions(props, keyFormat, toolopt.LuksFormat())
 	if err != nil {
-		return format{}, err
+		return formatArgs{}, err
 	}
 	var fixed []string
 	if !opts.Has("--pbkdf", "--pbkdf-memory") {
-		// More would fail on nodes with little memory.
+		// A higher value would fail on nodes with little memory.
 		fixed = append(fixed, "--pbkdf-memory", "262144")
 	}
-	bytes, given, err := headerBytes(opts)
+	bytes, specified, err := headerBytes(opts)
 	if err != nil {
-		return format{}, err
+		return formatArgs{}, err
 	}
-	if !given {
+	if !specified {
 		fixed = append(fixed, "--offset", strconv.Itoa(defaultHeader/512))
 	}
-	return format{words: append(fixed, opts.Words()...), headerKiB: bytes / 1024}, nil
+	return formatArgs{args: append(fixed, opts.Words()...), headerKiB: bytes / 1024}, nil
 }
 
-// headerBytes is where the data begins by the user's options; given tells whether
-// they say anything about it.
-func headerBytes(opts toolopt.Options) (bytes int64, given bool, err error) {
+// headerBytes returns the data offset that results from the user's options. specified reports whether the
+// options affect it.
+func headerBytes(opts toolopt.Options) (bytes int64, specified bool, err error) {
 	read := func(unit int64, name string) int64 {
 		value, found := opts.Value(name)
 		if !found {
 			return 0
 		}
-		given = true
-		n, good := parseSize(value)
-		if !good || n <= 0 {
-			err = badOption(keyFormat, name+" needs a size, not '"+value+"'", "Give a number with K, M or G, or leave it out.")
+		specified = true
+		n, valid := parseSize(value)
+		if !valid || n <= 0 {
+			err = badOption(keyFormat, name+" requires a size, not '"+value+"'", "Specify a number, optionally with the suffix K, M or G, or omit the option.")
 		}
 		return n * unit
 	}
@@ -75,18 +74,18 @@ func headerBytes(opts toolopt.Options) (bytes int64, given bool, err error) {
 	case offset > 0:
 		return offset, true, nil
 	case metadata+slots == 0:
-		return defaultHeader, given, nil
+		return defaultHeader, specified, nil
 	}
 	if metadata == 0 {
 		metadata = defaultMetadata
 	}
 	if slots == 0 {
-		return max(defaultHeader, 2*metadata), given, nil
+		return max(defaultHeader, 2*metadata), specified, nil
 	}
-	return (2*metadata + slots + alignment - 1) / alignment * alignment, given, nil
+	return (2*metadata + slots + alignment - 1) / alignment * alignment, specified, nil
 }
 
-// openOptions are the words for opening a container, and whether discards pass.
+// openOptions returns the arguments for opening a container, and reports whether they allow discards.
 func openOptions(props map[string]string) (words []string, discards bool, err error) {
 	opts, err := userOptions(props, keyOpen, toolopt.LuksOpen())
 	if err != nil {
@@ -99,7 +98,7 @@ func openOptions(props map[string]string) (words []string, discards bool, err er
 	return words, discards, nil
 }
 
-// userOptions reads a property with options.
+// userOptions parses a property that contains cryptsetup options.
 func userOptions(props map[string]string, key string, tool *toolopt.Grammar) (toolopt.Options, error) {
 	opts, err := tool.Parse(props[key])
 	if err != nil {
@@ -108,11 +107,11 @@ func userOptions(props map[string]string, key string, tool *toolopt.Grammar) (to
 	return opts, nil
 }
 
-func badOption(key, why, fix string) *apierror.Fault {
-	return apierror.New(v1.FailInvalidProp, "The property '%s' cannot be used.", key).Because("%s", why).Fix("%s", fix)
+func badOption(key, cause, fix string) *apierror.Fault {
+	return apierror.New(v1.FailInvalidProp, "The property '%s' is invalid.", key).Because("%s", cause).Fix("%s", fix)
 }
 
-// parseSize reads a number of bytes with an optional binary unit.
+// parseSize parses a number of bytes with an optional binary unit.
 func parseSize(s string) (int64, bool) {
 	s = strings.TrimSuffix(strings.ToLower(s), "ib")
 	unit := int64(1)

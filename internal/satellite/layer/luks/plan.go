@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// volume is one volume being planned.
-type volume struct {
+// volumePlanner plans one volume.
+type volumePlanner struct {
 	in    layer.Input
 	v     link.Volume
 	name  string
@@ -20,50 +20,51 @@ type volume struct {
 	m     mapping
 	open  bool
 	head  header
-	// looked tells that head is known.
-	looked bool
+	// probed reports that head is valid.
+	probed bool
 	out    *layer.Output
 }
 
 // Plan implements layer.Layer.
 func (l Layer) Plan(in layer.Input) (layer.Output, error) {
 	out := layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{}, Released: map[int]bool{}, Created: map[int]bool{}}
-	seen, ok := in.Observed.(scanned)
+	mappings, ok := in.Observed.(scanResult)
 	if !ok {
-		return out, fmt.Errorf("plan the LUKS layer of %s: nothing was observed", in.Resource.Name)
+		return out, fmt.Errorf("cannot plan the LUKS layer of %s without a scan result", in.Resource.Name)
 	}
-	heads, _ := in.Probed.(probed)
-	used := false
+	headers, _ := in.Probed.(probeResult)
+	inUse := false
 	for _, v := range in.Volumes {
-		p := &volume{in: in, v: v, name: mappingName(in.Resource.Name, v.Number), lower: in.Lower[v.Number], out: &out}
-		p.m, p.open = seen[p.name]
-		p.head, p.looked = heads[v.Number]
-		used = used || p.open && p.m.open > 0
+		p := &volumePlanner{in: in, v: v, name: mappingName(in.Resource.Name, v.Number), lower: in.Lower[v.Number], out: &out}
+		p.m, p.open = mappings[p.name]
+		p.head, p.probed = headers[v.Number]
+		inUse = inUse || p.open && p.m.open > 0
+		willBeCreated := p.lower.Planned && !p.open && in.MayCreate[v.Number]
 		var err error
 		switch {
 		case in.Down:
 			p.down()
 		case p.lower.Present && p.lower.Path != "":
 			err = p.up()
-		case p.lower.Planned && !p.open && in.MayCreate[v.Number] && v.From != nil:
-			p.adopt()
-			p.foresee()
+		case willBeCreated && v.From != nil:
+			p.assignUUID()
+			p.previewDevice()
 			err = p.unlock()
-		case p.lower.Planned && !p.open && in.MayCreate[v.Number]:
+		case willBeCreated:
 			err = p.format()
 		}
 		if err != nil {
 			return out, err
 		}
 	}
-	out.InUse = &used
+	out.InUse = &inUse
 	return out, nil
 }
 
-// down closes the container. One of the same name that is not ours stays.
-func (p *volume) down() {
+// down closes the container. A foreign container with the same name is left untouched.
+func (p *volumePlanner) down() {
 	switch {
-	case !p.open || p.m.uuid != plain(p.v.UUID):
+	case !p.open || p.m.uuid != compactUUID(p.v.UUID):
 		p.out.Released[p.v.Number] = true
 		return
 	case p.in.Preview:
@@ -73,141 +74,142 @@ func (p *volume) down() {
 	p.step(provider.EffectDetach, "close the encrypted volume", nil, "cryptsetup", "close", p.name)
 }
 
-// up opens the container, and makes it where that is granted.
-func (p *volume) up() error {
+// up opens the container, after formatting the device if the grant allows that.
+func (p *volumePlanner) up() error {
 	if p.open {
-		return p.tend()
+		return p.updateOpen()
 	}
-	ours := p.head.uuid == plain(p.v.UUID)
+	owned := p.head.uuid == compactUUID(p.v.UUID)
 	switch {
-	case p.looked && !ours && p.copied():
-		p.adopt()
+	case p.probed && !owned && p.isSnapshotCopy():
+		p.assignUUID()
 		return nil
-	case !p.looked:
-		return fmt.Errorf("plan the LUKS layer of volume %d of %s: the device %s was not looked at", p.v.Number, p.in.Resource.Name, p.lower.Path)
-	case p.head.kind != "" && !ours:
-		return p.foreign("the device " + p.lower.Path + " holds something else (" + p.head.kind + ")")
+	case !p.probed:
+		return fmt.Errorf("cannot plan the LUKS layer of volume %d of %s: device %s has not been probed", p.v.Number, p.in.Resource.Name, p.lower.Path)
+	case p.head.kind != "" && !owned:
+		return p.foreignError("device " + p.lower.Path + " contains other data (" + p.head.kind + ")")
 	case p.v.LUKS != nil && p.v.LUKS.Corrupt:
-		return p.corrupt()
-	case ours && !p.head.empty:
+		return p.corruptKeyError()
+	case owned && !p.head.empty:
 		p.out.Created[p.v.Number] = true
 		return p.unlock()
 	case !p.in.MayCreate[p.v.Number], p.v.From != nil:
-		return p.lost()
+		return p.lostHeaderError()
 	}
 	return p.format()
 }
 
-// copied tells that the device is the new copy of a snapshot and still has the identity of
-// the volume that the snapshot was taken of.
-func (p *volume) copied() bool {
-	return p.in.MayCreate[p.v.Number] && p.v.From != nil && p.v.From.Source != "" && p.head.uuid == plain(p.v.From.Source)
+// isSnapshotCopy reports whether the device was just restored from a snapshot and still has the UUID of the
+// snapshot's source volume.
+func (p *volumePlanner) isSnapshotCopy() bool {
+	isRestore := p.in.MayCreate[p.v.Number] && p.v.From != nil && p.v.From.Source != ""
+	return isRestore && p.head.uuid == compactUUID(p.v.From.Source)
 }
 
-// adopt gives the copy its own identity; its passphrase stays the same.
-func (p *volume) adopt() {
+// assignUUID gives a restored device the UUID of its own volume. The passphrase stays the same.
+func (p *volumePlanner) assignUUID() {
 	p.report()
-	p.step(provider.EffectModify, "give the copy of the encrypted volume its own identity", nil,
+	p.step(provider.EffectModify, "assign the restored encrypted volume its own UUID", nil,
 		"cryptsetup", "--batch-mode", "luksUUID", "--uuid", p.v.UUID, p.lower.Path)
 }
 
-// locked tells that there is no passphrase to work with.
-func (p *volume) locked() bool { return p.v.LUKS == nil || p.v.LUKS.Passphrase == "" }
+// isLocked reports whether the passphrase is unavailable.
+func (p *volumePlanner) isLocked() bool { return p.v.LUKS == nil || p.v.LUKS.Passphrase == "" }
 
-// wait says that a passphrase is needed first.
-func (p *volume) wait(what string) {
+// waitForPassphrase reports that the volume is waiting for the master passphrase.
+func (p *volumePlanner) waitForPassphrase(what string) {
 	p.out.Waiting = append(p.out.Waiting, fmt.Sprintf("volume %d %s until the cluster's master passphrase is entered: "+
 		"use 'encryption enter-passphrase'", p.v.Number, what))
 }
 
-func (p *volume) format() error {
-	if p.locked() {
+func (p *volumePlanner) format() error {
+	if p.isLocked() {
 		p.report()
-		p.wait("cannot be encrypted")
+		p.waitForPassphrase("cannot be encrypted")
 		return nil
 	}
 	o, err := formatOptions(p.v.Props)
 	if err != nil {
 		return err
 	}
-	// A device that is too small is told before it is touched.
+	// Report a device that is too small before writing to it.
 	if _, err := (Layer{}).UpperKiB(p.in.Resource, &p.v, p.lower.SizeKiB); err != nil {
 		return err
 	}
 	argv := []string{"cryptsetup", "--batch-mode", "luksFormat", "--type", "luks2", "--uuid", p.v.UUID}
-	argv = append(argv, o.words...)
+	argv = append(argv, o.args...)
 	p.step(provider.EffectCreate, "encrypt the new volume", p.key(), append(argv, "--key-file", "-", p.lower.Path)...)
 	if p.in.Preview {
-		p.foresee()
+		p.previewDevice()
 		return p.unlock()
 	}
 	p.report()
 	return nil
 }
 
-// foresee offers the container that is yet to be made, or as it will have grown.
-func (p *volume) foresee() {
+// previewDevice reports the container as it will be after it has been created or grown.
+func (p *volumePlanner) previewDevice() {
 	upper, err := (Layer{}).UpperKiB(p.in.Resource, &p.v, p.lower.SizeKiB)
 	if err != nil {
 		return
 	}
-	d, there := p.out.Devices[p.v.Number]
-	if !there {
+	d, exists := p.out.Devices[p.v.Number]
+	if !exists {
 		d = layer.Device{Path: mapperDir + p.name, Planned: true, Parts: p.lower.Parts, Thin: p.lower.Thin}
 	}
 	d.SizeKiB = upper
 	p.out.Devices[p.v.Number] = d
 }
 
-func (p *volume) unlock() error {
+func (p *volumePlanner) unlock() error {
 	p.report()
-	if p.locked() {
-		p.wait("stays locked")
+	if p.isLocked() {
+		p.waitForPassphrase("stays locked")
 		return nil
 	}
 	if p.rekey() && !p.in.Preview {
 		return nil
 	}
-	words, _, err := openOptions(p.v.Props)
+	args, _, err := openOptions(p.v.Props)
 	if err != nil {
 		return err
 	}
-	argv := append([]string{"cryptsetup", "open", "--type", "luks2", "--tries", "1"}, words...)
+	argv := append([]string{"cryptsetup", "open", "--type", "luks2", "--tries", "1"}, args...)
 	p.step(provider.EffectAttach, "open the encrypted volume", p.key(), append(argv, "--key-file", "-", p.lower.Path, p.name)...)
 	return nil
 }
 
-// rekey changes the passphrase where that is due, and tells whether it is. What a
-// crash has left is told by which passphrases fit: only the former one, both, or
-// only the new one, with which it is done.
-func (p *volume) rekey() bool {
-	if p.locked() || p.v.LUKS.Former == "" || p.v.LUKS.Former == p.v.LUKS.Passphrase || !p.looked || p.head.uuid != plain(p.v.UUID) {
+// rekey changes the passphrase if a change is pending, and reports whether it added a step. The passphrases
+// that open the header show how far an interrupted change got: only the previous passphrase, both, or only
+// the new passphrase, in which case the change is complete.
+func (p *volumePlanner) rekey() bool {
+	if !isPassphraseChanging(p.v.LUKS) || !p.probed || p.head.uuid != compactUUID(p.v.UUID) {
 		return false
 	}
 	switch {
-	case p.head.opensNew && p.head.opensFormer:
-		p.step(provider.EffectModify, "take the former passphrase away", []byte(p.v.LUKS.Former),
+	case p.head.opensNew && p.head.opensPrevious:
+		p.step(provider.EffectModify, "remove the previous passphrase", []byte(p.v.LUKS.Previous),
 			"cryptsetup", "--batch-mode", "luksRemoveKey", "--key-file", "-", p.lower.Path)
-	case p.head.opensFormer:
-		p.step(provider.EffectModify, "change the volume's passphrase", []byte(p.v.LUKS.Former+"\n"+p.v.LUKS.Passphrase+"\n"),
+	case p.head.opensPrevious:
+		p.step(provider.EffectModify, "change the volume's passphrase", []byte(p.v.LUKS.Previous+"\n"+p.v.LUKS.Passphrase+"\n"),
 			"cryptsetup", "--batch-mode", "luksChangeKey", "--pbkdf-memory", "262144", p.lower.Path)
 	default:
-		// With neither of them opening says what is wrong.
+		// If neither passphrase works, opening the container reports the error.
 		return false
 	}
 	return true
 }
 
-// tend keeps an open container as it is wanted.
-func (p *volume) tend() error {
-	if p.m.uuid != plain(p.v.UUID) {
-		return p.foreign("the device " + mapperDir + p.name + " is open with another header")
+// updateOpen brings an open container to the desired state.
+func (p *volumePlanner) updateOpen() error {
+	if p.m.uuid != compactUUID(p.v.UUID) {
+		return p.foreignError("device " + mapperDir + p.name + " is open with a different header")
 	}
 	p.out.Created[p.v.Number] = true
 	p.report()
 	p.out.Devices[p.v.Number] = layer.Device{Path: mapperDir + p.name, SizeKiB: p.m.sizeKiB, Present: true, Open: p.m.open > 0,
 		Parts: p.lower.Parts, Thin: p.lower.Thin, AllocatedKiB: p.lower.AllocatedKiB}
-	words, discards, err := openOptions(p.v.Props)
+	args, discards, err := openOptions(p.v.Props)
 	if err != nil {
 		return err
 	}
@@ -216,78 +218,86 @@ func (p *volume) tend() error {
 		return err
 	}
 	grow, refresh := p.m.sizeKiB < upper, p.m.discards != discards
-	changes := p.v.LUKS != nil && p.v.LUKS.Former != ""
-	if p.locked() {
-		if grow || refresh || changes {
-			p.wait("cannot be changed")
+	changingKey := p.v.LUKS != nil && p.v.LUKS.Previous != ""
+	if p.isLocked() {
+		if grow || refresh || changingKey {
+			p.waitForPassphrase("cannot be changed")
 		}
 		return nil
 	}
 	p.rekey()
-	if changes && p.looked && !p.head.opensNew && !p.head.opensFormer {
-		return p.wrongKey()
+	neitherOpens := p.probed && !p.head.opensNew && !p.head.opensPrevious
+	if changingKey && neitherOpens {
+		return p.wrongKeyError()
 	}
 	if grow {
 		if p.in.Preview {
-			p.foresee()
+			p.previewDevice()
 		}
-		p.step(provider.EffectModify, "let the encrypted volume use the larger device", p.key(), "cryptsetup", "resize", "--key-file", "-", p.name)
+		p.step(provider.EffectModify, "resize the encrypted volume to fill the larger device", p.key(), "cryptsetup", "resize", "--key-file", "-", p.name)
 	}
 	if refresh {
-		argv := append([]string{"cryptsetup", "refresh"}, words...)
-		p.step(provider.EffectModify, "change whether discards pass through", p.key(), append(argv, "--key-file", "-", p.name)...)
+		argv := append([]string{"cryptsetup", "refresh"}, args...)
+		p.step(provider.EffectModify, "change whether discards are passed through", p.key(), append(argv, "--key-file", "-", p.name)...)
 	}
 	return nil
 }
 
-func (p *volume) key() []byte { return []byte(p.v.LUKS.Passphrase) }
+func (p *volumePlanner) key() []byte { return []byte(p.v.LUKS.Passphrase) }
 
-func (p *volume) step(e provider.Effect, why string, stdin []byte, argv ...string) {
+func (p *volumePlanner) step(e provider.Effect, why string, stdin []byte, argv ...string) {
 	p.out.Steps = append(p.out.Steps, layer.Step{Volume: p.v.Number,
 		Step: provider.Step{Cmd: &hostio.Cmd{Argv: argv, Stdin: stdin}, Why: why, Effect: e}})
 }
 
-func (p *volume) report() {
+func (p *volumePlanner) report() {
 	r := link.LayerReport{Layer: v1.LayerTypeLuks, BackingPath: p.lower.Path, AllocatedKiB: p.lower.AllocatedKiB, DiskState: "Closed"}
 	switch {
 	case p.open:
 		r.DevicePath, r.UsableKiB, r.DiskState, r.Opened = mapperDir+p.name, p.m.sizeKiB, "Opened", true
-	case !p.in.Down && p.locked():
+	case !p.in.Down && p.isLocked():
 		r.DiskState = "Locked"
 	}
 	p.out.Volumes[p.v.Number] = r
 }
 
-// what names the volume in a message.
-func (p *volume) what() string {
+// describe returns the name of the volume for messages.
+func (p *volumePlanner) describe() string {
 	return fmt.Sprintf("volume %d of resource '%s'", p.v.Number, p.in.Resource.Name)
 }
 
-func (p *volume) foreign(why string) error {
-	return apierror.New(v1.FailUUIDVolume, "The encryption of %s is not the one that Holdfast has made.", p.what()).
-		Because("%s", why).Fix("Nothing was changed. Find out whose it is, and move or remove it by hand.").Ref("RscDfn", p.in.Resource.Name)
+func (p *volumePlanner) foreignError(why string) error {
+	return apierror.New(v1.FailUUIDVolume, "The encrypted device of %s was not created by Holdfast.", p.describe()).
+		Because("%s", why).Fix("Nothing was changed. Find out who owns the device, and move or remove it manually.").Ref("RscDfn", p.in.Resource.Name)
 }
 
-func (p *volume) lost() error {
-	why := "the device " + p.lower.Path + " has no LUKS header"
+func (p *volumePlanner) lostHeaderError() error {
+	why := "device " + p.lower.Path + " has no LUKS header"
 	if p.head.empty {
-		why = "the LUKS header on " + p.lower.Path + " has no key any more"
+		why = "the LUKS header on " + p.lower.Path + " has no keys left"
 	}
-	return apierror.New(v1.FailUUIDVolume, "The encryption of %s is lost.", p.what()).Because("%s", why).
-		Fix("Nothing was changed. Restore the header from a backup; or delete the resource on this node and create it again, "+
-			"so that it gets the data from another replica.").Ref("RscDfn", p.in.Resource.Name)
+	return apierror.New(v1.FailUUIDVolume, "The LUKS header of %s is lost.", p.describe()).Because("%s", why).
+		Fix("Nothing was changed. Restore the header from a backup, or delete the resource on this node and recreate it so that it syncs from another replica.").Ref("RscDfn", p.in.Resource.Name)
 }
 
-func (p *volume) corrupt() error {
-	return apierror.New(v1.FailCryptInit, "The stored passphrase of %s cannot be decrypted.", p.what()).
-		Because("its record in the controller's database is damaged, or was encrypted with another master key").
-		Fix("Restore the controller's database from a backup; or delete the resource on this node and create it again.").
+func (p *volumePlanner) corruptKeyError() error {
+	return apierror.New(v1.FailCryptInit, "The stored passphrase of %s cannot be decrypted.", p.describe()).
+		Because("its record in the controller's database is damaged or was encrypted with a different master key").
+		Fix("Restore the controller's database from a backup, or delete the resource on this node and recreate it.").
 		Ref("RscDfn", p.in.Resource.Name)
 }
 
-func (p *volume) wrongKey() error {
-	return apierror.New(v1.FailInvalidCryptPassphrase, "The passphrase of %s does not fit.", p.what()).
-		Because("neither the new nor the former passphrase opens the LUKS header on %s", p.lower.Path).
-		Fix("Somebody has changed it by hand; set it to the right one with 'volume-definition modify-passphrase'.").
+func (p *volumePlanner) wrongKeyError() error {
+	return apierror.New(v1.FailInvalidCryptPassphrase, "The passphrase of %s is incorrect.", p.describe()).
+		Because("neither the new nor the previous passphrase opens the LUKS header on %s", p.lower.Path).
+		Fix("The passphrase was changed manually. Set the correct passphrase with 'volume-definition modify-passphrase'.").
 		Ref("RscDfn", p.in.Resource.Name)
+}
+
+// isPassphraseChanging reports whether the instruction contains a passphrase and a different previous passphrase.
+func isPassphraseChanging(l *link.LUKS) bool {
+	if l == nil || l.Passphrase == "" {
+		return false
+	}
+	return l.Previous != "" && l.Previous != l.Passphrase
 }

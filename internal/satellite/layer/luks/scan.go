@@ -14,39 +14,38 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// mapping is a device of the device mapper.
+// mapping is a device-mapper device.
 type mapping struct {
-	// uuid is the plain identifier in the header of an open container; empty for
-	// every other kind of device.
+	// uuid is the header UUID of an open LUKS container, in compact form. It is empty for all other devices.
 	uuid     string
 	open     int
 	sizeKiB  int64
 	discards bool
 }
 
-// scanned has the mappings by name.
-type scanned map[string]mapping
+// scanResult maps names to device-mapper devices.
+type scanResult map[string]mapping
 
-// Scan implements layer.Layer with two commands.
+// Scan implements layer.Layer. It runs two commands.
 func (Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
-	out := scanned{}
+	out := scanResult{}
 	r, err := hostio.Must(ctx, h, hostio.Command("dmsetup", "info", "-c", "--noheadings", "--separator", "|", "-o", "open,uuid,name"))
 	if err != nil {
-		return nil, fmt.Errorf("list the open devices: %w", err)
+		return nil, fmt.Errorf("cannot list device-mapper devices: %w", err)
 	}
 	for line := range strings.Lines(string(r.Stdout)) {
 		f := strings.SplitN(strings.TrimSpace(line), "|", 3)
 		if len(f) != 3 {
-			continue // No devices found
+			continue // For example, "No devices found".
 		}
 		open, err := strconv.Atoi(strings.TrimSpace(f[0]))
 		if err != nil {
-			open = 1 // A device whose users are unknown counts as in use.
+			open = 1 // A device with an unknown open count is treated as in use.
 		}
 		out[f[2]] = mapping{open: open, uuid: cryptUUID(f[1])}
 	}
 	if r, err = hostio.Must(ctx, h, hostio.Command("dmsetup", "table", "--target", "crypt")); err != nil {
-		return nil, fmt.Errorf("list the tables of the open devices: %w", err)
+		return nil, fmt.Errorf("cannot list the dm-crypt tables: %w", err)
 	}
 	for line := range strings.Lines(string(r.Stdout)) {
 		name, table, ok := strings.Cut(strings.TrimSpace(line), ": ")
@@ -57,7 +56,7 @@ func (Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 		}
 		sectors, err := strconv.ParseInt(f[1], 10, 64)
 		if err != nil {
-			m.uuid = "" // A mapping without an identity is not changed.
+			m.uuid = "" // A mapping without a UUID is never changed.
 			out[name] = m
 			continue
 		}
@@ -68,7 +67,7 @@ func (Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 	return out, nil
 }
 
-// cryptUUID reads the header's identifier out of that of the device mapper.
+// cryptUUID extracts the LUKS header UUID from a device-mapper UUID.
 func cryptUUID(dm string) string {
 	rest, ok := strings.CutPrefix(dm, "CRYPT-LUKS")
 	if f := strings.SplitN(rest, "-", 3); ok && len(f) == 3 {
@@ -77,58 +76,57 @@ func cryptUUID(dm string) string {
 	return ""
 }
 
-// header is what is at the beginning of a device.
+// header describes the signature at the start of a device.
 type header struct {
-	// kind is the signature; empty for none.
+	// kind is the signature type, or empty if there is none.
 	kind string
-	// uuid is the plain identifier in a LUKS header, and version that of its form.
+	// uuid is the UUID of a LUKS header in compact form, and version is its LUKS version.
 	uuid, version string
-	// empty tells that the header has no key; it is looked at only where the volume
-	// may be made.
+	// empty reports that the header has no keys. It is only determined if the volume may be created.
 	empty bool
-	// opensNew and opensFormer tell which passphrase fits; they are looked at only
-	// where the passphrase changes.
-	opensNew, opensFormer bool
+	// opensNew and opensPrevious report which passphrases open the header. They are only determined during a
+	// passphrase change.
+	opensNew, opensPrevious bool
 }
 
 const kindLUKS = "crypto_LUKS"
 
-// probed has the headers by volume number.
-type probed map[int]header
+// probeResult maps volume numbers to headers.
+type probeResult map[int]header
 
-// Probe implements layer.Layer. It looks at devices whose container is not open, and
-// tries passphrases where one has changed.
+// Probe implements layer.Layer. It inspects the devices whose containers are not open, and tests both
+// passphrases during a passphrase change.
 func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, error) {
-	out := probed{}
+	out := probeResult{}
 	if in.Down {
 		return out, nil
 	}
-	seen, _ := in.Observed.(scanned)
+	mappings, _ := in.Observed.(scanResult)
 	for _, v := range in.Volumes {
 		lower := in.Lower[v.Number]
 		if !lower.Present || lower.Path == "" {
 			continue
 		}
-		m, open := seen[mappingName(in.Resource.Name, v.Number)]
-		changes := v.LUKS != nil && v.LUKS.Former != "" && v.LUKS.Passphrase != "" && v.LUKS.Former != v.LUKS.Passphrase
-		if open && (!changes || m.uuid != plain(v.UUID)) {
+		m, open := mappings[mappingName(in.Resource.Name, v.Number)]
+		changingKey := isPassphraseChanging(v.LUKS)
+		if open && (!changingKey || m.uuid != compactUUID(v.UUID)) {
 			continue
 		}
-		head, err := look(ctx, h, lower.Path)
+		head, err := readHeader(ctx, h, lower.Path)
 		if err != nil {
 			return nil, err
 		}
-		if head.uuid == plain(v.UUID) {
+		if head.uuid == compactUUID(v.UUID) {
 			if in.MayCreate[v.Number] && !open {
 				if head.empty, err = hasNoKey(ctx, h, lower.Path); err != nil {
 					return nil, err
 				}
 			}
-			if changes && !head.empty {
-				if head.opensNew, err = opens(ctx, h, lower.Path, v.LUKS.Passphrase); err != nil {
+			if changingKey && !head.empty {
+				if head.opensNew, err = testPassphrase(ctx, h, lower.Path, v.LUKS.Passphrase); err != nil {
 					return nil, err
 				}
-				if head.opensFormer, err = opens(ctx, h, lower.Path, v.LUKS.Former); err != nil {
+				if head.opensPrevious, err = testPassphrase(ctx, h, lower.Path, v.LUKS.Previous); err != nil {
 					return nil, err
 				}
 			}
@@ -138,25 +136,25 @@ func (Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, err
 	return out, nil
 }
 
-// blkid's codes.
+// Exit codes of blkid.
 const (
-	blkidNothing    = 2
-	blkidAmbivalent = 8
+	blkidNoSignature = 2
+	blkidAmbiguous   = 8
 )
 
-// look finds the signature at the beginning of a device.
-func look(ctx context.Context, h hostio.Host, device string) (header, error) {
+// readHeader probes the signature at the start of a device.
+func readHeader(ctx context.Context, h hostio.Host, device string) (header, error) {
 	c := hostio.Command("blkid", "-p", "-o", "export", device)
 	r, err := h.Run(ctx, c)
 	switch {
 	case err != nil:
-		return header{}, fmt.Errorf("look for signatures on %s: %w", device, err)
-	case r.ExitCode == blkidNothing:
+		return header{}, fmt.Errorf("cannot probe %s for signatures: %w", device, err)
+	case r.ExitCode == blkidNoSignature:
 		return header{}, nil
-	case r.ExitCode == blkidAmbivalent:
+	case r.ExitCode == blkidAmbiguous:
 		return header{kind: "several signatures"}, nil
 	case r.ExitCode != 0:
-		return header{}, fmt.Errorf("look for signatures on %s: %w", device, &hostio.ExitError{Cmd: c, Result: r})
+		return header{}, fmt.Errorf("cannot probe %s for signatures: %w", device, &hostio.ExitError{Cmd: c, Result: r})
 	}
 	out := header{kind: "unknown"}
 	uuid := ""
@@ -175,27 +173,27 @@ func look(ctx context.Context, h hostio.Host, device string) (header, error) {
 		}
 	}
 	if out.kind == kindLUKS {
-		out.uuid = plain(uuid)
+		out.uuid = compactUUID(uuid)
 	}
 	return out, nil
 }
 
-// hasNoKey tells that formatting was cut off: the header is there, its key is not.
+// hasNoKey reports whether a LUKS header has no keys, which is the result of an interrupted luksFormat.
 func hasNoKey(ctx context.Context, h hostio.Host, device string) (bool, error) {
 	r, err := hostio.Must(ctx, h, hostio.Command("cryptsetup", "luksDump", "--dump-json-metadata", device))
 	if err != nil {
-		return false, fmt.Errorf("read the LUKS header of %s: %w", device, err)
+		return false, fmt.Errorf("cannot read the LUKS header of %s: %w", device, err)
 	}
 	var dump struct {
 		Keyslots map[string]json.RawMessage `json:"keyslots"`
 	}
 	if err := json.Unmarshal(r.Stdout, &dump); err != nil {
-		return false, fmt.Errorf("read the LUKS header of %s: %w", device, err)
+		return false, fmt.Errorf("cannot read the LUKS header of %s: %w", device, err)
 	}
 	return len(dump.Keyslots) == 0, nil
 }
 
-// Codes of cryptsetup.
+// Exit codes of cryptsetup.
 const (
 	cryptFailed   = 1
 	cryptNoKey    = 2
@@ -203,19 +201,19 @@ const (
 	cryptBusy     = 5
 )
 
-// opens tries a passphrase; nothing is opened.
-func opens(ctx context.Context, h hostio.Host, device, passphrase string) (bool, error) {
+// testPassphrase reports whether a passphrase unlocks the device, without opening it.
+func testPassphrase(ctx context.Context, h hostio.Host, device, passphrase string) (bool, error) {
 	c := hostio.Cmd{Argv: []string{"cryptsetup", "open", "--test-passphrase", "--tries", "1", "--key-file", "-", device}, Stdin: []byte(passphrase)}
 	r, err := h.Run(ctx, c)
 	switch {
 	case err != nil:
-		return false, fmt.Errorf("try the passphrase of %s: %w", device, err)
+		return false, fmt.Errorf("cannot test the passphrase of %s: %w", device, err)
 	case r.ExitCode == 0:
 		return true, nil
 	case r.ExitCode == cryptNoKey, r.ExitCode == cryptFailed && strings.Contains(string(r.Stderr), "No usable keyslot"):
 		return false, nil
 	}
-	return false, fmt.Errorf("try the passphrase of %s: %w", device, &hostio.ExitError{Cmd: c, Result: r})
+	return false, fmt.Errorf("cannot test the passphrase of %s: %w", device, &hostio.ExitError{Cmd: c, Result: r})
 }
 
 var (
@@ -226,40 +224,40 @@ var (
 // Support implements layer.Layer.
 func (Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 	var out layer.Support
-	said, why := ask(ctx, h, "cryptsetup-bin", "cryptsetup", "--version")
-	switch m := toolVersion.FindStringSubmatch(said); {
-	case why != "":
-		out.Reasons = append(out.Reasons, why)
+	output, reason := runVersionCommand(ctx, h, "cryptsetup-bin", "cryptsetup", "--version")
+	switch m := toolVersion.FindStringSubmatch(output); {
+	case reason != "":
+		out.Reasons = append(out.Reasons, reason)
 	case m == nil:
-		out.Reasons = append(out.Reasons, "cryptsetup told no version: "+firstLine(said))
-	case older(m, 2, 1):
-		out.Reasons = append(out.Reasons, "cryptsetup "+m[1]+"."+m[2]+" is too old; LUKS2 needs 2.1 or newer")
+		out.Reasons = append(out.Reasons, "cryptsetup did not report a version: "+firstLine(output))
+	case isOlderThan(m, 2, 1):
+		out.Reasons = append(out.Reasons, "cryptsetup "+m[1]+"."+m[2]+" is too old; LUKS2 requires 2.1 or later")
 	}
-	said, why = ask(ctx, h, "dmsetup", "dmsetup", "version")
+	output, reason = runVersionCommand(ctx, h, "dmsetup", "dmsetup", "version")
 	switch {
-	case why != "":
-		out.Reasons = append(out.Reasons, why)
-	case !dmDriver.MatchString(said):
-		out.Reasons = append(out.Reasons, "the kernel has no device mapper: load the module dm_mod")
+	case reason != "":
+		out.Reasons = append(out.Reasons, reason)
+	case !dmDriver.MatchString(output):
+		out.Reasons = append(out.Reasons, "the kernel has no device-mapper support; load the dm_mod module")
 	}
 	return out
 }
 
-// ask runs a tool; why says that it is not there.
-func ask(ctx context.Context, h hostio.Host, pkg string, argv ...string) (said, why string) {
+// runVersionCommand returns the output of a tool. If the tool cannot be run, reason explains why.
+func runVersionCommand(ctx context.Context, h hostio.Host, pkg string, argv ...string) (output, reason string) {
 	r, err := h.Run(ctx, hostio.Command(argv...))
 	switch {
 	case err == nil:
 		return string(r.Stdout) + "\n" + string(r.Stderr), ""
-	// The text is that of exec.ErrNotFound, which layers do not import.
+	// Compare the text of exec.ErrNotFound, because layers do not import os/exec.
 	case errors.Is(err, fs.ErrNotExist), strings.Contains(err.Error(), "executable file not found"):
 		return "", argv[0] + " is not installed (package " + pkg + ")"
 	}
-	return "", "asking " + argv[0] + " for its version failed: " + err.Error()
+	return "", "cannot run " + argv[0] + " to get its version: " + err.Error()
 }
 
-func older(m []string, major, minor int) bool {
-	// The expression lets nothing but digits through.
+func isOlderThan(m []string, major, minor int) bool {
+	// The regular expression matches only digits.
 	a, _ := strconv.Atoi(m[1])
 	b, _ := strconv.Atoi(m[2])
 	return a < major || a == major && b < minor

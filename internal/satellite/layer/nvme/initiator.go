@@ -13,16 +13,16 @@ import (
 
 // initiatorUp connects to the target.
 func (p *planner) initiatorUp() error {
-	c := p.seen.connected[p.n.Subsystem]
-	path, found := p.path(c)
+	c := p.scanned.connected[p.n.Subsystem]
+	path, found := p.findController(c)
 	if !found {
-		if !p.seen.fabrics {
-			p.step(0, provider.EffectAttach, "load the kernel's NVMe initiator", "", "modprobe", "nvme-"+p.n.Transport)
+		if !p.scanned.fabrics {
+			p.step(0, provider.EffectAttach, "load the NVMe initiator kernel module", "", "modprobe", "nvme-"+p.n.Transport)
 		}
 		p.step(0, provider.EffectAttach, "connect to the NVMe target", "", "nvme", "connect", "--transport="+p.n.Transport,
 			"--traddr="+p.n.Address, "--trsvcid="+strconv.Itoa(p.n.Port), "--nqn="+p.n.Subsystem)
 		for i := range p.in.Volumes {
-			p.foresee(&p.in.Volumes[i])
+			p.previewDevice(&p.in.Volumes[i])
 		}
 		return nil
 	}
@@ -37,33 +37,33 @@ func (p *planner) initiatorUp() error {
 	return nil
 }
 
-// path finds the connection to the wanted address.
-func (p *planner) path(c *connection) (via, bool) {
+// findController returns the controller that is connected to the desired address.
+func (p *planner) findController(c *connection) (controller, bool) {
 	if c == nil {
-		return via{}, false
+		return controller{}, false
 	}
 	for _, v := range c.paths {
 		if v.transport == p.n.Transport && v.address == p.n.Address && v.service == strconv.Itoa(p.n.Port) {
 			return v, true
 		}
 	}
-	return via{}, false
+	return controller{}, false
 }
 
 func (p *planner) remoteVolume(v *link.Volume, c *connection) error {
-	r, there := c.namespaces[nsid(v.Number)]
-	if !there {
-		p.wait("The NVMe target does not offer volume %d yet.", v.Number)
-		p.foresee(v)
+	r, exists := c.namespaces[nsid(v.Number)]
+	if !exists {
+		p.wait("The NVMe target does not export volume %d yet.", v.Number)
+		p.previewDevice(v)
 		return nil
 	}
 	if r.uuid != p.namespaceUUID(v.Number) {
-		return apierror.New(v1.FailExistsVolume, "What the NVMe target offers is not volume %d of resource '%s'.", v.Number, p.in.Resource.Name).
-			Because("its UUID is '%s', and '%s' is wanted", r.uuid, p.namespaceUUID(v.Number)).
-			Fix("Disconnect '%s' on this node if nothing needs it; the satellite connects again.", p.n.Subsystem).Ref("RscDfn", p.in.Resource.Name)
+		return apierror.New(v1.FailExistsVolume, "The namespace that the NVMe target exports is not volume %d of resource '%s'.", v.Number, p.in.Resource.Name).
+			Because("its UUID is '%s' instead of '%s'", r.uuid, p.namespaceUUID(v.Number)).
+			Fix("If '%s' is not needed on this node, disconnect it. The satellite reconnects automatically.", p.n.Subsystem).Ref("RscDfn", p.in.Resource.Name)
 	}
 	if r.sizeKiB < v.SizeKiB && !v.Gross {
-		p.wait("Volume %d has %d KiB on the NVMe target, %d KiB are wanted.", v.Number, r.sizeKiB, v.SizeKiB)
+		p.wait("Volume %d has %d KiB on the NVMe target instead of %d KiB.", v.Number, r.sizeKiB, v.SizeKiB)
 	}
 	p.out.Created[v.Number] = true
 	dev := "/dev/" + r.device
@@ -77,8 +77,8 @@ func (p *planner) remoteVolume(v *link.Volume, c *connection) error {
 	return nil
 }
 
-// foresee tells the layers above of a device that will be there, in a plan that is shown.
-func (p *planner) foresee(v *link.Volume) {
+// previewDevice reports a device that does not exist yet to the layers above. It applies only to previews.
+func (p *planner) previewDevice(v *link.Volume) {
 	if !p.in.Preview {
 		return
 	}
@@ -86,15 +86,16 @@ func (p *planner) foresee(v *link.Volume) {
 		SizeKiB: v.SizeKiB, Planned: true, Parts: p.in.Lower[v.Number].Parts}
 }
 
-// initiatorDown disconnects once all volumes go. A single one goes with its target.
+// initiatorDown disconnects from the target when the entire resource is taken down. A single volume
+// disappears when the target removes it.
 func (p *planner) initiatorDown() error {
-	c := p.seen.connected[p.n.Subsystem]
+	c := p.scanned.connected[p.n.Subsystem]
 	if c != nil && p.owns(c) || p.in.Reactivated {
 		for _, v := range p.in.Volumes {
-			r, there := p.namespace(c, v.Number)
-			if why := p.busy(r.device); there && why != "" && !p.in.Preview {
-				return apierror.New(v1.FailInUse, "Volume %d of resource '%s' is in use on this node and is not disconnected.", v.Number, p.in.Resource.Name).
-					Because("/dev/%s: %s", r.device, why).Fix("Unmount it or stop what uses it; the work then goes on by itself.").Ref("RscDfn", p.in.Resource.Name)
+			r, exists := p.namespace(c, v.Number)
+			if reason := p.busy(r.device); exists && reason != "" && !p.in.Preview {
+				return apierror.New(v1.FailInUse, "Cannot disconnect volume %d of resource '%s' because it is in use on this node.", v.Number, p.in.Resource.Name).
+					Because("/dev/%s: %s", r.device, reason).Fix("Unmount it or stop the processes that use it. The operation then continues automatically.").Ref("RscDfn", p.in.Resource.Name)
 			}
 		}
 		if p.in.EntireResource {
@@ -108,17 +109,17 @@ func (p *planner) initiatorDown() error {
 	return nil
 }
 
-// namespace finds a volume on a connection, if there is one.
-func (p *planner) namespace(c *connection, volume int) (remote, bool) {
+// namespace returns the namespace of a volume on a connection, which may be nil.
+func (p *planner) namespace(c *connection, volume int) (remoteNamespace, bool) {
 	if c == nil {
-		return remote{}, false
+		return remoteNamespace{}, false
 	}
-	r, there := c.namespaces[nsid(volume)]
-	return r, there
+	r, exists := c.namespaces[nsid(volume)]
+	return r, exists
 }
 
-// owns tells whether a connection is that of the resource: none of its namespaces is
-// a stranger's.
+// owns reports whether a connection belongs to the resource, that is, whether none of its namespaces is
+// foreign.
 func (p *planner) owns(c *connection) bool {
 	for n, r := range c.namespaces {
 		if r.uuid != p.namespaceUUID(n-1) {
@@ -130,7 +131,7 @@ func (p *planner) owns(c *connection) bool {
 
 func (p *planner) busy(device string) string {
 	if p.probed == nil {
-		return "it is not known who uses it"
+		return "its users are unknown"
 	}
 	return p.probed.busy[device]
 }

@@ -1,11 +1,11 @@
-// Package nvme is the layer that gives a volume to other nodes by NVMe over fabrics:
-// the target offers it through the kernel's nvmet, initiators connect to it.
+// Package nvme implements the layer that makes a volume available to other nodes with NVMe over Fabrics. The
+// target exports the volume with the kernel's nvmet driver, and initiators connect to it.
 //
 // Invariants:
-//   - A subsystem is ours by its serial number, a namespace by its UUID; both are made
-//     of the definition's UUID, so that a later resource of the same name has others.
-//   - A port is shared by all subsystems with its address; the layer removes a port
-//     only if it made it, which its number tells.
+//   - Holdfast recognizes a subsystem by its serial number and a namespace by its UUID. Both are derived from
+//     the UUID of the resource definition, so they differ for a later resource of the same name.
+//   - A port is shared by all subsystems that use its address. The layer removes only ports that it created,
+//     which it recognizes by their number.
 package nvme
 
 import (
@@ -22,79 +22,79 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Layer drives NVMe over fabrics; New makes one.
+// Layer is the NVMe over Fabrics layer.
 type Layer struct{}
 
-// New makes the layer.
+// New returns the NVMe layer.
 func New() *Layer { return &Layer{} }
 
 var _ layer.Network = (*Layer)(nil)
 
-// AccessesRemotely implements layer.Network: an initiator has the target's device.
+// AccessesRemotely implements layer.Network. An initiator accesses the target's device.
 func (*Layer) AccessesRemotely(r *link.Resource) bool { return r.Initiator() }
 
-// Exports implements layer.Network: what is above a target runs on its initiators.
+// Exports implements layer.Network. The layers above a target run on its initiators.
 func (*Layer) Exports(r *link.Resource) bool { return r.NVMe != nil && !r.NVMe.Initiator }
 
-// Kind is NVME.
+// Kind returns v1.LayerTypeNvme.
 func (*Layer) Kind() v1.LayerType { return v1.LayerTypeNvme }
 
-// Support asks for the tool and the kernel's modules. One transport is enough.
+// Support checks for the nvme tool and the kernel modules. One transport is sufficient.
 func (*Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 	var out layer.Support
 	if r, err := h.Run(ctx, hostio.Command("nvme", "version")); err != nil || r.ExitCode != 0 {
-		out.Reasons = append(out.Reasons, "the tool nvme cannot be run; install the package nvme-cli")
+		out.Reasons = append(out.Reasons, "cannot run nvme; install the package nvme-cli")
 	}
-	loads := func(module string) bool {
+	canLoad := func(module string) bool {
 		r, err := h.Run(ctx, hostio.Command("modprobe", "--dry-run", "--quiet", module))
 		return err == nil && r.ExitCode == 0
 	}
-	if !loads("nvmet") {
-		out.Reasons = append(out.Reasons, "the running kernel has no module nvmet; install the kernel package that has it")
+	if !canLoad("nvmet") {
+		out.Reasons = append(out.Reasons, "the running kernel has no module nvmet; install the kernel package that contains it")
 	}
-	var lack []string
+	var missing []string
 	for _, t := range []string{"tcp", "rdma"} {
-		if !loads("nvmet-"+t) || !loads("nvme-"+t) {
-			lack = append(lack, t)
+		if !canLoad("nvmet-"+t) || !canLoad("nvme-"+t) {
+			missing = append(missing, t)
 		}
 	}
-	switch len(lack) {
+	switch len(missing) {
 	case 1:
-		out.Warnings = append(out.Warnings, "NVMe cannot use the transport "+lack[0]+": the kernel has no module nvmet-"+lack[0]+" or nvme-"+lack[0])
+		out.Warnings = append(out.Warnings, "NVMe cannot use the transport "+missing[0]+": the kernel has no module nvmet-"+missing[0]+" or nvme-"+missing[0])
 	case 2:
-		out.Reasons = append(out.Reasons, "the running kernel has the modules of neither transport: nvmet-tcp and nvme-tcp, or nvmet-rdma and nvme-rdma")
+		out.Reasons = append(out.Reasons, "the running kernel supports neither transport; it needs the modules nvmet-tcp and nvme-tcp, or nvmet-rdma and nvme-rdma")
 	}
 	return out
 }
 
-// LowerKiB is the same size.
+// LowerKiB returns the size unchanged.
 func (*Layer) LowerKiB(_ *link.Resource, _ *link.Volume, sizeKiB int64) (int64, error) {
 	return sizeKiB, nil
 }
 
-// UpperKiB is the same size.
+// UpperKiB returns the size unchanged.
 func (*Layer) UpperKiB(_ *link.Resource, _ *link.Volume, lowerKiB int64) (int64, error) {
 	return lowerKiB, nil
 }
 
-// Parts needs none.
+// Parts returns nil, because NVMe needs no auxiliary devices.
 func (*Layer) Parts(*link.Resource, *link.Volume, int64) ([]link.Part, error) { return nil, nil }
 
-// Plan gives the next steps of a target or an initiator.
+// Plan returns the next steps for a target or an initiator.
 func (*Layer) Plan(in layer.Input) (layer.Output, error) {
-	s, ok := in.Observed.(*seen)
+	s, ok := in.Observed.(*scanResult)
 	if !ok {
-		return layer.Output{}, fmt.Errorf("plan layer NVME: nothing was observed")
+		return layer.Output{}, fmt.Errorf("cannot plan the NVME layer without a scan result")
 	}
 	n := in.Resource.NVMe
 	if n == nil {
 		return layer.Output{}, apierror.New(v1.FailInvalidConfig, "The NVMe settings of resource '%s' are missing.", in.Resource.Name).
-			Because("the controller has not sent them").Fix("Use a controller that knows the layer NVME.")
+			Because("the controller did not send them").Fix("Use a controller that supports the NVME layer.")
 	}
-	p := &planner{in: in, n: n, seen: s, out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
+	p := &planner{in: in, n: n, scanned: s, out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
 		Released: map[int]bool{}, Created: map[int]bool{}}}
-	p.probed, _ = in.Probed.(*probed)
-	if err := p.check(); err != nil && !in.Down {
+	p.probed, _ = in.Probed.(*probeResult)
+	if err := p.validate(); err != nil && !in.Down {
 		return p.out, err
 	}
 	plan := map[[2]bool]func() error{{false, false}: p.targetUp, {false, true}: p.targetDown,
@@ -104,38 +104,38 @@ func (*Layer) Plan(in layer.Input) (layer.Output, error) {
 }
 
 type planner struct {
-	in     layer.Input
-	n      *link.NVMe
-	seen   *seen
-	probed *probed
-	out    layer.Output
+	in      layer.Input
+	n       *link.NVMe
+	scanned *scanResult
+	probed  *probeResult
+	out     layer.Output
 }
 
-// check refuses settings that would reach the kernel's file names.
-func (p *planner) check() error {
+// validate rejects invalid settings, which would otherwise end up in configfs paths.
+func (p *planner) validate() error {
 	n := p.n
-	var what string
+	var problem string
 	switch {
-	case !nqn.MatchString(n.Subsystem):
-		what = fmt.Sprintf("the subsystem's name is '%s'", n.Subsystem)
+	case !nqnPattern.MatchString(n.Subsystem):
+		problem = fmt.Sprintf("the subsystem name '%s' is invalid", n.Subsystem)
 	case n.Identity == "":
-		what = "the identity is missing"
+		problem = "the identity is missing"
 	case n.Transport != "tcp" && n.Transport != "rdma" && n.Transport != "loop":
-		what = fmt.Sprintf("the transport is '%s', and can be tcp or rdma (property NVMe/TRType)", n.Transport)
+		problem = fmt.Sprintf("the transport is '%s', but must be tcp or rdma (property NVMe/TRType)", n.Transport)
 	case n.Port < 1 || n.Port > 65535:
-		what = fmt.Sprintf("the port is %d, and can be 1 to 65535 (property NVMe/Port)", n.Port)
+		problem = fmt.Sprintf("the port is %d, but must be between 1 and 65535 (property NVMe/Port)", n.Port)
 	case n.Address == "" && n.Initiator:
-		what = "no node offers the resource as its NVMe target, or that node has no net interface"
+		problem = "no node exports the resource as an NVMe target, or that node has no network interface"
 	case n.Address == "" || strings.ContainsAny(n.Address, " \n,/"):
-		what = fmt.Sprintf("the target's address is '%s' (net interface, property NVMe/PrefNic)", n.Address)
+		problem = fmt.Sprintf("the target address '%s' is invalid (network interface, property NVMe/PrefNic)", n.Address)
 	default:
 		return nil
 	}
-	return apierror.New(v1.FailInvalidConfig, "NVMe cannot be set up for resource '%s'.", p.in.Resource.Name).Because("%s", what).
-		Fix("Correct the property or the node's net interface.").Ref("RscDfn", p.in.Resource.Name)
+	return apierror.New(v1.FailInvalidConfig, "Cannot set up NVMe for resource '%s'.", p.in.Resource.Name).Because("%s", problem).
+		Fix("Correct the property or the node's network interface.").Ref("RscDfn", p.in.Resource.Name)
 }
 
-var nqn = regexp.MustCompile(`^[A-Za-z0-9_.:-]{1,223}$`)
+var nqnPattern = regexp.MustCompile(`^[A-Za-z0-9_.:-]{1,223}$`)
 
 func (p *planner) step(volume int, e provider.Effect, why, stdin string, argv ...string) {
 	c := hostio.Command(argv...)
@@ -149,35 +149,35 @@ func (p *planner) wait(format string, args ...any) {
 	p.out.Waiting = append(p.out.Waiting, fmt.Sprintf(format, args...))
 }
 
-// serial is the serial number of the resource's subsystem.
+// serial returns the serial number of the resource's subsystem.
 func (p *planner) serial() string {
 	return provider.Export{NVMe: p.n}.Serial()
 }
 
-// namespaceUUID is the identity of a volume on the target and its initiators.
+// namespaceUUID returns the UUID that identifies a volume on the target and on its initiators.
 func (p *planner) namespaceUUID(volume int) string {
 	return provider.Export{NVMe: p.n, Volume: volume}.UUID()
 }
 
-// nsid is the number of a volume's namespace; 0 is none.
+// nsid returns the namespace ID of a volume. 0 is not a valid namespace ID.
 func nsid(volume int) int { return provider.Export{Volume: volume}.NSID() }
 
-// complaints are what nvme and the kernel say when something is refused.
-var complaints = []struct{ words, message, fix string }{
-	{"Connection refused", "The NVMe target does not answer.", "See whether the resource is ready on the target's node, and whether a firewall is between the nodes."},
-	{"No route to host", "The NVMe target cannot be reached.", "Check the network between the nodes, and the property NVMe/PrefNic."},
-	{"timed out", "The NVMe target does not answer.", "Check the network between the nodes, and the firewall."},
-	{"nvme-fabrics", "The kernel's module for NVMe over fabrics is not loaded.", "Run modprobe nvme-fabrics, or install the kernel package that has it."},
-	{"Address already in use", "The port of the NVMe target is used by something else.", "Set another port with the property NVMe/Port."},
-	{"Cannot assign requested address", "The node does not have the address on which the NVMe target is to listen.", "Correct the node's net interface, or the property NVMe/PrefNic."},
+// knownErrors maps error output of the nvme tool and the kernel to explanations.
+var knownErrors = []struct{ match, message, fix string }{
+	{"Connection refused", "The NVMe target does not respond.", "Check that the resource is ready on the target node and that no firewall blocks the connection."},
+	{"No route to host", "The NVMe target is unreachable.", "Check the network between the nodes, and the property NVMe/PrefNic."},
+	{"timed out", "The NVMe target does not respond.", "Check the network between the nodes, and the firewall."},
+	{"nvme-fabrics", "The NVMe over Fabrics kernel module is not loaded.", "Run modprobe nvme-fabrics, or install the kernel package that contains it."},
+	{"Address already in use", "The port of the NVMe target is already in use.", "Set another port with the property NVMe/Port."},
+	{"Cannot assign requested address", "The address on which the NVMe target should listen does not exist on the node.", "Correct the node's network interface or the property NVMe/PrefNic."},
 }
 
-// Explain turns a complaint into a fault; nil where it means nothing.
+// Explain implements layer.Explainer. It returns nil if it does not recognize the output.
 func (*Layer) Explain(c hostio.Cmd, r hostio.Result) error {
-	said := strings.TrimSpace(string(r.Stderr) + "\n" + string(r.Stdout))
-	for _, k := range complaints {
-		if strings.Contains(said, k.words) {
-			return apierror.New(v1.FailUnknownError, "%s", k.message).Because("%s said: %s", c.Argv[0], strings.ReplaceAll(said, "\n", "; ")).Fix("%s", k.fix)
+	output := strings.TrimSpace(string(r.Stderr) + "\n" + string(r.Stdout))
+	for _, k := range knownErrors {
+		if strings.Contains(output, k.match) {
+			return apierror.New(v1.FailUnknownError, "%s", k.message).Because("%s reported: %s", c.Argv[0], strings.ReplaceAll(output, "\n", "; ")).Fix("%s", k.fix)
 		}
 	}
 	return nil

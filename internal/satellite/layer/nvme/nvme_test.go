@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	testNQN = "nqn.2026-01.org.example:LS-NVMe_r"
-	first   = "11111111-2222-4333-8444-555555555555"
+	testNQN      = "nqn.2026-01.org.example:LS-NVMe_r"
+	testIdentity = "11111111-2222-4333-8444-555555555555"
 )
 
-// pair is a target and an initiator.
+// pair is a simulated target and initiator.
 type pair struct {
 	t              *testing.T
 	net            *simhost.Network
@@ -32,7 +32,7 @@ type pair struct {
 
 func newPair(t *testing.T) *pair {
 	t.Helper()
-	p := &pair{t: t, net: simhost.NewNetwork(), target: simhost.NewMachine("a"), client: simhost.NewMachine("b"), identity: first, volumes: 2, sizeKiB: 1 << 20}
+	p := &pair{t: t, net: simhost.NewNetwork(), target: simhost.NewMachine("a"), client: simhost.NewMachine("b"), identity: testIdentity, volumes: 2, sizeKiB: 1 << 20}
 	f := simhost.NewFabric(p.net)
 	simhost.NewNVMe(p.target, f)
 	simhost.NewNVMe(p.client, f)
@@ -53,40 +53,42 @@ func (p *pair) input(initiator, down bool) layer.Input {
 	return in
 }
 
-func look(h hostio.Host, in layer.Input) (layer.Output, error) { return layertest.Look(New(), h, in) }
+func planOnce(h hostio.Host, in layer.Input) (layer.Output, error) {
+	return layertest.PlanOnce(New(), h, in)
+}
 
 func (p *pair) settle(h hostio.Host, in layer.Input) (layer.Output, error) {
 	return layertest.Settle(p.t, New(), h, in)
 }
 
-func (p *pair) must(h hostio.Host, in layer.Input) layer.Output {
+func (p *pair) mustSettle(h hostio.Host, in layer.Input) layer.Output {
 	p.t.Helper()
-	return layertest.Must(p.t, New(), h, in)
+	return layertest.MustSettle(p.t, New(), h, in)
 }
 
-func (p *pair) mark(m *simhost.Machine, dev, want string) {
+func (p *pair) checkData(m *simhost.Machine, dev, want string) {
 	p.t.Helper()
 	if got := m.Mark(dev, simhost.MarkData); got != want {
 		p.t.Errorf("%s of %s has %q, want %q", dev, m.Name(), got, want)
 	}
 }
 
-// TestReadAndWriteOverTheNetwork: an initiator works on the target's data, and all
-// traces of both are gone in the end.
+// TestReadAndWriteOverTheNetwork checks that an initiator accesses the target's data, and that taking both
+// down leaves nothing behind.
 func TestReadAndWriteOverTheNetwork(t *testing.T) {
 	p := newPair(t)
-	p.must(p.target, p.input(false, false))
-	out := p.must(p.client, p.input(true, false))
+	p.mustSettle(p.target, p.input(false, false))
+	out := p.mustSettle(p.client, p.input(true, false))
 	if d := out.Devices[1]; d.Path != "/dev/nvme0n2" || !d.Present || d.SizeKiB != 1<<20 {
 		t.Errorf("device of the initiator: %+v", d)
 	}
 	if err := p.client.SetMark("/dev/nvme0n2", simhost.MarkData, "over the wire"); err != nil {
 		t.Fatal(err)
 	}
-	p.mark(p.target, "/dev/vdc", "over the wire")
+	p.checkData(p.target, "/dev/vdc", "over the wire")
 	for _, initiator := range []bool{true, false} {
 		m := map[bool]*simhost.Machine{true: p.client, false: p.target}[initiator]
-		if out := p.must(m, p.input(initiator, true)); !out.Released[0] || !out.Released[1] {
+		if out := p.mustSettle(m, p.input(initiator, true)); !out.Released[0] || !out.Released[1] {
 			t.Errorf("initiator %v: released %v", initiator, out.Released)
 		}
 	}
@@ -98,94 +100,96 @@ func TestReadAndWriteOverTheNetwork(t *testing.T) {
 	if p.client.DeviceSize("/dev/nvme0n1") >= 0 {
 		t.Error("the initiator still has its device")
 	}
-	p.mark(p.target, "/dev/vdc", "over the wire")
+	p.checkData(p.target, "/dev/vdc", "over the wire")
 }
 
-// TestCrashAtEveryStep: what a crash leaves is completed or removed by the next look.
+// TestCrashAtEveryStep checks that the next round completes or removes whatever a crash has left.
 func TestCrashAtEveryStep(t *testing.T) {
 	for _, kind := range []simhost.Kind{simhost.Crash, simhost.Power, simhost.Half} {
 		for n := range 20 {
 			p := newPair(t)
-			broken := func(m *simhost.Machine, in layer.Input) {
+			settleWithFault := func(m *simhost.Machine, in layer.Input) {
 				m.SetFaults(simhost.AfterChange(n, simhost.Fault{Kind: kind, Lost: -1}))
 				_, _ = p.settle(m.Process(), in)
 				m.SetFaults(nil)
-				p.must(m.Process(), in)
+				p.mustSettle(m.Process(), in)
 			}
-			broken(p.target, p.input(false, false))
-			broken(p.client, p.input(true, false))
+			settleWithFault(p.target, p.input(false, false))
+			settleWithFault(p.client, p.input(true, false))
 			if err := p.client.SetMark("/dev/nvme0n1", simhost.MarkData, "data"); err != nil {
 				t.Fatal(err)
 			}
-			broken(p.client, p.input(true, true))
-			broken(p.target, p.input(false, true))
-			p.mark(p.target, "/dev/vdb", "data")
+			settleWithFault(p.client, p.input(true, true))
+			settleWithFault(p.target, p.input(false, true))
+			p.checkData(p.target, "/dev/vdb", "data")
 		}
 	}
 }
 
-// TestForeign: a subsystem of an earlier resource of the same name is left alone, on
-// either side.
+// TestForeign checks that neither the target nor the initiator touches the subsystem of an earlier resource
+// with the same name.
 func TestForeign(t *testing.T) {
 	p := newPair(t)
-	p.must(p.target, p.input(false, false))
-	p.must(p.client, p.input(true, false))
+	p.mustSettle(p.target, p.input(false, false))
+	p.mustSettle(p.client, p.input(true, false))
 	p.identity = "99999999-2222-4333-8444-555555555555"
-	_, err := look(p.target, p.input(false, false))
-	layertest.Refused(t, err, "serial")
-	_, err = look(p.client, p.input(true, false))
-	layertest.Refused(t, err, "UUID")
+	_, err := planOnce(p.target, p.input(false, false))
+	layertest.WantError(t, err, "serial")
+	_, err = planOnce(p.client, p.input(true, false))
+	layertest.WantError(t, err, "UUID")
 	for _, initiator := range []bool{true, false} {
 		m := map[bool]*simhost.Machine{true: p.client, false: p.target}[initiator]
-		if out, err := look(m, p.input(initiator, true)); err != nil || len(out.Steps) > 0 || !out.Released[0] {
-			t.Errorf("taking a stranger down: steps %v, released %v, %v", out.Steps, out.Released, err)
+		if out, err := planOnce(m, p.input(initiator, true)); err != nil || len(out.Steps) > 0 || !out.Released[0] {
+			t.Errorf("taking down with a foreign subsystem: steps %v, released %v, %v", out.Steps, out.Released, err)
 		}
 	}
 }
 
-// TestInUse: a mounted device is not disconnected.
+// TestInUse checks that a mounted device is not disconnected.
 func TestInUse(t *testing.T) {
 	p := newPair(t)
-	p.must(p.target, p.input(false, false))
-	p.must(p.client, p.input(true, false))
+	p.mustSettle(p.target, p.input(false, false))
+	p.mustSettle(p.client, p.input(true, false))
 	if err := p.client.Mount("/dev/nvme0n1", "/mnt"); err != nil {
 		t.Fatal(err)
 	}
-	_, err := look(p.client, p.input(true, true))
-	layertest.Refused(t, err, "mounted")
+	_, err := planOnce(p.client, p.input(true, true))
+	layertest.WantError(t, err, "mounted")
 }
 
-// TestTargetLost: an initiator waits for its target, says so, and goes on by itself.
+// TestTargetLost checks that an initiator reports that it is waiting for its target, and continues
+// automatically when the target is back.
 func TestTargetLost(t *testing.T) {
 	p := newPair(t)
-	p.must(p.target, p.input(false, false))
-	p.must(p.client, p.input(true, false))
+	p.mustSettle(p.target, p.input(false, false))
+	p.mustSettle(p.client, p.input(true, false))
 	p.target.PowerLoss(0)
-	out, err := look(p.client, p.input(true, false))
-	if err != nil || len(out.Steps) > 0 || len(out.Waiting) != 1 || !strings.Contains(out.Waiting[0], "connecting") {
+	out, err := planOnce(p.client, p.input(true, false))
+	waitsForTarget := len(out.Waiting) == 1 && strings.Contains(out.Waiting[0], "connecting")
+	if err != nil || len(out.Steps) > 0 || !waitsForTarget {
 		t.Errorf("steps %v, waiting %q, %v", out.Steps, out.Waiting, err)
 	}
-	p.must(p.target.Process(), p.input(false, false))
-	p.must(p.client, p.input(true, false))
+	p.mustSettle(p.target.Process(), p.input(false, false))
+	p.mustSettle(p.client, p.input(true, false))
 }
 
-// TestTargetNotThereYet: a refused connection is said in the user's words.
-func TestTargetNotThereYet(t *testing.T) {
+// TestConnectionRefusedIsExplained checks the explanation for a target that does not exist yet.
+func TestConnectionRefusedIsExplained(t *testing.T) {
 	p := newPair(t)
 	_, err := p.settle(p.client, p.input(true, false))
 	if err == nil {
-		t.Fatal("no error")
+		t.Fatal("want an error")
 	}
-	layertest.Refused(t, New().Explain(hostio.Command("nvme", "connect"), hostio.Result{ExitCode: 1, Stderr: []byte(err.Error())}), "does not answer")
+	layertest.WantError(t, New().Explain(hostio.Command("nvme", "connect"), hostio.Result{ExitCode: 1, Stderr: []byte(err.Error())}), "does not respond")
 }
 
-// TestGrow: the initiator sees the new size once the target has it.
+// TestGrow checks that the initiator sees the new size once the target has grown.
 func TestGrow(t *testing.T) {
 	p := newPair(t)
-	p.must(p.target, p.input(false, false))
-	p.must(p.client, p.input(true, false))
+	p.mustSettle(p.target, p.input(false, false))
+	p.mustSettle(p.client, p.input(true, false))
 	p.sizeKiB *= 2
-	out, err := look(p.client, p.input(true, false))
+	out, err := planOnce(p.client, p.input(true, false))
 	if err != nil || len(out.Waiting) == 0 {
 		t.Errorf("before the target has grown: waiting %q, %v", out.Waiting, err)
 	}
@@ -194,34 +198,34 @@ func TestGrow(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if out := p.must(p.client, p.input(true, false)); out.Devices[0].SizeKiB != p.sizeKiB {
+	if out := p.mustSettle(p.client, p.input(true, false)); out.Devices[0].SizeKiB != p.sizeKiB {
 		t.Errorf("size %d KiB", out.Devices[0].SizeKiB)
 	}
 }
 
-// TestVolumeGoes: one volume of a resource goes, the others stay connected.
-func TestVolumeGoes(t *testing.T) {
+// TestDeleteOneVolume checks that the other volumes stay connected when one volume is deleted.
+func TestDeleteOneVolume(t *testing.T) {
 	p := newPair(t)
-	p.must(p.target, p.input(false, false))
-	p.must(p.client, p.input(true, false))
+	p.mustSettle(p.target, p.input(false, false))
+	p.mustSettle(p.client, p.input(true, false))
 	in := p.input(false, true)
 	in.Volumes, in.EntireResource = in.Volumes[1:], false
-	p.must(p.target, in)
+	p.mustSettle(p.target, in)
 	p.volumes = 1
-	p.must(p.target, p.input(false, false))
-	if out := p.must(p.client, p.input(true, false)); !out.Devices[0].Present || p.client.DeviceSize("/dev/nvme0n2") >= 0 {
+	p.mustSettle(p.target, p.input(false, false))
+	if out := p.mustSettle(p.client, p.input(true, false)); !out.Devices[0].Present || p.client.DeviceSize("/dev/nvme0n2") >= 0 {
 		t.Errorf("devices %v", out.Devices)
 	}
 }
 
-// TestCommands are the command lines, word by word.
+// TestCommands checks the exact command lines.
 func TestCommands(t *testing.T) {
 	p := newPair(t)
 	p.volumes = 1
 	var got []string
-	note := func(m *simhost.Machine, in layer.Input) {
+	record := func(m *simhost.Machine, in layer.Input) {
 		for range 3 {
-			out, err := look(m, in)
+			out, err := planOnce(m, in)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -233,10 +237,10 @@ func TestCommands(t *testing.T) {
 			}
 		}
 	}
-	note(p.target, p.input(false, false))
-	note(p.client, p.input(true, false))
-	note(p.client, p.input(true, true))
-	note(p.target, p.input(false, true))
+	record(p.target, p.input(false, false))
+	record(p.client, p.input(true, false))
+	record(p.client, p.input(true, true))
+	record(p.target, p.input(false, true))
 	const sub, port = configDir + "/subsystems/" + testNQN, configDir + "/ports/18500"
 	want := []string{
 		"modprobe nvmet <",

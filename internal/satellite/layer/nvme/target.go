@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// firstPort and lastPort are the numbers of the ports that the layer makes.
+// firstPort and lastPort delimit the configfs port numbers that the layer creates.
 const (
 	firstPort = 18500
 	lastPort  = 18999
@@ -22,9 +22,9 @@ const (
 
 func (p *planner) dir() string { return configDir + "/subsystems/" + p.n.Subsystem }
 
-// set writes a file of the kernel. It has to be opened as it is, which a durable
-// write does not do.
-func (p *planner) set(volume int, e provider.Effect, why, file, value string) {
+// writeAttribute adds a step that writes a configfs attribute. It uses tee because the file must be written
+// in place, whereas a durable write would replace it.
+func (p *planner) writeAttribute(volume int, e provider.Effect, why, file, value string) {
 	p.step(volume, e, why, value+"\n", "tee", file)
 }
 
@@ -32,32 +32,32 @@ func (p *planner) mkdir(volume int, why, dir string) {
 	p.step(volume, provider.EffectAttach, why, "", "mkdir", dir)
 }
 
-// targetUp offers the volumes. What is missing is made in the order in which the
-// kernel wants it; a crash leaves a beginning that is completed.
+// targetUp exports the volumes. It creates missing objects in the order that the kernel requires, and
+// completes a partial setup that a crash has left.
 func (p *planner) targetUp() error {
-	// The kernel does not tell whether an initiator uses a volume.
-	no := false
-	p.out.InUse = &no
-	if !p.seen.loaded {
-		p.step(0, provider.EffectAttach, "load the kernel's NVMe target", "", "modprobe", "nvmet")
+	// The kernel does not report whether an initiator is using a volume.
+	inUse := false
+	p.out.InUse = &inUse
+	if !p.scanned.loaded {
+		p.step(0, provider.EffectAttach, "load the NVMe target kernel module", "", "modprobe", "nvmet")
 		if !p.in.Preview {
 			return nil
 		}
 	}
-	sub := p.seen.subsystems[p.n.Subsystem]
-	if err := p.foreign(sub); err != nil {
+	sub := p.scanned.subsystems[p.n.Subsystem]
+	if err := p.checkOwnership(sub); err != nil {
 		return err
 	}
-	const why = "offer the resource by NVMe"
+	const why = "export the resource over NVMe"
 	if sub == nil {
 		p.mkdir(0, why, p.dir())
 		sub = &subsystem{}
 	}
 	if sub.serial != p.serial() {
-		p.set(0, provider.EffectAttach, why, p.dir()+"/attr_serial", p.serial())
+		p.writeAttribute(0, provider.EffectAttach, why, p.dir()+"/attr_serial", p.serial())
 	}
 	if !sub.anyHost {
-		p.set(0, provider.EffectAttach, why, p.dir()+"/attr_allow_any_host", "1")
+		p.writeAttribute(0, provider.EffectAttach, why, p.dir()+"/attr_allow_any_host", "1")
 	}
 	for i := range p.in.Volumes {
 		p.namespaceUp(&p.in.Volumes[i], sub.namespaces[nsid(p.in.Volumes[i].Number)])
@@ -65,19 +65,22 @@ func (p *planner) targetUp() error {
 	return p.portUp()
 }
 
-// foreign refuses a subsystem of the name that is not ours. An empty one may be what
-// a crash has left.
-func (p *planner) foreign(sub *subsystem) error {
-	if sub == nil || sub.serial == p.serial() || len(sub.namespaces) == 0 && !p.linked() {
+// checkOwnership rejects a foreign subsystem of the same name. An empty subsystem is accepted, because a
+// crash may have left it.
+func (p *planner) checkOwnership(sub *subsystem) error {
+	if sub == nil || sub.serial == p.serial() {
 		return nil
 	}
-	return apierror.New(v1.FailExistsResource, "The NVMe subsystem '%s' on this node is not that of resource '%s'.", p.n.Subsystem, p.in.Resource.Name).
-		Because("its serial number is '%s', and '%s' is wanted", sub.serial, p.serial()).
-		Fix("Remove it if nothing needs it, or use another name for the resource.").Ref("RscDfn", p.in.Resource.Name)
+	if len(sub.namespaces) == 0 && !p.isLinkedToPort() {
+		return nil
+	}
+	return apierror.New(v1.FailExistsResource, "The NVMe subsystem '%s' on this node does not belong to resource '%s'.", p.n.Subsystem, p.in.Resource.Name).
+		Because("its serial number is '%s' instead of '%s'", sub.serial, p.serial()).
+		Fix("If it is not needed, remove it. Otherwise, use another name for the resource.").Ref("RscDfn", p.in.Resource.Name)
 }
 
-func (p *planner) linked() bool {
-	for _, port := range p.seen.ports {
+func (p *planner) isLinkedToPort() bool {
+	for _, port := range p.scanned.ports {
 		if slices.Contains(port.links, p.n.Subsystem) {
 			return true
 		}
@@ -88,28 +91,28 @@ func (p *planner) linked() bool {
 func (p *planner) namespaceUp(v *link.Volume, have *namespace) {
 	lower := p.in.Lower[v.Number]
 	if !lower.Present && !lower.Planned {
-		p.wait("The device below the layer NVME of volume %d is not there yet.", v.Number)
+		p.wait("The device below the NVME layer of volume %d does not exist yet.", v.Number)
 		return
 	}
 	dir := p.dir() + "/namespaces/" + strconv.Itoa(nsid(v.Number))
-	why := fmt.Sprintf("offer volume %d by NVMe", v.Number)
+	why := fmt.Sprintf("export volume %d over NVMe", v.Number)
 	if have == nil {
 		p.mkdir(v.Number, why, dir)
 		have = &namespace{}
 	}
 	want := namespace{path: lower.Path, uuid: p.namespaceUUID(v.Number), enabled: true}
 	if have.enabled && *have != want {
-		p.set(v.Number, provider.EffectModify, why, dir+"/enable", "0")
+		p.writeAttribute(v.Number, provider.EffectModify, why, dir+"/enable", "0")
 		have = &namespace{path: have.path, uuid: have.uuid}
 	}
 	if have.path != want.path {
-		p.set(v.Number, provider.EffectAttach, why, dir+"/device_path", want.path)
+		p.writeAttribute(v.Number, provider.EffectAttach, why, dir+"/device_path", want.path)
 	}
 	if have.uuid != want.uuid {
-		p.set(v.Number, provider.EffectAttach, why, dir+"/device_uuid", want.uuid)
+		p.writeAttribute(v.Number, provider.EffectAttach, why, dir+"/device_uuid", want.uuid)
 	}
 	if !have.enabled {
-		p.set(v.Number, provider.EffectAttach, why, dir+"/enable", "1")
+		p.writeAttribute(v.Number, provider.EffectAttach, why, dir+"/enable", "1")
 	}
 	if *have != want {
 		return
@@ -129,15 +132,15 @@ func (p *planner) wantedPort() port {
 	return out
 }
 
-// portUp lets the subsystem be reached. Only one port can have an address; it is
-// shared, whoever made it.
+// portUp makes the subsystem reachable. Only one port can use a given address, so an existing port is shared
+// regardless of who created it.
 func (p *planner) portUp() error {
 	want := p.wantedPort()
-	const why = "let initiators reach the resource by NVMe"
+	const why = "make the resource reachable for NVMe initiators"
 	number, have := p.findPort(want)
 	if number < 0 {
-		return apierror.New(v1.FailPoolExhaustedTCPPort, "There is no number left for a port of the kernel's NVMe target.").
-			Because("%d to %d are taken", firstPort, lastPort).Fix("Remove ports that nothing uses below %s/ports.", configDir)
+		return apierror.New(v1.FailPoolExhaustedTCPPort, "No free port number is left in the kernel's NVMe target.").
+			Because("the numbers %d to %d are all in use", firstPort, lastPort).Fix("Remove unused ports from %s/ports.", configDir)
 	}
 	dir := configDir + "/ports/" + strconv.Itoa(number)
 	if have == nil {
@@ -149,28 +152,28 @@ func (p *planner) portUp() error {
 		{"addr_traddr", have.address, want.address}, {"addr_trsvcid", have.service, want.service},
 	} {
 		if a.have != a.want {
-			p.set(0, provider.EffectAttach, why, dir+"/"+a.file, a.want)
+			p.writeAttribute(0, provider.EffectAttach, why, dir+"/"+a.file, a.want)
 		}
 	}
 	if !slices.Contains(have.links, p.n.Subsystem) {
 		p.step(0, provider.EffectAttach, why, "", "ln", "-s", p.dir(), dir+"/subsystems/"+p.n.Subsystem)
 	}
-	p.leavePorts(number)
+	p.unlinkFromPorts(number)
 	return nil
 }
 
-// findPort gives the port with the address, one of ours that a crash has left half
-// made, or a free number; −1 for none.
+// findPort returns the port that has the desired address. If there is none, it returns an unused port of this
+// layer that a crash has left incomplete, or else a free number. It returns -1 if no number is free.
 func (p *planner) findPort(want port) (int, *port) {
 	free := -1
-	for _, n := range slices.Sorted(maps.Keys(p.seen.ports)) {
-		have := p.seen.ports[n]
+	for _, n := range slices.Sorted(maps.Keys(p.scanned.ports)) {
+		have := p.scanned.ports[n]
 		if have.transport == want.transport && have.address == want.address && have.service == want.service {
 			return n, have
 		}
 	}
 	for n := firstPort; n <= lastPort; n++ {
-		have := p.seen.ports[n]
+		have := p.scanned.ports[n]
 		if have == nil && free < 0 {
 			free = n
 		}
@@ -181,16 +184,16 @@ func (p *planner) findPort(want port) (int, *port) {
 	return free, nil
 }
 
-// leavePorts takes the subsystem off all ports but one, and removes those of ours
-// that serve nothing any more; keep is −1 for none.
-func (p *planner) leavePorts(keep int) {
-	for _, n := range slices.Sorted(maps.Keys(p.seen.ports)) {
-		have := p.seen.ports[n]
+// unlinkFromPorts removes the subsystem from all ports except keep, which is -1 to keep none. It also removes
+// the layer's own ports that become unused.
+func (p *planner) unlinkFromPorts(keep int) {
+	for _, n := range slices.Sorted(maps.Keys(p.scanned.ports)) {
+		have := p.scanned.ports[n]
 		if n == keep || !slices.Contains(have.links, p.n.Subsystem) {
 			continue
 		}
 		dir := configDir + "/ports/" + strconv.Itoa(n)
-		const why = "offer the resource by NVMe no longer"
+		const why = "stop exporting the resource over NVMe"
 		p.step(0, provider.EffectDetach, why, "", "rm", dir+"/subsystems/"+p.n.Subsystem)
 		if n >= firstPort && n <= lastPort && len(have.links) == 1 {
 			p.step(0, provider.EffectDetach, why, "", "rmdir", dir)
@@ -198,12 +201,12 @@ func (p *planner) leavePorts(keep int) {
 	}
 }
 
-// targetDown offers volumes no longer. A subsystem that is not ours stays.
+// targetDown stops exporting volumes. A foreign subsystem is left untouched.
 func (p *planner) targetDown() error {
-	sub := p.seen.subsystems[p.n.Subsystem]
-	if sub != nil && p.foreign(sub) == nil {
+	sub := p.scanned.subsystems[p.n.Subsystem]
+	if sub != nil && p.checkOwnership(sub) == nil {
 		if p.in.EntireResource {
-			p.leavePorts(-1)
+			p.unlinkFromPorts(-1)
 		}
 		for _, v := range p.in.Volumes {
 			p.namespaceDown(v.Number, sub.namespaces[nsid(v.Number)])
@@ -226,14 +229,14 @@ func (p *planner) namespaceDown(volume int, have *namespace) {
 		return
 	}
 	dir := p.dir() + "/namespaces/" + strconv.Itoa(nsid(volume))
-	why := fmt.Sprintf("offer volume %d by NVMe no longer", volume)
+	why := fmt.Sprintf("stop exporting volume %d over NVMe", volume)
 	if have.enabled {
-		p.set(volume, provider.EffectDetach, why, dir+"/enable", "0")
+		p.writeAttribute(volume, provider.EffectDetach, why, dir+"/enable", "0")
 	}
 	p.step(volume, provider.EffectDetach, why, "", "rmdir", dir)
 }
 
-// subsystemDown removes the subsystem with what is left in it.
+// subsystemDown removes the subsystem and its remaining namespaces.
 func (p *planner) subsystemDown(sub *subsystem) {
 	for _, n := range slices.Sorted(maps.Keys(sub.namespaces)) {
 		known := slices.ContainsFunc(p.in.Volumes, func(v link.Volume) bool { return nsid(v.Number) == n })
@@ -241,5 +244,5 @@ func (p *planner) subsystemDown(sub *subsystem) {
 			p.namespaceDown(n-1, sub.namespaces[n])
 		}
 	}
-	p.step(0, provider.EffectDetach, "offer the resource by NVMe no longer", "", "rmdir", p.dir())
+	p.step(0, provider.EffectDetach, "stop exporting the resource over NVMe", "", "rmdir", p.dir())
 }

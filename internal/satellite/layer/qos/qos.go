@@ -1,12 +1,11 @@
-// Package qos limits how fast devices of volumes are read and written, through the
-// kernel's control groups. It is no layer: it offers no device.
+// Package qos limits the read and write rates of volumes with the kernel's control groups (cgroups). It is a
+// finisher rather than a layer, because it provides no device.
 //
-// With version 1 of the control groups the limit is set in the root group and counts
-// for everything on the node. Version 2 has no limits there: they are set in each
-// group directly below the root, each of which then has the limit for itself, and
-// what the kernel does in its own name is not limited.
+// With cgroup v1, a limit is set in the root group and applies to the entire node. cgroup v2 has no limits in
+// the root group, so they are set in every group directly below it. Each of those groups then gets the full
+// limit, and I/O that the kernel issues on its own behalf is not limited.
 //
-// Invariant: only lines about the given devices are changed.
+// Invariant: only the entries for the given devices are changed.
 package qos
 
 import (
@@ -26,15 +25,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Where control groups are.
+// The cgroup paths, and the values that mean "no limit".
 const (
-	root   = "/sys/fs/cgroup"
-	blkio  = root + "/blkio/blkio.throttle."
-	unset  = "max"
-	noneV1 = "0"
+	root        = "/sys/fs/cgroup"
+	blkio       = root + "/blkio/blkio.throttle."
+	unlimitedV2 = "max"
+	unlimitedV1 = "0"
 )
 
-// limit is one kind of limit: its property, and its names in both versions.
+// limit is one type of limit: its property key and its names in cgroup v1 and v2.
 type limit struct{ key, v1, v2 string }
 
 func limits() []limit {
@@ -46,64 +45,64 @@ func limits() []limit {
 	}
 }
 
-// Target is a device with the properties in effect for its volume.
+// Target is a device with the effective properties of its volume.
 type Target struct {
 	Volume int
 	Path   string
 	Props  map[string]string
-	// Foreseen tells that the device is yet to be made: it has no number and no limits.
-	Foreseen bool
+	// Planned reports that the device does not exist yet, so it has no device number and no limits.
+	Planned bool
 }
 
-// unnumbered stands for the number of a device that is yet to be made.
-const unnumbered = "(new device)"
+// placeholderNumber is used as the device number of a device that does not exist yet.
+const placeholderNumber = "(new device)"
 
-// Seen is what the node's control groups say.
-type Seen struct {
-	// files has the limits by file, device number and name.
+// State is the current I/O limits in the node's cgroups.
+type State struct {
+	// files contains the limits by file, device number and limit name.
 	files map[string]map[string]map[string]string
-	// numbers are the device numbers by path, such as 253:4.
+	// numbers maps device paths to device numbers, such as 253:4.
 	numbers map[string]string
 	v2      bool
 }
 
-// Probe reads the limits. It runs a command only where there is one, or is to be one.
-func Probe(ctx context.Context, h hostio.Host, targets []Target) (*Seen, error) {
-	s := &Seen{files: map[string]map[string]map[string]string{}, numbers: map[string]string{}}
+// Probe reads the current limits. It runs a command only if a limit is set or requested.
+func Probe(ctx context.Context, h hostio.Host, targets []Target) (*State, error) {
+	s := &State{files: map[string]map[string]map[string]string{}, numbers: map[string]string{}}
 	files, err := h.Glob(ctx, blkio+"*_device")
 	if err != nil {
-		return nil, fmt.Errorf("look for control groups: %w", err)
+		return nil, fmt.Errorf("cannot list control groups: %w", err)
 	}
 	if len(files) == 0 {
 		s.v2 = true
 		if files, err = h.Glob(ctx, root+"/*/io.max"); err != nil {
-			return nil, fmt.Errorf("look for control groups: %w", err)
+			return nil, fmt.Errorf("cannot list control groups: %w", err)
 		}
 	}
-	any := slices.ContainsFunc(targets, func(t Target) bool { return t.limited() })
+	hasLimits := slices.ContainsFunc(targets, func(t Target) bool { return t.isLimited() })
 	for _, f := range files {
 		data, err := h.ReadFile(ctx, f)
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // the group has ended
+			continue // The group was removed.
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read limits: %w", err)
+			return nil, fmt.Errorf("cannot read I/O limits: %w", err)
 		}
 		s.files[f] = s.parse(path.Base(f), string(data))
-		any = any || len(s.files[f]) > 0
+		hasLimits = hasLimits || len(s.files[f]) > 0
 	}
-	if !any || len(targets) == 0 {
+	if !hasLimits || len(targets) == 0 {
 		return s, nil
 	}
-	return s, s.number(ctx, h, targets)
+	return s, s.resolveNumbers(ctx, h, targets)
 }
 
-func (t Target) limited() bool {
+func (t Target) isLimited() bool {
 	return slices.ContainsFunc(limits(), func(l limit) bool { return t.Props[l.key] != "" })
 }
 
-// parse reads lines such as "253:4 1048576" or "253:4 rbps=max wbps=1048576".
-func (s *Seen) parse(file, text string) map[string]map[string]string {
+// parse parses lines such as "253:4 1048576" or "253:4 rbps=max wbps=1048576".
+func (s *State) parse(file, text string) map[string]map[string]string {
 	out := map[string]map[string]string{}
 	for l := range strings.Lines(text) {
 		f := strings.Fields(l)
@@ -112,8 +111,8 @@ func (s *Seen) parse(file, text string) map[string]map[string]string {
 		}
 		out[f[0]] = map[string]string{}
 		for _, w := range f[1:] {
-			name, value, both := strings.Cut(w, "=")
-			if !both {
+			name, value, hasName := strings.Cut(w, "=")
+			if !hasName {
 				name, value = strings.TrimPrefix(file, path.Base(blkio)), w
 			}
 			out[f[0]][name] = value
@@ -122,60 +121,60 @@ func (s *Seen) parse(file, text string) map[string]map[string]string {
 	return out
 }
 
-// number finds the device numbers with one command.
-func (s *Seen) number(ctx context.Context, h hostio.Host, targets []Target) error {
+// resolveNumbers determines the device numbers with a single command.
+func (s *State) resolveNumbers(ctx context.Context, h hostio.Host, targets []Target) error {
 	argv := []string{"stat", "--dereference", "--format=%t:%T"}
-	var there []Target
+	var existing []Target
 	for _, t := range targets {
-		if t.Foreseen {
-			s.numbers[t.Path] = unnumbered
+		if t.Planned {
+			s.numbers[t.Path] = placeholderNumber
 			continue
 		}
-		there = append(there, t)
+		existing = append(existing, t)
 		argv = append(argv, t.Path)
 	}
-	if targets = there; len(targets) == 0 {
+	if targets = existing; len(targets) == 0 {
 		return nil
 	}
 	r, err := hostio.Must(ctx, h, hostio.Command(argv...))
 	if err != nil {
-		return fmt.Errorf("find device numbers: %w", err)
+		return fmt.Errorf("cannot determine device numbers: %w", err)
 	}
 	lines := strings.Fields(string(r.Stdout))
 	if len(lines) != len(targets) {
-		return fmt.Errorf("find device numbers: got %d of %d", len(lines), len(targets))
+		return fmt.Errorf("cannot determine device numbers: got %d of %d", len(lines), len(targets))
 	}
 	for i, t := range targets {
 		major, minor, _ := strings.Cut(lines[i], ":")
 		a, err1 := strconv.ParseUint(major, 16, 32)
 		b, err2 := strconv.ParseUint(minor, 16, 32)
 		if err := errors.Join(err1, err2); err != nil || a == 0 {
-			return fmt.Errorf("find device numbers: stat says '%s' of %s", lines[i], t.Path)
+			return fmt.Errorf("cannot determine device numbers: stat printed '%s' for %s", lines[i], t.Path)
 		}
 		s.numbers[t.Path] = fmt.Sprintf("%d:%d", a, b)
 	}
 	return nil
 }
 
-// Plan gives the steps that set, change and remove limits. Pure.
-func Plan(targets []Target, s *Seen) ([]layer.Step, error) {
+// Plan returns the steps that set, change and remove limits. It has no side effects.
+func Plan(targets []Target, s *State) ([]layer.Step, error) {
 	var steps []layer.Step
 	for _, t := range targets {
 		want := map[string]string{}
 		for _, l := range limits() {
 			n, err := strconv.ParseUint(t.Props[l.key], 10, 63)
 			if t.Props[l.key] != "" && err != nil {
-				return nil, apierror.New(v1.FailInvalidProp, "The property '%s' cannot be used.", l.key).
-					Because("its value is '%s'", t.Props[l.key]).Fix("Set it to a whole number, or remove it.")
+				return nil, apierror.New(v1.FailInvalidProp, "The property '%s' is invalid.", l.key).
+					Because("its value is '%s'", t.Props[l.key]).Fix("Set it to a non-negative integer, or remove it.")
 			}
 			if n > 0 {
 				want[l.v2] = strconv.FormatUint(n, 10)
 			}
 		}
 		if len(want) > 0 && len(s.files) == 0 {
-			return nil, apierror.New(v1.FailInvalidProp, "The limits of volume %d cannot be set.", t.Volume).
-				Because("the node has no control groups that limit devices, neither %s nor %s", blkio+"*", root+"/*/io.max").
-				Fix("Enable the controller 'io' in %s/cgroup.subtree_control, or remove the properties sys/fs/blkio_throttle_*.", root)
+			return nil, apierror.New(v1.FailInvalidProp, "Cannot set the I/O limits of volume %d.", t.Volume).
+				Because("the node has no control groups with I/O limits: neither %s nor %s exists", blkio+"*", root+"/*/io.max").
+				Fix("Enable the 'io' controller in %s/cgroup.subtree_control, or remove the sys/fs/blkio_throttle_* properties.", root)
 		}
 		if number := s.numbers[t.Path]; number != "" {
 			steps = append(steps, s.steps(t, number, want)...)
@@ -184,26 +183,26 @@ func Plan(targets []Target, s *Seen) ([]layer.Step, error) {
 	return steps, nil
 }
 
-func (s *Seen) steps(t Target, number string, want map[string]string) []layer.Step {
+func (s *State) steps(t Target, number string, want map[string]string) []layer.Step {
 	var out []layer.Step
-	for _, file := range s.sorted() {
+	for _, file := range s.sortedFiles() {
 		have, line, differs := s.files[file][number], number, false
 		for _, l := range limits() {
-			name, wanted, none := l.v2, want[l.v2], unset
+			name, wanted, unlimited := l.v2, want[l.v2], unlimitedV2
 			if !s.v2 {
-				name, none = l.v1, noneV1
+				name, unlimited = l.v1, unlimitedV1
 				if file != blkio+l.v1 {
 					continue
 				}
 			}
 			if wanted == "" {
-				wanted = none
+				wanted = unlimited
 			}
-			had := have[name]
-			if had == "" {
-				had = none
+			current := have[name]
+			if current == "" {
+				current = unlimited
 			}
-			differs = differs || had != wanted
+			differs = differs || current != wanted
 			if s.v2 {
 				line += " " + name + "=" + wanted
 			} else {
@@ -215,12 +214,12 @@ func (s *Seen) steps(t Target, number string, want map[string]string) []layer.St
 		}
 		c := hostio.Cmd{Argv: []string{"tee", file}, Stdin: []byte(line + "\n")}
 		out = append(out, layer.Step{Volume: t.Volume, Step: provider.Step{Cmd: &c, Effect: provider.EffectModify,
-			Why: fmt.Sprintf("set the limits of volume %d to %s", t.Volume, line)}})
+			Why: fmt.Sprintf("set the I/O limits of volume %d to %s", t.Volume, line)}})
 	}
 	return out
 }
 
-func (s *Seen) sorted() []string {
+func (s *State) sortedFiles() []string {
 	out := make([]string, 0, len(s.files))
 	for f := range s.files {
 		out = append(out, f)

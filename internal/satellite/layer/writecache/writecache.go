@@ -1,6 +1,6 @@
-// Package writecache is the layer that puts a dm-writecache in front of a volume:
-// what is written is done when it is on the fast device, and goes to the slow one
-// later. The fast device is the part .cache.
+// Package writecache implements the layer that puts a dm-writecache in front of a volume. A write completes
+// once it is on the fast cache device, the volume's .cache part, and is written back to the origin device
+// later.
 package writecache
 
 import (
@@ -23,96 +23,96 @@ const (
 	suffix   = ".cache"
 	keySize  = "Writecache/Size"
 	keyStart = "Writecache/Options/StartSector"
-	// blockSize is the size of the cache's blocks in bytes; the kernel recommends it.
+	// blockSize is the cache block size in bytes that the kernel recommends.
 	blockSize = 4096
-	// leastKiB is what a cache needs to be of any use beside its own table.
-	leastKiB = 4096
+	// minCacheKiB is the smallest cache that has useful space beyond its own metadata.
+	minCacheKiB = 4096
 )
 
-// Layer drives dm-writecache; New makes one.
+// Layer is the dm-writecache layer. Use New to create one.
 type Layer struct{ kind devmapper.Kind }
 
-// New makes the layer.
+// New returns the dm-writecache layer.
 func New() *Layer {
 	return &Layer{devmapper.Kind{Layer: v1.LayerTypeWritecache, Target: "writecache", Module: "dm-writecache",
-		Prefix: "linstor_writecache_", Mark: "HOLDFAST-WRITECACHE-", Suffixes: []string{suffix},
-		Magic: magic, Start: start, Table: table, Drain: drain, Trouble: trouble}}
+		Prefix: "linstor_writecache_", UUIDPrefix: "HOLDFAST-WRITECACHE-", Suffixes: []string{suffix},
+		HasMagic: hasMagic, Start: startSector, Table: table, Drain: drain, FailureReason: failureReason}}
 }
 
-// Kind is WRITECACHE.
+// Kind returns v1.LayerTypeWritecache.
 func (*Layer) Kind() v1.LayerType { return v1.LayerTypeWritecache }
 
-// Support asks for dmsetup and the kernel's target.
+// Support checks for dmsetup and the kernel module of the target.
 func (l *Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 	return l.kind.Support(ctx, h)
 }
 
-// Scan lists the devices of the device mapper.
+// Scan lists the device-mapper devices.
 func (l *Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 	return devmapper.Scan(ctx, h, l.kind.Target)
 }
 
-// Probe looks at the caches of devices that do not run.
+// Probe reads the cache superblocks of devices that are not running.
 func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, error) {
 	return l.kind.Probe(ctx, h, in)
 }
 
-// Plan gives the next steps.
+// Plan implements layer.Layer.
 func (l *Layer) Plan(in layer.Input) (layer.Output, error) { return l.kind.Plan(in) }
 
-// LowerKiB is the same size, in whole blocks.
+// LowerKiB returns the size rounded up to whole blocks.
 func (*Layer) LowerKiB(_ *link.Resource, _ *link.Volume, sizeKiB int64) (int64, error) {
 	return devmapper.AlignKiB(sizeKiB), nil
 }
 
-// UpperKiB is the same size, in whole blocks.
+// UpperKiB returns the size rounded down to whole blocks.
 func (*Layer) UpperKiB(_ *link.Resource, _ *link.Volume, lowerKiB int64) (int64, error) {
 	return lowerKiB &^ 3, nil
 }
 
-// Parts gives the size of the cache.
+// Parts returns the cache device and its size.
 func (*Layer) Parts(_ *link.Resource, v *link.Volume, sizeKiB int64) ([]link.Part, error) {
-	first, err := start(v)
+	first, err := startSector(v)
 	if err != nil {
 		return nil, err
 	}
-	kib, err := devmapper.PartKiB(v.Props, keySize, "", sizeKiB, leastKiB+first/2)
+	kib, err := devmapper.PartKiB(v.Props, keySize, "", sizeKiB, minCacheKiB+first/2)
 	if err != nil {
 		return nil, err
 	}
 	return []link.Part{{Suffix: suffix, SizeKiB: kib}}, nil
 }
 
-// Explain knows what dmsetup complains about.
+// Explain interprets the error output of dmsetup.
 func (l *Layer) Explain(c hostio.Cmd, r hostio.Result) error { return l.kind.Explain(c, r) }
 
-// superblock begins every used cache device.
-const superblock = 0x23489321
+// superblockMagic is the magic number at the start of every initialized cache device.
+const superblockMagic = 0x23489321
 
-func magic(head []byte) bool {
-	return len(head) >= 4 && binary.LittleEndian.Uint32(head) == superblock
+func hasMagic(head []byte) bool {
+	return len(head) >= 4 && binary.LittleEndian.Uint32(head) == superblockMagic
 }
 
-// start is the sector at which the cache begins, in whole blocks.
-func start(v *link.Volume) (int64, error) {
-	n, err := devmapper.Whole(v.Props, keyStart, 0)
+// startSector returns the sector at which the cache starts. It must be aligned to the block size.
+func startSector(v *link.Volume) (int64, error) {
+	n, err := devmapper.IntProperty(v.Props, keyStart, 0)
 	if err != nil {
 		return 0, err
 	}
 	if n%(blockSize/512) != 0 {
-		return 0, devmapper.BadProperty(keyStart, v.Props[keyStart], "a multiple of 8, for the cache has blocks of 4 KiB")
+		return 0, devmapper.BadProperty(keyStart, v.Props[keyStart], "a multiple of 8, because the cache uses 4 KiB blocks")
 	}
 	return n, nil
 }
 
-// table is all after the name of the target: s ORIGIN CACHE 4096 COUNT OPTIONS...
+// table returns the target arguments of the device-mapper table: s ORIGIN CACHE 4096 COUNT OPTIONS...
 func table(v *link.Volume, lower layer.Device) (string, error) {
 	opts, err := options(v.Props)
 	if err != nil {
 		return "", err
 	}
-	words := []string{"s", lower.Path, lower.Parts[suffix].Path, strconv.Itoa(blockSize), strconv.Itoa(len(opts))}
-	return strings.Join(append(words, opts...), " "), nil
+	args := []string{"s", lower.Path, lower.Parts[suffix].Path, strconv.Itoa(blockSize), strconv.Itoa(len(opts))}
+	return strings.Join(append(args, opts...), " "), nil
 }
 
 func options(props map[string]string) ([]string, error) {
@@ -122,7 +122,7 @@ func options(props map[string]string) ([]string, error) {
 		{"WritebackJobs", "writeback_jobs"}, {"AutocommitBlocks", "autocommit_blocks"}, {"AutocommitTime", "autocommit_time"},
 	} {
 		key := "Writecache/Options/" + o.key
-		n, err := devmapper.Whole(props, key, -1)
+		n, err := devmapper.IntProperty(props, key, -1)
 		if err != nil {
 			return nil, err
 		}
@@ -139,48 +139,48 @@ func options(props map[string]string) ([]string, error) {
 	default:
 		return nil, devmapper.BadProperty("Writecache/Options/Fua", fua, "On or Off")
 	}
-	more, err := toolopt.Writecache().Parse(props["Writecache/Options/Additional"])
+	extra, err := toolopt.Writecache().Parse(props["Writecache/Options/Additional"])
 	if err != nil {
 		return nil, devmapper.BadProperty("Writecache/Options/Additional", props["Writecache/Options/Additional"],
 			toolopt.Writecache().Allowed()+" ("+err.Error()+")")
 	}
-	return append(out, more.Words()...), nil
+	return append(out, extra.Words()...), nil
 }
 
-// counts reads ERRORS BLOCKS FREE … of a state.
-func counts(d devmapper.Device) (failed, blocks, free int64, err error) {
+// parseStatus parses the fields ERRORS BLOCKS FREE at the start of a device's status.
+func parseStatus(d devmapper.Device) (failed, blocks, free int64, err error) {
 	if len(d.Status) < 3 {
-		return 0, 0, 0, fmt.Errorf("the state of %s is not known: '%s'", d.Name, strings.Join(d.Status, " "))
+		return 0, 0, 0, fmt.Errorf("cannot parse the status of %s: '%s'", d.Name, strings.Join(d.Status, " "))
 	}
 	out := [3]int64{}
 	for i := range out {
 		if out[i], err = strconv.ParseInt(d.Status[i], 10, 64); err != nil {
-			return 0, 0, 0, fmt.Errorf("the state of %s is not known: %w", d.Name, err)
+			return 0, 0, 0, fmt.Errorf("cannot parse the status of %s: %w", d.Name, err)
 		}
 	}
 	return out[0], out[1], out[2], nil
 }
 
-func trouble(d devmapper.Device) string {
-	if failed, _, _, err := counts(d); err == nil && failed != 0 {
-		return fmt.Sprintf("the write cache %s reports the error %d of a device below it", d.Name, failed)
+func failureReason(d devmapper.Device) string {
+	if failed, _, _, err := parseStatus(d); err == nil && failed != 0 {
+		return fmt.Sprintf("write cache %s reports error %d from an underlying device", d.Name, failed)
 	}
 	return ""
 }
 
-var errFailed = errors.New("the write cache reports an error of a device below it, and may hold data that was not written back")
+var errFailed = errors.New("the write cache reports an error from an underlying device and may hold data that was not written back")
 
-// drain lets the kernel write back; the message ends when that is done, and fails if
-// it could not be done.
-func drain(d devmapper.Device) (devmapper.Drained, error) {
-	failed, blocks, free, err := counts(d)
+// drain makes the kernel write the cache back. The flush command returns when the writeback is complete, and
+// fails if it cannot be completed.
+func drain(d devmapper.Device) (devmapper.DrainState, error) {
+	failed, blocks, free, err := parseStatus(d)
 	switch {
 	case err != nil:
-		return devmapper.Drained{}, err
+		return devmapper.DrainState{}, err
 	case failed != 0:
-		return devmapper.Drained{}, errFailed
+		return devmapper.DrainState{}, errFailed
 	}
-	out := devmapper.Drained{Clean: true}
+	out := devmapper.DrainState{Clean: true}
 	if free < blocks {
 		out.Steps = append(out.Steps, devmapper.Flush(d.Name))
 	}

@@ -32,13 +32,14 @@ func TestTable(t *testing.T) {
 func TestParts(t *testing.T) {
 	for size, want := range map[string]int64{"1%": 11 << 10, "100%": 1 << 20, "2.5%": 26 << 10, "65536": 64 << 10, "100": 4 << 10} {
 		parts, err := New().Parts(nil, &link.Volume{Props: map[string]string{keySize: size}}, 1<<20)
-		if err != nil || len(parts) != 1 || parts[0].SizeKiB != want || parts[0].Suffix != ".cache" {
+		matches := len(parts) == 1 && parts[0].SizeKiB == want && parts[0].Suffix == ".cache"
+		if err != nil || !matches {
 			t.Errorf("%s of 1 GiB: %+v, %v; want %d KiB", size, parts, err, want)
 		}
 	}
 	for _, bad := range []string{"", "0%", "101%", "NaN", "1e99", "-5"} {
 		if _, err := New().Parts(nil, &link.Volume{Props: map[string]string{keySize: bad}}, 1<<20); err == nil || !strings.Contains(err.Error(), keySize) {
-			t.Errorf("size %q: error %v, want one that names the property", bad, err)
+			t.Errorf("size %q: error %v does not name the property", bad, err)
 		}
 	}
 }

@@ -18,13 +18,13 @@ func (p Placer) check(ctx context.Context, c link.ServiceCheck) (out link.Servic
 	for _, line := range c.Entries {
 		e, err := snippet.Entry(line)
 		if err != nil {
-			return link.ServiceFindings{Lacks: err.Error()}
+			return link.ServiceFindings{Missing: err.Error()}
 		}
 		entries = append(entries, e)
 		out.Clients = append(out.Clients, portblock.Clients(ctx, p.host, e.Agent)...)
 	}
 	if err := promoter.Equipped(ctx, p.host, entries); err != nil {
-		out.Lacks = err.Error()
+		out.Missing = err.Error()
 	}
 	for _, text := range c.Probe {
 		if ip, err := netip.ParseAddr(text); err == nil && ipaddr.Answers(ctx, p.host, ip) {

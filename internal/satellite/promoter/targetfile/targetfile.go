@@ -27,8 +27,8 @@ type Placer struct{ host hostio.Host }
 func New(h hostio.Host) Placer { return Placer{h} }
 
 // Place writes and removes files; what cannot be done to one does not keep the others back.
-func (p Placer) Place(ctx context.Context, req link.ServicesRequest) link.ServicesAnswer {
-	out := link.ServicesAnswer{Problems: map[string]string{}, Here: map[string]string{}, Findings: map[string]link.ServiceFindings{}}
+func (p Placer) Place(ctx context.Context, req link.ServicesRequest) link.ServicesResponse {
+	out := link.ServicesResponse{Problems: map[string]string{}, Local: map[string]string{}, Findings: map[string]link.ServiceFindings{}}
 	note := func(path string, err error) {
 		if err != nil {
 			out.Problems[path] = err.Error()
@@ -37,11 +37,11 @@ func (p Placer) Place(ctx context.Context, req link.ServicesRequest) link.Servic
 	for _, f := range req.Files {
 		err := p.write(ctx, f, req.Replaces[f.Path])
 		if err == nil {
-			err = p.look(ctx, f, out.Here)
+			err = p.look(ctx, f, out.Local)
 		}
 		note(f.Path, err)
 	}
-	for _, path := range req.Gone {
+	for _, path := range req.Remove {
 		note(path, p.remove(ctx, path, req.Replaces[path]))
 	}
 	for name, c := range req.Checks {

@@ -43,7 +43,7 @@ func harness(kind v1.ProviderKind) providertest.Harness {
 	return h
 }
 
-// foreign are the look-alikes of a volume.
+// foreign lists ways to plant a foreign object under a volume's name.
 var foreign = map[string]func(m *simhost.Machine, p provider.Pool, name string) error{
 	"file without sidecar": func(m *simhost.Machine, p provider.Pool, name string) error {
 		return m.PlantFile(imagePath(p.Backing, name), 'f', 1<<20)
@@ -113,9 +113,9 @@ func TestSnapshotContract(t *testing.T) {
 	}
 }
 
-// Where the file system cannot share blocks, the pool says so before anybody waits for a copy.
-func TestWholeCopiesWithoutReflinks(t *testing.T) {
-	for kind, can := range map[string]bool{"ext4": false, "tmpfs": false, "xfs": true, "btrfs": true, "zfs": true} {
+// If the file system cannot share blocks, the pool reports that before a slow copy is started.
+func TestFullCopyWithoutReflinks(t *testing.T) {
+	for kind, canReflink := range map[string]bool{"ext4": false, "tmpfs": false, "xfs": true, "btrfs": true, "zfs": true} {
 		m := simhost.NewMachine("n1")
 		m.MakeDir(poolDir)
 		m.MountFS(poolDir, simhost.FileSystem{Type: kind, CapacityBytes: 1 << 30})
@@ -124,7 +124,7 @@ func TestWholeCopiesWithoutReflinks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if why := obs.Pools["p1"].FullCopyReason; (why == "") != can {
+		if why := obs.Pools["p1"].FullCopyReason; (why == "") != canReflink {
 			t.Errorf("%s: %q", kind, why)
 		}
 	}

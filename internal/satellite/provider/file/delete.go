@@ -7,16 +7,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// PlanDelete removes a volume in two rounds. Detaching is a round of its own: the
-// kernel answers "done" for a device in use and only marks it to go with its last
-// user (LO_FLAGS_AUTOCLEAR). The next scan shows such a device as leaving, and its
-// image stays.
+// PlanDelete removes a volume in two rounds. Detaching gets its own round because the kernel reports success
+// for a loop device that is in use and only marks it to be detached after its last user closes it
+// (LO_FLAGS_AUTOCLEAR). The next scan shows such a device as AutoClear, and its image is kept.
 func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	v, err := newVolume(pool, want)
 	if err != nil || have == nil {
 		return nil, err
 	}
-	im, err := v.own(have)
+	im, err := v.checkOwnership(have)
 	if err != nil {
 		return nil, err
 	}
@@ -25,11 +24,11 @@ func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provi
 
 func planDelete(v volume, im image) ([]provider.Step, error) {
 	if a := im.openLoop(); a != nil {
-		return nil, faultInUse(v.img, a.Device)
+		return nil, inUseError(v.img, a.Device)
 	}
 	if a := im.deletedLoop(); a != nil && im.Kind != "" {
-		// What is in the image's place now is not the file that was made here.
-		return nil, faultDetached(v.img, a.Device)
+		// The file that is now at the image path is not the file that Holdfast created.
+		return nil, imageReplacedError(v.img, a.Device)
 	}
 	var steps []provider.Step
 	for _, a := range im.Loops {
@@ -40,21 +39,21 @@ func planDelete(v volume, im image) ([]provider.Step, error) {
 	if len(steps) > 0 {
 		return steps, nil
 	}
-	return removal(v, im), nil
+	return removalSteps(v, im), nil
 }
 
-// PreviewDelete tells both rounds of PlanDelete. A device that is said not to be open
-// will have been let go of by then, whatever uses it now.
+// PreviewDelete returns both rounds of PlanDelete. If have.Open is false, the device is assumed to be
+// released by then, regardless of its current users.
 func (Provider) PreviewDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	v, err := newVolume(pool, want)
 	if err != nil || have == nil {
 		return nil, err
 	}
-	im, err := v.own(have)
+	im, err := v.checkOwnership(have)
 	if err != nil {
 		return nil, err
 	}
-	im.Loops = slices.Clone(im.Loops) // the observation is the reconciler's too
+	im.Loops = slices.Clone(im.Loops) // The observation is shared with the reconciler.
 	for i := range im.Loops {
 		im.Loops[i].Open = im.Loops[i].Open && have.Open
 	}
@@ -62,11 +61,11 @@ func (Provider) PreviewDelete(pool provider.Pool, want provider.Volume, have *pr
 	if err != nil || len(im.Loops) == 0 {
 		return steps, err
 	}
-	return append(steps, removal(v, im)...), nil
+	return append(steps, removalSteps(v, im)...), nil
 }
 
-// removal takes the image of a detached volume away, and then its name.
-func removal(v volume, im image) []provider.Step {
+// removalSteps removes the image of a detached volume, and then its sidecar.
+func removalSteps(v volume, im image) []provider.Step {
 	var steps []provider.Step
 	if im.Phase == phaseAllocating {
 		steps = append(steps, v.removePartial())
@@ -75,6 +74,6 @@ func removal(v volume, im image) []provider.Step {
 		steps = append(steps, provider.Step{Remove: v.img, Why: "remove the image",
 			Effect: provider.EffectDestroy, Destructive: true})
 	}
-	return append(steps, provider.Step{Remove: v.side, Why: "give up the name of the volume",
+	return append(steps, provider.Step{Remove: v.sidecarFile, Why: "remove the sidecar of the volume",
 		Effect: provider.EffectDestroy})
 }

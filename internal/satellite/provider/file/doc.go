@@ -1,17 +1,16 @@
-// Package file is the provider of FILE and FILE_THIN pools: a pool is a directory
-// that exists, and a volume is an image file in it on a loop device.
+// Package file implements the provider for FILE and FILE_THIN pools. A pool is an existing directory, and a
+// volume is an image file in that directory that is attached to a loop device.
 //
-// A volume NAME is made of
+// A volume NAME consists of:
 //
-//	DIR/NAME.img             the image
-//	DIR/.NAME.img.holdfast   its sidecar: whose it is and how far it has come
-//	DIR/.NAME.img.partial    a full copy (snapshot, clone) until it is complete
-//	/dev/loopN               attached to the image; gone after every reboot
+//	DIR/NAME.img            the image
+//	DIR/.NAME.img.holdfast  the sidecar, which records the owner and the creation phase
+//	DIR/.NAME.img.partial   a full copy (snapshot or clone) while it is incomplete
+//	/dev/loopN              the loop device, which does not survive a reboot
 //
-// Invariant: an image is ours only by a sidecar that carries the volume's UUID.
-// Nothing else of that name is attached, resized or removed, whatever it is.
+// Invariant: Holdfast owns an image only if its sidecar contains the volume's UUID. No other file of that name
+// is ever attached, resized or removed.
 //
-// It must not make the pool's directory: one that is missing may be a file system
-// that is not mounted, and images made beneath the mount point would take the
-// place of the real ones.
+// The provider must not create the pool directory. A missing directory may mean that a file system is not
+// mounted, and images created beneath the mount point would take the place of the real images.
 package file

@@ -11,30 +11,31 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// entry is a file of a pool directory that concerns us.
+// entry is a relevant file in a pool directory.
 type entry struct {
 	name      string
 	kind      string
 	bytes     int64
 	allocated int64
 	dev, ino  uint64
-	// unreadable reports that the type, size or identity is unusable.
+	// unreadable reports that the type, size or inode could not be parsed.
 	unreadable bool
 }
 
-// listing is what find says about the pool directories.
+// listing is the parsed output of find for the pool directories.
 type listing struct {
-	// entries by directory; a directory without a key is not there.
+	// entries is keyed by directory. A directory without a key does not exist.
 	entries map[string][]entry
-	// complaints by directory: its entries may not be complete.
-	complaints map[string]string
+	// problems holds find's error message for each directory whose entries may be incomplete.
+	problems map[string]string
 }
 
-// listFormat prints one entry. NUL ends it because a name can hold anything else.
+// listFormat is the find format for one entry. It ends with NUL because a file name can contain any other
+// character.
 const listFormat = `%H\t%d\t%y\t%s\t%b\t%D\t%i\t%f\0`
 
-// listCommand lists images, sidecars and, because a directory can be in the place
-// of an image, directories; among them the pool directories themselves.
+// listCommand returns the command that lists images and sidecars. It also lists directories, including the
+// pool directories themselves, because a directory can occupy the path of an image.
 func listCommand(dirs []string) hostio.Cmd {
 	argv := append([]string{"find", "-H"}, dirs...)
 	return hostio.Command(append(argv, "-ignore_readdir_race", "-maxdepth", "1",
@@ -45,23 +46,23 @@ func listCommand(dirs []string) hostio.Cmd {
 func list(ctx context.Context, h hostio.Host, dirs []string) (listing, error) {
 	res, err := h.Run(ctx, listCommand(dirs))
 	if err != nil {
-		return listing{}, fmt.Errorf("list pool directories: %w", err)
+		return listing{}, fmt.Errorf("cannot list pool directories: %w", err)
 	}
-	// find exits with 1 when it complained about some path; the rest is good.
+	// find exits with 1 if some path caused an error. The remaining output is still valid.
 	if res.ExitCode > 1 {
-		return listing{}, fmt.Errorf("list pool directories: %w", &hostio.ExitError{Cmd: listCommand(dirs), Result: res})
+		return listing{}, fmt.Errorf("cannot list pool directories: %w", &hostio.ExitError{Cmd: listCommand(dirs), Result: res})
 	}
 	l, err := parseListing(res.Stdout)
 	if err != nil {
 		return l, err
 	}
-	l.complaints = complaints(string(res.Stderr), dirs)
+	l.problems = errorsByDirectory(string(res.Stderr), dirs)
 	return l, nil
 }
 
 func parseListing(out []byte) (listing, error) {
 	l := listing{entries: map[string][]entry{}}
-	room := bytes.Count(out, []byte{0}) // mostly the first directory is the only pool
+	capacity := bytes.Count(out, []byte{0}) // Usually the first directory is the only pool.
 	for rec := range strings.SplitSeq(string(out), "\x00") {
 		if rec == "" {
 			continue
@@ -72,8 +73,8 @@ func parseListing(out []byte) (listing, error) {
 		}
 		switch {
 		case depth == "0" && e.kind == "d":
-			l.entries[dir] = append(make([]entry, 0, room), l.entries[dir]...)
-			room = 0
+			l.entries[dir] = append(make([]entry, 0, capacity), l.entries[dir]...)
+			capacity = 0
 		case depth == "1":
 			l.entries[dir] = append(l.entries[dir], e)
 		}
@@ -82,16 +83,16 @@ func parseListing(out []byte) (listing, error) {
 }
 
 func parseEntry(rec string) (dir, depth string, e entry, err error) {
-	var f [7]string // the name comes last, and may hold tabs
+	var f [7]string // The name comes last and may contain tabs.
 	name := rec
 	for i := range f {
 		var more bool
 		if f[i], name, more = strings.Cut(name, "\t"); !more {
-			return "", "", e, fmt.Errorf("parse find output: %d fields in %q", i+1, rec)
+			return "", "", e, fmt.Errorf("cannot parse find output: %d fields in %q", i+1, rec)
 		}
 	}
 	if f[1] != "0" && f[1] != "1" {
-		return "", "", e, fmt.Errorf("parse find output: unknown depth in %q", rec)
+		return "", "", e, fmt.Errorf("cannot parse find output: unknown depth in %q", rec)
 	}
 	size, badSize := strconv.ParseInt(f[3], 10, 64)
 	blocks, err := strconv.ParseInt(f[4], 10, 54)
@@ -106,20 +107,20 @@ func parseEntry(rec string) (dir, depth string, e entry, err error) {
 	return f[0], f[1], entry{name: name, kind: f[2], bytes: size, allocated: blocks * 512, dev: dev, ino: ino}, nil
 }
 
-// complaints gives each directory the first line of stderr about it or something
-// in it. A pool can be in the directory of another one, so the longest path counts.
-func complaints(stderr string, dirs []string) map[string]string {
+// errorsByDirectory returns, for each directory, the first line of stderr about the directory or its content.
+// A pool can be nested in another pool's directory, so the longest matching path wins.
+func errorsByDirectory(stderr string, dirs []string) map[string]string {
 	out := map[string]string{}
 	for line := range strings.SplitSeq(stderr, "\n") {
-		about := ""
+		match := ""
 		for _, dir := range dirs {
 			named := strings.Contains(line, "'"+dir+"'") || strings.Contains(line, "'"+dir+"/")
-			if named && len(dir) > len(about) {
-				about = dir
+			if named && len(dir) > len(match) {
+				match = dir
 			}
 		}
-		if about != "" && out[about] == "" {
-			out[about] = strings.TrimSpace(line)
+		if match != "" && out[match] == "" {
+			out[match] = strings.TrimSpace(line)
 		}
 	}
 	return out

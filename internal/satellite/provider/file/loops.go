@@ -23,21 +23,21 @@ type loopDevice struct {
 	BackDev   devNumber `json:"back-maj:min"`
 	Offset    number    `json:"offset"`
 	SizeLimit number    `json:"sizelimit"`
-	AutoClear truth     `json:"autoclear"`
-	ReadOnly  truth     `json:"ro"`
-	// Unreadable reports that a value is unusable. NoInode reports that it is BackIno or BackDev, so
-	// that only the path identifies the file.
+	AutoClear boolean   `json:"autoclear"`
+	ReadOnly  boolean   `json:"ro"`
+	// Unreadable reports that a value could not be parsed. NoInode reports that this value is BackIno or
+	// BackDev, so that only the path identifies the file.
 	Unreadable, NoInode bool `json:"-"`
 }
 
-// number and truth are printed with or without quotes, by the version of losetup.
+// Depending on its version, losetup prints numbers and booleans with or without quotes.
 type (
 	number    uint64
-	truth     bool
+	boolean   bool
 	devNumber uint64
 )
 
-// UnmarshalJSON reads 7, "7" and null.
+// UnmarshalJSON accepts 7, "7" and null.
 func (n *number) UnmarshalJSON(data []byte) error {
 	text := unquoted(data)
 	if len(text) == 0 || string(text) == "null" {
@@ -50,20 +50,20 @@ func (n *number) UnmarshalJSON(data []byte) error {
 
 func unquoted(data []byte) []byte { return bytes.TrimSpace(bytes.Trim(data, `"`)) }
 
-// UnmarshalJSON reads true, "1" and the like.
-func (b *truth) UnmarshalJSON(data []byte) error {
+// UnmarshalJSON accepts true, "1" and similar values.
+func (b *boolean) UnmarshalJSON(data []byte) error {
 	switch text := unquoted(data); string(text) {
 	case "true", "1":
 		*b = true
 	case "false", "0", "", "null":
 		*b = false
 	default:
-		return fmt.Errorf("neither true nor false: %q", text)
+		return fmt.Errorf("invalid boolean %q", text)
 	}
 	return nil
 }
 
-// UnmarshalJSON reads "254:0" with any blanks around.
+// UnmarshalJSON accepts "254:0", with optional surrounding spaces.
 func (d *devNumber) UnmarshalJSON(data []byte) error {
 	text := unquoted(data)
 	if len(text) == 0 || string(text) == "null" {
@@ -72,18 +72,17 @@ func (d *devNumber) UnmarshalJSON(data []byte) error {
 	before, after, _ := bytes.Cut(text, []byte{':'})
 	major, err := strconv.ParseUint(string(bytes.TrimSpace(before)), 10, 32)
 	if err != nil {
-		return fmt.Errorf("device number %q: %w", text, err)
+		return fmt.Errorf("invalid device number %q: %w", text, err)
 	}
 	minor, err := strconv.ParseUint(string(bytes.TrimSpace(after)), 10, 32)
 	if err != nil {
-		return fmt.Errorf("device number %q: %w", text, err)
+		return fmt.Errorf("invalid device number %q: %w", text, err)
 	}
 	*d = devNumber(deviceNumber(uint32(major), uint32(minor)))
 	return nil
 }
 
-// deviceNumber is st_dev as Linux encodes it, also where the program is built for
-// another system.
+// deviceNumber encodes st_dev as Linux does, even if the binary is built for another operating system.
 func deviceNumber(major, minor uint32) uint64 {
 	ma, mi := uint64(major), uint64(minor)
 	return mi&0xff | ma&0xfff<<8 | mi&^0xff<<12 | ma&^0xfff<<32
@@ -95,13 +94,13 @@ var loopCommand = hostio.Command("losetup", "--list", "--json", "--output",
 func listLoops(ctx context.Context, h hostio.Host) ([]loopDevice, error) {
 	res, err := hostio.Must(ctx, h, loopCommand)
 	if err != nil {
-		return nil, fmt.Errorf("list loop devices: %w", err)
+		return nil, fmt.Errorf("cannot list loop devices: %w", err)
 	}
 	return parseLoops(res.Stdout)
 }
 
 func parseLoops(out []byte) ([]loopDevice, error) {
-	// Some versions print nothing where there is no loop device.
+	// Some versions print nothing if there are no loop devices.
 	if len(bytes.TrimSpace(out)) == 0 {
 		return nil, nil
 	}
@@ -109,19 +108,20 @@ func parseLoops(out []byte) ([]loopDevice, error) {
 		LoopDevices []json.RawMessage `json:"loopdevices"`
 	}
 	if err := json.Unmarshal(out, &report); err != nil {
-		return nil, fmt.Errorf("parse losetup output: %w", err)
+		return nil, fmt.Errorf("cannot parse losetup output: %w", err)
 	}
 	loops := make([]loopDevice, len(report.LoopDevices))
 	for i, line := range report.LoopDevices {
 		var err error
 		if loops[i], err = parseLoop(line); err != nil {
-			return nil, fmt.Errorf("parse losetup output: %w", err)
+			return nil, fmt.Errorf("cannot parse losetup output: %w", err)
 		}
 	}
 	return loops, nil
 }
 
-// parseLoop keeps what identifies a loop device with an unusable value, so that only its image is affected.
+// parseLoop parses one loop device. If a value is invalid, it keeps the identifying fields, so that only that
+// device's image is affected.
 func parseLoop(line []byte) (loopDevice, error) {
 	var l loopDevice
 	if json.Unmarshal(line, &l) == nil {
@@ -141,16 +141,16 @@ func parseLoop(line []byte) (loopDevice, error) {
 	return l, nil
 }
 
-const deletedMark = " (deleted)"
+const deletedSuffix = " (deleted)"
 
-// backing is the path of the file, and whether that file has lost its name.
+// backing returns the path of the backing file and reports whether that file has been deleted.
 func (l loopDevice) backing() (file string, deleted bool) {
-	return strings.CutSuffix(l.BackFile, deletedMark)
+	return strings.CutSuffix(l.BackFile, deletedSuffix)
 }
 
-// attached looks at a loop device that is on one of our images. A device that is
-// gone by now gives nil.
-func attached(ctx context.Context, h hostio.Host, l loopDevice, users map[string]bool) (*attachment, error) {
+// inspectLoop inspects a loop device that is attached to an image in a pool. It returns nil if the device no
+// longer exists.
+func inspectLoop(ctx context.Context, h hostio.Host, l loopDevice, users map[string]bool) (*attachment, error) {
 	if l.Unreadable {
 		return &attachment{Device: l.Name, Err: provider.UnparsableError("losetup --list", l.Name)}, nil
 	}
@@ -160,53 +160,54 @@ func attached(ctx context.Context, h hostio.Host, l loopDevice, users map[string
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the size of %s: %w", l.Name, err)
+		return nil, fmt.Errorf("cannot read the size of %s: %w", l.Name, err)
 	}
 	sectors, err := strconv.ParseInt(strings.TrimSpace(string(data)), 10, 64)
 	if err != nil || sectors < 0 {
 		return &attachment{Device: l.Name, Err: provider.UnparsableError("cat "+file, l.Name)}, nil
 	}
 	_, deleted := l.backing()
-	return &attachment{Device: l.Name, SizeKiB: sectors / 2, Deleted: deleted, Leaving: bool(l.AutoClear),
-		Part: l.Offset != 0 || l.SizeLimit != 0 || bool(l.ReadOnly), Open: users[l.Name]}, nil
+	return &attachment{Device: l.Name, SizeKiB: sectors / 2, Deleted: deleted, AutoClear: bool(l.AutoClear),
+		Restricted: l.Offset != 0 || l.SizeLimit != 0 || bool(l.ReadOnly), Open: users[l.Name]}, nil
 }
 
-// loopUsers finds the loop devices that another device or a mount uses. A program
-// that has one open is not seen; detaching then only marks it (see delete.go).
+// loopUsers returns the loop devices that are used by another device or by a mount. It cannot detect a
+// process that has a device open; in that case, detaching only marks the device (see PlanDelete).
 func loopUsers(ctx context.Context, h hostio.Host) (map[string]bool, error) {
 	users := map[string]bool{}
 	holders, err := h.Glob(ctx, "/sys/class/block/loop*/holders/*")
 	if err != nil {
-		return nil, fmt.Errorf("look for users of loop devices: %w", err)
+		return nil, fmt.Errorf("cannot list the holders of loop devices: %w", err)
 	}
 	for _, p := range holders {
 		users["/dev/"+path.Base(path.Dir(path.Dir(p)))] = true
 	}
-	// These directories also show the mounts of other namespaces, which are all that matter in a container.
+	// These directories also show mounts in other namespaces. In a container, those are the only mounts that
+	// matter.
 	for _, pattern := range []string{"/sys/fs/ext4/loop*", "/sys/fs/xfs/loop*"} {
 		mounted, err := h.Glob(ctx, pattern)
 		if err != nil {
-			return nil, fmt.Errorf("look for mounted loop devices: %w", err)
+			return nil, fmt.Errorf("cannot list mounted loop devices: %w", err)
 		}
 		for _, p := range mounted {
-			users[wholeDevice("/dev/"+path.Base(p))] = true
+			users[parentDevice("/dev/"+path.Base(p))] = true
 		}
 	}
 	mounts, err := h.ReadFile(ctx, "/proc/self/mountinfo")
 	if err != nil {
-		return nil, fmt.Errorf("look for mounted loop devices: %w", err)
+		return nil, fmt.Errorf("cannot list mounted loop devices: %w", err)
 	}
 	for line := range strings.SplitSeq(string(mounts), "\n") {
 		_, fields, _ := strings.Cut(line, " - ")
 		if f := strings.Fields(fields); len(f) >= 2 && strings.HasPrefix(f[1], "/dev/loop") {
-			users[wholeDevice(f[1])] = true
+			users[parentDevice(f[1])] = true
 		}
 	}
 	return users, nil
 }
 
-// wholeDevice is /dev/loop3 for /dev/loop3p1.
-func wholeDevice(dev string) string {
+// parentDevice strips the partition suffix: it returns /dev/loop3 for /dev/loop3p1.
+func parentDevice(dev string) string {
 	if i := strings.LastIndexByte(dev, 'p'); i > len("/dev/loop") {
 		return dev[:i]
 	}

@@ -12,21 +12,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// mountInfo has a line for each mounted file system.
+// mountInfo lists the mounted file systems, one per line.
 const mountInfo = "/proc/self/mountinfo"
 
-// listMounts gives the mount points; nil where the system does not tell.
+// listMounts returns the mount points, or nil if the system does not provide them.
 func listMounts(ctx context.Context, h hostio.Host) ([]string, error) {
 	data, err := h.ReadFile(ctx, mountInfo)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list mount points: %w", err)
+		return nil, fmt.Errorf("cannot list mount points: %w", err)
 	}
 	out := []string{}
 	for line := range strings.Lines(string(data)) {
-		// ID PARENT MAJOR:MINOR ROOT MOUNTPOINT …; blanks in paths are octal.
+		// The format is ID PARENT MAJOR:MINOR ROOT MOUNTPOINT ..., with whitespace in paths escaped in octal.
 		if f := strings.Fields(line); len(f) > 4 {
 			out = append(out, unescape.Replace(f[4]))
 		}
@@ -36,22 +36,23 @@ func listMounts(ctx context.Context, h hostio.Host) ([]string, error) {
 
 var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 
-// mountOf is the mount point of a directory's file system; empty for that of the root
-// directory, which is always there.
+// mountOf returns the mount point of the file system that contains dir. It returns "" for the root file
+// system, which is always mounted.
 func mountOf(dir string, mounts []string) string {
 	best := ""
 	for _, m := range mounts {
-		if m != "/" && (dir == m || strings.HasPrefix(dir, m+"/")) && len(m) > len(best) {
+		contains := dir == m || strings.HasPrefix(dir, m+"/")
+		if m != "/" && contains && len(m) > len(best) {
 			best = m
 		}
 	}
 	return best
 }
 
-// whileMounted returns the precondition for creating a file in the volume's pool: its file system
-// may have been unmounted since the scan, and a file beneath the mount point would be hidden by the
-// next mount. It returns nil for a pool on the root file system.
-func (v volume) whileMounted() func(context.Context, hostio.Host) error {
+// requireMounted returns the precondition for creating a file in the volume's pool. The pool's file system
+// may have been unmounted since the scan, and a file beneath the mount point would be hidden by the next
+// mount. It returns nil for a pool on the root file system.
+func (v volume) requireMounted() func(context.Context, hostio.Host) error {
 	if v.pool.Props[provider.KeyIdentity] == "" {
 		return nil
 	}
@@ -62,7 +63,7 @@ func (v volume) whileMounted() func(context.Context, hostio.Host) error {
 		}
 		dir := path.Dir(v.img)
 		if mount := mountOf(dir, mounts); v.pool.IdentityChanged(mount) {
-			return faultNotMounted(v.pool, dir, mount)
+			return notMountedError(v.pool, dir, mount)
 		}
 		return nil
 	}

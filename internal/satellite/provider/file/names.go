@@ -13,8 +13,8 @@ const (
 	imageSuffix   = ".img"
 	sidecarSuffix = ".img.holdfast"
 	partialSuffix = ".img.partial"
-	// maxName keeps the sidecar's name within the 255 bytes of a file name, with room
-	// for the temporary names that are used while a file is written.
+	// maxName keeps the sidecar's name within the 255-byte limit for file names, with room for the temporary
+	// names used while a file is written.
 	maxName = 200
 )
 
@@ -22,34 +22,37 @@ func imagePath(dir, name string) string   { return path.Join(dir, name+imageSuff
 func sidecarPath(dir, name string) string { return path.Join(dir, "."+name+sidecarSuffix) }
 func partialPath(dir, name string) string { return path.Join(dir, "."+name+partialSuffix) }
 
-// volumeOfImage is the volume's name for an image's file name.
+// volumeOfImage returns the volume name for the file name of an image.
 func volumeOfImage(file string) (string, bool) {
 	name, found := strings.CutSuffix(file, imageSuffix)
 	return name, found && name != "" && name[0] != '.'
 }
 
-// volumeOfSidecar is the volume's name for a sidecar's file name.
+// volumeOfSidecar returns the volume name for the file name of a sidecar.
 func volumeOfSidecar(file string) (string, bool) {
 	name, dotted := strings.CutPrefix(file, ".")
 	name, found := strings.CutSuffix(name, sidecarSuffix)
 	return name, dotted && found && name != ""
 }
 
-// dirOf is the pool's directory in its shortest form.
+// dirOf validates the pool's directory and returns its cleaned path.
 func dirOf(p provider.Pool) (string, error) {
 	if p.Backing == "" {
-		return "", faultNoBacking(p)
+		return "", noBackingError(p)
 	}
 	if !path.IsAbs(p.Backing) || strings.ContainsFunc(p.Backing, unicode.IsControl) {
-		return "", faultBadBacking(p)
+		return "", invalidBackingError(p)
 	}
 	if toolopt.SystemDirectory(p.Backing) {
-		return "", faultSystemDirectory(p)
+		return "", systemDirectoryError(p)
 	}
 	return path.Clean(p.Backing), nil
 }
 
-func validName(name string) bool {
-	return name != "" && len(name) <= maxName && name[0] != '.' && name[0] != '-' &&
+func isValidName(name string) bool {
+	if name == "" || len(name) > maxName {
+		return false
+	}
+	return name[0] != '.' && name[0] != '-' &&
 		!strings.ContainsFunc(name, func(r rune) bool { return r == '/' || unicode.IsControl(r) })
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// losetupBoth is what losetup 2.38 prints, and with quotes what 2.32 does.
-const losetupBoth = `{
+// losetupOutput contains a device as losetup 2.38 prints it, and a device with quoted values as 2.32 prints
+// it.
+const losetupOutput = `{
    "loopdevices": [
       {
          "name": "/dev/loop1",
@@ -44,7 +45,7 @@ const losetupBoth = `{
 `
 
 func TestParseLoops(t *testing.T) {
-	got, err := parseLoops([]byte(losetupBoth))
+	got, err := parseLoops([]byte(losetupOutput))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +64,7 @@ func TestParseLoops(t *testing.T) {
 	}
 	for _, bad := range []string{"{", `{"loopdevices":[7]}`, `{"loopdevices":[{"name":7}]}`, `{"loopdevices":[{"back-file":7}]}`} {
 		if _, err := parseLoops([]byte(bad)); err == nil {
-			t.Errorf("%q is no error", bad)
+			t.Errorf("%q was accepted, want an error", bad)
 		}
 	}
 }
@@ -89,14 +90,14 @@ func TestParseListing(t *testing.T) {
 	}
 	for _, bad := range []string{"x", "/d\t1\tf\t1\t8\t1\tn", "/d\tx\tf\t1\t8\t1\t1\tn"} {
 		if _, err := parseListing([]byte(bad)); err == nil {
-			t.Errorf("%q is no error", bad)
+			t.Errorf("%q was accepted, want an error", bad)
 		}
 	}
 }
 
-func TestComplaintsBelongToTheirDirectory(t *testing.T) {
+func TestErrorsByDirectory(t *testing.T) {
 	stderr := "find: '/a/b': No such file or directory\nfind: '/c/x.img': Input/output error\nfind: '/c/y.img': Input/output error\nfind: odd\n"
-	got := complaints(stderr, []string{"/a", "/a/b", "/c", "/d"})
+	got := errorsByDirectory(stderr, []string{"/a", "/a/b", "/c", "/d"})
 	want := map[string]string{"/a/b": "find: '/a/b': No such file or directory", "/c": "find: '/c/x.img': Input/output error"}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
@@ -135,7 +136,7 @@ func TestSidecar(t *testing.T) {
 }
 
 func FuzzParsers(f *testing.F) {
-	f.Add([]byte(losetupBoth))
+	f.Add([]byte(losetupOutput))
 	f.Add([]byte("/srv/pool\t1\tf\t2\t8\t65024\t101\t.x.img.holdfast\x00"))
 	f.Add([]byte("Type\next4 264212084 82637468 /srv/pool\n"))
 	f.Add([]byte(`{"uuid":"u","phase":"ready","size_kib":4}`))
@@ -153,7 +154,7 @@ func FuzzParsers(f *testing.F) {
 		if l, err := parseListing(data); err == nil {
 			for dir, entries := range l.entries {
 				if len(entries) > 0 && !strings.Contains(string(data), dir) {
-					t.Errorf("directory %q is made up", dir)
+					t.Errorf("directory %q does not occur in the input", dir)
 				}
 			}
 		}
@@ -164,37 +165,37 @@ func FuzzParsers(f *testing.F) {
 		}
 		var plain sidecar
 		if s, err := decodeSidecar(data); (err == nil) != (json.Unmarshal(data, &plain) == nil) || s != plain {
-			t.Errorf("the sidecar %+v is read as %+v, %v", plain, s, err)
+			t.Errorf("the sidecar %+v was decoded as %+v, %v", plain, s, err)
 		}
 		if s, err := parseSidecar(data); err == nil {
 			again, err := parseSidecar(s.file("/p").Data)
 			if err != nil || again != s {
-				t.Errorf("%+v is written as %+v, %v", s, again, err)
+				t.Errorf("round trip of %+v = %+v, %v", s, again, err)
 			}
 		}
 	})
 }
 
 func TestNames(t *testing.T) {
-	if n, is := volumeOfImage("rsc.meta_00000.img"); !is || n != "rsc.meta_00000" {
-		t.Errorf("image: %q %v", n, is)
+	if n, ok := volumeOfImage("rsc.meta_00000.img"); !ok || n != "rsc.meta_00000" {
+		t.Errorf("image: %q %v", n, ok)
 	}
-	if n, is := volumeOfSidecar(".rsc_00000.img.holdfast"); !is || n != "rsc_00000" {
-		t.Errorf("sidecar: %q %v", n, is)
+	if n, ok := volumeOfSidecar(".rsc_00000.img.holdfast"); !ok || n != "rsc_00000" {
+		t.Errorf("sidecar: %q %v", n, ok)
 	}
 	for _, other := range []string{".img", ".rsc_00000.img", "rsc_00000.raw", "img"} {
-		if n, is := volumeOfImage(other); is {
-			t.Errorf("%q is taken for the image of %q", other, n)
+		if n, ok := volumeOfImage(other); ok {
+			t.Errorf("%q was recognized as the image of %q", other, n)
 		}
 	}
 	for _, other := range []string{"rsc_00000.img.holdfast", "..img.holdfast-new", ".img.holdfast"} {
-		if n, is := volumeOfSidecar(other); is {
-			t.Errorf("%q is taken for the sidecar of %q", other, n)
+		if n, ok := volumeOfSidecar(other); ok {
+			t.Errorf("%q was recognized as the sidecar of %q", other, n)
 		}
 	}
-	for dev, whole := range map[string]string{"/dev/loop3": "/dev/loop3", "/dev/loop13p2": "/dev/loop13"} {
-		if got := wholeDevice(dev); got != whole {
-			t.Errorf("wholeDevice(%s) = %s", dev, got)
+	for dev, want := range map[string]string{"/dev/loop3": "/dev/loop3", "/dev/loop13p2": "/dev/loop13"} {
+		if got := parentDevice(dev); got != want {
+			t.Errorf("parentDevice(%s) = %s", dev, got)
 		}
 	}
 }

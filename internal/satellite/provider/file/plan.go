@@ -6,40 +6,37 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// Crash analysis. A volume is made in these steps, each durable or harmless to do
-// again; the columns say what a scan finds when the node stops right after it.
+// Crash safety. A volume is created in the following steps, each of which is durable or safe to repeat. The
+// columns show what a scan finds if the node crashes right after the step.
 //
-//	step                         sidecar     image          next plan
-//	1 write sidecar, exclusive   reserved    –              goes on with 2
-//	2 write image, exclusive     reserved    empty          goes on with 3
-//	3 write sidecar              allocating  empty          goes on with 4
-//	4 truncate or fallocate      allocating  any size       goes on with 4
-//	5 sync image                 allocating  full           goes on with 4
-//	6 write sidecar              ready       full, durable  goes on with 7
-//	7 losetup                    ready       attached       is content
+//	step                        sidecar     image          next plan
+//	1 write sidecar, exclusive  reserved    missing        continues with 2
+//	2 write image, exclusive    reserved    empty          continues with 3
+//	3 write sidecar             allocating  empty          continues with 4
+//	4 truncate or fallocate     allocating  any size       continues with 4
+//	5 sync image                allocating  full           continues with 4
+//	6 write sidecar             ready       full, durable  continues with 7
+//	7 losetup                   ready       attached       is empty
 //
-// Somebody else's file cannot slip in: 1 and 2 fail where the path is taken, and
-// under "reserved" an image that is not empty is not ours, so nothing that holds
-// data is ever adopted. Step 4 never cuts (truncate has ">", fallocate cannot). A
-// power loss may undo 4 up to the end of 5, which "allocating" expects; after 6 a
-// shorter image has been cut by somebody, and a missing one was removed: data is
-// lost and nobody but the user can decide what to do.
+// A foreign file cannot be mistaken for the image. Steps 1 and 2 fail if the path exists, and in the
+// "reserved" phase a non-empty image counts as foreign, so a file that holds data is never adopted. Step 4
+// never shrinks a file: truncate is called with ">", and fallocate cannot shrink. A power loss may undo step 4
+// until step 5 has completed, which the "allocating" phase allows for. After step 6, an image that is too short
+// or missing was truncated or removed externally. Data is then lost, and only the user can decide what to do.
 //
-// Before "ready" an image holds no data, so a volume that does not fit any more is
-// cleared away again.
+// Before the "ready" phase an image holds no data, so a volume that no longer fits in the pool is removed again.
 //
-// Growing repeats 4 to 6 with the new size and then tells the loop device. The
-// sidecar keeps the old size until the new one is durable.
+// Growing repeats steps 4 to 6 with the new size and then updates the loop device. The sidecar keeps the old
+// size until the new size is durable.
 //
-// Deleting detaches first and alone (see delete.go), then removes image before
-// sidecar, so that no image is ever without its owner's name.
+// Deleting first detaches the loop device in a separate round (see PlanDelete). It then removes the image
+// before the sidecar, so that an image never exists without a record of its owner.
 //
-// Loop devices have no identity beyond their backing file, so between a scan and
-// "losetup --set-capacity /dev/loopN" another program may detach and reuse N. The
-// command then makes that device as large as its own file: harmless. The same race
-// in "losetup --detach" is confined by the kernel to devices that nobody uses.
+// A loop device is identified only by its backing file. Between a scan and "losetup --set-capacity /dev/loopN",
+// another process may therefore detach and reuse N. The command then resizes that device to match its own file,
+// which is harmless. For "losetup --detach", the kernel limits the same race to devices that are not in use.
 
-// Plan brings a volume nearer to what is wanted.
+// Plan implements provider.Provider.
 func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	v, err := newVolume(pool, want)
 	if err != nil {
@@ -49,36 +46,37 @@ func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider
 		if state.Err != nil {
 			return nil, state.Err
 		}
-		if err := v.fits(state, v.sizeKiB); err != nil {
+		if err := v.checkSpace(state, v.sizeKiB); err != nil {
 			return nil, err
 		}
 		return v.create(state), nil
 	}
-	if takes, err := want.ShouldTakeOver(have); takes || err != nil {
-		return v.takeOver(have, takes), err
+	if takeOver, err := want.ShouldTakeOver(have); takeOver || err != nil {
+		return v.takeOverSteps(have, takeOver), err
 	}
-	im, err := v.own(have)
+	im, err := v.checkOwnership(have)
 	if err != nil {
 		return nil, err
 	}
-	if im.Phase == phaseReady && im.Kind == "" && v.MayCreate && im.deletedLoop() == nil {
-		// The deletion was taken back between the removal of the image and the sidecar's.
+	imageRemoved := im.Phase == phaseReady && im.Kind == "" && im.deletedLoop() == nil
+	if imageRemoved && v.MayCreate {
+		// A deletion was canceled after the image was removed but before the sidecar was.
 		im.Phase = phaseAllocating
 	}
 	if im.Phase != phaseReady {
-		return v.finish(state, im)
+		return v.resumeCreation(state, im)
 	}
-	return v.tend(state, im)
+	return v.reconcileReady(state, im)
 }
 
-// volume is a wanted volume with its paths.
+// volume is the desired state of a volume, with its file paths.
 type volume struct {
 	provider.Volume
-	pool    provider.Pool
-	sizeKiB int64 // rounded up
-	img     string
-	side    string
-	partial string // where a full copy is written until it is complete
+	pool        provider.Pool
+	sizeKiB     int64 // Rounded up to granularityKiB.
+	img         string
+	sidecarFile string
+	partial     string // The temporary file of an incomplete full copy.
 }
 
 func newVolume(pool provider.Pool, want provider.Volume) (volume, error) {
@@ -87,101 +85,101 @@ func newVolume(pool provider.Pool, want provider.Volume) (volume, error) {
 		return volume{}, err
 	}
 	switch {
-	case !validName(want.Name):
-		return volume{}, faultBadVolume(want, fmt.Sprintf("the name %q cannot be a file name", want.Name))
+	case !isValidName(want.Name):
+		return volume{}, invalidVolumeError(want, fmt.Sprintf("%q is not a valid file name", want.Name))
 	case want.UUID == "":
-		return volume{}, faultBadVolume(want, "it has no UUID")
+		return volume{}, invalidVolumeError(want, "it has no UUID")
 	case want.SizeKiB < 0:
-		return volume{}, faultBadVolume(want, fmt.Sprintf("its size is %d KiB", want.SizeKiB))
+		return volume{}, invalidVolumeError(want, fmt.Sprintf("its size is %d KiB", want.SizeKiB))
 	}
 	return volume{Volume: want, pool: pool, sizeKiB: max(roundUpKiB(want.SizeKiB), granularityKiB),
-		img: imagePath(dir, want.Name), side: sidecarPath(dir, want.Name), partial: partialPath(dir, want.Name)}, nil
+		img: imagePath(dir, want.Name), sidecarFile: sidecarPath(dir, want.Name), partial: partialPath(dir, want.Name)}, nil
 }
 
-// own makes sure that what is there is this volume.
-func (v volume) own(have *provider.Observed) (image, error) {
+// checkOwnership returns the observed image if it belongs to this volume, and an error otherwise.
+func (v volume) checkOwnership(have *provider.Observed) (image, error) {
 	im, err := imageOf(have)
 	switch {
 	case err != nil:
 		return im, err
 	case im.BadSidecar != "":
-		return im, faultBadSidecar(v.img, v.side, im.BadSidecar)
+		return im, invalidSidecarError(v.img, v.sidecarFile, im.BadSidecar)
 	case have.UUID == "" && im.Kind == "" && im.deletedLoop() != nil:
-		return im, faultOrphanLoop(v.img, im.deletedLoop().Device)
+		return im, orphanLoopError(v.img, im.deletedLoop().Device)
 	case have.UUID == "":
-		return im, faultForeign(v.img, "there is no sidecar "+v.side+", so Holdfast did not make it")
+		return im, foreignFileError(v.img, "there is no sidecar "+v.sidecarFile+", so Holdfast did not create it")
 	case have.UUID != v.UUID:
-		return im, faultOtherUUID(v.img, v.side, have, v.Volume)
+		return im, uuidMismatchError(v.img, v.sidecarFile, have, v.Volume)
 	case im.Kind != "" && im.Kind != "f":
-		return im, faultForeign(v.img, "it is not a regular file")
+		return im, foreignFileError(v.img, "it is not a regular file")
 	case im.Phase == phaseReserved && im.Kind != "" && im.Bytes != 0:
-		return im, faultForeign(v.img, "it appeared before Holdfast made its own image of that name")
+		return im, foreignFileError(v.img, "it appeared before Holdfast created its own image of that name")
 	}
 	return im, nil
 }
 
-// finish goes on with a volume that has never been complete.
-func (v volume) finish(state provider.PoolState, im image) ([]provider.Step, error) {
+// resumeCreation continues creating a volume that has never been complete.
+func (v volume) resumeCreation(state provider.PoolState, im image) ([]provider.Step, error) {
 	if len(im.Loops) > 0 {
-		return nil, faultOddLoop(v.img, im.Loops[0].Device, "it is not complete yet")
+		return nil, unexpectedLoopError(v.img, im.Loops[0].Device, "the image is not complete yet")
 	}
 	if state.Err != nil {
 		return nil, state.Err
 	}
-	if v.fits(state, v.sizeKiB-im.Bytes/1024) != nil || freeKiB(state) < sidecarKiB {
-		return v.clear(im), nil
+	if v.checkSpace(state, v.sizeKiB-im.Bytes/1024) != nil || freeKiB(state) < sidecarKiB {
+		return v.removeUnfinished(im), nil
 	}
 	var steps []provider.Step
 	if im.Kind == "" && im.Phase == phaseAllocating {
-		// Back to "reserved", under which no file that appears meanwhile is adopted.
+		// Return to the "reserved" phase, in which a file that appears in the meantime is not adopted.
 		im.Phase = phaseReserved
-		steps = append(steps, v.mark(phaseReserved, 0))
+		steps = append(steps, v.writeSidecar(phaseReserved, 0))
 	}
 	return append(steps, v.complete(state, im)...), nil
 }
 
-// clear removes what was begun and cannot be finished.
-func (v volume) clear(im image) []provider.Step {
+// removeUnfinished removes a partially created volume that cannot be completed.
+func (v volume) removeUnfinished(im image) []provider.Step {
 	var steps []provider.Step
 	if im.Kind != "" {
 		steps = append(steps, provider.Step{Remove: v.img, Effect: provider.EffectDestroy,
-			Why: "clear away the unfinished image, for the pool is full"})
+			Why: "remove the unfinished image because the pool is full"})
 	}
-	return append(steps, provider.Step{Remove: v.side, Effect: provider.EffectDestroy,
-		Why: "give up the name of the unfinished volume"})
+	return append(steps, provider.Step{Remove: v.sidecarFile, Effect: provider.EffectDestroy,
+		Why: "remove the sidecar of the unfinished volume"})
 }
 
-// tend keeps a complete volume attached and large enough.
-func (v volume) tend(state provider.PoolState, im image) ([]provider.Step, error) {
+// reconcileReady attaches and grows a complete volume as necessary.
+func (v volume) reconcileReady(state provider.PoolState, im image) ([]provider.Step, error) {
 	if a := im.deletedLoop(); a != nil {
-		return nil, faultDetached(v.img, a.Device)
+		return nil, imageReplacedError(v.img, a.Device)
 	}
 	switch {
 	case im.Kind == "":
-		return nil, faultLost(v.img)
+		return nil, missingImageError(v.img)
 	case im.Bytes/1024 < im.SizeKiB:
-		return nil, faultCut(v.img, im)
+		return nil, truncatedImageError(v.img, im)
 	case len(im.Loops) > 1:
-		return nil, faultManyLoops(v.img, im.Loops)
-	case len(im.Loops) == 1 && im.Loops[0].Part:
-		return nil, faultOddLoop(v.img, im.Loops[0].Device, "the loop device shows a part of the image or is read-only")
+		return nil, multipleLoopsError(v.img, im.Loops)
+	case len(im.Loops) == 1 && im.Loops[0].Restricted:
+		return nil, unexpectedLoopError(v.img, im.Loops[0].Device, "the loop device covers only part of the image or is read-only")
 	}
 	var steps []provider.Step
 	if v.sizeKiB > im.SizeKiB {
 		if state.Err != nil {
 			return nil, state.Err
 		}
-		if err := v.fits(state, v.sizeKiB-im.Bytes/1024); err != nil {
+		if err := v.checkSpace(state, v.sizeKiB-im.Bytes/1024); err != nil {
 			return nil, err
 		}
 		steps = append(steps, v.allocate(im.SizeKiB)...)
 	}
 	dev := im.device()
 	switch {
-	case dev == nil || dev.Leaving:
+	case dev == nil || dev.AutoClear:
 		steps = append(steps, v.attach(state))
 	case dev.SizeKiB < v.sizeKiB:
-		steps = append(steps, v.enlarge(dev.Device))
+		steps = append(steps, v.resizeLoop(dev.Device))
 	}
 	return steps, nil
 }

@@ -7,19 +7,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// Provider drives FILE and FILE_THIN pools.
+// Provider manages FILE and FILE_THIN pools.
 type Provider struct{}
 
 var _ provider.Provider = Provider{}
 
-// New makes the provider.
+// New returns the file provider.
 func New() Provider { return Provider{} }
 
-// granularityKiB is what image sizes are rounded up to, so that a loop device with
-// 4 KiB sectors shows all of its image.
+// granularityKiB is the unit to which image sizes are rounded up, so that a loop device with 4 KiB sectors
+// covers the entire image.
 const granularityKiB = 4
 
-// Kinds lists FILE and FILE_THIN.
+// Kinds returns FILE and FILE_THIN.
 func (Provider) Kinds() []provider.Kind {
 	tools := []provider.Tool{{Name: "losetup", Argv: []string{"losetup", "--version"}, Version: regexp.MustCompile(`(\d+\.\d+(\.\d+)?)`), Package: "util-linux"}}
 	return []provider.Kind{{Kind: v1.ProviderKindFile, Tools: tools}, {Kind: v1.ProviderKindFileThin, Tools: tools}}

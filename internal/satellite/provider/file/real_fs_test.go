@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-// mountReal makes a file system in an image and mounts it for one test.
+// mountReal creates a file system in an image and mounts it for the duration of the test.
 func mountReal(t *testing.T, kind string, mkfs ...string) string {
 	t.Helper()
 	needLoops(t)
@@ -75,7 +75,7 @@ func TestRealFileSystems(t *testing.T) {
 	}
 }
 
-// snapshot takes one and checks that it keeps what the volume was.
+// snapshot takes a snapshot and checks that it preserves the volume's content.
 func (p *realPool) snapshot() {
 	t := p.t
 	t.Helper()
@@ -105,16 +105,16 @@ func (p *realPool) snapshot() {
 	if again, err := New().PlanSnapshot(p.pool, state, volume0(1024), from, snap, &have); err != nil || len(again) != 0 {
 		t.Errorf("second plan = %v, %v", again, err)
 	}
-	// After a restart of the host the volume is attached again, and what is on it wants the
-	// sectors that it was made on.
+	// After a reboot the volume is attached again, and its content requires the sector size that it was
+	// created with.
 	command(t, "losetup", "--detach", d.Path)
 	p.converge(volume0(1024), false)
 	if _, d = p.scan(); command(t, "blockdev", "--getss", d.Path) != "512" {
-		t.Error("a volume with a snapshot has other sectors when it is attached again")
+		t.Error("the sector size of a volume with a snapshot changed when it was reattached")
 	}
-	gone, err := New().PlanDelete(p.pool, snap, &have)
-	if err != nil || len(gone) != 2 {
-		t.Fatalf("deletion of the snapshot = %v, %v", gone, err)
+	deleteSteps, err := New().PlanDelete(p.pool, snap, &have)
+	if err != nil || len(deleteSteps) != 2 {
+		t.Fatalf("deletion of the snapshot = %v, %v", deleteSteps, err)
 	}
 	p.converge(volume0(1024), true)
 }
@@ -122,10 +122,10 @@ func (p *realPool) snapshot() {
 func TestRealFullPool(t *testing.T) {
 	p := newRealPool(t, v1.ProviderKindFile, mountReal(t, "ext4", "mkfs.ext4", "-q"))
 	_, err := p.plan(volume0(1<<20), false)
-	if f, is := apierror.As(err); !is || f.Code != v1.FailNotEnoughFreeSpace {
+	if f, ok := apierror.As(err); !ok || f.Code != v1.FailNotEnoughFreeSpace {
 		t.Fatalf("too large: %v", err)
 	}
-	// The file system fills up between the plan and its steps.
+	// The file system fills up between planning and execution.
 	steps, err := p.plan(volume0(200<<10), false)
 	if err != nil {
 		t.Fatal(err)
@@ -143,14 +143,14 @@ func TestRealFullPool(t *testing.T) {
 	}
 	steps, err = p.plan(volume0(200<<10), false)
 	if err != nil || len(steps) == 0 {
-		t.Fatalf("plan = %v, %v, want the rest cleared away", steps, err)
+		t.Fatalf("plan = %v, %v, want steps that remove the unfinished volume", steps, err)
 	}
 	for _, s := range steps {
 		if err := provider.Execute(t.Context(), p.h, s); err != nil {
 			t.Fatal(err)
 		}
 	}
-	p.wantFault(volume0(200<<10), false)
+	p.wantError(volume0(200<<10), false)
 	left, err := filepath.Glob(filepath.Join(p.pool.Backing, "*rsc*"))
 	hidden, herr := filepath.Glob(filepath.Join(p.pool.Backing, ".*rsc*"))
 	if err != nil || herr != nil || len(left)+len(hidden) != 0 {

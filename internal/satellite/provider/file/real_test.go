@@ -18,14 +18,14 @@ import (
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-// realPool is a pool on the machine that runs the test.
+// realPool is a pool on the host that runs the test.
 type realPool struct {
 	t    *testing.T
 	h    *oshost.Host
 	pool provider.Pool
 }
 
-// needLoops skips where the kernel has no loop devices for us.
+// needLoops skips the test if loop devices are unavailable.
 func needLoops(t *testing.T) {
 	t.Helper()
 	tools.Need(t, "losetup", "find", "df", "fallocate", "truncate", "sync")
@@ -35,15 +35,14 @@ func needLoops(t *testing.T) {
 	}
 	out, err := exec.Command("losetup", "--find", "--show", probe).CombinedOutput()
 	if err != nil {
-		t.Skipf("no loop devices here: %s", out)
+		t.Skipf("loop devices are unavailable: %s", out)
 	}
 	if out, err := exec.Command("losetup", "--detach", strings.TrimSpace(string(out))).CombinedOutput(); err != nil {
 		t.Fatalf("detach probe: %s", out)
 	}
 }
 
-// newRealPool makes a pool of a directory and sees to it that none of its images
-// stays attached, whatever happens to the test.
+// newRealPool returns a pool for a directory. All of its images are detached when the test ends.
 func newRealPool(t *testing.T, kind v1.ProviderKind, dir string) *realPool {
 	t.Helper()
 	t.Cleanup(func() { detachBelow(t, dir) })
@@ -109,14 +108,14 @@ func (p *realPool) converge(want provider.Volume, remove bool) {
 			}
 		}
 	}
-	p.t.Fatal("no fixpoint")
+	p.t.Fatal("the plan does not converge")
 }
 
-func (p *realPool) wantFault(want provider.Volume, remove bool) {
+func (p *realPool) wantError(want provider.Volume, remove bool) {
 	p.t.Helper()
 	steps, err := p.plan(want, remove)
-	if _, is := apierror.As(err); !is || len(steps) != 0 {
-		p.t.Errorf("plan = %v, %v, want a fault", steps, err)
+	if _, ok := apierror.As(err); !ok || len(steps) != 0 {
+		p.t.Errorf("plan = %v, %v, want an API error", steps, err)
 	}
 }
 
@@ -130,10 +129,10 @@ func command(t *testing.T, argv ...string) string {
 }
 
 func volume0(sizeKiB int64) provider.Volume {
-	return provider.Volume{UUID: ours, Name: "rsc_00000", SizeKiB: sizeKiB}
+	return provider.Volume{UUID: testUUID, Name: "rsc_00000", SizeKiB: sizeKiB}
 }
 
-func TestRealLife(t *testing.T) {
+func TestRealLifecycle(t *testing.T) {
 	needLoops(t)
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindFile, v1.ProviderKindFileThin} {
 		t.Run(string(kind), func(t *testing.T) {
@@ -157,19 +156,19 @@ func TestRealLife(t *testing.T) {
 				t.Errorf("grown device has %s bytes", size)
 			}
 
-			command(t, "losetup", "--detach", d.Path) // what a reboot does
+			command(t, "losetup", "--detach", d.Path) // Simulate a reboot.
 			p.converge(volume0(4096), false)
 			if _, d = p.scan(); readDevice(t, d.Path, 8) != "precious" {
-				t.Error("data is gone")
+				t.Error("the data was lost")
 			}
 			other := volume0(4096)
 			other.UUID = "other"
-			p.wantFault(other, false)
-			p.wantFault(other, true)
+			p.wantError(other, false)
+			p.wantError(other, true)
 
 			p.converge(volume0(4096), true)
 			if _, d = p.scan(); d != nil {
-				t.Errorf("deleted, but still there: %+v", d)
+				t.Errorf("the deleted volume still exists: %+v", d)
 			}
 			entries, err := os.ReadDir(p.pool.Backing)
 			if err != nil || len(entries) != 0 {
@@ -179,7 +178,7 @@ func TestRealLife(t *testing.T) {
 	}
 }
 
-func TestRealAccidents(t *testing.T) {
+func TestRealExternalChanges(t *testing.T) {
 	needLoops(t)
 	start := func(t *testing.T) (*realPool, string, string) {
 		p := newRealPool(t, v1.ProviderKindFileThin, t.TempDir())
@@ -192,7 +191,7 @@ func TestRealAccidents(t *testing.T) {
 		if err := os.Remove(img); err != nil {
 			t.Fatal(err)
 		}
-		p.wantFault(volume0(1024), false)
+		p.wantError(volume0(1024), false)
 		p.converge(volume0(1024), true)
 	})
 	t.Run("image replaced while attached", func(t *testing.T) {
@@ -203,19 +202,19 @@ func TestRealAccidents(t *testing.T) {
 		if err := os.WriteFile(img, make([]byte, 1<<20), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		p.wantFault(volume0(1024), false)
-		p.wantFault(volume0(1024), true)
+		p.wantError(volume0(1024), false)
+		p.wantError(volume0(1024), true)
 	})
 	t.Run("two loop devices", func(t *testing.T) {
 		p, _, img := start(t)
 		second := command(t, "losetup", "--find", "--show", img)
-		p.wantFault(volume0(1024), false)
+		p.wantError(volume0(1024), false)
 		command(t, "losetup", "--detach", second)
 		if steps, err := p.plan(volume0(1024), false); err != nil || len(steps) != 0 {
-			t.Errorf("after the second one is gone: %v, %v", steps, err)
+			t.Errorf("after detaching the second device: %v, %v", steps, err)
 		}
 	})
-	t.Run("detached while a program has it open", func(t *testing.T) {
+	t.Run("detached while a process has it open", func(t *testing.T) {
 		p, dev, img := start(t)
 		f, err := os.Open(dev)
 		if err != nil {
@@ -229,11 +228,11 @@ func TestRealAccidents(t *testing.T) {
 		if err := provider.Execute(t.Context(), p.h, steps[0]); err != nil {
 			t.Fatal(err)
 		}
-		p.wantFault(volume0(1024), true)
+		p.wantError(volume0(1024), true)
 		if _, err := os.Stat(img); err != nil {
 			t.Errorf("image of a device in use: %v", err)
 		}
-		p.converge(volume0(1024), false) // taken back before the last user left
+		p.converge(volume0(1024), false) // Cancel the deletion before the last user closes the device.
 		f.Close()
 		if _, d := p.scan(); d == nil || d.Path != dev {
 			t.Errorf("device = %+v, want %s to stay", d, dev)
@@ -245,8 +244,8 @@ func TestRealAccidents(t *testing.T) {
 		if err := os.WriteFile(img, []byte("foreign"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		p.wantFault(volume0(1024), false)
-		p.wantFault(volume0(1024), true)
+		p.wantError(volume0(1024), false)
+		p.wantError(volume0(1024), true)
 		if data, err := os.ReadFile(img); err != nil || string(data) != "foreign" {
 			t.Errorf("foreign file = %q, %v", data, err)
 		}
@@ -264,14 +263,14 @@ func TestRealAccidents(t *testing.T) {
 		p.converge(volume0(1024), false)
 		p.converge(volume0(1024), true)
 	})
-	t.Run("missing directory beside a good one", func(t *testing.T) {
+	t.Run("missing directory next to a valid directory", func(t *testing.T) {
 		p := newRealPool(t, v1.ProviderKindFile, t.TempDir())
 		bad := provider.Pool{Name: "bad", Kind: v1.ProviderKindFile, Backing: filepath.Join(p.pool.Backing, "no")}
 		obs, err := New().Scan(t.Context(), p.h, []provider.Pool{bad, p.pool})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, is := apierror.As(obs.Pools["bad"].Err); !is || obs.Pools["p"].Err != nil {
+		if _, ok := apierror.As(obs.Pools["bad"].Err); !ok || obs.Pools["p"].Err != nil {
 			t.Errorf("pools = %+v", obs.Pools)
 		}
 	})

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Scan observes all pools with three commands (find, df, losetup), however many
-// volumes there are; sidecars and sizes of loop devices are read as files.
+// Scan inspects all pools with three commands (find, df and losetup), regardless of the number of volumes.
+// Sidecars and the sizes of loop devices are read directly from files.
 func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{Pools: map[string]provider.PoolState{}, Devices: map[string]map[string]provider.Observed{}}
 	dirs := map[string]string{}
@@ -34,7 +34,7 @@ func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) 
 	if len(all) == 0 {
 		return obs, nil
 	}
-	s := &scan{images: map[string]map[string]*found{}}
+	s := &scan{images: map[string]map[string]*scannedImage{}}
 	if err := s.observe(ctx, h, all); err != nil {
 		return provider.Observation{}, err
 	}
@@ -47,13 +47,13 @@ func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) 
 	return obs, nil
 }
 
-// found is one volume, as its directory shows it.
-type found struct {
+// scannedImage is one volume as found in its directory.
+type scannedImage struct {
 	image
 	uuid      string
 	allocated int64
 	dev, ino  uint64
-	// err is why the state of the image or of one of its loop devices is unknown.
+	// err is set if the state of the image or of one of its loop devices is unknown.
 	err error
 }
 
@@ -62,13 +62,13 @@ type scan struct {
 	space map[string]fileSystem
 	// mounts are the mount points of the node.
 	mounts []string
-	// images by directory and volume name.
-	images map[string]map[string]*found
+	// images is keyed by directory and volume name.
+	images map[string]map[string]*scannedImage
 }
 
 func (s *scan) observe(ctx context.Context, h hostio.Host, dirs []string) (err error) {
-	// Loop devices come first: an image is never removed while it is attached, so
-	// one that is listed afterwards has at least the attachments seen here.
+	// List the loop devices first. An image is never removed while it is attached, so an image that is listed
+	// afterward has at least the attachments seen here.
 	loops, err := listLoops(ctx, h)
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func (s *scan) observe(ctx context.Context, h hostio.Host, dirs []string) (err e
 		return err
 	}
 	for dir, entries := range s.list.entries {
-		s.images[dir] = make(map[string]*found, len(entries)/2)
+		s.images[dir] = make(map[string]*scannedImage, len(entries)/2)
 		if err := s.addEntries(ctx, h, dir, entries); err != nil {
 			return err
 		}
@@ -96,10 +96,10 @@ func (s *scan) observe(ctx context.Context, h hostio.Host, dirs []string) (err e
 	return s.addLoops(ctx, h, loops, users)
 }
 
-func (s *scan) at(dir, name string) *found {
+func (s *scan) imageAt(dir, name string) *scannedImage {
 	f := s.images[dir][name]
 	if f == nil {
-		f = &found{}
+		f = &scannedImage{}
 		s.images[dir][name] = f
 	}
 	return f
@@ -107,14 +107,14 @@ func (s *scan) at(dir, name string) *found {
 
 func (s *scan) addEntries(ctx context.Context, h hostio.Host, dir string, entries []entry) error {
 	for _, e := range entries {
-		if name, is := volumeOfSidecar(e.name); is {
+		if name, ok := volumeOfSidecar(e.name); ok {
 			if err := readSidecar(ctx, h, path.Join(dir, e.name), s, dir, name); err != nil {
 				return err
 			}
 			continue
 		}
-		if name, is := volumeOfImage(e.name); is {
-			f := s.at(dir, name)
+		if name, ok := volumeOfImage(e.name); ok {
+			f := s.imageAt(dir, name)
 			f.Kind, f.Bytes, f.allocated, f.dev, f.ino = e.kind, e.bytes, e.allocated, e.dev, e.ino
 			if e.unreadable {
 				f.err = provider.UnparsableError("find", path.Join(dir, e.name))
@@ -127,12 +127,12 @@ func (s *scan) addEntries(ctx context.Context, h hostio.Host, dir string, entrie
 func readSidecar(ctx context.Context, h hostio.Host, file string, s *scan, dir, name string) error {
 	data, err := h.ReadFile(ctx, file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // removed since the listing
+		return nil // It was removed after the listing.
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	f := s.at(dir, name)
+	f := s.imageAt(dir, name)
 	var sc sidecar
 	if err == nil {
 		sc, err = parseSidecar(data)
@@ -145,12 +145,12 @@ func readSidecar(ctx context.Context, h hostio.Host, file string, s *scan, dir, 
 	return nil
 }
 
-// addLoops gives each image its loop devices. The inode decides, because the path
-// that the kernel shows is another one where the pool directory is a symbolic
-// link; the path is what is left for a file that was deleted.
+// addLoops assigns the loop devices to their images. It matches by inode, because the kernel reports a
+// different path if the pool directory is a symbolic link. For a deleted file, only the path is left to
+// match.
 func (s *scan) addLoops(ctx context.Context, h hostio.Host, loops []loopDevice, users map[string]bool) error {
 	type key struct{ dev, ino uint64 }
-	byInode := map[key][]*found{}
+	byInode := map[key][]*scannedImage{}
 	for _, images := range s.images {
 		for _, f := range images {
 			if f.Kind == "f" && f.err == nil {
@@ -166,12 +166,12 @@ func (s *scan) addLoops(ctx context.Context, h hostio.Host, loops []loopDevice, 
 		}
 		if len(owners) == 0 && l.NoInode {
 			// It may be attached to any image under another path.
-			return fmt.Errorf("parse losetup output: the backing file of %s cannot be identified", l.Name)
+			return fmt.Errorf("cannot parse losetup output: the backing file of %s cannot be identified", l.Name)
 		}
 		if len(owners) == 0 {
 			continue
 		}
-		a, err := attached(ctx, h, l, users)
+		a, err := inspectLoop(ctx, h, l, users)
 		if err != nil {
 			return err
 		}
@@ -186,45 +186,45 @@ func (s *scan) addLoops(ctx context.Context, h hostio.Host, loops []loopDevice, 
 	return nil
 }
 
-// byPath finds the volume whose image a loop device was attached to by its path;
-// replaced tells that the file there now is another one, or none.
-func (s *scan) byPath(l loopDevice) (owners []*found, replaced bool) {
+// byPath finds the volume of a loop device by the path of its backing file. replaced reports that the path
+// now refers to a different file, or to none.
+func (s *scan) byPath(l loopDevice) (owners []*scannedImage, replaced bool) {
 	file, deleted := l.backing()
-	images, ours := s.images[path.Dir(file)]
+	images, inPool := s.images[path.Dir(file)]
 	name, isImage := volumeOfImage(path.Base(file))
-	if !ours || !isImage {
+	if !inPool || !isImage {
 		return nil, false
 	}
 	f := images[name]
 	if f == nil {
 		if !deleted {
-			return nil, false // made and attached since the listing
+			return nil, false // It was created and attached after the listing.
 		}
-		f = s.at(path.Dir(file), name)
+		f = s.imageAt(path.Dir(file), name)
 	}
-	return []*found{f}, deleted || f.ino != uint64(l.BackIno)
+	return []*scannedImage{f}, deleted || f.ino != uint64(l.BackIno)
 }
 
 func (s *scan) poolState(p provider.Pool, dir string) provider.PoolState {
 	_, exists := s.list.entries[dir]
-	complaint := s.list.complaints[dir]
+	problem := s.list.problems[dir]
 	fsys, measured := s.space[dir]
-	st := provider.PoolState{Space: fsys.space, Identity: mountOf(dir, s.mounts), FullCopyReason: noReflink(fsys.kind), Notes: map[string]string{noteFileSystem: fsys.kind,
+	st := provider.PoolState{Space: fsys.space, Identity: mountOf(dir, s.mounts), FullCopyReason: noReflinkReason(fsys.kind), Notes: map[string]string{noteFileSystem: fsys.kind,
 		noteFree: strconv.FormatInt(fsys.space.FreeKiB, 10)}}
 	if !isThin(p) {
-		st.Space.FreeKiB = promisable(fsys.space.FreeKiB)
+		st.Space.FreeKiB = maxVolumeKiB(fsys.space.FreeKiB)
 	}
 	switch {
 	case s.mounts != nil && p.IdentityChanged(st.Identity):
-		st.Err = faultNotMounted(p, dir, st.Identity)
-	case exists && complaint != "":
-		st.Err = faultUnreadable(p, dir, complaint)
+		st.Err = notMountedError(p, dir, st.Identity)
+	case exists && problem != "":
+		st.Err = unreadableDirectoryError(p, dir, problem)
 	case !exists:
-		st.Err = faultNoDirectory(p, dir)
+		st.Err = missingDirectoryError(p, dir)
 	case !measured:
-		st.Err = faultUnreadable(p, dir, "df says nothing about it")
-	case !isThin(p) && !canAllocate(fsys.kind):
-		st.Err = faultNoFallocate(p, fsys.kind)
+		st.Err = unreadableDirectoryError(p, dir, "df did not report it")
+	case !isThin(p) && !canPreallocate(fsys.kind):
+		st.Err = noFallocateError(p, fsys.kind)
 	}
 	return st
 }
@@ -236,16 +236,17 @@ func (s *scan) devices(pool, dir string) map[string]provider.Observed {
 			out[name] = provider.Observed{Pool: pool, Name: name, UUID: f.uuid, UUIDUnknown: f.uuid == "", Err: f.err}
 			continue
 		}
-		if f.Kind == "" && f.uuid == "" && f.BadSidecar == "" && len(f.Loops) == 0 {
+		hasSidecar := f.uuid != "" || f.BadSidecar != ""
+		if f.Kind == "" && !hasSidecar && len(f.Loops) == 0 {
 			continue
 		}
 		o := provider.Observed{Pool: pool, Name: name, UUID: f.uuid, SizeKiB: f.Bytes / 1024,
-			AllocatedKiB: f.allocated / 1024, Private: &f.image, UUIDUnknown: f.BadSidecar != "", Remnant: f.remnant()}
+			AllocatedKiB: f.allocated / 1024, Private: &f.image, UUIDUnknown: f.BadSidecar != "", Remnant: f.isRemnant()}
 		if d := f.device(); d != nil {
 			o.Path, o.SizeKiB = d.Device, d.SizeKiB
 		}
 		o.Open = f.openLoop() != nil
-		if f.unmarked() {
+		if f.isUntagged() {
 			o.Notes = map[string]string{provider.NoteUntagged: "true"}
 		}
 		out[name] = o

@@ -45,7 +45,7 @@ func (n *node) plan(name string, remove bool) ([]provider.Step, error) {
 	if d, found := devices[name]; found {
 		have = &d
 	}
-	want := provider.Volume{UUID: ours, Name: name, SizeKiB: 1024}
+	want := provider.Volume{UUID: testUUID, Name: name, SizeKiB: 1024}
 	if remove {
 		return New().PlanDelete(n.pool, want, have)
 	}
@@ -72,25 +72,25 @@ func (n *node) execute(steps []provider.Step) {
 	}
 }
 
-func (n *node) wantFault(name string, remove bool, code v1.Code) {
+func (n *node) wantError(name string, remove bool, code v1.Code) {
 	n.t.Helper()
 	steps, err := n.plan(name, remove)
-	if f, is := apierror.As(err); !is || f.Code != code || len(steps) != 0 {
-		n.t.Errorf("plan (remove %v) = %v, %v, want a fault with code %d", remove, steps, err, code.Number())
+	if f, ok := apierror.As(err); !ok || f.Code != code || len(steps) != 0 {
+		n.t.Errorf("plan (remove %v) = %v, %v, want an error with code %d", remove, steps, err, code.Number())
 	}
 }
 
-func TestScanSeesAccidents(t *testing.T) {
+func TestScanDetectsExternalChanges(t *testing.T) {
 	const img = poolDir + "/r_00000.img"
 	for name, c := range map[string]struct {
-		accident       func(n *node, dev string)
-		plan, planGone v1.Code // 0: no fault
+		change           func(n *node, dev string)
+		plan, planDelete v1.Code // 0 means no error.
 	}{
 		"image deleted":                      {func(n *node, _ string) { n.m.PowerLoss(0); n.m.Restart(); n.m.Unlink(img) }, v1.FailNotFoundVolume, 0},
 		"image deleted while attached":       {func(n *node, _ string) { n.m.Unlink(img) }, v1.FailNotFoundVolume, 0},
 		"image deleted while in use":         {func(n *node, dev string) { n.m.Unlink(img); n.must(n.m.HoldAs(dev, "drbd1000")) }, v1.FailNotFoundVolume, v1.FailInUse},
 		"image replaced while attached":      {func(n *node, _ string) { n.m.Unlink(img); n.must(n.m.PlantFile(img, 'f', 1<<20)) }, v1.FailNotFoundVolume, v1.FailNotFoundVolume},
-		"image cut":                          {func(n *node, _ string) { n.must(n.m.ResizeFile(img, 1000)) }, v1.FailInvalidVolumeSize, 0},
+		"image truncated":                    {func(n *node, _ string) { n.must(n.m.ResizeFile(img, 1000)) }, v1.FailInvalidVolumeSize, 0},
 		"second loop device":                 {func(n *node, _ string) { n.plantLoop(img, 0) }, v1.FailInUse, 0},
 		"loop device on a part of the image": {func(n *node, _ string) { n.m.PowerLoss(0); n.m.Restart(); n.plantLoop(img, 4096) }, v1.FailInUse, 0},
 		"mounted":                            {func(n *node, dev string) { n.must(n.m.Mount(dev, "/mnt")) }, 0, v1.FailInUse},
@@ -103,10 +103,10 @@ func TestScanSeesAccidents(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t, simhost.FileSystem{Type: "ext4"})
-			c.accident(n, n.create("r_00000"))
-			for remove, code := range map[bool]v1.Code{false: c.plan, true: c.planGone} {
+			c.change(n, n.create("r_00000"))
+			for remove, code := range map[bool]v1.Code{false: c.plan, true: c.planDelete} {
 				if code != 0 {
-					n.wantFault("r_00000", remove, code)
+					n.wantError("r_00000", remove, code)
 				} else if _, err := n.plan("r_00000", remove); err != nil {
 					t.Errorf("plan (remove %v): %v", remove, err)
 				}
@@ -128,30 +128,30 @@ func (n *node) plantLoop(img string, offset int64) {
 	n.must(err)
 }
 
-// TestRemnant: only of what was never ready it is known that it holds no data.
+// TestRemnant checks that only a volume that was never ready is known to hold no data.
 func TestRemnant(t *testing.T) {
 	for _, tt := range []struct {
-		what string
+		name string
 		im   image
 		want bool
 	}{
-		{"the name alone", image{Phase: phaseReady, SizeKiB: 1024}, true},
+		{"only the sidecar", image{Phase: phaseReady, SizeKiB: 1024}, true},
 		{"an empty image", image{Kind: "f", Phase: phaseReserved}, true},
-		{"an image on its way to its size", image{Kind: "f", Phase: phaseAllocating, Bytes: 4096}, true},
+		{"an image that is being allocated", image{Kind: "f", Phase: phaseAllocating, Bytes: 4096}, true},
 		{"a complete image", image{Kind: "f", Phase: phaseReady, SizeKiB: 1024, Bytes: 1 << 20}, false},
-		{"an image that was cut", image{Kind: "f", Phase: phaseReady, SizeKiB: 1024}, false},
-		{"a file that came before the image", image{Kind: "f", Phase: phaseReserved, Bytes: 4096}, false},
+		{"a truncated image", image{Kind: "f", Phase: phaseReady, SizeKiB: 1024}, false},
+		{"a foreign file under a reserved name", image{Kind: "f", Phase: phaseReserved, Bytes: 4096}, false},
 		{"a file without a sidecar", image{Kind: "f"}, false},
 		{"a sidecar that cannot be read", image{BadSidecar: "it is empty"}, false},
-		{"a loop device on it", image{Kind: "f", Phase: phaseAllocating, Loops: []attachment{{Device: "/dev/loop0"}}}, false},
+		{"an attached image", image{Kind: "f", Phase: phaseAllocating, Loops: []attachment{{Device: "/dev/loop0"}}}, false},
 	} {
-		if got := tt.im.remnant(); got != tt.want {
-			t.Errorf("%s: remnant %v, want %v", tt.what, got, tt.want)
+		if got := tt.im.isRemnant(); got != tt.want {
+			t.Errorf("%s: remnant %v, want %v", tt.name, got, tt.want)
 		}
 	}
 }
 
-func TestAnImageOfOddSizeIsUsable(t *testing.T) {
+func TestImageOfOddSizeIsUsable(t *testing.T) {
 	n := newNode(t, simhost.FileSystem{Type: "ext4"})
 	dev := n.create("r_00000")
 	n.must(n.m.ResizeFile(poolDir+"/r_00000.img", 1<<20+700))
@@ -171,25 +171,25 @@ func TestAnImageOfOddSizeIsUsable(t *testing.T) {
 	}
 }
 
-func TestDirectIOThatIsRefusedDoesNotMatter(t *testing.T) {
+func TestRejectedDirectIOIsHarmless(t *testing.T) {
 	n := newNode(t, simhost.FileSystem{Type: "ext4", NoDirectIO: true})
 	steps, err := n.plan("r_00000", false)
 	n.must(err)
 	last := steps[len(steps)-1]
 	n.execute(steps[:len(steps)-1])
 	if err := provider.Execute(context.Background(), n.m, last); err == nil {
-		t.Error("the model of losetup does not refuse direct I/O")
+		t.Error("the simulated losetup does not reject direct I/O")
 	}
 	if steps, err = n.plan("r_00000", false); err != nil || len(steps) != 0 {
-		t.Errorf("after an attachment without direct I/O: %v, %v", steps, err)
+		t.Errorf("after attaching without direct I/O: %v, %v", steps, err)
 	}
 }
 
 func TestFileSystemsWithoutFallocate(t *testing.T) {
 	n := newNode(t, simhost.FileSystem{Type: "zfs", NoFallocate: true})
-	n.create("r_00001") // thin volumes do not need it
+	n.create("r_00001") // Thin volumes do not need fallocate.
 	n.pool.Kind = v1.ProviderKindFile
-	n.wantFault("r_00000", false, v1.FailStoragePoolConfigurationError)
+	n.wantError("r_00000", false, v1.FailStoragePoolConfigurationError)
 
 	n = newNode(t, simhost.FileSystem{Type: "newfs", NoFallocate: true})
 	n.pool.Kind = v1.ProviderKindFile
@@ -202,7 +202,7 @@ func TestFileSystemsWithoutFallocate(t *testing.T) {
 		}
 	}
 	if failed == nil {
-		t.Fatal("the model of fallocate works")
+		t.Fatal("the simulated fallocate did not fail")
 	}
 	steps, err = n.plan("r_00000", true)
 	n.must(err)
@@ -212,7 +212,7 @@ func TestFileSystemsWithoutFallocate(t *testing.T) {
 	}
 }
 
-func TestTwoPoolsMayShareADirectory(t *testing.T) {
+func TestTwoPoolsMayShareDirectory(t *testing.T) {
 	n := newNode(t, simhost.FileSystem{Type: "ext4"})
 	n.create("r_00000")
 	other := n.pool
@@ -221,12 +221,12 @@ func TestTwoPoolsMayShareADirectory(t *testing.T) {
 	n.must(err)
 	a, b := obs.Devices["p"]["r_00000"], obs.Devices["q"]["r_00000"]
 	b.Pool = "p"
-	if d := cmp.Diff(a, b); d != "" || a.UUID != ours {
+	if d := cmp.Diff(a, b); d != "" || a.UUID != testUUID {
 		t.Errorf("pools differ: %s", d)
 	}
 }
 
-func TestScanWithoutPoolsAsksNothing(t *testing.T) {
+func TestScanWithoutPoolsRunsNoCommands(t *testing.T) {
 	m := simhost.NewMachine("n1")
 	obs, err := New().Scan(context.Background(), m, []provider.Pool{{Name: "bad", Backing: "not/absolute"}})
 	if err != nil || obs.Pools["bad"].Err == nil {
@@ -237,7 +237,7 @@ func TestScanWithoutPoolsAsksNothing(t *testing.T) {
 	}
 }
 
-func TestScanOrderOfCommands(t *testing.T) {
+func TestScanCommandOrder(t *testing.T) {
 	n := newNode(t, simhost.FileSystem{Type: "ext4"})
 	n.m.ForgetCommands()
 	n.scan()
@@ -255,7 +255,7 @@ func TestScanOrderOfCommands(t *testing.T) {
 
 func TestSnapshot(t *testing.T) {
 	snap := provider.Volume{UUID: "snap", Name: New().SnapshotName("r_00000", "s1")}
-	source := provider.Volume{UUID: ours, Name: "r_00000"}
+	source := provider.Volume{UUID: testUUID, Name: "r_00000"}
 	plan := func(n *node) ([]provider.Step, error) {
 		state, devices := n.scan()
 		var from, have *provider.Observed
@@ -297,7 +297,7 @@ func TestSnapshot(t *testing.T) {
 			}
 		})
 	}
-	t.Run("not ours", func(t *testing.T) {
+	t.Run("foreign file", func(t *testing.T) {
 		n := newNode(t, simhost.FileSystem{Type: "xfs", Reflink: true})
 		n.create("r_00000")
 		n.must(n.m.PlantFile(imagePath(poolDir, snap.Name), 'f', 100))
@@ -316,11 +316,11 @@ func TestSnapshot(t *testing.T) {
 }
 
 func TestCanReflink(t *testing.T) {
-	for _, can := range []bool{false, true} {
-		n := newNode(t, simhost.FileSystem{Type: "xfs", Reflink: can})
+	for _, supported := range []bool{false, true} {
+		n := newNode(t, simhost.FileSystem{Type: "xfs", Reflink: supported})
 		got, err := CanReflink(context.Background(), n.m, poolDir)
-		if err != nil || got != can {
-			t.Errorf("CanReflink = %v, %v, want %v", got, err, can)
+		if err != nil || got != supported {
+			t.Errorf("CanReflink = %v, %v, want %v", got, err, supported)
 		}
 		left, err := n.m.Glob(context.Background(), poolDir+"/.*")
 		if err != nil || len(left) != 0 {
@@ -328,16 +328,16 @@ func TestCanReflink(t *testing.T) {
 		}
 	}
 	if _, err := CanReflink(context.Background(), simhost.NewMachine("n"), "/missing"); err == nil {
-		t.Error("a missing directory is no error")
+		t.Error("want an error for a missing directory")
 	}
 }
 
-// A busy node: the price of one scan with thirty volumes.
+// BenchmarkScan measures one scan of a node with thirty volumes.
 func BenchmarkScan(b *testing.B) {
 	m := simhost.NewMachine("n1")
 	pool := provider.Pool{Name: "p", Kind: v1.ProviderKindFileThin, Backing: "/tmp"}
 	for i := range 30 {
-		want := provider.Volume{UUID: ours, Name: fmt.Sprintf("r_%05d", i), SizeKiB: 1024}
+		want := provider.Volume{UUID: testUUID, Name: fmt.Sprintf("r_%05d", i), SizeKiB: 1024}
 		obs, err := New().Scan(context.Background(), m, []provider.Pool{pool})
 		if err != nil {
 			b.Fatal(err)

@@ -4,20 +4,20 @@ import "github.com/holdfast-storage/holdfast/internal/satellite/provider"
 
 var _ provider.IncrementalReceiver = Provider{}
 
-// PlanRead gives the path of a snapshot's image: it is a file that nobody changes.
+// PlanRead returns the path of the snapshot's image, which is never modified.
 func (Provider) PlanRead(pool provider.Pool, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
 	v, err := newVolume(pool, snap)
 	if err != nil {
 		return provider.Access{}, err
 	}
-	if _, err := v.whole(have); err != nil {
+	if _, err := v.checkComplete(have); err != nil {
 		return provider.Access{}, err
 	}
 	return provider.Access{Path: v.img}, nil
 }
 
-// PlanReceive makes the image as that of a new volume, and notes that it is ready only once all
-// has been written: what was cut off is never taken for a snapshot.
+// PlanReceive creates the image like that of a new volume, but marks it ready only after all data has been
+// written, so that an interrupted transfer is never mistaken for a snapshot.
 func (Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
 	v, err := newVolume(pool, snap)
 	if err != nil {
@@ -25,7 +25,7 @@ func (Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap p
 	}
 	im := image{Phase: phaseReserved}
 	if have != nil {
-		if im, err = v.own(have); err != nil {
+		if im, err = v.checkOwnership(have); err != nil {
 			return provider.Access{}, err
 		}
 		if im.Phase == phaseReady && im.Kind != "" {
@@ -35,7 +35,7 @@ func (Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap p
 	if state.Err != nil {
 		return provider.Access{}, state.Err
 	}
-	if err := v.fits(state, v.sizeKiB-im.Bytes/1024); err != nil {
+	if err := v.checkSpace(state, v.sizeKiB-im.Bytes/1024); err != nil {
 		return provider.Access{}, err
 	}
 	a := provider.Access{Path: v.img}
@@ -43,7 +43,7 @@ func (Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap p
 		a.Open = append(a.Open, v.reserve())
 	} else if im.Kind == "" && im.Phase != phaseReserved {
 		im.Phase = phaseReserved
-		a.Open = append(a.Open, v.mark(phaseReserved, 0))
+		a.Open = append(a.Open, v.writeSidecar(phaseReserved, 0))
 	}
 	if im.Kind == "" {
 		a.Open = append(a.Open, v.createEmpty("create the empty image of the snapshot"))
@@ -51,13 +51,13 @@ func (Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap p
 	size := v.allocate(0)
 	flush := size[1]
 	flush.Why = "make the snapshot durable"
-	a.Open = append(a.Open, v.mark(phaseAllocating, 0), size[0])
-	a.Close = []provider.Step{flush, v.mark(phaseReady, v.sizeKiB)}
+	a.Open = append(a.Open, v.writeSidecar(phaseAllocating, 0), size[0])
+	a.Close = []provider.Step{flush, v.writeSidecar(phaseReady, v.sizeKiB)}
 	return a, nil
 }
 
-// PlanReceiveIncremental makes the image as a copy of an earlier snapshot's, sharing its blocks. One that was
-// cut off is copied anew.
+// PlanReceiveIncremental creates the image as a copy of an earlier snapshot's image, sharing its blocks.
+// After an interruption, the copy is repeated.
 func (p Provider) PlanReceiveIncremental(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
 	dst, err := newVolume(pool, snap)
 	if err != nil {
@@ -69,22 +69,22 @@ func (p Provider) PlanReceiveIncremental(pool provider.Pool, state provider.Pool
 	}
 	im := image{Phase: phaseReserved}
 	if have != nil {
-		if im, err = dst.own(have); err != nil || im.Phase == phaseReady && im.Kind != "" {
+		if im, err = dst.checkOwnership(have); err != nil || im.Phase == phaseReady && im.Kind != "" {
 			return provider.Access{}, err
 		}
 	}
-	from, err := src.whole(haveBase)
+	from, err := src.checkComplete(haveBase)
 	if err != nil {
 		return provider.Access{}, err
 	}
 	if state.Err != nil {
 		return provider.Access{}, state.Err
 	}
-	if err := roomFor(pool, state, haveBase); err != nil {
+	if err := checkSpaceForCopy(pool, state, haveBase); err != nil {
 		return provider.Access{}, err
 	}
-	steps := dst.copyOf(state, src.img, haveBase, from, im, have == nil, "snapshot")
-	// It is ready only once all that differs was written.
+	steps := dst.copySteps(state, src.img, haveBase, from, im, have == nil, "snapshot")
+	// The image becomes ready only after all differences have been written.
 	ready := len(steps) - 2
 	return provider.Access{Path: dst.img, Open: steps[:ready], Close: steps[ready:]}, nil
 }

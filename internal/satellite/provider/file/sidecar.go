@@ -10,15 +10,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// phase says how far a volume has come; see the crash analysis in plan.go.
+// phase is the progress of creating a volume; see the crash safety notes in plan.go.
 type phase string
 
 const (
-	// phaseReserved: the name is ours; the image is absent or empty.
+	// phaseReserved means that the name is reserved and the image is absent or empty.
 	phaseReserved phase = "reserved"
-	// phaseAllocating: the image is ours and has never had its full size.
+	// phaseAllocating means that Holdfast owns the image but it has never reached its full size.
 	phaseAllocating phase = "allocating"
-	// phaseReady: the image has had its full size and may hold data.
+	// phaseReady means that the image has reached its full size and may hold data.
 	phaseReady phase = "ready"
 )
 
@@ -26,32 +26,34 @@ const (
 type sidecar struct {
 	UUID  string `json:"uuid"`
 	Phase phase  `json:"phase"`
-	// SizeKiB is the size that the image has reached for sure; 0 before ready.
+	// SizeKiB is the size that the image has durably reached. It is 0 before phaseReady.
 	SizeKiB int64 `json:"size_kib"`
 }
 
 func parseSidecar(data []byte) (sidecar, error) {
 	s, err := decodeSidecar(data)
 	if err != nil {
-		return sidecar{}, fmt.Errorf("parse sidecar: %w", err)
+		return sidecar{}, fmt.Errorf("invalid sidecar: %w", err)
 	}
 	switch s.Phase {
 	case phaseReserved, phaseAllocating, phaseReady:
 	default:
-		return sidecar{}, fmt.Errorf("parse sidecar: unknown phase %q", s.Phase)
+		return sidecar{}, fmt.Errorf("invalid sidecar: unknown phase %q", s.Phase)
 	}
 	if s.UUID == "" || s.SizeKiB < 0 || (s.Phase == phaseReady) != (s.SizeKiB > 0) {
-		return sidecar{}, errors.New("parse sidecar: uuid or size_kib is missing or out of place")
+		return sidecar{}, errors.New("invalid sidecar: uuid or size_kib is missing or does not match the phase")
 	}
 	return s, nil
 }
 
-// decodeSidecar knows the text of a finished volume by sight, since each scan reads the sidecars of all volumes.
+// decodeSidecar decodes a sidecar. It has a fast path for the sidecar of a ready volume, because every scan
+// reads the sidecars of all volumes.
 func decodeSidecar(data []byte) (sidecar, error) {
-	text, begins := strings.CutPrefix(string(data), `{"uuid":"`)
-	text, ends := strings.CutSuffix(text, "}\n")
+	text, hasPrefix := strings.CutPrefix(string(data), `{"uuid":"`)
+	text, hasSuffix := strings.CutSuffix(text, "}\n")
 	id, size, _ := strings.Cut(text, `","phase":"ready","size_kib":`)
-	if begins && ends && size >= "1" && !strings.ContainsFunc(id, unusual) {
+	framed := hasPrefix && hasSuffix
+	if framed && size >= "1" && !strings.ContainsFunc(id, isNotUUIDChar) {
 		if sizeKiB, err := strconv.ParseInt(size, 10, 64); err == nil {
 			return sidecar{UUID: id, Phase: phaseReady, SizeKiB: sizeKiB}, nil
 		}
@@ -61,9 +63,13 @@ func decodeSidecar(data []byte) (sidecar, error) {
 	return s, err
 }
 
-func unusual(r rune) bool { return r != '-' && (r < '0' || r > '9') && (r < 'a' || r > 'f') }
+func isNotUUIDChar(r rune) bool {
+	isDigit := r >= '0' && r <= '9'
+	isHexLetter := r >= 'a' && r <= 'f'
+	return r != '-' && !isDigit && !isHexLetter
+}
 
 func (s sidecar) file(path string) *hostio.File {
-	data, _ := json.Marshal(s) // plain data cannot fail
+	data, _ := json.Marshal(s) // Marshaling plain data cannot fail.
 	return &hostio.File{Path: path, Data: append(data, '\n')}
 }

@@ -14,14 +14,14 @@ import (
 
 var _ provider.Snapshotter = Provider{}
 
-// SnapshotName is the on-disk name of a snapshot of a volume.
+// SnapshotName returns the on-disk name of a snapshot of a volume.
 func (Provider) SnapshotName(volume, snapshot string) string { return volume + "_" + snapshot }
 
-// PlanSnapshot gives the steps that copy a volume's image, sharing its blocks where the file
-// system can, to a snapshot: a volume of its own that is never attached and goes by PlanDelete.
-// The phases are those of a new volume, so a copy that was cut off is made again
-// and never taken for a whole one. The kernel holds back writes to the image while it
-// copies; what other programs keep back of them is not in the snapshot.
+// PlanSnapshot returns the steps that copy a volume's image to a snapshot, sharing blocks if the file system
+// supports it. A snapshot is a separate volume that is never attached and is deleted with PlanDelete. It goes
+// through the same phases as a new volume, so an interrupted copy is repeated and never mistaken for a
+// complete one. The kernel blocks writes to the image during the copy; data that processes still buffer is
+// not in the snapshot.
 func (Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.Observed, snap provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	src, err := newVolume(pool, source)
 	if err != nil {
@@ -31,33 +31,33 @@ func (Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, sourc
 	if err != nil {
 		return nil, err
 	}
-	if takes, err := snap.ShouldTakeOver(have); takes || err != nil {
-		return dst.takeOver(have, takes), err
+	if takeOver, err := snap.ShouldTakeOver(have); takeOver || err != nil {
+		return dst.takeOverSteps(have, takeOver), err
 	}
 	im := image{Phase: phaseReserved}
 	if have != nil {
-		if im, err = dst.own(have); err != nil {
+		if im, err = dst.checkOwnership(have); err != nil {
 			return nil, err
 		}
 		if im.Phase == phaseReady {
-			return nil, dst.lost(im)
+			return nil, dst.checkSnapshotIntact(im)
 		}
 	}
-	from, err := src.whole(haveSource)
+	from, err := src.checkComplete(haveSource)
 	if err != nil {
 		return nil, err
 	}
 	if state.Err != nil {
 		return nil, state.Err
 	}
-	if err := roomFor(pool, state, haveSource); err != nil {
+	if err := checkSpaceForCopy(pool, state, haveSource); err != nil {
 		return nil, err
 	}
-	return dst.copyOf(state, src.img, haveSource, from, im, have == nil, "snapshot"), nil
+	return dst.copySteps(state, src.img, haveSource, from, im, have == nil, "snapshot"), nil
 }
 
-// PlanRestore gives the steps that copy a snapshot's image, sharing its blocks, to a new
-// volume; none once that is whole. The phases are those of a snapshot.
+// PlanRestore returns the steps that copy a snapshot's image to a new volume, sharing its blocks, or no steps
+// if that volume is complete. The phases are the same as for a snapshot.
 func (Provider) PlanRestore(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed, snap provider.Volume, haveSnap *provider.Observed) ([]provider.Step, error) {
 	dst, err := newVolume(pool, want)
 	if err != nil {
@@ -69,69 +69,70 @@ func (Provider) PlanRestore(pool provider.Pool, state provider.PoolState, want p
 	}
 	im := image{Phase: phaseReserved}
 	if have != nil {
-		if im, err = dst.own(have); err != nil || im.Phase == phaseReady {
+		if im, err = dst.checkOwnership(have); err != nil || im.Phase == phaseReady {
 			return nil, err
 		}
 	}
-	from, err := src.whole(haveSnap)
+	from, err := src.checkComplete(haveSnap)
 	if err != nil {
 		return nil, err
 	}
 	if state.Err != nil {
 		return nil, state.Err
 	}
-	if err := roomFor(pool, state, haveSnap); err != nil {
+	if err := checkSpaceForCopy(pool, state, haveSnap); err != nil {
 		return nil, err
 	}
-	return dst.copyOf(state, src.img, haveSnap, from, im, have == nil, "volume"), nil
+	return dst.copySteps(state, src.img, haveSnap, from, im, have == nil, "volume"), nil
 }
 
-// lost says of a snapshot that was complete that its image is gone or truncated.
-func (v volume) lost(im image) error {
+// checkSnapshotIntact returns an error if the image of a completed snapshot is missing or truncated.
+func (v volume) checkSnapshotIntact(im image) error {
 	if im.Kind != "" && im.Bytes/1024 < im.SizeKiB {
-		return apierror.New(v1.FailNotFoundSnapshot, "The image %s of a snapshot is truncated.", v.img).
+		return apierror.New(v1.FailNotFoundSnapshot, "The snapshot image %s is truncated.", v.img).
 			Because("it has %d KiB instead of %d KiB", im.Bytes/1024, im.SizeKiB).
 			Fix("Restore the file from a backup, or delete the snapshot on this node.")
 	}
 	if im.Kind != "" {
 		return nil
 	}
-	return apierror.New(v1.FailNotFoundSnapshot, "The image %s of a snapshot has disappeared.", v.img).
+	return apierror.New(v1.FailNotFoundSnapshot, "The snapshot image %s has disappeared.", v.img).
 		Because("something other than Holdfast removed the file").Fix("Restore the file from a backup, or delete the snapshot on this node.")
 }
 
-// roomFor refuses a copy that does not fit into the pool before it is begun.
-func roomFor(pool provider.Pool, state provider.PoolState, source *provider.Observed) error {
+// checkSpaceForCopy rejects a full copy that would not fit in the pool, before it starts.
+func checkSpaceForCopy(pool provider.Pool, state provider.PoolState, source *provider.Observed) error {
 	if state.FullCopyReason == "" || source.AllocatedKiB <= state.Space.FreeKiB {
 		return nil
 	}
-	return apierror.New(v1.FailNotEnoughFreeSpace, "There is no room for a copy of '%s' in storage pool '%s'.", source.Name, pool.Name).
-		Because("it takes %d MiB and %d MiB are free; %s", source.AllocatedKiB>>10, state.Space.FreeKiB>>10, state.FullCopyReason).
+	return apierror.New(v1.FailNotEnoughFreeSpace, "There is not enough space for a copy of '%s' in storage pool '%s'.", source.Name, pool.Name).
+		Because("it needs %d MiB, but only %d MiB are free; %s", source.AllocatedKiB>>10, state.Space.FreeKiB>>10, state.FullCopyReason).
 		Fix("Free or add space in the pool's directory.").Ref("StorPool", pool.Name)
 }
 
-// copyPace is what a disk is expected to copy at least, in KiB a second: reading and writing.
-const copyPace = 100 << 10
+// copyRateKiB is the minimum expected rate of copying on one disk, in KiB per second, including both reading
+// and writing.
+const copyRateKiB = 100 << 10
 
-// copying returns the steps that fill the image with the content of another image.
+// copyDataSteps returns the steps that fill the image with the content of another image.
 //
-// A full copy is written to a new temporary file and then replaces the empty image. The image
-// therefore never holds part of the data, and a cp that outlives a killed satellite writes to a
-// file that no longer has a name.
-func (v volume) copying(state provider.PoolState, from string, source *provider.Observed) []provider.Step {
+// A full copy is written to a new temporary file, which then replaces the empty image. The image therefore
+// never holds partial data, and a cp that outlives a killed satellite writes to a file that has been
+// unlinked.
+func (v volume) copyDataSteps(state provider.PoolState, from string, source *provider.Observed) []provider.Step {
 	if state.FullCopyReason == "" {
 		cmd := hostio.Command("cp", "--reflink=always", "--no-target-directory", from, v.img)
 		return []provider.Step{{Cmd: &cmd, Why: "copy the image, sharing its blocks", Effect: provider.EffectModify}}
 	}
-	seconds := time.Duration(max(1, source.AllocatedKiB/copyPace)) * time.Second
-	why := fmt.Sprintf("copy all data of the image, %d MiB; that takes about %s, as %s",
+	seconds := time.Duration(max(1, source.AllocatedKiB/copyRateKiB)) * time.Second
+	why := fmt.Sprintf("copy all %d MiB of the image, which takes about %s because %s",
 		source.AllocatedKiB>>10, seconds, state.FullCopyReason)
 	cp := hostio.Command("cp", "--sparse=always", "--no-target-directory", from, v.partial)
 	mv := hostio.Command("mv", "--no-target-directory", v.partial, v.img)
 	return []provider.Step{
 		v.removePartial(),
 		{Cmd: &cp, Why: why, Effect: provider.EffectModify, CopySource: source.Path},
-		{Cmd: &mv, Why: "give the complete copy its name", Effect: provider.EffectModify},
+		{Cmd: &mv, Why: "rename the completed copy into place", Effect: provider.EffectModify},
 	}
 }
 
@@ -140,36 +141,37 @@ func (v volume) removePartial() provider.Step {
 	return provider.Step{Remove: v.partial, Why: "remove any interrupted copy", Effect: provider.EffectModify}
 }
 
-// copyOf makes an image as a copy of another one, from how far it has come.
-func (v volume) copyOf(state provider.PoolState, img string, source *provider.Observed, from image, im image, first bool, what string) []provider.Step {
+// copySteps returns the steps that create an image as a copy of another image, resuming from its current
+// phase.
+func (v volume) copySteps(state provider.PoolState, img string, source *provider.Observed, from image, im image, isNew bool, noun string) []provider.Step {
 	var steps []provider.Step
 	switch {
-	case first:
+	case isNew:
 		steps = append(steps, v.reserve())
 	case im.Kind == "" && im.Phase == phaseAllocating:
 		im.Phase = phaseReserved
-		steps = append(steps, v.mark(phaseReserved, 0))
+		steps = append(steps, v.writeSidecar(phaseReserved, 0))
 	}
 	if im.Kind == "" {
-		steps = append(steps, v.createEmpty("create the empty image of the "+what))
+		steps = append(steps, v.createEmpty("create the empty image of the "+noun))
 	}
 	if im.Phase == phaseReserved {
-		steps = append(steps, v.mark(phaseAllocating, 0))
+		steps = append(steps, v.writeSidecar(phaseAllocating, 0))
 	}
 	flush := hostio.Command("sync", v.img)
-	return append(append(steps, v.copying(state, img, source)...),
+	return append(append(steps, v.copyDataSteps(state, img, source)...),
 		provider.Step{Cmd: &flush, Why: "make the copy durable", Effect: provider.EffectModify},
-		v.mark(phaseReady, from.Bytes/1024))
+		v.writeSidecar(phaseReady, from.Bytes/1024))
 }
 
-// PlanSnapshotDelete removes a snapshot as it would a volume.
+// PlanSnapshotDelete removes a snapshot in the same way as a volume.
 func (p Provider) PlanSnapshotDelete(pool provider.Pool, snap provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	return p.PlanDelete(pool, snap, have)
 }
 
-// noReflink says why a type of file system cannot share blocks between files; empty
-// where it can, or where only trying tells.
-func noReflink(kind string) string {
+// noReflinkReason explains why a type of file system cannot share blocks between files. It returns "" if the
+// type supports reflinks or if only a test can show that.
+func noReflinkReason(kind string) string {
 	switch kind {
 	case "ext2", "ext3", "ext4", "tmpfs", "f2fs", "jfs", "reiserfs", "vfat", "exfat", "ramfs", "squashfs", "minix", "hfs", "hfsplus", "udf", "ufs":
 		return "its directory is on " + kind + ", which cannot share blocks between files"
@@ -177,47 +179,47 @@ func noReflink(kind string) string {
 	return ""
 }
 
-// whole makes sure that a volume is ours and complete.
-func (v volume) whole(have *provider.Observed) (image, error) {
+// checkComplete returns the image of a volume if it belongs to the volume and is complete.
+func (v volume) checkComplete(have *provider.Observed) (image, error) {
 	if have == nil {
-		return image{}, faultNotWhole(v, "it is not there")
+		return image{}, incompleteError(v, "it does not exist")
 	}
-	im, err := v.own(have)
+	im, err := v.checkOwnership(have)
 	if err != nil {
 		return im, err
 	}
 	if im.Phase != phaseReady {
-		return im, faultNotWhole(v, "it is not complete")
+		return im, incompleteError(v, "it is not complete")
 	}
 	if im.Kind == "" || im.Bytes/1024 < im.SizeKiB {
-		return im, apierror.New(v1.FailInvalidResourceState, "No copy can be made of %s.", v.img).
+		return im, apierror.New(v1.FailInvalidResourceState, "Cannot copy %s.", v.img).
 			Because("something other than Holdfast has removed or truncated it").
 			Fix("Restore the file from a backup, or use another snapshot.")
 	}
 	return im, nil
 }
 
-func faultNotWhole(v volume, why string) error {
-	return apierror.New(v1.FailInvalidResourceState, "No copy can be made of %s.", v.img).
-		Because("%s", why).Fix("Wait until it is created, then repeat the command.")
+func incompleteError(v volume, why string) error {
+	return apierror.New(v1.FailInvalidResourceState, "Cannot copy %s.", v.img).
+		Because("%s", why).Fix("Wait until it has been created, then repeat the command.")
 }
 
-// CanReflink tells whether the file system of a pool directory can share blocks
-// between files, which only trying can tell. It leaves nothing behind.
+// CanReflink tests whether the file system of a pool directory can share blocks between files. It removes its
+// test files.
 func CanReflink(ctx context.Context, h hostio.Host, dir string) (bool, error) {
 	probe := path.Join(dir, ".holdfast-reflink-probe")
-	twin := probe + "-copy"
+	clone := probe + "-copy"
 	if err := h.WriteFile(ctx, hostio.File{Path: probe, Data: make([]byte, 4096)}); err != nil {
-		return false, fmt.Errorf("probe %s for reflinks: %w", dir, err)
+		return false, fmt.Errorf("cannot probe %s for reflinks: %w", dir, err)
 	}
-	res, err := h.Run(ctx, hostio.Command("cp", "--reflink=always", "--no-target-directory", probe, twin))
-	for _, p := range []string{twin, probe} {
+	res, err := h.Run(ctx, hostio.Command("cp", "--reflink=always", "--no-target-directory", probe, clone))
+	for _, p := range []string{clone, probe} {
 		if rmErr := h.Remove(ctx, p); err == nil && rmErr != nil {
 			err = rmErr
 		}
 	}
 	if err != nil {
-		return false, fmt.Errorf("probe %s for reflinks: %w", dir, err)
+		return false, fmt.Errorf("cannot probe %s for reflinks: %w", dir, err)
 	}
 	return res.ExitCode == 0, nil
 }

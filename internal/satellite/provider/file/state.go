@@ -2,12 +2,12 @@ package file
 
 import "github.com/holdfast-storage/holdfast/internal/satellite/provider"
 
-// image is everything a scan found out about one volume: provider.Observed's Found.
+// image is the scan result for one volume. It is stored in provider.Observed.Private.
 type image struct {
-	// Kind is the file type as find prints it: f, d, l …; empty where there is no image.
+	// Kind is the file type as find prints it, such as f, d or l. It is empty if there is no image.
 	Kind  string
 	Bytes int64
-	// BadSidecar is why the sidecar cannot be believed.
+	// BadSidecar explains why the sidecar is invalid.
 	BadSidecar string
 	Phase      phase
 	SizeKiB    int64
@@ -18,15 +18,16 @@ type image struct {
 type attachment struct {
 	Device  string
 	SizeKiB int64
-	// Part means that it shows only a part of the image, or only for reading.
-	Part bool
-	// Leaving means that it was detached while in use and goes with its last user.
-	Leaving bool
-	// Deleted means that its image has no name any more; what is at the image's
-	// path now, if anything, is another file.
+	// Restricted reports that the device covers only part of the image or is read-only.
+	Restricted bool
+	// AutoClear reports that the device was detached while in use and disappears when its last user closes
+	// it.
+	AutoClear bool
+	// Deleted reports that the backing file has been unlinked. Any file that is now at the image path is a
+	// different file.
 	Deleted bool
 	Open    bool
-	// Err is why the state of the loop device is unknown.
+	// Err is set if the state of the loop device is unknown.
 	Err error
 }
 
@@ -36,23 +37,25 @@ func imageOf(o *provider.Observed) (image, error) {
 	}
 	im, ok := o.Private.(*image)
 	if !ok {
-		return image{}, faultNoNotes(o)
+		return image{}, invalidObservationError(o)
 	}
 	return *im, nil
 }
 
-// remnant tells that nothing that may hold data is there of a volume: its name alone, or an
-// image that was never ready.
-func (im image) remnant() bool {
+// isRemnant reports whether nothing that could hold data is left of a volume: there is only its sidecar, or
+// an image that was never ready.
+func (im image) isRemnant() bool {
 	unfinished := im.Phase == phaseAllocating || im.Phase == phaseReserved && im.Bytes == 0
-	return (im.Kind == "" || unfinished) && im.BadSidecar == "" && len(im.Loops) == 0
+	hasNoData := im.Kind == "" || unfinished
+	return hasNoData && im.BadSidecar == "" && len(im.Loops) == 0
 }
 
-// device is the loop device through which the volume is used, nil for none.
+// device returns the loop device through which the volume is used, or nil if there is none.
 func (im image) device() *attachment {
 	var found *attachment
 	for i, a := range im.Loops {
-		if !a.Part && !a.Deleted && (found == nil || a.Open && !found.Open) {
+		preferred := found == nil || a.Open && !found.Open
+		if !a.Restricted && !a.Deleted && preferred {
 			found = &im.Loops[i]
 		}
 	}
@@ -61,7 +64,7 @@ func (im image) device() *attachment {
 
 func (im image) openLoop() *attachment {
 	for i, a := range im.Loops {
-		if a.Open || a.Leaving {
+		if a.Open || a.AutoClear {
 			return &im.Loops[i]
 		}
 	}

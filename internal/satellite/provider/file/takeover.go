@@ -2,19 +2,21 @@ package file
 
 import "github.com/holdfast-storage/holdfast/internal/satellite/provider"
 
-// unmarked tells whether an image is whole and has no sidecar at all: then it can be taken over.
-func (im image) unmarked() bool {
-	return im.Kind == "f" && im.Bytes > 0 && im.Phase == "" && im.BadSidecar == "" && im.deletedLoop() == nil
+// isUntagged reports whether an image is intact and has no sidecar at all, so that it can be taken over.
+func (im image) isUntagged() bool {
+	intact := im.Kind == "f" && im.Bytes > 0 && im.deletedLoop() == nil
+	hasSidecar := im.Phase != "" || im.BadSidecar != ""
+	return intact && !hasSidecar
 }
 
-// takeOver gives an image that LINSTOR has made its sidecar, where that is to be done. The
-// step fails where there is one by now; the image and its loop device stay as they are.
-func (v volume) takeOver(have *provider.Observed, takes bool) []provider.Step {
+// takeOverSteps writes the sidecar for an image that LINSTOR created, if takeOverSteps is set. The step fails if a
+// sidecar has appeared in the meantime. The image and its loop device are not changed.
+func (v volume) takeOverSteps(have *provider.Observed, takeOver bool) []provider.Step {
 	im, err := imageOf(have)
-	if err != nil || !takes {
+	if err != nil || !takeOver {
 		return nil
 	}
-	mark := v.mark(phaseReady, im.Bytes/1024)
-	mark.Write.Exclusive, mark.Bookkeeping, mark.Why = true, true, "take the image over from LINSTOR"
-	return []provider.Step{mark}
+	step := v.writeSidecar(phaseReady, im.Bytes/1024)
+	step.Write.Exclusive, step.Bookkeeping, step.Why = true, true, "take over the image from LINSTOR"
+	return []provider.Step{step}
 }

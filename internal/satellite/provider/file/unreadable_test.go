@@ -13,40 +13,40 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// garbled rewrites the output of the commands and the files whose name contains source.
-type garbled struct {
+// garbledHost rewrites the output of the commands, and the content of the files, whose name contains source.
+type garbledHost struct {
 	hostio.Host
 	source, pattern, with string
 }
 
-func (g garbled) rewrite(source string, data []byte) []byte {
+func (g garbledHost) rewrite(source string, data []byte) []byte {
 	if !strings.Contains(source, g.source) {
 		return data
 	}
 	return regexp.MustCompile(g.pattern).ReplaceAll(data, []byte(g.with))
 }
 
-func (g garbled) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+func (g garbledHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	r, err := g.Host.Run(ctx, c)
 	r.Stdout = g.rewrite(c.Argv[0], r.Stdout)
 	return r, err
 }
 
-func (g garbled) ReadFile(ctx context.Context, path string) ([]byte, error) {
+func (g garbledHost) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	data, err := g.Host.ReadFile(ctx, path)
 	return g.rewrite(path, data), err
 }
 
-func badLoopValue(field string) garbled {
-	return garbled{source: "losetup", pattern: `(bad_00000[^}]*"` + field + `":)[^,}]*`, with: `${1}"x"`}
+func badLoopValue(field string) garbledHost {
+	return garbledHost{source: "losetup", pattern: `(bad_00000[^}]*"` + field + `":)[^,}]*`, with: `${1}"x"`}
 }
 
-func badFindValue(fromEnd string) garbled {
-	return garbled{source: "find", pattern: `\w+((?:\t\w+){` + fromEnd + `}\tbad_00000.img\x00)`, with: "??${1}"}
+func badFindValue(fromEnd string) garbledHost {
+	return garbledHost{source: "find", pattern: `\w+((?:\t\w+){` + fromEnd + `}\tbad_00000.img\x00)`, with: "??${1}"}
 }
 
 func TestUnusableValueAffectsOnlyItsVolume(t *testing.T) {
-	for name, g := range map[string]garbled{
+	for name, g := range map[string]garbledHost{
 		"loop offset": badLoopValue("offset"), "loop ro": badLoopValue("ro"),
 		"loop inode": badLoopValue("back-ino"), "loop device": badLoopValue("back-maj:min"),
 		"loop size":  {source: "loop0/size", pattern: `\d+`, with: "x"},
@@ -66,25 +66,26 @@ func TestUnusableValueAffectsOnlyItsVolume(t *testing.T) {
 			if state.Err != nil || good.Err != nil || good.Path != path {
 				t.Errorf("pool: %v; other volume: %+v", state.Err, good)
 			}
-			if bad.Err == nil || bad.Remnant || bad.UUID != ours {
-				t.Fatalf("the volume is not unknown: %+v", bad)
+			if bad.Err == nil || bad.Remnant || bad.UUID != testUUID {
+				t.Fatalf("the state of the volume is not reported as unknown: %+v", bad)
 			}
-			refused := func(steps []provider.Step, err error) {
+			wantRejected := func(steps []provider.Step, err error) {
 				t.Helper()
 				if len(steps) > 0 || !errors.Is(err, bad.Err) {
 					t.Errorf("planned %v, %v", steps, err)
 				}
 			}
-			want := provider.Volume{UUID: ours, Name: bad.Name, SizeKiB: 2048, MayCreate: true}
+			want := provider.Volume{UUID: testUUID, Name: bad.Name, SizeKiB: 2048, MayCreate: true}
 			snap := provider.Volume{UUID: "s", Name: bad.Name + "_s", SizeKiB: 1}
-			refused(New().Plan(n.pool, state, want, &bad))
-			refused(New().PlanDelete(n.pool, want, &bad))
-			refused(Provider{}.PlanSnapshot(n.pool, state, want, &bad, snap, nil))
+			wantRejected(New().Plan(n.pool, state, want, &bad))
+			wantRejected(New().PlanDelete(n.pool, want, &bad))
+			wantRejected(Provider{}.PlanSnapshot(n.pool, state, want, &bad, snap, nil))
 		})
 	}
 }
 
-// TestUnusableLoopOutsideThePool: such a device is ignored only if its inode shows that it is foreign.
+// TestUnusableLoopOutsideThePool checks that an unparsable loop device is ignored only if its inode shows
+// that it is foreign.
 func TestUnusableLoopOutsideThePool(t *testing.T) {
 	for field, fails := range map[string]bool{"offset": false, "back-ino": true} {
 		n := newNode(t, simhost.FileSystem{Type: "ext4"})
@@ -94,7 +95,7 @@ func TestUnusableLoopOutsideThePool(t *testing.T) {
 		g.Host = n.m
 		other := provider.Pool{Name: "o", Kind: v1.ProviderKindFileThin, Backing: "/other"}
 		if _, err := New().Scan(t.Context(), g, []provider.Pool{other}); (err != nil) != fails {
-			t.Errorf("with a bad %s the scan gives %v", field, err)
+			t.Errorf("with an invalid %s, Scan returned %v", field, err)
 		}
 	}
 }

@@ -14,18 +14,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// readBlockSizes notes the logical block size of each volume group: the largest
-// of its disks, since volumes can lie on any. It stays unknown (0) where the
-// kernel's name of a physical volume does not follow from its path, as with
-// multipath devices and partitions.
-func readBlockSizes(ctx context.Context, h hostio.Host, f *facts) error {
+// readBlockSizes records the logical block size of each volume group. This is the largest block size of its
+// disks, since a volume can be on any of them. The size stays unknown (0) if the kernel name of a physical
+// volume cannot be derived from its path, as with multipath devices and partitions.
+func readBlockSizes(ctx context.Context, h hostio.Host, f *scanResult) error {
 	for _, name := range slices.Sorted(maps.Keys(f.vgs)) {
 		g := f.vgs[name]
 		largest := int64(0)
 		for _, pv := range g.pvs {
 			n, err := blockSize(ctx, h, pv)
 			if err != nil {
-				return fmt.Errorf("read block size of %s: %w", pv, err)
+				return fmt.Errorf("cannot read the block size of %s: %w", pv, err)
 			}
 			if n == 0 {
 				largest = 0

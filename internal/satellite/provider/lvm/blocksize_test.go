@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/plantest"
 )
 
-// sysfs answers files besides commands.
+// sysfs is a host that serves files in addition to commands.
 type sysfs struct {
 	*plantest.Host
 	files map[string]string
@@ -34,11 +34,11 @@ func TestBlockSize(t *testing.T) {
 	}{
 		{"none known", nil, 0},
 		{"one unknown", map[string]string{b: "512\n"}, 0},
-		{"all alike", map[string]string{b: "512\n", c: "512\n"}, 512},
+		{"all equal", map[string]string{b: "512\n", c: "512\n"}, 512},
 		{"mixed", map[string]string{b: "512\n", c: "4096\n"}, 4096},
-		{"strange", map[string]string{b: "512\n", c: "?"}, 0},
+		{"unparsable", map[string]string{b: "512\n", c: "?"}, 0},
 	} {
-		obs, err := lvm.New().Scan(context.Background(), sysfs{Host: lab(t), files: tc.files}, []provider.Pool{thick(), thin()})
+		obs, err := lvm.New().Scan(context.Background(), sysfs{Host: recordedHost(t), files: tc.files}, []provider.Pool{thick(), thin()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -48,8 +48,8 @@ func TestBlockSize(t *testing.T) {
 			}
 		}
 	}
-	if _, err := lvm.New().Scan(context.Background(), sysfs{Host: lab(t), files: map[string]string{c: ""}, err: errors.New("input/output error")},
+	if _, err := lvm.New().Scan(context.Background(), sysfs{Host: recordedHost(t), files: map[string]string{c: ""}, err: errors.New("input/output error")},
 		[]provider.Pool{thick()}); err == nil {
-		t.Error("an unreadable block size is no error")
+		t.Error("want an error for an unreadable block size")
 	}
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-const withoutDRBD = `devices { filter=["r|^/dev/drbd.*|"] }`
+const drbdFilter = `devices { filter=["r|^/dev/drbd.*|"] }`
 
-// lvmOf finds the LVM that a harness has put on a machine.
+// lvmOf maps each simulated machine to its simulated LVM.
 type lvmOf map[*simhost.Machine]*simhost.LVM
 
 func (l lvmOf) setup(t testing.TB, pool provider.Pool) (*simhost.Machine, provider.Pool) {
@@ -55,7 +55,7 @@ func TestContractThick(t *testing.T) {
 		},
 		Fill: func(m *simhost.Machine, _ provider.Pool) { l[m].FillVG("lab") },
 		Linstor: func(_ provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
-			return []hostio.Cmd{hostio.Command("lvcreate", "--config", withoutDRBD, "--yes", "--size", fmt.Sprintf("%dk", sizeKiB), "--name", name, "lab")}
+			return []hostio.Cmd{hostio.Command("lvcreate", "--config", drbdFilter, "--yes", "--size", fmt.Sprintf("%dk", sizeKiB), "--name", name, "lab")}
 		},
 		GuardsTakeOver: true,
 	})
@@ -72,13 +72,13 @@ func TestContractThin(t *testing.T) {
 			"other identity":     l.plant("pool", "holdfast.uuid.aaaaaaaa-2222-4333-8444-555555555555"),
 		},
 		Linstor: func(_ provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
-			return []hostio.Cmd{hostio.Command("lvcreate", "--config", withoutDRBD, "--yes", "--virtualsize", fmt.Sprintf("%dk", sizeKiB), "--thinpool", "pool", "--name", name, "lab")}
+			return []hostio.Cmd{hostio.Command("lvcreate", "--config", drbdFilter, "--yes", "--virtualsize", fmt.Sprintf("%dk", sizeKiB), "--thinpool", "pool", "--name", name, "lab")}
 		},
 		GuardsTakeOver: true,
 	})
 }
 
-// One look costs two commands and a volume one, whatever its kind.
+// A scan takes two commands and creating a volume takes one, for both kinds of pool.
 func TestCommandCount(t *testing.T) {
 	for _, pool := range []provider.Pool{thick(), thin()} {
 		l := lvmOf{}
@@ -88,7 +88,7 @@ func TestCommandCount(t *testing.T) {
 			t.Fatal(err)
 		}
 		if c := m.Commands(); len(c) != 2 {
-			t.Errorf("%s: a scan runs %v", pool.Kind, c)
+			t.Errorf("%s: a scan ran %v", pool.Kind, c)
 		}
 		m.ForgetCommands()
 		steps, err := lvm.New().Plan(pool, obs.Pools[pool.Name], vol("r_00000", uuidA, 8192), nil)
@@ -99,12 +99,12 @@ func TestCommandCount(t *testing.T) {
 			t.Fatal(err)
 		}
 		if c := m.Commands(); len(c) != 1 || m.DeviceSize("/dev/lab/r_00000") != 8<<20 {
-			t.Errorf("%s: a volume takes %v", pool.Kind, c)
+			t.Errorf("%s: creating a volume ran %v", pool.Kind, c)
 		}
 	}
 }
 
-// An old signature in the space of a new volume must not come to life.
+// A stale signature in the space of a new volume must not become visible.
 func TestNewVolumeHasNoSignature(t *testing.T) {
 	l := lvmOf{}
 	m, pool := l.setup(t, thick())
@@ -115,18 +115,18 @@ func TestNewVolumeHasNoSignature(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		carryOut(t, m, steps)
+		executeSteps(t, m, steps)
 	}
 	create("old_00000", uuidA)
 	if err := m.SetMark("/dev/lab/old_00000", "drbd-md", "stale"); err != nil {
 		t.Fatal(err)
 	}
 	obs := observe(t, m, pool)
-	steps, err := lvm.New().PlanDelete(pool, vol("old_00000", uuidA, 0), have(obs, pool.Name, "old_00000"))
+	steps, err := lvm.New().PlanDelete(pool, vol("old_00000", uuidA, 0), findDevice(obs, pool.Name, "old_00000"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	carryOut(t, m, steps)
+	executeSteps(t, m, steps)
 	create("new_00000", uuidB)
 	if got := m.Mark("/dev/lab/new_00000", "drbd-md"); got != "" {
 		t.Errorf("the new volume has DRBD metadata: %s", got)
@@ -142,7 +142,7 @@ func observe(t *testing.T, m *simhost.Machine, pool provider.Pool) provider.Obse
 	return obs
 }
 
-func carryOut(t *testing.T, m *simhost.Machine, steps []provider.Step) {
+func executeSteps(t *testing.T, m *simhost.Machine, steps []provider.Step) {
 	t.Helper()
 	for _, s := range steps {
 		if err := provider.Execute(context.Background(), m, s); err != nil {
@@ -163,20 +163,23 @@ func TestSnapshotContract(t *testing.T) {
 	})
 }
 
-// A snapshot of a thick volume would take space and time of its own; the user is told
-// what to use instead.
+// A snapshot of a thick volume would need its own space and time, so the error recommends a thin pool
+// instead.
 func TestNoThickSnapshots(t *testing.T) {
 	steps, err := lvm.New().PlanSnapshot(thick(), provider.PoolState{}, vol("r_00000", uuidA, 1), nil, vol("r_00000_s1", uuidB, 1), nil)
-	if f, is := apierror.As(err); len(steps) > 0 || !is || f.Code != v1.FailSnapshotsNotSupported || f.Correction == "" {
+	f, ok := apierror.As(err)
+	explained := ok && f.Code == v1.FailSnapshotsNotSupported && f.Correction != ""
+	if len(steps) > 0 || !explained {
 		t.Errorf("plan = %v, %v", steps, err)
 	}
 }
 
-// The very command: inactive, with its identity, and with the user's options.
+// TestSnapshotCommand checks that the snapshot is created inactive, with its ownership tag and the user's
+// options.
 func TestSnapshotCommand(t *testing.T) {
-	obs := scan(t, lab(t), thin())
+	obs := scan(t, recordedHost(t), thin())
 	pool := thin(lvm.KeySnapshotOptions, "--permission r")
-	steps, err := lvm.New().PlanSnapshot(pool, obs.Pools["slim"], vol("r0_00000", uuidA, 1), have(obs, "slim", "r0_00000"), vol("r0_00000_s1", uuidB, 1), nil)
+	steps, err := lvm.New().PlanSnapshot(pool, obs.Pools["slim"], vol("r0_00000", uuidA, 1), findDevice(obs, "slim", "r0_00000"), vol("r0_00000_s1", uuidB, 1), nil)
 	if err != nil || len(steps) != 1 {
 		t.Fatalf("%v, %v", steps, err)
 	}
@@ -187,8 +190,8 @@ func TestSnapshotCommand(t *testing.T) {
 	}
 	for _, bad := range []string{"-k n", "--setactivationskip n", "--name x", "'"} {
 		if _, err := lvm.New().PlanSnapshot(thin(lvm.KeySnapshotOptions, bad), obs.Pools["slim"], vol("r0_00000", uuidA, 1),
-			have(obs, "slim", "r0_00000"), vol("r0_00000_s1", uuidB, 1), nil); err == nil {
-			t.Errorf("options %q are taken", bad)
+			findDevice(obs, "slim", "r0_00000"), vol("r0_00000_s1", uuidB, 1), nil); err == nil {
+			t.Errorf("options %q were accepted", bad)
 		}
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// PlanDelete deactivates the volume, which fails while something uses it, and
-// removes it. Either step can be lost in a crash and is planned again; none
-// wipes, since lvcreate clears signatures when the space is used next.
+// PlanDelete deactivates the volume, which fails while it is in use, and then removes it. If either step is
+// lost in a crash, it is planned again. Neither step wipes the volume, because lvcreate clears signatures
+// when the space is reused.
 //
-// --yes and not --force: it is needed where lvm.conf has issue_discards, and the
-// selection keeps it from answering for volumes that have become an origin.
+// lvremove is called with --yes rather than --force. --yes is needed if lvm.conf sets issue_discards, and the
+// selection prevents it from confirming the removal of a volume that has become a snapshot origin.
 func (*Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
@@ -22,33 +22,33 @@ func (*Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *prov
 	if have == nil {
 		return nil, nil
 	}
-	if err := checkWant(pool, b, provider.Volume{Name: want.Name, UUID: want.UUID, SizeKiB: 1}); err != nil {
+	if err := validateVolume(pool, b, provider.Volume{Name: want.Name, UUID: want.UUID, SizeKiB: 1}); err != nil {
 		return nil, err
 	}
-	if err := owned(b, want, have); err != nil {
+	if err := checkOwnership(b, want, have); err != nil {
 		return nil, err
 	}
 	name := b.lv(want.Name)
 	if have.Notes[noteOrigin] != "" {
-		return nil, apierror.New(v1.FailInUse, "logical volume %s cannot be removed", name).
-			Because("it has snapshots that were not made by Holdfast and would go with it").
-			Fix("Remove them first; lvs -S 'origin=%s' %s lists them.", want.Name, b.vg)
+		return nil, apierror.New(v1.FailInUse, "cannot remove logical volume %s", name).
+			Because("it has snapshots that Holdfast did not create, which would be removed with it").
+			Fix("Remove the snapshots first; lvs -S 'origin=%s' %s lists them.", want.Name, b.vg)
 	}
 	if have.Open {
-		return nil, apierror.New(v1.FailInUse, "logical volume %s cannot be removed", name).
-			Because("something on the node has it open").
-			Fix("Find the user with lsblk /dev/%s and end it.", name)
+		return nil, apierror.New(v1.FailInUse, "cannot remove logical volume %s", name).
+			Because("it is open on the node").
+			Fix("Run lsblk /dev/%s to find out what is using it, and stop that.", name)
 	}
-	if err := notSuspended(b, have); err != nil {
+	if err := checkNotSuspended(b, have); err != nil {
 		return nil, err
 	}
 	var steps []provider.Step
 	if have.Path != "" {
 		steps = append(steps, step(provider.EffectDetach, fmt.Sprintf("deactivate volume %s", name),
-			command("lvchange", "-qq", "--activate", "n", "--select", mark(want.UUID), name)))
+			command("lvchange", "-qq", "--activate", "n", "--select", selectByUUID(want.UUID), name)))
 	}
 	remove := step(provider.EffectDestroy, fmt.Sprintf("remove volume %s", name),
-		command("lvremove", "--yes", "--select", mark(want.UUID)+` && lv_role!={"thickorigin"}`, name))
+		command("lvremove", "--yes", "--select", selectByUUID(want.UUID)+` && lv_role!={"thickorigin"}`, name))
 	remove.Destructive = true
 	return append(steps, remove), nil
 }

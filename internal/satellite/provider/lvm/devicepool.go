@@ -13,11 +13,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// noteThin says what the thin pool's name stands for: "pool", "other" or nothing.
+// noteThin describes the logical volume that has the thin pool's name: "pool", "other", or empty if there is
+// none.
 const noteThin = "thin"
 
-// poolNames are the volume group and the thin pool of a device pool. The name of a thin pool
-// may give both, as GROUP/POOL.
+// poolNames returns the volume group and the thin pool of a device pool. The name of a thin pool may specify
+// both, as GROUP/POOL.
 func poolNames(kind v1.ProviderKind, name string) backing {
 	if vg, thin, _ := strings.Cut(name, "/"); thin != "" && kind == v1.ProviderKindLvmThin {
 		return backing{vg: vg, thin: thin}
@@ -28,7 +29,7 @@ func poolNames(kind v1.ProviderKind, name string) backing {
 	return backing{vg: name}
 }
 
-// Backing is StorDriver/StorPoolName of a device pool.
+// Backing returns the value of StorDriver/StorPoolName for a device pool.
 func (*Provider) Backing(kind v1.ProviderKind, name string) string {
 	b := poolNames(kind, name)
 	if b.thin == "" {
@@ -37,22 +38,22 @@ func (*Provider) Backing(kind v1.ProviderKind, name string) string {
 	return b.lv(b.thin)
 }
 
-// ScanDevicePool looks for the volume group and its thin pool.
+// ScanDevicePool checks whether the volume group and its thin pool exist.
 func (*Provider) ScanDevicePool(ctx context.Context, h hostio.Host, kind v1.ProviderKind, name string) (provider.DevicePoolState, error) {
 	var s provider.DevicePoolState
 	b := poolNames(kind, name)
 	if err := checkPoolName(kind, name); err != nil {
 		return s, err
 	}
-	f, err := readFacts(ctx, h, []string{b.vg})
+	f, err := readState(ctx, h, []string{b.vg})
 	if err != nil {
 		return s, err
 	}
 	g, ok := f.vgs[b.vg]
 	if !ok {
-		if f.complaint != "" && !strings.Contains(f.complaint, "not found") {
-			return s, apierror.New(v1.FailStoragePoolConfigurationError, "volume group %s cannot be read", b.vg).
-				Because("%s", f.complaint).Fix("Mend the volume group, or use another pool name.")
+		if f.vgsErrors != "" && !strings.Contains(f.vgsErrors, "not found") {
+			return s, apierror.New(v1.FailStoragePoolConfigurationError, "cannot read volume group %s", b.vg).
+				Because("%s", f.vgsErrors).Fix("Repair the volume group, or use another pool name.")
 		}
 		return s, nil
 	}
@@ -62,53 +63,53 @@ func (*Provider) ScanDevicePool(ctx context.Context, h hostio.Host, kind v1.Prov
 	}
 	if l, ok := f.lvs[b.vg][b.thin]; ok && b.thin != "" {
 		s.Notes = map[string]string{noteThin: "other"}
-		if l.thinPool() {
+		if l.isThinPool() {
 			s.Notes[noteThin] = "pool"
 		}
 	}
 	return s, nil
 }
 
-// PlanDevicePool makes the volume group in one command, since pvcreate on its own
-// would leave devices behind in a crash that nothing tells from a user's; then
-// the thin pool. The group's tag marks whose it is.
+// PlanDevicePool creates the volume group and then the thin pool. The group is created with a single command
+// and tagged as Holdfast's, because after a crash the result of a separate pvcreate would be
+// indistinguishable from a user's physical volumes.
 func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePoolState) ([]provider.Step, error) {
 	if err := checkPoolName(want.Kind, want.Name); err != nil {
 		return nil, err
 	}
-	args, err := readArgs(want)
+	args, err := parsePoolArgs(want)
 	if err != nil {
 		return nil, err
 	}
 	b := poolNames(want.Kind, want.Name)
 	if have.Exists && !have.Owned {
-		return nil, apierror.New(v1.FailExistsStoragePool, "volume group %s exists", b.vg).
-			Because("it carries no tag %s%s, so this request has not made it", tagPool, want.Name).
-			Fix("Use another pool name, or create the storage pool on the volume group as it is.")
+		return nil, apierror.New(v1.FailExistsStoragePool, "volume group %s already exists", b.vg).
+			Because("it has no tag %s%s, so it was not created by this request", tagPool, want.Name).
+			Fix("Use another pool name, or create the storage pool on the existing volume group.")
 	}
 	var steps []provider.Step
 	if !have.Exists {
-		words := []string{"-qq", "--addtag", tagPool + want.Name}
-		words = append(append(words, args.pv.Words()...), args.vg.Words()...)
-		words = append(words, b.vg)
+		argv := []string{"-qq", "--addtag", tagPool + want.Name}
+		argv = append(append(argv, args.pv.Words()...), args.vg.Words()...)
+		argv = append(argv, b.vg)
 		for _, d := range want.Devices {
-			words = append(words, d.Path)
+			argv = append(argv, d.Path)
 		}
 		steps = append(steps, step(provider.EffectCreate,
-			"create volume group "+b.vg, command("vgcreate", words...)))
+			"create volume group "+b.vg, command("vgcreate", argv...)))
 	}
 	if b.thin == "" || have.Notes[noteThin] == "pool" {
 		return steps, nil
 	}
 	if have.Notes[noteThin] == "other" {
-		return nil, apierror.New(v1.FailExistsStoragePool, "thin pool %s cannot be created", b.lv(b.thin)).
-			Because("a logical volume of that name exists and is no thin pool").
-			Fix("Remove it with lvremove %s if its data is not needed, or use another pool name.", b.lv(b.thin))
+		return nil, apierror.New(v1.FailExistsStoragePool, "cannot create thin pool %s", b.lv(b.thin)).
+			Because("a logical volume of that name exists and is not a thin pool").
+			Fix("If its data is not needed, remove it with lvremove %s. Otherwise, use another pool name.", b.lv(b.thin))
 	}
-	return append(steps, thinPool(want, args.lv, b)), nil
+	return append(steps, createThinPool(want, args.lv, b)), nil
 }
 
-func thinPool(want provider.DevicePool, opts toolopt.Options, b backing) provider.Step {
+func createThinPool(want provider.DevicePool, opts toolopt.Options, b backing) provider.Step {
 	args := []string{"--yes", "--type", "thin-pool", "--addtag", tagPool + want.Name, "--name", b.thin}
 	if !opts.Has("--extents", "--size") {
 		args = append(args, "--extents", "100%FREE")
@@ -116,16 +117,16 @@ func thinPool(want provider.DevicePool, opts toolopt.Options, b backing) provide
 	if !opts.Has("--poolmetadatasize") {
 		args = append(args, "--poolmetadatasize", kib(metadataKiB(want.Devices)))
 	}
-	if n := stripes(want.Devices); n > 1 && !opts.Has("--stripes", "--stripesize", "--mirrors") {
+	if n := stripeCount(want.Devices); n > 1 && !opts.Has("--stripes", "--stripesize", "--mirrors") {
 		args = append(args, "--stripes", strconv.Itoa(n), "--stripesize", "64k")
 	}
 	args = append(append(args, opts.Words()...), b.vg)
 	return step(provider.EffectCreate, fmt.Sprintf("create thin pool %s", b.lv(b.thin)), command("lvcreate", args...))
 }
 
-// stripes is over how many devices the thin pool is spread: over all if they have
-// about the same size, for else the larger ones would be lost in part.
-func stripes(devices []provider.BlockDevice) int {
+// stripeCount returns the number of devices to stripe the thin pool across. It uses all devices if they have
+// about the same size. Otherwise it returns 0, because striping would waste part of the larger devices.
+func stripeCount(devices []provider.BlockDevice) int {
 	lo, hi := int64(-1), int64(0)
 	for _, d := range devices {
 		if lo < 0 || d.SizeBytes < lo {
@@ -139,9 +140,9 @@ func stripes(devices []provider.BlockDevice) int {
 	return len(devices)
 }
 
-// metadataKiB sizes the metadata of a thin pool at 0.2 % of the devices: twice of
-// what a full pool with chunks of 64 KiB takes (64 bytes each), for snapshots.
-// lvm reserves the same once more as a spare; 15.81 GiB is the kernel's limit.
+// metadataKiB sizes the metadata of a thin pool at 0.2% of the devices. That is twice what a full pool with
+// 64 KiB chunks needs (64 bytes per chunk), to leave room for snapshots. LVM reserves the same amount again
+// as a spare. The kernel's limit is 15.81 GiB.
 func metadataKiB(devices []provider.BlockDevice) int64 {
 	const minKiB, maxKiB, unitKiB = 8 << 10, 15 << 20, 4 << 10
 	var total int64
@@ -153,23 +154,23 @@ func metadataKiB(devices []provider.BlockDevice) int64 {
 
 func checkPoolName(kind v1.ProviderKind, name string) error {
 	b := poolNames(kind, name)
-	why := badName(b.vg)
-	if why == "" && b.thin != "" {
-		why = badVolumeName(b.thin)
+	reason := invalidNameReason(b.vg)
+	if reason == "" && b.thin != "" {
+		reason = invalidVolumeNameReason(b.thin)
 	}
-	if why == "" {
+	if reason == "" {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidStoragePoolName, "pool_name %q cannot be used", name).
-		Because("%s", why).Fix("Use letters, digits, _ and -, beginning with a letter.")
+	return apierror.New(v1.FailInvalidStoragePoolName, "pool_name %q is invalid", name).
+		Because("%s", reason).Fix("Use only letters, digits, _ and -, and start with a letter.")
 }
 
-// poolArgs are the user's options for the tools that make a pool.
+// poolArgs are the user's options for the tools that create a pool.
 type poolArgs struct{ pv, vg, lv toolopt.Options }
 
-// readArgs keeps the user's words from overriding lvm's own checks and from making
-// something else than what was asked for.
-func readArgs(want provider.DevicePool) (poolArgs, error) {
+// parsePoolArgs parses the user's arguments. It rejects options that would override LVM's own checks or
+// create something other than the requested pool.
+func parsePoolArgs(want provider.DevicePool) (poolArgs, error) {
 	var out poolArgs
 	for _, a := range []struct {
 		field string
@@ -184,19 +185,19 @@ func readArgs(want provider.DevicePool) (poolArgs, error) {
 		var err error
 		if *a.into, err = a.tool.ParseWords(a.words); err != nil {
 			return out, badArgs(a.field, err.Error(), "Use only "+a.tool.Allowed()+
-				"; give devices in device_paths, and clear one whose data is not needed with wipefs -a.")
+				"; specify devices in device_paths, and clear a device whose data is not needed with wipefs -a.")
 		}
 	}
 	if want.Kind == v1.ProviderKindLvm && len(want.Args.LV) > 0 {
 		return out, badArgs("lv_create_arguments", "a pool of kind LVM has no logical volume of its own",
-			"Leave it out and set "+KeyCreateOptions+" or "+KeyCreateType+" on the storage pool.")
+			"Omit it and set "+KeyCreateOptions+" or "+KeyCreateType+" on the storage pool.")
 	}
 	if len(want.Args.Zpool) > 0 {
-		return out, badArgs("zpool_create_arguments", "the pool is not of kind ZFS", "Leave it out.")
+		return out, badArgs("zpool_create_arguments", "the pool is not of kind ZFS", "Omit it.")
 	}
 	return out, nil
 }
 
 func badArgs(field, cause, fix string) error {
-	return apierror.New(v1.FailInvalidRequest, "field %s cannot be used", field).Because("%s", cause).Fix("%s", fix)
+	return apierror.New(v1.FailInvalidRequest, "field %s is invalid", field).Because("%s", cause).Fix("%s", fix)
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-// TestRealDifferences: a real thin pool says which blocks a snapshot has, and which of them an
-// earlier one does not have. Nothing of the look is left.
+// TestRealDifferences checks that a real thin pool reports which blocks a snapshot has and which of them
+// differ from an earlier snapshot, and that the metadata snapshot is released.
 func TestRealDifferences(t *testing.T) {
 	needReal(t)
 	tools.Need(t, "thin_delta", "thin_dump", "dmsetup")
@@ -66,6 +66,6 @@ func TestRealDifferences(t *testing.T) {
 	}
 	status := strings.Fields(sh(t, "dmsetup", "status", "/dev/mapper/"+strings.ReplaceAll(vg, "-", "--")+"-the--pool-tpool"))
 	if held := status[6]; held != "-" {
-		t.Errorf("the pool still holds its metadata at %s: %v", held, status)
+		t.Errorf("the pool still holds a metadata snapshot at %s: %v", held, status)
 	}
 }

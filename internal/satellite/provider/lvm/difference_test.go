@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// TestDifferences reads what the tools print: all blocks that two volumes do not share, and those
-// that one volume has.
+// TestDifferences parses recorded tool output: the blocks that two volumes do not share, and the blocks of a
+// single volume.
 func TestDifferences(t *testing.T) {
 	const block = 64 << 10
 	for file, want := range map[string][]hostio.Extent{
@@ -26,10 +26,10 @@ func TestDifferences(t *testing.T) {
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Errorf("%s: %v\n%s", file, err, diff)
 		}
-		// What is cut off, or what nobody knows, must not pass for few differences.
+		// Truncated or unknown output must not be mistaken for a short list of differences.
 		for _, bad := range []string{string(text[:len(text)/2]), strings.Replace(string(text), "length", "size", 3), "", "<superblock data_block_size=\"128\"></superblock>"} {
 			if got, err := parseDifferences([]byte(bad)); err == nil {
-				t.Errorf("%s, damaged, gives %v:\n%s", file, got, bad)
+				t.Errorf("damaged %s was parsed as %v:\n%s", file, got, bad)
 			}
 		}
 	}

@@ -10,10 +10,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/plantest"
 )
 
-// Whatever the tools print: no panic, and only a device with the one identity is
-// ever changed.
+// FuzzReports checks that arbitrary tool output causes no panic and that only a device with the correct UUID
+// is ever changed.
 func FuzzReports(f *testing.F) {
-	f.Add(file(f, "vgs.json"), file(f, "lvs.json"), "r0_00000")
+	f.Add(readTestdata(f, "vgs.json"), readTestdata(f, "lvs.json"), "r0_00000")
 	f.Add(`{"report":[{"vg":[{"vg_name":"lab"}]}]}`, `{"report":[{"lv":[{"vg_name":"lab","lv_name":"a","lv_attr":"V"}]}]}`, "a")
 	f.Fuzz(func(t *testing.T, vgs, lvs, name string) {
 		h := &plantest.Host{T: t, Answers: []plantest.Answer{{Tool: "vgs", Stdout: vgs}, {Tool: "lvs", Stdout: lvs}}}
@@ -31,26 +31,27 @@ func FuzzReports(f *testing.F) {
 				t.Fatalf("negative size of %+v", d)
 			}
 			want := provider.Volume{Name: name, UUID: uuidA, SizeKiB: 1 << 40}
-			for what, plan := range map[string]func() ([]provider.Step, error){
+			for operation, plan := range map[string]func() ([]provider.Step, error){
 				"plan":   func() ([]provider.Step, error) { return p.Plan(pool, obs.Pools[pool.Name], want, &d) },
 				"delete": func() ([]provider.Step, error) { return p.PlanDelete(pool, want, &d) },
 			} {
 				if steps, err := plan(); d.UUID != uuidA && (err == nil || len(steps) > 0) {
-					t.Fatalf("%s touches foreign %+v: %v", what, d, steps)
+					t.Fatalf("%s modifies the foreign device %+v: %v", operation, d, steps)
 				}
 			}
 		}
 	})
 }
 
-// FuzzBadValueAffectsItsOwnVolume gives one numeric field of one of two volumes any value.
+// FuzzBadValueAffectsItsOwnVolume sets one numeric field of one of two volumes to an arbitrary value and
+// checks that the other volume is unaffected.
 func FuzzBadValueAffectsItsOwnVolume(f *testing.F) {
 	const tooLarge = "18446744073709551608"
 	fields := []string{"lv_size", "data_percent", "metadata_percent", "chunk_size"}
 	for i := range fields {
 		f.Add(uint8(i), tooLarge)
 	}
-	vgs := file(f, "vgs.json")
+	vgs := readTestdata(f, "vgs.json")
 	f.Fuzz(func(t *testing.T, field uint8, value string) {
 		row := func(name string) map[string]string {
 			return map[string]string{"vg_name": "lab", "lv_name": name, "lv_size": "4096"}
@@ -61,8 +62,9 @@ func FuzzBadValueAffectsItsOwnVolume(f *testing.F) {
 		h := &plantest.Host{T: t, Answers: []plantest.Answer{{Tool: "vgs", Stdout: vgs}, {Tool: "lvs", Stdout: string(lvs)}}}
 		obs, err := lvm.New().Scan(t.Context(), h, []provider.Pool{thick()})
 		devices := obs.Devices[thick().Name]
-		if err != nil || obs.Pools[thick().Name].Err != nil || devices["good"].SizeKiB != 4 || devices["good"].Err != nil {
-			t.Fatalf("others are affected: %+v, %v", obs, err)
+		goodIntact := devices["good"].SizeKiB == 4 && devices["good"].Err == nil
+		if err != nil || obs.Pools[thick().Name].Err != nil || !goodIntact {
+			t.Fatalf("other objects are affected: %+v, %v", obs, err)
 		}
 		d, listed := devices["bad"]
 		if key == "lv_size" && value == tooLarge && d.Err == nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// update makes the golden files anew; plantest.Golden looks it up.
+// The -update flag rewrites the golden files. plantest.Golden looks it up by name.
 var _ = flag.Bool("update", false, "rewrite golden files")
 
 func result(stderr string) hostio.Result { return hostio.Result{ExitCode: 5, Stderr: []byte(stderr)} }

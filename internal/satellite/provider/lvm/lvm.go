@@ -1,13 +1,13 @@
-// Package lvm drives storage pools that are LVM volume groups (LVM) or thin pools
+// Package lvm implements the provider for storage pools that are LVM volume groups (LVM) or thin pools
 // (LVM_THIN).
 //
-// Invariant: a logical volume is Holdfast's only while it carries exactly one tag
-// holdfast.uuid.<uuid>, which is set by the very command that creates it. One of
-// the same name with another tag or none is never changed; removals repeat the tag
-// as a selection, so that lvm itself refuses a volume that was swapped meanwhile.
+// Invariant: Holdfast owns a logical volume only if it has exactly one tag holdfast.uuid.<uuid>, which is set
+// by the same command that creates the volume. A volume of the same name with a different tag, or with none,
+// is never changed. Removal commands repeat the tag as a selection, so that LVM itself rejects a volume that
+// was swapped after the scan.
 //
-// The package must not override a check of lvm's (--force) and must not wipe what
-// existed before; only lvcreate wipes old signatures, inside the volume it makes.
+// The package must not override LVM's checks with --force, and must not wipe existing data. Only lvcreate
+// wipes old signatures, and only inside the volume that it creates.
 package lvm
 
 import (
@@ -18,24 +18,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// Properties that fine-tune the kinds of this package.
+// Properties that tune LVM pools.
 const (
 	KeyCreateOptions = "StorDriver/LvcreateOptions"
 	KeyCreateType    = "StorDriver/LvcreateType"
 	KeyPVSelection   = "StorDriver/LvcreatePvSelection"
 )
 
-// tagUUID and tagPool begin the tags that mark what Holdfast has made. Tags may
-// hold letters, digits and _+.-/=!:&#, so that both a UUID and a pool name fit.
+// tagUUID and tagPool are the prefixes of Holdfast's ownership tags. Tags may contain letters, digits and
+// _+.-/=!:&#, which is sufficient for both a UUID and a pool name.
 const (
 	tagUUID = "holdfast.uuid."
 	tagPool = "holdfast.pool."
 )
 
-// Provider drives all LVM pools of a node. The zero value is ready.
+// Provider manages all LVM pools of a node. The zero value is ready to use.
 type Provider struct{}
 
-// New makes the provider.
+// New returns the LVM provider.
 func New() *Provider { return &Provider{} }
 
 var (
@@ -44,15 +44,15 @@ var (
 	_ provider.Explainer   = (*Provider)(nil)
 )
 
-// Kinds lists LVM and LVM_THIN.
+// Kinds returns LVM and LVM_THIN.
 func (*Provider) Kinds() []provider.Kind {
 	return []provider.Kind{{Kind: v1.ProviderKindLvm, Tools: tools()}, {Kind: v1.ProviderKindLvmThin, Tools: append(tools(), thinCheck())}}
 }
 
-// backing is what a pool is made of.
+// backing identifies the storage behind a pool.
 type backing struct {
 	vg string
-	// thin is the thin pool, empty for a plain volume group.
+	// thin is the name of the thin pool. It is empty for a plain volume group.
 	thin string
 }
 
@@ -62,12 +62,12 @@ func parseBacking(p provider.Pool) (backing, error) {
 	vg, thin, slash := strings.Cut(p.Backing, "/")
 	b := backing{vg: vg, thin: thin}
 	if p.Kind == v1.ProviderKindLvmThin {
-		if !slash || badName(vg) != "" || badName(thin) != "" {
+		if !slash || invalidNameReason(vg) != "" || invalidNameReason(thin) != "" {
 			return b, badBacking(p, "a volume group and a thin pool, as in vg/thinpool")
 		}
 		return b, nil
 	}
-	if slash || badName(vg) != "" {
+	if slash || invalidNameReason(vg) != "" {
 		return b, badBacking(p, "the name of a volume group")
 	}
 	return b, nil
@@ -77,6 +77,6 @@ func badBacking(p provider.Pool, want string) error {
 	return apierror.New(v1.FailStoragePoolConfigurationError,
 		"storage pool %s has an invalid StorDriver/StorPoolName", p.Name).
 		Because("%q is not %s", p.Backing, want).
-		Fix("Create the storage pool again with %s.", want).
+		Fix("Recreate the storage pool with %s.", want).
 		Ref("StorPool", p.Name)
 }

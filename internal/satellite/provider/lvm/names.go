@@ -11,36 +11,37 @@ import (
 
 const nameChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+_.-"
 
-// maxName keeps the device-mapper name (VG-LV, every hyphen doubled, within 127
-// bytes) possible for ordinary names; lvm itself checks the exact sum.
+// maxName is the length limit of a device-mapper name, which has the form VG-LV with every hyphen doubled.
+// LVM itself checks the combined length.
 const maxName = 127
 
-// badName says why a name cannot be one of a VG or LV (lvm(8), VALID NAMES).
-func badName(name string) string {
+// invalidNameReason returns the reason why name is not a valid VG or LV name (see VALID NAMES in lvm(8)), or
+// "" if it is valid.
+func invalidNameReason(name string) string {
 	switch {
 	case name == "":
 		return "it is empty"
 	case name == "." || name == "..":
-		return "it is a directory"
+		return "it names a directory"
 	case name[0] == '-':
-		return "it begins with a hyphen"
+		return "it starts with a hyphen"
 	case len(name) > maxName:
 		return fmt.Sprintf("it is longer than %d characters", maxName)
 	case strings.Trim(name, nameChars) != "":
-		return "it has characters other than letters, digits and +_.-"
+		return "it contains characters other than letters, digits and +_.-"
 	}
 	return ""
 }
 
-// badVolumeName adds the names that lvm keeps for its internal volumes; lvcreate
-// answers them with `Names starting "snapshot" are reserved`.
-func badVolumeName(name string) string {
-	if why := badName(name); why != "" {
-		return why
+// invalidVolumeNameReason is like invalidNameReason, but also rejects the names that LVM reserves for
+// internal volumes. lvcreate rejects those with `Names starting "snapshot" are reserved`.
+func invalidVolumeNameReason(name string) string {
+	if reason := invalidNameReason(name); reason != "" {
+		return reason
 	}
 	for _, p := range []string{"snapshot", "pvmove"} {
 		if strings.HasPrefix(name, p) {
-			return fmt.Sprintf("LVM reserves names that begin with %q", p)
+			return fmt.Sprintf("LVM reserves names that start with %q", p)
 		}
 	}
 	for _, s := range []string{"_cdata", "_cmeta", "_corig", "_cpool", "_cvol", "_wcorig", "_mimage",
@@ -52,41 +53,41 @@ func badVolumeName(name string) string {
 	return ""
 }
 
-// checkWant refuses what lvcreate would refuse, and an identity that could not be
-// written and found again.
-func checkWant(pool provider.Pool, b backing, want provider.Volume) error {
-	why := badVolumeName(want.Name)
-	if why == "" && want.Name == b.thin {
-		why = "the thin pool has this name"
+// validateVolume rejects a volume that lvcreate would reject, or whose UUID could not be stored in a tag and
+// read back.
+func validateVolume(pool provider.Pool, b backing, want provider.Volume) error {
+	reason := invalidVolumeNameReason(want.Name)
+	if reason == "" && want.Name == b.thin {
+		reason = "the thin pool has this name"
 	}
-	if why != "" {
-		return apierror.New(v1.FailInvalidResourceName, "%s cannot be the name of a logical volume", want.Name).
-			Because("%s", why).Fix("Use another resource name.").Ref("StorPool", pool.Name)
+	if reason != "" {
+		return apierror.New(v1.FailInvalidResourceName, "%s is not a valid logical volume name", want.Name).
+			Because("%s", reason).Fix("Use another resource name.").Ref("StorPool", pool.Name)
 	}
-	if !validUUID(want.UUID) {
-		return apierror.New(v1.FailImplError, "volume %s has no valid identity", want.Name).
-			Because("%q is no UUID", want.UUID).
-			Fix("Report this as a defect; nothing was changed.")
+	if !isValidUUID(want.UUID) {
+		return apierror.New(v1.FailImplError, "volume %s has an invalid UUID", want.Name).
+			Because("%q is not a UUID", want.UUID).
+			Fix("Report this as a bug. Nothing was changed.")
 	}
 	if want.SizeKiB <= 0 {
-		return apierror.New(v1.FailInvalidVolumeSize, "volume %s has no valid size", want.Name).
-			Because("%d KiB is not above zero", want.SizeKiB).Fix("Give a size of at least 1 KiB.")
+		return apierror.New(v1.FailInvalidVolumeSize, "volume %s has an invalid size", want.Name).
+			Because("%d KiB is not positive", want.SizeKiB).Fix("Specify a size of at least 1 KiB.")
 	}
 	return nil
 }
 
-// validUUID tells whether an identity fits into a tag, in which lvm allows more.
-func validUUID(s string) bool {
+// isValidUUID reports whether s can be stored in a tag. It is stricter than LVM.
+func isValidUUID(s string) bool {
 	return len(s) >= 8 && len(s) <= 128 && strings.Trim(s, nameChars) == ""
 }
 
-// uuidOf is the identity in the tags of a volume. Several tags are no identity:
-// which one is true would be a guess.
+// uuidOf returns the UUID in the tags of a volume. If there are several UUID tags, it returns no UUID,
+// because choosing one would be a guess.
 func uuidOf(tags []string) (uuid string, several bool) {
 	for _, t := range tags {
 		u, ok := strings.CutPrefix(t, tagUUID)
 		switch {
-		case !ok || !validUUID(u):
+		case !ok || !isValidUUID(u):
 		case uuid != "":
 			return "", true
 		default:

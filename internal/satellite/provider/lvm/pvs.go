@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// readSelections asks pvs once for each different StorDriver/LvcreatePvSelection
-// of thick pools. Without the property no command is needed: vgs has told the PVs.
-func readSelections(ctx context.Context, h hostio.Host, pools []provider.Pool, f *facts) error {
+// readSelections runs pvs once for each distinct StorDriver/LvcreatePvSelection of the thick pools. Without
+// that property no command is needed, because vgs has already listed the PVs.
+func readSelections(ctx context.Context, h hostio.Host, pools []provider.Pool, f *scanResult) error {
 	f.selected = map[string][]pvRow{}
 	for _, p := range pools {
 		line := p.Props[KeyPVSelection]
@@ -22,34 +22,34 @@ func readSelections(ctx context.Context, h hostio.Host, pools []provider.Pool, f
 		}
 		args, err := selectionArgs(line)
 		if err != nil {
-			continue // poolState says so for every pool concerned
+			continue // poolState reports the error for every affected pool.
 		}
 		c := command("pvs", append([]string{"--reportformat", "json", "-o", "pv_name,vg_name"}, args...)...)
 		r, err := hostio.Must(ctx, h, c)
 		if err != nil {
-			return fmt.Errorf("list physical volumes by %s: %w", KeyPVSelection, err)
+			return fmt.Errorf("cannot list physical volumes by %s: %w", KeyPVSelection, err)
 		}
 		_, _, rows, err := parse(r.Stdout)
 		if err != nil {
-			return fmt.Errorf("list physical volumes by %s: %w", KeyPVSelection, err)
+			return fmt.Errorf("cannot list physical volumes by %s: %w", KeyPVSelection, err)
 		}
 		f.selected[line] = rows
 	}
 	return nil
 }
 
-// selectionArgs lets only through what sorts and selects.
+// selectionArgs parses the property. It accepts only options that sort or select.
 func selectionArgs(line string) ([]string, error) {
 	opts, err := toolopt.Pvs().Parse(line)
 	if err != nil {
-		return nil, badProperty(KeyPVSelection, err.Error(), "Use --sort FIELD and --select 'CRITERIA' only.")
+		return nil, badProperty(KeyPVSelection, err.Error(), "Use only --sort FIELD and --select 'CRITERIA'.")
 	}
 	return opts.Words(), nil
 }
 
-// choosePVs is the list of PVs for a new thick volume, blank-separated: what the
-// property selects, else all of a group that has several, least used first.
-func choosePVs(p provider.Pool, g volumeGroup, f facts) (string, error) {
+// choosePVs returns the space-separated PVs for a new thick volume: the PVs that the property selects, or
+// else all PVs of a group that has several, least used first.
+func choosePVs(p provider.Pool, g volumeGroup, f scanResult) (string, error) {
 	line := p.Props[KeyPVSelection]
 	if line == "" {
 		if len(g.pvs) < 2 {

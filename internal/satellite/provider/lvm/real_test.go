@@ -19,15 +19,15 @@ import (
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-// realHost runs commands on this machine.
+// realHost runs commands on the host that runs the test.
 type realHost struct{ hostio.Host }
 
 func (realHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
-	var out, said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &said
+	var out, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &stderr
 	err := cmd.Run()
-	r := hostio.Result{Stdout: out.Bytes(), Stderr: said.Bytes()}
+	r := hostio.Result{Stdout: out.Bytes(), Stderr: stderr.Bytes()}
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
 		r.ExitCode = exit.ExitCode()
 		return r, nil
@@ -37,11 +37,11 @@ func (realHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 
 func (realHost) ReadFile(_ context.Context, name string) ([]byte, error) { return os.ReadFile(name) }
 
-// needReal skips where real volumes cannot be made.
+// needReal skips the test if real volumes cannot be created.
 func needReal(t *testing.T) {
 	t.Helper()
 	tools.Need(t, "lvm", "losetup", "thin_check", "wipefs")
-	// In some sandboxes the node is there, but nothing behind it.
+	// In some sandboxes the device node exists but has no driver behind it.
 	control, err := os.OpenFile("/dev/mapper/control", os.O_RDWR, 0)
 	if err != nil {
 		t.Skipf("the kernel has no device-mapper: %v", err)
@@ -58,15 +58,15 @@ func sh(t *testing.T, argv ...string) string {
 	return strings.TrimSpace(string(r.Stdout))
 }
 
-// TestReal makes a device pool on a loop device, and volumes in it.
+// TestReal creates a device pool on a loop device, and volumes in it.
 func TestReal(t *testing.T) {
 	needReal(t)
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindLvm, v1.ProviderKindLvmThin} {
-		t.Run(string(kind), func(t *testing.T) { realLife(t, kind) })
+		t.Run(string(kind), func(t *testing.T) { testRealLifecycle(t, kind) })
 	}
 }
 
-func realLife(t *testing.T, kind v1.ProviderKind) {
+func testRealLifecycle(t *testing.T, kind v1.ProviderKind) {
 	ctx, h, p := context.Background(), realHost{}, lvm.New()
 	image := filepath.Join(t.TempDir(), "disk")
 	if err := os.WriteFile(image, nil, 0o600); err != nil {
@@ -123,16 +123,16 @@ func realLife(t *testing.T, kind v1.ProviderKind) {
 	other.UUID = uuid.NewString()
 	want, other = other, want
 	if steps, err := volume(true)(); err == nil {
-		t.Errorf("a volume of another identity would be removed: %v", steps)
+		t.Errorf("a volume with a different UUID would be removed: %v", steps)
 	}
 	want = other
 	settle(t, h, volume(true))
 	if left := sh(t, "lvs", "--noheadings", "-o", "lv_name", "-S", "lv_name="+want.Name, vg); left != "" {
-		t.Errorf("left: %s", left)
+		t.Errorf("left behind: %s", left)
 	}
 }
 
-// settle plans and carries out until nothing is left to do.
+// settle plans and executes steps until there is nothing left to do.
 func settle(t *testing.T, h hostio.Host, plan func() ([]provider.Step, error)) {
 	t.Helper()
 	for range 5 {
@@ -149,5 +149,5 @@ func settle(t *testing.T, h hostio.Host, plan func() ([]provider.Step, error)) {
 			}
 		}
 	}
-	t.Fatal("no fixpoint")
+	t.Fatal("the plan does not converge")
 }

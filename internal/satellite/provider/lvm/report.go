@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// report is the frame of --reportformat json; all values are strings there.
+// report is the top-level structure of --reportformat json, in which all values are strings.
 type report struct {
 	Report []struct {
 		LV []lvRow `json:"lv"`
@@ -17,37 +17,37 @@ type report struct {
 }
 
 type vgRow struct {
-	Name      string `json:"vg_name"`
-	UUID      string `json:"vg_uuid"`
-	Attr      string `json:"vg_attr"`
-	Size      bytes  `json:"vg_size"`
-	Free      bytes  `json:"vg_free"`
-	Extent    bytes  `json:"vg_extent_size"`
-	MissingPV count  `json:"vg_missing_pv_count"`
-	Tags      words  `json:"vg_tags"`
-	PV        string `json:"pv_name"`
-	PVUsed    bytes  `json:"pv_used"`
-	PVMissing string `json:"pv_missing"`
+	Name      string    `json:"vg_name"`
+	UUID      string    `json:"vg_uuid"`
+	Attr      string    `json:"vg_attr"`
+	Size      byteSize  `json:"vg_size"`
+	Free      byteSize  `json:"vg_free"`
+	Extent    byteSize  `json:"vg_extent_size"`
+	MissingPV count     `json:"vg_missing_pv_count"`
+	Tags      commaList `json:"vg_tags"`
+	PV        string    `json:"pv_name"`
+	PVUsed    byteSize  `json:"pv_used"`
+	PVMissing string    `json:"pv_missing"`
 }
 
 type lvRow struct {
-	Name        string  `json:"lv_name"`
-	VG          string  `json:"vg_name"`
-	Size        bytes   `json:"lv_size"`
-	Attr        string  `json:"lv_attr"`
-	SegType     string  `json:"segtype"`
-	Pool        string  `json:"pool_lv"`
-	Origin      string  `json:"origin"`
-	Data        percent `json:"data_percent"`
-	Meta        percent `json:"metadata_percent"`
-	Health      string  `json:"lv_health_status"`
-	CheckNeeded string  `json:"lv_check_needed"`
-	Chunk       bytes   `json:"chunk_size"`
-	Active      string  `json:"lv_active"`
-	Open        string  `json:"lv_device_open"`
-	Path        string  `json:"lv_path"`
-	Role        string  `json:"lv_role"`
-	Tags        words   `json:"lv_tags"`
+	Name        string    `json:"lv_name"`
+	VG          string    `json:"vg_name"`
+	Size        byteSize  `json:"lv_size"`
+	Attr        string    `json:"lv_attr"`
+	SegType     string    `json:"segtype"`
+	Pool        string    `json:"pool_lv"`
+	Origin      string    `json:"origin"`
+	Data        percent   `json:"data_percent"`
+	Meta        percent   `json:"metadata_percent"`
+	Health      string    `json:"lv_health_status"`
+	CheckNeeded string    `json:"lv_check_needed"`
+	Chunk       byteSize  `json:"chunk_size"`
+	Active      string    `json:"lv_active"`
+	Open        string    `json:"lv_device_open"`
+	Path        string    `json:"lv_path"`
+	Role        string    `json:"lv_role"`
+	Tags        commaList `json:"lv_tags"`
 }
 
 type pvRow struct {
@@ -55,15 +55,15 @@ type pvRow struct {
 	VG   string `json:"vg_name"`
 }
 
-// parse reads one report. lvm ends a report properly even where it had to leave
-// out a volume group, so a broken one means that nothing is known.
+// parse parses one report. LVM completes a report even if it has to omit a volume group, so a malformed
+// report means that the entire state is unknown.
 func parse(out []byte) (lvs []lvRow, vgs []vgRow, pvs []pvRow, err error) {
 	var r report
 	if err := json.Unmarshal(out, &r); err != nil {
-		return nil, nil, nil, fmt.Errorf("read lvm report: %w", err)
+		return nil, nil, nil, fmt.Errorf("cannot parse LVM report: %w", err)
 	}
 	if len(r.Report) == 0 {
-		return nil, nil, nil, fmt.Errorf("read lvm report: no report in the answer")
+		return nil, nil, nil, fmt.Errorf("cannot parse LVM report: the output contains no report")
 	}
 	for _, part := range r.Report {
 		lvs = append(lvs, part.LV...)
@@ -73,27 +73,27 @@ func parse(out []byte) (lvs []lvRow, vgs []vgRow, pvs []pvRow, err error) {
 	return lvs, vgs, pvs, nil
 }
 
-// bytes is a size with --units b --nosuffix; empty where lvm has none to tell.
-type bytes int64
+// byteSize is a size printed with --units b --nosuffix. LVM prints an empty string if there is no value.
+type byteSize int64
 
-// UnmarshalJSON reads the size.
-func (b *bytes) UnmarshalJSON(data []byte) error {
-	*b = bytes(number(data))
+// UnmarshalJSON parses the size.
+func (b *byteSize) UnmarshalJSON(data []byte) error {
+	*b = byteSize(parseNumber(data))
 	return nil
 }
 
-func (b bytes) kib() int64 { return max(0, int64(b)) / 1024 }
+func (b byteSize) kib() int64 { return max(0, int64(b)) / 1024 }
 
 type count int64
 
-// UnmarshalJSON reads the number.
+// UnmarshalJSON parses the number.
 func (c *count) UnmarshalJSON(data []byte) error {
-	*c = count(number(data))
+	*c = count(parseNumber(data))
 	return nil
 }
 
-// number is −1 for an unusable value, which concerns only the object of its row.
-func number(data []byte) int64 {
+// parseNumber returns -1 for an invalid value, so that only the object in that row is affected.
+func parseNumber(data []byte) int64 {
 	s := strings.Trim(string(data), `"`)
 	if s == "" || s == "null" {
 		return 0
@@ -105,10 +105,10 @@ func number(data []byte) int64 {
 	return n
 }
 
-// percent is a fill; −1 where lvm does not know it, as for inactive volumes.
+// percent is a usage percentage. It is -1 if LVM does not know it, as for inactive volumes.
 type percent float64
 
-// UnmarshalJSON reads the fill.
+// UnmarshalJSON parses the percentage.
 func (p *percent) UnmarshalJSON(data []byte) error {
 	f, err := strconv.ParseFloat(strings.Trim(string(data), `"`), 64)
 	if err != nil || !(f >= 0 && f <= 100) {
@@ -118,11 +118,11 @@ func (p *percent) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// words is a list that lvm joins with commas, such as tags.
-type words []string
+// commaList is a list that LVM joins with commas, such as tags.
+type commaList []string
 
-// UnmarshalJSON reads the list.
-func (w *words) UnmarshalJSON(data []byte) error {
+// UnmarshalJSON parses the list.
+func (w *commaList) UnmarshalJSON(data []byte) error {
 	var s string
 	if err := json.Unmarshal(data, &s); err != nil {
 		return err
@@ -134,7 +134,7 @@ func (w *words) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// attr is one character of lv_attr or vg_attr.
+// attr returns one character of lv_attr or vg_attr.
 func attr(s string, i int) byte {
 	if i >= len(s) {
 		return 0
@@ -142,10 +142,10 @@ func attr(s string, i int) byte {
 	return s[i]
 }
 
-func (l lvRow) thinPool() bool { return l.SegType == "thin-pool" }
+func (l lvRow) isThinPool() bool { return l.SegType == "thin-pool" }
 
-// active tells whether there is a device; it is there while suspended, too.
-func (l lvRow) active() bool {
+// isActive reports whether the volume has a device node. A suspended volume counts as active.
+func (l lvRow) isActive() bool {
 	c := attr(l.Attr, 4)
 	return c == 'a' || c == 's' || l.Active == "active"
 }

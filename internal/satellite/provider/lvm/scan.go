@@ -18,33 +18,33 @@ const (
 		"lv_health_status,lv_check_needed,chunk_size,lv_active,lv_device_open,lv_path,lv_role,lv_tags"
 )
 
-// facts is everything one scan has learnt.
-type facts struct {
+// scanResult is everything that one scan has found.
+type scanResult struct {
 	vgs map[string]volumeGroup
-	// lvs by volume group, then name.
+	// lvs is keyed by volume group and then by name.
 	lvs map[string]map[string]lvRow
-	// complaint is what vgs said about the groups that it left out.
-	complaint string
-	// selected are the PVs by LvcreatePvSelection, in order.
+	// vgsErrors is the error output of vgs about the groups that it omitted.
+	vgsErrors string
+	// selected maps each LvcreatePvSelection to the PVs that it selects, in order.
 	selected map[string][]pvRow
 }
 
 type volumeGroup struct {
 	vgRow
-	// pvs are the present physical volumes, least used first.
+	// pvs are the physical volumes that are present, least used first.
 	pvs []string
-	// blockBytes is the largest logical block size of its disks; 0 unknown.
+	// blockBytes is the largest logical block size of the group's disks, or 0 if unknown.
 	blockBytes int64
 }
 
-// Scan observes the pools with one vgs and one lvs, and one pvs more for each
-// different StorDriver/LvcreatePvSelection.
+// Scan inspects the pools with one vgs and one lvs command, plus one pvs command for each distinct
+// StorDriver/LvcreatePvSelection.
 func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{
 		Pools:   make(map[string]provider.PoolState, len(pools)),
 		Devices: make(map[string]map[string]provider.Observed, len(pools)),
 	}
-	var good []provider.Pool
+	var valid []provider.Pool
 	var names []string
 	for _, p := range pools {
 		b, err := parseBacking(p)
@@ -52,24 +52,24 @@ func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool)
 			obs.Pools[p.Name] = provider.PoolState{Space: unknownSpace(), Err: err}
 			continue
 		}
-		good = append(good, p)
+		valid = append(valid, p)
 		names = append(names, b.vg)
 	}
-	if len(good) == 0 {
+	if len(valid) == 0 {
 		return obs, nil
 	}
 	slices.Sort(names)
-	f, err := readFacts(ctx, h, slices.Compact(names))
+	f, err := readState(ctx, h, slices.Compact(names))
 	if err != nil {
 		return provider.Observation{}, err
 	}
-	if err := readSelections(ctx, h, good, &f); err != nil {
+	if err := readSelections(ctx, h, valid, &f); err != nil {
 		return provider.Observation{}, err
 	}
 	if err := readBlockSizes(ctx, h, &f); err != nil {
 		return provider.Observation{}, err
 	}
-	for _, p := range good {
+	for _, p := range valid {
 		b, _ := parseBacking(p)
 		obs.Pools[p.Name] = poolState(p, b, f)
 		obs.Devices[p.Name] = devices(p, b, f)
@@ -77,21 +77,20 @@ func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool)
 	return obs, nil
 }
 
-// readFacts runs vgs, then lvs for the groups that vgs knew: an lvs that fails
-// must not look like a group without volumes, for a missing volume would be made
-// anew or be taken for deleted.
-func readFacts(ctx context.Context, h hostio.Host, names []string) (facts, error) {
-	f := facts{vgs: map[string]volumeGroup{}, lvs: map[string]map[string]lvRow{}}
+// readState runs vgs, and then lvs for the groups that vgs found. A failed lvs must not look like a group
+// without volumes, because a missing volume would be recreated or considered deleted.
+func readState(ctx context.Context, h hostio.Host, names []string) (scanResult, error) {
+	f := scanResult{vgs: map[string]volumeGroup{}, lvs: map[string]map[string]lvRow{}}
 	c := command("vgs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", vgFields}, names...)...)
 	r, err := h.Run(ctx, c)
 	if err != nil {
-		return f, fmt.Errorf("list volume groups: %w", err)
+		return f, fmt.Errorf("cannot list volume groups: %w", err)
 	}
 	_, rows, _, err := parse(r.Stdout)
 	if err != nil {
-		return f, fmt.Errorf("list volume groups: %w", firstErr(r, c, err))
+		return f, fmt.Errorf("cannot list volume groups: %w", preferExitError(r, c, err))
 	}
-	f.complaint = complaint(r.Stderr)
+	f.vgsErrors = errorText(r.Stderr)
 	f.vgs = groups(rows)
 	var known []string
 	for _, n := range names {
@@ -105,11 +104,11 @@ func readFacts(ctx context.Context, h hostio.Host, names []string) (facts, error
 	}
 	r, err = hostio.Must(ctx, h, command("lvs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", lvFields}, known...)...))
 	if err != nil {
-		return f, fmt.Errorf("list logical volumes: %w", err)
+		return f, fmt.Errorf("cannot list logical volumes: %w", err)
 	}
 	lvs, _, _, err := parse(r.Stdout)
 	if err != nil {
-		return f, fmt.Errorf("list logical volumes: %w", err)
+		return f, fmt.Errorf("cannot list logical volumes: %w", err)
 	}
 	for _, l := range lvs {
 		if m := f.lvs[l.VG]; m != nil && !strings.HasPrefix(l.Name, "[") {
@@ -119,15 +118,16 @@ func readFacts(ctx context.Context, h hostio.Host, names []string) (facts, error
 	return f, nil
 }
 
-// firstErr prefers the tool's own words to the fact that it printed no report.
-func firstErr(r hostio.Result, c hostio.Cmd, err error) error {
+// preferExitError returns the tool's own error if it failed, because that is more useful than the parse
+// error.
+func preferExitError(r hostio.Result, c hostio.Cmd, err error) error {
 	if r.ExitCode != 0 {
 		return &hostio.ExitError{Cmd: c, Result: r}
 	}
 	return err
 }
 
-// groups folds the rows, one for each physical volume, into volume groups.
+// groups merges the rows of vgs, one per physical volume, into volume groups.
 func groups(rows []vgRow) map[string]volumeGroup {
 	slices.SortStableFunc(rows, func(a, b vgRow) int {
 		return cmp.Or(cmp.Compare(a.PVUsed, b.PVUsed), strings.Compare(a.PV, b.PV))
@@ -146,8 +146,8 @@ func groups(rows []vgRow) map[string]volumeGroup {
 	return out
 }
 
-// complaint is what lvm wrote on stderr without its warnings and indent.
-func complaint(stderr []byte) string {
+// errorText returns LVM's stderr as a single line, without indentation and file descriptor warnings.
+func errorText(stderr []byte) string {
 	var lines []string
 	for line := range strings.Lines(string(stderr)) {
 		line = strings.TrimSpace(line)
@@ -158,30 +158,29 @@ func complaint(stderr []byte) string {
 	return strings.Join(lines, "; ")
 }
 
-// devices lists everything that takes a name in the pool's volume group, since
-// volumes of all its pools share the names. What lies outside the pool is never
-// ours to change through it, so it is shown without identity.
-func devices(p provider.Pool, b backing, f facts) map[string]provider.Observed {
+// devices lists every logical volume in the pool's volume group, because all pools in a group share one
+// namespace. A volume outside this pool must never be changed through it, so it is reported without a UUID.
+func devices(p provider.Pool, b backing, f scanResult) map[string]provider.Observed {
 	out := make(map[string]provider.Observed, len(f.lvs[b.vg]))
 	for name, l := range f.lvs[b.vg] {
-		if name != b.thin || !l.thinPool() {
+		if name != b.thin || !l.isThinPool() {
 			out[name] = observed(p, b, l)
 		}
 	}
 	return out
 }
 
-// Notes of an observed volume.
+// Keys of the notes on observed volumes and pools.
 const (
-	// noteForeign says why a volume is not ours although it has the name.
+	// noteForeign explains why a volume is foreign.
 	noteForeign = "foreign"
-	// noteOrigin marks a volume that has old-style snapshots, which go with it.
+	// noteOrigin marks a volume with thick snapshots, which would be removed along with it.
 	noteOrigin = "origin"
-	// noteSuspended marks a volume whose I/O is held.
+	// noteSuspended marks a volume whose I/O is suspended.
 	noteSuspended = "suspended"
-	// notePVs are the physical volumes of a pool to allocate from.
+	// notePVs lists the physical volumes of a pool to allocate from.
 	notePVs = "pvs"
-	// noteInactive marks a thin pool that is sound but not active.
+	// noteInactive marks a thin pool that is healthy but inactive.
 	noteInactive = "inactive"
 )
 
@@ -190,7 +189,7 @@ func observed(p provider.Pool, b backing, l lvRow) provider.Observed {
 		Pool: p.Name, Name: l.Name, SizeKiB: l.Size.kib(), AllocatedKiB: allocated(l),
 		Open: l.Open == "open" || attr(l.Attr, 5) == 'o', Notes: map[string]string{},
 	}
-	if l.active() {
+	if l.isActive() {
 		o.Path = l.Path
 	}
 	if c := attr(l.Attr, 0); c == 'o' || c == 'O' || strings.Contains(l.Role, "thickorigin") {
@@ -202,17 +201,17 @@ func observed(p provider.Pool, b backing, l lvRow) provider.Observed {
 	uuid, several := uuidOf(l.Tags)
 	switch {
 	case several:
-		o.Notes[noteForeign] = "it carries several " + tagUUID + "* tags"
-	case l.thinPool():
+		o.Notes[noteForeign] = "it has several " + tagUUID + "* tags"
+	case l.isThinPool():
 		o.Notes[noteForeign] = "it is a thin pool"
 	case p.Kind == v1.ProviderKindLvmThin && l.Pool != b.thin:
 		o.Notes[noteForeign] = "it is not in the thin pool " + b.thin
 	case p.Kind == v1.ProviderKindLvm && l.Pool != "":
-		o.Notes[noteForeign] = "it is in the pool " + l.Pool
+		o.Notes[noteForeign] = "it is in the thin pool " + l.Pool
 	case uuid == "":
-		o.Notes[noteForeign] = "it carries no tag " + tagUUID + "*"
-		if makes(p.Kind, l) {
-			o.Notes[provider.NoteUntagged] = asSeen(l)
+		o.Notes[noteForeign] = "it has no tag " + tagUUID + "*"
+		if isAdoptable(p.Kind, l) {
+			o.Notes[provider.NoteUntagged] = selectAsScanned(l)
 		}
 	default:
 		o.UUID = uuid

@@ -36,7 +36,7 @@ func pairs(kv []string) map[string]string {
 	return m
 }
 
-func file(t testing.TB, name string) string {
+func readTestdata(t testing.TB, name string) string {
 	t.Helper()
 	b, err := os.ReadFile("testdata/" + name)
 	if err != nil {
@@ -45,10 +45,10 @@ func file(t testing.TB, name string) string {
 	return string(b)
 }
 
-// lab is a host with the recorded volume group.
-func lab(t testing.TB) *plantest.Host {
+// recordedHost returns a host that replays the recorded output for the volume group "lab".
+func recordedHost(t testing.TB) *plantest.Host {
 	return &plantest.Host{T: t, Answers: []plantest.Answer{
-		{Tool: "vgs", Stdout: file(t, "vgs.json")}, {Tool: "lvs", Stdout: file(t, "lvs.json")},
+		{Tool: "vgs", Stdout: readTestdata(t, "vgs.json")}, {Tool: "lvs", Stdout: readTestdata(t, "lvs.json")},
 	}}
 }
 
@@ -62,7 +62,7 @@ func scan(t testing.TB, h *plantest.Host, pools ...provider.Pool) provider.Obser
 }
 
 func TestScan(t *testing.T) {
-	h := lab(t)
+	h := recordedHost(t)
 	obs := scan(t, h, thick(), thin())
 	got, err := json.MarshalIndent(obs, "", " ")
 	if err != nil {
@@ -71,43 +71,43 @@ func TestScan(t *testing.T) {
 	plantest.Golden(t, "scan", strings.Join(h.Asked, "\n")+"\n"+string(got)+"\n")
 }
 
-func TestScanWithoutPoolsAsksNothing(t *testing.T) {
+func TestScanWithoutPoolsRunsNoCommands(t *testing.T) {
 	h := &plantest.Host{T: t}
 	scan(t, h)
 	if len(h.Asked) != 0 {
-		t.Errorf("asked %q", h.Asked)
+		t.Errorf("ran %q, want no commands", h.Asked)
 	}
 }
 
 func TestScanMissingGroup(t *testing.T) {
-	h := lab(t)
+	h := recordedHost(t)
 	h.Answers[0].Exit = 5
 	h.Answers[0].Stderr = "  Volume group \"gone\" not found\n  Cannot process volume group gone\n"
-	gone := provider.Pool{Name: "gone", Kind: v1.ProviderKindLvm, Backing: "gone"}
-	obs := scan(t, h, thick(), gone)
+	missing := provider.Pool{Name: "gone", Kind: v1.ProviderKindLvm, Backing: "gone"}
+	obs := scan(t, h, thick(), missing)
 	if obs.Pools["fat"].Err != nil {
-		t.Errorf("the other pool suffers: %v", obs.Pools["fat"].Err)
+		t.Errorf("the other pool is affected: %v", obs.Pools["fat"].Err)
 	}
 	var b strings.Builder
 	plantest.ShowErr(&b, obs.Pools["gone"].Err)
 	plantest.Golden(t, "scan-missing", b.String())
 	if strings.Contains(h.Asked[1], "gone") {
-		t.Errorf("lvs was asked for the missing group: %s", h.Asked[1])
+		t.Errorf("lvs was run for the missing group: %s", h.Asked[1])
 	}
 }
 
-// An answer that may be incomplete must never look like volumes that are gone.
+// Possibly incomplete output must never look as if volumes had been deleted.
 func TestScanUnknown(t *testing.T) {
 	for name, change := range map[string]func(h *plantest.Host){
 		"vgs not run":   func(h *plantest.Host) { h.Answers[0].Err = errors.New("timed out") },
 		"vgs no report": func(h *plantest.Host) { h.Answers[0].Stdout = "" },
-		"vgs cut off":   func(h *plantest.Host) { h.Answers[0].Stdout = h.Answers[0].Stdout[:100] },
+		"vgs truncated": func(h *plantest.Host) { h.Answers[0].Stdout = h.Answers[0].Stdout[:100] },
 		"lvs not run":   func(h *plantest.Host) { h.Answers[1].Err = errors.New("timed out") },
 		"lvs failed":    func(h *plantest.Host) { h.Answers[1].Exit = 5 },
-		"lvs cut off":   func(h *plantest.Host) { h.Answers[1].Stdout = h.Answers[1].Stdout[:300] },
+		"lvs truncated": func(h *plantest.Host) { h.Answers[1].Stdout = h.Answers[1].Stdout[:300] },
 		"lvs empty":     func(h *plantest.Host) { h.Answers[1].Stdout = `{"report":[]}` },
 	} {
-		h := lab(t)
+		h := recordedHost(t)
 		change(h)
 		if obs, err := lvm.New().Scan(context.Background(), h, []provider.Pool{thick()}); err == nil || obs.Devices != nil {
 			t.Errorf("%s: error %v, devices %v", name, err, obs.Devices)
@@ -115,7 +115,7 @@ func TestScanUnknown(t *testing.T) {
 	}
 }
 
-func TestScanFaults(t *testing.T) {
+func TestScanPoolErrors(t *testing.T) {
 	const pool = `"lv_attr":"twi-aotz--"`
 	var b strings.Builder
 	for _, tc := range []struct{ name, file, old, new string }{
@@ -131,17 +131,17 @@ func TestScanFaults(t *testing.T) {
 		{"metadata full", "lvs", `"metadata_percent":"12.40"`, `"metadata_percent":"100.00"`},
 		{"inactive", "lvs", `"metadata_percent":"12.40"`, `"metadata_percent":""`},
 		{"no such pool", "lvs", `"lv_name":"pool"`, `"lv_name":"lake"`},
-		{"no thin pool", "lvs", `"segtype":"thin-pool"`, `"segtype":"linear"`},
+		{"not a thin pool", "lvs", `"segtype":"thin-pool"`, `"segtype":"linear"`},
 	} {
-		h := lab(t)
+		h := recordedHost(t)
 		i := map[string]int{"vgs": 0, "lvs": 1}[tc.file]
 		if !strings.Contains(h.Answers[i].Stdout, tc.old) {
-			t.Fatalf("%s: the sample has no %s", tc.name, tc.old)
+			t.Fatalf("%s: the sample does not contain %s", tc.name, tc.old)
 		}
 		h.Answers[i].Stdout = strings.ReplaceAll(h.Answers[i].Stdout, tc.old, tc.new)
 		err := scan(t, h, thin()).Pools["slim"].Err
 		if err == nil {
-			t.Errorf("%s: no fault", tc.name)
+			t.Errorf("%s: want an error", tc.name)
 			continue
 		}
 		b.WriteString("== " + tc.name + "\n")
@@ -159,28 +159,28 @@ func TestBadBacking(t *testing.T) {
 		{Name: "p", Kind: v1.ProviderKindLvm, Backing: "--config"},
 	} {
 		if obs := scan(t, &plantest.Host{T: t}, p); obs.Pools["p"].Err == nil {
-			t.Errorf("backing %q of %s is accepted", p.Backing, p.Kind)
+			t.Errorf("backing %q of %s was accepted", p.Backing, p.Kind)
 		}
 	}
 }
 
-// A sound pool that is only inactive is activated first, by the volume that needs it.
+// A healthy but inactive thin pool is activated before a volume is created in it.
 func TestInactiveThinPool(t *testing.T) {
-	h := lab(t)
+	h := recordedHost(t)
 	h.Answers[1].Stdout = strings.NewReplacer(`"data_percent":"11.20"`, `"data_percent":""`, `"metadata_percent":"12.40"`, `"metadata_percent":""`).Replace(h.Answers[1].Stdout)
 	state := scan(t, h, thin()).Pools["slim"]
 	plantest.Golden(t, "inactive-pool", plantest.Show(lvm.New().Plan(thin(), state, vol("new_00000", uuidA, 4096), nil)))
 }
 
-// TestReceiveIntoPoolThatDoesNotZero: whoever writes a backup there is told the size of its chunks.
+// TestReceiveIntoPoolThatDoesNotZero checks that the writer of a backup is given the pool's chunk size.
 func TestReceiveIntoPoolThatDoesNotZero(t *testing.T) {
 	for attr, unzeroed := range map[string]bool{"twi-aotz--": false, "twi-aot---": true} {
-		h := lab(t)
+		h := recordedHost(t)
 		h.Answers[1].Stdout = strings.ReplaceAll(h.Answers[1].Stdout, "twi-aotz--", attr)
 		state := scan(t, h, thin()).Pools[thin().Name]
-		way, err := lvm.New().PlanReceive(thin(), state, provider.Volume{UUID: "11111111-2222-4333-8444-555555555555", Name: "db_00000_back", SizeKiB: 4096}, nil)
-		if err != nil || (way.UnzeroedChunk >= 64<<10) != unzeroed {
-			t.Errorf("%s: chunks of %d bytes, %v", attr, way.UnzeroedChunk, err)
+		access, err := lvm.New().PlanReceive(thin(), state, provider.Volume{UUID: "11111111-2222-4333-8444-555555555555", Name: "db_00000_back", SizeKiB: 4096}, nil)
+		if err != nil || (access.UnzeroedChunk >= 64<<10) != unzeroed {
+			t.Errorf("%s: chunks of %d bytes, %v", attr, access.UnzeroedChunk, err)
 		}
 	}
 }

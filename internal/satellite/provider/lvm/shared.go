@@ -9,27 +9,28 @@ import (
 
 var _ provider.Releaser = (*Provider)(nil)
 
-// PlanRelease deactivates a volume, which gives up its exclusive lock at lvmlockd.
+// PlanRelease deactivates a volume, which releases its exclusive lvmlockd lock.
 func (*Provider) PlanRelease(pool provider.Pool, have *provider.Observed) ([]provider.Step, error) {
 	b, err := parseBacking(pool)
-	if err != nil || have == nil || have.UUID == "" || have.Path == "" {
+	ownedAndActive := have != nil && have.UUID != "" && have.Path != ""
+	if err != nil || !ownedAndActive {
 		return nil, err
 	}
 	name := b.lv(have.Name)
 	if have.Open {
-		return nil, apierror.New(v1.FailInUse, "logical volume %s cannot be left to a different node", name).
-			Because("something on the node has it open").Fix("Find the user with lsblk /dev/%s and end it.", name)
+		return nil, apierror.New(v1.FailInUse, "cannot release logical volume %s to another node", name).
+			Because("it is open on the node").Fix("Run lsblk /dev/%s to find out what is using it, and stop that.", name)
 	}
 	return []provider.Step{step(provider.EffectDetach, "deactivate shared volume "+name,
-		command("lvchange", "-qq", "--activate", "n", "--select", mark(have.UUID), name))}, nil
+		command("lvchange", "-qq", "--activate", "n", "--select", selectByUUID(have.UUID), name))}, nil
 }
 
-// lockFault refuses a pool that relies on lvmlockd while its volume group does not use lvmlockd.
-func lockFault(p provider.Pool, g volumeGroup) error {
+// checkLocking returns an error if a pool relies on lvmlockd but its volume group does not use it.
+func checkLocking(p provider.Pool, g volumeGroup) error {
 	if p.Props[link.KeyExternalLocking] == "" || attr(g.Attr, 5) == 's' {
 		return nil
 	}
 	return apierror.New(v1.FailStoragePoolConfigurationError, "storage pool %s has no external locking", p.Name).
-		Because("volume group %s is not shared, so nothing keeps two nodes from using the same volume", g.Name).
-		Fix("Make it with vgcreate --shared or convert it with vgchange --locktype; see lvmlockd(8).").Ref("StorPool", p.Name)
+		Because("volume group %s is not shared, so nothing prevents two nodes from using the same volume", g.Name).
+		Fix("Create it with vgcreate --shared, or convert it with vgchange --locktype; see lvmlockd(8).").Ref("StorPool", p.Name)
 }

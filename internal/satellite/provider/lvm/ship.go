@@ -10,17 +10,17 @@ import (
 
 var _ provider.IncrementalReceiver = (*Provider)(nil)
 
-// PlanRead activates a snapshot while it is read: others find nothing of it at other times.
+// PlanRead activates a snapshot only while it is read, so that it is not visible on the node at other times.
 func (*Provider) PlanRead(pool provider.Pool, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
 		return provider.Access{}, err
 	}
 	if have == nil {
-		return provider.Access{}, apierror.New(v1.FailNotFoundSnapshot, "logical volume %s cannot be read", b.lv(snap.Name)).
-			Because("it is not there").Fix("Take a new snapshot.")
+		return provider.Access{}, apierror.New(v1.FailNotFoundSnapshot, "cannot read logical volume %s", b.lv(snap.Name)).
+			Because("it does not exist").Fix("Take a new snapshot.")
 	}
-	if err := owned(b, snap, have); err != nil {
+	if err := checkOwnership(b, snap, have); err != nil {
 		return provider.Access{}, err
 	}
 	return provider.Access{Path: "/dev/" + b.lv(snap.Name), Open: []provider.Step{activate(b, snap)}, Close: []provider.Step{deactivate(b, snap)}}, nil
@@ -28,28 +28,28 @@ func (*Provider) PlanRead(pool provider.Pool, snap provider.Volume, have *provid
 
 func deactivate(b backing, v provider.Volume) provider.Step {
 	return step(provider.EffectDetach, fmt.Sprintf("deactivate volume %s", b.lv(v.Name)),
-		command("lvchange", "-qq", "--activate", "n", "--select", mark(v.UUID), b.lv(v.Name)))
+		command("lvchange", "-qq", "--activate", "n", "--select", selectByUUID(v.UUID), b.lv(v.Name)))
 }
 
-// PlanReceive makes a thin volume, which reads as zeroes, and leaves it as a snapshot is left:
-// inactive, and not activated with the others.
+// PlanReceive creates a thin volume, which reads as zeros. After the transfer it is left like a snapshot:
+// inactive, with the activation skip flag set.
 func (p *Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
 		return provider.Access{}, err
 	}
 	if pool.Kind != v1.ProviderKindLvmThin {
-		return provider.Access{}, apierror.New(v1.FailSnapshotsNotSupported, "storage pool %s takes no backups", pool.Name).
-			Because("its volumes are thick").Fix("Use a pool of kind LVM_THIN.").Ref("StorPool", pool.Name)
+		return provider.Access{}, apierror.New(v1.FailSnapshotsNotSupported, "storage pool %s cannot receive backups", pool.Name).
+			Because("its volumes are thick provisioned").Fix("Use a pool of kind LVM_THIN.").Ref("StorPool", pool.Name)
 	}
 	steps, err := p.Plan(pool, state, snap, have)
 	if err != nil {
 		return provider.Access{}, err
 	}
-	return received(b, state, snap, steps), nil
+	return receiveAccess(b, state, snap, steps), nil
 }
 
-// PlanReceiveIncremental makes a thin volume that shares the blocks of an earlier snapshot.
+// PlanReceiveIncremental creates a thin volume that shares the blocks of an earlier snapshot.
 func (p *Provider) PlanReceiveIncremental(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
 	if have != nil {
 		return p.PlanReceive(pool, state, snap, have)
@@ -62,12 +62,12 @@ func (p *Provider) PlanReceiveIncremental(pool provider.Pool, state provider.Poo
 	if err != nil {
 		return provider.Access{}, err
 	}
-	return received(b, state, snap, steps), nil
+	return receiveAccess(b, state, snap, steps), nil
 }
 
-// received is the way to the content of a snapshot that steps bring up.
-func received(b backing, state provider.PoolState, snap provider.Volume, steps []provider.Step) provider.Access {
-	skip := step(provider.EffectModify, fmt.Sprintf("keep %s from being activated with other volumes", b.lv(snap.Name)),
-		command("lvchange", "-qq", "--setactivationskip", "y", "--select", mark(snap.UUID), b.lv(snap.Name)))
+// receiveAccess returns the Access for writing to a snapshot that the given steps create.
+func receiveAccess(b backing, state provider.PoolState, snap provider.Volume, steps []provider.Step) provider.Access {
+	skip := step(provider.EffectModify, fmt.Sprintf("set the activation skip flag on %s", b.lv(snap.Name)),
+		command("lvchange", "-qq", "--setactivationskip", "y", "--select", selectByUUID(snap.UUID), b.lv(snap.Name)))
 	return provider.Access{Path: "/dev/" + b.lv(snap.Name), Open: steps, Close: []provider.Step{skip, deactivate(b, snap)}, UnzeroedChunk: state.UnzeroedChunkKiB * 1024}
 }

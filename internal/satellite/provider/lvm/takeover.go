@@ -9,22 +9,22 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// takeOver puts the tag onto a volume that LINSTOR has made, where that is to be done. lvm
-// itself leaves one alone that is not as it was seen. Tags change the metadata of the group,
-// never I/O.
-func takeOver(b backing, want provider.Volume, have *provider.Observed, takes bool) []provider.Step {
-	if !takes {
+// takeOverSteps adds the ownership tag to a volume that LINSTOR created, if takeOverSteps is set. The selection
+// makes LVM skip a volume that has changed since the scan. Tagging changes only the volume group's metadata
+// and never affects I/O.
+func takeOverSteps(b backing, want provider.Volume, have *provider.Observed, takeOver bool) []provider.Step {
+	if !takeOver {
 		return nil
 	}
-	mark := step(provider.EffectModify, fmt.Sprintf("take volume %s over from LINSTOR", b.lv(want.Name)),
+	tag := step(provider.EffectModify, fmt.Sprintf("take over volume %s from LINSTOR", b.lv(want.Name)),
 		command("lvchange", "-qq", "--addtag", tagUUID+want.UUID, "--select", have.Notes[provider.NoteUntagged], b.lv(want.Name)))
-	mark.Bookkeeping = true
-	return []provider.Step{mark}
+	tag.Bookkeeping = true
+	return []provider.Step{tag}
 }
 
-// makes tells whether a volume is one that a pool of a kind could have made: no snapshot of
-// a thick volume, and no part of another volume.
-func makes(kind v1.ProviderKind, l lvRow) bool {
+// isAdoptable reports whether a pool of the given kind could have created the untagged volume. That excludes
+// thick snapshots and internal sub-volumes.
+func isAdoptable(kind v1.ProviderKind, l lvRow) bool {
 	if slices.ContainsFunc(l.Tags, func(t string) bool { return strings.HasPrefix(t, tagUUID) }) {
 		return false
 	}
@@ -34,8 +34,9 @@ func makes(kind v1.ProviderKind, l lvRow) bool {
 	return strings.IndexByte("-mMrRoOC", attr(l.Attr, 0)) >= 0
 }
 
-// asSeen selects a volume with exactly the tags and the thin pool that it was seen with.
-func asSeen(l lvRow) string {
+// selectAsScanned returns an LVM selection that matches a volume only if it still has the tags and the thin
+// pool that the scan found.
+func selectAsScanned(l lvRow) string {
 	tags := `""`
 	if len(l.Tags) > 0 {
 		tags = `["` + strings.Join(l.Tags, `" && "`) + `"]`

@@ -14,7 +14,7 @@ func tools() []provider.Tool {
 	}
 }
 
-// thinCheck is run by LVM before it activates a thin pool.
+// thinCheck returns the tool that LVM runs before it activates a thin pool.
 func thinCheck() provider.Tool {
 	return provider.Tool{Name: "thin_check", Argv: []string{"thin_check", "--version"}, Version: regexp.MustCompile(`(?m)(\d+\.\d+\.\d+)`), Package: "thin-provisioning-tools"}
 }

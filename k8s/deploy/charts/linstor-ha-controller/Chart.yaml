@@ -1,5 +1,5 @@
 apiVersion: v2
 name: linstor-ha-controller
-description: For existing installation scripts; the operator runs this component already
+description: Placeholder for existing installation scripts; the operator already runs this component
 version: 0.0.0 # set by package.sh
 kubeVersion: ">=1.30.0-0"

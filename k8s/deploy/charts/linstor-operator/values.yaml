@@ -1,11 +1,11 @@
 image:
-  # Where Holdfast's images are, such as registry.example/storage; empty for images that are loaded on the nodes.
+  # Registry of the Holdfast images, such as registry.example/storage. Leave empty for images preloaded on the nodes.
   registry: ""
-  # Empty takes the chart's appVersion.
+  # Defaults to the chart's appVersion.
   tag: ""
-# A pull secret is made from these, for the operator and all its pods.
+# Credentials from which a pull secret is created for the operator and all its pods.
 imageCredentials:
-  registry: "" # empty takes the host of image.registry
+  registry: "" # defaults to the host of image.registry
   username: ""
   password: ""
 # Existing pull secrets, as [{name: NAME}].

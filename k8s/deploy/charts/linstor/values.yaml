@@ -1,4 +1,4 @@
-# The values that have an effect. etcd, stork, images and the number of HA controllers are not needed any more.
+# Only these values have an effect. The values for etcd, stork, images and the number of HA controllers are obsolete.
 operator:
   controller:
     enabled: true

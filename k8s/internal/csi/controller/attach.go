@@ -53,11 +53,11 @@ func (s *Server) ControllerPublishVolume(ctx context.Context, r *csi.ControllerP
 		return nil, err
 	}
 	if _, err := s.cfg.Client.Resources.MakeAvailable(ctx, id, node, v1.ResourceMakeAvailable{}); err != nil {
-		return nil, rpcError(err, "make volume %s available on node %s", id, node)
+		return nil, rpcError(err, "cannot make volume %s available on node %s", id, node)
 	}
 	v, err := s.cfg.Client.Resources.Volume(ctx, id, node, number)
 	if err != nil {
-		return nil, rpcError(err, "look for the device of volume %s on node %s", id, node)
+		return nil, rpcError(err, "cannot get the device of volume %s on node %s", id, node)
 	}
 	if v.DevicePath == "" {
 		return nil, status.Errorf(codes.Unavailable, "volume %s has no device on node %s yet", id, node)
@@ -74,18 +74,18 @@ func (s *Server) ControllerPublishVolume(ctx context.Context, r *csi.ControllerP
 func (s *Server) checkReachable(ctx context.Context, id, node string) error {
 	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, id)
 	if err != nil {
-		return rpcError(err, "look for volume %s", id)
+		return rpcError(err, "cannot get volume %s", id)
 	}
 	n, err := s.cfg.Client.Nodes.Get(ctx, node)
 	if err != nil {
-		return rpcError(err, "look for node %s", node)
+		return rpcError(err, "cannot get node %s", node)
 	}
 	if n.ConnectionStatus != "ONLINE" {
 		return status.Errorf(codes.Unavailable, "the satellite of node %s is %s: %s", node, n.ConnectionStatus, n.ConnectionReason)
 	}
 	replicas, err := s.cfg.Client.Resources.List(ctx, id)
 	if err != nil {
-		return rpcError(err, "list the replicas of volume %s", id)
+		return rpcError(err, "cannot list the replicas of volume %s", id)
 	}
 	var diskfulNodes []string
 	for _, r := range replicas {
@@ -126,7 +126,7 @@ func (s *Server) ControllerUnpublishVolume(ctx context.Context, r *csi.Controlle
 	}
 	replicas, err := s.cfg.Client.Resources.List(ctx, id)
 	if err != nil && !client.IsNotFound(err) {
-		return nil, rpcError(err, "list the replicas of volume %s", id)
+		return nil, rpcError(err, "cannot list the replicas of volume %s", id)
 	}
 	for _, res := range replicas {
 		if node != "" && !strings.EqualFold(res.NodeName, node) || !isDisklessClient(res) {
@@ -136,7 +136,7 @@ func (s *Server) ControllerUnpublishVolume(ctx context.Context, r *csi.Controlle
 		// A replica that is still in use is not an error here. The node reports it to the user, and the
 		// storage layer rejects the next attachment on another node.
 		if err != nil && !client.IsNotFound(err) && !client.HasCode(err, v1.FailInUse) {
-			return nil, rpcError(err, "detach volume %s from node %s", id, res.NodeName)
+			return nil, rpcError(err, "cannot detach volume %s from node %s", id, res.NodeName)
 		}
 	}
 	if err := s.disallowTwoPrimaries(ctx, id); err != nil {

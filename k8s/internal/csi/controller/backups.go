@@ -41,7 +41,7 @@ func (s *Server) createBackup(ctx context.Context, r *csi.CreateSnapshotRequest,
 			DstStorPool: c.TargetPool, DownloadOnly: true, AllowIncremental: &incremental})
 	}
 	if err != nil {
-		return nil, rpcError(err, "back up volume %s to %s", volume, remote)
+		return nil, rpcError(err, "cannot back up volume %s to %s", volume, remote)
 	}
 	s.logWarnings(name, reply)
 	return s.backupResponse(ctx, c, v1.Backup{OriginRsc: volume, OriginSnap: name, StartTimestamp: time.Now().UnixMilli(), Shipping: true})
@@ -50,7 +50,7 @@ func (s *Server) createBackup(ctx context.Context, r *csi.CreateSnapshotRequest,
 func (s *Server) listBackups(ctx context.Context, remote string, filters ...client.Option) ([]v1.Backup, error) {
 	list, err := s.cfg.Client.Backups.List(ctx, remote, filters...)
 	if err != nil {
-		return nil, rpcError(err, "list the backups in %s", remote)
+		return nil, rpcError(err, "cannot list the backups in %s", remote)
 	}
 	var out []v1.Backup
 	for _, b := range list.Linstor {
@@ -66,7 +66,7 @@ func (s *Server) backupResponse(ctx context.Context, c class.Snapshots, b v1.Bac
 	}
 	if c.DeleteLocal && c.Kind == handle.S3 && out.GetReadyToUse() {
 		if _, err := s.cfg.Client.Snapshots.Delete(ctx, b.OriginRsc, b.OriginSnap); err != nil && !client.IsNotFound(err) {
-			return nil, rpcError(err, "delete local snapshot %s", b.OriginSnap)
+			return nil, rpcError(err, "cannot delete local snapshot %s", b.OriginSnap)
 		}
 	}
 	return &csi.CreateSnapshotResponse{Snapshot: out}, nil
@@ -81,7 +81,7 @@ func (s *Server) backupToCSI(ctx context.Context, kind, remote string, b v1.Back
 		SnapshotId: handle.SnapshotID{Kind: kind, Remote: remote, Resource: b.OriginRsc, Name: b.OriginSnap}.String()}
 	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, b.OriginRsc, 0)
 	if err != nil && !client.IsNotFound(err) {
-		return nil, rpcError(err, "look at volume %s", b.OriginRsc)
+		return nil, rpcError(err, "cannot get volume %s", b.OriginRsc)
 	}
 	out.SizeBytes = vd.SizeKiB * 1024 // 0 (unknown) if the volume was deleted
 	return out, nil
@@ -112,7 +112,7 @@ func (s *Server) findBackup(ctx context.Context, h handle.SnapshotID) (remote st
 	case "":
 		all, err := s.cfg.Client.Remotes.ListS3(ctx)
 		if err != nil {
-			return "", b, rpcError(err, "list the remotes")
+			return "", b, rpcError(err, "cannot list the remotes")
 		}
 		remotes = nil
 		for _, r := range all {
@@ -164,17 +164,17 @@ func (s *Server) downloadBackup(ctx context.Context, o volumeSpec, nodes nodeLis
 	_, err = s.cfg.Client.ResourceDefinitions.Get(ctx, b.OriginRsc)
 	absent := client.IsNotFound(err)
 	if err != nil && !absent {
-		return rpcError(err, "look for volume %s", b.OriginRsc)
+		return rpcError(err, "cannot get volume %s", b.OriginRsc)
 	}
 	if _, err := s.cfg.Client.Backups.Restore(ctx, remote, in); err != nil {
-		return rpcError(err, "download backup %s from %s", b.ID, remote)
+		return rpcError(err, "cannot download backup %s from %s", b.ID, remote)
 	}
 	if absent {
 		// A definition that was created only for the snapshot is deleted together with the snapshot.
 		_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, b.OriginRsc, v1.ResourceDefinitionModify{OverrideProps: map[string]string{propDeleted: "true"},
 			DeleteProps: []string{propCompleted, propStarted}})
 		if err != nil {
-			return rpcError(err, "mark volume %s for cleanup", b.OriginRsc)
+			return rpcError(err, "cannot mark volume %s for cleanup", b.OriginRsc)
 		}
 	}
 	return status.Errorf(codes.Unavailable, "backup %s is being downloaded from %s by node %s; Kubernetes will retry", b.ID, remote, candidates[0])
@@ -191,12 +191,12 @@ func (s *Server) deleteBackup(ctx context.Context, h handle.SnapshotID) error {
 	}
 	if b.Shipping {
 		if _, err := s.cfg.Client.Backups.Abort(ctx, remote, v1.BackupAbort{RscName: b.OriginRsc, Snapshot: b.OriginSnap, Create: true}); err != nil && !client.IsNotFound(err) {
-			return rpcError(err, "abort the backup of volume %s to %s", b.OriginRsc, remote)
+			return rpcError(err, "cannot abort the backup of volume %s to %s", b.OriginRsc, remote)
 		}
 		return nil
 	}
 	if _, err := s.cfg.Client.Backups.Delete(ctx, remote, client.Query("id", b.ID)); err != nil && !client.IsNotFound(err) {
-		return rpcError(err, "delete backup %s from %s", b.ID, remote)
+		return rpcError(err, "cannot delete backup %s from %s", b.ID, remote)
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func (s *Server) GetCapacity(ctx context.Context, r *csi.GetCapacityRequest) (*c
 	f.NodeNameList, f.PlaceCount = nodeNames, new(v1.FlexInt(1))
 	info, err := s.cfg.Client.ResourceGroups.QuerySizeInfo(ctx, defaultGroup, v1.QuerySizeInfoRequest{SelectFilter: &f})
 	if err != nil {
-		return nil, rpcError(err, "query the free space")
+		return nil, rpcError(err, "cannot query the free space")
 	}
 	if info.SpaceInfo == nil {
 		return &csi.GetCapacityResponse{}, nil
@@ -68,15 +68,15 @@ func (s *Server) unreservedKiB(ctx context.Context, c class.Class, nodeNames []s
 	filters := []client.Option{client.Filter("nodes", nodeNames...), client.Filter("storage_pools", c.Filter.StoragePoolList...), client.Cached()}
 	pools, err := s.cfg.Client.StoragePools.View(ctx, filters...)
 	if err != nil {
-		return 0, rpcError(err, "list the storage pools")
+		return 0, rpcError(err, "cannot list the storage pools")
 	}
 	replicas, err := s.cfg.Client.Resources.View(ctx, filters...)
 	if err != nil {
-		return 0, rpcError(err, "list the replicas")
+		return 0, rpcError(err, "cannot list the replicas")
 	}
 	definitions, err := s.cfg.Client.ResourceDefinitions.List(ctx, client.WithVolumeDefinitions())
 	if err != nil {
-		return 0, rpcError(err, "list the volumes")
+		return 0, rpcError(err, "cannot list the volumes")
 	}
 	remaining, sizes := int64(0), map[string]int64{}
 	for _, rd := range definitions {

@@ -124,7 +124,7 @@ func (s *Server) claimMember(ctx context.Context, spec volumeSpec) error {
 		return status.Errorf(codes.AlreadyExists, "the snapshot was already restored in this consistency group as %s; use a new label", owner)
 	}
 	if err != nil {
-		return rpcError(err, "claim volume %d of consistency group %s", spec.number, spec.id)
+		return rpcError(err, "cannot claim volume %d of consistency group %s", spec.number, spec.id)
 	}
 	return nil
 }
@@ -138,13 +138,13 @@ func (s *Server) clearSourceProps(ctx context.Context, spec volumeSpec) error {
 	}
 	for _, vd := range rd.VolumeDefinitions {
 		if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, numberOf(vd), v1.VolumeDefinitionModify{DeleteProps: []string{propMember}}); err != nil {
-			return rpcError(err, "prepare the volumes of consistency group %s", spec.id)
+			return rpcError(err, "cannot prepare the volumes of consistency group %s", spec.id)
 		}
 	}
 	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, spec.id, v1.ResourceDefinitionModify{OverrideProps: map[string]string{propOrigin: spec.origin},
 		DeleteNamespaces: []string{strings.TrimSuffix(propAttached, "/")}})
 	if err != nil {
-		return rpcError(err, "prepare consistency group %s", spec.id)
+		return rpcError(err, "cannot prepare consistency group %s", spec.id)
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (s *Server) deleteMember(ctx context.Context, resource string, number int32
 		return true, nil
 	}
 	if _, err := s.cfg.Client.VolumeDefinitions.Delete(ctx, resource, number); err != nil && !client.IsNotFound(err) {
-		return false, rpcError(err, "delete volume %d of consistency group %s", number, resource)
+		return false, rpcError(err, "cannot delete volume %d of consistency group %s", number, resource)
 	}
 	return false, nil
 }
@@ -184,7 +184,7 @@ func (s *Server) recordAttachment(ctx context.Context, resource string, number i
 		rd, err = s.cfg.Client.ResourceDefinitions.Get(ctx, resource)
 	}
 	if err != nil && !client.IsNotFound(err) {
-		return false, rpcError(err, "record the attachments of consistency group %s", resource)
+		return false, rpcError(err, "cannot record the attachments of consistency group %s", resource)
 	}
 	return slices.ContainsFunc(slices.Collect(maps.Keys(rd.Props)), func(key string) bool { return strings.HasPrefix(key, prefix) }), nil
 }

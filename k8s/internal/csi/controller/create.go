@@ -70,7 +70,7 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 	}
 	replicas, err := s.cfg.Client.Resources.List(ctx, spec.id)
 	if err != nil {
-		return nil, rpcError(err, "list the replicas of volume %s", spec.id)
+		return nil, rpcError(err, "cannot list the replicas of volume %s", spec.id)
 	}
 	nodes, err := s.listNodes(ctx)
 	if err != nil {
@@ -117,7 +117,7 @@ func (s *Server) parseVolumeSpec(r *csi.CreateVolumeRequest) (volumeSpec, error)
 func (s *Server) ensureVolume(ctx context.Context, spec volumeSpec) (int64, error) {
 	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, spec.id)
 	if err != nil && !client.IsNotFound(err) {
-		return 0, rpcError(err, "look for volume %s", spec.id)
+		return 0, rpcError(err, "cannot get volume %s", spec.id)
 	}
 	if err == nil && rd.Props[propCompleted] != "" {
 		return s.checkExisting(ctx, spec, rd)
@@ -143,7 +143,7 @@ func (s *Server) ensureVolume(ctx context.Context, spec volumeSpec) (int64, erro
 func (s *Server) checkExisting(ctx context.Context, spec volumeSpec, rd v1.ResourceDefinition) (int64, error) {
 	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, spec.id, 0)
 	if err != nil {
-		return 0, rpcError(err, "look at volume %s", spec.id)
+		return 0, rpcError(err, "cannot get volume %s", spec.id)
 	}
 	isGenerated := func(group string) bool { return strings.HasPrefix(group, "sc-") }
 	switch {
@@ -168,7 +168,7 @@ func (s *Server) markComplete(ctx context.Context, spec volumeSpec) error {
 	}
 	_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, spec.id, v1.ResourceDefinitionModify{OverrideProps: props})
 	if err != nil {
-		return rpcError(err, "complete volume %s", spec.id)
+		return rpcError(err, "cannot complete volume %s", spec.id)
 	}
 	return nil
 }
@@ -214,7 +214,7 @@ func (s *Server) defineInGroup(ctx context.Context, spec volumeSpec, define func
 		}
 	}
 	if err != nil {
-		return rpcError(err, "prepare resource group %s", spec.class.Group)
+		return rpcError(err, "cannot prepare resource group %s", spec.class.Group)
 	}
 	props := map[string]string{propStarted: "holdfast-csi/" + s.cfg.Version}
 	if spec.origin != "" {

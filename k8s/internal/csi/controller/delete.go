@@ -32,7 +32,7 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 		return &csi.DeleteVolumeResponse{}, nil
 	}
 	if err != nil {
-		return nil, rpcError(err, "look for volume %s", id)
+		return nil, rpcError(err, "cannot get volume %s", id)
 	}
 	if isConsistencyGroup(id) || number != 0 {
 		if last, err := s.deleteMember(ctx, id, number); !last {
@@ -41,7 +41,7 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 	}
 	replicas, err := s.cfg.Client.Resources.List(ctx, id)
 	if err != nil {
-		return nil, rpcError(err, "list the replicas of volume %s", id)
+		return nil, rpcError(err, "cannot list the replicas of volume %s", id)
 	}
 	if node := rd.Props[propExportNode]; node != "" {
 		return nil, status.Errorf(codes.FailedPrecondition, "volume %s is still exported over NFS on node %s; its server is being stopped", id, node)
@@ -53,7 +53,7 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 	}
 	snaps, err := s.cfg.Client.Snapshots.List(ctx, id)
 	if err != nil {
-		return nil, rpcError(err, "list the snapshots of volume %s", id)
+		return nil, rpcError(err, "cannot list the snapshots of volume %s", id)
 	}
 	if len(snaps) > 0 {
 		err = s.deleteKeepingSnapshots(ctx, id, replicas)
@@ -72,7 +72,7 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 func (s *Server) CleanUpDeleted(ctx context.Context) error {
 	all, err := s.cfg.Client.ResourceDefinitions.List(ctx)
 	if err != nil {
-		return rpcError(err, "list the volumes")
+		return rpcError(err, "cannot list the volumes")
 	}
 	for _, rd := range all {
 		if rd.Props[propDeleted] == "" {
@@ -88,7 +88,7 @@ func (s *Server) CleanUpDeleted(ctx context.Context) error {
 
 func (s *Server) deleteDefinition(ctx context.Context, rd v1.ResourceDefinition) error {
 	if _, err := s.cfg.Client.ResourceDefinitions.Delete(ctx, rd.Name); err != nil && !client.IsNotFound(err) {
-		return rpcError(err, "delete volume %s", rd.Name)
+		return rpcError(err, "cannot delete volume %s", rd.Name)
 	}
 	s.deleteGroupIfUnused(ctx, rd.ResourceGroupName)
 	return nil
@@ -101,7 +101,7 @@ func (s *Server) deleteKeepingSnapshots(ctx context.Context, id string, replicas
 	_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, id, v1.ResourceDefinitionModify{
 		OverrideProps: map[string]string{propDeleted: "true"}, DeleteProps: []string{propCompleted, propStarted}})
 	if err != nil {
-		return rpcError(err, "mark volume %s as deleted", id)
+		return rpcError(err, "cannot mark volume %s as deleted", id)
 	}
 	slices.SortStableFunc(replicas, func(a, b v1.Resource) int {
 		switch {
@@ -114,7 +114,7 @@ func (s *Server) deleteKeepingSnapshots(ctx context.Context, id string, replicas
 	})
 	for _, r := range replicas {
 		if _, err := s.cfg.Client.Resources.Delete(ctx, id, r.NodeName); err != nil && !client.IsNotFound(err) {
-			return rpcError(err, "delete volume %s on node %s", id, r.NodeName)
+			return rpcError(err, "cannot delete volume %s on node %s", id, r.NodeName)
 		}
 	}
 	return nil

@@ -55,7 +55,7 @@ func (s *Server) CreateVolumeGroupSnapshot(ctx context.Context, r *csi.CreateVol
 		}
 		reply, err := s.cfg.Client.Snapshots.CreateMulti(ctx, in)
 		if err != nil {
-			return nil, rpcError(err, "take a group snapshot of %d volumes", len(in.Snapshots))
+			return nil, rpcError(err, "cannot take a group snapshot of %d volumes", len(in.Snapshots))
 		}
 		s.logWarnings(name, reply)
 		if snaps, err = s.snapshotsNamed(ctx, name); err != nil {
@@ -143,7 +143,7 @@ func (s *Server) DeleteVolumeGroupSnapshot(ctx context.Context, r *csi.DeleteVol
 	}
 	for _, snap := range snaps {
 		if _, err := s.cfg.Client.Snapshots.Delete(ctx, snap.ResourceName, snap.Name); err != nil && !client.IsNotFound(err) {
-			return nil, rpcError(err, "delete snapshot %s of volume %s", snap.Name, snap.ResourceName)
+			return nil, rpcError(err, "cannot delete snapshot %s of volume %s", snap.Name, snap.ResourceName)
 		}
 		if err := s.cleanUpDefinition(ctx, snap.ResourceName); err != nil {
 			return nil, err

@@ -21,7 +21,7 @@ func (s *Server) ControllerGetVolumeHealth(ctx context.Context, r *csi.Controlle
 	}
 	replicas, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", rd.Name))
 	if err != nil {
-		return nil, rpcError(err, "list the replicas of volume %s", id)
+		return nil, rpcError(err, "cannot list the replicas of volume %s", id)
 	}
 	return &csi.ControllerGetVolumeHealthResponse{VolumeHealth: health.Volume(r.GetVolumeId(), replicas)}, nil
 }
@@ -34,7 +34,7 @@ func (s *Server) ControllerListVolumeHealth(ctx context.Context, r *csi.Controll
 	}
 	all, err := s.cfg.Client.Resources.View(ctx)
 	if err != nil {
-		return nil, rpcError(err, "list the replicas")
+		return nil, rpcError(err, "cannot list the replicas")
 	}
 	replicas := map[string][]v1.ResourceWithVolumes{}
 	for _, replica := range all {

@@ -62,7 +62,7 @@ func (s *Server) extents(ctx context.Context, id, baseID string) (out v1.Snapsho
 	}
 	_, number := handle.Split(sourceOf(snap))
 	if out, err = s.cfg.Client.Snapshots.Extents(ctx, snap.ResourceName, snap.Name, number, options...); err != nil {
-		return out, rpcError(err, "read the block metadata of snapshot %s", id)
+		return out, rpcError(err, "cannot read the block metadata of snapshot %s", id)
 	}
 	return out, nil
 }

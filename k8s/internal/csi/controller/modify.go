@@ -44,7 +44,7 @@ func (s *Server) ControllerModifyVolume(ctx context.Context, r *csi.ControllerMo
 func (s *Server) applyChanges(ctx context.Context, rd v1.ResourceDefinition, c class.Changes) error {
 	if m := propertyChanges(rd.Props, c.Props); len(m.OverrideProps)+len(m.DeleteProps) > 0 {
 		if _, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, rd.Name, m); err != nil {
-			return rpcError(err, "change the settings of volume %s", rd.Name)
+			return rpcError(err, "cannot change the settings of volume %s", rd.Name)
 		}
 	}
 	if c.Replicas == 0 {
@@ -52,7 +52,7 @@ func (s *Server) applyChanges(ctx context.Context, rd v1.ResourceDefinition, c c
 	}
 	all, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", rd.Name))
 	if err != nil {
-		return rpcError(err, "list the replicas of volume %s", rd.Name)
+		return rpcError(err, "cannot list the replicas of volume %s", rd.Name)
 	}
 	all = slices.DeleteFunc(all, func(r v1.ResourceWithVolumes) bool { return !topology.HasDisk(r.Resource) })
 	if c.Replicas > 1 && !slices.ContainsFunc(rd.LayerData, func(l v1.ResourceDefinitionLayer) bool { return l.Type == v1.LayerTypeDrbd }) {
@@ -61,7 +61,7 @@ func (s *Server) applyChanges(ctx context.Context, rd v1.ResourceDefinition, c c
 	if len(all) < c.Replicas {
 		_, err := s.cfg.Client.Resources.Autoplace(ctx, rd.Name, v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(c.Replicas))}})
 		if err != nil {
-			return rpcError(err, "place %d replicas of volume %s", c.Replicas, rd.Name)
+			return rpcError(err, "cannot place %d replicas of volume %s", c.Replicas, rd.Name)
 		}
 		return nil
 	}
@@ -71,7 +71,7 @@ func (s *Server) applyChanges(ctx context.Context, rd v1.ResourceDefinition, c c
 	}
 	for _, node := range surplus {
 		if _, err := s.cfg.Client.Resources.Delete(ctx, rd.Name, node); err != nil && !client.IsNotFound(err) {
-			return rpcError(err, "delete the replica of volume %s on node %s", rd.Name, node)
+			return rpcError(err, "cannot delete the replica of volume %s on node %s", rd.Name, node)
 		}
 	}
 	return nil

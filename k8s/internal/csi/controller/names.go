@@ -20,7 +20,7 @@ func (s *Server) checkNameAvailable(ctx context.Context, spec volumeSpec, reques
 		return nil
 	}
 	if err != nil {
-		return rpcError(err, "look for volume %s", spec.id)
+		return rpcError(err, "cannot get volume %s", spec.id)
 	}
 	if rd.Props[propClaimNamespace] != spec.class.ClaimNamespace || rd.Props[propClaim] != spec.class.ClaimName {
 		return status.Errorf(codes.AlreadyExists, "parameter usePvcName: volume %s was not created for this claim, so its data is left untouched; choose another name for the claim", spec.id)

@@ -27,13 +27,13 @@ type nodeList []nodeInfo
 func (s *Server) listNodes(ctx context.Context) (nodeList, error) {
 	list, err := s.cfg.Client.Nodes.List(ctx)
 	if err != nil {
-		return nil, rpcError(err, "list the nodes")
+		return nil, rpcError(err, "cannot list the nodes")
 	}
 	pools := map[string][]string{}
 	if s.cfg.PoolLabels {
 		all, err := s.cfg.Client.StoragePools.View(ctx)
 		if err != nil {
-			return nil, rpcError(err, "list the storage pools")
+			return nil, rpcError(err, "cannot list the storage pools")
 		}
 		pools = topology.Pools(all)
 	}
@@ -109,7 +109,7 @@ func (ns nodeList) byPreference(spec volumeSpec, names []string) []string {
 func (s *Server) place(ctx context.Context, spec volumeSpec, ns nodeList) error {
 	have, err := s.cfg.Client.Resources.List(ctx, spec.id)
 	if err != nil {
-		return rpcError(err, "list the replicas of volume %s", spec.id)
+		return rpcError(err, "cannot list the replicas of volume %s", spec.id)
 	}
 	if spec.source != nil && len(ns.diskfulTopology(have)) == 0 {
 		// Replicas placed now would be empty.
@@ -130,7 +130,7 @@ func (s *Server) place(ctx context.Context, spec volumeSpec, ns nodeList) error 
 		count.PlaceCount = new(v1.FlexInt(1)) // nothing would keep further replicas in sync
 	}
 	if _, err := s.cfg.Client.Resources.Autoplace(ctx, spec.id, v1.AutoPlaceRequest{SelectFilter: count}); err != nil {
-		return rpcError(err, "place the replicas of volume %s", spec.id)
+		return rpcError(err, "cannot place the replicas of volume %s", spec.id)
 	}
 	return nil
 }
@@ -150,7 +150,7 @@ func (s *Server) placeFirst(ctx context.Context, spec volumeSpec, groups [][]str
 		// An earlier attempt for another node left this replica. It is empty and was never returned to
 		// Kubernetes. Without replication, a second replica would hold different data.
 		if _, err := s.cfg.Client.Resources.Delete(ctx, spec.id, r.NodeName); err != nil {
-			return rpcError(err, "delete the replica of volume %s on node %s", spec.id, r.NodeName)
+			return rpcError(err, "cannot delete the replica of volume %s on node %s", spec.id, r.NodeName)
 		}
 	}
 	var lastErr error
@@ -160,7 +160,7 @@ func (s *Server) placeFirst(ctx context.Context, spec volumeSpec, groups [][]str
 		if err == nil {
 			return nil
 		}
-		lastErr = rpcError(err, "place volume %s on one of the nodes %s", spec.id, strings.Join(g, ", "))
+		lastErr = rpcError(err, "cannot place volume %s on one of the nodes %s", spec.id, strings.Join(g, ", "))
 		if status.Code(lastErr) != codes.ResourceExhausted {
 			return lastErr
 		}
@@ -173,7 +173,7 @@ func (s *Server) placeManually(ctx context.Context, spec volumeSpec) error {
 	for i, node := range slices.Concat(spec.class.Nodes, spec.class.Clients) {
 		_, err := s.cfg.Client.Resources.MakeAvailable(ctx, spec.id, node, v1.ResourceMakeAvailable{Diskful: i < len(spec.class.Nodes)})
 		if err != nil {
-			return rpcError(err, "place volume %s on node %s", spec.id, node)
+			return rpcError(err, "cannot place volume %s on node %s", spec.id, node)
 		}
 	}
 	return nil

@@ -56,14 +56,14 @@ func (s *Server) provision(ctx context.Context, spec volumeSpec, exists bool) (i
 func (s *Server) checkReplicas(ctx context.Context, spec volumeSpec) error {
 	replicas, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", spec.id))
 	if err != nil {
-		return rpcError(err, "list the replicas of volume %s", spec.id)
+		return rpcError(err, "cannot list the replicas of volume %s", spec.id)
 	}
 	for _, r := range replicas {
 		for _, v := range r.Volumes {
 			if v.VolumeNumber == spec.number && slices.ContainsFunc(v.Reports, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsError() }) {
 				// This code causes the volume to be rolled back, and lets Kubernetes choose another node.
 				return status.Errorf(codes.ResourceExhausted, "volume %s cannot be created on node %s: %s",
-					spec.id, r.NodeName, (&client.APIError{RCs: v.Reports}).Explained())
+					spec.id, r.NodeName, (&client.APIError{RCs: v.Reports}).Detailed())
 			}
 		}
 	}
@@ -90,7 +90,7 @@ func (s *Server) createEmpty(ctx context.Context, spec volumeSpec, exists bool) 
 	_, err := s.cfg.Client.VolumeDefinitions.Create(ctx, spec.id, v1.VolumeDefinitionCreate{
 		VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: new(spec.number), SizeKiB: spec.sizeKiB, Props: props}})
 	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {
-		return rpcError(err, "define volume %s", spec.id)
+		return rpcError(err, "cannot define volume %s", spec.id)
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func (s *Server) definitionCreator(ctx context.Context, spec volumeSpec) func(ma
 		}
 		_, err := s.cfg.Client.ResourceDefinitions.Create(ctx, v1.ResourceDefinitionCreate{ResourceDefinition: rd})
 		if err != nil {
-			return rpcError(err, "define resource %s", spec.id)
+			return rpcError(err, "cannot define resource %s", spec.id)
 		}
 		return nil
 	}
@@ -138,19 +138,19 @@ func (s *Server) restoreSnapshot(ctx context.Context, spec volumeSpec, exists bo
 	}
 	replicas, err := s.cfg.Client.Resources.List(ctx, spec.id)
 	if err != nil {
-		return rpcError(err, "list the replicas of volume %s", spec.id)
+		return rpcError(err, "cannot list the replicas of volume %s", spec.id)
 	}
 	if len(replicas) > 0 {
 		return nil
 	}
 	_, err = s.cfg.Client.Snapshots.RestoreVolumeDefinition(ctx, snap.ResourceName, snap.Name, v1.SnapshotRestore{ToResource: spec.id})
 	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {
-		return rpcError(err, "restore the definition of snapshot %s", snap.Name)
+		return rpcError(err, "cannot restore the definition of snapshot %s", snap.Name)
 	}
 	source := "snapshot " + snap.Name
 	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, spec.id, spec.number)
 	if err != nil {
-		return rpcError(err, "look at volume %s", spec.id)
+		return rpcError(err, "cannot get volume %s", spec.id)
 	}
 	if err := spec.checkFileSystem(source, vd.Props[propFS]); err != nil {
 		return err
@@ -161,7 +161,7 @@ func (s *Server) restoreSnapshot(ctx context.Context, spec volumeSpec, exists bo
 	}
 	_, err = s.cfg.Client.Snapshots.RestoreResource(ctx, snap.ResourceName, snap.Name, v1.SnapshotRestore{ToResource: spec.id, Nodes: targetNodes[:min(len(targetNodes), spec.replicaCount())]})
 	if err != nil {
-		return cmp.Or(layerStackError(err, source), rpcError(err, "restore snapshot %s", snap.Name))
+		return cmp.Or(layerStackError(err, source), rpcError(err, "cannot restore snapshot %s", snap.Name))
 	}
 	return nil
 }
@@ -171,7 +171,7 @@ func (s *Server) cloneVolume(ctx context.Context, spec volumeSpec, exists bool, 
 	source := spec.source.GetVolume().GetVolumeId()
 	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, source, 0)
 	if err != nil {
-		return rpcError(err, "get clone source %s", source)
+		return rpcError(err, "cannot get clone source %s", source)
 	}
 	if err := checkSourceFits(spec, vd.SizeKiB, "volume "+source); err != nil {
 		return err
@@ -190,7 +190,7 @@ func (s *Server) cloneVolume(ctx context.Context, spec volumeSpec, exists bool, 
 		st, err := s.cfg.Client.ResourceDefinitions.CloneStatus(ctx, source, spec.id)
 		switch {
 		case err != nil:
-			return rpcError(err, "get the status of the clone of %s", source)
+			return rpcError(err, "cannot get the status of the clone of %s", source)
 		case st.Status == "COMPLETE":
 			return nil
 		case st.Status == "FAILED":
@@ -198,7 +198,7 @@ func (s *Server) cloneVolume(ctx context.Context, spec volumeSpec, exists bool, 
 		}
 		select {
 		case <-ctx.Done():
-			return rpcError(ctx.Err(), "wait for the clone of volume %s", source)
+			return rpcError(ctx.Err(), "cannot wait for the clone of volume %s", source)
 		case <-tick.C:
 		}
 	}
@@ -225,7 +225,7 @@ func (s *Server) startClone(ctx context.Context, spec volumeSpec, source string,
 		return err
 	})
 	if err != nil {
-		return cmp.Or(layerStackError(err, "volume "+source), rpcError(err, "clone volume %s", source))
+		return cmp.Or(layerStackError(err, "volume "+source), rpcError(err, "cannot clone volume %s", source))
 	}
 	return nil
 }
@@ -242,13 +242,13 @@ func checkSourceFits(spec volumeSpec, sourceKiB int64, source string) error {
 func (s *Server) ensureSize(ctx context.Context, spec volumeSpec) (int64, error) {
 	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, spec.id, spec.number)
 	if err != nil {
-		return 0, rpcError(err, "look at volume %s", spec.id)
+		return 0, rpcError(err, "cannot get volume %s", spec.id)
 	}
 	if vd.SizeKiB >= spec.sizeKiB {
 		return vd.SizeKiB, nil
 	}
 	if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, spec.number, v1.VolumeDefinitionModify{SizeKiB: &spec.sizeKiB}); err != nil {
-		return 0, rpcError(err, "grow volume %s", spec.id)
+		return 0, rpcError(err, "cannot grow volume %s", spec.id)
 	}
 	return spec.sizeKiB, nil
 }
@@ -280,7 +280,7 @@ func (s *Server) findSnapshot(ctx context.Context, id string) (v1.Snapshot, erro
 	// This is where linstor-csi records the local name of a snapshot that was taken for another cluster.
 	renamed, err := s.cfg.Client.KeyValues.Get(ctx, "csi-backup-mapping")
 	if err != nil && !client.IsNotFound(err) {
-		return v1.Snapshot{}, rpcError(err, "look for snapshot %s", id)
+		return v1.Snapshot{}, rpcError(err, "cannot get snapshot %s", id)
 	}
 	for _, snap := range all {
 		if renamed.Props[h.Name] == snap.ResourceName+"/"+snap.Name && len(snap.VolumeDefinitions) > 0 {

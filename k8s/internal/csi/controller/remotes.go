@@ -23,7 +23,7 @@ func (s *Server) ensureRemote(ctx context.Context, c class.Snapshots, secrets ma
 	name := c.Remote.RemoteName
 	all, err := s.cfg.Client.Remotes.List(ctx)
 	if err != nil {
-		return rpcError(err, "list the remotes")
+		return rpcError(err, "cannot list the remotes")
 	}
 	c.Remote.AccessKey, c.Remote.SecretKey = secrets["access-key"], secrets["secret-key"]
 	c.Target.Token, c.Target.Fingerprint, c.Target.Passphrase = secrets["token"], secrets["fingerprint"], secrets["passphrase"]
@@ -47,7 +47,7 @@ func (s *Server) ensureRemote(ctx context.Context, c class.Snapshots, secrets ma
 		_, err = s.cfg.Client.Remotes.CreateS3(ctx, c.Remote)
 	}
 	if err != nil {
-		return rpcError(err, "create remote %s", name)
+		return rpcError(err, "cannot create remote %s", name)
 	}
 	return nil
 }
@@ -64,14 +64,14 @@ func (s *Server) updateCredentials(ctx context.Context, have, want v1.S3Remote) 
 	}
 	text, err := json.Marshal(change)
 	if err != nil {
-		return rpcError(err, "compare the credentials of remote %s", have.RemoteName)
+		return rpcError(err, "cannot compare the credentials of remote %s", have.RemoteName)
 	}
 	sum := sha256.Sum256(text)
 	if last, ok := s.credentials.Load(have.RemoteName); ok && last == sum {
 		return nil
 	}
 	if _, err := s.cfg.Client.Remotes.ModifyS3(ctx, have.RemoteName, change); err != nil {
-		return rpcError(err, "update the credentials of remote %s", have.RemoteName)
+		return rpcError(err, "cannot update the credentials of remote %s", have.RemoteName)
 	}
 	s.credentials.Store(have.RemoteName, sum)
 	return nil

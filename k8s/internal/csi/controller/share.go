@@ -46,7 +46,7 @@ func (s *Server) ensureStateVolume(ctx context.Context, spec volumeSpec) error {
 	_, err := s.cfg.Client.VolumeDefinitions.Create(ctx, spec.id, v1.VolumeDefinitionCreate{
 		VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: new(int32(1)), SizeKiB: spec.class.NFS.StateKiB, Props: map[string]string{propFS: DefaultFS}}})
 	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {
-		return rpcError(err, "define the NFS state volume of volume %s", spec.id)
+		return rpcError(err, "cannot define the NFS state volume of volume %s", spec.id)
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func (s *Server) publishToClient(ctx context.Context, resource, node string) (*c
 		return nil, err
 	}
 	if _, err := s.cfg.Client.Nodes.Get(ctx, node); err != nil {
-		return nil, rpcError(err, "look for node %s", node)
+		return nil, rpcError(err, "cannot get node %s", node)
 	}
 	return &csi.ControllerPublishVolumeResponse{}, nil
 }
@@ -68,7 +68,7 @@ func (s *Server) publishToClient(ctx context.Context, resource, node string) (*c
 func (s *Server) publishToServer(ctx context.Context, resource, node string, publishContext map[string]string) error {
 	v, err := s.cfg.Client.Resources.Volume(ctx, resource, node, 1)
 	if err != nil {
-		return rpcError(err, "get the NFS state device of volume %s on node %s", resource, node)
+		return rpcError(err, "cannot get the NFS state device of volume %s on node %s", resource, node)
 	}
 	if v.DevicePath == "" {
 		return status.Errorf(codes.Unavailable, "the NFS state volume of volume %s has no device on node %s yet", resource, node)
@@ -76,7 +76,7 @@ func (s *Server) publishToServer(ctx context.Context, resource, node string, pub
 	publishContext[ContextState] = v.DevicePath
 	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, resource, v1.ResourceDefinitionModify{OverrideProps: map[string]string{propExportNode: node}})
 	if err != nil {
-		return rpcError(err, "record the node that exports volume %s", resource)
+		return rpcError(err, "cannot record the node that exports volume %s", resource)
 	}
 	return nil
 }
@@ -90,7 +90,7 @@ func (s *Server) prepareDetach(ctx context.Context, resource, node string, isSer
 		return true, nil
 	}
 	if err != nil {
-		return false, rpcError(err, "look for volume %s", resource)
+		return false, rpcError(err, "cannot get volume %s", resource)
 	}
 	if !strings.EqualFold(rd.Props[propExportNode], node) || node == "" {
 		return true, nil
@@ -100,7 +100,7 @@ func (s *Server) prepareDetach(ctx context.Context, resource, node string, isSer
 	}
 	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, resource, v1.ResourceDefinitionModify{DeleteProps: []string{propExportNode}})
 	if err != nil {
-		return false, rpcError(err, "record that volume %s is no longer exported on node %s", resource, node)
+		return false, rpcError(err, "cannot record that volume %s is no longer exported on node %s", resource, node)
 	}
 	return true, nil
 }

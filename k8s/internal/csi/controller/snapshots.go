@@ -56,12 +56,12 @@ func (s *Server) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotReques
 	}
 	reply, err := s.cfg.Client.Snapshots.Create(ctx, volume, v1.Snapshot{Name: name, ResourceName: volume})
 	if err != nil {
-		return nil, rpcError(err, "take a snapshot of volume %s", volume)
+		return nil, rpcError(err, "cannot take a snapshot of volume %s", volume)
 	}
 	s.logWarnings(name, reply)
 	snap, err := s.cfg.Client.Snapshots.Get(ctx, volume, name)
 	if err != nil {
-		return nil, rpcError(err, "look at the snapshot of volume %s", volume)
+		return nil, rpcError(err, "cannot get the snapshot of volume %s", volume)
 	}
 	return s.snapshotResponse(snap)
 }
@@ -131,7 +131,7 @@ func (s *Server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotReques
 	}
 	defer release()
 	if _, err := s.cfg.Client.Snapshots.Delete(ctx, snap.ResourceName, snap.Name); err != nil && !client.IsNotFound(err) {
-		return nil, rpcError(err, "delete snapshot %s", snap.Name)
+		return nil, rpcError(err, "cannot delete snapshot %s", snap.Name)
 	}
 	if err := s.cleanUpDefinition(ctx, snap.ResourceName); err != nil {
 		return nil, err
@@ -147,18 +147,18 @@ func (s *Server) cleanUpDefinition(ctx context.Context, id string) error {
 		return nil
 	}
 	if err != nil {
-		return rpcError(err, "look for volume %s", id)
+		return rpcError(err, "cannot get volume %s", id)
 	}
 	if rd.Props[propCompleted] != "" || rd.Props[propDeleted] == "" {
 		return nil
 	}
 	snaps, err := s.cfg.Client.Snapshots.List(ctx, id)
 	if err != nil {
-		return rpcError(err, "list the snapshots of volume %s", id)
+		return rpcError(err, "cannot list the snapshots of volume %s", id)
 	}
 	replicas, err := s.cfg.Client.Resources.List(ctx, id)
 	if err != nil {
-		return rpcError(err, "list the replicas of volume %s", id)
+		return rpcError(err, "cannot list the replicas of volume %s", id)
 	}
 	if len(snaps)+len(replicas) > 0 {
 		return nil
@@ -215,7 +215,7 @@ func (s *Server) listSnapshots(ctx context.Context, volume string) ([]v1.Snapsho
 	}
 	all, err := s.cfg.Client.Snapshots.View(ctx, filters...)
 	if err != nil {
-		return nil, rpcError(err, "list the snapshots")
+		return nil, rpcError(err, "cannot list the snapshots")
 	}
 	slices.SortStableFunc(all, func(a, b v1.Snapshot) int {
 		return cmp.Or(cmp.Compare(a.ResourceName, b.ResourceName), cmp.Compare(a.Name, b.Name))

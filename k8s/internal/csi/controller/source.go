@@ -19,7 +19,7 @@ import (
 func (s *Server) withGroupSettings(ctx context.Context, c class.Class) (class.Class, error) {
 	g, err := s.cfg.Client.ResourceGroups.Get(ctx, c.Group)
 	if err != nil && !client.IsNotFound(err) {
-		return c, rpcError(err, "look for resource group %s", c.Group)
+		return c, rpcError(err, "cannot get resource group %s", c.Group)
 	}
 	if g.SelectFilter == nil {
 		return c, nil
@@ -134,7 +134,7 @@ func snapshotPools(snap v1.Snapshot) map[string][]string {
 func (s *Server) listDiskful(ctx context.Context, resource string) ([]v1.ResourceWithVolumes, error) {
 	all, err := s.cfg.Client.Resources.View(ctx, client.Filter("resources", resource))
 	if err != nil {
-		return nil, rpcError(err, "list the replicas of volume %s", resource)
+		return nil, rpcError(err, "cannot list the replicas of volume %s", resource)
 	}
 	return slices.DeleteFunc(all, func(r v1.ResourceWithVolumes) bool { return !topology.HasDisk(r.Resource) }), nil
 }

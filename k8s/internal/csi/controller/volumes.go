@@ -19,7 +19,7 @@ import (
 func (s *Server) ListVolumes(ctx context.Context, r *csi.ListVolumesRequest) (*csi.ListVolumesResponse, error) {
 	all, err := s.cfg.Client.ResourceDefinitions.List(ctx, client.WithVolumeDefinitions())
 	if err != nil {
-		return nil, rpcError(err, "list the volumes")
+		return nil, rpcError(err, "cannot list the volumes")
 	}
 	var entries []*csi.ListVolumesResponse_Entry
 	for _, rd := range all {
@@ -93,11 +93,11 @@ func (s *Server) getDefinitionWithVolumes(ctx context.Context, id string) (v1.Re
 	}
 	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, id)
 	if err != nil {
-		return rd, rpcError(err, "look for volume %s", id)
+		return rd, rpcError(err, "cannot get volume %s", id)
 	}
 	rd.VolumeDefinitions, err = s.cfg.Client.VolumeDefinitions.List(ctx, id)
 	if err != nil {
-		return rd, rpcError(err, "look for volume %s", id)
+		return rd, rpcError(err, "cannot get volume %s", id)
 	}
 	return rd, nil
 }
@@ -143,7 +143,7 @@ func (s *Server) ControllerExpandVolume(ctx context.Context, r *csi.ControllerEx
 	}
 	if size > vd.SizeKiB {
 		if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, rd.Name, numberOf(vd), v1.VolumeDefinitionModify{SizeKiB: &size}); err != nil {
-			return nil, rpcError(err, "grow volume %s", rd.Name)
+			return nil, rpcError(err, "cannot grow volume %s", rd.Name)
 		}
 	}
 	return &csi.ControllerExpandVolumeResponse{CapacityBytes: max(size, vd.SizeKiB) * 1024,

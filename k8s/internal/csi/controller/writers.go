@@ -30,7 +30,7 @@ func (s *Server) allowTwoPrimaries(ctx context.Context, id, node string) error {
 	}
 	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, handle.Resource(id), v1.ResourceDefinitionModify{OverrideProps: map[string]string{propTwoPrimaries: "yes"}})
 	if err != nil {
-		return rpcError(err, "allow two primaries for volume %s", id)
+		return rpcError(err, "cannot allow two primaries for volume %s", id)
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func (s *Server) checkSingleConsumer(ctx context.Context, id string) error {
 func (s *Server) nodesInUse(ctx context.Context, resource string) ([]string, error) {
 	replicas, err := s.cfg.Client.Resources.List(ctx, resource)
 	if err != nil {
-		return nil, rpcError(err, "list the replicas of volume %s", resource)
+		return nil, rpcError(err, "cannot list the replicas of volume %s", resource)
 	}
 	var out []string
 	for _, r := range replicas {
@@ -76,14 +76,14 @@ func (s *Server) disallowTwoPrimaries(ctx context.Context, id string) error {
 		return nil
 	}
 	if err != nil {
-		return rpcError(err, "look for volume %s", id)
+		return rpcError(err, "cannot get volume %s", id)
 	}
 	if users, err := s.nodesInUse(ctx, id); err != nil || len(users) > 1 {
 		return err
 	}
 	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, id, v1.ResourceDefinitionModify{DeleteProps: []string{propTwoPrimaries}})
 	if err != nil {
-		return rpcError(err, "disallow two primaries for volume %s", id)
+		return rpcError(err, "cannot disallow two primaries for volume %s", id)
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func degradedReason(r v1.ResourceWithVolumes) string {
 	return ""
 }
 
-// Node judges the storage of a node: its satellite and its pools.
+// Node evaluates the health of a node's satellite and storage pools.
 func Node(n v1.Node, pools []v1.StoragePool) []*csi.NodeGetStorageHealthResponse_StorageBackendHealth {
 	type backend = csi.NodeGetStorageHealthResponse_StorageBackendHealth
 	if n.ConnectionStatus != "ONLINE" {

@@ -1,8 +1,8 @@
-// Package agent moves pods away from nodes that have lost their volumes. It runs on every
-// node and acts where its own node can go on with a volume.
+// Package agent implements the HA agent, which evicts pods from nodes that have lost their volumes. An agent
+// runs on every node and acts only on volumes that its own node can take over.
 //
-// While nothing is wrong it waits for the storage controller's events, and asks Kubernetes
-// nothing.
+// While the cluster is healthy, the agent waits for events from the storage controller and sends no requests
+// to Kubernetes.
 package agent
 
 import (
@@ -17,92 +17,92 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/ha/evict"
 )
 
-// Config is what the agent works with.
+// Config holds the dependencies and settings of an Agent.
 type Config struct {
-	// Kube reads from the API itself: what was true a while ago may be wrong now.
+	// Kube is an uncached Kubernetes client, because decisions must not be based on stale data.
 	Kube    client.Client
 	Storage *storage.Client
 	Log     *slog.Logger
-	// Node is the agent's own one, in Kubernetes and in the storage cluster.
+	// Node is the name of the local node, both in Kubernetes and in the storage cluster.
 	Node string
-	// Timeout is how long a node has to be out of reach.
+	// Timeout is how long a peer must be unreachable before its pods are evicted.
 	Timeout time.Duration
-	// Resync is the time between two looks without an event.
+	// Resync is the interval between passes when there are no events.
 	Resync time.Duration
-	// NoTaints leaves the taints of nodes alone.
+	// NoTaints prevents the agent from changing the taints of nodes.
 	NoTaints bool
 	Pods     evict.Options
 }
 
-// Agent watches over the volumes of one node.
+// Agent monitors the volumes of one node.
 type Agent struct {
 	cfg Config
-	// parted tells since when peers are out of reach, by node and resource.
-	parted map[link]time.Time
-	// told has the events that were written about pods that stay.
-	told map[string]bool
-	// doubt tells that the own node may have been given up by others.
-	doubt atomic.Bool
+	// disconnectedSince records when each connection to a peer was first seen as lost.
+	disconnectedSince map[link]time.Time
+	// reported is the set of events already recorded for pods that are not evicted.
+	reported map[string]bool
+	// maybeTainted is set while other agents may have tainted the local node.
+	maybeTainted atomic.Bool
 }
 
-// link is a resource's connection to a peer.
+// link identifies the connection of a resource to a peer.
 type link struct{ node, resource string }
 
 const (
-	soon  = time.Second     // while pods are moved
-	retry = 5 * time.Second // after an error, and while it is not clear who has lost what
-	fresh = 2 * time.Minute // how long that may take
+	activeInterval = time.Second     // while pods are being evicted
+	retryInterval  = 5 * time.Second // after an error, and while the nodes' reports settle
+	settlePeriod   = 2 * time.Minute // how long the reports may take to settle
 )
 
-// New makes an agent.
+// New returns an Agent.
 func New(cfg Config) *Agent {
-	a := &Agent{cfg: cfg, parted: map[link]time.Time{}, told: map[string]bool{}}
-	a.doubt.Store(true)
+	a := &Agent{cfg: cfg, disconnectedSince: map[link]time.Time{}, reported: map[string]bool{}}
+	a.maybeTainted.Store(true)
 	return a
 }
 
-// Run works until the context ends.
+// Run reconciles until ctx is done.
 func (a *Agent) Run(ctx context.Context) {
 	wake := make(chan struct{}, 1)
-	go a.listen(ctx, wake)
+	go a.watchEvents(ctx, wake)
 	for ctx.Err() == nil {
-		pause, err := a.Pass(ctx, time.Now())
+		delay, err := a.Reconcile(ctx, time.Now())
 		if err != nil && ctx.Err() == nil {
-			a.cfg.Log.Warn("pods are not watched over", "error", err)
-			a.doubt.Store(true)
-			pause = retry
+			a.cfg.Log.Warn("failover check failed", "error", err)
+			a.maybeTainted.Store(true)
+			delay = retryInterval
 		}
 		select {
 		case <-ctx.Done():
 		case <-wake:
-		case <-time.After(pause):
+		case <-time.After(delay):
 		}
 	}
 }
 
-// listen wakes the agent when its node becomes able to go on with a volume. Each stream begins
-// with the present state: nothing is missed between two.
-func (a *Agent) listen(ctx context.Context, wake chan<- struct{}) {
+// watchEvents wakes the agent when the local node becomes able to take over a volume. Each event stream
+// starts with the current state, so nothing is missed between streams.
+func (a *Agent) watchEvents(ctx context.Context, wake chan<- struct{}) {
 	for ctx.Err() == nil {
 		for e, err := range a.cfg.Storage.Events.Promotion(ctx, true) {
 			if err != nil {
-				a.cfg.Log.Debug("the storage controller's events have ended", "error", err)
+				a.cfg.Log.Debug("event stream of the storage controller ended", "error", err)
 				break
 			}
 			if e.MayPromote && e.NodeName == a.cfg.Node {
-				poke(wake)
+				notify(wake)
 			}
 		}
-		a.doubt.Store(true)
-		poke(wake)
+		a.maybeTainted.Store(true)
+		notify(wake)
 		select {
 		case <-ctx.Done():
-		case <-time.After(retry):
+		case <-time.After(retryInterval):
 		}
 	}
 }
 
-func poke(wake chan<- struct{}) {
+func notify(wake chan<- struct{}) {
 	select {
 	case wake <- struct{}{}:
 	default:

@@ -27,12 +27,12 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// direct calls the controller without a network, so that time can be simulated.
-type direct struct{ c *cluster.Cluster }
+// inProcessTransport calls the controller without a network, so that time can be simulated.
+type inProcessTransport struct{ c *cluster.Cluster }
 
-func (d direct) RoundTrip(r *http.Request) (*http.Response, error) {
+func (d inProcessTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	in, out := io.Pipe()
-	w := &answer{out: out, res: &http.Response{Header: http.Header{}, Body: in, Request: r, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, ContentLength: -1}, begun: make(chan struct{})}
+	w := &pipeResponseWriter{out: out, res: &http.Response{Header: http.Header{}, Body: in, Request: r, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, ContentLength: -1}, started: make(chan struct{})}
 	if r.Body == nil {
 		r.Body = http.NoBody
 	}
@@ -42,43 +42,43 @@ func (d direct) RoundTrip(r *http.Request) (*http.Response, error) {
 		w.WriteHeader(http.StatusOK)
 		_ = out.Close()
 	}()
-	<-w.begun
+	<-w.started
 	return w.res, nil
 }
 
-type answer struct {
-	out   *io.PipeWriter
-	res   *http.Response
-	begun chan struct{}
+type pipeResponseWriter struct {
+	out     *io.PipeWriter
+	res     *http.Response
+	started chan struct{}
 }
 
-func (a *answer) Header() http.Header { return a.res.Header }
-func (a *answer) Flush()              {}
-func (a *answer) WriteHeader(code int) {
+func (a *pipeResponseWriter) Header() http.Header { return a.res.Header }
+func (a *pipeResponseWriter) Flush()              {}
+func (a *pipeResponseWriter) WriteHeader(code int) {
 	if a.res.StatusCode == 0 {
 		a.res.StatusCode = code
-		close(a.begun)
+		close(a.started)
 	}
 }
 
-func (a *answer) Write(b []byte) (int, error) {
+func (a *pipeResponseWriter) Write(b []byte) (int, error) {
 	a.WriteHeader(http.StatusOK)
 	return a.out.Write(b)
 }
 
-// bed is a storage cluster of three nodes with a Kubernetes API that nobody acts on.
-type bed struct {
+// fixture is a storage cluster of three nodes and a fake Kubernetes API without controllers.
+type fixture struct {
 	t       *testing.T
 	storage *cluster.Cluster
 	kube    client.WithWatch
 }
 
-func start(t *testing.T) *bed {
+func newFixture(t *testing.T) *fixture {
 	c := cluster.New(t, nil)
 	c.Network = simhost.NewNetwork()
 	c.StartController()
 	nodes := []string{"n1", "n2", "n3"}
-	b := &bed{t: t, storage: c, kube: fake.NewClientBuilder().WithScheme(clientgo.Scheme).
+	b := &fixture{t: t, storage: c, kube: fake.NewClientBuilder().WithScheme(clientgo.Scheme).
 		WithIndex(&corev1.Pod{}, "spec.nodeName", func(o client.Object) []string { return []string{o.(*corev1.Pod).Spec.NodeName} }).Build()}
 	for _, n := range nodes {
 		c.AddNode(n, 64<<20)
@@ -88,7 +88,7 @@ func start(t *testing.T) *bed {
 	return b
 }
 
-func (b *bed) create(into client.Object, text string) {
+func (b *fixture) create(into client.Object, text string) {
 	b.t.Helper()
 	if err := yaml.UnmarshalStrict([]byte(text), into); err != nil {
 		b.t.Fatal(err)
@@ -98,8 +98,8 @@ func (b *bed) create(into client.Object, text string) {
 	}
 }
 
-// volume makes a volume on n1 and n2, which a pod on n1 uses.
-func (b *bed) volume(name string) {
+// createVolume creates a volume with replicas on n1 and n2, and a pod on n1 that uses it.
+func (b *fixture) createVolume(name string) {
 	b.storage.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name}})
 	b.storage.Must("POST", "/v1/resource-definitions/"+name+"/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 1 << 20}})
 	for _, n := range []string{"n1", "n2"} {
@@ -115,9 +115,9 @@ func (b *bed) volume(name string) {
 		spec: {nodeName: n1, containers: [], volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]}, status: {phase: Running}}`)
 }
 
-// watch runs the agent of a node until the returned function is called.
-func (b *bed) watch(node string) (stop func()) {
-	s, err := storage.New(storage.Config{Transport: direct{b.storage}})
+// runAgent runs the agent of a node until the returned function is called.
+func (b *fixture) runAgent(node string) (stop func()) {
+	s, err := storage.New(storage.Config{Transport: inProcessTransport{b.storage}})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -129,8 +129,8 @@ func (b *bed) watch(node string) (stop func()) {
 	return func() { cancel(); <-done }
 }
 
-// there tells whether the pod is.
-func (b *bed) there() bool {
+// podExists reports whether the pod exists.
+func (b *fixture) podExists() bool {
 	b.t.Helper()
 	err := b.kube.Get(b.t.Context(), client.ObjectKey{Namespace: "shop", Name: "db-0"}, &corev1.Pod{})
 	if client.IgnoreNotFound(err) != nil {
@@ -139,8 +139,8 @@ func (b *bed) there() bool {
 	return !apierrors.IsNotFound(err)
 }
 
-// told lists what the agents have said.
-func (b *bed) told() string {
+// events returns the events that the agents have recorded.
+func (b *fixture) events() string {
 	all := &corev1.EventList{}
 	if err := b.kube.List(b.t.Context(), all); err != nil {
 		b.t.Fatal(err)
@@ -152,7 +152,7 @@ func (b *bed) told() string {
 	return out
 }
 
-func (b *bed) taints(node string) []string {
+func (b *fixture) taints(node string) []string {
 	b.t.Helper()
 	n := &corev1.Node{}
 	if err := b.kube.Get(b.t.Context(), client.ObjectKey{Name: node}, n); err != nil {
@@ -165,72 +165,73 @@ func (b *bed) taints(node string) []string {
 	return out
 }
 
-// TestNodeDies: a pod is taken from a dead node within seconds and its volume is let go.
-// The node has no taints any more when it is back.
-func TestNodeDies(t *testing.T) {
+// TestNodeFails checks that a pod is evicted from a failed node within seconds and that its volume is
+// detached. When the node returns, its taints are removed.
+func TestNodeFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t)
+		b := newFixture(t)
 		defer b.storage.Close()
-		b.volume("pvc-1")
-		stop1, stop2, stop3 := b.watch("n1"), b.watch("n2"), b.watch("n3")
+		b.createVolume("pvc-1")
+		stop1, stop2, stop3 := b.runAgent("n1"), b.runAgent("n2"), b.runAgent("n3")
 		defer stop3()
 		defer stop2()
 		time.Sleep(5 * time.Minute) // simulated time
-		if !b.there() || len(b.taints("n1")) > 0 {
-			t.Fatalf("without trouble the pod is there: %v; taints %v", b.there(), b.taints("n1"))
+		if !b.podExists() || len(b.taints("n1")) > 0 {
+			t.Fatalf("in a healthy cluster: pod exists: %v; taints %v", b.podExists(), b.taints("n1"))
 		}
 		stop1()
 		b.storage.Node("n1").Machine.PowerLoss(0)
 		time.Sleep(15 * time.Second) // simulated time
-		if b.there() {
-			t.Fatalf("the pod is still on the dead node; %s", b.told())
+		if b.podExists() {
+			t.Fatalf("the pod is still on the failed node; %s", b.events())
 		}
-		if got := b.taints("n1"); !slices.Equal(got, []string{lostQuorum, corev1.TaintNodeOutOfService}) {
-			t.Errorf("the dead node has the taints %v", got)
+		if got := b.taints("n1"); !slices.Equal(got, []string{taintLostQuorum, corev1.TaintNodeOutOfService}) {
+			t.Errorf("the failed node has the taints %v", got)
 		}
 		// Kubernetes detaches the volume.
 		if err := b.kube.Delete(t.Context(), &storagev1.VolumeAttachment{ObjectMeta: metav1.ObjectMeta{Name: "csi-1"}}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second) // simulated time
-		if got := b.taints("n1"); !slices.Equal(got, []string{lostQuorum}) {
-			t.Errorf("with its volumes detached it has the taints %v", got)
+		if got := b.taints("n1"); !slices.Equal(got, []string{taintLostQuorum}) {
+			t.Errorf("after its volumes were detached, the node has the taints %v", got)
 		}
 		b.storage.Node("n1").Stop()
 		b.storage.Node("n1").Start(slog.New(slog.DiscardHandler))
-		defer b.watch("n1")()
+		defer b.runAgent("n1")()
 		time.Sleep(2 * time.Minute) // simulated time
 		if got := b.taints("n1"); len(got) > 0 {
-			t.Errorf("the node that is back has the taints %v", got)
+			t.Errorf("the recovered node has the taints %v", got)
 		}
 	})
 }
 
-// TestStorageNetworkFails: a node that still answers, and has lost its volumes, loses their pods.
+// TestStorageNetworkFails checks that pods are evicted from a node that is still reachable but has lost its
+// volumes.
 func TestStorageNetworkFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t)
+		b := newFixture(t)
 		defer b.storage.Close()
-		b.volume("pvc-1")
+		b.createVolume("pvc-1")
 		for _, n := range []string{"n1", "n2", "n3"} {
-			defer b.watch(n)()
+			defer b.runAgent(n)()
 		}
 		time.Sleep(time.Minute) // simulated time
 		b.storage.Network.Cut("n1", "n3")
 		b.storage.Network.Cut("n1", "n2")
 		time.Sleep(15 * time.Second) // simulated time
-		if b.there() || !slices.Contains(b.taints("n1"), lostQuorum) {
-			t.Errorf("the pod is there: %v; taints %v; %s", b.there(), b.taints("n1"), b.told())
+		if b.podExists() || !slices.Contains(b.taints("n1"), taintLostQuorum) {
+			t.Errorf("pod exists: %v; taints %v; %s", b.podExists(), b.taints("n1"), b.events())
 		}
 	})
 }
 
-// TestNobodyCanGoOn: a pod stays where its volume has no quorum elsewhere, or where only the
-// controller has lost the node.
-func TestNobodyCanGoOn(t *testing.T) {
-	for name, trouble := range map[string]func(*cluster.Cluster){
-		"controller alone has lost the node": func(c *cluster.Cluster) { c.Node("n1").Cut(true) },
-		"all are apart": func(c *cluster.Cluster) {
+// TestNoFailover checks that a pod is not evicted if its volume has no quorum on other nodes, or if only the
+// controller has lost contact with the node.
+func TestNoFailover(t *testing.T) {
+	for name, injectFault := range map[string]func(*cluster.Cluster){
+		"only the controller has lost the node": func(c *cluster.Cluster) { c.Node("n1").Cut(true) },
+		"all nodes are isolated": func(c *cluster.Cluster) {
 			for _, n := range []string{"n1", "n2", "n3"} {
 				c.Network.Isolate(n)
 			}
@@ -238,16 +239,16 @@ func TestNobodyCanGoOn(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := start(t)
+				b := newFixture(t)
 				defer b.storage.Close()
-				b.volume("pvc-1")
+				b.createVolume("pvc-1")
 				for _, n := range []string{"n1", "n2", "n3"} {
-					defer b.watch(n)()
+					defer b.runAgent(n)()
 				}
-				trouble(b.storage)
+				injectFault(b.storage)
 				time.Sleep(3 * time.Minute) // simulated time
-				if !b.there() || len(b.taints("n1")) > 0 {
-					t.Errorf("the pod is there: %v; taints %v", b.there(), b.taints("n1"))
+				if !b.podExists() || len(b.taints("n1")) > 0 {
+					t.Errorf("pod exists: %v; taints %v", b.podExists(), b.taints("n1"))
 				}
 			})
 		})

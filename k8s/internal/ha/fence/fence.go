@@ -1,7 +1,7 @@
-// Package fence decides, from what the nodes report of a volume, whether DRBD itself keeps
-// a lost node from writing to it. Only then may another node go on with the volume.
+// Package fence decides, from the state that the nodes report for a volume, whether DRBD prevents a lost node
+// from writing to it. Only then may another node take over the volume.
 //
-// The package is pure.
+// The package performs no I/O.
 package fence
 
 import (
@@ -13,62 +13,69 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Facts are what is known of a volume and of a node that others do not reach.
-type Facts struct {
+// State is the known state of a volume and of a node that its peers cannot reach.
+type State struct {
 	Replicas []v1.Resource
-	// Quorum is DRBD's option of that name.
+	// Quorum is the value of DRBD's quorum option.
 	Quorum string
-	// Answers tells that the storage controller hears from the node.
-	Answers bool
+	// NodeOnline is set if the node's satellite is connected to the storage controller.
+	NodeOnline bool
 }
 
-// Out is nil if the node can no longer write to the volume while the node next can go on
-// with it; else it says what stands against it.
-func (f Facts) Out(node, next string) error {
-	lost, heir := on(f.Replicas, node), on(f.Replicas, next)
+// CheckFenced returns nil if node can no longer write to the volume and the node next can take it over.
+// Otherwise, the error explains what prevents a failover.
+func (f State) CheckFenced(node, next string) error {
+	lost, successor := replicaOn(f.Replicas, node), replicaOn(f.Replicas, next)
 	switch {
 	case lost == nil:
 		return fmt.Errorf("it is not on node %s", node)
-	case heir == nil || drbd(heir) == nil:
+	case successor == nil || drbdLayer(successor) == nil:
 		return errors.New("it is not replicated")
 	case f.Quorum != "majority" && f.Quorum != "all":
-		return fmt.Errorf("it has no quorum, so node %s may still write to it; a third node with the volume, with or without a disk, gives it one", node)
-	case f.Answers && !cutOff(lost):
-		// It may just be about to get the volume.
-		return fmt.Errorf("node %s answers, and does not say that it has lost it", node)
+		return fmt.Errorf("it has no quorum, so node %s may still write to it; add a third replica, diskful or diskless, to enable quorum", node)
+	case f.NodeOnline && !lostQuorum(lost):
+		// The node may just be starting to attach the volume.
+		return fmt.Errorf("node %s is online and does not report that it has lost quorum", node)
 	}
-	parted := false
+	disconnected := false
 	for i := range f.Replicas {
 		r := &f.Replicas[i]
 		if r == lost {
 			continue
 		}
-		linked, known := connected(r, node)
-		if linked {
+		connected, known := connectionState(r, node)
+		if connected {
 			return fmt.Errorf("node %s is still connected to node %s", r.NodeName, node)
 		}
-		parted = parted || known
+		disconnected = disconnected || known
 	}
 	switch {
-	case !parted:
-		return fmt.Errorf("no node tells of its connection to node %s", node)
-	case !Able(heir):
+	case !disconnected:
+		return fmt.Errorf("no node reports the state of its connection to node %s", node)
+	case !CanTakeOver(successor):
 		return fmt.Errorf("node %s cannot use it now", next)
 	}
 	return nil
 }
 
-// Able tells whether the replica's node has quorum and can use the volume, or does so.
-func Able(r *v1.Resource) bool {
-	d := drbd(r)
-	return d != nil && r.State != nil && !r.State.NoQuorum && len(r.State.Suspended) == 0 &&
-		(d.MayPromote != nil && *d.MayPromote || used(r))
+// CanTakeOver reports whether the replica's node has quorum and either can be promoted or already uses the
+// volume.
+func CanTakeOver(r *v1.Resource) bool {
+	d := drbdLayer(r)
+	if d == nil || r.State == nil {
+		return false
+	}
+	if r.State.NoQuorum || len(r.State.Suspended) > 0 {
+		return false
+	}
+	mayPromote := d.MayPromote != nil && *d.MayPromote
+	return mayPromote || isInUse(r)
 }
 
-// Parted lists the peers that a replica's node does not reach.
-func Parted(r *v1.Resource) []string {
+// DisconnectedPeers returns the peers to which a replica's node is not connected.
+func DisconnectedPeers(r *v1.Resource) []string {
 	var out []string
-	if d := drbd(r); d != nil {
+	if d := drbdLayer(r); d != nil {
 		for peer, c := range d.Connections {
 			if !c.Connected {
 				out = append(out, peer)
@@ -79,14 +86,14 @@ func Parted(r *v1.Resource) []string {
 	return out
 }
 
-// cutOff tells whether a node says that it cannot write for want of quorum.
-func cutOff(r *v1.Resource) bool {
+// lostQuorum reports whether a node says that it cannot write because it has no quorum.
+func lostQuorum(r *v1.Resource) bool {
 	return r.State != nil && (r.State.NoQuorum || slices.Contains(r.State.Suspended, "quorum"))
 }
 
-func used(r *v1.Resource) bool { return r.State != nil && r.State.InUse != nil && *r.State.InUse }
+func isInUse(r *v1.Resource) bool { return r.State != nil && r.State.InUse != nil && *r.State.InUse }
 
-func on(replicas []v1.Resource, node string) *v1.Resource {
+func replicaOn(replicas []v1.Resource, node string) *v1.Resource {
 	i := slices.IndexFunc(replicas, func(r v1.Resource) bool { return strings.EqualFold(r.NodeName, node) })
 	if i < 0 {
 		return nil
@@ -94,9 +101,10 @@ func on(replicas []v1.Resource, node string) *v1.Resource {
 	return &replicas[i]
 }
 
-// connected tells how a replica's node is connected to a peer, if it says so.
-func connected(r *v1.Resource, peer string) (linked, known bool) {
-	d := drbd(r)
+// connectionState reports whether a replica's node is connected to a peer. known is false if the node does
+// not report that connection.
+func connectionState(r *v1.Resource, peer string) (connected, known bool) {
+	d := drbdLayer(r)
 	if d == nil || r.State == nil {
 		return false, false
 	}
@@ -108,8 +116,8 @@ func connected(r *v1.Resource, peer string) (linked, known bool) {
 	return false, false
 }
 
-// drbd is the replica's DRBD layer, which is the uppermost one where there is one.
-func drbd(r *v1.Resource) *v1.DrbdResource {
+// drbdLayer returns the replica's DRBD layer, or nil. If present, DRBD is always the top layer.
+func drbdLayer(r *v1.Resource) *v1.DrbdResource {
 	if r.LayerObject == nil {
 		return nil
 	}

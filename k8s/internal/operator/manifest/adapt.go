@@ -7,7 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// adaptPod completes the effect of patches that were written for the pods of the piraeus operator.
+// adaptPod adjusts a patched pod so that patches written for the pods of the Piraeus operator have their
+// intended effect.
 func adaptPod(u *unstructured.Unstructured) {
 	spec, _, _ := unstructured.NestedFieldNoCopy(u.Object, "spec", "template", "spec")
 	if pod, ok := spec.(object); ok {
@@ -16,43 +17,43 @@ func adaptPod(u *unstructured.Unstructured) {
 	}
 }
 
-// foldRegistrar moves the kubelet's path from a patch of the registrar sidecar, as for k0s, to the
-// driver, which registers itself.
+// foldRegistrar handles patches of the registrar sidecar, such as the one for k0s. The driver registers
+// itself, so the kubelet registration path is moved to the driver and the sidecar is dropped.
 func foldRegistrar(pod object) {
-	registrar, driver := named(pod["containers"], "csi-node-driver-registrar"), named(pod["containers"], "linstor-csi")
+	registrar, driver := findByName(pod["containers"], "csi-node-driver-registrar"), findByName(pod["containers"], "linstor-csi")
 	if registrar == nil || driver == nil || registrar["image"] != nil {
 		return
 	}
 	const flag = "--kubelet-registration-path"
-	args, own := list(registrar["args"]), list(driver["args"])
+	args, driverArgs := asList(registrar["args"]), asList(driver["args"])
 	for i, arg := range args {
 		text, _ := arg.(string)
 		if text == flag && i+1 < len(args) {
-			own = append(own, text, args[i+1])
+			driverArgs = append(driverArgs, text, args[i+1])
 		} else if strings.HasPrefix(text, flag+"=") {
-			own = append(own, text)
+			driverArgs = append(driverArgs, text)
 		}
 	}
-	driver["args"], pod["containers"] = own, without(pod["containers"], "csi-node-driver-registrar")
+	driver["args"], pod["containers"] = driverArgs, removeByName(pod["containers"], "csi-node-driver-registrar")
 }
 
-// dropModulesMount removes the satellite's mount of the kernel modules if a patch, as for Talos,
-// deleted the volume. In the pods of piraeus only the module loader mounts it.
+// dropModulesMount removes the satellite's mount of the kernel modules if a patch, such as the one for Talos,
+// deleted the volume. In Piraeus pods, only the module loader mounts that volume.
 func dropModulesMount(pod object) {
 	const volume = "lib-modules"
-	if c := named(pod["containers"], satellite); c != nil && named(pod["volumes"], volume) == nil {
-		c["volumeMounts"] = without(c["volumeMounts"], volume)
+	if c := findByName(pod["containers"], satellite); c != nil && findByName(pod["volumes"], volume) == nil {
+		c["volumeMounts"] = removeByName(c["volumeMounts"], volume)
 	}
 }
 
-func list(value any) []any {
+func asList(value any) []any {
 	items, _ := value.([]any)
 	return items
 }
 
-// named returns the item of a list that has a name, or nil.
-func named(items any, name string) object {
-	for _, item := range list(items) {
+// findByName returns the list item with the given name, or nil.
+func findByName(items any, name string) object {
+	for _, item := range asList(items) {
 		if o, _ := item.(object); o["name"] == name {
 			return o
 		}
@@ -60,6 +61,6 @@ func named(items any, name string) object {
 	return nil
 }
 
-func without(items any, name string) []any {
-	return slices.DeleteFunc(list(items), func(item any) bool { o, _ := item.(object); return o["name"] == name })
+func removeByName(items any, name string) []any {
+	return slices.DeleteFunc(asList(items), func(item any) bool { o, _ := item.(object); return o["name"] == name })
 }

@@ -9,17 +9,18 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-// checkPods fails where the API server would: at containers without an image, and mounts without a volume.
+// checkPods reports the errors that the API server would report: containers without an image, and mounts
+// without a volume.
 func checkPods(t *testing.T, all []*unstructured.Unstructured) {
 	t.Helper()
 	for _, u := range all {
 		pod, _, _ := unstructured.NestedMap(u.Object, "spec", "template", "spec")
-		for _, c := range append(list(pod["initContainers"]), list(pod["containers"])...) {
+		for _, c := range append(asList(pod["initContainers"]), asList(pod["containers"])...) {
 			if c.(object)["image"] == "" {
 				t.Errorf("%s: no image in %v", u.GetName(), c)
 			}
-			for _, m := range list(c.(object)["volumeMounts"]) {
-				if len(named(pod["volumes"], m.(object)["name"].(string))) != 2 {
+			for _, m := range asList(c.(object)["volumeMounts"]) {
+				if len(findByName(pod["volumes"], m.(object)["name"].(string))) != 2 {
 					t.Errorf("%s: no volume with one source for %v", u.GetName(), m)
 				}
 			}
@@ -40,9 +41,9 @@ func TestPiraeusClusterPatches(t *testing.T) {
 			"reload/auto: x"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			all, err := Cluster(settings(), spec(t, tt.spec))
-			if got := text(t, all, err); !strings.Contains(got, tt.want) {
-				t.Errorf("%q is missing in\n%s", tt.want, got)
+			all, err := Cluster(testSettings(), parseSpec(t, tt.spec))
+			if got := toYAML(t, all, err); !strings.Contains(got, tt.want) {
+				t.Errorf("%q is missing from\n%s", tt.want, got)
 			}
 			checkPods(t, all)
 		})
@@ -50,18 +51,18 @@ func TestPiraeusClusterPatches(t *testing.T) {
 }
 
 func TestTalosPatch(t *testing.T) {
-	patch := template("DaemonSet", satellite, []byte(`{spec: {
+	patch := templatePatch("DaemonSet", satellite, []byte(`{spec: {
   initContainers: [{name: drbd-shutdown-guard, $patch: delete}, {name: drbd-module-loader, $patch: delete}],
   containers: [{name: helper, image: helper, volumeMounts: [{name: var-lib-drbd, mountPath: /d}, {name: run-udev, mountPath: /u}]}],
   volumes: [{name: run-systemd-system, $patch: delete}, {name: lib-modules, $patch: delete}, {name: usr-src, $patch: delete},
     {name: etc-lvm-backup, hostPath: {path: /var/etc/lvm/backup}}, {name: etc-lvm-archive, hostPath: {path: /var/etc/lvm/archive}}]}}`))
 	s := &v1.LinstorSatelliteSpec{}
 	s.Patches = []v1.Patch{patch}
-	all, err := Satellite(settings(), "n1", s, nil)
-	got := text(t, all, err)
-	for _, gone := range []string{"drbd-module-loader", "drbd-shutdown-guard", "/lib/modules", "usr-src", "path: /etc/lvm"} {
-		if strings.Contains(got, gone) {
-			t.Errorf("%q is in\n%s", gone, got)
+	all, err := Satellite(testSettings(), "n1", s, nil)
+	got := toYAML(t, all, err)
+	for _, removed := range []string{"drbd-module-loader", "drbd-shutdown-guard", "/lib/modules", "usr-src", "path: /etc/lvm"} {
+		if strings.Contains(got, removed) {
+			t.Errorf("unexpected %q in\n%s", removed, got)
 		}
 	}
 	checkPods(t, all)
@@ -77,12 +78,12 @@ func TestLoaderByOperatingSystem(t *testing.T) {
 		{"Amazon Linux 2023.6", "compile", "drbd9-noble:"},
 		{"Debian GNU/Linux 12 (bookworm)", "deps_only", "holdfast-module-loader"},
 	} {
-		s, node := &v1.LinstorSatelliteSpec{}, settings()
+		s, node := &v1.LinstorSatelliteSpec{}, testSettings()
 		node.OSImage = tt.osImage
-		s.Patches = []v1.Patch{template("DaemonSet", satellite,
+		s.Patches = []v1.Patch{templatePatch("DaemonSet", satellite,
 			[]byte(`{spec: {initContainers: [{name: drbd-module-loader, env: [{name: LB_HOW, value: `+tt.how+`}]}]}}`))}
 		all, err := Satellite(node, "n1", s, nil)
-		got := text(t, all, err)
+		got := toYAML(t, all, err)
 		if !strings.Contains(got, tt.want) || strings.Contains(got, "/usr/src") != (tt.how == "compile") {
 			t.Errorf("%s with %s: want %s, and the kernel headers only for a compiler, in\n%s", tt.osImage, tt.how, tt.want, got)
 		}
@@ -92,12 +93,12 @@ func TestLoaderByOperatingSystem(t *testing.T) {
 
 func TestOnlyTheControllerHasTheAdministratorsToken(t *testing.T) {
 	for _, cluster := range []string{`{}`, `{externalController: {url: "http://elsewhere:3370"}}`} {
-		all, err := Cluster(settings(), spec(t, cluster))
+		all, err := Cluster(testSettings(), parseSpec(t, cluster))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, u := range all {
-			got := text(t, []*unstructured.Unstructured{u}, nil)
+			got := toYAML(t, []*unstructured.Unstructured{u}, nil)
 			if strings.Contains(got, "- secrets") || u.GetName() != "linstor-controller" && strings.Contains(got, "linstor-api-token") {
 				t.Errorf("%s: %s %s can read the administrator's token", cluster, u.GetKind(), u.GetName())
 			}
@@ -107,8 +108,8 @@ func TestOnlyTheControllerHasTheAdministratorsToken(t *testing.T) {
 
 func TestMisspelledLoaderMode(t *testing.T) {
 	s := &v1.LinstorSatelliteSpec{}
-	s.Patches = []v1.Patch{template("DaemonSet", satellite, []byte(`{spec: {initContainers: [{name: drbd-module-loader, env: [{name: LB_HOW, value: complie}]}]}}`))}
-	if _, err := Satellite(settings(), "n1", s, nil); err == nil || !strings.Contains(err.Error(), "LB_HOW=complie") {
+	s.Patches = []v1.Patch{templatePatch("DaemonSet", satellite, []byte(`{spec: {initContainers: [{name: drbd-module-loader, env: [{name: LB_HOW, value: complie}]}]}}`))}
+	if _, err := Satellite(testSettings(), "n1", s, nil); err == nil || !strings.Contains(err.Error(), "LB_HOW=complie") {
 		t.Errorf("got %v", err)
 	}
 }

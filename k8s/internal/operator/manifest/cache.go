@@ -10,44 +10,44 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/openapi"
 )
 
-// Cache keeps what was rendered last for each owner, as long as its settings are the same:
-// patching takes time, and tens of megabytes while it lasts. The zero value is empty.
+// Cache holds the objects last rendered for each owner until the owner's settings change. Rendering is slow
+// and temporarily needs tens of megabytes. The zero value is an empty cache.
 type Cache struct {
-	mu   sync.Mutex
-	made map[string]rendered
+	mu      sync.Mutex
+	byOwner map[string]rendered
 }
 
 type rendered struct {
-	from [sha256.Size]byte
-	all  []*unstructured.Unstructured
+	settingsHash [sha256.Size]byte
+	objects      []*unstructured.Unstructured
 }
 
-// Get gives an owner's objects, which the caller may change. Settings are all that render
-// depends on.
+// Get returns copies of an owner's objects, and calls render if they are not cached. settings must contain
+// everything that render depends on.
 func (c *Cache) Get(owner string, settings any, render func() ([]*unstructured.Unstructured, error)) ([]*unstructured.Unstructured, error) {
 	text, err := json.Marshal(settings)
 	if err != nil {
-		return nil, fmt.Errorf("compare the settings of %s: %w", owner, err)
+		return nil, fmt.Errorf("cannot hash the settings of %s: %w", owner, err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	from := sha256.Sum256(text)
-	have, ok := c.made[owner]
-	if !ok || have.from != from {
+	hash := sha256.Sum256(text)
+	cached, ok := c.byOwner[owner]
+	if !ok || cached.settingsHash != hash {
 		all, err := render()
-		// The descriptions of all of Kubernetes' types, which patching loads, are let go.
+		// Release the OpenAPI schemas of all Kubernetes types, which patching loads.
 		openapi.ResetOpenAPI()
 		if err != nil {
 			return nil, err
 		}
-		if c.made == nil {
-			c.made = map[string]rendered{}
+		if c.byOwner == nil {
+			c.byOwner = map[string]rendered{}
 		}
-		have = rendered{from, all}
-		c.made[owner] = have
+		cached = rendered{hash, all}
+		c.byOwner[owner] = cached
 	}
-	out := make([]*unstructured.Unstructured, len(have.all))
-	for i, u := range have.all {
+	out := make([]*unstructured.Unstructured, len(cached.objects))
+	for i, u := range cached.objects {
 		out[i] = u.DeepCopy()
 	}
 	return out, nil

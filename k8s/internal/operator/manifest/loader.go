@@ -9,32 +9,33 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// The Piraeus project publishes a module loader with DRBD's source for each distribution's compiler.
+// The Piraeus project publishes one module loader image per distribution, with the DRBD source and that
+// distribution's compiler.
 const (
 	loaderPrefix  = "quay.io/piraeusdatastore/drbd9-"
 	loaderVersion = "v9.2.16"
 )
 
-// imageFor returns a container's image. Holdfast's module loader only loads the host's modules, so it is
-// replaced by the loader for the node's operating system if LB_HOW asks for a compiled module.
+// imageFor returns the image of a container. Holdfast's module loader only loads the host's modules, so it is
+// replaced by the loader for the node's operating system if LB_HOW requests a compiled module.
 func imageFor(container object, osImage string) string {
 	image, _ := container["image"].(string)
-	if isLoader(container) && image == "holdfast-satellite:dev" && named(container["env"], "LB_HOW")["value"] == "compile" {
+	if isLoader(container) && image == "holdfast-satellite:dev" && findByName(container["env"], "LB_HOW")["value"] == "compile" {
 		return loaderPrefix + distribution(osImage) + ":" + loaderVersion
 	}
 	return image
 }
 
-// checkLoader refuses a value of LB_HOW that Holdfast's module loader would ignore.
+// checkLoader rejects a value of LB_HOW that Holdfast's module loader would ignore.
 func checkLoader(container object, image string) error {
-	how, _ := named(container["env"], "LB_HOW")["value"].(string)
+	how, _ := findByName(container["env"], "LB_HOW")["value"].(string)
 	if !isLoader(container) || !strings.Contains(image, "holdfast-satellite") || slices.Contains([]string{"", "shipped_modules", "deps_only"}, how) {
 		return nil
 	}
 	return fmt.Errorf("container drbd-module-loader: the image %s does not support LB_HOW=%s; use deps_only, or compile without an image", image, how)
 }
 
-// distribution returns the distribution whose compiler suits the kernel of an operating system.
+// distribution returns the distribution whose compiler matches the kernel of an operating system.
 func distribution(osImage string) string {
 	const enterprise = `(Red Hat Enterprise Linux|AlmaLinux|Rocky Linux|Oracle Linux Server|CentOS (Linux|Stream)) `
 	for _, d := range []struct{ pattern, name string }{
@@ -54,12 +55,12 @@ func distribution(osImage string) string {
 }
 
 func isLoader(container object) bool {
-	return slices.Contains(list(container["command"]), any("holdfast-module-loader"))
+	return slices.Contains(asList(container["command"]), any("holdfast-module-loader"))
 }
 
-// foreignLoader lets a module loader that is not Holdfast's run its own entry point, with the
-// host's kernel headers.
-func foreignLoader(u *unstructured.Unstructured, container object, image string) error {
+// adaptForeignLoader makes a third-party module loader run its own entry point, and mounts the host's kernel
+// headers into it.
+func adaptForeignLoader(u *unstructured.Unstructured, container object, image string) error {
 	if strings.Contains(image, "holdfast-satellite") || !isLoader(container) {
 		return nil
 	}
@@ -70,8 +71,8 @@ func foreignLoader(u *unstructured.Unstructured, container object, image string)
 	}
 	container["volumeMounts"] = append(mounts, object{"name": "usr-src", "mountPath": "/usr/src", "readOnly": true})
 	path := []string{"spec", "template", "spec", "volumes"}
-	if volumes, _, _ := unstructured.NestedFieldNoCopy(u.Object, path...); named(volumes, "usr-src") != nil {
-		return nil // a patch has named another directory
+	if volumes, _, _ := unstructured.NestedFieldNoCopy(u.Object, path...); findByName(volumes, "usr-src") != nil {
+		return nil // a patch has already defined the volume
 	}
-	return add(u.Object, path, object{"name": "usr-src", "hostPath": object{"path": "/usr/src"}})
+	return appendNested(u.Object, path, object{"name": "usr-src", "hostPath": object{"path": "/usr/src"}})
 }

@@ -1,7 +1,7 @@
-// Package manifest makes the objects of Kubernetes that a storage cluster consists of: the
-// same manifests that people install by hand, changed as the cluster's settings say.
+// Package manifest renders the Kubernetes objects of a storage cluster. It starts from the same manifests
+// that users can install by hand, and patches them according to the cluster's settings.
 //
-// Invariant: nothing is read but the embedded files, and nothing is written.
+// Invariant: the package reads only the embedded files and writes nothing.
 package manifest
 
 import (
@@ -20,38 +20,40 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/deploy"
 )
 
-// Settings are what all objects have in common.
+// Settings holds the inputs that apply to all objects.
 type Settings struct {
 	Namespace string
-	// Instance is the cluster's name.
+	// Instance is the name of the LinstorCluster.
 	Instance string
-	// Images replaces images by their names, such as holdfast-csi; with a tag after a colon.
+	// Images maps short image names, such as holdfast-csi, to replacement images, including their tags.
 	Images   map[string]string
 	Operator Operator
-	// Snapshots tells that the cluster has the definitions of volume snapshots.
+	// Snapshots is set if the volume snapshot CRDs are installed.
 	Snapshots bool
 	// SnapshotSecrets are the names of the secrets that the CSI controller may read.
 	SnapshotSecrets []string
-	// LocalDatabase tells that the controller's database is on the disk of a node, as that of
-	// clusters is that were made before it could be in Kubernetes.
+	// LocalDatabase is set if the controller's database is on the disk of a node. This applies to clusters
+	// that were created before the database could be stored in Kubernetes.
 	LocalDatabase bool
 	// NodeSources are the addresses, as sorted prefixes, from which nodes connect to pods.
 	NodeSources []string
 	Network     Network
 	// OSImage is the operating system of a satellite's node, as its kubelet reports it.
 	OSImage string
-	// Repository is where all images come from, if it is set.
+	// Repository, if set, is the repository of all images.
 	Repository string
 }
 
-// Operator is how the operator's own pod gets its image; Holdfast's other images come the same way.
+// Operator describes how the operator's pod gets its image. The other Holdfast images are pulled the same
+// way.
 type Operator struct {
-	// Image is such as registry.example/holdfast-operator:1.2; empty outside a pod.
+	// Image is the operator's image, such as registry.example/holdfast-operator:1.2. It is empty outside a
+	// pod.
 	Image       string
 	PullSecrets []string
 }
 
-// ReleaseAnnotation of a workload has the image of the operator that rendered it.
+// ReleaseAnnotation is set on each workload and holds the image of the operator that rendered it.
 const ReleaseAnnotation = "holdfast.storage/operator-image"
 
 // render builds the named manifests with patches, as kubectl would.
@@ -63,32 +65,32 @@ func render(s Settings, files []string, patches []v1.Patch) ([]*unstructured.Uns
 			err = mem.WriteFile("/"+f, data)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read the manifest %s: %w", f, err)
+			return nil, fmt.Errorf("cannot read manifest %s: %w", f, err)
 		}
 	}
 	k := types.Kustomization{Namespace: s.Namespace, Resources: files,
 		Labels: []types.Label{{IncludeTemplates: true, Pairs: map[string]string{"app.kubernetes.io/name": "piraeus-datastore"}},
 			{Pairs: map[string]string{"app.kubernetes.io/managed-by": "piraeus-operator", "app.kubernetes.io/instance": s.Instance}}}}
 	k.APIVersion, k.Kind = types.KustomizationVersion, types.KustomizationKind
-	// Pods get this label by the first patch, so that later patches can change it.
-	instance := template("Deployment", "any", fmt.Appendf(nil, `{"metadata":{"labels":{"app.kubernetes.io/instance":%q}}}`, s.Instance))
+	// The first patch adds this label to the pods, so that later patches can change it.
+	instance := templatePatch("Deployment", "any", fmt.Appendf(nil, `{"metadata":{"labels":{"app.kubernetes.io/instance":%q}}}`, s.Instance))
 	instance.Target = &v1.Selector{Group: "apps"}
 	// Users' JSON patches also expect the workloads to have annotations.
 	release := v1.Patch{Target: instance.Target, Patch: fmt.Sprintf(
 		`{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"any","annotations":{%q:%q}}}`, ReleaseAnnotation, s.Operator.Image)}
 	for _, p := range append([]v1.Patch{instance, release}, patches...) {
-		k.Patches = append(k.Patches, kustomized(p))
+		k.Patches = append(k.Patches, toKustomizePatch(p))
 	}
 	data, err := yaml.Marshal(k)
 	if err == nil {
 		err = mem.WriteFile("/kustomization.yaml", data)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("write the kustomization: %w", err)
+		return nil, fmt.Errorf("cannot write the kustomization: %w", err)
 	}
 	all, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(mem, "/")
 	if err != nil {
-		return nil, fmt.Errorf("apply the patches: %w", err)
+		return nil, fmt.Errorf("cannot apply the patches: %w", err)
 	}
 	var out []*unstructured.Unstructured
 	for _, r := range all.Resources() {
@@ -98,10 +100,10 @@ func render(s Settings, files []string, patches []v1.Patch) ([]*unstructured.Uns
 			err = u.UnmarshalJSON(data)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", r.CurId(), err)
+			return nil, fmt.Errorf("cannot decode %s: %w", r.CurId(), err)
 		}
 		adaptPod(u)
-		if err := images(s, u); err != nil {
+		if err := setImages(s, u); err != nil {
 			return nil, err
 		}
 		out = append(out, u)
@@ -109,7 +111,7 @@ func render(s Settings, files []string, patches []v1.Patch) ([]*unstructured.Uns
 	return out, nil
 }
 
-func kustomized(p v1.Patch) types.Patch {
+func toKustomizePatch(p v1.Patch) types.Patch {
 	out := types.Patch{Patch: p.Patch, Options: &types.PatchArgs{AllowNameChange: p.Options["allowNameChange"], AllowKindChange: p.Options["allowKindChange"]}}
 	if t := p.Target; t != nil {
 		out.Target = &types.Selector{AnnotationSelector: t.AnnotationSelector, LabelSelector: t.LabelSelector}
@@ -119,9 +121,9 @@ func kustomized(p v1.Patch) types.Patch {
 	return out
 }
 
-// images puts the images in that the operator was installed with. Those that a patch has
-// set are left: their names are others.
-func images(s Settings, u *unstructured.Unstructured) error {
+// setImages replaces the default images with those that the operator was installed with. Images set by a
+// patch have other names and are left unchanged.
+func setImages(s Settings, u *unstructured.Unstructured) error {
 	for _, list := range []string{"containers", "initContainers"} {
 		path := []string{"spec", "template", "spec", list}
 		all, found, err := unstructured.NestedSlice(u.Object, path...)
@@ -135,7 +137,7 @@ func images(s Settings, u *unstructured.Unstructured) error {
 			if c, ok := c.(map[string]any); ok {
 				name := imageFor(c, s.OSImage)
 				c["image"] = s.image(name)
-				if err := cmp.Or(checkLoader(c, name), foreignLoader(u, c, name)); err != nil {
+				if err := cmp.Or(checkLoader(c, name), adaptForeignLoader(u, c, name)); err != nil {
 					return err
 				}
 			}
@@ -152,7 +154,7 @@ func images(s Settings, u *unstructured.Unstructured) error {
 		return err
 	}
 	for _, name := range s.Operator.PullSecrets {
-		if err := add(u.Object, path, object{"name": name}); err != nil {
+		if err := appendNested(u.Object, path, object{"name": name}); err != nil {
 			return fmt.Errorf("%s %s: %w", u.GetKind(), u.GetName(), err)
 		}
 	}
@@ -161,12 +163,12 @@ func images(s Settings, u *unstructured.Unstructured) error {
 
 func (s Settings) image(name string) string {
 	short, _, _ := strings.Cut(name[strings.LastIndex(name, "/")+1:], ":")
-	own, _, _ := strings.Cut(s.Operator.Image, "@") // a digest is that of the operator alone
-	if i := strings.LastIndex(own, "holdfast-operator"); i >= 0 && name == short+":dev" && strings.HasPrefix(short, "holdfast-") {
-		name = own[:i] + short + strings.TrimPrefix(own[i:], "holdfast-operator")
+	operatorImage, _, _ := strings.Cut(s.Operator.Image, "@") // a digest applies only to the operator's image
+	if i := strings.LastIndex(operatorImage, "holdfast-operator"); i >= 0 && name == short+":dev" && strings.HasPrefix(short, "holdfast-") {
+		name = operatorImage[:i] + short + strings.TrimPrefix(operatorImage[i:], "holdfast-operator")
 	}
-	if other, ok := s.Images[short]; ok {
-		name = other
+	if override, ok := s.Images[short]; ok {
+		name = override
 	}
 	if s.Repository != "" {
 		name = strings.TrimSuffix(s.Repository, "/") + "/" + name[strings.LastIndex(name, "/")+1:]

@@ -12,11 +12,11 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-func settings() Settings {
+func testSettings() Settings {
 	return Settings{Namespace: "ns", Instance: "linstorcluster", Images: map[string]string{"holdfast-csi": "localhost/holdfast-csi:1"}}
 }
 
-func text(t *testing.T, all []*unstructured.Unstructured, err error) string {
+func toYAML(t *testing.T, all []*unstructured.Unstructured, err error) string {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +33,7 @@ func text(t *testing.T, all []*unstructured.Unstructured, err error) string {
 	return out.String()
 }
 
-func spec(t *testing.T, s string) *v1.LinstorClusterSpec {
+func parseSpec(t *testing.T, s string) *v1.LinstorClusterSpec {
 	t.Helper()
 	out := &v1.LinstorClusterSpec{}
 	if err := yaml.UnmarshalStrict([]byte(s), out); err != nil {
@@ -42,16 +42,16 @@ func spec(t *testing.T, s string) *v1.LinstorClusterSpec {
 	return out
 }
 
-// TestCluster: what users set is found in the objects, and nothing else changes.
+// TestCluster checks that the user's settings appear in the rendered objects, and that nothing else changes.
 func TestCluster(t *testing.T) {
 	for name, tt := range map[string]struct {
 		spec      string
-		has, lack []string
+		has, omits []string
 	}{
 		"all":                 {`{}`, []string{"name: linstor-controller\n", "name: linstor-csi-controller\n", "name: linstor-csi-node\n", "name: ha-controller\n", "name: linstor-affinity-controller\n", "localhost/holdfast-csi:1", "namespace: ns", "kind: CSIDriver"}, []string{"namespace: holdfast"}},
 		"external controller": {`{externalController: {url: "http://a:3370"}}`, []string{"value: http://a:3370"}, []string{"image: holdfast-controller", "http://linstor-controller"}},
 		"tolerations":         {`{tolerations: [{key: team, operator: Exists}]}`, []string{"key: team", "key: drbd.linbit.com/lost-quorum"}, nil},
-		"part left out":       {`{csiNode: {enabled: false}}`, nil, []string{"name: linstor-csi-node"}},
+		"disabled component":  {`{csiNode: {enabled: false}}`, nil, []string{"name: linstor-csi-node"}},
 		"pod template":        {`{csiNode: {podTemplate: {spec: {containers: [{name: linstor-csi, resources: {limits: {memory: 50Mi}}}]}}}}`, []string{"memory: 50Mi"}, nil},
 		"patch":               {`{patches: [{target: {kind: Deployment, name: linstor-controller}, patch: "- {op: add, path: /metadata/annotations, value: {a: b}}"}]}`, []string{"a: b"}, nil},
 		"repository":          {`{repository: registry.example/x}`, []string{"registry.example/x/holdfast-controller:dev", "registry.example/x/csi-attacher:"}, []string{"registry.k8s.io"}},
@@ -60,41 +60,42 @@ func TestCluster(t *testing.T) {
 		"cert-manager":        {`{apiTLS: {certManager: {name: ca}, caReference: {name: trust, kind: ConfigMap}}}`, []string{"kind: Certificate", "- linstor-controller.ns.svc", "secretName: linstor-affinity-controller-tls", "name: trust"}, nil},
 		"database server": {`{controller: {podTemplate: {spec: {containers: [{name: linstor-controller, env: [{name: HOLDFAST_DB_CONNECTION_URL, value: 'etcd://x'}]}]}}}}`,
 			[]string{"value: etcd://x"}, []string{"holdfast.storage/controller", "value: k8s"}},
-		"link certificate": {`{internalTLS: {certManager: {name: ca}}}`, []string{"name: HOLDFAST_SATELLITES_CA", "name: linstor-controller-internal-tls", "- client auth"}, nil},
-		"own link":         {`{internalTLS: {}}`, nil, []string{"HOLDFAST_SATELLITES_CA"}},
-		"nodes":            {`{nodeSelector: {disk: fast}}`, []string{"disk: fast"}, nil},
+		"link certificate":     {`{internalTLS: {certManager: {name: ca}}}`, []string{"name: HOLDFAST_SATELLITES_CA", "name: linstor-controller-internal-tls", "- client auth"}, nil},
+		"default internal TLS": {`{internalTLS: {}}`, nil, []string{"HOLDFAST_SATELLITES_CA"}},
+		"nodes":                {`{nodeSelector: {disk: fast}}`, []string{"disk: fast"}, nil},
 	} {
-		all, err := Cluster(settings(), spec(t, tt.spec))
-		got := text(t, all, err)
+		all, err := Cluster(testSettings(), parseSpec(t, tt.spec))
+		got := toYAML(t, all, err)
 		for _, w := range tt.has {
 			if !strings.Contains(got, w) {
-				t.Errorf("%s: %q is missing in\n%s", name, w, got)
+				t.Errorf("%s: %q is missing from\n%s", name, w, got)
 			}
 		}
-		for _, w := range tt.lack {
+		for _, w := range tt.omits {
 			if strings.Contains(got, w) {
-				t.Errorf("%s: %q is in\n%s", name, w, got)
+				t.Errorf("%s: unexpected %q in\n%s", name, w, got)
 			}
 		}
 	}
 }
 
-// TestLocalDatabase: the controller of a cluster whose database is on a disk stays with it.
+// TestLocalDatabase checks that the controller is pinned to the node whose disk holds its database.
 func TestLocalDatabase(t *testing.T) {
-	s := settings()
+	s := testSettings()
 	s.LocalDatabase = true
-	all, err := Cluster(s, spec(t, `{}`))
-	got := text(t, all, err)
-	for want, there := range map[string]bool{`holdfast.storage/controller: "true"`: true, "path: /var/lib/holdfast\n": true, "HOLDFAST_DB_CONNECTION_URL": false} {
-		if strings.Contains(got, want) != there {
-			t.Errorf("%q is there: %v\n%s", want, !there, got)
+	all, err := Cluster(s, parseSpec(t, `{}`))
+	got := toYAML(t, all, err)
+	for want, present := range map[string]bool{`holdfast.storage/controller: "true"`: true, "path: /var/lib/holdfast\n": true, "HOLDFAST_DB_CONNECTION_URL": false} {
+		if strings.Contains(got, want) != present {
+			t.Errorf("%q is present: %v\n%s", want, !present, got)
 		}
 	}
 }
 
-// TestOnlyNodesReachNFSServers: also where no new server is made, and unless the user patches the policy away.
+// TestOnlyNodesReachNFSServers checks that the network policy is rendered even if NFS servers are disabled,
+// unless a patch deletes it.
 func TestOnlyNodesReachNFSServers(t *testing.T) {
-	s := settings()
+	s := testSettings()
 	s.NodeSources = []string{"10.0.0.1/32", "fd00::/127"}
 	const policy, address, cilium, openShift = "kind: NetworkPolicy", "cidr: fd00::/127", "- remote-node", "openshift.io/host-network"
 	for _, tt := range []struct {
@@ -110,31 +111,32 @@ func TestOnlyNodesReachNFSServers(t *testing.T) {
 		{Cilium, `{patches: [{target: {name: linstor-csi-nfs-nodes-only}, patch: "{$patch: delete, kind: any, metadata: {name: any}}"}]}`, nil},
 	} {
 		s.Network = tt.network
-		all, err := Cluster(s, spec(t, tt.spec))
-		got := text(t, all, err)
+		all, err := Cluster(s, parseSpec(t, tt.spec))
+		got := toYAML(t, all, err)
 		for _, part := range []string{policy, address, cilium, openShift} {
-			if there := strings.Contains(got, part); there != slices.Contains(tt.has, part) {
-				t.Errorf("network %d, %s: %q is there: %v", tt.network, tt.spec, part, there)
+			if present := strings.Contains(got, part); present != slices.Contains(tt.has, part) {
+				t.Errorf("network %d, %s: %q is present: %v", tt.network, tt.spec, part, present)
 			}
 		}
 	}
 }
 
 func TestSnapshots(t *testing.T) {
-	s := settings()
+	s := testSettings()
 	s.Snapshots = true
-	all, err := Cluster(s, spec(t, `{}`))
-	if got := text(t, all, err); !strings.Contains(got, "name: csi-snapshotter") || strings.Contains(got, "namespace: holdfast") {
-		t.Errorf("the objects are\n%s", got)
+	all, err := Cluster(s, parseSpec(t, `{}`))
+	if got := toYAML(t, all, err); !strings.Contains(got, "name: csi-snapshotter") || strings.Contains(got, "namespace: holdfast") {
+		t.Errorf("unexpected objects:\n%s", got)
 	}
 }
 
-// TestSnapshotSecrets: outside its namespace the CSI controller reads no secret but those of the snapshot classes.
+// TestSnapshotSecrets checks that, outside its namespace, the CSI controller can read only the secrets of the
+// snapshot classes.
 func TestSnapshotSecrets(t *testing.T) {
 	for want, names := range map[string][]string{"[]": nil, "[[s3]]": {"s3"}} {
-		s := settings()
+		s := testSettings()
 		s.Snapshots, s.SnapshotSecrets = true, names
-		all, err := Cluster(s, spec(t, `{}`))
+		all, err := Cluster(s, parseSpec(t, `{}`))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -154,18 +156,18 @@ func TestSnapshotSecrets(t *testing.T) {
 }
 
 func TestBadPatch(t *testing.T) {
-	_, err := Cluster(settings(), spec(t, `{patches: [{patch: "{apiVersion: v1, kind: Pod, metadata: {name: none}}"}]}`))
+	_, err := Cluster(testSettings(), parseSpec(t, `{patches: [{patch: "{apiVersion: v1, kind: Pod, metadata: {name: none}}"}]}`))
 	if err == nil || !strings.Contains(err.Error(), "none") {
-		t.Errorf("a patch of an object that is not there answers %v", err)
+		t.Errorf("patching a missing object returned %v", err)
 	}
 }
 
-// TestSatellitePatches: patches of users' existing manifests, which name the pod that
-// older operators made, work on the template.
+// TestSatellitePatches checks that existing patches, which target the pod that older operators created, are
+// applied to the pod template.
 func TestSatellitePatches(t *testing.T) {
 	for name, tt := range map[string]struct {
 		patch     string
-		has, lack string
+		has, omits string
 	}{
 		"none": {``, "drbd-module-loader", "hostPID"},
 		"module loader off": {`
@@ -198,7 +200,7 @@ patch: |
   - op: add
     path: /spec/hostPID
     value: true`, "hostPID: true", "nothing"},
-		"new form": {`
+		"DaemonSet patch": {`
 patch: |
   apiVersion: apps/v1
   kind: DaemonSet
@@ -212,15 +214,15 @@ patch: |
 				t.Fatal(err)
 			}
 		}
-		all, err := Satellite(settings(), "n1", s, []string{"/pools/a"})
-		got := text(t, all, err)
+		all, err := Satellite(testSettings(), "n1", s, []string{"/pools/a"})
+		got := toYAML(t, all, err)
 		for _, w := range []string{tt.has, "name: linstor-satellite.n1\n", "path: /pools/a", "mountPath: /pools/a", "hostNetwork: true"} {
 			if !strings.Contains(got, w) {
-				t.Errorf("%s: %q is missing in\n%s", name, w, got)
+				t.Errorf("%s: %q is missing from\n%s", name, w, got)
 			}
 		}
-		if strings.Contains(got, tt.lack) {
-			t.Errorf("%s: %q is in\n%s", name, tt.lack, got)
+		if strings.Contains(got, tt.omits) {
+			t.Errorf("%s: unexpected %q in\n%s", name, tt.omits, got)
 		}
 	}
 }

@@ -7,22 +7,23 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-// Network is how a cluster's network policies name nodes.
+// Network identifies how the network policies of a cluster select nodes.
 type Network int
 
 const (
-	// ByAddress is Kubernetes' own way.
+	// ByAddress selects nodes by IP address, as standard Kubernetes does.
 	ByAddress Network = iota
-	// Cilium matches no node by its address, and has a kind of policy that names nodes.
+	// Cilium does not match nodes by address, and has its own policy kind that can select nodes.
 	Cilium
-	// ManagedCilium lacks that kind, as on GKE: any policy would lock the nodes out and stop I/O.
+	// ManagedCilium is Cilium without that policy kind, as on GKE. Any policy would lock out the nodes and
+	// block I/O.
 	ManagedCilium
-	// OpenShift takes nodes for a namespace with a label.
+	// OpenShift treats nodes as a namespace with a special label.
 	OpenShift
 )
 
-// nfsPolicies gives the manifests that keep pods from the NFS servers, and the patches that admit
-// the nodes. They hold with nfsServer disabled too, as volumes that are served already go on.
+// nfsPolicies returns the manifests that block pods from reaching the NFS servers, and the patches that admit
+// the nodes. They apply even if nfsServer is disabled, because existing servers keep running.
 func nfsPolicies(s Settings) (files []string, patches []v1.Patch, err error) {
 	if s.Network == ManagedCilium {
 		return nil, nil, nil
@@ -38,7 +39,7 @@ func nfsPolicies(s Settings) (files []string, patches []v1.Patch, err error) {
 	for _, prefix := range s.NodeSources {
 		admit(object{"ipBlock": object{"cidr": prefix}})
 	}
-	if s.Network == OpenShift { // elsewhere the label has no meaning, and a tenant's namespace could have it
+	if s.Network == OpenShift { // elsewhere the label is not special, and a tenant's namespace could carry it
 		admit(object{"namespaceSelector": object{"matchLabels": object{"policy-group.network.openshift.io/host-network": ""}}})
 	}
 	if len(steps) == 0 {
@@ -46,10 +47,10 @@ func nfsPolicies(s Settings) (files []string, patches []v1.Patch, err error) {
 	}
 	data, err := json.Marshal(steps)
 	if err != nil {
-		return nil, nil, fmt.Errorf("write the nodes' addresses: %w", err)
+		return nil, nil, fmt.Errorf("cannot encode the node addresses: %w", err)
 	}
 	return files, []v1.Patch{{Patch: string(data), Target: &v1.Selector{Kind: "NetworkPolicy", Name: nfsPolicy}}}, nil
 }
 
-// nfsPolicy differs from nfsServer, which users' patches may select without a kind.
+// nfsPolicy must differ from nfsServer, because users' patches may select that name without a kind.
 const nfsPolicy = "linstor-csi-nfs-nodes-only"

@@ -16,39 +16,39 @@ import (
 
 const satellite = "linstor-satellite"
 
-// Satellite gives the objects of one node's satellite. Directories are those of its file
-// pools, which are made if they are not there.
+// Satellite renders the objects of one node's satellite. directories lists the directories of its file pools,
+// which are created if they do not exist.
 func Satellite(s Settings, node string, spec *v1.LinstorSatelliteSpec, directories []string) ([]*unstructured.Unstructured, error) {
-	pod := podSpec{Affinity: required(&corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchFields: []corev1.NodeSelectorRequirement{
+	pod := podSpec{Affinity: requiredAffinity(&corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchFields: []corev1.NodeSelectorRequirement{
 		{Key: "metadata.name", Operator: corev1.NodeSelectorOpIn, Values: []string{node}}}}}}),
 		// The operator decides which nodes have satellites.
 		Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}
 	mounts := container{Name: satellite}
-	create, through := corev1.HostPathDirectoryOrCreate, corev1.MountPropagationHostToContainer
+	create, propagation := corev1.HostPathDirectoryOrCreate, corev1.MountPropagationHostToContainer
 	for i, d := range directories {
 		name := "pool-" + strconv.Itoa(i)
 		pod.Volumes = append(pod.Volumes, corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: d, Type: &create}}})
-		mounts.VolumeMounts = append(mounts.VolumeMounts, corev1.VolumeMount{Name: name, MountPath: d, MountPropagation: &through})
+		mounts.VolumeMounts = append(mounts.VolumeMounts, corev1.VolumeMount{Name: name, MountPath: d, MountPropagation: &propagation})
 	}
 	if len(directories) > 0 {
 		pod.Containers = []container{mounts}
 	}
-	own, err := merge("DaemonSet", satellite, pod)
+	nodePatch, err := podPatch("DaemonSet", satellite, pod)
 	if err != nil {
 		return nil, err
 	}
-	patches := []v1.Patch{own}
-	if OwnCertificates(spec.InternalTLS) {
-		link := linked(satellite, "NETCOM", node+"-tls", spec.InternalTLS)
+	patches := []v1.Patch{nodePatch}
+	if HasUserCertificates(spec.InternalTLS) {
+		link := linkTLSPod(satellite, "NETCOM", node+"-tls", spec.InternalTLS)
 		link.Containers[0].Env = append(link.Containers[0].Env, corev1.EnvVar{Name: "HOLDFAST_NETCOM_TYPE", Value: "ssl"}, corev1.EnvVar{Name: "HOLDFAST_NETCOM_PORT", Value: "3366"})
-		one, err := merge("DaemonSet", satellite, link)
+		tlsPatch, err := podPatch("DaemonSet", satellite, link)
 		if err != nil {
 			return nil, err
 		}
-		patches = append(patches, one)
+		patches = append(patches, tlsPatch)
 	}
 	for _, p := range spec.Patches {
-		p, err := forTemplate(p)
+		p, err := convertPodPatch(p)
 		if err != nil {
 			return nil, err
 		}
@@ -61,34 +61,34 @@ func Satellite(s Settings, node string, spec *v1.LinstorSatelliteSpec, directori
 	}
 	for _, u := range all {
 		u.SetName(u.GetName() + cmp.Or(spec.ResourceNameSuffixSeparator, ".") + node)
-		// Each node's DaemonSet finds its own pods only.
+		// The DaemonSet of each node must select only its own pods.
 		for _, path := range [][]string{{"spec", "selector", "matchLabels"}, {"spec", "template", "metadata", "labels"}} {
 			if u.GetKind() != "DaemonSet" {
 				continue
 			}
 			if err := unstructured.SetNestedField(u.Object, node, append(path, NodeLabel)...); err != nil {
-				return nil, fmt.Errorf("label the pods of node %s: %w", node, err)
+				return nil, fmt.Errorf("cannot label the pods of node %s: %w", node, err)
 			}
 		}
 	}
 	if t := spec.InternalTLS; t != nil && t.CertManager != nil {
-		all = append(all, request(s, t.CertManager, cmp.Or(t.SecretName, node+"-tls"), []any{"server auth"}, node))
+		all = append(all, certificateRequest(s, t.CertManager, cmp.Or(t.SecretName, node+"-tls"), []any{"server auth"}, node))
 	}
 	return all, nil
 }
 
-// NodeLabel is on the pods of satellites.
+// NodeLabel is set on satellite pods and holds the name of their node.
 const NodeLabel = "piraeus.io/linstor-satellite-node"
 
-// forTemplate turns a patch that was written for the satellite's pod, as older operators
-// made it, into one for the template of the DaemonSet.
-func forTemplate(p v1.Patch) (v1.Patch, error) {
-	old := func(kind, name string) bool { return kind == "Pod" && (name == "satellite" || name == "") }
+// convertPodPatch converts a patch for the satellite pod that older operators created into a patch for the
+// pod template of the DaemonSet.
+func convertPodPatch(p v1.Patch) (v1.Patch, error) {
+	isLegacyPod := func(kind, name string) bool { return kind == "Pod" && (name == "satellite" || name == "") }
 	var merge map[string]any
 	if err := yaml.Unmarshal([]byte(p.Patch), &merge); err == nil {
 		kind, _, _ := unstructured.NestedString(merge, "kind")
 		name, _, _ := unstructured.NestedString(merge, "metadata", "name")
-		if !old(kind, name) && (p.Target == nil || !old(p.Target.Kind, p.Target.Name)) {
+		if !isLegacyPod(kind, name) && (p.Target == nil || !isLegacyPod(p.Target.Kind, p.Target.Name)) {
 			return p, nil
 		}
 		in := map[string]any{}
@@ -100,15 +100,15 @@ func forTemplate(p v1.Patch) (v1.Patch, error) {
 		}
 		data, err := yaml.Marshal(in)
 		if err != nil {
-			return p, fmt.Errorf("write a patch again: %w", err)
+			return p, fmt.Errorf("cannot convert a pod patch: %w", err)
 		}
 		json, err := yaml.YAMLToJSON(data)
 		if err != nil {
-			return p, fmt.Errorf("write a patch again: %w", err)
+			return p, fmt.Errorf("cannot convert a pod patch: %w", err)
 		}
-		return template("DaemonSet", satellite, json), nil
+		return templatePatch("DaemonSet", satellite, json), nil
 	}
-	if p.Target == nil || !old(p.Target.Kind, p.Target.Name) {
+	if p.Target == nil || !isLegacyPod(p.Target.Kind, p.Target.Name) {
 		return p, nil
 	}
 	var steps []map[string]any
@@ -117,14 +117,14 @@ func forTemplate(p v1.Patch) (v1.Patch, error) {
 	}
 	for _, s := range steps {
 		for _, key := range []string{"path", "from"} {
-			if at, ok := s[key].(string); ok && slices.Contains([]string{"spec", "metadata"}, strings.SplitN(at+"//", "/", 3)[1]) {
-				s[key] = "/spec/template" + at
+			if path, ok := s[key].(string); ok && slices.Contains([]string{"spec", "metadata"}, strings.SplitN(path+"//", "/", 3)[1]) {
+				s[key] = "/spec/template" + path
 			}
 		}
 	}
 	data, err := yaml.Marshal(steps)
 	if err != nil {
-		return p, fmt.Errorf("write a patch again: %w", err)
+		return p, fmt.Errorf("cannot convert a pod patch: %w", err)
 	}
 	return v1.Patch{Patch: string(data), Target: &v1.Selector{Kind: "DaemonSet", Name: satellite}}, nil
 }

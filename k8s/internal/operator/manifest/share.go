@@ -15,15 +15,15 @@ import (
 
 const (
 	nfsServer = "linstor-csi-nfs-server"
-	// ShareLabel has the name of what serves a shared volume, at its pods.
+	// ShareLabel is set on NFS server pods and holds the name of the objects that export the volume.
 	ShareLabel = "holdfast.storage/shared-volume"
-	// NoDRBDLabel is on the nodes whose satellite has found no usable DRBD.
+	// NoDRBDLabel is set on nodes whose satellite has found no usable DRBD.
 	NoDRBDLabel = "holdfast.storage/drbd-missing"
 )
 
-// TakeServer takes the template of the NFS servers out of a cluster's objects; nil if the cluster
-// has none.
-func TakeServer(all []*unstructured.Unstructured) (rest []*unstructured.Unstructured, server *unstructured.Unstructured) {
+// SplitNFSTemplate separates the template of the NFS servers from the other objects of a cluster. server is
+// nil if the cluster has no such template.
+func SplitNFSTemplate(all []*unstructured.Unstructured) (rest []*unstructured.Unstructured, server *unstructured.Unstructured) {
 	for _, u := range all {
 		if u.GetKind() == "DaemonSet" && u.GetName() == nfsServer {
 			server = u
@@ -36,8 +36,9 @@ func TakeServer(all []*unstructured.Unstructured) (rest []*unstructured.Unstruct
 
 type object = map[string]any
 
-// Share gives the objects that serve a shared volume: its resource as a volume for one pod, that
-// pod, and an address that stays when the pod moves. Nodes are those that reach the resource's data.
+// Share renders the objects that export a shared volume: a single-pod volume and claim for the resource, the
+// server's Deployment, and a Service whose address survives a move of the pod. nodes selects the nodes that
+// can reach the resource's data.
 func Share(server *unstructured.Unstructured, pv *corev1.PersistentVolume, nodes *corev1.VolumeNodeAffinity) ([]*unstructured.Unstructured, error) {
 	resource := handle.Resource(pv.Spec.CSI.VolumeHandle)
 	name := share.Name(resource)
@@ -45,7 +46,8 @@ func Share(server *unstructured.Unstructured, pv *corev1.PersistentVolume, nodes
 	if err != nil {
 		return nil, err
 	}
-	// A volume that is accessible only from its replicas' nodes may have no DRBD, and needs no such rule.
+	// A volume that is accessible only on the nodes of its replicas may not use DRBD, so it does not get this
+	// requirement.
 	if pv.Spec.CSI.VolumeAttributes[affinity.PolicyAttribute] != "false" {
 		if err := requireDRBD(pod); err != nil {
 			return nil, err
@@ -54,7 +56,7 @@ func Share(server *unstructured.Unstructured, pv *corev1.PersistentVolume, nodes
 	selector := object{ShareLabel: name}
 	out := []*unstructured.Unstructured{
 		{Object: object{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": object{"accessModes": []any{"ReadWriteOncePod"}, "storageClassName": "", "volumeName": name,
-			"resources": object{"requests": object{"storage": "1Mi"}}}}}, // any: the volume is named
+			"resources": object{"requests": object{"storage": "1Mi"}}}}}, // the size is arbitrary, since the volume is named
 		{Object: object{"apiVersion": "v1", "kind": "Service", "spec": object{"selector": selector,
 			"ports": []any{object{"name": "nfs", "port": int64(share.Port), "protocol": "TCP", "targetPort": int64(share.Port)}}}}},
 		{Object: object{"apiVersion": "apps/v1", "kind": "Deployment", "spec": object{"replicas": int64(1), "strategy": object{"type": "Recreate"},
@@ -75,7 +77,7 @@ func Share(server *unstructured.Unstructured, pv *corev1.PersistentVolume, nodes
 	return out, nil
 }
 
-// requireDRBD keeps a pod off the nodes without DRBD, in addition to the node affinity that it has.
+// requireDRBD extends the node affinity of a pod to exclude nodes without DRBD.
 func requireDRBD(pod object) error {
 	path := []string{"spec", "affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms"}
 	terms, _, err := unstructured.NestedSlice(pod, path...)
@@ -87,13 +89,13 @@ func requireDRBD(pod object) error {
 	}
 	for _, term := range terms {
 		if term, ok := term.(object); ok {
-			term["matchExpressions"] = append(list(term["matchExpressions"]), object{"key": NoDRBDLabel, "operator": "DoesNotExist"})
+			term["matchExpressions"] = append(asList(term["matchExpressions"]), object{"key": NoDRBDLabel, "operator": "DoesNotExist"})
 		}
 	}
 	return unstructured.SetNestedSlice(pod, terms, path...)
 }
 
-// serverVolume is the resource itself as a persistent volume.
+// serverVolume returns the persistent volume through which the NFS server mounts the resource.
 func serverVolume(pv *corev1.PersistentVolume, resource, name, namespace string, nodes *corev1.VolumeNodeAffinity) (*unstructured.Unstructured, error) {
 	attributes := object{}
 	for k, v := range pv.Spec.CSI.VolumeAttributes {
@@ -115,7 +117,7 @@ func serverVolume(pv *corev1.PersistentVolume, resource, name, namespace string,
 	return &unstructured.Unstructured{Object: object{"apiVersion": "v1", "kind": "PersistentVolume", "spec": spec}}, nil
 }
 
-// serverPod fills the template in for a volume. Users' additions to it stay.
+// serverPod instantiates the pod template for a volume. It preserves users' additions to the template.
 func serverPod(server *unstructured.Unstructured, attributes map[string]string, resource, name string) (object, error) {
 	pod, _, err := unstructured.NestedMap(server.Object, "spec", "template")
 	if err != nil {
@@ -130,7 +132,7 @@ func serverPod(server *unstructured.Unstructured, attributes map[string]string, 
 	if err := unstructured.SetNestedStringMap(pod, labels, "metadata", "labels"); err != nil {
 		return nil, err
 	}
-	err = add(pod, []string{"spec", "volumes"}, object{"name": "shared", "persistentVolumeClaim": object{"claimName": name}})
+	err = appendNested(pod, []string{"spec", "volumes"}, object{"name": "shared", "persistentVolumeClaim": object{"claimName": name}})
 	if err != nil {
 		return nil, err
 	}
@@ -150,8 +152,8 @@ func serverPod(server *unstructured.Unstructured, attributes map[string]string, 
 			}
 		}
 		c["args"] = args
-		err = add(c, []string{"volumeMounts"}, object{"name": "shared", "subPath": share.Data, "mountPath": nfs.DataFolder + resource},
-			object{"name": "shared", "subPath": share.State, "mountPath": nfs.StateFolder + resource})
+		err = appendNested(c, []string{"volumeMounts"}, object{"name": "shared", "subPath": share.Data, "mountPath": nfs.DataDir + resource},
+			object{"name": "shared", "subPath": share.State, "mountPath": nfs.StateDir + resource})
 		if err != nil {
 			return nil, err
 		}
@@ -159,11 +161,11 @@ func serverPod(server *unstructured.Unstructured, attributes map[string]string, 
 	return pod, unstructured.SetNestedSlice(pod, containers, "spec", "containers")
 }
 
-// add puts elements at the end of a list.
-func add(to object, path []string, elements ...any) error {
-	have, _, err := unstructured.NestedSlice(to, path...)
+// appendNested appends elements to the list at path.
+func appendNested(obj object, path []string, elements ...any) error {
+	have, _, err := unstructured.NestedSlice(obj, path...)
 	if err != nil {
 		return err
 	}
-	return unstructured.SetNestedSlice(to, append(have, elements...), path...)
+	return unstructured.SetNestedSlice(obj, append(have, elements...), path...)
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// StorageClasses returns an error that lists the driver's classes for which no volume can be created.
-// For most of them, the scheduler only reports that no node has enough free storage.
-func StorageClasses(classes []storagev1.StorageClass, nodes []api.Node, pools []api.StoragePool) error {
+// CheckStorageClasses returns an error that lists the driver's classes for which no volume can be created.
+// For most of them, the scheduler would only report that no node has enough free storage.
+func CheckStorageClasses(classes []storagev1.StorageClass, nodes []api.Node, pools []api.StoragePool) error {
 	var problems []string
 	for _, sc := range classes {
 		if sc.Provisioner != handle.Driver {
@@ -49,34 +49,35 @@ func checkClass(parameters map[string]string, nodes []api.Node, pools []api.Stor
 			"see the condition Configured of the LinstorSatellites; otherwise define it there, or correct the name",
 			strings.Join(names, " or "))
 	}
-	return supported(c, nodes)
+	return checkLayerSupport(c, nodes)
 }
 
-// supported returns an error if fewer nodes support the layers of a class than it has replicas. An offline
-// node may support them, and a class with a resource group of its own may get other layers from it.
-func supported(c class.Class, nodes []api.Node) error {
+// checkLayerSupport returns an error if fewer nodes support the layers of a class than it needs replicas.
+// Offline nodes are assumed to support them. A class that names a resource group but no layers is skipped,
+// because the group may specify other layers.
+func checkLayerSupport(c class.Class, nodes []api.Node) error {
 	if !strings.HasPrefix(c.Group, "sc-") && c.Filter.LayerStack == nil {
 		return nil
 	}
-	able, reason := 0, "add nodes, or lower autoPlace"
+	capable, reason := 0, "add nodes, or lower autoPlace"
 	for _, n := range nodes {
 		missing := slices.IndexFunc(c.Layers, func(l api.LayerType) bool { return !slices.Contains(n.ResourceLayers, l) })
 		if missing < 0 || n.ConnectionStatus != "ONLINE" {
-			able++
+			capable++
 			continue
 		}
 		layer := string(c.Layers[missing])
 		reason = fmt.Sprintf("node %s does not support %s (%s); install it, or change layerList",
 			n.Name, layer, strings.Join(n.UnsupportedLayers[layer], ", "))
 	}
-	if want := c.NewGroup().SelectFilter.PlaceCount; want != nil && able < int(*want) {
-		return fmt.Errorf("too few nodes can hold its replicas (%d of %d): %s", able, *want, reason)
+	if want := c.NewGroup().SelectFilter.PlaceCount; want != nil && capable < int(*want) {
+		return fmt.Errorf("too few nodes can hold its replicas (%d of %d): %s", capable, *want, reason)
 	}
 	return nil
 }
 
-// DRBDSupport returns why an online node cannot have replicated volumes, or nil if it can.
-func DRBDSupport(n api.Node) error {
+// CheckDRBDSupport returns an error if an online node cannot use replicated volumes.
+func CheckDRBDSupport(n api.Node) error {
 	if slices.Contains(n.ResourceLayers, api.LayerTypeDrbd) {
 		return nil
 	}

@@ -20,7 +20,7 @@ func TestStorageClassesNeedCapableNodes(t *testing.T) {
 	}
 	for replicas, want := range map[string]string{"2": "<nil>", "3": "(2 of 3): node n3 does not support DRBD (no module)"} {
 		classes := []storagev1.StorageClass{{Provisioner: handle.Driver, Parameters: map[string]string{"autoPlace": replicas}}}
-		if got := fmt.Sprint(StorageClasses(classes, nodes, nil)); !strings.Contains(got, want) {
+		if got := fmt.Sprint(CheckStorageClasses(classes, nodes, nil)); !strings.Contains(got, want) {
 			t.Errorf("%s replicas: %s, want %q", replicas, got, want)
 		}
 	}
@@ -37,7 +37,7 @@ func TestStorageClassesWithBadParameters(t *testing.T) {
 		{"autoPlace", "two", "parameter autoPlace"},
 	} {
 		classes := []storagev1.StorageClass{{Provisioner: handle.Driver, Parameters: map[string]string{tt.key: tt.value}}}
-		if got := fmt.Sprint(StorageClasses(classes, nodes, pools)); !strings.Contains(got, tt.want) {
+		if got := fmt.Sprint(CheckStorageClasses(classes, nodes, pools)); !strings.Contains(got, tt.want) {
 			t.Errorf("%s=%s: %s, want %q", tt.key, tt.value, got, tt.want)
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-// Connection gives the properties of a connection between two nodes, by all objects whose
-// selector holds for their labels, in the order of the objects.
-func Connection(all []v1.LinstorNodeConnection, a, b string, labelsA, labelsB map[string]string) map[string]string {
+// ConnectionProps returns the properties of the connection between two nodes. It merges, in order, all
+// objects whose selector matches the labels of the nodes.
+func ConnectionProps(all []v1.LinstorNodeConnection, a, b string, labelsA, labelsB map[string]string) map[string]string {
 	out := map[string]string{}
 	for _, c := range all {
 		if !pairSelected(c.Spec.Selector, labelsA, labelsB) {
@@ -27,18 +27,19 @@ func Connection(all []v1.LinstorNodeConnection, a, b string, labelsA, labelsB ma
 
 func pairSelected(terms []v1.PairSelector, a, b map[string]string) bool {
 	return len(terms) == 0 || slices.ContainsFunc(terms, func(t v1.PairSelector) bool {
-		return !slices.ContainsFunc(t.MatchLabels, func(r v1.PairRequirement) bool { return !holds(r, a, b) })
+		return !slices.ContainsFunc(t.MatchLabels, func(r v1.PairRequirement) bool { return !matches(r, a, b) })
 	})
 }
 
-func holds(r v1.PairRequirement, a, b map[string]string) bool {
+func matches(r v1.PairRequirement, a, b map[string]string) bool {
 	_, inA := a[r.Key]
 	_, inB := b[r.Key]
 	switch r.Op {
 	case "DoesNotExist":
 		return !inA && !inB
 	case "In":
-		return inA && inB && slices.Contains(r.Values, a[r.Key]) && slices.Contains(r.Values, b[r.Key])
+		onBoth := inA && inB
+		return onBoth && slices.Contains(r.Values, a[r.Key]) && slices.Contains(r.Values, b[r.Key])
 	case "NotIn":
 		return !slices.Contains(r.Values, a[r.Key]) && !slices.Contains(r.Values, b[r.Key])
 	case "Same":

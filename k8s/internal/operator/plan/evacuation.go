@@ -7,10 +7,9 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-// Before lists the nodes that have to be empty before another one is evacuated: of those
-// that leave, only as many as the limit at once, in the order in which they were deleted. A
-// limit of 0 is none.
-func Before(all []v1.LinstorSatellite, node string, limit int32) []string {
+// QueuedAhead returns the nodes whose evacuation must finish before that of node can start. Nodes are
+// evacuated in the order of their deletion, at most limit at a time. A limit of 0 means no limit.
+func QueuedAhead(all []v1.LinstorSatellite, node string, limit int32) []string {
 	var leaving []v1.LinstorSatellite
 	for _, s := range all {
 		if s.DeletionTimestamp != nil && s.Spec.DeletionPolicy == "Evacuate" {
@@ -20,12 +19,12 @@ func Before(all []v1.LinstorSatellite, node string, limit int32) []string {
 	slices.SortFunc(leaving, func(a, b v1.LinstorSatellite) int {
 		return cmp.Or(a.DeletionTimestamp.Compare(b.DeletionTimestamp.Time), cmp.Compare(a.Name, b.Name))
 	})
-	at := slices.IndexFunc(leaving, func(s v1.LinstorSatellite) bool { return s.Name == node })
-	if limit <= 0 || at < int(limit) {
+	position := slices.IndexFunc(leaving, func(s v1.LinstorSatellite) bool { return s.Name == node })
+	if limit <= 0 || position < int(limit) {
 		return nil
 	}
 	var out []string
-	for _, s := range leaving[:at-int(limit)+1] {
+	for _, s := range leaving[:position-int(limit)+1] {
 		out = append(out, s.Name)
 	}
 	return out

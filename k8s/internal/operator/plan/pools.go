@@ -12,40 +12,40 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-// Pool is a storage pool as the storage controller knows it.
+// Pool is a storage pool in the terms of the storage controller.
 type Pool struct {
 	Name, Provider string
 	// Backing is the volume group, thin pool, zpool or directory.
 	Backing string
 	Props   map[string]string
-	// Devices are what it is made from if it is not there.
+	// Devices are the devices from which the pool is created if it does not exist.
 	Devices []string
-	// Create has the arguments of the tools that make it from devices.
+	// Create holds the arguments for the tools that create the pool from devices.
 	Create api.PhysicalStorageCreate
 }
 
-// Pools are those of a node.
+// Pools converts the storage pools of a satellite for the given node.
 func Pools(pools []v1.StoragePool, n *corev1.Node) ([]Pool, error) {
 	var out []Pool
 	for _, p := range pools {
-		props, err := Values(p.Properties, n)
+		props, err := ResolveProps(p.Properties, n)
 		if err != nil {
 			return nil, fmt.Errorf("storage pool %s: %w", p.Name, err)
 		}
-		one, err := pool(p)
+		converted, err := convertPool(p)
 		if err != nil {
 			return nil, fmt.Errorf("storage pool %s: %w", p.Name, err)
 		}
-		one.Name, one.Props = p.Name, props
+		converted.Name, converted.Props = p.Name, props
 		if p.Source != nil {
-			one.Devices = p.Source.HostDevices
+			converted.Devices = p.Source.HostDevices
 		}
-		out = append(out, one)
+		out = append(out, converted)
 	}
 	return out, nil
 }
 
-func pool(p v1.StoragePool) (Pool, error) {
+func convertPool(p v1.StoragePool) (Pool, error) {
 	var all []Pool
 	if k := p.LvmPool; k != nil {
 		all = append(all, Pool{Provider: "LVM", Backing: cmp.Or(k.VolumeGroup, p.Name),
@@ -69,9 +69,11 @@ func pool(p v1.StoragePool) (Pool, error) {
 		all = append(all, Pool{Provider: "ZFS_THIN", Backing: cmp.Or(k.ZPool, p.Name), Create: api.PhysicalStorageCreate{ZpoolCreateArguments: k.ZpoolCreateArguments}})
 	}
 	if len(all) != 1 {
-		return Pool{}, fmt.Errorf("it has %d kinds; set exactly one of lvmPool, lvmThinPool, filePool, fileThinPool, zfsPool and zfsThinPool", len(all))
+		return Pool{}, fmt.Errorf("it has %d pool types; set exactly one of lvmPool, lvmThinPool, filePool, fileThinPool, zfsPool and zfsThinPool", len(all))
 	}
-	if d := all[0].Backing; strings.HasPrefix(all[0].Provider, "FILE") && (!path.IsAbs(d) || path.Clean(d) != d || d == "/") {
+	d := all[0].Backing
+	validDirectory := path.IsAbs(d) && path.Clean(d) == d && d != "/"
+	if strings.HasPrefix(all[0].Provider, "FILE") && !validDirectory {
 		return Pool{}, fmt.Errorf("field directory: %q is not an absolute and clean path", d)
 	}
 	return all[0], nil

@@ -10,59 +10,64 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/topology"
 )
 
-// Replaceable is nil if the replicated volumes of an offline node can go on without it: no peer is
-// connected to it, and each volume has an up-to-date replica with quorum elsewhere. replicas are all
-// replicas of the node's volumes.
-func Replaceable(replicas []api.ResourceWithVolumes, node string) error {
+// CheckReplaceable returns nil if the replicated volumes of an offline node can continue without it: no peer
+// is connected to the node, and each volume has an UpToDate replica with quorum on another node. replicas
+// holds all replicas of the node's volumes.
+func CheckReplaceable(replicas []api.ResourceWithVolumes, node string) error {
 	for _, r := range replicas {
-		if !strings.EqualFold(r.NodeName, node) && replicated(r) && r.State != nil && r.LayerObject.DRBD.Connections[node].Connected {
-			return fmt.Errorf("it still replicates volume %s with node %s; shut the machine down", r.Name, r.NodeName)
+		if isReportingPeer(r, node) && r.LayerObject.DRBD.Connections[node].Connected {
+			return fmt.Errorf("it still replicates volume %s with node %s; shut down the node", r.Name, r.NodeName)
 		}
 	}
-	return onlyCopy(newestData(replicas, node), node)
+	return onlyCopyError(soleCurrentData(replicas, node), node)
 }
 
-// Dispensable is nil if forgetting an offline node loses no volume and no snapshot.
-func Dispensable(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot, node string) error {
-	if err := onlyCopy(singleCopy(replicas, snapshots, node), node); err != nil {
+// CheckDispensable returns nil if declaring an offline node lost would lose no volume and no snapshot.
+func CheckDispensable(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot, node string) error {
+	if err := onlyCopyError(unreplicatedData(replicas, snapshots, node), node); err != nil {
 		return err
 	}
-	return Replaceable(replicas, node)
+	return CheckReplaceable(replicas, node)
 }
 
-// Deletable is nil if forgetting a node, which may still run, loses no data and takes no volume from a pod.
-func Deletable(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot, node string) error {
+// CheckDeletable returns nil if removing a node, which may still be running, would lose no data and take no
+// volume away from a pod.
+func CheckDeletable(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot, node string) error {
 	for _, r := range replicas {
-		if strings.EqualFold(r.NodeName, node) && r.State != nil && r.State.InUse != nil && *r.State.InUse {
-			return fmt.Errorf("volume %s is in use there; move its pod with 'kubectl drain %s'", r.Name, node)
+		inUse := r.State != nil && r.State.InUse != nil && *r.State.InUse
+		if strings.EqualFold(r.NodeName, node) && inUse {
+			return fmt.Errorf("volume %s is in use on it; move its pod with 'kubectl drain %s'", r.Name, node)
 		}
 	}
-	if what := cmp.Or(singleCopy(replicas, snapshots, node), newestData(replicas, node)); what != "" {
-		return fmt.Errorf("it may have the only copy of %s; move or delete that, or shut the machine down and give its data up with 'linstor node lost %s'", what, node)
+	if data := cmp.Or(unreplicatedData(replicas, snapshots, node), soleCurrentData(replicas, node)); data != "" {
+		return fmt.Errorf("it may have the only copy of %s; move or delete that data, or shut down the node and discard its data with 'linstor node lost %s'", data, node)
 	}
 	return nil
 }
 
-// newestData names a replicated volume of the node that has no up-to-date replica with quorum elsewhere; empty for none.
-func newestData(replicas []api.ResourceWithVolumes, node string) string {
+// soleCurrentData describes a replicated volume on the node that has no UpToDate replica with quorum on
+// another node. It returns "" if there is none.
+func soleCurrentData(replicas []api.ResourceWithVolumes, node string) string {
 	safe := map[string]bool{}
 	for _, r := range replicas {
-		if !strings.EqualFold(r.NodeName, node) && replicated(r) && r.State != nil && class.IsUpToDate(r) && !r.State.NoQuorum {
+		if isReportingPeer(r, node) && class.IsUpToDate(r) && !r.State.NoQuorum {
 			safe[r.Name] = true
 		}
 	}
 	for _, r := range replicas {
-		if strings.EqualFold(r.NodeName, node) && replicated(r) && topology.HasDisk(r.Resource) && !safe[r.Name] {
+		diskfulOnNode := strings.EqualFold(r.NodeName, node) && topology.HasDisk(r.Resource)
+		if diskfulOnNode && isReplicated(r) && !safe[r.Name] {
 			return "the newest data of volume " + r.Name
 		}
 	}
 	return ""
 }
 
-// singleCopy names a volume without replication or a snapshot that only the node has; empty for none.
-func singleCopy(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot, node string) string {
+// unreplicatedData describes an unreplicated volume or a snapshot that exists only on the node. It returns ""
+// if there is none.
+func unreplicatedData(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot, node string) string {
 	for _, r := range replicas {
-		if strings.EqualFold(r.NodeName, node) && !replicated(r) && topology.HasDisk(r.Resource) {
+		if strings.EqualFold(r.NodeName, node) && !isReplicated(r) && topology.HasDisk(r.Resource) {
 			return "volume " + r.Name
 		}
 	}
@@ -74,13 +79,18 @@ func singleCopy(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot, no
 	return ""
 }
 
-func replicated(r api.ResourceWithVolumes) bool {
+func isReplicated(r api.ResourceWithVolumes) bool {
 	return r.LayerObject != nil && r.LayerObject.DRBD != nil
 }
 
-func onlyCopy(what, node string) error {
-	if what == "" {
+// isReportingPeer reports whether r is a DRBD replica on a node other than node, and its state is known.
+func isReportingPeer(r api.ResourceWithVolumes, node string) bool {
+	return !strings.EqualFold(r.NodeName, node) && isReplicated(r) && r.State != nil
+}
+
+func onlyCopyError(data, node string) error {
+	if data == "" {
 		return nil
 	}
-	return fmt.Errorf("it may have the only copy of %s; bring the node back, or give its data up with 'linstor node lost %s'", what, node)
+	return fmt.Errorf("it may have the only copy of %s; bring the node back online, or discard its data with 'linstor node lost %s'", data, node)
 }

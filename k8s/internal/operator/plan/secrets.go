@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// SnapshotSecrets gives, sorted, the names of the secrets that the driver's volume
-// snapshot classes refer to.
+// SnapshotSecrets returns the sorted names of the secrets that the driver's volume snapshot classes refer to.
 func SnapshotSecrets(classes []unstructured.Unstructured) []string {
 	names := map[string]bool{}
 	for _, c := range classes {

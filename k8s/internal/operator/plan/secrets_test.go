@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// TestSnapshotSecrets: the CSI controller may read only the secrets that its classes name.
+// TestSnapshotSecrets checks that the CSI controller may read only the secrets that its classes name.
 func TestSnapshotSecrets(t *testing.T) {
 	var classes []unstructured.Unstructured
 	for _, c := range [][4]string{

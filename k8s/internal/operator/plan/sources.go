@@ -8,8 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// NodeSources gives the addresses from which nodes connect to pods, as sorted prefixes that hold no
-// pod's address. Across an overlay network a node's source address is that of its tunnel or bridge.
+// NodeSources returns the source addresses with which nodes connect to pods, as sorted prefixes that contain
+// no pod address. On an overlay network, a node's source address is that of its tunnel or bridge.
 func NodeSources(nodes []corev1.Node) []string {
 	var out []string
 	for i := range nodes {
@@ -19,7 +19,7 @@ func NodeSources(nodes []corev1.Node) []string {
 				out = append(out, netip.PrefixFrom(a, a.BitLen()).String())
 			}
 		}
-		out = append(out, gateways(&nodes[i])...)
+		out = append(out, gatewayPrefixes(&nodes[i])...)
 	}
 	slices.Sort(out)
 	return slices.Compact(out)
@@ -34,8 +34,8 @@ func hostAddresses(n *corev1.Node) (out []string) {
 	return out
 }
 
-// calicoAddresses are the node's own and those of its tunnels, which Calico notes in annotations
-// such as IPv4Address, IPv4IPIPTunnelAddr and IPv6WireguardInterfaceAddr.
+// calicoAddresses returns the addresses of the node and its tunnels, which Calico records in annotations such
+// as IPv4Address, IPv4IPIPTunnelAddr and IPv6WireguardInterfaceAddr.
 func calicoAddresses(n *corev1.Node) (out []string) {
 	for key, value := range n.Annotations {
 		if strings.HasPrefix(key, "projectcalico.org/IPv") && strings.Contains(key, "Addr") {
@@ -45,14 +45,14 @@ func calicoAddresses(n *corev1.Node) (out []string) {
 	return out
 }
 
-// kubeOVNAddresses are the node's addresses in the join network, one for each family.
+// kubeOVNAddresses returns the node's addresses in the join network, one per IP family.
 func kubeOVNAddresses(n *corev1.Node) []string {
 	return strings.Split(n.Annotations["ovn.kubernetes.io/ip_address"], ",")
 }
 
-// gateways are the first two addresses of the node's pod networks, which Flannel, Antrea, kube-router
-// and the bridge plugin keep for the node. Calico without Flannel may give them to pods.
-func gateways(n *corev1.Node) (out []string) {
+// gatewayPrefixes returns the first two addresses of each of the node's pod networks, which Flannel, Antrea,
+// kube-router and the bridge plugin reserve for the node. Calico without Flannel may assign them to pods.
+func gatewayPrefixes(n *corev1.Node) (out []string) {
 	if len(calicoAddresses(n)) > 0 && n.Annotations["flannel.alpha.coreos.com/backend-type"] == "" {
 		return nil
 	}

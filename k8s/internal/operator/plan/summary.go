@@ -7,10 +7,10 @@ import (
 	api "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// summaryItems keeps a summary within the size of an event.
-const summaryItems = 10
+// maxSummaryItems keeps a summary within the size limit of an event.
+const maxSummaryItems = 10
 
-// Summary is a dry run of the storage controller in a line, warnings first.
+// Summary formats the result of a dry run on the storage controller as one line, warnings first.
 func Summary(p *api.Plan) string {
 	var items []string
 	for _, m := range p.Messages {
@@ -25,8 +25,8 @@ func Summary(p *api.Plan) string {
 		}
 		items = append(items, item)
 	}
-	if more := len(items) - summaryItems; more > 0 {
-		items = append(items[:summaryItems], fmt.Sprintf("and %d more", more))
+	if more := len(items) - maxSummaryItems; more > 0 {
+		items = append(items[:maxSummaryItems], fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(items, "; ")
 }

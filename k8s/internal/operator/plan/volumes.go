@@ -11,12 +11,12 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// namedVolumes limits the length of the condition's message.
-const namedVolumes = 10
+// maxNamedVolumes limits the length of the condition's message.
+const maxNamedVolumes = 10
 
-// UnknownVolumes returns an error that names the driver's bound persistent volumes without a resource
-// definition, as after the restore of an older database.
-func UnknownVolumes(volumes []corev1.PersistentVolume, definitions []api.ResourceDefinition) error {
+// CheckVolumesKnown returns an error that names the driver's bound persistent volumes without a resource
+// definition. This can happen after an older database is restored.
+func CheckVolumesKnown(volumes []corev1.PersistentVolume, definitions []api.ResourceDefinition) error {
 	known := map[string]bool{}
 	for _, d := range definitions {
 		known[strings.ToLower(d.Name)] = true
@@ -37,5 +37,5 @@ func UnknownVolumes(volumes []corev1.PersistentVolume, definitions []api.Resourc
 	slices.Sort(unknown)
 	return fmt.Errorf("the controller's database has no definition for %d persistent volumes (%s), so they cannot be attached again; "+
 		"import a newer database backup, or copy the data out of the pods that still have them mounted",
-		len(unknown), strings.Join(unknown[:min(len(unknown), namedVolumes)], ", "))
+		len(unknown), strings.Join(unknown[:min(len(unknown), maxNamedVolumes)], ", "))
 }

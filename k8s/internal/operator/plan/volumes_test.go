@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-func TestUnknownVolumes(t *testing.T) {
+func TestCheckVolumesKnown(t *testing.T) {
 	var volumes []corev1.PersistentVolume
 	for _, v := range [][3]string{
 		{"known", handle.Driver, "Bound"}, {"known/nfs", handle.Driver, "Bound"}, {"known/1", handle.Driver, "Bound"},
@@ -21,7 +21,7 @@ func TestUnknownVolumes(t *testing.T) {
 		pv.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: v[1], VolumeHandle: v[0]}
 		volumes = append(volumes, pv)
 	}
-	if err := UnknownVolumes(volumes, []api.ResourceDefinition{{Name: "KNOWN"}}); err == nil || !strings.Contains(err.Error(), "(lost)") {
-		t.Errorf("got %v, want only the volume lost", err)
+	if err := CheckVolumesKnown(volumes, []api.ResourceDefinition{{Name: "KNOWN"}}); err == nil || !strings.Contains(err.Error(), "(lost)") {
+		t.Errorf(`got %v, want an error that names only the volume "lost"`, err)
 	}
 }

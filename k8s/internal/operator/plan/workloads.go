@@ -9,17 +9,17 @@ import (
 // Workload is the observed state of a Deployment or DaemonSet of the storage cluster.
 type Workload struct {
 	Name string
-	// Node is the node of a satellite, and empty for other components.
+	// Node is the node of a satellite. It is empty for other components.
 	Node string
-	// Current reports that this version of the operator has applied it.
+	// Current is set if this version of the operator has applied the workload.
 	Current bool
-	// Problem says why it is not rolled out and ready; empty if it is.
+	// Problem explains why the workload is not rolled out and ready. It is empty if the workload is ready.
 	Problem string
 }
 
 const controllerWorkload = "linstor-controller"
 
-// Unready lists the components that are not ready, one on each line. It is empty if all are.
+// Unready lists the components that are not ready, one per line. It returns "" if all are ready.
 func Unready(all []Workload) string {
 	var lines []string
 	for _, w := range all {
@@ -31,8 +31,8 @@ func Unready(all []Workload) string {
 	return strings.Join(lines, "\n")
 }
 
-// WaitingForController lists the outdated components, other than satellites, for as long as the controller
-// is outdated or not ready.
+// WaitingForController returns the outdated components, other than satellites, as long as the controller is
+// outdated or not ready.
 func WaitingForController(all []Workload) []string {
 	blocks := func(w Workload) bool { return w.Name == controllerWorkload && (!w.Current || w.Problem != "") }
 	if !slices.ContainsFunc(all, blocks) {
@@ -48,17 +48,17 @@ func WaitingForController(all []Workload) []string {
 	return names
 }
 
-// UpgradeBlocker says what the upgrade of a node's satellite waits for, or nothing. The controller goes
-// first, then the satellites in the order of their names, each after the previous one is ready. A
-// failure therefore stops the upgrade, and a rollback reaches the failed node.
+// UpgradeBlocker describes what the upgrade of a node's satellite is waiting for, or returns "". The
+// controller is upgraded first, then the satellites in the order of their names, each after the previous
+// satellite is ready. A failure therefore stops the upgrade, and a rollback reaches the failed node.
 func UpgradeBlocker(all []Workload, node string) string {
-	own := slices.IndexFunc(all, func(w Workload) bool { return w.Node == node })
-	if own < 0 || all[own].Current {
+	self := slices.IndexFunc(all, func(w Workload) bool { return w.Node == node })
+	if self < 0 || all[self].Current {
 		return ""
 	}
-	before := slices.SortedFunc(slices.Values(all), func(a, b Workload) int { return strings.Compare(a.Node, b.Node) })
-	before = slices.DeleteFunc(before, func(w Workload) bool { return w.Node == "" && w.Name != controllerWorkload })
-	for _, w := range before {
+	ordered := slices.SortedFunc(slices.Values(all), func(a, b Workload) int { return strings.Compare(a.Node, b.Node) })
+	ordered = slices.DeleteFunc(ordered, func(w Workload) bool { return w.Node == "" && w.Name != controllerWorkload })
+	for _, w := range ordered {
 		switch {
 		case w.Current && w.Problem != "":
 			return fmt.Sprintf("the upgrade waits until %s is ready: %s", w.Name, w.Problem)

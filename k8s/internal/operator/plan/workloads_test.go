@@ -7,7 +7,8 @@ import (
 )
 
 func TestUpgradeBlocker(t *testing.T) {
-	// Each state has a letter for the controller and for n1 to n3: o is old, n is new, and capitals are not ready.
+	// Each state has one letter for the controller and one each for n1 to n3: o is old, n is new, and upper
+	// case means not ready.
 	for state, want := range map[string]string{
 		"oooo": "",
 		"Nooo": "",
@@ -54,7 +55,7 @@ func TestWaitingForController(t *testing.T) {
 		"ready":     {Workload{Name: controllerWorkload, Current: true}, 0},
 	} {
 		if got := WaitingForController(append(others[:3:3], tt.controller)); len(got) != tt.want || tt.want > 0 && got[0] != "csi" {
-			t.Errorf("with a controller that is %s, %v wait", name, got)
+			t.Errorf("controller %s: waiting components are %v", name, got)
 		}
 	}
 }

@@ -1,7 +1,8 @@
-// Package reconcile keeps Kubernetes and the storage cluster as the objects of users say.
+// Package reconcile implements the operator's reconcilers, which bring Kubernetes and the storage cluster to
+// the state that the custom resources describe.
 //
-// Every pass begins with what is there and may be broken off anywhere. Volumes in use are
-// never touched: replicas go only by the storage controller's own evacuation.
+// Every pass starts from the observed state and can be interrupted at any point. Volumes in use are never
+// touched: replicas are removed only by the storage controller's evacuation.
 package reconcile
 
 import (
@@ -24,16 +25,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 )
 
-const manager = "piraeus.io/operator"
+const fieldManager = "piraeus.io/operator"
 
-// forSatellites are the kinds of objects that a satellite consists of.
-func forSatellites() []schema.GroupVersionKind {
+// satelliteKinds returns the kinds of objects that make up a satellite.
+func satelliteKinds() []schema.GroupVersionKind {
 	return []schema.GroupVersionKind{{Group: "apps", Version: "v1", Kind: "DaemonSet"}}
 }
 
-// forClusters are the kinds of all objects that the operator makes, and removes again when
-// they are no longer wanted.
-func forClusters() []schema.GroupVersionKind {
+// clusterKinds returns the kinds of all objects that the operator creates, and prunes when they are no longer
+// desired.
+func clusterKinds() []schema.GroupVersionKind {
 	return []schema.GroupVersionKind{
 		{Group: "apps", Version: "v1", Kind: "Deployment"}, {Group: "apps", Version: "v1", Kind: "DaemonSet"},
 		{Version: "v1", Kind: "Service"}, {Version: "v1", Kind: "ConfigMap"}, {Version: "v1", Kind: "ServiceAccount"},
@@ -44,22 +45,23 @@ func forClusters() []schema.GroupVersionKind {
 	}
 }
 
-// optionalKinds are made and removed likewise, but not every cluster has them.
+// optionalKinds returns the kinds that are created and pruned in the same way, but are not installed in every
+// cluster.
 func optionalKinds() []schema.GroupVersionKind {
 	return []schema.GroupVersionKind{{Group: "cert-manager.io", Version: "v1", Kind: "Certificate"}, {Group: "cilium.io", Version: "v2", Kind: "CiliumNetworkPolicy"}}
 }
 
-// reapply is how long objects are taken to be as they were applied, unless a workload has changed.
-const reapply = 10 * time.Minute
+// reapplyInterval is how long applied objects are assumed to be unchanged, unless a workload has changed.
+const reapplyInterval = 10 * time.Minute
 
 type appliedState struct {
 	fingerprint [sha256.Size]byte
 	at          time.Time
 }
 
-// keep is applyAll, unless neither the wanted objects nor the owner's workloads have changed: an idle
-// cluster leaves the API server alone.
-func (r *Common) keep(ctx context.Context, owner client.Object, instance string, kinds []schema.GroupVersionKind, want []*unstructured.Unstructured) error {
+// applyIfChanged calls applyAll if the desired objects or the owner's workloads have changed, so that an idle
+// cluster puts no load on the API server.
+func (r *Common) applyIfChanged(ctx context.Context, owner client.Object, instance string, kinds []schema.GroupVersionKind, want []*unstructured.Unstructured) error {
 	if r.applied == nil {
 		return r.applyAll(ctx, owner, instance, kinds, want)
 	}
@@ -68,7 +70,7 @@ func (r *Common) keep(ctx context.Context, owner client.Object, instance string,
 		return err
 	}
 	if last, ok := r.applied.Load(owner.GetName()); ok {
-		if last := last.(appliedState); last.fingerprint == fingerprint && time.Since(last.at) < reapply {
+		if last := last.(appliedState); last.fingerprint == fingerprint && time.Since(last.at) < reapplyInterval {
 			return nil
 		}
 	}
@@ -80,13 +82,14 @@ func (r *Common) keep(ctx context.Context, owner client.Object, instance string,
 	return nil
 }
 
-// fingerprint covers the wanted objects and the generations of the owner's workloads, which are watched.
+// fingerprint hashes the desired objects and the generations of the owner's workloads, which the operator
+// watches.
 func (r *Common) fingerprint(ctx context.Context, owner client.Object, want []*unstructured.Unstructured) (sum [sha256.Size]byte, err error) {
 	generations := map[types.UID]int64{}
 	for _, kind := range []string{"DeploymentList", "DaemonSetList"} {
 		list := &metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: kind}}
 		if err := r.List(ctx, list, client.InNamespace(r.Namespace)); err != nil {
-			return sum, fmt.Errorf("list the workloads: %w", err)
+			return sum, fmt.Errorf("cannot list the workloads: %w", err)
 		}
 		for _, o := range list.Items {
 			if metav1.IsControlledBy(&o, owner) {
@@ -98,18 +101,18 @@ func (r *Common) fingerprint(ctx context.Context, owner client.Object, want []*u
 	return sha256.Sum256(data), err
 }
 
-// applyOne applies an object. A workload of the same owner with a different selector, as the piraeus
-// operator leaves it, is replaced: selectors cannot be changed.
+// applyOne applies an object. Selectors are immutable, so a workload of the same owner that has a different
+// selector, as left by the Piraeus operator, is deleted and recreated.
 func (r *Common) applyOne(ctx context.Context, owner client.Object, u *unstructured.Unstructured) error {
 	apply := func() error {
-		return r.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), client.FieldOwner(manager), client.ForceOwnership)
+		return r.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), client.FieldOwner(fieldManager), client.ForceOwnership)
 	}
 	err := apply()
-	if !onlySelectorRefused(err) {
+	if !isImmutableSelectorError(err) {
 		return err
 	}
 	old := u.DeepCopy()
-	if r.Get(ctx, client.ObjectKeyFromObject(u), old) != nil || !owned(old, owner) {
+	if r.Get(ctx, client.ObjectKeyFromObject(u), old) != nil || !isOwnedBy(old, owner) {
 		return err
 	}
 	if err := r.Delete(ctx, old, client.PropagationPolicy(metav1.DeletePropagationBackground)); err != nil {
@@ -118,32 +121,31 @@ func (r *Common) applyOne(ctx context.Context, owner client.Object, u *unstructu
 	return apply()
 }
 
-func onlySelectorRefused(err error) bool {
-	refusal, ok := errors.AsType[*apierrors.StatusError](err)
-	if !ok || refusal.ErrStatus.Details == nil {
+func isImmutableSelectorError(err error) bool {
+	statusErr, ok := errors.AsType[*apierrors.StatusError](err)
+	if !ok || statusErr.ErrStatus.Details == nil {
 		return false
 	}
-	causes := refusal.ErrStatus.Details.Causes
+	causes := statusErr.ErrStatus.Details.Causes
 	return len(causes) == 1 && causes[0].Field == "spec.selector" && strings.Contains(causes[0].Message, "immutable")
 }
 
-// applyEach applies objects of an owner, and removes nothing.
+// applyEach applies the objects of an owner without pruning.
 func (r *Common) applyEach(ctx context.Context, owner client.Object, want []*unstructured.Unstructured) error {
 	for _, u := range want {
 		if err := controllerutil.SetControllerReference(owner, u, r.Scheme()); err != nil {
 			return fmt.Errorf("%s %s: %w", u.GetKind(), u.GetName(), err)
 		}
 		if err := r.applyOne(ctx, owner, u); err != nil {
-			return fmt.Errorf("apply %s %s: %w", u.GetKind(), u.GetName(), err)
+			return fmt.Errorf("cannot apply %s %s: %w", u.GetKind(), u.GetName(), err)
 		}
 	}
 	return nil
 }
 
-// applyAll makes the objects of an owner as they are wanted, and removes the others of these
-// kinds that it owns.
+// applyAll applies the desired objects of an owner, and prunes its other objects of the given kinds.
 func (r *Common) applyAll(ctx context.Context, owner client.Object, instance string, kinds []schema.GroupVersionKind, want []*unstructured.Unstructured) error {
-	keep := map[string]bool{}
+	desired := map[string]bool{}
 	id := func(u *unstructured.Unstructured) string {
 		return u.GetKind() + "/" + u.GetNamespace() + "/" + u.GetName()
 	}
@@ -151,39 +153,39 @@ func (r *Common) applyAll(ctx context.Context, owner client.Object, instance str
 		return err
 	}
 	for _, u := range want {
-		keep[id(u)] = true
+		desired[id(u)] = true
 	}
 	for _, kind := range slices.Concat(kinds, optionalKinds()) {
 		list := &unstructured.UnstructuredList{}
 		list.SetGroupVersionKind(kind)
-		where := client.ListOptions{Namespace: r.Namespace}
-		if global(kind) {
-			where.Namespace = ""
+		opts := client.ListOptions{Namespace: r.Namespace}
+		if isClusterScoped(kind) {
+			opts.Namespace = ""
 		}
-		client.MatchingLabels{"app.kubernetes.io/managed-by": "piraeus-operator", "app.kubernetes.io/instance": instance}.ApplyToList(&where)
-		if err := r.List(ctx, list, &where); err != nil && !meta.IsNoMatchError(err) {
-			return fmt.Errorf("list %s objects: %w", kind.Kind, err)
+		client.MatchingLabels{"app.kubernetes.io/managed-by": "piraeus-operator", "app.kubernetes.io/instance": instance}.ApplyToList(&opts)
+		if err := r.List(ctx, list, &opts); err != nil && !meta.IsNoMatchError(err) {
+			return fmt.Errorf("cannot list %s objects: %w", kind.Kind, err)
 		}
 		for _, u := range list.Items {
-			if keep[id(&u)] || !owned(&u, owner) {
+			if desired[id(&u)] || !isOwnedBy(&u, owner) {
 				continue
 			}
 			if err := r.Delete(ctx, &u, client.PropagationPolicy("Background")); client.IgnoreNotFound(err) != nil {
-				return fmt.Errorf("remove %s %s, which is no longer wanted: %w", u.GetKind(), u.GetName(), err)
+				return fmt.Errorf("cannot prune %s %s: %w", u.GetKind(), u.GetName(), err)
 			}
 		}
 	}
 	return nil
 }
 
-// global tells which of these kinds are in no namespace.
-func global(k schema.GroupVersionKind) bool {
+// isClusterScoped reports whether one of the operator's kinds has no namespace.
+func isClusterScoped(k schema.GroupVersionKind) bool {
 	return k.Kind == "ClusterRole" || k.Kind == "ClusterRoleBinding" || k.Kind == "CSIDriver"
 }
 
-func owned(u *unstructured.Unstructured, by client.Object) bool {
+func isOwnedBy(u *unstructured.Unstructured, owner client.Object) bool {
 	for _, ref := range u.GetOwnerReferences() {
-		if ref.UID == by.GetUID() {
+		if ref.UID == owner.GetUID() {
 			return true
 		}
 	}

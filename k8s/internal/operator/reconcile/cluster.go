@@ -27,28 +27,29 @@ import (
 )
 
 const (
-	again       = time.Minute     // to find out what has changed without an event
-	soon        = 5 * time.Second // to wait for what is under way
-	tokenSecret = "linstor-api-token"
-	// controllerNode is the label of the node that has the controller's database, in clusters whose
-	// database is not in Kubernetes.
-	controllerNode = "holdfast.storage/controller"
-	configurations = "piraeus.io/applied-configurations"
+	resyncInterval = time.Minute     // detects changes that cause no event
+	pollInterval   = 5 * time.Second // while waiting for an operation in progress
+	tokenSecret    = "linstor-api-token"
+	// controllerNodeLabel marks the node that holds the controller's database, in clusters whose database is
+	// not stored in Kubernetes.
+	controllerNodeLabel      = "holdfast.storage/controller"
+	appliedConfigsAnnotation = "piraeus.io/applied-configurations"
 )
 
-// Common is what all reconcilers work with.
+// Common holds the dependencies and settings that all reconcilers share.
 type Common struct {
 	client.Client
-	// Namespace is where everything runs.
+	// Namespace is the namespace in which all components run.
 	Namespace string
 	Images    map[string]string
 	Operator  manifest.Operator
-	// applied has an appliedState for the name of each owner; nil applies in every pass.
+	// applied maps the name of each owner to its appliedState. If it is nil, objects are applied in every
+	// pass.
 	applied *sync.Map
-	// Rendered keeps the manifests of each owner as they were last.
+	// Rendered caches the rendered manifests of each owner.
 	Rendered *manifest.Cache
-	// Storage connects to the controller at an address with a token, and with certificates if
-	// it has any.
+	// Storage returns a client for the controller at an address, with a token and an optional TLS
+	// configuration.
 	Storage func(controllers, token string, certificates *tls.Config) (*storage.Client, error)
 }
 
@@ -65,37 +66,37 @@ func (r *Cluster) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result,
 	if err := r.Get(ctx, req.NamespacedName, c); err != nil || c.DeletionTimestamp != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
-	if other := c.Annotations[operatorNamespace]; other != "" && other != r.Namespace {
-		return ctrl.Result{}, r.event(ctx, c, corev1.EventTypeWarning, "SecondOperator",
-			"the operator in namespace "+other+" runs this cluster and has its database; uninstall the operator in namespace "+r.Namespace+", which does nothing")
+	if other := c.Annotations[namespaceAnnotation]; other != "" && other != r.Namespace {
+		return ctrl.Result{}, r.recordEvent(ctx, c, corev1.EventTypeWarning, "SecondOperator",
+			"the operator in namespace "+other+" manages this cluster and has its database; uninstall the operator in namespace "+r.Namespace+", which is inactive")
 	}
 	before := c.Status.DeepCopy()
-	var configured error
-	applied := r.claim(ctx, c)
-	if applied == nil {
-		applied, configured = r.apply(ctx, c), r.configure(ctx, c)
+	var configureErr error
+	applyErr := r.claim(ctx, c)
+	if applyErr == nil {
+		applyErr, configureErr = r.apply(ctx, c), r.configure(ctx, c)
 	}
-	set(&c.Status.Conditions, c.Generation, v1.Applied, applied, "")
+	setCondition(&c.Status.Conditions, c.Generation, v1.Applied, applyErr, "")
 	if !equality.Semantic.DeepEqual(before, &c.Status) {
 		if err := r.Status().Update(ctx, c); err != nil {
-			return result(client.IgnoreNotFound(err))
+			return requeue(client.IgnoreNotFound(err))
 		}
 	}
-	return result(errors.Join(applied, configured))
+	return requeue(errors.Join(applyErr, configureErr))
 }
 
-// result asks for another pass. That something is not ready yet is no error of the
-// operator's.
-func result(err error) (ctrl.Result, error) {
+// requeue converts the outcome of a pass to a result that schedules the next pass. Waiting for something that
+// is not ready yet is not reported as an error.
+func requeue(err error) (ctrl.Result, error) {
 	var (
-		w waiting
-		q queued
+		w waitingError
+		q queuedError
 	)
 	switch {
 	case err == nil:
-		return ctrl.Result{RequeueAfter: again}, nil
-	case errors.As(err, &w), errors.As(err, &q), apierrors.IsConflict(err): // the object has changed meanwhile
-		return ctrl.Result{RequeueAfter: soon}, nil
+		return ctrl.Result{RequeueAfter: resyncInterval}, nil
+	case errors.As(err, &w), errors.As(err, &q), apierrors.IsConflict(err): // the object was modified concurrently
+		return ctrl.Result{RequeueAfter: pollInterval}, nil
 	}
 	return ctrl.Result{}, err
 }
@@ -103,31 +104,31 @@ func result(err error) (ctrl.Result, error) {
 func (r *Cluster) apply(ctx context.Context, c *v1.LinstorCluster) error {
 	nodes := &corev1.NodeList{}
 	if err := r.List(ctx, nodes); err != nil {
-		return fmt.Errorf("list the nodes: %w", err)
+		return fmt.Errorf("cannot list the nodes: %w", err)
 	}
 	slices.SortFunc(nodes.Items, func(a, b corev1.Node) int { return cmp.Compare(a.Name, b.Name) })
-	if err := r.token(ctx); err != nil {
+	if err := r.ensureAdminToken(ctx); err != nil {
 		return err
 	}
-	all, err := r.objects(ctx, c)
+	all, err := r.renderCluster(ctx, c)
 	if err != nil {
 		return err
 	}
-	want, _ := manifest.TakeServer(all)
+	want, _ := manifest.SplitNFSTemplate(all)
 	err = r.rollOut(ctx, c, want)
-	if _, waits := errors.AsType[waiting](err); err != nil && !waits {
+	if _, isWaiting := errors.AsType[waitingError](err); err != nil && !isWaiting {
 		return err
 	}
-	return cmp.Or(r.satellites(ctx, c, nodes.Items), err)
+	return cmp.Or(r.reconcileSatellites(ctx, c, nodes.Items), err)
 }
 
-// objects are those that a cluster consists of, without its satellites.
-func (r *Common) objects(ctx context.Context, c *v1.LinstorCluster) ([]*unstructured.Unstructured, error) {
+// renderCluster returns the objects of a cluster, except for its satellites.
+func (r *Common) renderCluster(ctx context.Context, c *v1.LinstorCluster) ([]*unstructured.Unstructured, error) {
 	nodes := &corev1.NodeList{}
 	if err := r.List(ctx, nodes, client.UnsafeDisableDeepCopy); err != nil {
-		return nil, fmt.Errorf("list the nodes: %w", err)
+		return nil, fmt.Errorf("cannot list the nodes: %w", err)
 	}
-	network, err := r.network()
+	network, err := r.detectNetwork()
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +137,7 @@ func (r *Common) objects(ctx context.Context, c *v1.LinstorCluster) ([]*unstruct
 		return nil, err
 	}
 	settings := manifest.Settings{Namespace: r.Namespace, Instance: c.Name, Images: r.Images, Operator: r.Operator, Snapshots: snapshots,
-		LocalDatabase: slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return n.Labels[controllerNode] == "true" }),
+		LocalDatabase: slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return n.Labels[controllerNodeLabel] == "true" }),
 		NodeSources:   plan.NodeSources(nodes.Items), Network: network}
 	if snapshots {
 		if settings.SnapshotSecrets, err = r.snapshotSecrets(ctx); err != nil {
@@ -148,9 +149,9 @@ func (r *Common) objects(ctx context.Context, c *v1.LinstorCluster) ([]*unstruct
 	})
 }
 
-// network finds out, by the kinds of objects that the cluster has, how its policies name nodes.
-func (r *Common) network() (manifest.Network, error) {
-	for _, sign := range []struct {
+// detectNetwork determines from the installed kinds how the cluster's network policies select nodes.
+func (r *Common) detectNetwork() (manifest.Network, error) {
+	for _, marker := range []struct {
 		group, kind string
 		network     manifest.Network
 	}{
@@ -158,16 +159,16 @@ func (r *Common) network() (manifest.Network, error) {
 		{"cilium.io", "CiliumNode", manifest.ManagedCilium},
 		{"security.openshift.io", "SecurityContextConstraints", manifest.OpenShift},
 	} {
-		if has, err := r.hasKind(sign.group, sign.kind); has || err != nil {
-			return sign.network, err
+		if has, err := r.hasKind(marker.group, marker.kind); has || err != nil {
+			return marker.network, err
 		}
 	}
 	return manifest.ByAddress, nil
 }
 
-// token makes the secret by which everything here signs in at the controller. One that is
-// there is left as it is. Like the database, it outlives the LinstorCluster.
-func (r *Cluster) token(ctx context.Context) error {
+// ensureAdminToken creates the secret with the administrator's token for the controller. An existing secret
+// is left unchanged. Like the database, the secret outlives the LinstorCluster.
+func (r *Cluster) ensureAdminToken(ctx context.Context) error {
 	s := &corev1.Secret{}
 	err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: tokenSecret}, s)
 	if !apierrors.IsNotFound(err) {
@@ -175,85 +176,85 @@ func (r *Cluster) token(ctx context.Context) error {
 	}
 	s = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: tokenSecret}, StringData: map[string]string{"token": rand.Text() + rand.Text()}}
 	if err := r.Create(ctx, s); err != nil {
-		return fmt.Errorf("make the secret %s: %w", tokenSecret, err)
+		return fmt.Errorf("cannot create the secret %s: %w", tokenSecret, err)
 	}
 	return nil
 }
 
-// satellites makes one LinstorSatellite for every node that fits, and has those of other
-// nodes removed.
-func (r *Cluster) satellites(ctx context.Context, c *v1.LinstorCluster, nodes []corev1.Node) error {
+// reconcileSatellites creates one LinstorSatellite for every eligible node, and deletes the satellites of
+// other nodes.
+func (r *Cluster) reconcileSatellites(ctx context.Context, c *v1.LinstorCluster, nodes []corev1.Node) error {
 	configs, have := &v1.LinstorSatelliteConfigurationList{}, &v1.LinstorSatelliteList{}
 	if err := r.List(ctx, configs); err != nil {
-		return fmt.Errorf("list the satellites' configurations: %w", err)
+		return fmt.Errorf("cannot list satellite configurations: %w", err)
 	}
 	if err := r.List(ctx, have); err != nil {
-		return fmt.Errorf("list the satellites: %w", err)
+		return fmt.Errorf("cannot list the satellites: %w", err)
 	}
-	wanted, applied := map[string]bool{}, map[string][]string{}
+	eligible, applied := map[string]bool{}, map[string][]string{}
 	var errs []error
 	for _, n := range nodes {
-		there := slices.ContainsFunc(have.Items, func(s v1.LinstorSatellite) bool { return s.Name == n.Name && s.DeletionTimestamp == nil })
-		ok, err := plan.Fits(&c.Spec, &n, there)
+		hasSatellite := slices.ContainsFunc(have.Items, func(s v1.LinstorSatellite) bool { return s.Name == n.Name && s.DeletionTimestamp == nil })
+		ok, err := plan.IsEligible(&c.Spec, &n, hasSatellite)
 		if err != nil {
 			return err
 		}
 		if !ok {
 			continue
 		}
-		wanted[n.Name] = true
-		one, err := plan.For(c, configs.Items, &n)
+		eligible[n.Name] = true
+		desired, err := plan.SatelliteFor(c, configs.Items, &n)
 		if err == nil {
-			err = r.satellite(ctx, c, n.Name, one)
+			err = r.applySatellite(ctx, c, n.Name, desired)
 		}
 		errs = append(errs, err)
-		for _, cfg := range one.Applied {
+		for _, cfg := range desired.Applied {
 			applied[cfg] = append(applied[cfg], n.Name)
 		}
 	}
 	for _, s := range have.Items {
-		if !wanted[s.Name] && s.DeletionTimestamp == nil && s.Spec.ClusterRef.Name == c.Name {
+		if !eligible[s.Name] && s.DeletionTimestamp == nil && s.Spec.ClusterRef.Name == c.Name {
 			errs = append(errs, client.IgnoreNotFound(r.deselect(ctx, c, &s)))
 		}
 	}
-	c.Status.ScheduledSatellites = int32(len(wanted)) //nolint:gosec // a number of nodes
-	return errors.Join(append(errs, r.report(ctx, configs.Items, applied))...)
+	c.Status.ScheduledSatellites = int32(len(eligible)) //nolint:gosec // a number of nodes
+	return errors.Join(append(errs, r.updateConfigStatus(ctx, configs.Items, applied))...)
 }
 
-// deselect deletes the satellite of a node that is gone or does not fit any more.
+// deselect deletes the satellite of a node that was deleted or is no longer eligible.
 func (r *Cluster) deselect(ctx context.Context, c *v1.LinstorCluster, s *v1.LinstorSatellite) error {
-	metav1.SetMetaDataAnnotation(&s.ObjectMeta, deselected, "true")
+	metav1.SetMetaDataAnnotation(&s.ObjectMeta, deselectedAnnotation, "true")
 	if err := r.Update(ctx, s); err != nil {
-		return fmt.Errorf("mark the satellite of node %s: %w", s.Name, err)
+		return fmt.Errorf("cannot annotate the satellite of node %s: %w", s.Name, err)
 	}
-	err := r.event(ctx, c, corev1.EventTypeNormal, "SatelliteRemovalPlanned",
-		"node "+s.Name+" is gone, or does not fit nodeSelector, nodeAffinity and tolerations; its satellite is removed with the deletion policy "+s.Spec.DeletionPolicy)
+	err := r.recordEvent(ctx, c, corev1.EventTypeNormal, "SatelliteRemovalPlanned",
+		"node "+s.Name+" was deleted, or no longer matches nodeSelector, nodeAffinity and tolerations; its satellite is removed with the deletion policy "+s.Spec.DeletionPolicy)
 	if err != nil {
 		return err
 	}
 	return r.Delete(ctx, s)
 }
 
-func (r *Cluster) satellite(ctx context.Context, c *v1.LinstorCluster, node string, want plan.Satellite) error {
+func (r *Cluster) applySatellite(ctx context.Context, c *v1.LinstorCluster, node string, want plan.Satellite) error {
 	s := &v1.LinstorSatellite{ObjectMeta: metav1.ObjectMeta{Name: node}}
 	_, err := controllerutil.CreateOrUpdate(ctx, r.Client, s, func() error {
 		s.Spec = want.Spec
-		metav1.SetMetaDataAnnotation(&s.ObjectMeta, configurations, fmt.Sprint(want.Applied))
+		metav1.SetMetaDataAnnotation(&s.ObjectMeta, appliedConfigsAnnotation, fmt.Sprint(want.Applied))
 		return controllerutil.SetControllerReference(c, s, r.Scheme())
 	})
 	if err != nil {
-		return fmt.Errorf("keep the satellite of node %s: %w", node, err)
+		return fmt.Errorf("cannot create or update the satellite of node %s: %w", node, err)
 	}
 	return nil
 }
 
-// report tells the configurations where they hold.
-func (r *Cluster) report(ctx context.Context, configs []v1.LinstorSatelliteConfiguration, applied map[string][]string) error {
+// updateConfigStatus records in each configuration the satellites to which it applies.
+func (r *Cluster) updateConfigStatus(ctx context.Context, configs []v1.LinstorSatelliteConfiguration, applied map[string][]string) error {
 	var errs []error
 	for _, cfg := range configs {
 		before := cfg.Status.DeepCopy()
 		cfg.Status.AppliedTo, cfg.Status.Matched = applied[cfg.Name], int64(len(applied[cfg.Name]))
-		set(&cfg.Status.Conditions, cfg.Generation, v1.Applied, nil, "")
+		setCondition(&cfg.Status.Conditions, cfg.Generation, v1.Applied, nil, "")
 		if !equality.Semantic.DeepEqual(before, &cfg.Status) {
 			errs = append(errs, client.IgnoreNotFound(r.Status().Update(ctx, &cfg)))
 		}

@@ -13,28 +13,29 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-// waiting says what a pass waits for; it is no fault.
-type waiting struct{ what string }
+// waitingError describes what a pass is waiting for. It is not a failure.
+type waitingError struct{ message string }
 
-// Error names what is awaited.
-func (w waiting) Error() string { return w.what }
+// Error returns the description.
+func (w waitingError) Error() string { return w.message }
 
-// queued says which nodes are evacuated first, because their number is limited.
-type queued struct{ nodes string }
+// queuedError names the nodes that must be evacuated first, because the number of concurrent evacuations is
+// limited.
+type queuedError struct{ nodes string }
 
-// Error names them.
-func (q queued) Error() string {
-	return "maxConcurrentEvacuations is reached; the node is evacuated after " + q.nodes
+// Error returns a message that names these nodes.
+func (q queuedError) Error() string {
+	return "maxConcurrentEvacuations is reached; the node will be evacuated after " + q.nodes
 }
 
-// set writes a condition: true without an error, else with its text.
-func set(c *v1.Conditions, generation int64, kind string, err error, message string) {
-	next := metav1.Condition{Type: kind, Status: metav1.ConditionTrue, Reason: v1.ReasonAsExpected, Message: cmp.Or(message, "as expected"), ObservedGeneration: generation}
+// setCondition sets a condition to true if err is nil, and otherwise to false with the text of err.
+func setCondition(c *v1.Conditions, generation int64, conditionType string, err error, message string) {
+	next := metav1.Condition{Type: conditionType, Status: metav1.ConditionTrue, Reason: v1.ReasonAsExpected, Message: cmp.Or(message, "as expected"), ObservedGeneration: generation}
 	if err != nil {
-		next.Status, next.Reason, next.Message = metav1.ConditionFalse, v1.ReasonError, explained(err)
+		next.Status, next.Reason, next.Message = metav1.ConditionFalse, v1.ReasonError, describeError(err)
 		var (
-			w waiting
-			q queued
+			w waitingError
+			q queuedError
 		)
 		switch {
 		case errors.As(err, &w):
@@ -46,20 +47,21 @@ func set(c *v1.Conditions, generation int64, kind string, err error, message str
 	meta.SetStatusCondition(&c.Conditions, next)
 }
 
-// explained is an error's text with its correction. Errors that are joined line by line each get their own.
-func explained(err error) string {
+// describeError returns the text of an error with its correction. If errors were joined with one per line,
+// each gets its own correction.
+func describeError(err error) string {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok && len(joined.Unwrap()) == strings.Count(err.Error(), "\n")+1 {
 		var lines []string
-		for _, one := range joined.Unwrap() {
-			lines = append(lines, explained(one))
+		for _, inner := range joined.Unwrap() {
+			lines = append(lines, describeError(inner))
 		}
 		return strings.Join(lines, "\n")
 	}
-	if refusal, ok := errors.AsType[*storage.APIError](err); ok {
-		return strings.Replace(err.Error(), refusal.Error(), refusal.Explained(), 1)
+	if apiErr, ok := errors.AsType[*storage.APIError](err); ok {
+		return strings.Replace(err.Error(), apiErr.Error(), apiErr.Detailed(), 1)
 	}
 	if apierrors.IsForbidden(err) {
-		return err.Error() + "; apply the operator's manifest or chart again, which has the roles that it needs"
+		return err.Error() + "; reapply the operator's manifest or chart, which contains the required roles"
 	}
 	return err.Error()
 }

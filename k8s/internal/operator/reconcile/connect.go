@@ -14,31 +14,31 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-// connect gives a client of the cluster's controller.
+// connect returns a client for the cluster's controller.
 func (r *Common) connect(ctx context.Context, c v1.ClusterReference) (*storage.Client, error) {
-	token, err := r.ownToken(ctx)
+	token, err := r.adminToken(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return r.connectWith(ctx, c, token, true)
 }
 
-func (r *Common) ownToken(ctx context.Context) (string, error) {
+func (r *Common) adminToken(ctx context.Context) (string, error) {
 	s := &corev1.Secret{}
 	if err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: tokenSecret}, s); err != nil {
-		return "", fmt.Errorf("read the token for the controller: %w", err)
+		return "", fmt.Errorf("cannot read the token for the controller: %w", err)
 	}
 	return string(s.Data["token"]), nil
 }
 
 // connectWith returns a client with a token and, if withCertificate is set and the API has TLS, the operator's certificate.
 func (r *Common) connectWith(ctx context.Context, c v1.ClusterReference, token string, withCertificate bool) (*storage.Client, error) {
-	at := "http://linstor-controller." + r.Namespace + ".svc:3370"
+	address := "http://linstor-controller." + r.Namespace + ".svc:3370"
 	var conf *tls.Config
 	if c.ClientSecretName != "" {
-		at = "https://linstor-controller." + r.Namespace + ".svc:3371"
+		address = "https://linstor-controller." + r.Namespace + ".svc:3371"
 		var err error
-		if conf, err = r.certificates(ctx, c); err != nil {
+		if conf, err = r.tlsConfig(ctx, c); err != nil {
 			return nil, err
 		}
 		if !withCertificate {
@@ -46,46 +46,47 @@ func (r *Common) connectWith(ctx context.Context, c v1.ClusterReference, token s
 		}
 	}
 	if c.ExternalController != nil {
-		at = c.ExternalController.URL
+		address = c.ExternalController.URL
 	}
-	return r.Storage(at, token, conf)
+	return r.Storage(address, token, conf)
 }
 
-// certificates reads the operator's certificate and the authority of the controller's.
-func (r *Common) certificates(ctx context.Context, c v1.ClusterReference) (*tls.Config, error) {
-	own := &corev1.Secret{}
-	if err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: c.ClientSecretName}, own); err != nil {
-		return nil, fmt.Errorf("apiTLS: read the operator's certificate: %w", err)
+// tlsConfig returns a TLS configuration with the operator's client certificate and the CA of the controller's
+// certificate.
+func (r *Common) tlsConfig(ctx context.Context, c v1.ClusterReference) (*tls.Config, error) {
+	clientSecret := &corev1.Secret{}
+	if err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: c.ClientSecretName}, clientSecret); err != nil {
+		return nil, fmt.Errorf("apiTLS: cannot read the operator's certificate: %w", err)
 	}
-	pair, err := tls.X509KeyPair(own.Data["tls.crt"], own.Data["tls.key"])
+	pair, err := tls.X509KeyPair(clientSecret.Data["tls.crt"], clientSecret.Data["tls.key"])
 	if err != nil {
-		return nil, fmt.Errorf("apiTLS: secret %s, keys tls.crt and tls.key: %w", own.Name, err)
+		return nil, fmt.Errorf("apiTLS: secret %s, keys tls.crt and tls.key: %w", clientSecret.Name, err)
 	}
-	ca, err := r.authority(ctx, own, c.CAReference)
+	ca, err := r.caCertificate(ctx, clientSecret, c.CAReference)
 	if err != nil {
 		return nil, err
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
 	if !conf.RootCAs.AppendCertsFromPEM(ca) {
-		return nil, fmt.Errorf("apiTLS: there is no authority's certificate in PEM format; put it into the key ca.crt of secret %s, or name another object in caReference", own.Name)
+		return nil, fmt.Errorf("apiTLS: no CA certificate in PEM format found; put it in the key ca.crt of secret %s, or name another object in caReference", clientSecret.Name)
 	}
 	return conf, nil
 }
 
-func (r *Common) authority(ctx context.Context, own *corev1.Secret, ref *v1.CAReference) ([]byte, error) {
+func (r *Common) caCertificate(ctx context.Context, clientSecret *corev1.Secret, ref *v1.CAReference) ([]byte, error) {
 	if ref == nil {
-		return own.Data["ca.crt"], nil
+		return clientSecret.Data["ca.crt"], nil
 	}
-	key, at := cmp.Or(ref.Key, "ca.crt"), client.ObjectKey{Namespace: r.Namespace, Name: ref.Name}
+	key, name := cmp.Or(ref.Key, "ca.crt"), client.ObjectKey{Namespace: r.Namespace, Name: ref.Name}
 	if ref.Kind == "ConfigMap" {
 		m := &corev1.ConfigMap{}
-		if err := r.Get(ctx, at, m); err != nil {
+		if err := r.Get(ctx, name, m); err != nil {
 			return nil, fmt.Errorf("apiTLS: caReference: %w", err)
 		}
 		return []byte(m.Data[key]), nil
 	}
 	s := &corev1.Secret{}
-	if err := r.Get(ctx, at, s); err != nil {
+	if err := r.Get(ctx, name, s); err != nil {
 		return nil, fmt.Errorf("apiTLS: caReference: %w", err)
 	}
 	return s.Data[key], nil

@@ -17,18 +17,18 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-// TestAPICertificates: the operator shows its certificate to a controller that asks for one,
-// and says what is missing.
+// TestAPICertificates checks that the operator presents its certificate to a controller that requires one,
+// and reports a missing secret.
 func TestAPICertificates(t *testing.T) {
-	b := start(t)
-	server := httptest.NewUnstartedServer(b.machines.Controller().API())
+	b := newFixture(t)
+	server := httptest.NewUnstartedServer(b.sim.Controller().API())
 	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
 	server.StartTLS()
 	defer server.Close()
-	b.Storage = func(at, _ string, c *tls.Config) (*storage.Client, error) {
-		return storage.New(storage.Config{Controllers: []string{at}, TLS: c})
+	b.Storage = func(address, _ string, c *tls.Config) (*storage.Client, error) {
+		return storage.New(storage.Config{Controllers: []string{address}, TLS: c})
 	}
-	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {apiTLS: {}, externalController: {url: "`+server.URL+`"}}}`))
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {apiTLS: {}, externalController: {url: "`+server.URL+`"}}}`))
 	available := func() *metav1.Condition {
 		_, _ = (&Cluster{Common: b.Common}).Reconcile(t.Context(), request("linstorcluster"))
 		c := &v1.LinstorCluster{}
@@ -36,7 +36,7 @@ func TestAPICertificates(t *testing.T) {
 		return meta.FindStatusCondition(c.Status.Conditions.Conditions, v1.Available)
 	}
 	if c := available(); c.Status != metav1.ConditionFalse || !strings.Contains(c.Message, "linstor-client-tls") {
-		t.Errorf("without the secret it says %+v", c)
+		t.Errorf("without the secret, the condition is %+v", c)
 	}
 	key, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
 	if err != nil {
@@ -47,18 +47,18 @@ func TestAPICertificates(t *testing.T) {
 		"ca.crt": crt, "tls.crt": crt, "tls.key": pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})}})
 	b.startPods()
 	if c := available(); c.Status != metav1.ConditionTrue {
-		t.Errorf("with the secret it says %+v", c)
+		t.Errorf("with the secret, the condition is %+v", c)
 	}
 }
 
 func TestReplacedTokenIsRevoked(t *testing.T) {
-	b := start(t)
-	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}}`))
-	b.pass()
+	b := newFixture(t)
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}}`))
+	b.reconcileAll()
 	if err := b.Delete(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: poolsSecret}}); err != nil {
 		t.Fatal(err)
 	}
-	b.pass()
+	b.reconcileAll()
 	all, err := b.storage.Controller.Tokens(t.Context())
 	var valid []string
 	for _, token := range all.List {

@@ -19,33 +19,33 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
-// Connections reconciles all LinstorNodeConnections at once: several may be about the same
-// pair of nodes.
+// Connections reconciles all LinstorNodeConnections together, because several may apply to the same pair of
+// nodes.
 type Connections struct{ Common }
 
-// Reconcile runs one pass; which object it was called for does not matter.
+// Reconcile runs one pass, regardless of which object triggered it.
 func (r *Connections) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
 	all := &v1.LinstorNodeConnectionList{}
 	if err := r.List(ctx, all); err != nil {
-		return ctrl.Result{}, fmt.Errorf("list the node connections: %w", err)
+		return ctrl.Result{}, fmt.Errorf("cannot list the node connections: %w", err)
 	}
 	slices.SortFunc(all.Items, func(a, b v1.LinstorNodeConnection) int { return cmp.Compare(a.Name, b.Name) })
-	alive := slices.DeleteFunc(slices.Clone(all.Items), func(c v1.LinstorNodeConnection) bool { return c.DeletionTimestamp != nil })
-	errs := []error{r.all(ctx, alive)}
-	for _, c := range alive {
+	active := slices.DeleteFunc(slices.Clone(all.Items), func(c v1.LinstorNodeConnection) bool { return c.DeletionTimestamp != nil })
+	errs := []error{r.applyConnections(ctx, active)}
+	for _, c := range active {
 		before := c.Status.DeepCopy()
-		set(&c.Status, c.Generation, v1.Configured, errs[0], "")
+		setCondition(&c.Status, c.Generation, v1.Configured, errs[0], "")
 		if !equality.Semantic.DeepEqual(before, &c.Status) {
 			errs = append(errs, client.IgnoreNotFound(r.Status().Update(ctx, &c)))
 		}
 	}
-	return result(errors.Join(errs...))
+	return requeue(errors.Join(errs...))
 }
 
-func (r *Connections) all(ctx context.Context, connections []v1.LinstorNodeConnection) error {
+func (r *Connections) applyConnections(ctx context.Context, connections []v1.LinstorNodeConnection) error {
 	satellites, nodes := &v1.LinstorSatelliteList{}, &corev1.NodeList{}
 	if err := errors.Join(r.List(ctx, satellites), r.List(ctx, nodes)); err != nil {
-		return fmt.Errorf("list the satellites: %w", err)
+		return fmt.Errorf("cannot list the satellites: %w", err)
 	}
 	labels := map[string]map[string]string{}
 	for _, n := range nodes.Items {
@@ -69,11 +69,11 @@ func (r *Connections) all(ctx context.Context, connections []v1.LinstorNodeConne
 	defer c.Close()
 	have, err := c.Connections.Nodes(ctx)
 	if err != nil {
-		return fmt.Errorf("list the connections: %w", err)
+		return fmt.Errorf("cannot list the connections: %w", err)
 	}
 	for i, a := range names {
 		for _, b := range names[i+1:] {
-			if err := pair(ctx, c, have, a, b, plan.Connection(connections, a, b, labels[a], labels[b])); err != nil {
+			if err := updatePair(ctx, c, have, a, b, plan.ConnectionProps(connections, a, b, labels[a], labels[b])); err != nil {
 				return err
 			}
 		}
@@ -81,22 +81,24 @@ func (r *Connections) all(ctx context.Context, connections []v1.LinstorNodeConne
 	return nil
 }
 
-func pair(ctx context.Context, c *storage.Client, all []api.NodeConnection, a, b string, want map[string]string) error {
+func updatePair(ctx context.Context, c *storage.Client, all []api.NodeConnection, a, b string, want map[string]string) error {
 	have := map[string]string{}
 	for _, n := range all {
-		if n.NodeA == a && n.NodeB == b || n.NodeA == b && n.NodeB == a {
+		forward := n.NodeA == a && n.NodeB == b
+		reverse := n.NodeA == b && n.NodeB == a
+		if forward || reverse {
 			have = n.Props
 		}
 	}
-	if len(want) == 0 && have[lastApplied] == "" {
+	if len(want) == 0 && have[propLastApplied] == "" {
 		return nil
 	}
-	set, remove := change(have, want)
+	set, remove := diffProps(have, want)
 	if len(set)+len(remove) == 0 {
 		return nil
 	}
 	if _, err := c.Connections.ModifyNodes(ctx, a, b, api.NodeConnectionModify{OverrideProps: set, DeleteProps: remove}); err != nil {
-		return fmt.Errorf("set the connection of %s and %s: %w", a, b, err)
+		return fmt.Errorf("cannot update the connection between %s and %s: %w", a, b, err)
 	}
 	return nil
 }

@@ -12,60 +12,61 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
-// evacuated writes both conditions that tell of an evacuation, and passes the error on.
-func evacuated(s *v1.LinstorSatellite, err error) error {
+// setEvacuationConditions sets both evacuation conditions from err, and returns err.
+func setEvacuationConditions(s *v1.LinstorSatellite, err error) error {
 	for _, kind := range []string{v1.EvacuationCompleted, v1.SatelliteEvacuated} {
-		set(&s.Status.Conditions, s.Generation, kind, err, "nothing is left on the node")
+		setCondition(&s.Status.Conditions, s.Generation, kind, err, "nothing is left on the node")
 	}
 	return err
 }
 
-// beginEvacuation has the controller move a node's replicas, once it is the node's turn and its pods have left.
-func (r *Satellite) beginEvacuation(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, n api.Node, limit int32) error {
+// startEvacuation asks the controller to move a node's replicas, once it is the node's turn and its pods have
+// left.
+func (r *Satellite) startEvacuation(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, n api.Node, limit int32) error {
 	if n.ConnectionStatus != "ONLINE" {
-		return waiting{"the satellite is " + n.ConnectionStatus + "; start the machine, or have it replaced by 'kubectl delete node " + s.Name + "'"}
+		return waitingError{"the satellite is " + n.ConnectionStatus + "; start the node, or have it replaced with 'kubectl delete node " + s.Name + "'"}
 	}
 	all := &v1.LinstorSatelliteList{}
 	if err := r.List(ctx, all); err != nil {
-		return fmt.Errorf("list the satellites that leave: %w", err)
+		return fmt.Errorf("cannot list satellites: %w", err)
 	}
-	if first := plan.Before(all.Items, s.Name, limit); len(first) > 0 {
-		return queued{strings.Join(first, ", ")}
+	if ahead := plan.QueuedAhead(all.Items, s.Name, limit); len(ahead) > 0 {
+		return queuedError{strings.Join(ahead, ", ")}
 	}
-	replicas, err := replicasWith(ctx, c, s.Name)
+	replicas, err := replicasOfNodeVolumes(ctx, c, s.Name)
 	if err != nil {
 		return err
 	}
-	if why := plan.Moving(replicas, s.Name, s.Spec.EvacuationStrategy, time.Since(s.DeletionTimestamp.Time)); why != "" {
-		return waiting{why}
+	if blocker := plan.EvacuationBlocker(replicas, s.Name, s.Spec.EvacuationStrategy, time.Since(s.DeletionTimestamp.Time)); blocker != "" {
+		return waitingError{blocker}
 	}
-	if err := retire(ctx, c, s.Name); err != nil {
+	if err := markRetired(ctx, c, s.Name); err != nil {
 		return err
 	}
-	return r.announced(ctx, s, "EvacuationPlanned", "the node leaves the cluster",
+	return r.announceAndRun(ctx, s, "EvacuationPlanned", "the node is leaving the cluster",
 		func(o ...storage.Option) (*storage.Reply, error) {
 			return c.Nodes.Evacuate(ctx, s.Name, api.NodeEvacuate{}, o...)
 		})
 }
 
-// finishEvacuation deletes a storage node when neither a replica nor a snapshot is left on it.
+// finishEvacuation deletes a storage node once it has no replicas or snapshots left.
 func finishEvacuation(ctx context.Context, c *storage.Client, node string) error {
-	left, err := c.Resources.View(ctx, storage.Filter("nodes", node))
+	remaining, err := c.Resources.View(ctx, storage.Filter("nodes", node))
 	if err != nil {
-		return fmt.Errorf("list what is left on node %s: %w", node, err)
+		return fmt.Errorf("cannot list the remaining resources on node %s: %w", node, err)
 	}
-	if len(left) > 0 {
-		return waiting{fmt.Sprintf("%d resources are still on the node, such as %s; 'linstor node evacuate %s' says why", len(left), left[0].Name, node)}
+	if len(remaining) > 0 {
+		return waitingError{fmt.Sprintf("%d resources are still on the node, such as %s; run 'linstor node evacuate %s' for details", len(remaining), remaining[0].Name, node)}
 	}
 	snapshots, err := c.Snapshots.View(ctx, storage.Filter("nodes", node))
 	if err != nil {
-		return fmt.Errorf("list the snapshots on node %s: %w", node, err)
+		return fmt.Errorf("cannot list the snapshots on node %s: %w", node, err)
 	}
 	if len(snapshots) > 0 {
-		return waiting{fmt.Sprintf("%d snapshots are still on the node, such as %s; snapshots cannot be moved, so delete them", len(snapshots), snapshots[0].Name)}
+		return waitingError{fmt.Sprintf("%d snapshots are still on the node, such as %s; snapshots cannot be moved, so delete them", len(snapshots), snapshots[0].Name)}
 	}
 	if _, err := c.Nodes.Delete(ctx, node); err != nil && !storage.IsNotFound(err) {
-		return fmt.Errorf("delete node %s: %w", node, err)
+		return fmt.Errorf("cannot delete node %s: %w", node, err)
 	}
 	return nil
 }

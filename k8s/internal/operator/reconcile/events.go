@@ -12,26 +12,26 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
-// event writes an event about an object of the operator.
-func (r *Common) event(ctx context.Context, about client.Object, eventType, reason, message string) error {
-	kind, err := r.GroupVersionKindFor(about)
+// recordEvent records an event for one of the operator's custom resources.
+func (r *Common) recordEvent(ctx context.Context, obj client.Object, eventType, reason, message string) error {
+	kind, err := r.GroupVersionKindFor(obj)
 	if err != nil {
-		return fmt.Errorf("write the event %s: %w", reason, err)
+		return fmt.Errorf("cannot record event %s: %w", reason, err)
 	}
 	return kube.RecordEvent(ctx, r.Client, kube.Event{Component: "holdfast-operator", Type: eventType, Reason: reason, Message: message,
-		Object: corev1.ObjectReference{APIVersion: kind.GroupVersion().String(), Kind: kind.Kind, Name: about.GetName(), UID: about.GetUID()}})
+		Object: corev1.ObjectReference{APIVersion: kind.GroupVersion().String(), Kind: kind.Kind, Name: obj.GetName(), UID: obj.GetUID()}})
 }
 
-// announced makes a call of the storage controller after its dry run was published as an event.
-// Without the event the call is not made.
-func (r *Common) announced(ctx context.Context, about client.Object, reason, why string, call func(...storage.Option) (*storage.Reply, error)) error {
-	preview, err := call(storage.DryRun())
+// announceAndRun performs a request to the storage controller as a dry run, publishes the plan as an event,
+// and then performs it for real. If the event cannot be recorded, the request is not performed.
+func (r *Common) announceAndRun(ctx context.Context, obj client.Object, reason, cause string, send func(...storage.Option) (*storage.Reply, error)) error {
+	preview, err := send(storage.DryRun())
 	if err != nil {
 		return err
 	}
-	if err := r.event(ctx, about, corev1.EventTypeNormal, reason, why+". Plan: "+plan.Summary(preview.Plan)); err != nil {
+	if err := r.recordEvent(ctx, obj, corev1.EventTypeNormal, reason, cause+". Plan: "+plan.Summary(preview.Plan)); err != nil {
 		return err
 	}
-	_, err = call()
+	_, err = send()
 	return err
 }

@@ -15,13 +15,14 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
-// clusterMap is the ConfigMap from which satellites learn the only cluster that may claim them.
-const clusterMap = "linstor-cluster"
+// clusterConfigMap names the ConfigMap with the fingerprint of the only cluster that may claim the
+// satellites.
+const clusterConfigMap = "linstor-cluster"
 
-// clusterNamed makes the ConfigMap unless it is there. Without it a satellite's pod cannot start, so
-// no running pod may be replaced.
-func (r *Satellite) clusterNamed(ctx context.Context, s *v1.LinstorSatellite) error {
-	err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: clusterMap}, &corev1.ConfigMap{})
+// ensureFingerprint creates the ConfigMap unless it exists. A satellite's pod cannot start without it, so no
+// running pod may be replaced until then.
+func (r *Satellite) ensureFingerprint(ctx context.Context, s *v1.LinstorSatellite) error {
+	err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: clusterConfigMap}, &corev1.ConfigMap{})
 	if !apierrors.IsNotFound(err) {
 		return err
 	}
@@ -30,30 +31,31 @@ func (r *Satellite) clusterNamed(ctx context.Context, s *v1.LinstorSatellite) er
 		return err
 	}
 	defer c.Close()
-	return r.nameCluster(ctx, c, s)
+	return r.publishFingerprint(ctx, c, s)
 }
 
-// nameCluster writes the controller's fingerprint where the satellites' pods wait for it. Like the
-// token and the database it outlives the LinstorCluster: satellites restart without the controller.
-func (r *Satellite) nameCluster(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite) error {
+// publishFingerprint writes the controller's cluster fingerprint to the ConfigMap that the satellites' pods
+// wait for. Like the token and the database, it outlives the LinstorCluster, so that satellites can restart
+// without the controller.
+func (r *Satellite) publishFingerprint(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite) error {
 	version, err := c.Controller.Version(ctx)
 	if err != nil {
-		return waiting{"the controller cannot be reached: " + err.Error()}
+		return waitingError{"the controller cannot be reached: " + err.Error()}
 	}
 	if version.Cluster == "" {
-		return errors.New("the controller tells no fingerprint of its cluster, which satellites wait for; upgrade it to the operator's version of Holdfast")
+		return errors.New("the controller reports no cluster fingerprint, which the satellites need; upgrade it to the operator's version of Holdfast")
 	}
-	m := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: clusterMap}}
-	done, err := controllerutil.CreateOrUpdate(ctx, r.Client, m, func() error {
+	m := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: clusterConfigMap}}
+	op, err := controllerutil.CreateOrUpdate(ctx, r.Client, m, func() error {
 		m.Data = map[string]string{"fingerprint": version.Cluster}
 		return nil
 	})
 	if client.IgnoreAlreadyExists(err) != nil {
-		return fmt.Errorf("tell the satellites their cluster in the ConfigMap %s: %w", clusterMap, err)
+		return fmt.Errorf("cannot write the cluster fingerprint to ConfigMap %s: %w", clusterConfigMap, err)
 	}
-	if done != controllerutil.OperationResultUpdated {
+	if op != controllerutil.OperationResultUpdated {
 		return nil
 	}
-	return r.event(ctx, s, corev1.EventTypeWarning, "ClusterChanged", "the controller has a new database, that of cluster "+version.Cluster+
-		"; new satellites obey it once their pods have restarted, and satellites of the former cluster refuse it")
+	return r.recordEvent(ctx, s, corev1.EventTypeWarning, "ClusterChanged", "the controller has a new database, which belongs to cluster "+version.Cluster+
+		"; new satellites accept it once their pods have restarted, and satellites of the previous cluster reject it")
 }

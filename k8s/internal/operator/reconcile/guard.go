@@ -23,56 +23,58 @@ const (
 
 // Guard makes Kubernetes refuse to uninstall a cluster that has volumes.
 //
-// The finalizers are on the admission policy and not on the database: they would keep its objects, but
-// in a terminating namespace, where no controller can run. A policy stays in force until it is removed.
+// The finalizers are on the admission policy and not on the database. On the database they would preserve its
+// objects, but in a terminating namespace, where no controller can run. A policy stays in force until it is
+// removed.
 type Guard struct {
 	Common
-	// Live reads without a cache, which would need the right to list all policies.
+	// Live is an uncached reader. A cache would need permission to list all policies.
 	Live client.Reader
 }
 
-// Reconcile notes at the cluster whether it has volumes, and holds or releases the policy.
+// Reconcile records on the cluster whether it has volumes, and adds or removes the finalizers of the policy.
 func (r *Guard) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
-	c, err := r.active(ctx)
+	c, err := r.activeCluster(ctx)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
 	if c == nil {
-		return ctrl.Result{}, r.hold(ctx, false)
+		return ctrl.Result{}, r.protectPolicy(ctx, false)
 	}
 	all := &corev1.PersistentVolumeList{}
 	if err := r.List(ctx, all, client.UnsafeDisableDeepCopy); err != nil {
-		return ctrl.Result{}, fmt.Errorf("list the persistent volumes: %w", err)
+		return ctrl.Result{}, fmt.Errorf("cannot list the persistent volumes: %w", err)
 	}
-	has := slices.ContainsFunc(all.Items, func(pv corev1.PersistentVolume) bool {
+	volumesExist := slices.ContainsFunc(all.Items, func(pv corev1.PersistentVolume) bool {
 		return pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver
 	})
-	// The finalizers go before the annotation allows the operator's deletion; nothing would remove them later.
-	if err := r.hold(ctx, has && c.Annotations[uninstall] != "true"); err != nil {
+	// Remove the finalizers before the annotation allows the operator to be deleted, because nothing would
+	// remove them afterwards.
+	if err := r.protectPolicy(ctx, volumesExist && c.Annotations[uninstallAnnotation] != "true"); err != nil {
 		return ctrl.Result{}, err
 	}
-	if c.Annotations[hasVolumes] != strconv.FormatBool(has) {
-		err = r.annotate(ctx, c, hasVolumes, strconv.FormatBool(has))
+	if c.Annotations[hasVolumesAnnotation] != strconv.FormatBool(volumesExist) {
+		err = r.annotate(ctx, c, hasVolumesAnnotation, strconv.FormatBool(volumesExist))
 	}
-	return ctrl.Result{RequeueAfter: reapply}, err
+	return ctrl.Result{RequeueAfter: reapplyInterval}, err
 }
 
-func (r *Guard) hold(ctx context.Context, held bool) error {
+func (r *Guard) protectPolicy(ctx context.Context, protect bool) error {
 	for _, o := range []client.Object{&admissionv1.ValidatingAdmissionPolicy{}, &admissionv1.ValidatingAdmissionPolicyBinding{}} {
-		if err := r.setFinalizer(ctx, o, held); client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("set the finalizer of the admission policy %s: %w", guardName, err)
+		if err := r.setFinalizer(ctx, o, protect); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("cannot set the finalizer of the admission policy %s: %w", guardName, err)
 		}
 	}
 	return nil
 }
 
-func (r *Guard) setFinalizer(ctx context.Context, o client.Object, held bool) error {
+func (r *Guard) setFinalizer(ctx context.Context, o client.Object, protect bool) error {
 	if err := r.Live.Get(ctx, client.ObjectKey{Name: guardName}, o); err != nil {
 		return err
 	}
 	before := o.DeepCopyObject().(client.Object)
 	update := controllerutil.RemoveFinalizer
-	if held {
+	if protect {
 		update = controllerutil.AddFinalizer
 	}
 	if !update(o, guardFinalizer) {

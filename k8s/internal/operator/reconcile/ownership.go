@@ -18,58 +18,60 @@ import (
 
 // Annotations of a LinstorCluster. The admission policy in deploy/operator/uninstall.yaml reads the first three.
 const (
-	// operatorNamespace names the namespace of the operator that runs the cluster.
-	operatorNamespace = "holdfast.storage/namespace"
-	// hasVolumes is "true" while the driver has persistent volumes.
-	hasVolumes = "holdfast.storage/has-volumes"
-	// uninstall is "true" if the administrator insists on uninstalling in spite of volumes.
-	uninstall = "holdfast.storage/uninstall"
-	// imported is the administrator's word that LINSTOR's database was taken over.
-	imported = "holdfast.storage/database-imported"
+	// namespaceAnnotation holds the namespace of the operator that manages the cluster.
+	namespaceAnnotation = "holdfast.storage/namespace"
+	// hasVolumesAnnotation is "true" while the driver has persistent volumes.
+	hasVolumesAnnotation = "holdfast.storage/has-volumes"
+	// uninstallAnnotation is "true" if the administrator wants to uninstall even though volumes exist.
+	uninstallAnnotation = "holdfast.storage/uninstall"
+	// importedAnnotation is the administrator's confirmation that LINSTOR's database has been imported.
+	importedAnnotation = "holdfast.storage/database-imported"
 )
 
-// active is the LinstorCluster that counts, nil if there is none. Two would fight over the same objects.
-func (r *Common) active(ctx context.Context) (*v1.LinstorCluster, error) {
+// activeCluster returns the oldest LinstorCluster, or nil if there is none. Only one may be active, because
+// two would compete for the same objects.
+func (r *Common) activeCluster(ctx context.Context) (*v1.LinstorCluster, error) {
 	all := &v1.LinstorClusterList{}
 	if err := r.List(ctx, all); err != nil {
-		return nil, fmt.Errorf("list the LinstorClusters: %w", err)
+		return nil, fmt.Errorf("cannot list the LinstorClusters: %w", err)
 	}
 	if len(all.Items) == 0 {
 		return nil, nil
 	}
 	return new(slices.MinFunc(all.Items, func(a, b v1.LinstorCluster) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time),
-			cmp.Compare(b.Annotations[operatorNamespace], a.Annotations[operatorNamespace]), cmp.Compare(a.Name, b.Name))
+			cmp.Compare(b.Annotations[namespaceAnnotation], a.Annotations[namespaceAnnotation]), cmp.Compare(a.Name, b.Name))
 	})), nil
 }
 
-// claim makes this operator the one that runs a cluster, or says why the cluster must not be run.
+// claim makes this operator the manager of a cluster, or returns an error that explains why the cluster must
+// not be managed.
 func (r *Cluster) claim(ctx context.Context, c *v1.LinstorCluster) error {
-	first, err := r.active(ctx)
+	first, err := r.activeCluster(ctx)
 	if err != nil {
 		return err
 	}
 	if first != nil && first.Name != c.Name {
-		return fmt.Errorf("LinstorCluster %s exists already, and there can be only one; put the settings there and delete %s", first.Name, c.Name)
+		return fmt.Errorf("LinstorCluster %s already exists, and only one is allowed; move the settings there and delete %s", first.Name, c.Name)
 	}
-	if c.Annotations[operatorNamespace] != "" {
+	if c.Annotations[namespaceAnnotation] != "" {
 		return nil
 	}
-	linstor, err := r.hasKind("internal.linstor.linbit.com", "Nodes")
+	hasLinstorDB, err := r.hasKind("internal.linstor.linbit.com", "Nodes")
 	if err != nil {
 		return err
 	}
-	if linstor && c.Spec.ExternalController == nil && c.Annotations[imported] != "true" {
-		return fmt.Errorf("LINSTOR's database is in this cluster, and a new controller would know none of its volumes; import it as docs/howto/kubernetes-migration.md says, then annotate the LinstorCluster with %s=true", imported)
+	if hasLinstorDB && c.Spec.ExternalController == nil && c.Annotations[importedAnnotation] != "true" {
+		return fmt.Errorf("this cluster has a LINSTOR database, and a new controller would know none of its volumes; import it as described in docs/howto/kubernetes-migration.md, then annotate the LinstorCluster with %s=true", importedAnnotation)
 	}
-	return r.annotate(ctx, c, operatorNamespace, r.Namespace)
+	return r.annotate(ctx, c, namespaceAnnotation, r.Namespace)
 }
 
-// hasKind tells whether the API server serves a kind of objects.
+// hasKind reports whether the API server serves a kind.
 func (r *Common) hasKind(group, kind string) (bool, error) {
 	_, err := r.RESTMapper().RESTMapping(schema.GroupKind{Group: group, Kind: kind})
 	if err != nil && !meta.IsNoMatchError(err) {
-		return false, fmt.Errorf("ask whether there are objects of kind %s: %w", kind, err)
+		return false, fmt.Errorf("cannot check whether the kind %s exists: %w", kind, err)
 	}
 	return err == nil, nil
 }
@@ -78,20 +80,20 @@ func (r *Common) annotate(ctx context.Context, c *v1.LinstorCluster, key, value 
 	before := c.DeepCopy()
 	metav1.SetMetaDataAnnotation(&c.ObjectMeta, key, value)
 	if err := r.Patch(ctx, c, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
-		return fmt.Errorf("annotate LinstorCluster %s: %w", c.Name, err)
+		return fmt.Errorf("cannot annotate LinstorCluster %s: %w", c.Name, err)
 	}
 	return nil
 }
 
-// whenClaimed holds a reconciler back while the cluster is not this operator's.
+// whenClaimed wraps a reconciler so that it does not run until this operator has claimed the cluster.
 func (r *Common) whenClaimed(next reconcile.Reconciler) reconcile.Func {
 	return func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
-		c, err := r.active(ctx)
+		c, err := r.activeCluster(ctx)
 		if err != nil {
 			return ctrl.Result{}, err
 		}
-		if c != nil && c.Annotations[operatorNamespace] != r.Namespace {
-			return ctrl.Result{RequeueAfter: soon}, nil
+		if c != nil && c.Annotations[namespaceAnnotation] != r.Namespace {
+			return ctrl.Result{RequeueAfter: pollInterval}, nil
 		}
 		return next.Reconcile(ctx, req)
 	}

@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	backing   = "StorDriver/StorPoolName"
-	managedBy = "Aux/piraeus.io/managed-by"
+	propBacking   = "StorDriver/StorPoolName"
+	propManagedBy = "Aux/piraeus.io/managed-by"
 )
 
-// pools gives a node its storage pools. Those that the operator has made and that are no
-// longer wanted are taken off the list; what they stand on stays.
-func (r *Satellite) pools(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, want []plan.Pool) error {
+// reconcilePools creates and updates the storage pools of a node. Pools that the operator created and that
+// are no longer desired are unregistered; their backing storage is kept.
+func (r *Satellite) reconcilePools(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, want []plan.Pool) error {
 	node := s.Name
 	have, err := c.StoragePools.List(ctx, node)
 	if err != nil {
-		return fmt.Errorf("list the storage pools of node %s: %w", node, err)
+		return fmt.Errorf("cannot list the storage pools of node %s: %w", node, err)
 	}
 	var errs []error
 	for _, p := range want {
@@ -32,52 +32,52 @@ func (r *Satellite) pools(ctx context.Context, c *storage.Client, s *v1.LinstorS
 		if i < 0 {
 			err = r.createPool(ctx, c, s, p)
 		} else {
-			err = keep(ctx, c, node, p, have[i])
+			err = updatePool(ctx, c, node, p, have[i])
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("storage pool %s: %w", p.Name, err))
 		}
 	}
 	for _, h := range have {
-		if h.Props[managedBy] == "" || slices.ContainsFunc(want, func(p plan.Pool) bool { return strings.EqualFold(h.StoragePoolName, p.Name) }) {
+		if h.Props[propManagedBy] == "" || slices.ContainsFunc(want, func(p plan.Pool) bool { return strings.EqualFold(h.StoragePoolName, p.Name) }) {
 			continue
 		}
 		remove := func(o ...storage.Option) (*storage.Reply, error) {
 			return c.StoragePools.Delete(ctx, node, h.StoragePoolName, o...)
 		}
-		if err := r.announced(ctx, s, "StoragePoolRemovalPlanned", "no configuration has storage pool "+h.StoragePoolName+" any more", remove); err != nil {
-			return fmt.Errorf("take storage pool %s off the list, which is no longer wanted: %w", h.StoragePoolName, err)
+		if err := r.announceAndRun(ctx, s, "StoragePoolRemovalPlanned", "storage pool "+h.StoragePoolName+" is no longer in any configuration", remove); err != nil {
+			return fmt.Errorf("cannot unregister storage pool %s, which is no longer configured: %w", h.StoragePoolName, err)
 		}
 	}
-	return errors.Join(append(errs, usable(ctx, c, node))...)
+	return errors.Join(append(errs, checkPoolReports(ctx, c, node))...)
 }
 
-// usable passes on what the node says of its pools.
-func usable(ctx context.Context, c *storage.Client, node string) error {
+// checkPoolReports returns the first error that the node reports for its pools.
+func checkPoolReports(ctx context.Context, c *storage.Client, node string) error {
 	all, err := c.StoragePools.List(ctx, node)
 	if err != nil {
-		return fmt.Errorf("list the storage pools of node %s: %w", node, err)
+		return fmt.Errorf("cannot list the storage pools of node %s: %w", node, err)
 	}
 	for _, p := range all {
 		for _, rc := range p.Reports {
 			if rc.RetCode.IsError() {
-				return waiting{strings.Join(strings.Fields(rc.Message+" "+rc.Cause+". "+rc.Correction), " ")}
+				return waitingError{strings.Join(strings.Fields(rc.Message+" "+rc.Cause+". "+rc.Correction), " ")}
 			}
 		}
 	}
 	return nil
 }
 
-// createPool registers a pool, after making it from its devices unless its volume group or zpool
-// exists. The satellite refuses devices that are not empty, and says what is on them.
+// createPool registers a pool. It first creates the pool from its devices, unless the volume group or zpool
+// exists. The satellite rejects devices that are not empty and reports what is on them.
 func (r *Satellite) createPool(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, p plan.Pool) error {
-	props, _ := change(nil, p.Props)
-	props[managedBy] = "piraeus-operator"
+	props, _ := diffProps(nil, p.Props)
+	props[propManagedBy] = "piraeus-operator"
 	if len(p.Devices) > 0 {
 		in := p.Create
 		in.ProviderKind, in.DevicePaths, in.PoolName = api.ProviderKind(p.Provider), p.Devices, p.Backing
 		in.WithStoragePool = &api.PhysicalStorageStoragePoolCreate{Name: p.Name, Props: props}
-		err := r.announced(ctx, s, "StoragePoolPlanned", "storage pool "+p.Name+" is made from "+strings.Join(p.Devices, ", "),
+		err := r.announceAndRun(ctx, s, "StoragePoolPlanned", "storage pool "+p.Name+" will be created from "+strings.Join(p.Devices, ", "),
 			func(o ...storage.Option) (*storage.Reply, error) {
 				return c.PhysicalStorage.Create(ctx, s.Name, in, o...)
 			})
@@ -85,17 +85,17 @@ func (r *Satellite) createPool(ctx context.Context, c *storage.Client, s *v1.Lin
 			return err
 		}
 	}
-	props[backing] = p.Backing
+	props[propBacking] = p.Backing
 	_, err := c.StoragePools.Create(ctx, s.Name, api.StoragePool{StoragePoolName: p.Name, ProviderKind: api.ProviderKind(p.Provider), Props: props})
 	return err
 }
 
-func keep(ctx context.Context, c *storage.Client, node string, p plan.Pool, have api.StoragePool) error {
-	if string(have.ProviderKind) != p.Provider || have.Props[backing] != p.Backing {
-		return fmt.Errorf("it is there as %s on %s, and %s on %s is wanted; volumes may be in it, so give the new pool another name",
-			have.ProviderKind, have.Props[backing], p.Provider, p.Backing)
+func updatePool(ctx context.Context, c *storage.Client, node string, p plan.Pool, have api.StoragePool) error {
+	if string(have.ProviderKind) != p.Provider || have.Props[propBacking] != p.Backing {
+		return fmt.Errorf("it already exists as %s on %s, but %s on %s is configured; it may contain volumes, so use another name for the new pool",
+			have.ProviderKind, have.Props[propBacking], p.Provider, p.Backing)
 	}
-	set, remove := change(have.Props, p.Props)
+	set, remove := diffProps(have.Props, p.Props)
 	if len(set)+len(remove) == 0 {
 		return nil
 	}

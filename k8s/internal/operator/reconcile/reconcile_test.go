@@ -35,15 +35,15 @@ import (
 
 const ns = "piraeus-datastore"
 
-// bed is a Kubernetes API without controllers, and a simulated storage cluster.
-type bed struct {
+// fixture is a fake Kubernetes API without controllers, and a simulated storage cluster.
+type fixture struct {
 	t *testing.T
 	Common
-	storage  *storage.Client
-	machines *cluster.Cluster
+	storage *storage.Client
+	sim     *cluster.Cluster
 }
 
-func start(t *testing.T, nodes ...string) *bed {
+func newFixture(t *testing.T, nodes ...string) *fixture {
 	t.Helper()
 	s := runtime.NewScheme()
 	if err := clientgo.AddToScheme(s); err != nil {
@@ -58,13 +58,13 @@ func start(t *testing.T, nodes ...string) *bed {
 	t.Cleanup(c.Close)
 	server := httptest.NewServer(c.Controller().API())
 	t.Cleanup(server.Close)
-	at, err := storage.New(storage.Config{Controllers: []string{server.URL}})
+	storageClient, err := storage.New(storage.Config{Controllers: []string{server.URL}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The fake client's typed converter fails at NetworkPolicies.
+	// The fake client's typed converter fails on NetworkPolicies.
 	kube := fake.NewClientBuilder().WithScheme(s).WithTypeConverters(managedfields.NewDeducedTypeConverter())
-	b := &bed{t: t, storage: at, machines: c, Common: Common{Namespace: ns, Rendered: &manifest.Cache{},
+	b := &fixture{t: t, storage: storageClient, sim: c, Common: Common{Namespace: ns, Rendered: &manifest.Cache{},
 		Client: kube.WithStatusSubresource(&v1.LinstorCluster{}, &v1.LinstorSatellite{}, &v1.LinstorSatelliteConfiguration{}, &v1.LinstorNodeConnection{}).Build(),
 		Storage: func(string, string, *tls.Config) (*storage.Client, error) {
 			return storage.New(storage.Config{Controllers: []string{server.URL}})
@@ -78,14 +78,14 @@ func start(t *testing.T, nodes ...string) *bed {
 	return b
 }
 
-func (b *bed) create(o client.Object) {
+func (b *fixture) create(o client.Object) {
 	b.t.Helper()
 	if err := b.Create(b.t.Context(), o); err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-func object[T any](t *testing.T, text string) *T {
+func parseYAML[T any](t *testing.T, text string) *T {
 	t.Helper()
 	out := new(T)
 	if err := yaml.UnmarshalStrict([]byte(text), out); err != nil {
@@ -94,8 +94,8 @@ func object[T any](t *testing.T, text string) *T {
 	return out
 }
 
-// pass runs every reconciler for every object until nothing changes its mind.
-func (b *bed) pass() {
+// reconcileAll runs every reconciler for every object, often enough for the state to converge.
+func (b *fixture) reconcileAll() {
 	b.t.Helper()
 	run := func(r reconcile.Reconciler, name string) {
 		if _, err := r.Reconcile(b.t.Context(), request(name)); err != nil {
@@ -117,7 +117,7 @@ func (b *bed) pass() {
 }
 
 // startPods reports every Deployment as ready, except one with the image that cannot be pulled.
-func (b *bed) startPods() {
+func (b *fixture) startPods() {
 	b.t.Helper()
 	all := &appsv1.DeploymentList{}
 	if err := b.List(b.t.Context(), all); err != nil {
@@ -138,20 +138,20 @@ func request(name string) ctrl.Request {
 	return ctrl.Request{NamespacedName: types.NamespacedName{Name: name}}
 }
 
-func (b *bed) get(name string, into client.Object) {
+func (b *fixture) get(name string, into client.Object) {
 	b.t.Helper()
 	if err := b.Get(b.t.Context(), client.ObjectKey{Name: name}, into); err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-// TestCluster: from an empty LinstorCluster and one configuration to nodes with pools.
+// TestCluster checks that a minimal LinstorCluster and one configuration result in nodes with pools.
 func TestCluster(t *testing.T) {
-	b := start(t, "n1", "n2")
-	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {properties: [{name: Aux/a, value: b}]}}`))
-	b.create(object[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
-	b.create(object[v1.LinstorNodeConnection](t, `{metadata: {name: wan}, spec: {selector: [{matchLabels: [{key: topology.kubernetes.io/zone, op: NotSame}]}], properties: [{name: DrbdOptions/Net/protocol, value: A}]}}`))
-	b.pass()
+	b := newFixture(t, "n1", "n2")
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {properties: [{name: Aux/a, value: b}]}}`))
+	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.create(parseYAML[v1.LinstorNodeConnection](t, `{metadata: {name: wan}, spec: {selector: [{matchLabels: [{key: topology.kubernetes.io/zone, op: NotSame}]}], properties: [{name: DrbdOptions/Net/protocol, value: A}]}}`))
+	b.reconcileAll()
 
 	c := &v1.LinstorCluster{}
 	b.get("linstorcluster", c)
@@ -164,7 +164,8 @@ func TestCluster(t *testing.T) {
 		t.Errorf("status is %+v", c.Status)
 	}
 	n, err := b.storage.Nodes.Get(t.Context(), "n1")
-	if err != nil || n.ConnectionStatus != "ONLINE" || n.Props["Aux/topology/topology.kubernetes.io/zone"] != "zone-n1" || n.NetInterfaces[0].Name != "default-ipv4" {
+	online := err == nil && n.ConnectionStatus == "ONLINE"
+	if !online || n.Props["Aux/topology/topology.kubernetes.io/zone"] != "zone-n1" || n.NetInterfaces[0].Name != "default-ipv4" {
 		t.Errorf("the node is %+v, %v", n, err)
 	}
 	p, err := b.storage.StoragePools.Get(t.Context(), "n2", "pool1")
@@ -181,62 +182,64 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// TestSatellitesLearnTheirCluster: a pod that cannot start yet gets the fingerprint, also in place of an old one.
-func TestSatellitesLearnTheirCluster(t *testing.T) {
-	b := start(t)
+// TestFingerprintIsPublished checks that the fingerprint is published while the satellite's pod cannot start
+// yet, and that it replaces an old fingerprint.
+func TestFingerprintIsPublished(t *testing.T) {
+	b := newFixture(t)
 	b.create(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}})
-	named := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: clusterMap, Namespace: ns}, Data: map[string]string{"fingerprint": "old"}}
-	b.create(named)
-	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}}`))
-	b.pass()
-	if err := b.Get(t.Context(), client.ObjectKeyFromObject(named), named); err != nil {
+	configMap := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: clusterConfigMap, Namespace: ns}, Data: map[string]string{"fingerprint": "old"}}
+	b.create(configMap)
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}}`))
+	b.reconcileAll()
+	if err := b.Get(t.Context(), client.ObjectKeyFromObject(configMap), configMap); err != nil {
 		t.Fatal(err)
 	}
 	version, err := b.storage.Controller.Version(t.Context())
-	if err != nil || len(version.Cluster) != 32 || named.Data["fingerprint"] != version.Cluster {
-		t.Errorf("satellites are told %v; the controller says %+v, %v", named.Data, version, err)
+	if err != nil || len(version.Cluster) != 32 || configMap.Data["fingerprint"] != version.Cluster {
+		t.Errorf("the ConfigMap has %v; the controller reports %+v, %v", configMap.Data, version, err)
 	}
 }
 
-// TestSatellitesStayWithoutFingerprint: a pod that could not start again is not made or replaced.
-func TestSatellitesStayWithoutFingerprint(t *testing.T) {
-	b := start(t, "n1")
-	away := httptest.NewServer(http.NotFoundHandler())
-	defer away.Close()
+// TestNoSatelliteWithoutFingerprint checks that a satellite pod that could not start is neither created nor
+// replaced.
+func TestNoSatelliteWithoutFingerprint(t *testing.T) {
+	b := newFixture(t, "n1")
+	broken := httptest.NewServer(http.NotFoundHandler())
+	defer broken.Close()
 	b.Storage = func(string, string, *tls.Config) (*storage.Client, error) {
-		return storage.New(storage.Config{Controllers: []string{away.URL}})
+		return storage.New(storage.Config{Controllers: []string{broken.URL}})
 	}
-	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}}`))
-	b.pass()
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}}`))
+	b.reconcileAll()
 	err := b.Get(t.Context(), client.ObjectKey{Namespace: ns, Name: "linstor-satellite.n1"}, &appsv1.DaemonSet{})
 	if !apierrors.IsNotFound(err) {
-		t.Errorf("the satellite's DaemonSet is there before the fingerprint: %v", err)
+		t.Errorf("the satellite's DaemonSet exists before the fingerprint: %v", err)
 	}
 }
 
-// TestOptionalKindsArePruned: the last object of a kind that only some clusters have goes, too.
+// TestOptionalKindsArePruned checks that the last object of an optional kind is also pruned.
 func TestOptionalKindsArePruned(t *testing.T) {
-	b := start(t)
-	owner := object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster, uid: one}}`)
-	policy := object[unstructured.Unstructured](t, `{apiVersion: cilium.io/v2, kind: CiliumNetworkPolicy, metadata: {name: p, namespace: `+ns+`,
+	b := newFixture(t)
+	owner := parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster, uid: one}}`)
+	policy := parseYAML[unstructured.Unstructured](t, `{apiVersion: cilium.io/v2, kind: CiliumNetworkPolicy, metadata: {name: p, namespace: `+ns+`,
   labels: {app.kubernetes.io/managed-by: piraeus-operator, app.kubernetes.io/instance: linstorcluster}}}`)
 	for _, want := range [][]*unstructured.Unstructured{{policy}, nil} {
-		if err := b.applyAll(t.Context(), owner, owner.Name, forClusters(), want); err != nil {
+		if err := b.applyAll(t.Context(), owner, owner.Name, clusterKinds(), want); err != nil {
 			t.Fatal(err)
 		}
 		if err := b.Get(t.Context(), client.ObjectKeyFromObject(policy), policy.DeepCopy()); (err == nil) != (want != nil) {
-			t.Errorf("with %d wanted objects, the policy answers %v", len(want), err)
+			t.Errorf("with %d desired objects, getting the policy returned %v", len(want), err)
 		}
 	}
 }
 
-// TestRemoved: what the operator has set goes with the objects that said so; what others
-// have set stays.
-func TestRemoved(t *testing.T) {
-	b := start(t, "n1")
-	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {properties: [{name: Aux/a, value: b}]}}`))
-	b.create(object[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
-	b.pass()
+// TestRemovedSettingsAreReverted checks that settings made by the operator are removed with the objects that
+// specified them, and that other settings are kept.
+func TestRemovedSettingsAreReverted(t *testing.T) {
+	b := newFixture(t, "n1")
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {properties: [{name: Aux/a, value: b}]}}`))
+	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.reconcileAll()
 	if _, err := b.storage.Controller.Modify(t.Context(), api.ControllerPropsModify{OverrideProps: map[string]string{"Aux/other": "1"}}); err != nil {
 		t.Fatal(err)
 	}
@@ -246,26 +249,26 @@ func TestRemoved(t *testing.T) {
 	if err := b.Update(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.Delete(t.Context(), object[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}}`)); err != nil {
+	if err := b.Delete(t.Context(), parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}}`)); err != nil {
 		t.Fatal(err)
 	}
-	b.pass()
+	b.reconcileAll()
 	props, err := b.storage.Controller.Properties(t.Context())
 	if err != nil || props["Aux/a"] != "" || props["Aux/other"] != "1" {
 		t.Errorf("the controller's properties are %v, %v", props, err)
 	}
 	if _, err := b.storage.StoragePools.Get(t.Context(), "n1", "pool1"); !storage.IsNotFound(err) {
-		t.Errorf("the pool that is no longer wanted answers %v", err)
+		t.Errorf("getting the removed pool returned %v, want not found", err)
 	}
 }
 
-// TestEvacuation: a node that leaves with the policy Evacuate goes when its data is
-// elsewhere; with Retain it stays as it is.
+// TestEvacuation checks that a node that leaves with the policy Evacuate is deleted once its data is on other
+// nodes.
 func TestEvacuation(t *testing.T) {
-	b := start(t, "n1", "n2", "n3")
-	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeAffinity: {nodeSelectorTerms: [{matchExpressions: [{key: leave, operator: DoesNotExist}]}]}}}`))
-	b.create(object[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {deletionPolicy: Evacuate, storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
-	b.pass()
+	b := newFixture(t, "n1", "n2", "n3")
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeAffinity: {nodeSelectorTerms: [{matchExpressions: [{key: leave, operator: DoesNotExist}]}]}}}`))
+	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {deletionPolicy: Evacuate, storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.reconcileAll()
 	if _, err := b.storage.ResourceDefinitions.Create(t.Context(), api.ResourceDefinitionCreate{ResourceDefinition: &api.ResourceDefinition{Name: "web"}}); err != nil {
 		t.Fatal(err)
 	}
@@ -286,36 +289,37 @@ func TestEvacuation(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	for ctx.Err() == nil {
-		b.pass()
+		b.reconcileAll()
 		if err := b.Get(ctx, client.ObjectKey{Name: "n1"}, &v1.LinstorSatellite{}); apierrors.IsNotFound(err) {
 			break
 		}
 	}
 	if _, err := b.storage.Nodes.Get(ctx, "n1"); !storage.IsNotFound(err) {
-		t.Errorf("the node that has left answers %v", err)
+		t.Errorf("getting the evacuated node returned %v, want not found", err)
 	}
-	on, err := b.storage.Resources.List(ctx, "web")
+	replicas, err := b.storage.Resources.List(ctx, "web")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var with []string
-	for _, r := range on {
+	var diskful []string
+	for _, r := range replicas {
 		if !strings.Contains(strings.Join(r.Flags, " "), "DISKLESS") {
-			with = append(with, r.NodeName)
+			diskful = append(diskful, r.NodeName)
 		}
 	}
-	if strings.Join(with, " ") != "n2 n3" {
-		t.Errorf("the data is on %v, want n2 and n3", with)
+	if strings.Join(diskful, " ") != "n2 n3" {
+		t.Errorf("the data is on %v, want n2 and n3", diskful)
 	}
 }
 
-// TestEvacuationCalledOff: a node whose label was changed by mistake is restored when the label is back.
-func TestEvacuationCalledOff(t *testing.T) {
-	b := start(t, "n1")
-	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {topology.kubernetes.io/zone: zone-n1}}}`))
-	b.create(object[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {deletionPolicy: Evacuate, storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
-	b.pass()
-	b.machines.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", api.ResourceGroupSpawn{ResourceDefinitionName: "web", VolumeSizes: []int64{4096},
+// TestEvacuationCanceled checks that a node whose label was changed by mistake is restored when the label is
+// corrected.
+func TestEvacuationCanceled(t *testing.T) {
+	b := newFixture(t, "n1")
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {topology.kubernetes.io/zone: zone-n1}}}`))
+	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {deletionPolicy: Evacuate, storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.reconcileAll()
+	b.sim.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", api.ResourceGroupSpawn{ResourceDefinitionName: "web", VolumeSizes: []int64{4096},
 		SelectFilter: &api.AutoSelectFilter{PlaceCount: new(api.FlexInt(1))}})
 	for _, zone := range []string{"typo", "zone-n1"} {
 		n := &corev1.Node{}
@@ -324,20 +328,21 @@ func TestEvacuationCalledOff(t *testing.T) {
 		if err := b.Update(t.Context(), n); err != nil {
 			t.Fatal(err)
 		}
-		b.pass()
+		b.reconcileAll()
 		if got, err := b.storage.Nodes.Get(t.Context(), "n1"); err != nil || slices.Contains(got.Flags, "EVACUATE") != (zone == "typo") {
 			t.Errorf("in zone %s the node has the flags %v, %v", zone, got.Flags, err)
 		}
 	}
 }
 
-// TestDeletionKeepsLastCopy: a wrong label and the policy Delete do not give up the only copy of a volume.
-func TestDeletionKeepsLastCopy(t *testing.T) {
-	b := start(t, "n1")
-	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {topology.kubernetes.io/zone: zone-n1}}}`))
-	b.create(object[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {deletionPolicy: Delete, storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
-	b.pass()
-	b.machines.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", api.ResourceGroupSpawn{ResourceDefinitionName: "web", VolumeSizes: []int64{4096},
+// TestDeletionKeepsLastReplica checks that a wrong label with the policy Delete does not discard the only
+// replica of a volume.
+func TestDeletionKeepsLastReplica(t *testing.T) {
+	b := newFixture(t, "n1")
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {topology.kubernetes.io/zone: zone-n1}}}`))
+	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {deletionPolicy: Delete, storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.reconcileAll()
+	b.sim.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", api.ResourceGroupSpawn{ResourceDefinitionName: "web", VolumeSizes: []int64{4096},
 		SelectFilter: &api.AutoSelectFilter{PlaceCount: new(api.FlexInt(1))}})
 	n := &corev1.Node{}
 	b.get("n1", n)
@@ -345,16 +350,16 @@ func TestDeletionKeepsLastCopy(t *testing.T) {
 	if err := b.Update(t.Context(), n); err != nil {
 		t.Fatal(err)
 	}
-	waitsFor := func(want string) {
+	expectWaiting := func(want string) {
 		t.Helper()
-		b.pass()
+		b.reconcileAll()
 		s := &v1.LinstorSatellite{}
 		b.get("n1", s)
 		if c := meta.FindStatusCondition(s.Status.Conditions.Conditions, v1.SatelliteDeleted); c == nil || !strings.Contains(c.Message, want) {
 			t.Errorf("the condition is %+v, want %q", c, want)
 		}
 	}
-	waitsFor("the only copy of the newest data of volume web")
-	b.machines.Must("DELETE", "/v1/resource-definitions/web", nil)
-	waitsFor("the satellite is being stopped")
+	expectWaiting("the only copy of the newest data of volume web")
+	b.sim.Must("DELETE", "/v1/resource-definitions/web", nil)
+	expectWaiting("the satellite is being stopped")
 }

@@ -17,16 +17,16 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
-// retired marks storage nodes that the operator has evicted or evacuated. Only these are restored:
-// what an administrator has ordered stays.
-const retired = "Aux/piraeus.io/retired"
+// propRetired marks storage nodes that the operator has evicted or evacuated. The operator restores only
+// these nodes, so it never undoes an administrator's eviction or evacuation.
+const propRetired = "Aux/piraeus.io/retired"
 
-// replaceGone evicts the storage nodes whose Kubernetes node was deleted, as a node group does when it
-// replaces a machine. The controller then places their replicas anew; eviction deletes nothing.
-func (r *Cluster) replaceGone(ctx context.Context, c *storage.Client, cluster *v1.LinstorCluster, nodes []api.Node) error {
+// evictDeletedNodes evicts the storage nodes whose Kubernetes node was deleted, as happens when a node group
+// replaces a host. The controller then places new replicas; the eviction itself deletes nothing.
+func (r *Cluster) evictDeletedNodes(ctx context.Context, c *storage.Client, cluster *v1.LinstorCluster, nodes []api.Node) error {
 	var errs []error
 	for _, n := range nodes {
-		if n.Props[owningCluster] != string(cluster.UID) || slices.Contains(n.Flags, "EVICTED") {
+		if n.Props[propClusterUID] != string(cluster.UID) || slices.Contains(n.Flags, "EVICTED") {
 			continue
 		}
 		err := r.Get(ctx, client.ObjectKey{Name: n.Name}, &corev1.Node{})
@@ -39,60 +39,61 @@ func (r *Cluster) replaceGone(ctx context.Context, c *storage.Client, cluster *v
 }
 
 func (r *Cluster) evict(ctx context.Context, c *storage.Client, cluster *v1.LinstorCluster, n api.Node) error {
-	gone := "node " + n.Name + " was deleted from Kubernetes"
+	deleted := "node " + n.Name + " was deleted from Kubernetes"
 	if n.ConnectionStatus == "ONLINE" {
-		return waiting{gone + ", and its satellite still runs; shut the machine down"}
+		return waitingError{deleted + ", but its satellite is still running; shut down the host"}
 	}
-	replicas, err := replicasWith(ctx, c, n.Name)
+	replicas, err := replicasOfNodeVolumes(ctx, c, n.Name)
 	if err != nil {
 		return err
 	}
-	if err := plan.Replaceable(replicas, n.Name); err != nil {
-		return waiting{gone + ", and is not replaced: " + err.Error()}
+	if err := plan.CheckReplaceable(replicas, n.Name); err != nil {
+		return waitingError{deleted + ", but cannot be replaced: " + err.Error()}
 	}
-	if err := retire(ctx, c, n.Name); err != nil {
+	if err := markRetired(ctx, c, n.Name); err != nil {
 		return err
 	}
-	return r.announced(ctx, cluster, "NodeReplacementPlanned", gone+"; its replicas are made anew as soon as a node has room",
+	return r.announceAndRun(ctx, cluster, "NodeReplacementPlanned", deleted+"; its replicas will be recreated as soon as a node has enough space",
 		func(o ...storage.Option) (*storage.Reply, error) { return c.Nodes.Evict(ctx, n.Name, o...) })
 }
 
-func retire(ctx context.Context, c *storage.Client, node string) error {
-	if _, err := c.Nodes.Modify(ctx, node, api.NodeModify{OverrideProps: map[string]string{retired: "true"}}); err != nil {
-		return fmt.Errorf("mark node %s as leaving: %w", node, err)
+func markRetired(ctx context.Context, c *storage.Client, node string) error {
+	if _, err := c.Nodes.Modify(ctx, node, api.NodeModify{OverrideProps: map[string]string{propRetired: "true"}}); err != nil {
+		return fmt.Errorf("cannot mark node %s as retired: %w", node, err)
 	}
 	return nil
 }
 
-// restore takes a retired node back whose satellite is wanted again.
+// restore restores a retired node that should run a satellite again.
 func (r *Satellite) restore(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, n api.Node) error {
-	if n.Props[retired] == "" {
+	if n.Props[propRetired] == "" {
 		return nil
 	}
 	if slices.Contains(n.Flags, "EVICTED") || slices.Contains(n.Flags, "EVACUATE") {
-		err := r.announced(ctx, s, "RestorePlanned", "the node belongs to the cluster again",
+		err := r.announceAndRun(ctx, s, "RestorePlanned", "the node belongs to the cluster again",
 			func(o ...storage.Option) (*storage.Reply, error) {
 				return c.Nodes.Restore(ctx, n.Name, api.NodeRestore{}, o...)
 			})
 		if err != nil {
-			return fmt.Errorf("restore node %s: %w", n.Name, err)
+			return fmt.Errorf("cannot restore node %s: %w", n.Name, err)
 		}
 	}
-	if _, err := c.Nodes.Modify(ctx, n.Name, api.NodeModify{DeleteProps: []string{retired}}); err != nil {
-		return fmt.Errorf("mark node %s as restored: %w", n.Name, err)
+	if _, err := c.Nodes.Modify(ctx, n.Name, api.NodeModify{DeleteProps: []string{propRetired}}); err != nil {
+		return fmt.Errorf("cannot mark node %s as restored: %w", n.Name, err)
 	}
 	return nil
 }
 
-// replicasWith lists all replicas of the volumes that a node has.
-func replicasWith(ctx context.Context, c *storage.Client, node string) ([]api.ResourceWithVolumes, error) {
+// replicasOfNodeVolumes returns all replicas, on any node, of the volumes that have a replica on the given
+// node.
+func replicasOfNodeVolumes(ctx context.Context, c *storage.Client, node string) ([]api.ResourceWithVolumes, error) {
 	all, err := c.Resources.View(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("list the volumes of node %s: %w", node, err)
+		return nil, fmt.Errorf("cannot list the volumes of node %s: %w", node, err)
 	}
-	here := map[string]bool{}
+	onNode := map[string]bool{}
 	for _, r := range all {
-		here[r.Name] = here[r.Name] || strings.EqualFold(r.NodeName, node)
+		onNode[r.Name] = onNode[r.Name] || strings.EqualFold(r.NodeName, node)
 	}
-	return slices.DeleteFunc(all, func(r api.ResourceWithVolumes) bool { return !here[r.Name] }), nil
+	return slices.DeleteFunc(all, func(r api.ResourceWithVolumes) bool { return !onNode[r.Name] }), nil
 }

@@ -25,10 +25,10 @@ import (
 )
 
 const (
-	protection = "piraeus.io/satellite-protection"
-	// owningCluster is the property of a storage node with the UID of its LinstorCluster: an external
-	// controller may have nodes of other clusters, too.
-	owningCluster = "Aux/piraeus.io/cluster-uid"
+	satelliteFinalizer = "piraeus.io/satellite-protection"
+	// propClusterUID is the property of a storage node that holds the UID of its LinstorCluster. An external
+	// controller may also have nodes of other clusters.
+	propClusterUID = "Aux/piraeus.io/cluster-uid"
 )
 
 // Satellite reconciles a LinstorSatellite.
@@ -42,36 +42,37 @@ func (r *Satellite) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resul
 	}
 	before := s.Status.DeepCopy()
 	if s.DeletionTimestamp != nil {
-		return r.remove(ctx, s, before)
+		return r.finalize(ctx, s, before)
 	}
-	// With Retain nothing is left to do at the end, so nothing hangs when the operator is gone.
+	// The policy Retain needs no cleanup, so it gets no finalizer that could block deletion after the
+	// operator is uninstalled.
 	update := controllerutil.AddFinalizer
-	if retains(s) {
+	if retainsNode(s) {
 		update = controllerutil.RemoveFinalizer
 	}
-	if update(s, protection) {
+	if update(s, satelliteFinalizer) {
 		if err := r.Update(ctx, s); err != nil {
-			return result(err)
+			return requeue(err)
 		}
 	}
-	err := r.pass(ctx, s)
+	err := r.sync(ctx, s)
 	if !equality.Semantic.DeepEqual(before, &s.Status) {
 		if err := r.Status().Update(ctx, s); err != nil {
-			return result(client.IgnoreNotFound(err))
+			return requeue(client.IgnoreNotFound(err))
 		}
 	}
-	return result(err)
+	return requeue(err)
 }
 
-// pass runs the satellite and tells the controller of it.
-func (r *Satellite) pass(ctx context.Context, s *v1.LinstorSatellite) error {
+// sync deploys the satellite and registers it with the controller.
+func (r *Satellite) sync(ctx context.Context, s *v1.LinstorSatellite) error {
 	node := &corev1.Node{}
 	if err := r.Get(ctx, client.ObjectKeyFromObject(s), node); err != nil {
-		return client.IgnoreNotFound(err) // the cluster removes the satellite
+		return client.IgnoreNotFound(err) // the Cluster reconciler deletes the satellite
 	}
 	pools, err := plan.Pools(s.Spec.StoragePools, node)
 	if err == nil {
-		err = r.clusterNamed(ctx, s)
+		err = r.ensureFingerprint(ctx, s)
 	}
 	blocker := ""
 	if err == nil {
@@ -79,13 +80,13 @@ func (r *Satellite) pass(ctx context.Context, s *v1.LinstorSatellite) error {
 	}
 	if blocker != "" {
 		// The old satellite keeps running, and its conditions stay current.
-		set(&s.Status.Conditions, s.Generation, v1.Applied, waiting{blocker}, "")
-		return cmp.Or[error](r.configure(ctx, s, node, pools), waiting{blocker})
+		setCondition(&s.Status.Conditions, s.Generation, v1.Applied, waitingError{blocker}, "")
+		return cmp.Or[error](r.configure(ctx, s, node, pools), waitingError{blocker})
 	}
 	if err == nil {
 		err = r.apply(ctx, s, node, pools)
 	}
-	set(&s.Status.Conditions, s.Generation, v1.Applied, err, "")
+	setCondition(&s.Status.Conditions, s.Generation, v1.Applied, err, "")
 	if err != nil {
 		return err
 	}
@@ -104,30 +105,30 @@ func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node 
 		err = r.restore(ctx, c, s, n)
 	}
 	// The fingerprint changes when the database is lost, and again when it is restored.
-	err = cmp.Or(r.nameCluster(ctx, c, s), err)
+	err = cmp.Or(r.publishFingerprint(ctx, c, s), err)
 	message := ""
 	if err == nil && n.ConnectionStatus != "ONLINE" {
-		err = waiting{strings.TrimSpace(n.ConnectionStatus + " " + n.ConnectionReason)}
+		err = waitingError{strings.TrimSpace(n.ConnectionStatus + " " + n.ConnectionReason)}
 	} else {
 		message = n.ConnectionStatus
 	}
-	set(&s.Status.Conditions, s.Generation, v1.Available, err, message)
+	setCondition(&s.Status.Conditions, s.Generation, v1.Available, err, message)
 	if err == nil {
-		s.Status.StorageProviders, s.Status.DeviceLayers = sorted(n.StorageProviders), sorted(n.ResourceLayers)
-		missing := plan.DRBDSupport(n)
-		set(&s.Status.Conditions, s.Generation, "DRBDAvailable", missing, "")
-		err = cmp.Or(r.pools(ctx, c, s, pools), r.labelNode(ctx, node, missing != nil))
+		s.Status.StorageProviders, s.Status.DeviceLayers = sortedStrings(n.StorageProviders), sortedStrings(n.ResourceLayers)
+		drbdErr := plan.CheckDRBDSupport(n)
+		setCondition(&s.Status.Conditions, s.Generation, "DRBDAvailable", drbdErr, "")
+		err = cmp.Or(r.reconcilePools(ctx, c, s, pools), r.labelNode(ctx, node, drbdErr != nil))
 	}
 	if err == nil {
-		s.Status.Usage, err = usage(ctx, c, node.Name)
+		s.Status.Usage, err = storageUsage(ctx, c, node.Name)
 	}
-	set(&s.Status.Conditions, s.Generation, v1.Configured, err, "")
+	setCondition(&s.Status.Conditions, s.Generation, v1.Configured, err, "")
 	return err
 }
 
 // labelNode marks a node without DRBD for the scheduler.
 func (r *Satellite) labelNode(ctx context.Context, node *corev1.Node, noDRBD bool) error {
-	if _, labelled := node.Labels[manifest.NoDRBDLabel]; labelled == noDRBD {
+	if _, labeled := node.Labels[manifest.NoDRBDLabel]; labeled == noDRBD {
 		return nil
 	}
 	next := node.DeepCopy()
@@ -136,12 +137,12 @@ func (r *Satellite) labelNode(ctx context.Context, node *corev1.Node, noDRBD boo
 		metav1.SetMetaDataLabel(&next.ObjectMeta, manifest.NoDRBDLabel, "true")
 	}
 	if err := r.Patch(ctx, next, client.MergeFrom(node)); err != nil {
-		return fmt.Errorf("label node %s: %w", node.Name, err)
+		return fmt.Errorf("cannot label node %s: %w", node.Name, err)
 	}
 	return nil
 }
 
-func sorted[T ~string](in []T) []string {
+func sortedStrings[T ~string](in []T) []string {
 	var out []string
 	for _, s := range in {
 		out = append(out, string(s))
@@ -165,42 +166,41 @@ func (r *Satellite) apply(ctx context.Context, s *v1.LinstorSatellite, node *cor
 	if err != nil {
 		return err
 	}
-	return r.keep(ctx, s, instance, forSatellites(), want)
+	return r.applyIfChanged(ctx, s, instance, satelliteKinds(), want)
 }
 
-// register makes the node known to the controller, at the address of its pod, and gives
-// it its properties.
+// register registers the node with the controller, using the addresses of its pod, and sets its properties.
 func (r *Satellite) register(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, node *corev1.Node) (api.Node, error) {
 	addresses, err := r.addresses(ctx, s)
 	if err != nil {
 		return api.Node{}, err
 	}
-	want, err := plan.Values(s.Spec.Properties, node)
+	want, err := plan.ResolveProps(s.Spec.Properties, node)
 	if err != nil {
 		return api.Node{}, err
 	}
-	for k, v := range plan.Topology(node) {
+	for k, v := range plan.TopologyProps(node) {
 		if _, ok := want[k]; !ok {
 			want[k] = v
 		}
 	}
 	if owner := metav1.GetControllerOf(s); owner != nil && owner.UID != "" {
-		want[owningCluster] = string(owner.UID)
+		want[propClusterUID] = string(owner.UID)
 	}
 	n, err := c.Nodes.Get(ctx, s.Name)
 	if storage.IsNotFound(err) {
-		props, _ := change(nil, want)
+		props, _ := diffProps(nil, want)
 		_, err = c.Nodes.Create(ctx, api.Node{Name: s.Name, Type: "SATELLITE", Props: props, NetInterfaces: addresses})
 		if err == nil {
 			n, err = c.Nodes.Get(ctx, s.Name)
 		}
 	}
 	if err != nil {
-		return n, fmt.Errorf("make node %s known to the controller: %w", s.Name, err)
+		return n, fmt.Errorf("cannot register node %s with the controller: %w", s.Name, err)
 	}
-	if set, remove := change(n.Props, want); len(set)+len(remove) > 0 {
+	if set, remove := diffProps(n.Props, want); len(set)+len(remove) > 0 {
 		if _, err := c.Nodes.Modify(ctx, s.Name, api.NodeModify{OverrideProps: set, DeleteProps: remove}); err != nil {
-			return n, fmt.Errorf("set the properties of node %s: %w", s.Name, err)
+			return n, fmt.Errorf("cannot set the properties of node %s: %w", s.Name, err)
 		}
 	}
 	for _, a := range addresses {
@@ -212,20 +212,20 @@ func (r *Satellite) register(ctx context.Context, c *storage.Client, s *v1.Linst
 			_, err = c.Nodes.ModifyInterface(ctx, s.Name, a.Name, a)
 		}
 		if err != nil {
-			return n, fmt.Errorf("tell the controller the address %s of node %s: %w", a.Address, s.Name, err)
+			return n, fmt.Errorf("cannot set the address %s of node %s: %w", a.Address, s.Name, err)
 		}
 	}
 	return n, nil
 }
 
-// addresses are those of the satellite's pod.
+// addresses returns the network interfaces for the addresses of the satellite's pod.
 func (r *Satellite) addresses(ctx context.Context, s *v1.LinstorSatellite) ([]api.NetInterface, error) {
 	pods := &corev1.PodList{}
 	if err := r.List(ctx, pods, client.InNamespace(r.Namespace), client.MatchingLabels{manifest.NodeLabel: s.Name}); err != nil {
-		return nil, fmt.Errorf("list the satellite's pods: %w", err)
+		return nil, fmt.Errorf("cannot list the satellite's pods: %w", err)
 	}
 	encryption := "PLAIN"
-	if manifest.OwnCertificates(s.Spec.InternalTLS) {
+	if manifest.HasUserCertificates(s.Spec.InternalTLS) {
 		encryption = "SSL"
 	}
 	var out []api.NetInterface
@@ -248,7 +248,7 @@ func (r *Satellite) addresses(ctx context.Context, s *v1.LinstorSatellite) ([]ap
 		}
 	}
 	if len(out) == 0 {
-		return nil, waiting{"the satellite's pod is not running" + waitingCause(pods.Items, labels.Everything()) + "; 'kubectl -n " + r.Namespace + " describe pods -l " + manifest.NodeLabel + "=" + s.Name + "' says why"}
+		return nil, waitingError{"the satellite's pod is not running" + waitingCause(pods.Items, labels.Everything()) + "; run 'kubectl -n " + r.Namespace + " describe pods -l " + manifest.NodeLabel + "=" + s.Name + "' for details"}
 	}
 	return out, nil
 }

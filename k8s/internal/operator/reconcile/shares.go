@@ -27,98 +27,103 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
-// Shares has the volumes served that several nodes use at once, and tells their claims where.
+// Shares runs an NFS server for each shared volume, and reports its state in events on the volume's claim.
 //
-// What serves a volume belongs to its persistent volume and goes with it. That there is one server
-// at a time is seen to by Kubernetes, whose claims for one pod let no second one start, and by DRBD.
+// The server's objects are owned by the persistent volume and are deleted with it. Both Kubernetes and DRBD
+// ensure that only one server runs at a time: the server's ReadWriteOncePod claim prevents a second pod from
+// starting.
 type Shares struct {
 	Common
-	// Live reads from the API itself.
+	// Live is an uncached reader.
 	Live client.Reader
-	// told is what claims were told last, by the names of their volumes.
-	told map[string]told
+	// reported holds the state last reported for each persistent volume.
+	reported map[string]exportState
 }
 
-type told struct {
-	text  string
-	since time.Time // since when the volume is not served; zero if it is
+type exportState struct {
+	text      string
+	downSince time.Time // when the export became unavailable; zero if it is available
 }
 
-// patience is how long a server may take to start before its claim is warned.
-const patience = 20 * time.Second
+// serverStartTimeout is how long a server may take to start before a warning is recorded on its claim.
+const serverStartTimeout = 20 * time.Second
 
-// Shared tells whether a persistent volume is served by NFS.
-func Shared(o client.Object) bool {
+// IsShared reports whether an object is a persistent volume that is exported over NFS.
+func IsShared(o client.Object) bool {
 	pv, ok := o.(*corev1.PersistentVolume)
-	return ok && pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver && pv.Spec.CSI.VolumeAttributes[share.Export] != ""
+	if !ok || pv.Spec.CSI == nil {
+		return false
+	}
+	return pv.Spec.CSI.Driver == handle.Driver && pv.Spec.CSI.VolumeAttributes[share.Export] != ""
 }
 
 // Reconcile runs one pass for a persistent volume.
 func (r *Shares) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	pv := &corev1.PersistentVolume{}
 	err := r.Get(ctx, req.NamespacedName, pv)
-	if err != nil || !Shared(pv) {
-		delete(r.told, req.Name)
+	if err != nil || !IsShared(pv) {
+		delete(r.reported, req.Name)
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 	name := share.Name(handle.Resource(pv.Spec.CSI.VolumeHandle))
 	if pv.DeletionTimestamp != nil || pv.Status.Phase == corev1.VolumeReleased || pv.Status.Phase == corev1.VolumeFailed {
-		// The volume can only be deleted when its server has let go of it.
+		// The volume can be deleted only after its server has released it.
 		err := r.Delete(ctx, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: r.Namespace}}, client.PropagationPolicy(metav1.DeletePropagationForeground))
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
-	if err := r.serve(ctx, pv, name); err != nil {
-		r.tell(ctx, pv, corev1.EventTypeWarning, "the volume is not served by NFS: "+err.Error())
+	if err := r.applyServer(ctx, pv, name); err != nil {
+		r.recordClaimEvent(ctx, pv, corev1.EventTypeWarning, "the volume is not exported over NFS: "+err.Error())
 		return ctrl.Result{}, err
 	}
-	return r.report(ctx, pv, name)
+	return r.reportStatus(ctx, pv, name)
 }
 
-// serve makes what serves a volume.
-func (r *Shares) serve(ctx context.Context, pv *corev1.PersistentVolume, name string) error {
-	c, err := r.active(ctx)
+// applyServer applies the objects that export a volume.
+func (r *Shares) applyServer(ctx context.Context, pv *corev1.PersistentVolume, name string) error {
+	c, err := r.activeCluster(ctx)
 	if c == nil {
-		return cmp.Or(err, errors.New("there is no LinstorCluster, which says how to serve it"))
+		return cmp.Or(err, errors.New("there is no LinstorCluster that configures the NFS server"))
 	}
-	all, err := r.objects(ctx, c)
+	all, err := r.renderCluster(ctx, c)
 	if err != nil {
 		return err
 	}
-	_, server := manifest.TakeServer(all)
+	_, server := manifest.SplitNFSTemplate(all)
 	if server == nil {
 		return fmt.Errorf("nfsServer is disabled in LinstorCluster %s; enable it there", c.Name)
 	}
-	where, err := r.where(ctx, c, pv, name)
+	nodeAffinity, err := r.serverAffinity(ctx, c, pv, name)
 	if err != nil {
 		return err
 	}
-	wanted, err := manifest.Share(server, pv, where)
+	desired, err := manifest.Share(server, pv, nodeAffinity)
 	if err != nil {
-		return fmt.Errorf("make its server from the template: %w", err)
+		return fmt.Errorf("cannot render the NFS server from its template: %w", err)
 	}
-	for _, u := range wanted {
+	for _, u := range desired {
 		if err := controllerutil.SetControllerReference(pv, u, r.Scheme()); err != nil {
 			return fmt.Errorf("%s %s: %w", u.GetKind(), u.GetName(), err)
 		}
-		if err := r.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), client.FieldOwner(manager), client.ForceOwnership); err != nil {
-			return fmt.Errorf("apply %s %s: %w", u.GetKind(), u.GetName(), err)
+		if err := r.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), client.FieldOwner(fieldManager), client.ForceOwnership); err != nil {
+			return fmt.Errorf("cannot apply %s %s: %w", u.GetKind(), u.GetName(), err)
 		}
 	}
 	return nil
 }
 
-// where gives the nodes that reach the volume's data. That of an existing persistent volume cannot be
-// changed; the affinity controller replaces it.
-func (r *Shares) where(ctx context.Context, c *v1.LinstorCluster, pv *corev1.PersistentVolume, name string) (*corev1.VolumeNodeAffinity, error) {
+// serverAffinity returns the node affinity for the server's persistent volume: the nodes that can reach the
+// data. The affinity of an existing persistent volume is immutable and is returned unchanged; the affinity
+// controller replaces that volume if necessary.
+func (r *Shares) serverAffinity(ctx context.Context, c *v1.LinstorCluster, pv *corev1.PersistentVolume, name string) (*corev1.VolumeNodeAffinity, error) {
 	have := &corev1.PersistentVolume{}
 	err := r.Get(ctx, client.ObjectKey{Name: name}, have)
 	if err == nil {
 		return have.Spec.NodeAffinity, nil
 	}
 	if !apierrors.IsNotFound(err) {
-		return nil, fmt.Errorf("look for persistent volume %s: %w", name, err)
+		return nil, fmt.Errorf("cannot get persistent volume %s: %w", name, err)
 	}
-	s, err := r.connect(ctx, plan.Reference(c))
+	s, err := r.connect(ctx, plan.ClusterRef(c))
 	if err != nil {
 		return nil, err
 	}
@@ -126,68 +131,68 @@ func (r *Shares) where(ctx context.Context, c *v1.LinstorCluster, pv *corev1.Per
 	resource := handle.Resource(pv.Spec.CSI.VolumeHandle)
 	replicas, err := s.Resources.List(ctx, resource)
 	if err != nil {
-		return nil, fmt.Errorf("look for the replicas of volume %s: %w", resource, err)
+		return nil, fmt.Errorf("cannot list the replicas of volume %s: %w", resource, err)
 	}
 	nodes, err := s.Nodes.List(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("list the storage nodes: %w", err)
+		return nil, fmt.Errorf("cannot list the storage nodes: %w", err)
 	}
-	var at []access.Segments
+	var segments []access.Segments
 	for _, n := range nodes {
 		for _, i := range replicas {
 			if strings.EqualFold(i.NodeName, n.Name) && topology.HasDisk(i) {
-				at = append(at, topology.Of(n, "Aux/topology", nil))
+				segments = append(segments, topology.Of(n, "Aux/topology", nil))
 			}
 		}
 	}
 	policy, err := access.Parse(pv.Spec.CSI.VolumeAttributes[affinity.PolicyAttribute])
 	if err != nil {
-		policy = access.Anywhere() // volumes of other drivers do not all say it
+		policy = access.Anywhere() // not all volumes of other drivers specify a policy
 	}
-	return affinity.Desired(policy, at), nil
+	return affinity.Desired(policy, segments), nil
 }
 
-// report tells the claim where its volume is served, or why not.
-func (r *Shares) report(ctx context.Context, pv *corev1.PersistentVolume, name string) (ctrl.Result, error) {
+// reportStatus records on the claim which node exports its volume, or why the volume is not exported.
+func (r *Shares) reportStatus(ctx context.Context, pv *corev1.PersistentVolume, name string) (ctrl.Result, error) {
 	pods := &corev1.PodList{}
 	if err := r.Live.List(ctx, pods, client.InNamespace(r.Namespace), client.MatchingLabels{manifest.ShareLabel: name}); err != nil {
-		return ctrl.Result{}, fmt.Errorf("look for the server of volume %s: %w", pv.Name, err)
+		return ctrl.Result{}, fmt.Errorf("cannot list the server pods of volume %s: %w", pv.Name, err)
 	}
-	node, why := plan.Served(pods.Items)
+	node, reason := plan.NFSServerNode(pods.Items)
 	if node != "" {
-		r.tell(ctx, pv, corev1.EventTypeNormal, "the volume is served by NFS on node "+node)
-		return ctrl.Result{}, nil // a change of its Deployment brings the next pass
+		r.recordClaimEvent(ctx, pv, corev1.EventTypeNormal, "the volume is exported over NFS on node "+node)
+		return ctrl.Result{}, nil // a change of its Deployment triggers the next pass
 	}
-	last := r.told[pv.Name]
-	if last.since.IsZero() {
-		r.note(pv.Name, told{text: last.text, since: time.Now()})
-	} else if time.Since(last.since) > patience {
-		r.tell(ctx, pv, corev1.EventTypeWarning, "the volume is not served by NFS: "+why)
+	last := r.reported[pv.Name]
+	if last.downSince.IsZero() {
+		r.setReported(pv.Name, exportState{text: last.text, downSince: time.Now()})
+	} else if time.Since(last.downSince) > serverStartTimeout {
+		r.recordClaimEvent(ctx, pv, corev1.EventTypeWarning, "the volume is not exported over NFS: "+reason)
 	}
-	return ctrl.Result{RequeueAfter: soon}, nil
+	return ctrl.Result{RequeueAfter: pollInterval}, nil
 }
 
-func (r *Shares) note(volume string, t told) {
-	if r.told == nil {
-		r.told = map[string]told{}
+func (r *Shares) setReported(volume string, t exportState) {
+	if r.reported == nil {
+		r.reported = map[string]exportState{}
 	}
-	r.told[volume] = t
+	r.reported[volume] = t
 }
 
-// tell writes an event about the claim unless it was the last one.
-func (r *Shares) tell(ctx context.Context, pv *corev1.PersistentVolume, kind, text string) {
-	last, ref := r.told[pv.Name], pv.Spec.ClaimRef
-	next, reason := told{text: text}, "VolumeServed"
-	if kind == corev1.EventTypeWarning {
-		next.since, reason = last.since, "VolumeNotServed"
+// recordClaimEvent records an event on the claim unless it would repeat the previous event.
+func (r *Shares) recordClaimEvent(ctx context.Context, pv *corev1.PersistentVolume, eventType, text string) {
+	last, ref := r.reported[pv.Name], pv.Spec.ClaimRef
+	next, reason := exportState{text: text}, "VolumeExported"
+	if eventType == corev1.EventTypeWarning {
+		next.downSince, reason = last.downSince, "VolumeNotExported"
 	}
-	r.note(pv.Name, next)
+	r.setReported(pv.Name, next)
 	if ref == nil || last.text == text {
 		return
 	}
-	err := kube.RecordEvent(ctx, r.Client, kube.Event{Component: "holdfast-operator", Type: kind, Reason: reason, Message: text,
+	err := kube.RecordEvent(ctx, r.Client, kube.Event{Component: "holdfast-operator", Type: eventType, Reason: reason, Message: text,
 		Object: corev1.ObjectReference{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: ref.Namespace, Name: ref.Name, UID: ref.UID}})
 	if err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "an event is missing")
+		ctrl.LoggerFrom(ctx).Error(err, "failed to record an event")
 	}
 }

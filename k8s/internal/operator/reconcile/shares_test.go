@@ -33,17 +33,17 @@ spec:
 status: {phase: Bound}
 `
 
-// TestSharedVolume: a volume gets a server of its own, as the cluster's settings say, its claim hears
-// where it is, and the server goes before the volume.
+// TestSharedVolume checks that a volume gets its own server with the cluster's settings, that its claim gets
+// an event with the server's node, and that the server is deleted before the volume.
 func TestSharedVolume(t *testing.T) {
-	b := start(t, "n1")
-	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {disk: fast}, nfsServer: {podTemplate: {spec: {containers: [{name: nfs-server, env: [{name: A, value: mine}]}]}}}}}`))
+	b := newFixture(t, "n1")
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {disk: fast}, nfsServer: {podTemplate: {spec: {containers: [{name: nfs-server, env: [{name: A, value: mine}]}]}}}}}`))
 	b.create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: tokenSecret, Namespace: ns}})
 	if _, err := b.storage.ResourceDefinitions.Create(t.Context(), api.ResourceDefinitionCreate{ResourceDefinition: &api.ResourceDefinition{Name: "pvc-1"}}); err != nil {
 		t.Fatal(err)
 	}
-	b.create(object[corev1.PersistentVolume](t, sharedVolume))
-	b.create(object[corev1.PersistentVolume](t, `{metadata: {name: other}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: other}}}`))
+	b.create(parseYAML[corev1.PersistentVolume](t, sharedVolume))
+	b.create(parseYAML[corev1.PersistentVolume](t, `{metadata: {name: other}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: other}}}`))
 	r := &Shares{Common: b.Common, Live: b.Client}
 	pass := func() {
 		t.Helper()
@@ -58,7 +58,7 @@ func TestSharedVolume(t *testing.T) {
 	all := ""
 	for _, o := range []client.Object{&appsv1.Deployment{}, &corev1.Service{}, &corev1.PersistentVolumeClaim{}, &corev1.PersistentVolume{}} {
 		key := server
-		if _, global := o.(*corev1.PersistentVolume); global {
+		if _, clusterScoped := o.(*corev1.PersistentVolume); clusterScoped {
 			key.Namespace = ""
 		}
 		if err := b.Get(t.Context(), key, o); err != nil {
@@ -69,21 +69,21 @@ func TestSharedVolume(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !strings.Contains(string(text), "uid: one") {
-			t.Errorf("this does not go with the volume:\n%s", text)
+			t.Errorf("object is not owned by the volume:\n%s", text)
 		}
 		all += string(text)
 	}
 	for _, want := range []string{"--volume=pvc-1", "--squash=root_squash", "disk: fast", "value: mine", "mountPath: /srv/exports/pvc-1", "type: Recreate",
 		"volumeHandle: pvc-1/nfs", "- ReadWriteOncePod", "mount-options: noatime", "fsType: xfs", "storage: 1Gi", "port: 12049", manifest.NoDRBDLabel} {
 		if !strings.Contains(all, want) {
-			t.Errorf("%q is missing in\n%s", want, all)
+			t.Errorf("%q is missing from\n%s", want, all)
 		}
 	}
 	if strings.Contains(all, "nfs-export") {
-		t.Errorf("the server's volume is taken for a client's:\n%s", all)
+		t.Errorf("the server's volume has the export attribute of a client volume:\n%s", all)
 	}
 
-	pod := object[corev1.Pod](t, `{metadata: {name: p, namespace: piraeus-datastore, labels: {`+manifest.ShareLabel+`: nfs-pvc-1}}, spec: {nodeName: n1}, status: {conditions: [{type: Ready, status: "True"}]}}`)
+	pod := parseYAML[corev1.Pod](t, `{metadata: {name: p, namespace: piraeus-datastore, labels: {`+manifest.ShareLabel+`: nfs-pvc-1}}, spec: {nodeName: n1}, status: {conditions: [{type: Ready, status: "True"}]}}`)
 	b.create(pod)
 	pass()
 	pass()
@@ -91,8 +91,8 @@ func TestSharedVolume(t *testing.T) {
 	if err := b.List(t.Context(), events, client.InNamespace("shop")); err != nil {
 		t.Fatal(err)
 	}
-	if len(events.Items) != 1 || events.Items[0].Message != "the volume is served by NFS on node n1" || events.Items[0].InvolvedObject.Name != "pictures" {
-		t.Errorf("the claim hears %v", events.Items)
+	if len(events.Items) != 1 || events.Items[0].Message != "the volume is exported over NFS on node n1" || events.Items[0].InvolvedObject.Name != "pictures" {
+		t.Errorf("unexpected events on the claim: %v", events.Items)
 	}
 
 	pv := &corev1.PersistentVolume{}
@@ -103,6 +103,6 @@ func TestSharedVolume(t *testing.T) {
 	}
 	pass()
 	if err := b.Get(t.Context(), server, &appsv1.Deployment{}); !apierrors.IsNotFound(err) {
-		t.Errorf("nobody claims the volume any more, and its server is there: %v", err)
+		t.Errorf("the server of a released volume still exists: %v", err)
 	}
 }

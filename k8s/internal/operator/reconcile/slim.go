@@ -9,17 +9,17 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
 )
 
-// OwnPods selects the pods that the reconcilers look at.
-func OwnPods() labels.Selector {
-	has, err := labels.NewRequirement("app.kubernetes.io/component", selection.Exists, nil)
+// ComponentPods returns a selector for the pods that the reconcilers read.
+func ComponentPods() labels.Selector {
+	requirement, err := labels.NewRequirement("app.kubernetes.io/component", selection.Exists, nil)
 	if err != nil {
-		return labels.Nothing() // the label is a valid one
+		return labels.Nothing() // unreachable: the label key is valid
 	}
-	return labels.NewSelector().Add(*has)
+	return labels.NewSelector().Add(*requirement)
 }
 
-// SlimNode leaves out of a node, before it is kept in memory, what no reconciler reads: the
-// list of its images is the largest part.
+// SlimNode is a cache transform that drops the fields of a node that no reconciler reads. The list of images
+// is the largest of them.
 func SlimNode(o any) (any, error) {
 	if n, ok := o.(*corev1.Node); ok {
 		n.ManagedFields, n.Status = nil, corev1.NodeStatus{Addresses: n.Status.Addresses, NodeInfo: corev1.NodeSystemInfo{OSImage: n.Status.NodeInfo.OSImage}}
@@ -27,7 +27,8 @@ func SlimNode(o any) (any, error) {
 	return o, nil
 }
 
-// SlimVolume does the same for persistent volumes: nothing is read of those of other drivers.
+// SlimVolume is the cache transform for persistent volumes. It drops the entire spec of other drivers'
+// volumes.
 func SlimVolume(o any) (any, error) {
 	if v, ok := o.(*corev1.PersistentVolume); ok {
 		v.ManagedFields, v.Annotations = nil, nil
@@ -38,7 +39,8 @@ func SlimVolume(o any) (any, error) {
 	return o, nil
 }
 
-// SlimPod does the same for pods, of which only phase, addresses and the states of containers are read.
+// SlimPod is the cache transform for pods. The reconcilers read only their phase, addresses and container
+// states.
 func SlimPod(o any) (any, error) {
 	if p, ok := o.(*corev1.Pod); ok {
 		p.ObjectMeta = metav1.ObjectMeta{Name: p.Name, Namespace: p.Namespace, UID: p.UID, ResourceVersion: p.ResourceVersion, Labels: p.Labels, DeletionTimestamp: p.DeletionTimestamp}

@@ -20,47 +20,47 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
-// lastApplied is the property that lists the properties which the operator has set, so
-// that it removes these, and only these, when they are no longer wanted.
-const lastApplied = "Aux/piraeus.io/last-applied"
+// propLastApplied lists the properties that the operator has set, so that it removes only these when they are
+// no longer desired.
+const propLastApplied = "Aux/piraeus.io/last-applied"
 
-// change is what turns properties into the wanted ones.
-func change(have, want map[string]string) (override map[string]string, remove []string) {
+// diffProps returns the changes that turn the properties have into want.
+func diffProps(have, want map[string]string) (override map[string]string, remove []string) {
 	override = map[string]string{}
 	for k, v := range want {
 		if old, ok := have[k]; !ok || old != v {
 			override[k] = v
 		}
 	}
-	var mine []string
-	// What cannot be read was not written by us, and then nothing is removed.
-	_ = json.Unmarshal([]byte(have[lastApplied]), &mine)
-	for _, k := range mine {
+	var appliedKeys []string
+	// A value that cannot be parsed was not written by the operator, so no property is removed.
+	_ = json.Unmarshal([]byte(have[propLastApplied]), &appliedKeys)
+	for _, k := range appliedKeys {
 		if _, ok := want[k]; !ok && have[k] != "" {
 			remove = append(remove, k)
 		}
 	}
-	now, err := json.Marshal(slices.Sorted(maps.Keys(want)))
-	if err == nil && have[lastApplied] != string(now) {
-		override[lastApplied] = string(now)
+	encoded, err := json.Marshal(slices.Sorted(maps.Keys(want)))
+	if err == nil && have[propLastApplied] != string(encoded) {
+		override[propLastApplied] = string(encoded)
 	}
 	return override, remove
 }
 
-// defaults are the controller's properties that suit Kubernetes: pods move by themselves,
-// and a node that has lost its quorum must let go.
-func defaults() map[string]string {
+// defaultControllerProps returns the controller properties that suit Kubernetes, where pods are rescheduled
+// automatically and a node that has lost quorum must release its volumes.
+func defaultControllerProps() map[string]string {
 	return map[string]string{
 		"DrbdOptions/Net/rr-conflict": "retry-connect", "DrbdOptions/Resource/on-suspended-primary-outdated": "force-secondary",
 		"DrbdOptions/Resource/on-no-data-accessible": "suspend-io", "DrbdOptions/auto-quorum": "suspend-io", "DrbdOptions/AutoEvictAllowEviction": "false",
 	}
 }
 
-// configure gives the controller the cluster's settings and reads its state.
+// configure applies the cluster's settings to the controller and reads its state.
 func (r *Cluster) configure(ctx context.Context, c *v1.LinstorCluster) error {
-	s, err := r.connect(ctx, plan.Reference(c))
+	s, err := r.connect(ctx, plan.ClusterRef(c))
 	if err != nil {
-		set(&c.Status.Conditions, c.Generation, v1.Available, err, "")
+		setCondition(&c.Status.Conditions, c.Generation, v1.Available, err, "")
 		return err
 	}
 	defer s.Close()
@@ -70,17 +70,17 @@ func (r *Cluster) configure(ctx context.Context, c *v1.LinstorCluster) error {
 		nodes, err = s.Nodes.List(ctx)
 	}
 	if err != nil {
-		err = waiting{"the controller cannot be reached: " + explained(err)}
-		set(&c.Status.Conditions, c.Generation, v1.Available, errors.Join(err, r.componentsReady(ctx, nil, c)), "")
-		set(&c.Status.Conditions, c.Generation, v1.Configured, err, "")
+		err = waitingError{"the controller cannot be reached: " + describeError(err)}
+		setCondition(&c.Status.Conditions, c.Generation, v1.Available, errors.Join(err, r.checkComponentsReady(ctx, nil, c)), "")
+		setCondition(&c.Status.Conditions, c.Generation, v1.Configured, err, "")
 		return err
 	}
 	c.Status.Version = version.Version
 	countSatellites(c, nodes)
-	ready, configured := r.componentsReady(ctx, nodes, c), r.settings(ctx, s, c, nodes)
-	set(&c.Status.Conditions, c.Generation, v1.Available, ready, "")
-	set(&c.Status.Conditions, c.Generation, v1.Configured, configured, "")
-	return cmp.Or(configured, ready)
+	readyErr, configureErr := r.checkComponentsReady(ctx, nodes, c), r.applySettings(ctx, s, c, nodes)
+	setCondition(&c.Status.Conditions, c.Generation, v1.Available, readyErr, "")
+	setCondition(&c.Status.Conditions, c.Generation, v1.Configured, configureErr, "")
+	return cmp.Or(configureErr, readyErr)
 }
 
 func countSatellites(c *v1.LinstorCluster, nodes []api.Node) {
@@ -93,62 +93,62 @@ func countSatellites(c *v1.LinstorCluster, nodes []api.Node) {
 	c.Status.Satellites = fmt.Sprintf("%d/%d", c.Status.RunningSatellites, c.Status.ScheduledSatellites)
 }
 
-func (r *Cluster) settings(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, nodes []api.Node) error {
-	// The tokens come first: the pods on the nodes wait for theirs.
-	if err := r.componentTokens(ctx, s, c); err != nil {
+func (r *Cluster) applySettings(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, nodes []api.Node) error {
+	// Create the tokens first, because the pods on the nodes are waiting for them.
+	if err := r.ensureComponentTokens(ctx, s, c); err != nil {
 		return err
 	}
-	want := defaults()
+	want := defaultControllerProps()
 	for _, p := range c.Spec.Properties {
 		want[p.Name] = p.Value
 	}
 	have, err := s.Controller.Properties(ctx)
 	if err != nil {
-		return fmt.Errorf("read the controller's properties: %w", err)
+		return fmt.Errorf("cannot read the controller's properties: %w", err)
 	}
-	if set, remove := change(have, want); len(set)+len(remove) > 0 {
+	if set, remove := diffProps(have, want); len(set)+len(remove) > 0 {
 		if _, err := s.Controller.Modify(ctx, api.ControllerPropsModify{OverrideProps: set, DeleteProps: remove}); err != nil {
-			return fmt.Errorf("set the controller's properties: %w", err)
+			return fmt.Errorf("cannot set the controller's properties: %w", err)
 		}
 	}
-	c.Status.Usage, err = usage(ctx, s, "")
-	return errors.Join(err, r.passphrase(ctx, s, c), r.replaceGone(ctx, s, c, nodes), r.checkClasses(ctx, s, c, nodes), r.checkVolumes(ctx, s, c))
+	c.Status.Usage, err = storageUsage(ctx, s, "")
+	return errors.Join(err, r.ensurePassphrase(ctx, s, c), r.evictDeletedNodes(ctx, s, c, nodes), r.checkClasses(ctx, s, c, nodes), r.checkVolumes(ctx, s, c))
 }
 
-// checkClasses writes the condition that tells of storage classes with wrong parameters or pools.
+// checkClasses sets the condition that reports storage classes with invalid parameters or pools.
 func (r *Cluster) checkClasses(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, nodes []api.Node) error {
 	classes := &storagev1.StorageClassList{}
 	if err := r.List(ctx, classes); err != nil {
-		return fmt.Errorf("list the storage classes: %w", err)
+		return fmt.Errorf("cannot list the storage classes: %w", err)
 	}
 	pools, err := s.StoragePools.View(ctx, storage.Cached())
 	if err != nil {
-		return fmt.Errorf("list the storage pools: %w", err)
+		return fmt.Errorf("cannot list the storage pools: %w", err)
 	}
-	set(&c.Status.Conditions, c.Generation, "StorageClassesUsable", plan.StorageClasses(classes.Items, nodes, pools), "")
+	setCondition(&c.Status.Conditions, c.Generation, "StorageClassesUsable", plan.CheckStorageClasses(classes.Items, nodes, pools), "")
 	return nil
 }
 
-// checkVolumes writes the condition that names persistent volumes which the controller does not know.
+// checkVolumes sets the condition that reports persistent volumes which the controller does not know.
 func (r *Cluster) checkVolumes(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
-	// The volumes are listed first: a definition exists before its persistent volume.
+	// List the volumes first, because a resource definition is created before its persistent volume.
 	volumes := &corev1.PersistentVolumeList{}
 	if err := r.List(ctx, volumes, client.UnsafeDisableDeepCopy); err != nil {
-		return fmt.Errorf("list the persistent volumes: %w", err)
+		return fmt.Errorf("cannot list the persistent volumes: %w", err)
 	}
 	definitions, err := s.ResourceDefinitions.List(ctx)
 	if err != nil {
-		return fmt.Errorf("list the resource definitions: %w", err)
+		return fmt.Errorf("cannot list the resource definitions: %w", err)
 	}
-	set(&c.Status.Conditions, c.Generation, "VolumesKnown", plan.UnknownVolumes(volumes.Items, definitions), "")
+	setCondition(&c.Status.Conditions, c.Generation, "VolumesKnown", plan.CheckVolumesKnown(volumes.Items, definitions), "")
 	return nil
 }
 
-// passphrase sets the master passphrase if there is none yet, and fails while the controller is locked.
-func (r *Cluster) passphrase(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
+// ensurePassphrase sets the master passphrase if there is none yet. It fails while the controller is locked.
+func (r *Cluster) ensurePassphrase(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
 	st, err := s.Encryption.Status(ctx)
 	if err != nil {
-		return fmt.Errorf("ask for the state of the encryption: %w", err)
+		return fmt.Errorf("cannot get the encryption status: %w", err)
 	}
 	if strings.EqualFold(st.Status, "locked") {
 		return errors.New("the controller does not have the master passphrase, so encrypted volumes and remotes are locked; " +
@@ -159,27 +159,27 @@ func (r *Cluster) passphrase(ctx context.Context, s *storage.Client, c *v1.Linst
 	}
 	secret := &corev1.Secret{}
 	if err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: c.Spec.LinstorPassphraseSecret}, secret); err != nil {
-		return fmt.Errorf("read linstorPassphraseSecret: %w", err)
+		return fmt.Errorf("cannot read linstorPassphraseSecret: %w", err)
 	}
-	word := string(secret.Data["MASTER_PASSPHRASE"])
-	if word == "" {
+	passphrase := string(secret.Data["MASTER_PASSPHRASE"])
+	if passphrase == "" {
 		return fmt.Errorf("secret %s has no key MASTER_PASSPHRASE", secret.Name)
 	}
-	if _, err := s.Encryption.Create(ctx, word); err != nil {
-		return fmt.Errorf("set the master passphrase: %w", err)
+	if _, err := s.Encryption.Create(ctx, passphrase); err != nil {
+		return fmt.Errorf("cannot set the master passphrase: %w", err)
 	}
 	return nil
 }
 
-// usage sums up the storage of a node, or of all.
-func usage(ctx context.Context, s *storage.Client, node string) (v1.Usage, error) {
-	var only []storage.Option
+// storageUsage sums up the storage of a node, or of all nodes if node is empty.
+func storageUsage(ctx context.Context, s *storage.Client, node string) (v1.Usage, error) {
+	var filters []storage.Option
 	if node != "" {
-		only = []storage.Option{storage.Filter("nodes", node)}
+		filters = []storage.Option{storage.Filter("nodes", node)}
 	}
-	pools, err := s.StoragePools.View(ctx, append(only, storage.Cached())...)
+	pools, err := s.StoragePools.View(ctx, append(filters, storage.Cached())...)
 	if err != nil {
-		return v1.Usage{}, fmt.Errorf("list the storage pools: %w", err)
+		return v1.Usage{}, fmt.Errorf("cannot list the storage pools: %w", err)
 	}
 	var out v1.Usage
 	for _, p := range pools {
@@ -190,9 +190,9 @@ func usage(ctx context.Context, s *storage.Client, node string) (v1.Usage, error
 	}
 	const gib = 1 << 30
 	out.Capacity = fmt.Sprintf("%d/%dGiB", (out.AvailableCapacityBytes-out.FreeCapacityBytes)/gib, out.AvailableCapacityBytes/gib)
-	resources, err := s.Resources.View(ctx, only...)
+	resources, err := s.Resources.View(ctx, filters...)
 	if err != nil {
-		return v1.Usage{}, fmt.Errorf("list the volumes: %w", err)
+		return v1.Usage{}, fmt.Errorf("cannot list the volumes: %w", err)
 	}
 	seen := map[string]bool{}
 	for _, r := range resources {
@@ -200,10 +200,10 @@ func usage(ctx context.Context, s *storage.Client, node string) (v1.Usage, error
 			seen[fmt.Sprint(r.Name, "/", v.VolumeNumber)] = true
 		}
 	}
-	snaps, err := s.Snapshots.View(ctx, only...)
+	snaps, err := s.Snapshots.View(ctx, filters...)
 	if err != nil {
-		return v1.Usage{}, fmt.Errorf("list the snapshots: %w", err)
+		return v1.Usage{}, fmt.Errorf("cannot list the snapshots: %w", err)
 	}
-	out.NumberOfVolumes, out.NumberOfSnapshots = int32(len(seen)), int32(len(snaps)) //nolint:gosec // far below
+	out.NumberOfVolumes, out.NumberOfSnapshots = int32(len(seen)), int32(len(snaps)) //nolint:gosec // the counts fit in an int32
 	return out, nil
 }

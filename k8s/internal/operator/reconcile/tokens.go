@@ -24,19 +24,20 @@ import (
 const (
 	monitoringSecret = "linstor-monitoring-token"
 	poolsSecret      = "linstor-pools-token"
-	// tokenCheckInterval limits the requests for secrets, which are not cached, when passes follow each other quickly.
+	// tokenCheckInterval limits the requests for secrets, which are not cached, when passes follow each other
+	// quickly.
 	tokenCheckInterval = 45 * time.Second
 )
 
 // componentToken describes a token that the operator keeps in a secret.
-type componentToken struct{ secret, role, user string }
+type componentToken struct{ secret, role, description string }
 
-// componentTokens gives each component a token with the lowest role that its job needs.
-func (r *Cluster) componentTokens(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
+// ensureComponentTokens provides each component with a token that has the least privileged role it needs.
+func (r *Cluster) ensureComponentTokens(ctx context.Context, s *storage.Client, c *v1.LinstorCluster) error {
 	if time.Since(r.tokensChecked) < tokenCheckInterval {
 		return nil
 	}
-	wanted := []componentToken{
+	tokens := []componentToken{
 		{manifest.NodeTokenSecret, "reader", "operator: CSI node plugins, HA agents and scheduler"},
 		{manifest.ProvisionerTokenSecret, "provisioner", "operator: CSI controller"},
 		{poolsSecret, "pool-creator", "operator: storage pools from LVM tags"},
@@ -44,10 +45,10 @@ func (r *Cluster) componentTokens(ctx context.Context, s *storage.Client, c *v1.
 	}
 	monitored, err := r.hasKind("monitoring.coreos.com", "ServiceMonitor")
 	if monitored && c.Spec.ExternalController == nil {
-		wanted = append(wanted, componentToken{monitoringSecret, "reader", "operator: Prometheus"})
+		tokens = append(tokens, componentToken{monitoringSecret, "reader", "operator: Prometheus"})
 	}
-	for _, t := range wanted {
-		err = cmp.Or(err, r.keepToken(ctx, s, c, t))
+	for _, t := range tokens {
+		err = cmp.Or(err, r.ensureToken(ctx, s, c, t))
 	}
 	if err == nil {
 		r.tokensChecked = time.Now()
@@ -55,16 +56,16 @@ func (r *Cluster) componentTokens(ctx context.Context, s *storage.Client, c *v1.
 	return err
 }
 
-// keepToken stores a new token in a secret, unless that has one which the controller accepts. A
-// token stops working when it is revoked, or when the database is replaced.
-func (r *Cluster) keepToken(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, t componentToken) error {
+// ensureToken stores a new token in a secret, unless the secret holds a token that the controller accepts. A
+// token stops working when it is revoked or when the database is replaced.
+func (r *Cluster) ensureToken(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, t componentToken) error {
 	name := t.secret
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: name}}
 	if err := r.Get(ctx, client.ObjectKeyFromObject(secret), secret); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("read the secret %s: %w", name, err)
+		return fmt.Errorf("cannot read the secret %s: %w", name, err)
 	}
 	if token := string(secret.Data["token"]); token != "" {
-		if rejected, err := r.rejects(ctx, c, token); !rejected {
+		if rejected, err := r.isTokenRejected(ctx, c, token); !rejected {
 			return err
 		}
 	}
@@ -76,13 +77,13 @@ func (r *Cluster) keepToken(ctx context.Context, s *storage.Client, c *v1.Linsto
 		})
 		return err
 	}
-	// A token that cannot be stored would be created again in every pass.
+	// Check with a dry run first, because a token that cannot be stored would be created again in every pass.
 	if err := store(client.NewDryRunClient(r.Client), "trial"); err != nil {
-		return fmt.Errorf("write the secret %s: %w", name, err)
+		return fmt.Errorf("cannot write the secret %s: %w", name, err)
 	}
 	token, err := r.newToken(ctx, s, c, t)
 	if err != nil {
-		return fmt.Errorf("create a token with the role %s, or put one into the secret %s: %w", t.role, name, err)
+		return fmt.Errorf("cannot create a token with the role %s, or put one into the secret %s: %w", t.role, name, err)
 	}
 	if err := store(r.Client, token); err != nil || c.Spec.ExternalController != nil {
 		return err // other clusters may have tokens with the same description
@@ -90,52 +91,52 @@ func (r *Cluster) keepToken(ctx context.Context, s *storage.Client, c *v1.Linsto
 	return revokeReplaced(ctx, s, t)
 }
 
-// revokeReplaced revokes all tokens of a component but the newest.
+// revokeReplaced revokes all tokens of a component except the newest.
 func revokeReplaced(ctx context.Context, s *storage.Client, t componentToken) error {
 	all, err := s.Controller.Tokens(ctx)
 	var ids []int64
 	for _, have := range all.List {
-		if have.Description == t.user && have.DeletedAt == "" {
+		if have.Description == t.description && have.DeletedAt == "" {
 			ids = append(ids, have.ID)
 		}
 	}
 	slices.Sort(ids)
 	for _, id := range ids[:max(0, len(ids)-1)] {
-		_, failed := s.Controller.DeleteToken(ctx, id)
-		err = errors.Join(err, failed)
+		_, deleteErr := s.Controller.DeleteToken(ctx, id)
+		err = errors.Join(err, deleteErr)
 	}
 	if err != nil {
-		return fmt.Errorf("revoke the former token of the secret %s: %w", t.secret, err)
+		return fmt.Errorf("cannot revoke the previous token of secret %s: %w", t.secret, err)
 	}
 	return nil
 }
 
-// newToken creates a token. If an external controller refuses that, because it is older or the operator is
-// not its administrator, the component gets the token that the user has given to the operator.
+// newToken creates a token. An external controller may refuse, because it is too old or the operator is not
+// an administrator. The component then gets the token that the user provided to the operator.
 func (r *Cluster) newToken(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, t componentToken) (string, error) {
-	made, err := s.Controller.CreateToken(ctx, api.CreateAuthToken{Description: t.user, Role: t.role})
+	created, err := s.Controller.CreateToken(ctx, api.CreateAuthToken{Description: t.description, Role: t.role})
 	if err == nil {
-		return made.Ref("token"), nil
+		return created.Ref("token"), nil
 	}
 	if _, refused := errors.AsType[*storage.APIError](err); !refused || c.Spec.ExternalController == nil {
 		return "", err
 	}
-	err = r.event(ctx, c, corev1.EventTypeWarning, "TokenShared", fmt.Sprintf(
-		"the external controller created no token (%v), so the secret %s gets the token of %s; replace it with a token that has the role %s", err, t.secret, tokenSecret, t.role))
+	err = r.recordEvent(ctx, c, corev1.EventTypeWarning, "TokenShared", fmt.Sprintf(
+		"the external controller did not create a token (%v), so the secret %s gets the token of %s; replace it with a token that has the role %s", err, t.secret, tokenSecret, t.role))
 	if err != nil {
 		return "", err
 	}
-	return r.ownToken(ctx)
+	return r.adminToken(ctx)
 }
 
-func (r *Cluster) rejects(ctx context.Context, c *v1.LinstorCluster, token string) (bool, error) {
-	// A certificate would hide an invalid token, but an external controller may require it.
-	s, err := r.connectWith(ctx, plan.Reference(c), token, c.Spec.ExternalController != nil)
+func (r *Cluster) isTokenRejected(ctx context.Context, c *v1.LinstorCluster, token string) (bool, error) {
+	// A client certificate would mask an invalid token, but an external controller may require one.
+	s, err := r.connectWith(ctx, plan.ClusterRef(c), token, c.Spec.ExternalController != nil)
 	if err != nil {
 		return false, err
 	}
 	defer s.Close()
 	_, err = s.Controller.Properties(ctx)
-	refusal, ok := errors.AsType[*storage.APIError](err)
-	return ok && refusal.Status == http.StatusUnauthorized, err
+	apiErr, ok := errors.AsType[*storage.APIError](err)
+	return ok && apiErr.Status == http.StatusUnauthorized, err
 }

@@ -20,17 +20,18 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/plan"
 )
 
-// rollout is what Deployments and DaemonSets report in common.
+// rollout holds the status fields that Deployments and DaemonSets have in common.
 type rollout struct {
 	metav1.ObjectMeta
-	selector               *metav1.LabelSelector
-	observedGeneration     int64
-	wanted, updated, ready int32
-	// pods includes those of the previous version, which hide a new pod that cannot start.
+	selector                *metav1.LabelSelector
+	observedGeneration      int64
+	desired, updated, ready int32
+	// pods includes the pods of the previous version, which can mask a new pod that cannot start.
 	pods int32
 }
 
-// workloads observes the components and satellites. A satellite is ready only if nodes has it online.
+// workloads returns the observed state of the components and satellites. A satellite is ready only if it is
+// online in nodes.
 func (r *Common) workloads(ctx context.Context, nodes []api.Node) ([]plan.Workload, error) {
 	rollouts, err := r.rollouts(ctx)
 	if err != nil {
@@ -38,11 +39,11 @@ func (r *Common) workloads(ctx context.Context, nodes []api.Node) ([]plan.Worklo
 	}
 	pods := &corev1.PodList{}
 	if err := r.List(ctx, pods, client.InNamespace(r.Namespace)); err != nil {
-		return nil, fmt.Errorf("list the pods: %w", err)
+		return nil, fmt.Errorf("cannot list the pods: %w", err)
 	}
 	var out []plan.Workload
 	for _, o := range rollouts {
-		// The NFS servers belong to their persistent volumes, whose claims get events.
+		// NFS servers are owned by their persistent volumes and report their state in events on the claims.
 		owner := metav1.GetControllerOf(&o.ObjectMeta)
 		if owner == nil || !strings.HasPrefix(owner.Kind, "Linstor") || o.selector == nil {
 			continue
@@ -62,34 +63,35 @@ func (r *Common) rollouts(ctx context.Context) ([]rollout, error) {
 	deployments, daemonSets := &appsv1.DeploymentList{}, &appsv1.DaemonSetList{}
 	for _, list := range []client.ObjectList{deployments, daemonSets} {
 		if err := r.List(ctx, list, client.InNamespace(r.Namespace)); err != nil {
-			return nil, fmt.Errorf("list the workloads: %w", err)
+			return nil, fmt.Errorf("cannot list the workloads: %w", err)
 		}
 	}
 	var out []rollout
 	for _, d := range deployments.Items {
 		s := d.Status
 		out = append(out, rollout{ObjectMeta: d.ObjectMeta, selector: d.Spec.Selector, observedGeneration: s.ObservedGeneration,
-			wanted: *cmp.Or(d.Spec.Replicas, new(int32(1))), updated: s.UpdatedReplicas, ready: s.AvailableReplicas, pods: s.Replicas})
+			desired: *cmp.Or(d.Spec.Replicas, new(int32(1))), updated: s.UpdatedReplicas, ready: s.AvailableReplicas, pods: s.Replicas})
 	}
 	for _, d := range daemonSets.Items {
 		s := d.Status
 		out = append(out, rollout{ObjectMeta: d.ObjectMeta, selector: d.Spec.Selector, observedGeneration: s.ObservedGeneration,
-			wanted: s.DesiredNumberScheduled, updated: s.UpdatedNumberScheduled, ready: s.NumberAvailable, pods: s.CurrentNumberScheduled})
+			desired: s.DesiredNumberScheduled, updated: s.UpdatedNumberScheduled, ready: s.NumberAvailable, pods: s.CurrentNumberScheduled})
 	}
 	return out, nil
 }
 
-// problem says why a workload is not rolled out and ready, with the kubelet's reason if there is one.
+// problem explains why a workload is not rolled out and ready, with the kubelet's reason if there is one. It
+// returns "" if the workload is ready.
 func (o rollout) problem(pods []corev1.Pod) string {
 	switch {
 	case o.observedGeneration < o.Generation:
-		return "Kubernetes has not begun its rollout"
-	case o.updated >= o.wanted && o.ready >= o.wanted && o.pods == o.updated:
+		return "Kubernetes has not started its rollout"
+	case o.updated >= o.desired && o.ready >= o.desired && o.pods == o.updated:
 		return ""
 	}
 	selector := labels.SelectorFromSet(o.selector.MatchLabels)
 	return fmt.Sprintf("%d of %d pods are ready and %d up to date%s; see 'kubectl -n %s describe pods -l %s'",
-		o.ready, o.wanted, o.updated, waitingCause(pods, selector), o.Namespace, selector)
+		o.ready, o.desired, o.updated, waitingCause(pods, selector), o.Namespace, selector)
 }
 
 // waitingCause returns the kubelet's reason why a container of the selected pods does not start, in parentheses.
@@ -106,39 +108,39 @@ func waitingCause(pods []corev1.Pod, selector labels.Selector) string {
 	return cmp.Or(causes...)
 }
 
-// componentsReady returns an error that names every component that is not ready.
-func (r *Cluster) componentsReady(ctx context.Context, nodes []api.Node, c *v1.LinstorCluster) error {
+// checkComponentsReady returns an error that names every component that is not ready.
+func (r *Cluster) checkComponentsReady(ctx context.Context, nodes []api.Node, c *v1.LinstorCluster) error {
 	all, err := r.workloads(ctx, nodes)
 	if err != nil {
 		return err
 	}
 	if unready := plan.Unready(all); unready != "" {
-		return waiting{unready}
+		return waitingError{unready}
 	}
 	if c.Status.RunningSatellites < c.Status.ScheduledSatellites {
-		return waiting{c.Status.Satellites + " satellites are online; see 'kubectl get linstorsatellites'"}
+		return waitingError{c.Status.Satellites + " satellites are online; see 'kubectl get linstorsatellites'"}
 	}
 	return nil
 }
 
-// rollOut applies the cluster's objects. In an upgrade, the other components keep their version until the
+// rollOut applies the cluster's objects. During an upgrade, the other components keep their version until the
 // new controller is ready.
 func (r *Cluster) rollOut(ctx context.Context, c *v1.LinstorCluster, want []*unstructured.Unstructured) error {
 	all, err := r.workloads(ctx, nil)
 	if err != nil {
 		return err
 	}
-	held := plan.WaitingForController(all)
-	if len(held) == 0 || c.Spec.ExternalController != nil {
-		return r.keep(ctx, c, c.Name, forClusters(), want)
+	deferred := plan.WaitingForController(all)
+	if len(deferred) == 0 || c.Spec.ExternalController != nil {
+		return r.applyIfChanged(ctx, c, c.Name, clusterKinds(), want)
 	}
 	first := slices.DeleteFunc(slices.Clone(want), func(u *unstructured.Unstructured) bool {
-		return u.GetAPIVersion() == "apps/v1" && slices.Contains(held, u.GetName())
+		return u.GetAPIVersion() == "apps/v1" && slices.Contains(deferred, u.GetName())
 	})
-	return cmp.Or[error](r.applyEach(ctx, c, first), waiting{"the upgrade of " + strings.Join(held, ", ") + " waits until the controller is ready"})
+	return cmp.Or[error](r.applyEach(ctx, c, first), waitingError{"the upgrade of " + strings.Join(deferred, ", ") + " waits until the controller is ready"})
 }
 
-// upgradeBlocker says what the upgrade of a satellite waits for, or nothing.
+// upgradeBlocker describes what the upgrade of a satellite is waiting for, or returns "".
 func (r *Satellite) upgradeBlocker(ctx context.Context, s *v1.LinstorSatellite) (string, error) {
 	all, err := r.workloads(ctx, nil)
 	outdated := slices.ContainsFunc(all, func(w plan.Workload) bool { return w.Node == s.Name && !w.Current })

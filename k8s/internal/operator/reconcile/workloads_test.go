@@ -14,16 +14,16 @@ import (
 
 const missingImage = "missing:2"
 
-// TestUpgradeStopsAtFailure: no satellite is replaced while the new controller cannot start, and the
-// conditions name the cause.
+// TestUpgradeStopsAtFailure checks that no satellite is replaced while the new controller cannot start, and
+// that the conditions name the cause.
 func TestUpgradeStopsAtFailure(t *testing.T) {
-	b := start(t, "n1", "n2")
+	b := newFixture(t, "n1", "n2")
 	b.Operator.Image = "holdfast-operator:1"
-	b.create(object[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}}`))
-	for _, node := range []string{"n1", "n2"} { // the fake API server assigns no UIDs, by which objects are owned
-		b.create(object[v1.LinstorSatellite](t, `{metadata: {name: `+node+`, uid: `+node+`}}`))
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}}`))
+	for _, node := range []string{"n1", "n2"} { // the fake API server assigns no UIDs, which owner references need
+		b.create(parseYAML[v1.LinstorSatellite](t, `{metadata: {name: `+node+`, uid: `+node+`}}`))
 	}
-	b.pass()
+	b.reconcileAll()
 	satelliteImages := func() (images string) {
 		for _, node := range []string{"n1", "n2"} {
 			d := &appsv1.DaemonSet{}
@@ -35,13 +35,13 @@ func TestUpgradeStopsAtFailure(t *testing.T) {
 		return images
 	}
 	b.Operator.Image, b.Images = "holdfast-operator:2", map[string]string{"holdfast-controller": missingImage}
-	b.create(object[corev1.Pod](t, `{metadata: {name: new, namespace: `+ns+`, labels: {app.kubernetes.io/component: linstor-controller}},
+	b.create(parseYAML[corev1.Pod](t, `{metadata: {name: new, namespace: `+ns+`, labels: {app.kubernetes.io/component: linstor-controller}},
   status: {containerStatuses: [{name: linstor-controller, state: {waiting: {reason: ErrImagePull, message: not found}}}]}}`))
 	if _, err := (&Cluster{Common: b.Common}).Reconcile(t.Context(), request("linstorcluster")); err != nil {
 		t.Fatal(err)
 	}
 	b.startPods()
-	b.pass()
+	b.reconcileAll()
 	c, s := &v1.LinstorCluster{}, &v1.LinstorSatellite{}
 	b.get("linstorcluster", c)
 	b.get("n1", s)
@@ -55,7 +55,7 @@ func TestUpgradeStopsAtFailure(t *testing.T) {
 		t.Errorf("satellites have %s before the controller runs", got)
 	}
 	b.Images = nil
-	b.pass()
+	b.reconcileAll()
 	if got := satelliteImages(); got != ":2:2" {
 		t.Errorf("satellites have %s after the upgrade", got)
 	}

@@ -1,7 +1,7 @@
-// Package extender answers the scheduler of Kubernetes, which asks on which nodes a pod's
-// volumes can be used and where they are nearest.
+// Package extender implements a Kubernetes scheduler extender. It filters the nodes on which a pod's volumes
+// can be used, and prefers the nodes closest to the replicas.
 //
-// Pods are never held up because the storage controller is away: all nodes are then the same.
+// An unreachable storage controller never blocks scheduling: all nodes are then treated equally.
 package extender
 
 import (
@@ -23,22 +23,22 @@ import (
 	"github.com/holdfast-storage/holdfast/k8s/internal/scheduler"
 )
 
-// maxRequest bounds a request; one with whole nodes is large.
-const maxRequest = 64 << 20
+// maxRequestBytes limits the size of a request. Requests that include complete node objects are large.
+const maxRequestBytes = 64 << 20
 
-// Server answers the scheduler.
+// Server handles the requests of the scheduler.
 type Server struct {
-	// Kube reads from the API itself.
+	// Kube is an uncached Kubernetes client.
 	Kube    client.Client
 	Storage *storage.Client
 	Log     *slog.Logger
-	// Namespace is that of the node properties that are topology keys, Keys those by which
-	// nodes are near to each other.
+	// Namespace is the namespace of the node properties that are topology keys. Keys are the topology keys
+	// that define the distance between nodes.
 	Namespace string
 	Keys      []string
 }
 
-// Handler serves /filter and /prioritize, and /healthz.
+// Handler returns the handler for /filter, /prioritize and /healthz.
 func (s *Server) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(http.ResponseWriter, *http.Request) {})
@@ -47,30 +47,30 @@ func (s *Server) Handler() http.Handler {
 	return mux
 }
 
-func (s *Server) serve(w http.ResponseWriter, r *http.Request, answer func(context.Context, extenderv1.ExtenderArgs) any) {
+func (s *Server) serve(w http.ResponseWriter, r *http.Request, respond func(context.Context, extenderv1.ExtenderArgs) any) {
 	var args extenderv1.ExtenderArgs
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&args); err != nil || args.Pod == nil {
-		http.Error(w, fmt.Sprintf("the request is none of a scheduler: pod is missing or not JSON (%v)", err), http.StatusBadRequest)
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(&args); err != nil || args.Pod == nil {
+		http.Error(w, fmt.Sprintf("invalid scheduler request: the pod is missing or the body is not JSON (%v)", err), http.StatusBadRequest)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	if err := json.NewEncoder(w).Encode(answer(r.Context(), args)); err != nil {
-		s.Log.Warn("the scheduler has gone", "error", err)
+	if err := json.NewEncoder(w).Encode(respond(r.Context(), args)); err != nil {
+		s.Log.Warn("failed to send the response to the scheduler", "error", err)
 	}
 }
 
 func (s *Server) filter(ctx context.Context, args extenderv1.ExtenderArgs) any {
-	c := s.look(ctx, args.Pod)
+	c := s.clusterState(ctx, args.Pod)
 	out := extenderv1.ExtenderFilterResult{FailedNodes: extenderv1.FailedNodesMap{}}
 	fits := func(node string) bool {
 		if c == nil {
 			return true
 		}
-		why := c.Why(node)
-		if why != "" {
-			out.FailedNodes[node] = why
+		reason := c.UnfitReason(node)
+		if reason != "" {
+			out.FailedNodes[node] = reason
 		}
-		return why == ""
+		return reason == ""
 	}
 	if args.NodeNames != nil {
 		names := []string{}
@@ -93,7 +93,7 @@ func (s *Server) filter(ctx context.Context, args extenderv1.ExtenderArgs) any {
 }
 
 func (s *Server) prioritize(ctx context.Context, args extenderv1.ExtenderArgs) any {
-	c := s.look(ctx, args.Pod)
+	c := s.clusterState(ctx, args.Pod)
 	out := extenderv1.HostPriorityList{}
 	add := func(node string) {
 		p := extenderv1.HostPriority{Host: node}
@@ -116,9 +116,10 @@ func (s *Server) prioritize(ctx context.Context, args extenderv1.ExtenderArgs) a
 	return out
 }
 
-// look asks for the pod's volumes; nil if it has none here or nobody knows.
-func (s *Server) look(ctx context.Context, pod *corev1.Pod) *scheduler.Cluster {
-	names, err := s.volumes(ctx, pod)
+// clusterState returns the storage state of a pod's volumes. It returns nil if the pod has no volumes of this
+// driver or the state is unavailable.
+func (s *Server) clusterState(ctx context.Context, pod *corev1.Pod) *scheduler.Cluster {
+	names, err := s.podResources(ctx, pod)
 	if err == nil && len(names) == 0 {
 		return nil
 	}
@@ -131,7 +132,7 @@ func (s *Server) look(ctx context.Context, pod *corev1.Pod) *scheduler.Cluster {
 		c.Nodes, err = s.Storage.Nodes.List(ctx)
 	}
 	if err != nil {
-		s.Log.Warn("all nodes are the same for a pod", "namespace", pod.Namespace, "pod", pod.Name, "error", err)
+		s.Log.Warn("cannot get the storage state; treating all nodes equally", "namespace", pod.Namespace, "pod", pod.Name, "error", err)
 		return nil
 	}
 	for _, name := range names {
@@ -146,9 +147,9 @@ func (s *Server) look(ctx context.Context, pod *corev1.Pod) *scheduler.Cluster {
 	return c
 }
 
-// volumes lists the resources that a pod's claims are bound to. Claims without a volume yet
-// get one where the pod goes, and every node reaches a volume that is served by NFS.
-func (s *Server) volumes(ctx context.Context, pod *corev1.Pod) ([]string, error) {
+// podResources returns the resources to which a pod's claims are bound. It skips unbound claims, whose
+// podResources will be created where the pod runs, and NFS volumes, which every node can reach.
+func (s *Server) podResources(ctx context.Context, pod *corev1.Pod) ([]string, error) {
 	var out []string
 	for _, v := range pod.Spec.Volumes {
 		name := ""
@@ -162,14 +163,14 @@ func (s *Server) volumes(ctx context.Context, pod *corev1.Pod) ([]string, error)
 		}
 		claim := &corev1.PersistentVolumeClaim{}
 		if err := s.Kube.Get(ctx, client.ObjectKey{Namespace: pod.Namespace, Name: name}, claim); err != nil {
-			return nil, fmt.Errorf("look for claim %s: %w", name, err)
+			return nil, fmt.Errorf("cannot get claim %s: %w", name, err)
 		}
 		if claim.Spec.VolumeName == "" {
 			continue
 		}
 		pv := &corev1.PersistentVolume{}
 		if err := s.Kube.Get(ctx, client.ObjectKey{Name: claim.Spec.VolumeName}, pv); err != nil {
-			return nil, fmt.Errorf("look for volume %s: %w", claim.Spec.VolumeName, err)
+			return nil, fmt.Errorf("cannot get persistent volume %s: %w", claim.Spec.VolumeName, err)
 		}
 		if pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver && pv.Spec.CSI.VolumeAttributes[share.Export] == "" {
 			resource := handle.Resource(pv.Spec.CSI.VolumeHandle)

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
 
-func object[T any](t *testing.T, text string) *T {
+func parseYAML[T any](t *testing.T, text string) *T {
 	t.Helper()
 	out := new(T)
 	if err := yaml.UnmarshalStrict([]byte(text), out); err != nil {
@@ -28,9 +28,9 @@ func object[T any](t *testing.T, text string) *T {
 	return out
 }
 
-// TestScheduler: what a scheduler sends and gets, for a pod with a volume on n1, for one
-// without volumes, and while the storage controller is away.
-func TestScheduler(t *testing.T) {
+// TestExtender checks the responses for a pod with a volume on n1, for a pod without volumes, and while the
+// storage controller is unreachable.
+func TestExtender(t *testing.T) {
 	c := cluster.New(t, nil)
 	c.StartController()
 	defer c.Close()
@@ -44,12 +44,12 @@ func TestScheduler(t *testing.T) {
 	api := httptest.NewServer(c.Controller().API())
 	defer api.Close()
 	kube := fake.NewClientBuilder().WithScheme(clientgo.Scheme).WithObjects([]client.Object{
-		object[corev1.PersistentVolumeClaim](t, `{metadata: {name: data, namespace: shop}, spec: {volumeName: pv}}`),
-		object[corev1.PersistentVolume](t, `{metadata: {name: pv}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: web}}}`),
-		object[corev1.PersistentVolumeClaim](t, `{metadata: {name: shared, namespace: shop}, spec: {volumeName: nfs}}`),
-		object[corev1.PersistentVolume](t, `{metadata: {name: nfs}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: web, volumeAttributes: {linstor.csi.linbit.com/nfs-export: "nfs://a.b/web"}}}}`),
+		parseYAML[corev1.PersistentVolumeClaim](t, `{metadata: {name: data, namespace: shop}, spec: {volumeName: pv}}`),
+		parseYAML[corev1.PersistentVolume](t, `{metadata: {name: pv}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: web}}}`),
+		parseYAML[corev1.PersistentVolumeClaim](t, `{metadata: {name: shared, namespace: shop}, spec: {volumeName: nfs}}`),
+		parseYAML[corev1.PersistentVolume](t, `{metadata: {name: nfs}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: web, volumeAttributes: {linstor.csi.linbit.com/nfs-export: "nfs://a.b/web"}}}}`),
 	}...).Build()
-	ask := func(path, pod, controller string) string {
+	post := func(path, pod, controller string) string {
 		s, err := storage.New(storage.Config{Controllers: []string{controller}})
 		if err != nil {
 			t.Fatal(err)
@@ -59,7 +59,7 @@ func TestScheduler(t *testing.T) {
 		h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, path, strings.NewReader(`{"Pod": `+pod+`, "NodeNames": ["n1", "n2"]}`)))
 		var compact any
 		if err := json.Unmarshal(w.Body.Bytes(), &compact); err != nil {
-			t.Fatalf("%s answers %d %s", path, w.Code, w.Body)
+			t.Fatalf("%s returned %d %s", path, w.Code, w.Body)
 		}
 		out, err := json.Marshal(compact)
 		if err != nil {
@@ -67,20 +67,20 @@ func TestScheduler(t *testing.T) {
 		}
 		return string(out)
 	}
-	const with = `{"metadata": {"name": "p", "namespace": "shop"}, "spec": {"volumes": [{"name": "d", "persistentVolumeClaim": {"claimName": "data"}}]}}`
-	const without = `{"metadata": {"name": "p", "namespace": "shop"}}`
-	const away = "http://127.0.0.1:1"
+	const podWithVolume = `{"metadata": {"name": "p", "namespace": "shop"}, "spec": {"volumes": [{"name": "d", "persistentVolumeClaim": {"claimName": "data"}}]}}`
+	const podWithoutVolume = `{"metadata": {"name": "p", "namespace": "shop"}}`
+	const unreachable = "http://127.0.0.1:1"
 	for _, tt := range []struct{ path, pod, controller, want string }{
-		{"/filter", with, api.URL, `"NodeNames":["n1"]`},
-		{"/filter", with, api.URL, `"n2":"volume web is not replicated and its data is on node n1"`},
-		{"/prioritize", with, api.URL, `[{"Host":"n1","Score":10},{"Host":"n2","Score":0}]`},
-		{"/filter", without, api.URL, `"NodeNames":["n1","n2"]`},
-		{"/filter", strings.Replace(with, `"data"`, `"shared"`, 1), api.URL, `"NodeNames":["n1","n2"]`},
-		{"/filter", with, away, `"NodeNames":["n1","n2"]`},
-		{"/prioritize", with, away, `[{"Host":"n1","Score":0},{"Host":"n2","Score":0}]`},
+		{"/filter", podWithVolume, api.URL, `"NodeNames":["n1"]`},
+		{"/filter", podWithVolume, api.URL, `"n2":"volume web is not replicated and its data is on node n1"`},
+		{"/prioritize", podWithVolume, api.URL, `[{"Host":"n1","Score":10},{"Host":"n2","Score":0}]`},
+		{"/filter", podWithoutVolume, api.URL, `"NodeNames":["n1","n2"]`},
+		{"/filter", strings.Replace(podWithVolume, `"data"`, `"shared"`, 1), api.URL, `"NodeNames":["n1","n2"]`},
+		{"/filter", podWithVolume, unreachable, `"NodeNames":["n1","n2"]`},
+		{"/prioritize", podWithVolume, unreachable, `[{"Host":"n1","Score":0},{"Host":"n2","Score":0}]`},
 	} {
-		if got := ask(tt.path, tt.pod, tt.controller); !strings.Contains(got, tt.want) {
-			t.Errorf("%s answers %s, want %s", tt.path, got, tt.want)
+		if got := post(tt.path, tt.pod, tt.controller); !strings.Contains(got, tt.want) {
+			t.Errorf("%s returned %s, want %s", tt.path, got, tt.want)
 		}
 	}
 }

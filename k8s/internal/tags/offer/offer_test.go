@@ -16,9 +16,9 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// TestTagged: a volume group that gets a tag on two nodes is a pool there, with storage
+// TestTaggedVolumeGroup checks that a volume group tagged on two nodes becomes a pool on both, with storage
 // classes for one and two replicas.
-func TestTagged(t *testing.T) {
+func TestTaggedVolumeGroup(t *testing.T) {
 	c := cluster.New(t, nil)
 	c.StartController()
 	defer c.Close()
@@ -30,8 +30,8 @@ func TestTagged(t *testing.T) {
 	}
 	kube := fake.NewClientBuilder().WithScheme(clientgo.Scheme).Build()
 	tagged := false
-	run := func(_ context.Context, words ...string) ([]byte, error) {
-		if words[0] == "vgs" && tagged {
+	run := func(_ context.Context, argv ...string) ([]byte, error) {
+		if argv[0] == "vgs" && tagged {
 			return []byte(`{"report": [{"vg": [{"vg_name": "vg0", "vg_tags": "linstor-data"}]}]}`), nil
 		}
 		return []byte(`{"report": []}`), nil
@@ -45,18 +45,21 @@ func TestTagged(t *testing.T) {
 		}
 		w := New(Config{Kube: kubetest.EnforceRBAC(t, kube, "../../../deploy/pools/rbac.yaml"), Storage: s, Log: slog.New(slog.DiscardHandler), Node: n, Run: run})
 		for _, tagged = range []bool{false, true, true} {
-			if err := w.Pass(t.Context()); err != nil {
+			if err := w.Reconcile(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
 		p, err := s.StoragePools.Get(t.Context(), n, "data")
-		if err != nil || p.ProviderKind != "LVM" || p.FreeCapacity == nil || *p.FreeCapacity == 0 {
+		hasSpace := p.FreeCapacity != nil && *p.FreeCapacity != 0
+		if err != nil || p.ProviderKind != "LVM" || !hasSpace {
 			t.Errorf("the pool on %s is %+v, %v", n, p, err)
 		}
 	}
 	classes := &storagev1.StorageClassList{}
-	if err := kube.List(t.Context(), classes); err != nil || len(classes.Items) != 2 || classes.Items[1].Name != "linstor-data-r2" ||
-		classes.Items[1].Parameters["linstor.csi.linbit.com/placementCount"] != "2" {
-		t.Errorf("the storage classes are %+v, %v", classes.Items, err)
+	if err := kube.List(t.Context(), classes); err != nil || len(classes.Items) != 2 {
+		t.Fatalf("got storage classes %+v, %v; want two", classes.Items, err)
+	}
+	if sc := classes.Items[1]; sc.Name != "linstor-data-r2" || sc.Parameters["linstor.csi.linbit.com/placementCount"] != "2" {
+		t.Errorf("got storage class %+v, want linstor-data-r2 with two replicas", sc)
 	}
 }

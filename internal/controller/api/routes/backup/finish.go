@@ -114,7 +114,7 @@ func Fetched(tx *model.Tx, t *model.Transfer, rep link.ShipReport) error {
 	tx.PutSnapshot(&next)
 	mark(tx, t, "Success")
 	moved := *t
-	moved.Bytes = rep.MovedKiB * 1024
+	moved.Bytes = rep.TransferredKiB * 1024
 	if t.DownloadOnly {
 		if t.From != nil && t.From.Keep > 0 {
 			forgetSnapshots(tx, oldSnapshots(tx.World, t, targetProps, t.From.Keep))

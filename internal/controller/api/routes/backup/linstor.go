@@ -55,17 +55,17 @@ func sender(w *model.World, r *routes.Request) (string, error) {
 
 // ready and unready are the answers to a cluster that wants to send.
 func ready(*routes.Request, []v1.ApiCallRc) any {
-	return v1.LinstorShip{CanReceive: true, Responses: []v1.LinstorWords{}}
+	return v1.LinstorShip{CanReceive: true, Responses: []v1.LinstorMessage{}}
 }
 
 func unready(rc v1.ApiCallRc) any {
-	return v1.LinstorShip{Responses: []v1.LinstorWords{{ReturnCode: rc.RetCode, Message: rc.Message, Cause: rc.Cause, Correction: rc.Correction}}}
+	return v1.LinstorShip{Responses: []v1.LinstorMessage{{ReturnCode: rc.RetCode, Message: rc.Message, Cause: rc.Cause, Correction: rc.Correction}}}
 }
 
 // linstorBase has LINSTOR send all of a snapshot: what differs from another one is known by the
 // identity of its blocks, which only LINSTOR's own nodes keep.
 func linstorBase(*model.World, *routes.Request) (any, error) {
-	return v1.LinstorBase{CanReceive: true, ResetData: true, Responses: []v1.LinstorWords{}}, nil
+	return v1.LinstorBase{CanReceive: true, ResetData: true, Responses: []v1.LinstorMessage{}}, nil
 }
 
 // linstorSends has a node wait for a snapshot that a LINSTOR cluster sends.

@@ -20,7 +20,7 @@ func list(w *model.World, r *routes.Request) (any, error) {
 		b := &r.Catalogue.Backups[i]
 		if names.Has(b.Resource) && snaps.Has(b.SnapshotName()) {
 			one := shown(r.Catalogue, b, damageOf(w, r.Param("remote"), r.Catalogue, b))
-			one.Proof = proof(w, r.Param("remote"), b)
+			one.Verification = proof(w, r.Param("remote"), b)
 			out.Linstor[b.ID()] = one
 		}
 	}
@@ -82,14 +82,14 @@ func shown(c *backupmanifest.Catalogue, b *backupmanifest.Backup, damage *model.
 }
 
 // proof is when a backup was last read back; nil for never, as far as is known.
-func proof(w *model.World, rem string, b *backupmanifest.Backup) *v1.BackupProof {
-	var out *v1.BackupProof
+func proof(w *model.World, rem string, b *backupmanifest.Backup) *v1.BackupVerification {
+	var out *v1.BackupVerification
 	for t := range w.Transfers.Under(b.Resource) {
 		if t.Kind != model.TransferVerify && t.Kind != model.TransferDrill || t.Ended == nil || t.Aborted || t.Backup != b.ID() || model.Key(t.Remote) != model.Key(rem) {
 			continue
 		}
 		if out == nil || t.Ended.UnixMilli() > out.Timestamp {
-			out = &v1.BackupProof{Timestamp: t.Ended.UnixMilli(), TookMS: t.Ended.Sub(t.Begun).Milliseconds(), SizeKiB: kib(t.Bytes),
+			out = &v1.BackupVerification{Timestamp: t.Ended.UnixMilli(), DurationMS: t.Ended.Sub(t.Begun).Milliseconds(), SizeKiB: kib(t.Bytes),
 				Restored: t.Kind == model.TransferDrill, FileSystem: t.FileSystem, Problem: t.Problem}
 		}
 	}
@@ -123,7 +123,7 @@ func noteAges(w *model.World, r *routes.Request, listed map[string]v1.Backup) {
 	seen := map[string]bool{}
 	for _, b := range slices.Backward(r.Catalogue.Backups) {
 		row, ok := listed[b.ID()]
-		bad := ok && (!row.Success || row.Proof != nil && row.Proof.Problem != "")
+		bad := ok && (!row.Success || row.Verification != nil && row.Verification.Problem != "")
 		source := model.Key(b.Resource, diskOf(&b))
 		if bad || seen[source] || b.Meta.Cluster != w.Props()["Cluster/LocalID"] {
 			continue

@@ -133,7 +133,7 @@ func DrillWaits(w *model.World) bool {
 // Proven notes that a backup is good. What was restored on trial is removed.
 func Proven(tx *model.Tx, t *model.Transfer, rep link.ShipReport) {
 	next := *t
-	next.Bytes = rep.MovedKiB * 1024
+	next.Bytes = rep.TransferredKiB * 1024
 	for _, v := range rep.Volumes {
 		if v.FileSystem != "" {
 			next.FileSystem = v.FileSystem

@@ -73,7 +73,7 @@ func (p protocol) getVolume(w *model.World, r *routes.Request) (any, error) {
 	shown := showExternal(w, t)
 	for i, v := range shown.Volumes {
 		if strconv.Itoa(v.Number) == r.Param("volume") {
-			return v1.GatewayVolumeAnswer{Volume: v, Status: shown.Status.Volumes[i]}, nil
+			return v1.GatewayVolumeResponse{Volume: v, Status: shown.Status.Volumes[i]}, nil
 		}
 	}
 	return nil, routes.NotFound(v1.FailNotFoundVolumeDefinition, "volume "+r.Param("volume")+" of "+Inline(p.kind, t.ID))

@@ -41,7 +41,7 @@ func inline(n string) string { return "schedule '" + n + "'" }
 func list(w *model.World, _ *routes.Request) (any, error) {
 	out := v1.ScheduleList{Data: []v1.Schedule{}}
 	for s := range w.Schedules.All {
-		one := v1.Schedule{ScheduleName: s.Name, FullCron: s.FullCron, IncCron: s.IncCron, KeepLocal: small(s.KeepLocal), KeepRemote: small(s.KeepRemote), OnFailure: "SKIP", DrillCron: s.DrillCron}
+		one := v1.Schedule{ScheduleName: s.Name, FullCron: s.FullCron, IncCron: s.IncCron, KeepLocal: small(s.KeepLocal), KeepRemote: small(s.KeepRemote), OnFailure: "SKIP", RestoreTestCron: s.DrillCron}
 		if s.RetryOnFail {
 			one.OnFailure, one.MaxRetries = "RETRY", small(s.MaxRetries)
 		}
@@ -70,7 +70,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, apierror.New(v1.FailInvalidBackupConfig, "The schedule cannot be created.").Because("field 'full_cron' is missing or empty").Fix("Say when full backups are made, such as '0 2 * * *'.")
 	}
 	s := &model.Schedule{Name: in.ScheduleName, UUID: tx.NewUUID()}
-	if err := change(s, v1.ScheduleModify{FullCron: in.FullCron, IncCron: in.IncCron, KeepLocal: in.KeepLocal, KeepRemote: in.KeepRemote, OnFailure: in.OnFailure, MaxRetries: in.MaxRetries, DrillCron: in.DrillCron}); err != nil {
+	if err := change(s, v1.ScheduleModify{FullCron: in.FullCron, IncCron: in.IncCron, KeepLocal: in.KeepLocal, KeepRemote: in.KeepRemote, OnFailure: in.OnFailure, MaxRetries: in.MaxRetries, RestoreTestCron: in.RestoreTestCron}); err != nil {
 		return nil, err
 	}
 	tx.PutSchedule(s)
@@ -82,7 +82,7 @@ func change(s *model.Schedule, in v1.ScheduleModify) error {
 	for _, c := range []struct {
 		field, value string
 		to           *string
-	}{{"full_cron", in.FullCron, &s.FullCron}, {"inc_cron", in.IncCron, &s.IncCron}, {"restore_test_cron", in.DrillCron, &s.DrillCron}} {
+	}{{"full_cron", in.FullCron, &s.FullCron}, {"inc_cron", in.IncCron, &s.IncCron}, {"restore_test_cron", in.RestoreTestCron, &s.DrillCron}} {
 		if c.value == "" {
 			continue
 		}

@@ -67,9 +67,9 @@ func addSchedule() Action {
 			if changes != "" {
 				words = append(words, "--incremental-cron", changes)
 			}
-			body := v1.Schedule{ScheduleName: n, FullCron: full, IncCron: changes, DrillCron: strings.TrimSpace(v.Get("restore_test"))}
-			if body.DrillCron != "" {
-				words = append(words, "--restore-test-cron", body.DrillCron)
+			body := v1.Schedule{ScheduleName: n, FullCron: full, IncCron: changes, RestoreTestCron: strings.TrimSpace(v.Get("restore_test"))}
+			if body.RestoreTestCron != "" {
+				words = append(words, "--restore-test-cron", body.RestoreTestCron)
 			}
 			if keep := strings.TrimSpace(v.Get("keep")); keep != "" {
 				count, err := strconv.ParseInt(keep, 10, 32)

@@ -125,9 +125,9 @@ func heal() Action {
 		},
 		Call: func(v url.Values) (Call, []Wrong) {
 			volume, survivor := v.Get("volume"), v.Get("survivor")
-			order, cmd := v1.DoctorOrder{Reconnect: true}, command("holdfast", "doctor", volume, "--reconnect")
+			order, cmd := v1.DoctorRequest{Reconnect: true}, command("holdfast", "doctor", volume, "--reconnect")
 			if survivor != "" {
-				order, cmd = v1.DoctorOrder{Survivor: survivor}, command("holdfast", "doctor", volume, "--survivor", survivor)
+				order, cmd = v1.DoctorRequest{Survivor: survivor}, command("holdfast", "doctor", volume, "--survivor", survivor)
 				if v.Get("keep") == "no" {
 					order.WithoutSnapshot = true
 					cmd += " --without-snapshot"

@@ -191,7 +191,7 @@ func TestHeadline(t *testing.T) {
 		"1 of 2 volumes lacks a copy.":            {State: alerts.StateDegraded},
 		"1 of 3 volumes has no copy on any node.": {State: alerts.StateEmpty},
 	} {
-		f := Facts{World: model.NewWorld(), Status: v1.ClusterStatus{Resources: v1.ResourceTally{Total: 2, Degraded: 1}},
+		f := Facts{World: model.NewWorld(), Status: v1.ClusterStatus{Resources: v1.ResourceCounts{Total: 2, Degraded: 1}},
 			Healths: map[*model.Definition]alerts.Health{{Volumes: []model.VolumeDefinition{{}}}: h}}
 		if got, _ := headline(f); got.Text != want {
 			t.Errorf("got %q, want %q", got.Text, want)

@@ -64,8 +64,8 @@ const (
 // ShowActivity lists what is under way and the newest changes.
 func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, wanted Wanted) Activity {
 	out := Activity{Wanted: wanted, Running: transfers(f, wanted.Text), Spans: []Option{{"", "all that is kept"}, {"1h", "the last hour"}, {"24h", "the last day"}, {"168h", "the last week"}}}
-	for _, n := range f.Status.Needs {
-		if len(out.Needs) < activityChanges && wanted.has(n.Resource+" "+n.Node+" "+n.What) {
+	for _, n := range f.Status.Alerts {
+		if len(out.Needs) < activityChanges && wanted.has(n.Resource+" "+n.Node+" "+n.Message) {
 			out.Needs = append(out.Needs, needRow(n))
 		}
 	}

@@ -56,10 +56,10 @@ func headline(f Facts) (Label, string) {
 		return Label{ToneAttention, "attention", some(r.Degraded, "lacks a copy", "lack a copy")}, "No data is out of reach. " + heard
 	case r.Unreplicated > 0:
 		return Label{ToneAttention, "attention", some(r.Unreplicated, "is not replicated", "are not replicated")}, heard
-	case r.Awaited > 0 && f.World.Guard().HeldBack != "":
+	case r.Pending > 0 && f.World.Guard().HeldBack != "":
 		return Label{ToneUnknown, "unknown", "How the volumes are is not known."}, "The controller does not speak to the nodes while they get no orders."
-	case r.Awaited > 0:
-		return Label{ToneUnknown, "unknown", fmt.Sprintf("Waiting to hear from %s.", Count(n.Awaited, "node"))}, heard
+	case r.Pending > 0:
+		return Label{ToneUnknown, "unknown", fmt.Sprintf("Waiting to hear from %s.", Count(n.Pending, "node"))}, heard
 	case r.Syncing > 0:
 		return Label{ToneWorking, "working", fmt.Sprintf("All data can be used; %s %s being brought up to date.", Count(r.Syncing, "volume"), be(r.Syncing))}, heard
 	case total == 1:

@@ -37,7 +37,7 @@ type Overview struct {
 
 // NeedRow is one thing that needs somebody.
 type NeedRow struct {
-	v1.Need
+	v1.Alert
 	Label Label
 	// Subject is what it is about.
 	Subject Link
@@ -51,10 +51,10 @@ type NeedRow struct {
 func ShowOverview(f Facts, journal []v1.JournalEntry) Overview {
 	out := Overview{Running: transfers(f, ""), Capacity: capacity(f.World), Recent: recent(f.World, journal, overviewRecent)}
 	out.Headline, out.Rest = headline(f)
-	for _, n := range f.Status.Needs[:min(overviewNeeds, len(f.Status.Needs))] {
+	for _, n := range f.Status.Alerts[:min(overviewNeeds, len(f.Status.Alerts))] {
 		out.Needs = append(out.Needs, needRow(n))
 	}
-	out.MoreNeeds = len(f.Status.Needs) - len(out.Needs)
+	out.MoreNeeds = len(f.Status.Alerts) - len(out.Needs)
 	out.Syncs = f.Syncs
 	if k := len(out.Syncs); k > overviewSyncs {
 		out.Syncs, out.MoreSyncs = out.Syncs[:overviewSyncs], k-overviewSyncs
@@ -66,8 +66,8 @@ func ShowOverview(f Facts, journal []v1.JournalEntry) Overview {
 	return out
 }
 
-func needRow(n v1.Need) NeedRow {
-	row := NeedRow{Need: n, Label: needLabel(n)}
+func needRow(n v1.Alert) NeedRow {
+	row := NeedRow{Alert: n, Label: needLabel(n)}
 	if n.Since > 0 {
 		row.Since = time.UnixMilli(n.Since)
 	}
@@ -85,16 +85,16 @@ func needRow(n v1.Need) NeedRow {
 const backupCommand = "linstor backup create "
 
 // remedy leads to where a need can be seen to.
-func remedy(n v1.Need, subject Link) Link {
+func remedy(n v1.Alert, subject Link) Link {
 	switch {
-	case n.Kind == v1.NeedSplit:
+	case n.Kind == v1.AlertSplit:
 		return Link{"See the diagnosis", subject.Href}
-	case n.Kind == v1.NeedLocked:
+	case n.Kind == v1.AlertLocked:
 		return Link{"Enter the passphrase", "/settings"}
 	case strings.HasPrefix(n.Command, backupCommand) && n.Resource != "":
 		remote, _, _ := strings.Cut(strings.TrimPrefix(n.Command, backupCommand), " ")
 		return Link{"Repeat the backup", "/do/back-up?" + url.Values{"volume": {n.Resource}, "remote": {remote}}.Encode()}
-	case n.Kind == v1.NeedBackup && n.Node == "":
+	case n.Kind == v1.AlertBackup && n.Node == "":
 		return Link{"See the backups", "/protection?q=" + url.QueryEscape(n.Resource)}
 	case n.ResourceGroup != "":
 		return Link{"Place them", "/do/adjust?group=" + url.QueryEscape(n.ResourceGroup)}
@@ -108,14 +108,14 @@ func remedy(n v1.Need, subject Link) Link {
 	return Link{}
 }
 
-func needLabel(n v1.Need) Label {
-	words := map[string]string{v1.NeedSplit: "Disconnected", v1.NeedUnreachable: "No access",
-		v1.NeedSuspended: "Writes held", v1.NeedLocked: "Locked", v1.NeedHeldBack: "No orders", v1.NeedOpen: "Unguarded",
-		v1.NeedNode: "Node away", v1.NeedFailed: "Failed", v1.NeedPool: "Pool", v1.NeedSpace: "Nearly full",
-		v1.NeedCopies: "Copy missing", v1.NeedBackup: "No backup", v1.NeedController: "Controller",
-		v1.NeedUnknown: "Unknown", v1.NeedService: "Service", v1.NeedConfig: "Configuration",
-		v1.NeedUnreplicated: "Not replicated"}
-	if n.Severity == v1.NeedCritical {
+func needLabel(n v1.Alert) Label {
+	words := map[string]string{v1.AlertSplit: "Disconnected", v1.AlertUnreachable: "No access",
+		v1.AlertSuspended: "Writes held", v1.AlertLocked: "Locked", v1.AlertSafeMode: "No orders", v1.AlertUnauthenticated: "Unguarded",
+		v1.AlertNode: "Node away", v1.AlertFailed: "Failed", v1.AlertPool: "Pool", v1.AlertSpace: "Nearly full",
+		v1.AlertRedundancy: "Copy missing", v1.AlertBackup: "No backup", v1.AlertController: "Controller",
+		v1.AlertUnknown: "Unknown", v1.AlertService: "Service", v1.AlertConfig: "Configuration",
+		v1.AlertUnreplicated: "Not replicated"}
+	if n.Severity == v1.AlertCritical {
 		return Label{ToneBad, "bad", words[n.Kind]}
 	}
 	return Label{ToneAttention, "attention", words[n.Kind]}

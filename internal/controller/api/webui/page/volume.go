@@ -96,7 +96,7 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 		out.Unheard = replica.DisksAway(w, d.Name)
 	}
 	if g, ok := w.Groups.Get(d.Group); ok {
-		out.Reasons = append(out.Reasons, v1.Explanation{Object: "Place", Have: policy(g), Why: "Group '" + g.Name + "' asks for it."})
+		out.Reasons = append(out.Reasons, v1.Explanation{Object: "Place", Observed: policy(g), Reason: "Group '" + g.Name + "' asks for it."})
 	}
 	for _, e := range explain.Resource(w, d) {
 		if !strings.HasPrefix(e.Object, "resource '") {
@@ -120,7 +120,7 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 
 func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h alerts.Health) Replica {
 	out, e := replicaState(w, r, h), explain.Replica(w, d, r)
-	out.Stays, out.Missing, out.Why, out.Correction = r.Deleting == nil && d.Deleting == nil, e.Missing, e.Why, e.Correction
+	out.Stays, out.Missing, out.Why, out.Correction = r.Deleting == nil && d.Deleting == nil, e.Missing, e.Reason, e.Correction
 	return out
 }
 

@@ -7,7 +7,7 @@ spec: {{ toJson .Values.linstorCluster }}
 ---
 apiVersion: piraeus.io/v1
 kind: {{ $kind }}
-metadata: {name: {{ required (printf "a %s has no name; give each entry one" $kind) .name | quote }}}
+metadata: {name: {{ required (printf "a %s has no name; every entry needs a name" $kind) .name | quote }}}
 spec: {{ omit . "name" | toJson }}
 {{- end }}
 {{- end }}
@@ -16,7 +16,7 @@ spec: {{ omit . "name" | toJson }}
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:
-  name: {{ required "an entry of storageClasses has no name; give each entry one" .name | quote }}
+  name: {{ required "an entry of storageClasses has no name; every entry needs a name" .name | quote }}
   annotations: {{ .annotations | default dict | toJson }}
 {{ omit . "name" "annotations" | mergeOverwrite (dict "provisioner" "linstor.csi.linbit.com" "allowVolumeExpansion" true "volumeBindingMode" "WaitForFirstConsumer") | toYaml }}
 {{- end }}

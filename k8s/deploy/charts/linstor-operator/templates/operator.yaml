@@ -1,10 +1,10 @@
-{{- /* package.sh puts the manifests of deploy/operator into files/, so that they are written once. */}}
+{{- /* package.sh copies the manifests of deploy/operator into files/, so that they have a single source. */}}
 {{- $secrets := .Values.imagePullSecrets }}
 {{- with .Values.imageCredentials }}
 {{- if .username }}
 {{- $secrets = append $secrets (dict "name" "drbdio-pull-secret") }}
 {{- $host := .registry | default (splitList "/" $.Values.image.registry | first) | default "drbd.io" }}
-{{- $login := dict "username" (toString .username) "password" (required "imageCredentials.password is missing; give it with the username" .password | toString) }}
+{{- $login := dict "username" (toString .username) "password" (required "imageCredentials.password is missing; specify it together with the username" .password | toString) }}
 apiVersion: v1
 kind: Secret
 metadata: {name: drbdio-pull-secret, namespace: {{ quote $.Release.Namespace }}}

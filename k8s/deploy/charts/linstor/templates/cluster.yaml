@@ -4,14 +4,14 @@
 {{- fail "dbConnectionURL, sslSecret, linstorHttps* and automaticStorageType are not converted; install the charts linstor-operator and linbit-sds, and set controller.podTemplate, internalTLS, apiTLS and storagePools there" }}
 {{- end }}
 {{- if and .Release.IsUpgrade (not (lookup "apps/v1" "Deployment" .Release.Namespace "piraeus-operator-controller-manager")) }}
-{{- fail "this release is LINSTOR's, and an upgrade would remove its database; follow docs/howto/kubernetes-migration.md" }}
+{{- fail "this release belongs to LINSTOR, and an upgrade would remove its database; follow docs/howto/kubernetes-migration.md" }}
 {{- end }}
 apiVersion: piraeus.io/v1
 kind: LinstorCluster
 metadata: {name: {{ quote .Release.Name }}}
 spec:
   {{- if not $controller.enabled }}
-  externalController: {url: {{ required "controllerEndpoint is missing; give it, or enable operator.controller" .Values.controllerEndpoint | quote }}}
+  externalController: {url: {{ required "controllerEndpoint is missing; specify it, or enable operator.controller" .Values.controllerEndpoint | quote }}}
   {{- end }}
   linstorPassphraseSecret: {{ quote $controller.luksSecret }}
   # Scripts find the controller's pod by this label.

@@ -9,7 +9,7 @@ import (
 
 const dateLayout = "2006-01-02 15:04:05"
 
-// Date shows milliseconds as local time; 0 and less is no date.
+// Date formats Unix milliseconds as local time. It returns "" for zero and negative values.
 func Date(ms int64) string {
 	if ms <= 0 {
 		return ""
@@ -17,13 +17,13 @@ func Date(ms int64) string {
 	return time.UnixMilli(ms).Local().Format(dateLayout)
 }
 
-var ago = regexp.MustCompile(`^(?:(\d+)d)?\s*(?:(\d+)h?)?$`)
+var agePattern = regexp.MustCompile(`^(?:(\d+)d)?\s*(?:(\d+)h?)?$`)
 
-// Since reads how long ago, such as 1d10h or 3h, and gives milliseconds.
+// Since parses an age, such as 1d10h or 3h, and returns the time that long before now in Unix milliseconds.
 func Since(text string, now time.Time) (int64, error) {
-	m := ago.FindStringSubmatch(strings.TrimSpace(text))
+	m := agePattern.FindStringSubmatch(strings.TrimSpace(text))
 	if text == "" || m == nil {
-		return 0, Usagef("Error: '%s' is not a time ago; write days and hours, such as 1d10h or 3h", text)
+		return 0, Usagef("Error: '%s' is not a valid age; use days and hours, such as 1d10h or 3h", text)
 	}
 	days, err := atoi(m[1])
 	if err != nil {
@@ -43,16 +43,16 @@ func atoi(s string) (int64, error) {
 	return strconv.ParseInt(s, 10, 32)
 }
 
-// EndOfDay reads a day and gives its last moment in milliseconds.
+// EndOfDay parses a date and returns the last second of that day in Unix milliseconds.
 func EndOfDay(text string) (int64, error) {
 	t, err := time.ParseInLocation("2006-01-02", text, time.Local)
 	if err != nil {
-		return 0, Usagef("Error: '%s' is not a day; write YYYY-MM-DD", text)
+		return 0, Usagef("Error: '%s' is not a valid date; use YYYY-MM-DD", text)
 	}
 	return t.AddDate(0, 0, 1).Add(-time.Second).UnixMilli(), nil
 }
 
-// SinceOrDate reads how long ago, or a date of which the end may be left out.
+// SinceOrDate parses an age, as Since does, or a timestamp whose trailing components may be omitted.
 func SinceOrDate(text string, now time.Time) (int64, error) {
 	for _, layout := range []string{dateLayout, "2006-01-02 15:04", "2006-01-02 15", "2006-01-02", "2006-01"} {
 		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {

@@ -6,9 +6,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Served gives the node on which a volume's NFS server answers, or why none does.
-func Served(pods []corev1.Pod) (node, why string) {
-	why = "its server has not been started yet"
+// NFSServerNode returns the node on which a volume's NFS server is ready, or else the reason why no server is
+// ready.
+func NFSServerNode(pods []corev1.Pod) (node, reason string) {
+	reason = "its server has not been started yet"
 	for i := range pods {
 		p := &pods[i]
 		if p.DeletionTimestamp != nil {
@@ -22,19 +23,19 @@ func Served(pods []corev1.Pod) (node, why string) {
 				return "", "no node can run its server: " + c.Message
 			}
 		}
-		why = fmt.Sprintf("its server is not ready on node %s%s; 'kubectl -n %s describe pod %s' says more", p.Spec.NodeName, waits(p), p.Namespace, p.Name)
+		reason = fmt.Sprintf("its server is not ready on node %s%s; run 'kubectl -n %s describe pod %s' for details", p.Spec.NodeName, containerProblem(p), p.Namespace, p.Name)
 	}
-	return "", why
+	return "", reason
 }
 
-// waits says what a pod's containers wait for.
-func waits(p *corev1.Pod) string {
+// containerProblem describes why a container of the pod is not running, or returns "".
+func containerProblem(p *corev1.Pod) string {
 	for _, c := range p.Status.ContainerStatuses {
 		if w := c.State.Waiting; w != nil {
 			return " (" + w.Reason + ")"
 		}
 		if t := c.LastTerminationState.Terminated; t != nil {
-			return fmt.Sprintf(" (it has ended with code %d)", t.ExitCode)
+			return fmt.Sprintf(" (it exited with code %d)", t.ExitCode)
 		}
 	}
 	return ""

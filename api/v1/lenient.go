@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// FlexInt is a number that clients also send as a string: the linstor client
-// writes "place_count":"2".
+// FlexInt is a number that clients may also send as a string. For example, the linstor client sends
+// "place_count":"2".
 type FlexInt int64
 
-// UnmarshalJSON accepts 2 and "2". Its error is the decoder's own, so that the
-// decoder adds which field it is about.
+// UnmarshalJSON accepts both 2 and "2". It returns a json.UnmarshalTypeError so that the decoder adds the
+// name of the field.
 func (f *FlexInt) UnmarshalJSON(b []byte) error {
 	s := strings.Trim(string(b), `"`)
 	n, err := strconv.ParseInt(s, 10, 64)
@@ -23,13 +23,13 @@ func (f *FlexInt) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// UnmarshalText accepts layer names in any case, as clients send them.
+// UnmarshalText accepts layer names case-insensitively, because clients differ in their spelling.
 func (l *LayerType) UnmarshalText(b []byte) error {
 	*l = LayerType(strings.ToUpper(string(b)))
 	return nil
 }
 
-// UnmarshalText accepts provider names in any case, as clients send them.
+// UnmarshalText accepts provider names case-insensitively, because clients differ in their spelling.
 func (p *ProviderKind) UnmarshalText(b []byte) error {
 	*p = ProviderKind(strings.ToUpper(string(b)))
 	return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-func read[T any](t *testing.T, text string) T {
+func parseYAML[T any](t *testing.T, text string) T {
 	t.Helper()
 	var out T
 	if err := yaml.UnmarshalStrict([]byte(text), &out); err != nil {
@@ -17,23 +17,23 @@ func read[T any](t *testing.T, text string) T {
 	return out
 }
 
-// TestNodes: a replicated volume is on n1, and on n2 where it is not up to date yet.
-func TestNodes(t *testing.T) {
-	c := Cluster{Namespace: "Aux/topology", Keys: []string{"zone"}, Nodes: read[[]v1.Node](t, `
+// TestFilterAndScore uses a replicated volume that is UpToDate on n1 and Inconsistent on n2.
+func TestFilterAndScore(t *testing.T) {
+	c := Cluster{Namespace: "Aux/topology", Keys: []string{"zone"}, Nodes: parseYAML[[]v1.Node](t, `
 - {name: n1, connection_status: ONLINE, props: {Aux/topology/zone: a}}
 - {name: n2, connection_status: ONLINE, props: {Aux/topology/zone: b}}
 - {name: n3, connection_status: ONLINE, props: {Aux/topology/zone: a}}
 - {name: n4, connection_status: OFFLINE, connection_reason: no answer, props: {Aux/topology/zone: a}}`)}
-	replicated := read[[]v1.ResourceWithVolumes](t, `
+	replicated := parseYAML[[]v1.ResourceWithVolumes](t, `
 - {name: web, node_name: n1, layer_object: {drbd: {}}, volumes: [{state: {disk_state: UpToDate}}]}
 - {name: web, node_name: n2, layer_object: {drbd: {}}, volumes: [{state: {disk_state: Inconsistent}}]}
 - {name: web, node_name: n3, flags: [DISKLESS, TIE_BREAKER], layer_object: {drbd: {}}, volumes: [{state: {disk_state: Diskless}}]}`)
-	local := read[[]v1.ResourceWithVolumes](t, `[{name: log, node_name: n2, layer_object: {storage: {}}, volumes: [{state: {disk_state: Created}}]}]`)
+	local := parseYAML[[]v1.ResourceWithVolumes](t, `[{name: log, node_name: n2, layer_object: {storage: {}}, volumes: [{state: {disk_state: Created}}]}]`)
 	for _, tt := range []struct {
 		node    string
 		volumes [][]v1.ResourceWithVolumes
 		score   int64
-		why     string
+		reason  string
 	}{
 		{"n1", [][]v1.ResourceWithVolumes{replicated}, 10, ""},
 		{"n2", [][]v1.ResourceWithVolumes{replicated}, 0, ""},
@@ -47,8 +47,8 @@ func TestNodes(t *testing.T) {
 		if got := c.Score(tt.node); got != tt.score {
 			t.Errorf("%s scores %d, want %d", tt.node, got, tt.score)
 		}
-		if got := c.Why(tt.node); got != tt.why {
-			t.Errorf("%s: %q, want %q", tt.node, got, tt.why)
+		if got := c.UnfitReason(tt.node); got != tt.reason {
+			t.Errorf("%s: got %q, want %q", tt.node, got, tt.reason)
 		}
 	}
 }
