@@ -6,7 +6,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -22,7 +21,7 @@ func (s *snapshot) replication(out chan<- prometheus.Metric) {
 	done := prometheus.NewDesc("holdfast_drbd_done_percent", "Progress of a resync or verification; only while one runs.", perVolume, nil)
 	states := drbd.ConnectionStates()
 	for st := range s.world.ResourceStatus.All {
-		if st.DRBD == nil || !render.Online(s.world, st.Node) {
+		if st.DRBD == nil || !s.world.Online(st.Node) {
 			continue
 		}
 		definition := spelling(s.world, st.Definition)

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/errorreport"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
@@ -168,7 +168,7 @@ func (s *snapshot) resources(out chan<- prometheus.Metric) {
 	for r := range s.world.Resources.All {
 		st, _ := s.world.ResourceStatus.Get(r.Definition, r.Node)
 		use := -1.0
-		if st != nil && st.InUse != nil && render.Online(s.world, r.Node) {
+		if st != nil && st.InUse != nil && s.world.Online(r.Node) {
 			use = 0
 			if *st.InUse {
 				use = 1

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
@@ -125,7 +125,7 @@ func sameMap(a, b map[string]string) bool {
 
 func enabled(key string, levels []prop.Level) bool {
 	v, ok := prop.Get(key, levels...)
-	return !ok || replica.IsTrue(v)
+	return !ok || prop.IsTrue(v)
 }
 
 // storageFacts is what matters of the storage below one volume.

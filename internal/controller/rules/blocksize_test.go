@@ -4,8 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -69,14 +68,14 @@ func TestBlockSize(t *testing.T) {
 		_, err := replica.Add(tx, replica.New{Definition: "d", Node: "n2", Stack: stack(), Pool: "pool"})
 		return err
 	})
-	var req routes.Request
+	var trace placer.Trace
 	count := v1.FlexInt(3)
 	c.do(func(tx *model.Tx) error {
-		_, err := placement.Autoplace(tx, &req, "d", &v1.AutoSelectFilter{PlaceCount: &count}, nil)
+		_, err := placement.Autoplace(tx, &trace, "d", &v1.AutoSelectFilter{PlaceCount: &count}, nil)
 		return err
 	})
-	if !slices.ContainsFunc(req.Verdicts(), func(r placer.Row) bool { return r.NodeName == "n2" && r.Code == placer.CodeMinIOSize }) {
-		t.Errorf("what the placer says does not explain n2: %+v", req.Verdicts())
+	if !slices.ContainsFunc(trace.Rows(), func(r placer.Row) bool { return r.NodeName == "n2" && r.Code == placer.CodeMinIOSize }) {
+		t.Errorf("what the placer says does not explain n2: %+v", trace.Rows())
 	}
 	if _, ok := c.w.Resources.Get("d", "n3"); !ok {
 		t.Errorf("a pool with smaller blocks was not used: %s", c.kinds())

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // tells has a node report the state of its disk and those of its connections.
@@ -29,7 +30,7 @@ func failedWithOneAway(t *testing.T) *cluster {
 	c.online("n2", false)
 	c.tells("n0", "UpToDate", connected("n1"), away("n2"))
 	c.tells("n1", "Failed", connected("n0"), away("n2"))
-	if !replica.IsTrue(c.replica("n1").Props[replica.KeySkipDisk]) {
+	if !prop.IsTrue(c.replica("n1").Props[replica.KeySkipDisk]) {
 		t.Fatal("the disk has not failed")
 	}
 	return c

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // decideMembership writes down what has to be remembered of who may meet whom. No other rule
@@ -55,4 +56,4 @@ func brings(r *model.Resource) bool {
 
 func sameNode(a, b *model.Resource) bool { return model.Key(a.Node) == model.Key(b.Node) }
 
-func skipsDisk(r *model.Resource) bool { return replica.IsTrue(r.Props[replica.KeySkipDisk]) }
+func skipsDisk(r *model.Resource) bool { return prop.IsTrue(r.Props[replica.KeySkipDisk]) }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -140,5 +139,5 @@ func informed(w *model.World, definition, node string) bool {
 	if !ok || r.DRBD == nil || membership.Leaves(r) {
 		return true
 	}
-	return replica.Follows(w, r) && render.Online(w, node)
+	return replica.Follows(w, r) && w.Online(node)
 }

@@ -3,7 +3,6 @@ package rules
 import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/joining"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -29,7 +28,7 @@ func advanceStages(tx *model.Tx, d *model.Definition) {
 }
 
 func hasLetGo(tx *model.Tx, r *model.Resource) bool {
-	if render.Online(tx.World, r.Node) {
+	if tx.Online(r.Node) {
 		st, ok := replica.Reported(tx.World, r)
 		return r.Inactive && ok && st.Progress == model.ProgressReady && st.DRBD == nil
 	}

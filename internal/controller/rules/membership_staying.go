@@ -4,10 +4,9 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -45,7 +44,7 @@ func mustStay(tx *model.Tx, d *model.Definition, r *model.Resource) bool {
 	}
 	st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)
 	switch {
-	case !ok || st.DRBD == nil || !render.Online(tx.World, r.Node):
+	case !ok || st.DRBD == nil || !tx.Online(r.Node):
 		vanished := ok && st.Problem != nil && st.Problem.RetCode.Number() == v1.FailNotFoundVolume.Number()
 		return membership.Stays(r) && !vanished || ordered(tx, r) && !slices.ContainsFunc(others, func(o *model.Resource) bool { return mayBeGood(tx, r, o, volumes) })
 	case st.DRBD.DiskKept:
@@ -95,7 +94,7 @@ func mayBeGood(tx *model.Tx, r, o *model.Resource, volumes []int) bool {
 // disks tells whether a node says that its disks of volumes are in one of some states.
 func disks(tx *model.Tx, o *model.Resource, volumes []int, states ...string) bool {
 	st, ok := tx.ResourceStatus.Get(o.Definition, o.Node)
-	return ok && render.Online(tx.World, o.Node) && !slices.ContainsFunc(volumes, func(n int) bool {
+	return ok && tx.Online(o.Node) && !slices.ContainsFunc(volumes, func(n int) bool {
 		v, told := st.Volume(n)
 		return !told || !slices.Contains(states, v.DiskState)
 	})

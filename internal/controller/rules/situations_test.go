@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"os"
 	"slices"
 	"strings"
@@ -45,8 +46,9 @@ func TestSituations(t *testing.T) {
 // between checks the verdict about two replicas.
 func (c *cluster) between(a, b string, want membership.Reason) {
 	c.t.Helper()
-	if got := membership.Between(c.replica(a), c.replica(b)); got.Because != want {
-		c.t.Errorf("%s and %s are %+v, want %q", a, b, got, want)
+	ra, rb := c.replica(a), c.replica(b)
+	if got := cmp.Or(membership.Refuses(ra, rb), membership.Refuses(rb, ra)); got != want {
+		c.t.Errorf("%s and %s are %q, want %q", a, b, got, want)
 	}
 }
 

@@ -3,9 +3,8 @@ package rules
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -57,10 +56,10 @@ func newlyFailed(tx *model.Tx, r *model.Resource) bool {
 // ever. What was reported before a restart of the satellite counts no more by then.
 func stillFailed(tx *model.Tx, r *model.Resource) bool {
 	was, ok := tx.Base().Resources.Get(r.Definition, r.Node)
-	if !ok || was.UUID != r.UUID || !render.Online(tx.World, r.Node) {
+	if !ok || was.UUID != r.UUID || !tx.Online(r.Node) {
 		return false
 	}
-	back := !render.Online(tx.Base(), r.Node)
+	back := !tx.Base().Online(r.Node)
 	if was.Props[replica.KeySkipDisk] == "" && !back {
 		return false
 	}

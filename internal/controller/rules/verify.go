@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Keys of the choice of DRBD's verify algorithm.
@@ -31,7 +32,7 @@ func chooseVerify(tx *model.Tx, d *model.Definition) {
 // verifyAlg finds the algorithm; empty for none. It is not known as long as a node has
 // not told what its kernel has.
 func verifyAlg(w *model.World, d *model.Definition) (string, bool) {
-	if v, ok := w.Prop(d, keyVerifyOff); ok && replica.IsTrue(v) {
+	if v, ok := w.Prop(d, keyVerifyOff); ok && prop.IsTrue(v) {
 		return "", true
 	}
 	var kernels [][]string

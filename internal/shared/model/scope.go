@@ -20,25 +20,71 @@ func (w *World) addDefinition(s *prop.Scope, d *Definition) {
 	}
 }
 
-// VolumeScope is Scope with what counts for one volume of all replicas.
+// VolumeScope is Scope plus the volume definition and its volume group.
 func (w *World) VolumeScope(d *Definition, vd *VolumeDefinition) *prop.Scope {
-	s := w.Scope(d)
-	s.VolumeDefinition = prop.Level{Class: prop.VolumeDefinition, Name: d.Name, Props: vd.Props}
-	if g, ok := w.Groups.Get(d.Group); ok {
+	return w.AddVolumeDefinition(w.Scope(d), vd)
+}
+
+// AddVolumeDefinition adds a volume definition and its volume group to a definition's scope.
+func (w *World) AddVolumeDefinition(s *prop.Scope, vd *VolumeDefinition) *prop.Scope {
+	s.VolumeDefinition = prop.Level{Class: prop.VolumeDefinition, Name: s.ResourceDefinition.Name, Volume: vd.Number, Props: vd.Props}
+	if g, ok := w.Groups.Get(s.ResourceGroup.Name); ok {
 		if vg, ok := g.Volume(vd.Number); ok {
-			s.VolumeGroup = prop.Level{Class: prop.VolumeGroup, Name: g.Name, Props: vg.Props}
+			s.VolumeGroup = prop.Level{Class: prop.VolumeGroup, Name: g.Name, Volume: vd.Number, Props: vg.Props}
 		}
 	}
 	return s
 }
 
-// AddReplica adds to a scope what counts for one replica: its own properties and its node's.
+// AddReplica adds a replica's properties and its node to a definition's scope.
 func (w *World) AddReplica(s *prop.Scope, node string, props map[string]string) *prop.Scope {
-	s.Resource = prop.Level{Class: prop.Resource, Name: node, Props: props}
-	if n, ok := w.Nodes.Get(node); ok {
-		s.Node = prop.Level{Class: prop.Node, Name: n.Name, Props: n.Props}
+	s.Resource = prop.Level{Class: prop.Resource, Name: s.ResourceDefinition.Name, Node: node, Props: props}
+	s.Node = w.nodeLevel(node)
+	return s
+}
+
+// AddVolume adds a volume to a replica's scope.
+func (w *World) AddVolume(s *prop.Scope, v *Volume) *prop.Scope {
+	s.Volume = prop.Level{Class: prop.Volume, Name: s.Resource.Name, Node: s.Resource.Node, Volume: v.Number, Props: v.Props}
+	return s
+}
+
+// ReplicaScope is Scope plus a replica, its node and the storage pools of its volumes.
+func (w *World) ReplicaScope(d *Definition, r *Resource) *prop.Scope {
+	s := w.AddReplica(w.Scope(d), r.Node, r.Props)
+	for i := range r.Volumes {
+		if p, ok := w.Pools.Get(r.Node, r.Volumes[i].Pool); ok {
+			s.Pools = append(s.Pools, poolLevel(p))
+		}
 	}
 	return s
+}
+
+// NodeScope holds a node and the controller.
+func (w *World) NodeScope(node string) *prop.Scope {
+	return &prop.Scope{Node: w.nodeLevel(node), Controller: prop.Level{Class: prop.Controller, Props: w.Props()}}
+}
+
+// PoolScope is NodeScope plus a storage pool and its definition.
+func (w *World) PoolScope(p *Pool) *prop.Scope {
+	s := w.NodeScope(p.Node)
+	s.Pools = []prop.Level{poolLevel(p)}
+	if d, ok := w.PoolDefinitions.Get(p.Name); ok {
+		s.PoolDefinition = prop.Level{Class: prop.StoragePoolDefinition, Name: d.Name, Props: d.Props}
+	}
+	return s
+}
+
+func (w *World) nodeLevel(node string) prop.Level {
+	n, ok := w.Nodes.Get(node)
+	if !ok {
+		return prop.Level{}
+	}
+	return prop.Level{Class: prop.Node, Name: n.Name, Props: n.Props}
+}
+
+func poolLevel(p *Pool) prop.Level {
+	return prop.Level{Class: prop.StoragePool, Name: p.Name, Node: p.Node, Props: p.Props}
 }
 
 // Prop is the value of a property that counts for a definition.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // ConnState is the state of the connection to a satellite, as the API names it.
@@ -208,4 +208,20 @@ func (s *ResourceStatus) Volume(number int) (VolumeStatus, bool) {
 		}
 	}
 	return VolumeStatus{}, false
+}
+
+// Online reports whether a node's satellite is connected and has received its current instructions.
+func (w *World) Online(node string) bool {
+	st, ok := w.NodeStatus.Get(node)
+	return ok && st.State == ConnOnline
+}
+
+// SnapshotLost reports whether a snapshot was taken on a node but is now missing from its storage.
+func (w *World) SnapshotLost(s *SnapshotDefinition, n SnapshotNode) bool {
+	if n.Created == nil || n.Deleting != nil {
+		return false
+	}
+	st, _ := w.SnapshotStatus.Get(s.Definition, n.Node)
+	rep, _ := st.Snapshot(n.UUID)
+	return rep.Lost
 }

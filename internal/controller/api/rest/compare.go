@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -45,15 +45,15 @@ func (s *Server) agree(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskControllerConfig | v1.MaskModify
 	switch why := s.cfg.Engine.World().Guard().HeldBack; {
 	case why == "":
-		s.done(w, r, mask, routes.Info(v1.WarnNoEffect, "The nodes get their orders already; nothing was done."))
+		s.done(w, r, mask, apicall.Info(v1.WarnNoEffect, "The nodes get their orders already; nothing was done."))
 	case r.URL.Query().Get("ignore_unreachable") != "true" && s.refuseUnseen(w, r, mask):
 	case dryRun(r):
-		s.done(w, r, mask, routes.Info(v1.Modified, "The nodes would get orders again."))
+		s.done(w, r, mask, apicall.Info(v1.Modified, "The nodes would get orders again."))
 	default:
 		if err := s.cfg.Engine.Agree(r.Context(), actor(r)); err != nil {
 			s.fail(w, r, err, mask)
 			return
 		}
-		s.done(w, r, mask, routes.Info(v1.Modified, "The nodes get orders again, by the definitions as they are."))
+		s.done(w, r, mask, apicall.Info(v1.Modified, "The nodes get orders again, by the definitions as they are."))
 	}
 }

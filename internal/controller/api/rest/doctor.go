@@ -4,10 +4,11 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
@@ -23,7 +24,7 @@ func Diagnose(ctx context.Context, s Satellites, w *model.World, d *model.Defini
 			t.Why = in.Err.Error()
 		}
 		if _, online := s.Peer(node); in.Err != nil && !online {
-			t.Why = render.WhyOffline(w, node)
+			t.Why = describe.WhyOffline(w, node)
 		}
 		told[node] = t
 	}
@@ -62,7 +63,7 @@ func (s *Server) definition(r *http.Request) (*model.Definition, error) {
 	if d, ok := s.cfg.Engine.World().Definitions.Get(n); ok {
 		return d, nil
 	}
-	return nil, routes.NotFound(v1.FailNotFoundResourceDefinition, render.DefinitionName(n), "RscDfn", n)
+	return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(n), "RscDfn", n)
 }
 
 // replicated finds the definition whose nodes are to be joined.

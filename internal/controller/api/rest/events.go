@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -114,7 +114,7 @@ func (h *streams) tell(e v1.AuditEntry) {
 
 func mayPromote(w *model.World, definition, node string) bool {
 	st, ok := w.ResourceStatus.Get(definition, node)
-	return ok && st.DRBD != nil && st.DRBD.MayPromote != nil && *st.DRBD.MayPromote && render.Online(w, node)
+	return ok && st.DRBD != nil && st.DRBD.MayPromote != nil && *st.DRBD.MayPromote && w.Online(node)
 }
 
 // promotions are the events for the replicas that can be promoted now or no longer.
@@ -137,7 +137,7 @@ func promotions(old, now *model.World, t model.Touched) []event {
 			w.Resources.Under(name)(func(r *model.Resource) bool { compare(r); return true })
 		}
 		for _, name := range t.Nodes {
-			if render.Online(old, name) != render.Online(now, name) {
+			if old.Online(name) != now.Online(name) {
 				w.ResourcesOn(name)(func(r *model.Resource) bool { compare(r); return true })
 			}
 		}

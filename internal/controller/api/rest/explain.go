@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	explanation "github.com/holdfast-storage/holdfast/internal/controller/status/explain"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 )
@@ -18,7 +19,7 @@ func (s *Server) explainResource(r *http.Request) (any, error) {
 	w, n := s.cfg.Engine.World(), r.PathValue("resource")
 	d, ok := w.Definitions.Get(n)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundResourceDefinition, render.DefinitionName(n), "RscDfn", n)
+		return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(n), "RscDfn", n)
 	}
 	return append(explanation.Resource(w, d), s.explainTargetOf(w, d)...), nil
 }
@@ -30,9 +31,9 @@ func (s *Server) explainNode(r *http.Request) (any, error) {
 	}
 	w := s.cfg.Engine.World()
 	rendered := render.Node(w, n)
-	out := []v1.Explanation{{Object: render.NodeName(n.Name), Desired: "ONLINE", Observed: rendered.ConnectionStatus, Reason: rendered.ConnectionReason}}
+	out := []v1.Explanation{{Object: describe.NodeName(n.Name), Desired: "ONLINE", Observed: rendered.ConnectionStatus, Reason: rendered.ConnectionReason}}
 	for _, warning := range rendered.Warnings {
-		out = append(out, v1.Explanation{Object: render.NodeName(n.Name), Observed: "a warning", Reason: warning})
+		out = append(out, v1.Explanation{Object: describe.NodeName(n.Name), Observed: "a warning", Reason: warning})
 	}
 	for _, m := range []map[string][]string{rendered.UnsupportedLayers, rendered.UnsupportedProviders} {
 		for _, kind := range slices.Sorted(maps.Keys(m)) {
@@ -45,7 +46,7 @@ func (s *Server) explainNode(r *http.Request) (any, error) {
 	}
 	for res := range w.ResourcesOn(n.Name) {
 		if p := render.Pending(w, res); p != "" {
-			out = append(out, v1.Explanation{Object: render.ResourceName(res.Definition, res.Node), Desired: explanation.Wanted(res), Missing: p})
+			out = append(out, v1.Explanation{Object: describe.ResourceName(res.Definition, res.Node), Desired: explanation.Wanted(res), Missing: p})
 		}
 	}
 	return out, nil

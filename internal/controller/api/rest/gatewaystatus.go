@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -51,13 +51,13 @@ func (s *Server) explainTargetOf(w *model.World, d *model.Definition) []v1.Expla
 		e.Desired = "served at " + strings.Join(t.Addresses, ", ")
 	}
 	if on := gateway.Active(w, t); on != "" {
-		e.Observed = "active on " + render.NodeName(on)
+		e.Observed = "active on " + describe.NodeName(on)
 	} else if t.Serves() {
 		e.Missing, e.Reason = "a node that serves it", "a node needs quorum and good data, and all services have to start there"
 	}
 	out, problems := []v1.Explanation{e}, s.cfg.Targets.Problems(t)
 	for _, node := range slices.Sorted(maps.Keys(problems)) {
-		out = append(out, v1.Explanation{Object: e.Object + " on " + render.NodeName(node), Missing: "the node cannot serve it", Reason: problems[node]})
+		out = append(out, v1.Explanation{Object: e.Object + " on " + describe.NodeName(node), Missing: "the node cannot serve it", Reason: problems[node]})
 	}
 	return out
 }

@@ -8,10 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -161,7 +162,7 @@ func (s *Server) deleteReports(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	n := s.dropReports(r, func(e v1.ErrorReport) bool { return matches(e, in) })
-	s.done(w, r, v1.MaskDelete, routes.Info(v1.Deleted, strconv.Itoa(n)+" error report(s) deleted."))
+	s.done(w, r, v1.MaskDelete, apicall.Info(v1.Deleted, strconv.Itoa(n)+" error report(s) deleted."))
 }
 
 func matches(e v1.ErrorReport, in v1.ErrorReportDelete) bool {
@@ -177,9 +178,9 @@ func matches(e v1.ErrorReport, in v1.ErrorReportDelete) bool {
 func (s *Server) deleteReport(w http.ResponseWriter, r *http.Request) {
 	id := r.PathValue("reportid")
 	n := s.dropReports(r, func(e v1.ErrorReport) bool { return sameReport(e, id) })
-	rc := routes.Info(v1.Deleted, "Error report deleted.")
+	rc := apicall.Info(v1.Deleted, "Error report deleted.")
 	if n == 0 {
-		rc = routes.Info(v1.WarnNotFound, "Error report '"+id+"' does not exist.")
+		rc = apicall.Info(v1.WarnNotFound, "Error report '"+id+"' does not exist.")
 	}
 	s.done(w, r, v1.MaskDelete, rc)
 }
@@ -189,7 +190,7 @@ func (s *Server) node(r *http.Request) (*model.Node, error) {
 	if got, ok := s.cfg.Engine.World().Nodes.Get(n); ok {
 		return got, nil
 	}
-	return nil, routes.NotFound(v1.FailNotFoundNode, render.NodeName(n), "Node", n)
+	return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(n), "Node", n)
 }
 
 func (s *Server) reconnect(w http.ResponseWriter, r *http.Request) {
@@ -207,12 +208,12 @@ func (s *Server) reconnect(w http.ResponseWriter, r *http.Request) {
 	if !dryRun(r) {
 		s.cfg.Satellites.Reconnect(n.Name)
 	}
-	s.done(w, r, mask, routes.Info(v1.Modified, "Node '"+n.Name+"' will be reconnected."))
+	s.done(w, r, mask, apicall.Info(v1.Modified, "Node '"+n.Name+"' will be reconnected."))
 }
 
 func offline(w *model.World, n string) error {
 	return apierror.New(v1.FailNotConnected, "No active connection to satellite '%s'.", n).
-		Because("%s", render.WhyOffline(w, n)).Fix("%s", render.BackOnline(w, n)).
+		Because("%s", describe.WhyOffline(w, n)).Fix("%s", describe.BackOnline(w, n)).
 		Ref("Node", n)
 }
 

@@ -8,9 +8,8 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -68,7 +67,7 @@ func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err, mask)
 		return
 	}
-	rcs := []v1.ApiCallRc{routes.Info(v1.Modified, "Log level set to "+string(level)+".")}
+	rcs := []v1.ApiCallRc{apicall.Info(v1.Modified, "Log level set to "+string(level)+".")}
 	if !dryRun(r) {
 		s.cfg.SetLogLevel(level)
 		if log.LevelGlobal != "" || log.LevelLinstorGlobal != "" {
@@ -134,7 +133,7 @@ func (s *Server) nodeConfig(r *http.Request) (any, error) {
 		return nil, err
 	}
 	i, _ := n.SatelliteAddress()
-	if !render.Online(s.cfg.Engine.World(), n.Name) {
+	if !s.cfg.Engine.World().Online(n.Name) {
 		return nil, offline(s.cfg.Engine.World(), n.Name)
 	}
 	out := v1.SatelliteConfig{StltOverrideNodeName: n.Name, Net: &v1.SatelliteConfigNet{BindAddress: i.Address, Port: int32(i.Port), ComType: i.Encryption}}

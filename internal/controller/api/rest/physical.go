@@ -11,9 +11,9 @@ import (
 	"sync"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
@@ -238,7 +238,7 @@ func (s *Server) poolOnDevices(r *http.Request, node string, in v1.PhysicalStora
 	if err != nil {
 		if f, ok := apierror.As(err); ok {
 			f.Detail("The device pool on node '%s' was made and stays: %s. Create the storage pool on it with 'storage-pool create', or remove it by hand.",
-				node, render.PoolName(node, backing))
+				node, describe.PoolName(node, backing))
 		}
 		return nil, err
 	}

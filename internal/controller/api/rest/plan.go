@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"sort"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
@@ -35,7 +35,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route
 	for i := range rcs {
 		rcs[i].RetCode = masked(rcs[i].RetCode, rt.Mask)
 	}
-	plan := v1.Plan{Messages: rcs, Placement: verdicts(req.Verdicts())}
+	plan := v1.Plan{Messages: rcs, Placement: verdicts(req.Placements.Rows())}
 	if err != nil {
 		if len(plan.Placement) == 0 {
 			s.fail(w, r, err, rt.Mask)

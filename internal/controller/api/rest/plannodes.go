@@ -9,10 +9,10 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -121,7 +121,7 @@ func joined(have, more v1.NodePlan, later bool) v1.NodePlan {
 func (s *Server) nodePlan(ctx context.Context, node string, set wire.Set) v1.NodePlan {
 	peer, ok := s.cfg.Satellites.Peer(node)
 	if !ok {
-		return v1.NodePlan{Node: node, Reason: render.WhyOffline(s.cfg.Engine.World(), node)}
+		return v1.NodePlan{Node: node, Reason: describe.WhyOffline(s.cfg.Engine.World(), node)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, planTime)
 	defer cancel()

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -58,11 +58,11 @@ func (s *Server) reactor(r *http.Request) (any, error) {
 	nodes = slices.Compact(nodes)
 	for _, n := range nodes {
 		if _, ok := s.cfg.Engine.World().Nodes.Get(n); !ok {
-			return nil, routes.NotFound(v1.FailNotFoundNode, render.NodeName(n), "Node", n)
+			return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(n), "Node", n)
 		}
 	}
 	if dryRun(r) && cmd.Verb != "status" {
-		return v1.Plan{Messages: []v1.ApiCallRc{routes.Info(v1.Modified, "The services would be told to "+cmd.Verb+" on the nodes.")}}, nil
+		return v1.Plan{Messages: []v1.ApiCallRc{apicall.Info(v1.Modified, "The services would be told to "+cmd.Verb+" on the nodes.")}}, nil
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), reactorTime)
 	defer cancel()

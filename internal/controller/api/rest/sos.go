@@ -14,9 +14,10 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 	"github.com/holdfast-storage/holdfast/internal/platform/redact"
@@ -55,12 +56,12 @@ func (s *Server) sosRequest(r *http.Request) (sosRequest, error) {
 	world := s.cfg.Engine.World()
 	for _, n := range slices.Concat(q.List("nodes"), q.List("exclude")) {
 		if _, ok := world.Nodes.Get(n); !ok {
-			return out, routes.NotFound(v1.FailNotFoundNode, render.NodeName(n), "Node", n)
+			return out, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(n), "Node", n)
 		}
 	}
 	for _, d := range q.List("rscs") {
 		if _, ok := world.Definitions.Get(d); !ok {
-			return out, routes.NotFound(v1.FailNotFoundResourceDefinition, render.DefinitionName(d), "RscDfn", d)
+			return out, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(d), "RscDfn", d)
 		}
 	}
 	out.nodes = sosNodes(world, q)

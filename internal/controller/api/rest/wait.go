@@ -8,8 +8,9 @@ import (
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -132,7 +133,7 @@ func (s *Server) greeted(ctx context.Context, nodes []string) {
 
 func (c concerned) done(w *model.World) bool {
 	for _, p := range c.pools {
-		if _, known := w.PoolStatus.Get(p[0], p[1]); !known && render.Online(w, p[0]) && exists(w.Pools.Get(p[0], p[1])) {
+		if _, known := w.PoolStatus.Get(p[0], p[1]); !known && w.Online(p[0]) && exists(w.Pools.Get(p[0], p[1])) {
 			if pool, _ := w.Pools.Get(p[0], p[1]); !pool.Diskless() {
 				return false
 			}
@@ -158,7 +159,7 @@ func unreported(w *model.World, r replicaRef) bool {
 	if r.snapshots {
 		return false
 	}
-	if _, ok := w.Resources.Get(r.definition, r.node); !ok || !render.Online(w, r.node) {
+	if _, ok := w.Resources.Get(r.definition, r.node); !ok || !w.Online(r.node) {
 		return false
 	}
 	st, ok := w.ResourceStatus.Get(r.definition, r.node)
@@ -184,7 +185,7 @@ func progress(w *model.World, r replicaRef) model.Progress {
 	if !ok {
 		return model.ProgressGone
 	}
-	if !render.Online(w, r.node) {
+	if !w.Online(r.node) {
 		return model.ProgressFailed
 	}
 	st, ok := w.ResourceStatus.Get(r.definition, r.node)
@@ -215,7 +216,7 @@ func snapshotProgress(w *model.World, r replicaRef) model.Progress {
 	if !ok {
 		return model.ProgressGone
 	}
-	if !render.Online(w, r.node) {
+	if !w.Online(r.node) {
 		return model.ProgressFailed
 	}
 	st, ok := w.SnapshotStatus.Get(r.definition, r.node)
@@ -248,12 +249,12 @@ func replicaOutcome(w *model.World, r replicaRef, timeout bool) v1.ApiCallRc {
 	if r.snapshots {
 		return snapshotOutcome(w, r)
 	}
-	inline := render.ResourceName(r.definition, r.node)
+	inline := describe.ResourceName(r.definition, r.node)
 	res, ok := w.Resources.Get(r.definition, r.node)
 	if !ok {
 		return v1.ApiCallRc{RetCode: v1.Deleted, Message: "Removed " + inline + ".", ObjRefs: refs(r)}
 	}
-	if !render.Online(w, r.node) {
+	if !w.Online(r.node) {
 		return unreachable(w, r, res)
 	}
 	st, _ := w.ResourceStatus.Get(r.definition, r.node)
@@ -282,7 +283,7 @@ func replicaOutcome(w *model.World, r replicaRef, timeout bool) v1.ApiCallRc {
 
 // snapshotOutcome says how far a node has come with its part of a definition's snapshots.
 func snapshotOutcome(w *model.World, r replicaRef) v1.ApiCallRc {
-	if !render.Online(w, r.node) {
+	if !w.Online(r.node) {
 		return unreachable(w, r, nil)
 	}
 	st, _ := w.SnapshotStatus.Get(r.definition, r.node)
@@ -302,9 +303,9 @@ func snapshotOutcome(w *model.World, r replicaRef) v1.ApiCallRc {
 // unreachable says what becomes of the change of a replica, or of what a gone one has left,
 // whose satellite does not answer.
 func unreachable(w *model.World, r replicaRef, res *model.Resource) v1.ApiCallRc {
-	inline := render.ResourceName(r.definition, r.node)
+	inline := describe.ResourceName(r.definition, r.node)
 	rc := v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "No active connection to satellite '" + r.node + "'.",
-		Cause:      render.WhyOffline(w, r.node),
+		Cause:      describe.WhyOffline(w, r.node),
 		Details:    "The change of " + inline + " is stored and is made when the satellite is connected again.",
 		Correction: "See 'node list'; for a node that will never come back use 'node lost " + r.node + "'.", ObjRefs: refs(r)}
 	if d, ok := w.Definitions.Get(r.definition); ok && res != nil && membership.Stays(res) {
@@ -316,7 +317,7 @@ func unreachable(w *model.World, r replicaRef, res *model.Resource) v1.ApiCallRc
 }
 
 func nodeOutcome(w *model.World, n string) v1.ApiCallRc {
-	if render.Online(w, n) {
+	if w.Online(n) {
 		rc := v1.ApiCallRc{RetCode: v1.Modified, Message: "Satellite of node '" + n + "' is online.", ObjRefs: map[string]string{"Node": n}}
 		if st, ok := w.NodeStatus.Get(n); ok && st.Host != nil {
 			rc.Details = render.Leftovers(st.Host.Leftovers)
@@ -325,13 +326,13 @@ func nodeOutcome(w *model.World, n string) v1.ApiCallRc {
 	}
 	if st, ok := w.NodeStatus.Get(n); !ok || st.State == model.ConnConnected {
 		return v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "The satellite of node '" + n + "' has not answered yet; the controller is still connecting.",
-			Cause:      render.WhyOffline(w, n),
+			Cause:      describe.WhyOffline(w, n),
 			Correction: "See 'node list' in a moment. If it stays like this, check the node's address and port, and that no firewall is in between.",
 			ObjRefs:    map[string]string{"Node": n}}
 	}
 	return v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "No active connection to satellite '" + n + "'.",
-		Cause:      render.WhyOffline(w, n),
-		Correction: render.BackOnline(w, n),
+		Cause:      describe.WhyOffline(w, n),
+		Correction: describe.BackOnline(w, n),
 		ObjRefs:    map[string]string{"Node": n}}
 }
 
@@ -341,10 +342,10 @@ func poolOutcome(w *model.World, p [2]string) []v1.ApiCallRc {
 		return nil
 	}
 	obj := map[string]string{"Node": p[0], "StorPoolDfn": p[1]}
-	if !render.Online(w, p[0]) {
+	if !w.Online(p[0]) {
 		return []v1.ApiCallRc{{RetCode: v1.WarnNotConnected, Message: "No active connection to satellite '" + p[0] + "'; the storage pool was not checked.",
-			Cause:      render.WhyOffline(w, p[0]),
-			Correction: render.BackOnline(w, p[0]) + " Then the pool is checked.", ObjRefs: obj}}
+			Cause:      describe.WhyOffline(w, p[0]),
+			Correction: describe.BackOnline(w, p[0]) + " Then the pool is checked.", ObjRefs: obj}}
 	}
 	st, ok := w.PoolStatus.Get(p[0], p[1])
 	switch {

@@ -15,10 +15,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
-	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -102,8 +101,8 @@ type Request struct {
 	Catalogue *backupmanifest.Catalogue
 	// Other is the cluster that Meet has named, with what it has answered; nil for none.
 	Other *OtherCluster
-	// Placements collects what the placer said, for plans and explanations; see Verdicts.
-	Placements []placer.Result
+	// Placements collects what the placer said, for plans and explanations.
+	Placements placer.Trace
 	// AwaitNodes and AwaitPools are waited for besides the touched resources.
 	AwaitNodes []string
 	AwaitPools [][2]string
@@ -126,16 +125,6 @@ type Request struct {
 	Last func(tx *model.Tx) ([]v1.ApiCallRc, error)
 }
 
-// Verdicts puts into words what the placer said. Few calls ask for that, so it is not
-// done before.
-func (r *Request) Verdicts() []placer.Row {
-	var out []placer.Row
-	for i := range r.Placements {
-		out = append(out, placer.Explain(&r.Placements[i]).Rows...)
-	}
-	return out
-}
-
 // Param is a part of the path.
 func (r *Request) Param(name string) string { return r.Path[name] }
 
@@ -152,74 +141,6 @@ func (r *Request) Bool(name string, missing bool) bool {
 
 // List reads a repeatable query key.
 func (r *Request) List(name string) []string { return r.Query[name] }
-
-// NotFound is the fault for a missing object.
-func NotFound(code v1.Code, inline string, refs ...string) *apierror.Fault {
-	f := apierror.New(code, "%s not found.", upperFirst(inline)).
-		Because("the specified %s does not exist", inline).
-		Fix("Check the spelling, or create it first.")
-	for i := 0; i+1 < len(refs); i += 2 {
-		f = f.Ref(refs[i], refs[i+1])
-	}
-	return f
-}
-
-// Exists is the fault for an object that is already there.
-func Exists(code v1.Code, inline string) *apierror.Fault {
-	return apierror.New(code, "%s already exists.", upperFirst(inline)).
-		Because("an object of that name was created before").
-		Fix("Use another name, or modify the existing object.")
-}
-
-// Created is the answer for a new object.
-func Created(inline, uuid string, refs ...string) v1.ApiCallRc {
-	return v1.ApiCallRc{RetCode: v1.Created, Message: "New " + inline + " created.",
-		Details: upperFirst(inline) + " UUID is: " + uuid, ObjRefs: refMap(uuid, refs)}
-}
-
-// Modified is the answer for a changed object.
-func Modified(inline, uuid string, refs ...string) v1.ApiCallRc {
-	return v1.ApiCallRc{RetCode: v1.Modified, Message: upperFirst(inline) + " modified.",
-		Details: upperFirst(inline) + " UUID is: " + uuid, ObjRefs: refMap(uuid, refs)}
-}
-
-// Deleted is the answer for an object that is gone or on its way.
-func Deleted(inline, uuid string, refs ...string) v1.ApiCallRc {
-	return v1.ApiCallRc{RetCode: v1.Deleted, Message: upperFirst(inline) + " deleted.",
-		Details: upperFirst(inline) + " UUID was: " + uuid, ObjRefs: refMap(uuid, refs)}
-}
-
-// Missing is the warning for deleting what is not there.
-func Missing(inline string, refs ...string) v1.ApiCallRc {
-	return v1.ApiCallRc{RetCode: v1.WarnNotFound, Message: "The specified " + inline + " does not exist; nothing was deleted.",
-		ObjRefs: refMap("", refs)}
-}
-
-// Info is an answer that only tells something.
-func Info(code v1.Code, message string) v1.ApiCallRc {
-	return v1.ApiCallRc{RetCode: code, Message: message}
-}
-
-func refMap(uuid string, refs []string) map[string]string {
-	m := map[string]string{}
-	if uuid != "" {
-		m["UUID"] = uuid
-	}
-	for i := 0; i+1 < len(refs); i += 2 {
-		m[refs[i]] = refs[i+1]
-	}
-	if len(m) == 0 {
-		return nil
-	}
-	return m
-}
-
-func upperFirst(s string) string {
-	if s == "" {
-		return s
-	}
-	return strings.ToUpper(s[:1]) + s[1:]
-}
 
 // PageOf reads which page is asked for; offset and limit count only with a positive limit, and a
 // limit of 0 is none.

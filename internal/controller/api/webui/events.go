@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -101,7 +100,7 @@ func concernsVolume(old, now *model.World, t model.Touched, key string) bool {
 		return true
 	}
 	for node := range t.Nodes {
-		if _, ok := now.Resources.Get(key, node); ok && render.Online(old, node) != render.Online(now, node) {
+		if _, ok := now.Resources.Get(key, node); ok && old.Online(node) != now.Online(node) {
 			return true
 		}
 	}

@@ -10,13 +10,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -51,7 +51,7 @@ func Definition(tx *model.Tx, in New) (*model.Definition, []v1.ApiCallRc, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	props, _, err := routes.ModifyProps(prop.ResourceDefinition, nil, in.Props, nil, nil)
+	props, _, err := apicall.ModifyProps(prop.ResourceDefinition, nil, in.Props, nil, nil)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -99,7 +99,7 @@ func chooseName(tx *model.Tx, in New) (string, error) {
 	if !ok {
 		return n, nil
 	}
-	f := routes.Exists(v1.FailExistsResourceDefinition, render.DefinitionName(old.Name)).Ref("RscDfn", old.Name)
+	f := apicall.Exists(v1.FailExistsResourceDefinition, describe.DefinitionName(old.Name)).Ref("RscDfn", old.Name)
 	if old.Deleting != nil {
 		f.Because("it is still being deleted").Fix("Wait until it is gone; 'resource list -r %s -a' shows what is missing.", old.Name)
 	}
@@ -115,7 +115,7 @@ func chooseGroup(tx *model.Tx, g string) (string, error) {
 	}
 	got, ok := tx.Groups.Get(g)
 	if !ok {
-		return "", routes.NotFound(v1.FailNotFoundResourceGroup, render.GroupName(g), "RscGrp", g)
+		return "", apicall.NotFound(v1.FailNotFoundResourceGroup, describe.GroupName(g), "RscGrp", g)
 	}
 	return got.Name, nil
 }
@@ -155,7 +155,7 @@ type NewVolume struct {
 func Volume(tx *model.Tx, definition string, in NewVolume) (*model.VolumeDefinition, error) {
 	d, ok := tx.Definitions.Get(definition)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundResourceDefinition, render.DefinitionName(definition), "RscDfn", definition)
+		return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(definition), "RscDfn", definition)
 	}
 	if d.Deleting != nil {
 		return nil, apierror.New(v1.FailInUse, "Resource definition '%s' is being deleted.", d.Name).
@@ -173,7 +173,7 @@ func Volume(tx *model.Tx, definition string, in NewVolume) (*model.VolumeDefinit
 	}
 	given, plain := volumekey.Taken(in.Props)
 	in.Passphrase = cmp.Or(in.Passphrase, given)
-	props, _, err := routes.ModifyProps(prop.VolumeDefinition, nil, plain, nil, nil)
+	props, _, err := apicall.ModifyProps(prop.VolumeDefinition, nil, plain, nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -246,7 +246,7 @@ func extendReplicas(tx *model.Tx, d *model.Definition, v model.VolumeDefinition,
 			pool = model.DefaultDisklessPool
 		}
 		if _, ok := tx.Pools.Get(r.Node, pool); !ok {
-			return routes.NotFound(v1.FailNotFoundStoragePool, render.PoolName(r.Node, pool), "Node", r.Node, "StorPoolDfn", pool).
+			return apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(r.Node, pool), "Node", r.Node, "StorPoolDfn", pool).
 				Because("the new volume's replica on node '%s' needs it", r.Node)
 		}
 		next := *r
@@ -274,7 +274,7 @@ func chooseNumber(d *model.Definition, wanted *int) (int, error) {
 		return 0, f
 	}
 	if _, used := d.Volume(*wanted); used {
-		return 0, routes.Exists(v1.FailExistsVolumeDefinition, render.VolumeDefinitionName(d.Name, *wanted)).Ref("RscDfn", d.Name)
+		return 0, apicall.Exists(v1.FailExistsVolumeDefinition, describe.VolumeDefinitionName(d.Name, *wanted)).Ref("RscDfn", d.Name)
 	}
 	return *wanted, nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Keys of properties about the network between replicas.
@@ -41,12 +42,10 @@ func (m *replica) address() (inside, outside string) {
 // nic is the interface that a property names. An inherited value that names an interface which this
 // node lacks is passed over.
 func (m *replica) nic(key string) (model.NetInterface, bool) {
-	for _, levels := range [2][]level{m.pools, m.options} {
-		for i := range levels {
-			if name, ok := levels[i].props[key]; ok {
-				if nic, found := m.node.Interface(name); found {
-					return nic, true
-				}
+	for _, l := range m.props.PoolAndResourceOptions() {
+		if name, ok := l.Props[key]; ok {
+			if nic, found := m.node.Interface(name); found {
+				return nic, true
 			}
 		}
 	}
@@ -59,19 +58,25 @@ func (s *scope) connection(a, b *replica) (link.DRBDConnection, bool) {
 		a, b = b, a
 	}
 	nameA, nameB := a.name(), b.name()
-	rc, proxied := level{kind: "RC", name: nameA + ", " + nameB}, s.apart(a, b)
+	in, proxied := *a.props, s.apart(a, b)
 	if c, ok := s.w.ResourceConns.Get(s.d.Name, a.r.Node, b.r.Node); ok {
-		rc.props, proxied = c.Props, proxied || c.Proxy
+		in.ResourceConnection = prop.Level{Class: prop.ResourceConnection, Name: nameA + ", " + nameB, Props: c.Props}
+		proxied = proxied || c.Proxy
 	}
-	nc := level{kind: "NC", name: nameA + ", " + nameB}
 	if c, ok := s.w.NodeConns.Get(a.r.Node, b.r.Node); ok {
-		nc.props = c.Props
+		in.NodeConnection = prop.Level{Class: prop.NodeConnection, Name: nameA + ", " + nameB, Props: c.Props}
 	}
-	levels := []level{rc, s.rd, nc, s.rg, s.c}
-	out := link.DRBDConnection{A: nameA, B: nameB, Net: options("DrbdOptions/Net/", levels, "RC", "NC"),
-		PeerDevice: options("DrbdOptions/PeerDevice/", levels), Volumes: s.peerVolumes(a, b), Paths: paths(a, b, rc.props), Proxy: proxied}
-	if out.Paths == nil {
-		out.Paths = paths(a, b, nc.props)
+	levels := in.ConnectionOptions()
+	out := link.DRBDConnection{
+		A: nameA, B: nameB, Proxy: proxied,
+		Net:        options("DrbdOptions/Net/", levels, prop.ResourceConnection, prop.NodeConnection),
+		PeerDevice: options("DrbdOptions/PeerDevice/", levels),
+		Volumes:    s.peerVolumes(a, b),
+	}
+	for _, l := range in.PathOptions() {
+		if out.Paths == nil {
+			out.Paths = paths(a, b, l.Props)
+		}
 	}
 	return out, out.Net != nil || out.PeerDevice != nil || out.Volumes != nil || out.Paths != nil || out.Proxy
 }
@@ -93,16 +98,7 @@ func (s *scope) apart(a, b *replica) bool {
 	if siteA == "" || siteB == "" || siteA == siteB {
 		return false
 	}
-	for _, m := range []*replica{a, b} {
-		on, ok := m.node.Props[keyProxy]
-		if !ok {
-			on = s.c.props[keyProxy]
-		}
-		if !isTrue(on) {
-			return false
-		}
-	}
-	return true
+	return prop.Bool(keyProxy, false, a.props.NodeOptions()...) && prop.Bool(keyProxy, false, b.props.NodeOptions()...)
 }
 
 // paths are the network paths that properties Paths/NAME/NODE describe; a path that lacks an end, or

@@ -13,9 +13,10 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Resource is the instruction for one replica.
@@ -101,14 +102,8 @@ func parts(v model.Volume) []link.Part {
 
 // volumeProps are the storage driver's properties in effect for a volume.
 func volumeProps(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) map[string]string {
-	levels := []map[string]string{v.Props, r.Props, vd.Props, d.Props}
-	if g, ok := w.Groups.Get(d.Group); ok {
-		if vg, ok := g.Volume(vd.Number); ok {
-			levels = append(levels, vg.Props)
-		}
-		levels = append(levels, g.Props)
-	}
-	return namespaces(volumeNamespaces, levels...)
+	in := w.AddVolume(w.AddReplica(w.VolumeScope(d, &vd), r.Node, r.Props), &v)
+	return namespaces(volumeNamespaces, in.StorageOptions()...)
 }
 
 // volumeNamespaces are the properties that layers and providers on a node go by.
@@ -117,16 +112,9 @@ var volumeNamespaces = []string{"StorDriver/", "Writecache/", "Cache/", "BCache/
 // Pool is the instruction for one storage pool: its properties with the properties that it inherits
 // from its definition, its node and the controller.
 func Pool(w *model.World, p *model.Pool) link.Pool {
-	levels := []map[string]string{p.Props}
-	if d, ok := w.PoolDefinitions.Get(p.Name); ok {
-		levels = append(levels, d.Props)
-	}
-	if n, ok := w.Nodes.Get(p.Node); ok {
-		levels = append(levels, n.Props)
-	}
-	levels = append(levels, w.Props())
+	levels := w.PoolScope(p).PoolOptions()
 	if p.Locked() {
-		levels = append(levels, map[string]string{link.KeyExternalLocking: "true"})
+		levels = append(levels, prop.Level{Props: map[string]string{link.KeyExternalLocking: "true"}})
 	}
 	props := namespaces([]string{"StorDriver/", "EBS/"}, levels...)
 	if p.Kind != v1.ProviderKindRemoteSpdk {
@@ -136,22 +124,13 @@ func Pool(w *model.World, p *model.Pool) link.Pool {
 	return link.Pool{Name: p.Name, Kind: p.Kind, Backing: p.Props[model.KeyPoolBacking], Remote: remoteOf(w, p), Props: props}
 }
 
-// namespaces merges the properties of some namespaces; earlier levels win.
-func namespaces(prefixes []string, levels ...map[string]string) map[string]string {
-	var out map[string]string
-	for _, l := range levels {
-		for k, v := range l {
-			in := func(prefix string) bool { return len(k) > len(prefix) && strings.HasPrefix(k, prefix) }
-			if k == model.KeyPoolBacking || !slices.ContainsFunc(prefixes, in) {
-				continue
-			}
-			if out == nil {
-				out = map[string]string{}
-			}
-			if _, taken := out[k]; !taken {
-				out[k] = v
-			}
-		}
+// namespaces returns the effective properties of some namespaces. It omits the pool's backing storage,
+// which the instruction carries in a field of its own.
+func namespaces(prefixes []string, levels ...prop.Level) map[string]string {
+	out := prop.Merge(prefixes, levels...)
+	delete(out, model.KeyPoolBacking)
+	if len(out) == 0 {
+		return nil
 	}
 	return out
 }

@@ -8,11 +8,12 @@ import (
 	"strconv"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Keys of properties that DRBD's instruction is made of.
@@ -141,10 +142,7 @@ func (s *scope) member(m *replica, diskless bool) link.DRBDNode {
 }
 
 func skipDisk(m *replica) bool {
-	levels := make([]level, 0, len(m.pools)+len(m.options))
-	levels = append(append(levels, m.pools...), m.options...)
-	v, _ := first(keySkipDisk, levels)
-	return isTrue(v)
+	return prop.Bool(keySkipDisk, false, m.props.PoolAndResourceOptions()...)
 }
 
 func drbdVolume(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) link.DRBDVolume {
@@ -235,11 +233,9 @@ func NetKiB(vd model.VolumeDefinition, v link.DRBDVolume) int64 {
 
 // ExactSize tells whether property ExactSize is in force for a definition.
 func ExactSize(w *model.World, d *model.Definition) bool {
-	v, ok := d.Props[KeyExactSize]
-	if g, has := w.Groups.Get(d.Group); has && !ok {
-		v = g.Props[KeyExactSize]
-	}
-	return isTrue(v)
+	s := w.Scope(d)
+	v, _ := prop.Get(KeyExactSize, s.ResourceDefinition, s.ResourceGroup)
+	return prop.IsTrue(v)
 }
 
 // ExactKiB is the size in KiB that a replica's DRBD device has while property ExactSize

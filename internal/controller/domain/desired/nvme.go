@@ -2,14 +2,16 @@ package desired
 
 import (
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // subsystemPrefix begins the names of NVMe subsystems, as LINSTOR has them.
@@ -28,16 +30,12 @@ func nvme(w *model.World, d *model.Definition, r *model.Resource) *link.NVMe {
 	if !model.HasLayer(r.Stack, v1.LayerTypeNvme) || membership.Diskless(r) && !initiator {
 		return nil
 	}
-	levels := []map[string]string{d.Props}
-	if g, ok := w.Groups.Get(d.Group); ok {
-		levels = append(levels, g.Props)
-	}
-	levels = append(levels, w.Props())
+	levels := w.Scope(d).DefinitionOptions()
 	out := &link.NVMe{Subsystem: subsystemPrefix + d.Name, Initiator: initiator, Transport: "rdma", Port: defaultNVMePort, Identity: d.UUID}
-	if t := closest("NVMe/TRType", levels...); t != "" {
+	if t := prop.NonEmpty("NVMe/TRType", levels...); t != "" {
 		out.Transport = strings.ToLower(t)
 	}
-	if n, err := strconv.Atoi(closest("NVMe/Port", levels...)); err == nil {
+	if n, err := strconv.Atoi(prop.NonEmpty("NVMe/Port", levels...)); err == nil {
 		out.Port = n
 	}
 	target := r
@@ -51,7 +49,7 @@ func nvme(w *model.World, d *model.Definition, r *model.Resource) *link.NVMe {
 			out.Subsystem = spdkPrefix + d.Name
 		}
 	}
-	out.Address = nvmeAddress(w, target)
+	out.Address = nvmeAddress(w, d, target)
 	return out
 }
 
@@ -79,19 +77,14 @@ func elsewhere(w *model.World, d *model.Definition, r *model.Resource, v model.V
 
 // nvmeAddress is the address of the target's preferred net interface, or else the address by which the
 // controller reaches the node.
-func nvmeAddress(w *model.World, target *model.Resource) string {
+func nvmeAddress(w *model.World, d *model.Definition, target *model.Resource) string {
 	n, ok := w.Nodes.Get(target.Node)
 	if !ok {
 		return ""
 	}
-	own := []map[string]string{target.Props}
-	for _, v := range target.Volumes {
-		if p, ok := w.Pools.Get(target.Node, v.Pool); ok {
-			own = append(own, p.Props)
-		}
-	}
+	levels := w.ReplicaScope(d, target).NVMeInterfaceOptions()
 	for _, key := range []string{"NVMe/PrefNic", keyNic} {
-		if nic, ok := n.Interface(closest(key, append(own, n.Props, w.Props())...)); ok {
+		if nic, ok := n.Interface(prop.NonEmpty(key, levels...)); ok {
 			return nic.Address
 		}
 	}
@@ -104,30 +97,17 @@ func nvmeAddress(w *model.World, target *model.Resource) string {
 	return ""
 }
 
-// closest is the value of the first level that has the property.
-func closest(key string, levels ...map[string]string) string {
-	for _, l := range levels {
-		if v := l[key]; v != "" {
-			return v
-		}
-	}
-	return ""
-}
-
 // limits is the namespace of I/O limits.
 const limits = "sys/fs/"
 
 // inherited adds what the cache layers and limits take from the pool, the node and the
 // controller, where nothing closer says otherwise.
 func inherited(w *model.World, r *model.Resource, v model.Volume, props map[string]string) map[string]string {
-	levels := make([]map[string]string, 0, 3)
+	levels := w.NodeScope(r.Node).NodeOptions()
 	if p, ok := w.Pools.Get(r.Node, v.Pool); ok {
-		levels = append(levels, namespaces([]string{limits}, p.Props))
+		poolLimits := namespaces([]string{limits}, prop.Level{Props: p.Props})
+		levels = slices.Insert(levels, 0, prop.Level{Props: poolLimits})
 	}
-	if n, ok := w.Nodes.Get(r.Node); ok {
-		levels = append(levels, n.Props)
-	}
-	levels = append(levels, w.Props())
 	needs := append(make([]string, 0, 4), limits)
 	for _, layer := range r.Stack {
 		if l, _ := capability.LayerOf(layer); l.Settings != "" {

@@ -3,6 +3,7 @@ package desired
 import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Instruction is what a node shall have under the name of an instruction: a replica, or
@@ -93,5 +94,5 @@ func driverProps(w *model.World, d *model.Definition, node string, number int) m
 	if !defined || !has {
 		return nil
 	}
-	return namespaces([]string{"StorDriver/"}, volumeProps(w, d, vd, r, v))
+	return namespaces([]string{"StorDriver/"}, prop.Level{Props: volumeProps(w, d, vd, r, v)})
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
@@ -116,7 +116,7 @@ func (d *doctor) copies() {
 	for _, nr := range slices.Sorted(maps.Keys(good)) {
 		if len(volumes[nr]) > 0 {
 			d.find(v1.DoctorFinding{Kind: v1.DoctorResync, Nodes: volumes[nr],
-				Message: fmt.Sprintf("DRBD is bringing volume %d on %s up to date; this ends by itself. Where it stands still for longer than a minute, the satellite there connects anew to the node with the data.", nr, and(volumes[nr]))})
+				Message: fmt.Sprintf("DRBD is bringing volume %d on %s up to date; this ends by itself. Where it stands still for longer than a minute, the satellite there connects anew to the node with the data.", nr, describe.List(volumes[nr]))})
 		}
 		if !good[nr] && d.alike(nr) {
 			d.find(v1.DoctorFinding{Kind: v1.DoctorNoUpToDateReplica, Nodes: asked, Message: fmt.Sprintf(
@@ -140,7 +140,7 @@ func unusedWords(nodes []string) string {
 	if len(nodes) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The newest data may be on the unused disk of %s alone: do not delete that replica; mend the disk and delete property DrbdOptions/SkipDisk there, so that it is tried again. ", and(nodes))
+	return fmt.Sprintf("The newest data may be on the unused disk of %s alone: do not delete that replica; mend the disk and delete property DrbdOptions/SkipDisk there, so that it is tried again. ", describe.List(nodes))
 }
 
 // quorumCause says why votes are missing: a node without its disk does not count, although it is connected.
@@ -187,12 +187,4 @@ func diskWords(v VolumeFacts) string {
 		return "DRBD does not use the disk, because it failed or was detached"
 	}
 	return "this should pass by itself"
-}
-
-// and joins names in words.
-func and(names []string) string {
-	if len(names) < 2 {
-		return strings.Join(names, "")
-	}
-	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
 }

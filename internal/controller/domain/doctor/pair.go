@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
@@ -219,7 +220,7 @@ func (d *doctor) pair(p *pair) {
 	}
 	if n := p.client(); alone && n != nil && len(d.facts.Hidden) > 0 {
 		head += fmt.Sprintf(" If %s has seen newer data than %s has, that may be on %s, whose replica is inactive or being deleted: activate it, or wait until it is gone.",
-			n.Node, p.other(n).Node, and(d.facts.Hidden))
+			n.Node, p.other(n).Node, describe.List(d.facts.Hidden))
 	}
 	futile := alone && why != "" && p.futile()
 	if futile {
@@ -320,7 +321,7 @@ func (p *pair) safe() (obstacle, why string) {
 	case p.bond == bondFollow && len(p.behind) == 0:
 		return "", "neither has ever had data"
 	case p.bond == bondFollow:
-		late := and(slices.Sorted(maps.Keys(p.behind)))
+		late := describe.List(slices.Sorted(maps.Keys(p.behind)))
 		return "", fmt.Sprintf("the generation of %s is in the past of its peer's, and %s: it has no writes of its own", late, cmp.Or(p.voucher, late+" has begun no own one since"))
 	}
 	return "", ""

@@ -3,9 +3,8 @@ package drbdalloc
 import (
 	"cmp"
 	"slices"
-	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
@@ -170,14 +169,12 @@ func checkSource(w *model.World, d *model.Definition, vd model.VolumeDefinition,
 
 // forced tells whether replicas sync in full whatever their storage is.
 func forced(w *model.World, d *model.Definition) bool {
-	if isTrue(d.Props[keyForcedOnce]) {
+	if prop.IsTrue(d.Props[keyForcedOnce]) {
 		return true
 	}
 	v, _ := w.Prop(d, keyForced)
-	return isTrue(v)
+	return prop.IsTrue(v)
 }
-
-func isTrue(v string) bool { return strings.EqualFold(v, "true") || strings.EqualFold(v, "yes") }
 
 // NewVolume prepares the volume definition that is being added: its minor number, and
 // with replicas in place the one whose content is valid from the start.

@@ -12,7 +12,7 @@ import (
 	"maps"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -174,25 +174,14 @@ func lowest(rs, blocked name.Ranges, free func(int) int) (int, bool) {
 // PeerSlots is how many peers the metadata of a new replica has room for. props are
 // the replica's own.
 func PeerSlots(w *model.World, d *model.Definition, props map[string]string) int {
-	levels := []string{props[keyOwnSlots]}
-	if d.DRBD.PeerSlots > 0 {
-		return cmp.Or(number(levels[0]), d.DRBD.PeerSlots)
-	}
-	levels = append(levels, d.Props[keyPeerSlots])
-	own := 0
-	if g, ok := w.Groups.Get(d.Group); ok {
-		own = g.PeerSlots
-		levels = append(levels, g.Props[keyPeerSlots])
-	}
-	levels = append(levels, w.Props()[keyPeerSlots])
-	if n := number(levels[0]); n > 0 {
+	if n := cmp.Or(number(props[keyOwnSlots]), max(d.DRBD.PeerSlots, 0)); n > 0 {
 		return n
 	}
-	if own > 0 {
-		return own
+	if g, ok := w.Groups.Get(d.Group); ok && g.PeerSlots > 0 {
+		return g.PeerSlots
 	}
-	for _, l := range levels[1:] {
-		if n := number(l); n > 0 {
+	for _, l := range w.Scope(d).DefinitionOptions() {
+		if n := number(l.Props[keyPeerSlots]); n > 0 {
 			return n
 		}
 	}

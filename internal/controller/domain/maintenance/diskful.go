@@ -5,8 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -56,7 +55,7 @@ func diskDue(tx *model.Tx, d *model.Definition, r *model.Resource) bool {
 func giveDisk(tx *model.Tx, d *model.Definition, r *model.Resource) []string {
 	one := v1.FlexInt(1)
 	filter := v1.AutoSelectFilter{AdditionalPlaceCount: &one, NodeNameList: []string{r.Node}}
-	if _, err := placement.Autoplace(tx, &routes.Request{}, d.Name, &filter, nil); err != nil {
+	if _, err := placement.Autoplace(tx, nil, d.Name, &filter, nil); err != nil {
 		return nil
 	}
 	if now, ok := tx.Resources.Get(d.Name, r.Node); ok {
@@ -68,7 +67,7 @@ func giveDisk(tx *model.Tx, d *model.Definition, r *model.Resource) []string {
 // cleanUp removes one surplus replica when a disk that was given automatically is
 // complete. What a user has made stays.
 func cleanUp(tx *model.Tx, d *model.Definition, r *model.Resource) []string {
-	if v, ok := prop.Get(keyCleanup, tx.AddReplica(tx.Scope(d), r.Node, r.Props).AutoDiskfulOptions()...); ok && !replica.IsTrue(v) {
+	if v, ok := prop.Get(keyCleanup, tx.AddReplica(tx.Scope(d), r.Node, r.Props).AutoDiskfulOptions()...); ok && !prop.IsTrue(v) {
 		return nil
 	}
 	want := replica.Wanted(tx.World, d)

@@ -7,11 +7,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -21,7 +19,7 @@ const (
 	keyEvictMax      = "DrbdOptions/AutoEvictMaxDisconnectedNodes"
 	keyEvictReplicas = "DrbdOptions/AutoEvictMinReplicaCount"
 	evictMaxPercent  = 34
-	keyWasInactive   = render.KeyWasInactive
+	keyWasInactive   = replica.KeyWasInactive
 )
 
 // EvictAbsent gives up the nodes that have stayed away for too long, and says which.
@@ -38,7 +36,7 @@ func EvictAbsent(tx *model.Tx) []string {
 
 // evictionDue tells whether a node is to be given up now.
 func evictionDue(w *model.World, n *model.Node, now time.Time) (string, bool) {
-	at, armed := render.EvictionTime(w, n)
+	at, armed := replica.EvictionTime(w, n)
 	if !armed || now.Before(at) || linked(w, n.Name) {
 		return "", false
 	}
@@ -48,7 +46,7 @@ func evictionDue(w *model.World, n *model.Node, now time.Time) (string, bool) {
 			continue
 		}
 		all++
-		if !render.Online(w, o.Name) {
+		if !w.Online(o.Name) {
 			away++
 		}
 	}
@@ -67,7 +65,7 @@ func linked(w *model.World, node string) bool {
 	for r := range w.ResourcesOn(node) {
 		for o := range w.Resources.Under(r.Definition) {
 			st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
-			if !ok || st.DRBD == nil || model.Key(o.Node) == model.Key(node) || !render.Online(w, o.Node) {
+			if !ok || st.DRBD == nil || model.Key(o.Node) == model.Key(node) || !w.Online(o.Node) {
 				continue
 			}
 			for _, l := range st.DRBD.Links {
@@ -144,7 +142,7 @@ func Replace(tx *model.Tx, d *model.Definition) {
 	// One by one: with room for some only, these are better than none.
 	for range missing {
 		one := v1.FlexInt(1)
-		if _, err := placement.Autoplace(tx, &routes.Request{}, d.Name, &v1.AutoSelectFilter{AdditionalPlaceCount: &one}, nil); err != nil {
+		if _, err := placement.Autoplace(tx, nil, d.Name, &v1.AutoSelectFilter{AdditionalPlaceCount: &one}, nil); err != nil {
 			return
 		}
 	}

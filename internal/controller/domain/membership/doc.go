@@ -1,6 +1,6 @@
-// Package membership decides which replicas of a resource may meet: Between gives for each
-// pair a verdict, connected or apart with the reason. What DRBD is told, what the rules wait
-// for and what 'explain resource' prints all come from here.
+// Package membership decides which replicas of a resource may connect to each other. Refuses
+// evaluates one side of a pair and determines that node's DRBD configuration; the rules and
+// 'explain resource' use the same predicates and reasons.
 //
 // # Words
 //

@@ -35,30 +35,8 @@ const (
 	OldData = Reason(model.ApartOldData)
 )
 
-// Verdict is the decision about two replicas.
-type Verdict struct {
-	Because Reason
-	// Node is that of the replica which the reason is about; empty for Connected.
-	Node string
-}
-
-// Connected tells whether the two replicas shall be connected.
-func (v Verdict) Connected() bool { return v.Because == Connected }
-
-// Between decides about two replicas of a resource. They are connected only where neither side has a
-// reason against it; the first replica's reason is named first.
-func Between(a, b *model.Resource) Verdict {
-	if why := Refuses(a, b); why != Connected {
-		return Verdict{Because: why, Node: a.Node}
-	}
-	if why := Refuses(b, a); why != Connected {
-		return Verdict{Because: why, Node: b.Node}
-	}
-	return Verdict{}
-}
-
-// Refuses is one side of Between: why the kernel of a replica's node is not to connect to a
-// peer, as far as that lies with the replica.
+// Refuses returns why the node of replica r must not connect to peer, or Connected if it should. Two
+// replicas connect only if neither side refuses.
 func Refuses(r, peer *model.Resource) Reason {
 	switch {
 	case r.DRBD == nil:

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -14,39 +14,52 @@ func copyOn(node string) *model.Resource {
 	return &model.Resource{Definition: "web", Node: node, Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}, DRBD: &model.ReplicaDRBD{}}
 }
 
-func TestBetween(t *testing.T) {
+// refusal is the first side of a pair that refuses to connect, and its reason.
+type refusal struct {
+	reason membership.Reason
+	node   string
+}
+
+func firstRefusal(a, b *model.Resource) refusal {
+	if why := membership.Refuses(a, b); why != membership.Connected {
+		return refusal{why, a.Node}
+	}
+	if why := membership.Refuses(b, a); why != membership.Connected {
+		return refusal{why, b.Node}
+	}
+	return refusal{}
+}
+
+func TestRefuses(t *testing.T) {
 	now := time.Unix(1, 0)
 	for name, c := range map[string]struct {
 		// change makes the situation out of two copies on nodes a and b.
 		change func(a, b *model.Resource)
-		want   membership.Verdict
+		want   refusal
 	}{
-		"two copies":        {func(_, _ *model.Resource) {}, membership.Verdict{}},
-		"a copy and a vote": {func(_, b *model.Resource) { b.Diskless = model.Tiebreaker }, membership.Verdict{}},
-		"b has no DRBD":     {func(_, b *model.Resource) { b.DRBD = nil }, membership.Verdict{Because: membership.NoDRBD, Node: "b"}},
-		"b is deleted":      {func(_, b *model.Resource) { b.Deleting = &now }, membership.Verdict{Because: membership.Leaving, Node: "b"}},
-		"b is inactive":     {func(_, b *model.Resource) { b.Inactive = true }, membership.Verdict{Because: membership.Inactive, Node: "b"}},
-		"b is new to data":  {func(_, b *model.Resource) { b.DRBD.Membership.Stage = model.StageOut }, membership.Verdict{Because: membership.NotKnown, Node: "b"}},
-		"b alone has data":  {func(_, b *model.Resource) { b.Deleting, b.DRBD.Membership.Stage = &now, model.StageStaying }, membership.Verdict{}},
+		"two copies":        {func(_, _ *model.Resource) {}, refusal{}},
+		"a copy and a vote": {func(_, b *model.Resource) { b.Diskless = model.Tiebreaker }, refusal{}},
+		"b has no DRBD":     {func(_, b *model.Resource) { b.DRBD = nil }, refusal{reason: membership.NoDRBD, node: "b"}},
+		"b is deleted":      {func(_, b *model.Resource) { b.Deleting = &now }, refusal{reason: membership.Leaving, node: "b"}},
+		"b is inactive":     {func(_, b *model.Resource) { b.Inactive = true }, refusal{reason: membership.Inactive, node: "b"}},
+		"b is new to data":  {func(_, b *model.Resource) { b.DRBD.Membership.Stage = model.StageOut }, refusal{reason: membership.NotKnown, node: "b"}},
+		"b alone has data":  {func(_, b *model.Resource) { b.Deleting, b.DRBD.Membership.Stage = &now, model.StageStaying }, refusal{}},
 		"b has lost a disk": {func(_, b *model.Resource) {
 			b.Diskless, b.DRBD.Membership.Apart = model.DRBDDiskless, []model.Apart{{Node: "a", Why: model.ApartLostDisk}}
-		}, membership.Verdict{Because: membership.LostDisk, Node: "b"}},
+		}, refusal{reason: membership.LostDisk, node: "b"}},
 		"a was not told": {func(_, b *model.Resource) {
 			b.DRBD.Membership.Apart = []model.Apart{{Node: "a", Why: model.ApartNewCopy}}
-		}, membership.Verdict{Because: membership.NewCopy, Node: "b"}},
+		}, refusal{reason: membership.NewCopy, node: "b"}},
 		"another one was": {func(_, b *model.Resource) {
 			b.DRBD.Membership.Apart = []model.Apart{{Node: "c", Why: model.ApartNewCopy}}
-		}, membership.Verdict{}},
-		"no disk is left":    {func(a, b *model.Resource) { a.Diskless, b.Diskless = model.Tiebreaker, model.DRBDDiskless }, membership.Verdict{Because: membership.NoDisks, Node: "a"}},
-		"b's disk is coming": {func(a, b *model.Resource) { a.Diskless, b.Toggle = model.Tiebreaker, model.ToggleAdding }, membership.Verdict{}},
+		}, refusal{}},
+		"no disk is left":    {func(a, b *model.Resource) { a.Diskless, b.Diskless = model.Tiebreaker, model.DRBDDiskless }, refusal{reason: membership.NoDisks, node: "a"}},
+		"b's disk is coming": {func(a, b *model.Resource) { a.Diskless, b.Toggle = model.Tiebreaker, model.ToggleAdding }, refusal{}},
 	} {
 		a, b := copyOn("a"), copyOn("b")
 		c.change(a, b)
-		if got := membership.Between(a, b); got != c.want {
+		if got := firstRefusal(a, b); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
-		}
-		if there, back := membership.Between(a, b), membership.Between(b, a); there.Connected() != back.Connected() {
-			t.Errorf("%s: a and b are %+v, b and a %+v", name, there, back)
 		}
 	}
 }

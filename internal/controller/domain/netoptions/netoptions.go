@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -120,10 +120,10 @@ func levels(w *model.World, group, definition, a, b string) []prop.Level {
 	var s prop.Scope
 	s.Controller = prop.Level{Name: "the controller", Props: w.Props()}
 	if g, ok := w.Groups.Get(group); ok {
-		s.ResourceGroup = prop.Level{Name: render.GroupName(g.Name), Props: g.Props}
+		s.ResourceGroup = prop.Level{Name: describe.GroupName(g.Name), Props: g.Props}
 	}
 	if d, ok := w.Definitions.Get(definition); ok {
-		s.ResourceDefinition = prop.Level{Name: render.DefinitionName(d.Name), Props: d.Props}
+		s.ResourceDefinition = prop.Level{Name: describe.DefinitionName(d.Name), Props: d.Props}
 	}
 	if c, ok := w.NodeConns.Get(a, b); ok {
 		s.NodeConnection = prop.Level{Name: fmt.Sprintf("the node connection of '%s' and '%s'", c.A, c.B), Props: c.Props}

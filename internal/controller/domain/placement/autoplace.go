@@ -6,12 +6,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -58,22 +58,22 @@ func resourcesOn(w *model.World, node string) iter.Seq[string] {
 
 // Autoplace adds the replicas that a definition lacks. The filter lies over that
 // of the definition's group.
-func Autoplace(tx *model.Tx, r *routes.Request, definition string, over *v1.AutoSelectFilter, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
-	return autoplace(tx, r, definition, over, requested, false)
+func Autoplace(tx *model.Tx, trace *placer.Trace, definition string, over *v1.AutoSelectFilter, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
+	return autoplace(tx, trace, definition, over, requested, false)
 }
 
 // Onto adds a replica with a disk on the node that a user has named; only its storage
 // pool is chosen.
-func Onto(tx *model.Tx, r *routes.Request, definition, node string, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
+func Onto(tx *model.Tx, trace *placer.Trace, definition, node string, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
 	one := v1.FlexInt(1)
 	over := v1.AutoSelectFilter{AdditionalPlaceCount: &one, NodeNameList: []string{node}}
-	return autoplace(tx, r, definition, &over, requested, true)
+	return autoplace(tx, trace, definition, &over, requested, true)
 }
 
-func autoplace(tx *model.Tx, r *routes.Request, definition string, over *v1.AutoSelectFilter, requested []v1.LayerType, byHand bool) ([]v1.ApiCallRc, error) {
+func autoplace(tx *model.Tx, trace *placer.Trace, definition string, over *v1.AutoSelectFilter, requested []v1.LayerType, byHand bool) ([]v1.ApiCallRc, error) {
 	d, ok := tx.Definitions.Get(definition)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundResourceDefinition, render.DefinitionName(definition), "RscDfn", definition)
+		return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(definition), "RscDfn", definition)
 	}
 	if err := KnownNodes(tx.World, over); err != nil {
 		return nil, err
@@ -100,7 +100,7 @@ func autoplace(tx *model.Tx, r *routes.Request, definition string, over *v1.Auto
 	if q.VolumeSizesKiB, err = volumeSizes(tx.World, d, stack); err != nil {
 		return nil, err
 	}
-	return placeAndAdd(tx, r, d, q, stack)
+	return placeAndAdd(tx, trace, d, q, stack)
 }
 
 // FilterFor is the filter that counts for a definition: a request's over its group's.
@@ -112,10 +112,10 @@ func FilterFor(w *model.World, d *model.Definition, over *v1.AutoSelectFilter) (
 	return Overlay(base, over)
 }
 
-func placeAndAdd(tx *model.Tx, r *routes.Request, d *model.Definition, q placer.Query, stack []v1.LayerType) ([]v1.ApiCallRc, error) {
+func placeAndAdd(tx *model.Tx, trace *placer.Trace, d *model.Definition, q placer.Query, stack []v1.LayerType) ([]v1.ApiCallRc, error) {
 	nodes, pools, deployed := Nodes(tx.World), Pools(tx.World), Replicas(tx.World, d.Name)
 	res, err := placeOrAll(nodes, pools, deployed, q)
-	r.Placements = append(r.Placements, res)
+	trace.Add(res)
 	if err != nil {
 		if f, ok := apierror.As(err); ok {
 			if f.Cause == "" {
@@ -153,7 +153,7 @@ func placeAndAdd(tx *model.Tx, r *routes.Request, d *model.Definition, q placer.
 
 // Adjust adds the replicas that a definition lacks. That there is no place for them is a
 // warning: it does not undo the change that asks for them.
-func Adjust(tx *model.Tx, r *routes.Request, definition string, over *v1.AutoSelectFilter) []v1.ApiCallRc {
+func Adjust(tx *model.Tx, trace *placer.Trace, definition string, over *v1.AutoSelectFilter) []v1.ApiCallRc {
 	if d, ok := tx.Definitions.Get(definition); ok && d.DataLost != nil {
 		return []v1.ApiCallRc{{RetCode: v1.WarnInvalidConfig, ObjRefs: map[string]string{"RscDfn": d.Name},
 			Message: "No disk is added to resource '" + d.Name + "'.",
@@ -161,7 +161,7 @@ func Adjust(tx *model.Tx, r *routes.Request, definition string, over *v1.AutoSel
 			Correction: "Restore a backup or a snapshot, or create empty disks with '" +
 				replica.PlaceCommand(tx.World, d) + "'."}}
 	}
-	out, err := Autoplace(tx, r, definition, over, nil)
+	out, err := Autoplace(tx, trace, definition, over, nil)
 	if err == nil {
 		return out
 	}

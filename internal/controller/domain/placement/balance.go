@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Property keys of balancing, and their defaults in seconds.
@@ -75,7 +75,7 @@ func Balances(w *model.World, d *model.Definition) bool {
 // balances tells whether balancing is on for a definition: the closest object wins.
 func balances(w *model.World, d *model.Definition) bool {
 	v, _ := w.Prop(d, keyBalance)
-	return !isFalse(v)
+	return !prop.IsFalse(v)
 }
 
 // settled counts the diskful replicas that stay, and tells whether all is calm.
@@ -102,11 +102,11 @@ func BalanceWaits(w *model.World, definition string) (why []string, notBefore ti
 		if r.Created != nil && r.Created.Add(grace).After(notBefore) {
 			notBefore = r.Created.Add(grace)
 		}
-		if replica.IsTrue(r.Props[replica.KeySkipDisk]) {
+		if prop.IsTrue(r.Props[replica.KeySkipDisk]) {
 			skipped++
 		}
 		st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-		upToDate = upToDate || r.Diskless == model.Diskful && ok && st.Progress == model.ProgressReady && render.Online(w, r.Node) && diskGood(st)
+		upToDate = upToDate || r.Diskless == model.Diskful && ok && st.Progress == model.ProgressReady && w.Online(r.Node) && diskGood(st)
 	}
 	if skipped > limit {
 		why = append(why, fmt.Sprintf("the disks of %d replicas are not used, and property %s allows %d", skipped, keyBalanceSkip, limit))
@@ -151,7 +151,7 @@ func skipLimit(w *model.World, definition string) int {
 // resyncs tells whether a replica is copying data to or from a peer.
 func resyncs(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	if !ok || st.DRBD == nil || !render.Online(w, r.Node) {
+	if !ok || st.DRBD == nil || !w.Online(r.Node) {
 		return false
 	}
 	for _, l := range st.DRBD.Links {
@@ -172,7 +172,7 @@ func balanceOne(tx *model.Tx, d *model.Definition, g *model.Group, have int) str
 	switch want := g.PlaceCount(); {
 	case have < want:
 		one := v1.FlexInt(1)
-		rcs, err := Autoplace(tx, &routes.Request{}, d.Name, &v1.AutoSelectFilter{AdditionalPlaceCount: &one}, nil)
+		rcs, err := Autoplace(tx, nil, d.Name, &v1.AutoSelectFilter{AdditionalPlaceCount: &one}, nil)
 		if err == nil && len(rcs) > 0 {
 			return rcs[0].Message
 		}
@@ -190,7 +190,7 @@ func unplaceOne(tx *model.Tx, d *model.Definition, g *model.Group) string {
 	replicas := Replicas(tx.World, d.Name)
 	for i := range replicas {
 		r := &replicas[i]
-		if st, ok := tx.ResourceStatus.Get(d.Name, r.Node); ok && render.Online(tx.World, r.Node) {
+		if st, ok := tx.ResourceStatus.Get(d.Name, r.Node); ok && tx.Online(r.Node) {
 			r.UpToDate, r.Ready = diskGood(st), st.Progress == model.ProgressReady
 			r.InUse = st.InUse != nil && *st.InUse
 		}
@@ -231,7 +231,7 @@ func Surplus(tx *model.Tx, definition string) []v1.ApiCallRc {
 		return nil
 	}
 	grace := seconds(tx.Props()[keyBalanceGrace])
-	rc := routes.Info(v1.InfoNoop, fmt.Sprintf("Resource '%s' now has %d replicas with a disk, and resource group '%s' asks for %d: the surplus is removed again after %s.",
+	rc := apicall.Info(v1.InfoNoop, fmt.Sprintf("Resource '%s' now has %d replicas with a disk, and resource group '%s' asks for %d: the surplus is removed again after %s.",
 		d.Name, have, d.Group, g.PlaceCount(), grace))
 	rc.Correction = fmt.Sprintf("To keep it, raise the group's place count, or set property %s of the resource definition to false.", keyBalance)
 	return []v1.ApiCallRc{rc}

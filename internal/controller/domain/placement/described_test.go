@@ -8,9 +8,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // TestDescribedAsNow: however often the placer is told of nodes and pools, it hears how
@@ -79,7 +80,7 @@ func compareDescribed(t *rapid.T, w *model.World) {
 	}
 	var nodes []*placer.Node
 	for u := range w.NodeUses {
-		nodes = append(nodes, describeNode(nodeParts{u, isFalse(w.Props()[keyTarget])}))
+		nodes = append(nodes, describeNode(nodeParts{u, prop.IsFalse(w.Props()[keyTarget])}))
 	}
 	if got := Pools(w); len(got)+len(pools) > 0 && !cmp.Equal(got, pools) {
 		t.Fatalf("pools: %s", cmp.Diff(pools, got))

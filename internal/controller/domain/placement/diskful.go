@@ -5,12 +5,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -61,7 +61,7 @@ func GiveDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk replica
 	if err != nil {
 		return nil, err
 	}
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + render.ResourceName(d.Name, r.Node) + " gets a disk.",
+	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + describe.ResourceName(d.Name, r.Node) + " gets a disk.",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": r.Node, "UUID": next.UUID}}}, nil
 }
 

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -155,7 +155,7 @@ func KnownNodes(w *model.World, f *v1.AutoSelectFilter) error {
 	}
 	for _, n := range f.NodeNameList {
 		if _, ok := w.Nodes.Get(n); !ok {
-			return routes.NotFound(v1.FailNotFoundNode, render.NodeName(n), "Node", n).
+			return apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(n), "Node", n).
 				Because("field 'node_name_list' names it, but there is no such node")
 		}
 	}

@@ -2,15 +2,15 @@ package placement
 
 import (
 	"slices"
-	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 const keyTarget = "AutoplaceTarget"
@@ -18,7 +18,7 @@ const keyTarget = "AutoplaceTarget"
 // Nodes describes the nodes with a satellite to the placer, which changes nothing of it.
 func Nodes(w *model.World) []*placer.Node {
 	out := make([]*placer.Node, 0, w.Nodes.Len())
-	clusterOff := isFalse(w.Props()[keyTarget])
+	clusterOff := prop.IsFalse(w.Props()[keyTarget])
 	d := describedBefore(w)
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -40,7 +40,7 @@ type nodeParts struct {
 func describeNode(u nodeParts) *placer.Node {
 	n := u.Node
 	p := &placer.Node{Name: n.Name, MixesKinds: mixing.CapableHost(u.Status), Props: n.Props, Evacuating: n.Evacuating, Evicted: n.Evicted,
-		Deleting: n.Deleting != nil, ResourceCount: u.Resources, NoAutoplace: isFalse(n.Props[keyTarget])}
+		Deleting: n.Deleting != nil, ResourceCount: u.Resources, NoAutoplace: prop.IsFalse(n.Props[keyTarget])}
 	if _, own := n.Props[keyTarget]; !own {
 		p.NoAutoplace = u.clusterOff
 	}
@@ -51,17 +51,9 @@ func describeNode(u nodeParts) *placer.Node {
 		}
 	}
 	if !p.Online {
-		p.WhyOffline = render.WhyNotOnline(u.Status)
+		p.WhyOffline = describe.WhyNotOnline(u.Status)
 	}
 	return p
-}
-
-func isFalse(v string) bool {
-	switch strings.ToLower(v) {
-	case "false", "no":
-		return true
-	}
-	return false
 }
 
 // Pools describes the storage pools to the placer, which changes nothing of it.
@@ -143,7 +135,7 @@ func (w *viewer) nodeOf(node string) *model.Node {
 func describePool(u poolParts) *placer.Pool {
 	p, t := u.Pool, u.Tally
 	out := &placer.Pool{Node: p.Node, Name: p.Name, Kind: p.Kind, Thin: thin(p), Diskless: p.Diskless(),
-		ReservedKiB: t.ReservedKiB, SharedSpace: p.SharedSpace, NoAutoplace: isFalse(p.Props[keyTarget]) || capability.Of(p.Kind).Stack != nil}
+		ReservedKiB: t.ReservedKiB, SharedSpace: p.SharedSpace, NoAutoplace: prop.IsFalse(p.Props[keyTarget]) || capability.Of(p.Kind).Stack != nil}
 	if st := u.Status; st != nil {
 		out.CapacityKnown, out.FreeKiB, out.TotalKiB = st.Known, st.FreeKiB, st.TotalKiB
 		out.MinIOSizeBytes = st.MinIOSizeBytes
@@ -199,7 +191,7 @@ func Replicas(w *model.World, definition string) []placer.Replica {
 		// What is under way counts as done: disks that come or go, and migrations.
 		diskless := r.Diskless != model.Diskful && !replica.Adding(r) || replica.Removing(r)
 		p := placer.Replica{Node: r.Node, Diskless: diskless, Tiebreaker: diskless && r.Diskless == model.Tiebreaker,
-			SkipDisk: replica.IsTrue(r.Props[replica.KeySkipDisk]),
+			SkipDisk: prop.IsTrue(r.Props[replica.KeySkipDisk]),
 			Deleting: r.Deleting != nil || replica.MigratesTo(rs, r.Node) != nil,
 			Leaving:  r.Deleting == nil && (replica.Removing(r) || replica.MigratesTo(rs, r.Node) != nil)}
 		if len(r.Volumes) > 0 {

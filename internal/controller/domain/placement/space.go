@@ -4,11 +4,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -40,7 +39,7 @@ func ratioHint(p *placer.Pool) string {
 // usable refuses a pool whose storage is known to be in no state to take a volume.
 func usable(w *model.World, p *model.Pool) error {
 	st, ok := w.PoolStatus.Get(p.Node, p.Name)
-	if !ok || st.Problem == nil || !render.Online(w, p.Node) {
+	if !ok || st.Problem == nil || !w.Online(p.Node) {
 		return nil
 	}
 	return apierror.New(v1.FailStoragePoolConfigurationError, "Storage pool '%s' on node '%s' cannot be used.", p.Name, p.Node).

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/layersetup"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -43,11 +43,11 @@ type New struct {
 func Add(tx *model.Tx, in New) ([]v1.ApiCallRc, error) {
 	d, ok := tx.Definitions.Get(in.Definition)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundResourceDefinition, render.DefinitionName(in.Definition), "RscDfn", in.Definition)
+		return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(in.Definition), "RscDfn", in.Definition)
 	}
 	n, ok := tx.Nodes.Get(in.Node)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundNode, render.NodeName(in.Node), "Node", in.Node)
+		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(in.Node), "Node", in.Node)
 	}
 	if err := checkNode(n, d); err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func Add(tx *model.Tx, in New) ([]v1.ApiCallRc, error) {
 	}
 	tx.PutResource(r)
 	warnUnreplicated(tx, r)
-	out := []v1.ApiCallRc{routes.Created(render.ResourceName(d.Name, n.Name), r.UUID, "RscDfn", d.Name, "Node", n.Name)}
+	out := []v1.ApiCallRc{apicall.Created(describe.ResourceName(d.Name, n.Name), r.UUID, "RscDfn", d.Name, "Node", n.Name)}
 	out = append(out, layersetup.Warnings(r)...)
 	if len(d.Volumes) == 0 {
 		out = append(out, v1.ApiCallRc{RetCode: v1.WarnNotFound, Message: "Resource definition '" + d.Name + "' has no volume definitions yet.",
@@ -121,7 +121,7 @@ func beingDeleted(n *model.Node) error {
 }
 
 func existing(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource) ([]v1.ApiCallRc, error) {
-	inline := render.ResourceName(old.Definition, old.Node)
+	inline := describe.ResourceName(old.Definition, old.Node)
 	refs := map[string]string{"RscDfn": old.Definition, "Node": old.Node, "UUID": old.UUID}
 	if old.Deleting == nil {
 		return []v1.ApiCallRc{{RetCode: v1.InfoResourceAlreadyExists, Message: "The " + inline + " already exists.", ObjRefs: refs}}, nil
@@ -140,7 +140,7 @@ func existing(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resou
 func TakeBack(tx *model.Tx, d *model.Definition, old *model.Resource) (*model.Resource, error) {
 	n, ok := tx.Nodes.Get(old.Node)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundNode, render.NodeName(old.Node), "Node", old.Node)
+		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(old.Node), "Node", old.Node)
 	}
 	if n.Deleting != nil && !lastCopy(tx.World, old) {
 		return nil, beingDeleted(n)
@@ -224,7 +224,7 @@ func choosePool(w *model.World, d *model.Definition, vd model.VolumeDefinition, 
 	}
 	p, ok := w.Pools.Get(n.Name, name)
 	if !ok {
-		f := routes.NotFound(v1.FailNotFoundStoragePool, render.PoolName(n.Name, name), "Node", n.Name, "StorPoolDfn", name)
+		f := apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(n.Name, name), "Node", n.Name, "StorPoolDfn", name)
 		if name == model.DefaultPool {
 			f.Code = v1.FailNotFoundDefaultStoragePool
 			f.Because("no storage pool was named, and node '%s' has none that could be chosen", n.Name).
@@ -271,7 +271,7 @@ func Stack(w *model.World, d *model.Definition, requested []v1.LayerType) []v1.L
 func PoolFor(w *model.World, d *model.Definition, vd model.VolumeDefinition, in New) (*model.Pool, error) {
 	n, ok := w.Nodes.Get(in.Node)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundNode, render.NodeName(in.Node), "Node", in.Node)
+		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(in.Node), "Node", in.Node)
 	}
 	return choosePool(w, d, vd, n, in)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Distance says why a replica is kept from some of its peers.
@@ -37,7 +38,7 @@ func failedDisks(w *model.World, r *model.Resource) string {
 	var out []string
 	for _, o := range Replicas(w, r.Definition) {
 		mine := model.Key(o.Node) == model.Key(r.Node) || !HasDisk(r)
-		if mine && HasDisk(o) && IsTrue(o.Props[KeySkipDisk]) && o.DRBD != nil && len(o.DRBD.Membership.From(model.ApartOldData)) > 0 {
+		if mine && HasDisk(o) && prop.IsTrue(o.Props[KeySkipDisk]) && o.DRBD != nil && len(o.DRBD.Membership.From(model.ApartOldData)) > 0 {
 			out = append(out, o.Node)
 		}
 	}

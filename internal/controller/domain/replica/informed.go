@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -26,9 +25,9 @@ func Uninformed(w *model.World, definition, except string) []string {
 func uninformed(w *model.World, rs []*model.Resource, r *model.Resource) bool {
 	leaving := membership.Leaves(r) || r.Inactive
 	switch {
-	case !render.Online(w, r.Node) && leaving:
+	case !w.Online(r.Node) && leaving:
 		return !membership.Out(r)
-	case !render.Online(w, r.Node):
+	case !w.Online(r.Node):
 		return reached(w, r) || !keptOut(w, rs, r)
 	case leaving || membership.Joining(r):
 		return stillUp(w, r)
@@ -60,7 +59,7 @@ func keptOut(w *model.World, rs []*model.Resource, away *model.Resource) bool {
 // TakesPart tells whether a replica is meant to be connected to peers, and its node can be told of
 // them.
 func TakesPart(w *model.World, r *model.Resource) bool {
-	return r.DRBD != nil && !membership.Leaves(r) && !r.Inactive && render.Online(w, r.Node)
+	return r.DRBD != nil && !membership.Leaves(r) && !r.Inactive && w.Online(r.Node)
 }
 
 // Away tells whether a node is known to be out of reach: of the controller, and of all kernels whose
@@ -71,7 +70,7 @@ func Away(w *model.World, r *model.Resource) bool {
 		return false
 	}
 	return !slices.ContainsFunc(Replicas(w, r.Definition), func(o *model.Resource) bool {
-		if o.Node == r.Node || !render.Online(w, o.Node) {
+		if o.Node == r.Node || !w.Online(o.Node) {
 			return false
 		}
 		_, told := w.ResourceStatus.Get(o.Definition, o.Node)
@@ -109,7 +108,7 @@ func Divided(w *model.World, definition, except string) bool {
 // withCopy are the replicas with a disk that take part and whose nodes are online.
 func withCopy(w *model.World, definition, except string) []*model.Resource {
 	return slices.DeleteFunc(Replicas(w, definition), func(r *model.Resource) bool {
-		return model.Key(r.Node) == model.Key(except) || !HasDisk(r) || membership.Joining(r) || !render.Online(w, r.Node)
+		return model.Key(r.Node) == model.Key(except) || !HasDisk(r) || membership.Joining(r) || !w.Online(r.Node)
 	})
 }
 
@@ -127,7 +126,7 @@ func powerless(v model.VolumeStatus) bool {
 // and has quorum for it.
 func Quorate(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && st.DRBD != nil && render.Online(w, r.Node) && Follows(w, r) && !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
+	return ok && st.DRBD != nil && w.Online(r.Node) && Follows(w, r) && !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
 		return powerless(v) || !Attached(v)
 	})
 }
@@ -139,7 +138,7 @@ func Attached(v model.VolumeStatus) bool {
 
 // hidden lists the nodes that can be told, but not yet of an empty disk that is about to come.
 func hidden(w *model.World, r *model.Resource) []string {
-	return slices.DeleteFunc(slices.Clone(r.DRBD.Membership.Unannounced), func(node string) bool { return !render.Online(w, node) })
+	return slices.DeleteFunc(slices.Clone(r.DRBD.Membership.Unannounced), func(node string) bool { return !w.Online(node) })
 }
 
 // Empty tells whether a replica that is about to take part begins without any data.

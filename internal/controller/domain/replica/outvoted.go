@@ -2,7 +2,6 @@ package replica
 
 import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -56,7 +55,7 @@ func losesMajority(w *model.World, rs []*model.Resource, o, absent *model.Resour
 		}
 		voters++
 		switch {
-		case offlineFailed && !render.Online(w, p.Node):
+		case offlineFailed && !w.Online(p.Node):
 		case Linked(w, o.Definition, o.Node, p.Node):
 			present++
 		case !p.Inactive && !Apart(w, o.Definition, o.Node, p.Node):

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -13,7 +12,7 @@ func Members(w *model.World, definition string) []drbd.Member {
 	var out []drbd.Member
 	for _, r := range Replicas(w, definition) {
 		m := drbd.Member{Node: r.Node, Deleting: r.Deleting != nil, Inactive: r.Inactive || membership.Joining(r),
-			InUse: InUse(w, r), Online: render.Online(w, r.Node), Client: r.DRBD != nil && r.DRBD.Client}
+			InUse: InUse(w, r), Online: w.Online(r.Node), Client: r.DRBD != nil && r.DRBD.Client}
 		switch {
 		case Removing(r):
 			m.Diskless, m.Leaving, m.Tiebreaker = true, true, r.ToggleTo == model.Tiebreaker
@@ -52,7 +51,7 @@ func Quorum(w *model.World, d *model.Definition) drbd.QuorumInput {
 		}
 	}
 	if v, ok := prop.Get(KeyTiebreaker, levels...); ok {
-		in.AutoTiebreaker = IsTrue(v)
+		in.AutoTiebreaker = prop.IsTrue(v)
 	}
 	return in
 }

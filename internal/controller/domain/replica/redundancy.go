@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -61,7 +61,7 @@ func UnreplicatedSnapshot(s *model.SnapshotDefinition) []string {
 // was not told which. option is how the command line names the node.
 func NodeRequired(definition string, nodes []string, option string) *apierror.Fault {
 	return apierror.New(v1.FailInvalidRequest, "Resource '%s' is not replicated, so a node has to be named.", definition).
-		Because("its layer list has no DRBD: %s each have different data", render.NodeNames(nodes)).
+		Because("its layer list has no DRBD: %s each have different data", describe.NodeNames(nodes)).
 		Fix("Name the node that has the data with %s.", option).Ref("RscDfn", definition)
 }
 

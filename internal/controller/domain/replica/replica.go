@@ -10,13 +10,11 @@ package replica
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -89,7 +87,7 @@ func ActiveDisks(w *model.World, definition string, number int) []*model.Resourc
 func DisksAway(w *model.World, definition string) []string {
 	var out []string
 	for _, r := range Replicas(w, definition) {
-		if r.Deleting == nil && !r.Inactive && !membership.Diskless(r) && !render.Online(w, r.Node) {
+		if r.Deleting == nil && !r.Inactive && !membership.Diskless(r) && !w.Online(r.Node) {
 			out = append(out, r.Node)
 		}
 	}
@@ -170,13 +168,13 @@ func MigratesTo(rs []*model.Resource, node string) *model.Resource {
 // InUse tells whether the device of a replica is known to be in use.
 func InUse(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && st.InUse != nil && *st.InUse && render.Online(w, r.Node)
+	return ok && st.InUse != nil && *st.InUse && w.Online(r.Node)
 }
 
 // UpToDate tells whether a replica is known to have all data on its disk now.
 func UpToDate(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	if !ok || r.Diskless != model.Diskful || len(r.Volumes) == 0 || !render.Online(w, r.Node) || st.Progress == model.ProgressWorking {
+	if !ok || r.Diskless != model.Diskful || len(r.Volumes) == 0 || !w.Online(r.Node) || st.Progress == model.ProgressWorking {
 		return false
 	}
 	for _, v := range r.Volumes {
@@ -210,7 +208,7 @@ func OtherHolds(w *model.World, r *model.Resource) bool {
 // unfinished tells whether a node says now that none of its disks has ever got all data.
 func unfinished(w *model.World, definition, node string) bool {
 	st, ok := w.ResourceStatus.Get(definition, node)
-	return ok && len(st.Volumes) > 0 && render.Online(w, node) &&
+	return ok && len(st.Volumes) > 0 && w.Online(node) &&
 		!slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState != drbd.DiskInconsistent })
 }
 
@@ -221,7 +219,7 @@ func Apart(w *model.World, definition, node, peer string) bool {
 	if !ok || st.DRBD == nil {
 		return false
 	}
-	if !render.Online(w, node) {
+	if !w.Online(node) {
 		return !connected(st, peer) && st.DRBD.Role != "" && !slices.ContainsFunc(st.Volumes, powerless)
 	}
 	return slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
@@ -233,13 +231,13 @@ func Apart(w *model.World, definition, node, peer string) bool {
 // which it may not even have heard of.
 func Unmet(w *model.World, definition, node, peer string) bool {
 	st, ok := w.ResourceStatus.Get(definition, node)
-	return ok && st.DRBD != nil && render.Online(w, node) && !Linked(w, definition, node, peer)
+	return ok && st.DRBD != nil && w.Online(node) && !Linked(w, definition, node, peer)
 }
 
 // Linked tells whether a node says that its kernel is connected with a peer now.
 func Linked(w *model.World, definition, node, peer string) bool {
 	st, ok := w.ResourceStatus.Get(definition, node)
-	return ok && st.DRBD != nil && render.Online(w, node) && connected(st, peer)
+	return ok && st.DRBD != nil && w.Online(node) && connected(st, peer)
 }
 
 // connected tells whether a node has said that its kernel is connected with a peer.
@@ -277,10 +275,10 @@ func Unsettled(w *model.World, definition, except string) []string {
 		if r.Deleting != nil || model.Key(r.Node) == model.Key(except) {
 			continue
 		}
-		if !render.Online(w, r.Node) && !reached(w, r) {
+		if !w.Online(r.Node) && !reached(w, r) {
 			continue
 		}
-		if !Follows(w, r) || !render.Online(w, r.Node) {
+		if !Follows(w, r) || !w.Online(r.Node) {
 			out = append(out, r.Node)
 		}
 	}
@@ -321,7 +319,7 @@ func Unreached(w *model.World, r *model.Resource) bool {
 		return false
 	}
 	for _, o := range Replicas(w, r.Definition) {
-		if model.Key(o.Node) == model.Key(r.Node) || !render.Online(w, o.Node) {
+		if model.Key(o.Node) == model.Key(r.Node) || !w.Online(o.Node) {
 			continue
 		}
 		if st, ok := w.ResourceStatus.Get(o.Definition, o.Node); ok && st.DRBD != nil {
@@ -335,9 +333,6 @@ func Unreached(w *model.World, r *model.Resource) bool {
 func reached(w *model.World, r *model.Resource) bool {
 	return slices.ContainsFunc(Replicas(w, r.Definition), func(o *model.Resource) bool { return Linked(w, o.Definition, o.Node, r.Node) })
 }
-
-// IsTrue reads a truth as users write it.
-func IsTrue(v string) bool { return strings.EqualFold(v, "true") || strings.EqualFold(v, "yes") }
 
 // WithProp gives a copy of properties with one of them set, or taken out if empty.
 func WithProp(props map[string]string, key, value string) map[string]string {

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -57,7 +56,7 @@ func votesOf(w *model.World, d *model.Definition, rs []*model.Resource, o *model
 	}
 	for _, p := range rs {
 		if p != o && (membership.Votes(p) || votesWithoutDisk(p)) {
-			add(membership.Votes(p), joined(w, o, p) && render.Online(w, p.Node))
+			add(membership.Votes(p), joined(w, o, p) && w.Online(p.Node))
 		}
 	}
 	st, told := w.ResourceStatus.Get(o.Definition, o.Node)

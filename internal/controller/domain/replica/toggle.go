@@ -3,8 +3,7 @@ package replica
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -167,7 +166,7 @@ func BeginRemove(tx *model.Tx, r *model.Resource, to model.Disklessness) (*model
 func otherDisks(w *model.World, r *model.Resource) []string {
 	var out []string
 	for _, o := range Replicas(w, r.Definition) {
-		if model.Key(o.Node) != model.Key(r.Node) && HasDisk(o) && render.Online(w, o.Node) {
+		if model.Key(o.Node) != model.Key(r.Node) && HasDisk(o) && w.Online(o.Node) {
 			out = append(out, o.Node)
 		}
 	}
@@ -226,7 +225,7 @@ func CheckPeerSlots(w *model.World, d *model.Definition, node string) error {
 func OtherRemoving(w *model.World, r *model.Resource) bool {
 	for _, o := range Replicas(w, r.Definition) {
 		if o.Toggle == model.ToggleRemoving && o.Deleting == nil && !o.Inactive && model.Key(o.Node) != model.Key(r.Node) {
-			return render.Online(w, o.Node)
+			return w.Online(o.Node)
 		}
 	}
 	return false

@@ -5,9 +5,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -30,7 +29,7 @@ func (f *finder) lostSnapshots() {
 			continue
 		}
 		for _, n := range s.Nodes {
-			if !render.SnapshotLost(f.w, s, n) {
+			if !f.w.SnapshotLost(s, n) {
 				continue
 			}
 			f.add("lost snapshot "+s.Name+" "+model.Key(n.Node), d.Name, func() v1.Alert {
@@ -78,7 +77,7 @@ func (f *finder) backups() {
 func (f *finder) failedSnapshots() {
 	for st := range f.w.SnapshotStatus.All {
 		p := st.Problem
-		if st.Progress != model.ProgressFailed || p == nil || !render.Online(f.w, st.Node) {
+		if st.Progress != model.ProgressFailed || p == nil || !f.w.Online(st.Node) {
 			continue
 		}
 		if slices.ContainsFunc(st.Snapshots, func(r link.SnapshotReport) bool { return r.Lost }) {

@@ -4,9 +4,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -236,7 +235,7 @@ func syncs(st *model.ResourceStatus) bool {
 func seenGood(w *model.World, r *model.Resource) bool {
 	for o := range w.Resources.Under(r.Definition) {
 		st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
-		if !ok || st.DRBD == nil || !render.Online(w, o.Node) {
+		if !ok || st.DRBD == nil || !w.Online(o.Node) {
 			continue
 		}
 		for _, l := range st.DRBD.Links {

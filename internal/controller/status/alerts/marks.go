@@ -4,15 +4,14 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // outOfSync raises an alert for blocks that are marked out of sync between connected, UpToDate replicas.
 func (f *finder) outOfSync(d *model.Definition) {
-	for _, m := range replica.MarkedPairs(f.w, d.Name, render.Online) {
+	for _, m := range replica.MarkedPairs(f.w, d.Name, (*model.World).Online) {
 		nodes := m.A.Node + " and " + m.B.Node
 		need := v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Command: "holdfast doctor " + d.Name,
 			Message: "The replicas on " + nodes + " have blocks that are marked out of sync."}

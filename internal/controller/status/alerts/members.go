@@ -3,7 +3,6 @@ package alerts
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -20,7 +19,7 @@ func membersOf(w *model.World, definition string) []member {
 	var out []member
 	for r := range w.Resources.Under(definition) {
 		st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
-		out = append(out, member{r, st, render.Online(w, r.Node)})
+		out = append(out, member{r, st, w.Online(r.Node)})
 	}
 	return out
 }
@@ -36,7 +35,7 @@ func allMembers(w *model.World) map[string][]member {
 	for r := range w.Resources.All {
 		m, known := member{Resource: r}, false
 		if m.online, known = online[r.Node]; !known {
-			m.online = render.Online(w, r.Node)
+			m.online = w.Online(r.Node)
 			online[r.Node] = m.online
 		}
 		m.status, reports = nextReport(w, r, reports)

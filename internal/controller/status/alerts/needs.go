@@ -9,10 +9,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -119,7 +119,7 @@ func (f *finder) nodes() {
 					Cause:      "it stayed away for too long, and its replicas are made on other nodes",
 					Correction: "Restore it when it is back, or declare it lost if it never will be.", Command: "linstor node restore " + n.Name}
 			})
-		case render.Online(f.w, n.Name):
+		case f.w.Online(n.Name):
 			f.out.Nodes.Online++
 		case Awaited(f.w, n.Name):
 			f.out.Nodes.Pending++
@@ -137,9 +137,9 @@ func (f *finder) silent(n *model.Node) {
 	} else {
 		what += "."
 	}
-	need := v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name, Message: what, Cause: render.WhyOffline(f.w, n.Name),
-		Correction: render.BackOnline(f.w, n.Name), Command: "linstor node info -n " + n.Name, Since: st.Since.UnixMilli()}
-	if at, armed := render.EvictionTime(f.w, n); armed {
+	need := v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name, Message: what, Cause: describe.WhyOffline(f.w, n.Name),
+		Correction: describe.BackOnline(f.w, n.Name), Command: "linstor node info -n " + n.Name, Since: st.Since.UnixMilli()}
+	if at, armed := replica.EvictionTime(f.w, n); armed {
 		need.Cause += "; unless it returns, its replicas are made on other nodes from " + at.UTC().Format("15:04 UTC") + " on"
 	}
 	f.add("node "+n.Name, "", func() v1.Alert { return need })
@@ -166,12 +166,4 @@ func (f *finder) locked() {
 			return
 		}
 	}
-}
-
-// and joins names as a sentence has them.
-func and(names []string) string {
-	if len(names) < 2 {
-		return strings.Join(names, "")
-	}
-	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
 }

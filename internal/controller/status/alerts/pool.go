@@ -3,8 +3,7 @@ package alerts
 import (
 	"fmt"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -21,7 +20,7 @@ const (
 func (f *finder) pools() {
 	for p := range f.w.Pools.All {
 		st, ok := f.w.PoolStatus.Get(p.Node, p.Name)
-		if !ok || p.Diskless() || !render.Online(f.w, p.Node) {
+		if !ok || p.Diskless() || !f.w.Online(p.Node) {
 			continue
 		}
 		if st.Problem != nil {

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -89,14 +89,14 @@ func (f *finder) unreachable(d *model.Definition, h Health) {
 		need.Correction = "Restore a backup or a snapshot, or delete the resource definition."
 		need.Command, need.Since = "linstor snapshot list -r "+d.Name, d.DataLost.UnixMilli()
 	case len(silent) > 0:
-		need.Cause = "copies are on " + and(silent) + ", not heard from"
-		need.Correction = "Bring back " + and(silent) + ". The data is there unless the disks are lost."
+		need.Cause = "copies are on " + describe.List(silent) + ", not heard from"
+		need.Correction = "Bring back " + describe.List(silent) + ". The data is there unless the disks are lost."
 		need.Since = f.silentSince(silent)
 	case len(h.on(CopyFailed)) > 0:
-		need.Cause = "the satellites of " + and(h.on(CopyFailed)) + " could not bring it up"
+		need.Cause = "the satellites of " + describe.List(h.on(CopyFailed)) + " could not bring it up"
 		need.Correction = "See what they report, and mend that."
 	default:
-		need.Cause = "no copy on " + and(h.on(CopyStale)) + " is up to date"
+		need.Cause = "no copy on " + describe.List(h.on(CopyStale)) + " is up to date"
 		need.Correction = "Ask the doctor what is safe to do."
 		need.Command = "holdfast doctor " + d.Name
 	}
@@ -106,11 +106,11 @@ func (f *finder) unreachable(d *model.Definition, h Health) {
 // unknown reports a resource whose replicas are all on nodes with an offline satellite.
 func (f *finder) unknown(d *model.Definition, h Health) {
 	offline := slices.Concat(h.on(CopySilent), h.on(CopyAwaited))
-	f.add("unknown "+and(offline), d.Name, func() v1.Alert {
+	f.add("unknown "+describe.List(offline), d.Name, func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertUnknown, Severity: v1.AlertWarning, Since: f.silentSince(offline),
 			Message:    "It is not known whether the data can be used.",
-			Cause:      "no satellite answers on " + and(offline) + "; I/O continues if only the satellite has stopped",
-			Correction: "Start the satellite, or the host, of " + and(offline) + ".", Command: "linstor node list"}
+			Cause:      "no satellite answers on " + describe.List(offline) + "; I/O continues if only the satellite has stopped",
+			Correction: "Start the satellite, or the host, of " + describe.List(offline) + ".", Command: "linstor node list"}
 	})
 }
 
@@ -127,12 +127,12 @@ func (f *finder) silentSince(nodes []string) int64 {
 // degraded names what no other need tells: silent nodes and failures have their own.
 func (f *finder) degraded(d *model.Definition, h Health) {
 	if stale := h.on(CopyStale); len(stale) > 0 && !h.Apart {
-		f.add("stale "+and(stale), d.Name, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Message: "A copy on " + and(stale) + " is not up to date.",
+		f.add("stale "+describe.List(stale), d.Name, func() v1.Alert {
+			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Message: "A copy on " + describe.List(stale) + " is not up to date.",
 				Cause: "nothing brings it up to date now", Correction: "Ask the doctor what holds it up.", Command: "holdfast doctor " + d.Name}
 		})
 	}
-	if nodes := and(h.Disconnected); nodes != "" {
+	if nodes := describe.List(h.Disconnected); nodes != "" {
 		f.add("disconnected "+nodes, d.Name, func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning,
 				Message:    "Replication links are down on " + nodes + ".",
@@ -140,7 +140,7 @@ func (f *finder) degraded(d *model.Definition, h Health) {
 				Correction: "Check the replication network and the firewalls.", Command: "holdfast doctor " + d.Name}
 		})
 	}
-	if nodes := and(h.stalled); nodes != "" {
+	if nodes := describe.List(h.stalled); nodes != "" {
 		f.add("stalled "+nodes, d.Name, func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning,
 				Message:    "Replication is stalled on " + nodes + ".",
@@ -165,7 +165,7 @@ func (f *finder) split(d *model.Definition) {
 	nodes := map[string]bool{}
 	for r := range f.w.Resources.Under(d.Name) {
 		st, ok := f.w.ResourceStatus.Get(d.Name, r.Node)
-		if !ok || r.Deleting != nil || r.Inactive || !render.Online(f.w, r.Node) {
+		if !ok || r.Deleting != nil || r.Inactive || !f.w.Online(r.Node) {
 			continue
 		}
 		for peer, since := range st.Apart {
@@ -175,7 +175,7 @@ func (f *finder) split(d *model.Definition) {
 			}
 		}
 	}
-	names := and(slices.Sorted(maps.Keys(nodes)))
+	names := describe.List(slices.Sorted(maps.Keys(nodes)))
 	f.add("split "+d.Name, d.Name, func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertSplit, Severity: v1.AlertCritical, Message: fmt.Sprintf("%s no longer replicate to each other.", names),
 			Cause: "DRBD is disconnected (StandAlone); this may be a split brain", Since: first.UnixMilli(),
@@ -195,8 +195,8 @@ func (f *finder) suspended(d *model.Definition, h Health) {
 		}
 	}
 	why := strings.Join(slices.Sorted(maps.Keys(reasons)), ", ")
-	f.add("suspended "+and(nodes)+why, d.Name, func() v1.Alert {
-		return v1.Alert{Kind: v1.AlertSuspended, Severity: v1.AlertCritical, Message: "Writes are held on " + and(nodes) + ".",
+	f.add("suspended "+describe.List(nodes)+why, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertSuspended, Severity: v1.AlertCritical, Message: "Writes are held on " + describe.List(nodes) + ".",
 			Cause:      "DRBD gives as reason: " + why,
 			Correction: "Ask the doctor: the cause can be offline nodes, failed disks or a full pool.",
 			Command:    "holdfast doctor " + d.Name}
@@ -207,7 +207,7 @@ func (f *finder) suspended(d *model.Definition, h Health) {
 func (f *finder) failed(d *model.Definition) {
 	for r := range f.w.Resources.Under(d.Name) {
 		st, ok := f.w.ResourceStatus.Get(d.Name, r.Node)
-		if !ok || st.Progress != model.ProgressFailed || st.Problem == nil || !render.Online(f.w, r.Node) {
+		if !ok || st.Progress != model.ProgressFailed || st.Problem == nil || !f.w.Online(r.Node) {
 			continue
 		}
 		p := st.Problem

@@ -4,9 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
@@ -17,7 +16,7 @@ func (f *finder) services() {
 	wanted := map[string]bool{}
 	for st := range f.w.NodeStatus.All {
 		for _, resource := range st.Services {
-			wanted[model.Key(resource)] = wanted[model.Key(resource)] || render.Online(f.w, st.Node)
+			wanted[model.Key(resource)] = wanted[model.Key(resource)] || f.w.Online(st.Node)
 		}
 	}
 	for t := range f.w.Targets.All {
@@ -70,7 +69,7 @@ func (f *finder) ioPolicy(t *model.Target) {
 // files reports the target files and external files that a node does not have as configured.
 func (f *finder) files(n *model.Node) {
 	st, ok := f.w.NodeStatus.Get(n.Name)
-	if !ok || !render.Online(f.w, n.Name) {
+	if !ok || !f.w.Online(n.Name) {
 		return
 	}
 	add := func(kind string, problems map[string]string, command string) {

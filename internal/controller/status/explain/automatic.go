@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -52,7 +52,7 @@ func givingUp(w *model.World, _ *model.Definition, r *model.Resource) (missing, 
 		return "the node was evicted", "it stayed away for too long; missing replicas are made on other nodes",
 			"Use 'node restore " + n.Name + "' when it is back, or 'node lost " + n.Name + "' if it never will be."
 	}
-	at, armed := render.EvictionTime(w, n)
+	at, armed := replica.EvictionTime(w, n)
 	if !armed || r.Deleting != nil {
 		return "", "", ""
 	}
@@ -81,13 +81,13 @@ func warned(w *model.World, d *model.Definition, r *model.Resource) (missing, wh
 
 // verify says with which algorithm replicas are compared.
 func verify(w *model.World, d *model.Definition) []v1.Explanation {
-	e := v1.Explanation{Object: "verify algorithm of " + render.DefinitionName(d.Name), Observed: "none"}
+	e := v1.Explanation{Object: "verify algorithm of " + describe.DefinitionName(d.Name), Observed: "none"}
 	off, _ := w.Prop(d, keyVerifyOff)
 	user, byUser := w.Prop(d, keyVerify)
 	switch {
 	case byUser:
 		e.Observed, e.Reason = user, "a user has set property "+keyVerify
-	case replica.IsTrue(off):
+	case prop.IsTrue(off):
 		e.Reason = "property " + keyVerifyOff + " leaves it to the user"
 	case d.Props[keyAutoVerify] != "":
 		e.Observed, e.Reason = d.Props[keyAutoVerify], "the first allowed algorithm that the kernels of all nodes have"
@@ -95,7 +95,7 @@ func verify(w *model.World, d *model.Definition) []v1.Explanation {
 		e.Reason = "no allowed algorithm is known to be in the kernels of all nodes"
 		e.Correction = "Set " + keyVerify + ", or allow more with DrbdOptions/auto-verify-algo-allowed-user-list."
 		if untold := untoldCrypto(w, d); len(untold) > 0 {
-			e.Reason, e.Correction = "it is not known which algorithms "+render.NodeNames(untold)+" can use", ""
+			e.Reason, e.Correction = "it is not known which algorithms "+describe.NodeNames(untold)+" can use", ""
 		}
 	}
 	return []v1.Explanation{e}
@@ -119,7 +119,7 @@ func balance(w *model.World, d *model.Definition) []v1.Explanation {
 	if want == 0 || have == want || d.Deleting != nil || !replica.Replicated(d) {
 		return nil
 	}
-	e := v1.Explanation{Object: "balancing of " + render.DefinitionName(d.Name), Desired: plural(want), Observed: plural(have)}
+	e := v1.Explanation{Object: "balancing of " + describe.DefinitionName(d.Name), Desired: plural(want), Observed: plural(have)}
 	if !placement.Balances(w, d) {
 		e.Reason, e.Correction = "property BalanceResourcesEnabled is false", "Set it to true, or place and delete replicas by hand."
 		return []v1.Explanation{e}
@@ -141,9 +141,9 @@ func blockSizes(d *model.Definition) []v1.Explanation {
 		if size == "" {
 			continue
 		}
-		e := v1.Explanation{Object: "block size of " + render.VolumeDefinitionName(d.Name, vd.Number), Observed: size + " bytes",
+		e := v1.Explanation{Object: "block size of " + describe.VolumeDefinitionName(d.Name, vd.Number), Observed: size + " bytes",
 			Reason: "no storage below may have larger blocks"}
-		if replica.IsTrue(vd.Props[keyFreezeBlock]) {
+		if prop.IsTrue(vd.Props[keyFreezeBlock]) {
 			e.Reason += "; it stays, as the volume has been in use"
 		}
 		out = append(out, e)

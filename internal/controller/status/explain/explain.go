@@ -8,7 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
@@ -16,6 +17,7 @@ import (
 	flows "github.com/holdfast-storage/holdfast/internal/controller/workflow/all"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Resource explains a definition: a row for each replica, and one for each matter of
@@ -43,7 +45,7 @@ func Resource(w *model.World, d *model.Definition) []v1.Explanation {
 
 // Replica explains one replica.
 func Replica(w *model.World, d *model.Definition, r *model.Resource) v1.Explanation {
-	e := v1.Explanation{Object: render.ResourceName(d.Name, r.Node), Desired: Wanted(r), Missing: render.Pending(w, r)}
+	e := v1.Explanation{Object: describe.ResourceName(d.Name, r.Node), Desired: Wanted(r), Missing: render.Pending(w, r)}
 	if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok {
 		e.Observed = have(w, r, st)
 		if st.Problem != nil {
@@ -92,7 +94,7 @@ func Wanted(r *model.Resource) string {
 // have is the progress with the states of the disks, where DRBD tells them.
 func have(w *model.World, r *model.Resource, st *model.ResourceStatus) string {
 	out := string(st.Progress)
-	if !render.Online(w, r.Node) || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
+	if !w.Online(r.Node) || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return out
 	}
 	var disks []string
@@ -119,7 +121,7 @@ func leaving(w *model.World, d *model.Definition, r *model.Resource) (missing, w
 		return "the deletion waits: the quorum needs its vote", "another diskful replica is disconnected or its node is offline; without this vote, writes could stop",
 			"Bring the node of that replica back; the deletion then goes on by itself. Use 'node lost' for a node that will never come back."
 	}
-	if membership.Stays(r) && !render.Online(w, r.Node) {
+	if membership.Stays(r) && !w.Online(r.Node) {
 		return "the deletion waits for node '" + r.Node + "'", "its replica may have the only good copy: no other one is known to be up to date and to have been connected with it last",
 			"Bring the node back, together with those of the other replicas; deleting those too, or 'node lost " + r.Node + "', gives the data up."
 	}
@@ -127,18 +129,18 @@ func leaving(w *model.World, d *model.Definition, r *model.Resource) (missing, w
 		return "the deletion waits until another replica has the data: none that stays is connected and up to date", "this one may have the only good copy",
 			"Bring back the node of one of them, or activate it; deleting those replicas too, or 'node lost', gives the data up."
 	}
-	if !render.Online(w, r.Node) {
+	if !w.Online(r.Node) {
 		return "the deletion waits for node '" + r.Node + "'", "only its satellite can say that the storage is gone",
 			"Start the satellite, or use 'node lost " + r.Node + "' if the host will never come back."
 	}
 	if users := desired.Initiators(w, r); len(users) > 0 {
-		return "the deletion waits for the initiators on " + render.NodeNames(users), "they use the volumes over NVMe", "Delete the resource there first."
+		return "the deletion waits for the initiators on " + describe.NodeNames(users), "they use the volumes over NVMe", "Delete the resource there first."
 	}
 	if replica.InUse(w, r) {
 		return "the deletion waits until the device is closed", "something on the node has it open", "Unmount it or stop what uses it."
 	}
 	if late := replica.Unsettled(w, d.Name, r.Node); len(late) > 0 {
-		return "the deletion waits for " + render.NodeNames(late), "the other nodes forget the replica first", ""
+		return "the deletion waits for " + describe.NodeNames(late), "the other nodes forget the replica first", ""
 	}
 	return "", "", ""
 }
@@ -154,7 +156,7 @@ func changing(w *model.World, d *model.Definition, r *model.Resource) (missing, 
 }
 
 func skipping(_ *model.World, _ *model.Definition, r *model.Resource) (missing, why, fix string) {
-	if !replica.IsTrue(r.Props[replica.KeySkipDisk]) {
+	if !prop.IsTrue(r.Props[replica.KeySkipDisk]) {
 		return "", "", ""
 	}
 	return "the disk is not used", "property " + replica.KeySkipDisk + " is set, as it is after a disk has failed",
@@ -177,7 +179,7 @@ func count(w *model.World, d *model.Definition) []v1.Explanation {
 	if have == g.PlaceCount() || !replica.CanReplicate(w, d) || d.DataLost != nil {
 		return nil
 	}
-	e := v1.Explanation{Object: render.DefinitionName(d.Name), Desired: plural(g.PlaceCount()), Observed: plural(have)}
+	e := v1.Explanation{Object: describe.DefinitionName(d.Name), Desired: plural(g.PlaceCount()), Observed: plural(have)}
 	if have < g.PlaceCount() {
 		e.Missing, e.Correction = plural(g.PlaceCount()-have), "'explain placement' shows where they could go; 'resource-group adjust "+g.Name+"' places them now."
 	}
@@ -200,9 +202,9 @@ func deletion(w *model.World, d *model.Definition) []v1.Explanation {
 	for r := range w.Resources.Under(d.Name) {
 		on = append(on, r.Node)
 	}
-	e := v1.Explanation{Object: render.DefinitionName(d.Name), Desired: "to be removed", Missing: "the end of its deletion"}
+	e := v1.Explanation{Object: describe.DefinitionName(d.Name), Desired: "to be removed", Missing: "the end of its deletion"}
 	if len(on) > 0 {
-		e.Reason = "there are still replicas on " + render.NodeNames(on)
+		e.Reason = "there are still replicas on " + describe.NodeNames(on)
 	}
 	return []v1.Explanation{e}
 }
@@ -214,9 +216,9 @@ func quorum(w *model.World, d *model.Definition) []v1.Explanation {
 		return nil
 	}
 	q := drbd.Quorum(in)
-	out := []v1.Explanation{{Object: "quorum of " + render.DefinitionName(d.Name), Desired: q.Value, Observed: in.Current, Reason: q.Why}}
+	out := []v1.Explanation{{Object: "quorum of " + describe.DefinitionName(d.Name), Desired: q.Value, Observed: in.Current, Reason: q.Why}}
 	t := drbd.Tiebreaker(in)
-	e := v1.Explanation{Object: "tiebreaker of " + render.DefinitionName(d.Name), Desired: "none", Reason: t.Why}
+	e := v1.Explanation{Object: "tiebreaker of " + describe.DefinitionName(d.Name), Desired: "none", Reason: t.Why}
 	wanted, _ := drbd.TiebreakerWanted(in)
 	if wanted {
 		e.Desired = "one"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
@@ -40,7 +40,7 @@ func drbdResource(w *model.World, d *model.Definition, r *model.Resource, st *mo
 		vs, _ := st.Volume(v.Number)
 		out.DRBDVolumes = append(out.DRBDVolumes, drbdVolume(d, v, vs))
 	}
-	if st == nil || st.DRBD == nil || !Online(w, r.Node) {
+	if st == nil || st.DRBD == nil || !w.Online(r.Node) {
 		return out
 	}
 	out.PromotionScore, out.MayPromote = int32(st.DRBD.PromotionScore), st.DRBD.MayPromote

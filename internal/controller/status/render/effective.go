@@ -1,8 +1,9 @@
 package render
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // keySkipDisk keeps DRBD away from the disks of a replica.
@@ -14,38 +15,17 @@ func effectiveProps(w *model.World, d *model.Definition, r *model.Resource) map[
 	if d == nil || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return nil
 	}
-	type level struct {
-		kind  string
-		props map[string]string
-	}
-	var levels []level
-	for _, v := range r.Volumes {
-		if p, ok := w.Pools.Get(r.Node, v.Pool); ok {
-			levels = append(levels, level{"STORAGEPOOL", p.Props})
-			break
-		}
-	}
-	levels = append(levels, level{"RESOURCE", r.Props}, level{"RESOURCE_DEFINITION", d.Props})
-	if g, ok := w.Groups.Get(d.Group); ok {
-		levels = append(levels, level{"RESOURCE_GROUP", g.Props})
-	}
-	if n, ok := w.Nodes.Get(r.Node); ok {
-		levels = append(levels, level{"NODE", n.Props})
-	}
-	levels = append(levels, level{"SATELLITE", w.Props()})
-	var out *v1.EffectivePropertiesMapValue
-	for _, l := range levels {
-		v, ok := l.props[keySkipDisk]
-		switch {
-		case !ok:
-		case out == nil:
-			out = &v1.EffectivePropertiesMapValue{PropertyWithDescription: v1.PropertyWithDescription{Type: l.kind, Value: v}}
-		default:
-			out.Other = append(out.Other, v1.PropertyWithDescription{Type: l.kind, Value: v})
-		}
-	}
-	if out == nil {
+	in := w.ReplicaScope(d, r)
+	// LINSTOR lists only the first volume's pool, and calls the controller's level SATELLITE.
+	in.Pools = in.Pools[:min(1, len(in.Pools))]
+	in.Controller.Class = "SATELLITE"
+	e, ok := prop.Resolve(keySkipDisk, in.PoolAndResourceOptions()...)
+	if !ok {
 		return nil
+	}
+	out := &v1.EffectivePropertiesMapValue{PropertyWithDescription: v1.PropertyWithDescription{Type: string(e.Class), Value: e.Value}}
+	for _, f := range e.Overridden {
+		out.Other = append(out.Other, v1.PropertyWithDescription{Type: string(f.Class), Value: f.Value})
 	}
 	return map[string]*v1.EffectivePropertiesMapValue{keySkipDisk: out}
 }

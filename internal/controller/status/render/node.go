@@ -3,7 +3,8 @@ package render
 import (
 	"maps"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -26,7 +27,7 @@ func Node(w *model.World, n *model.Node) v1.Node {
 	if a := w.Authority(); a != nil && n.Identity != "" {
 		out.Identity, out.Cluster = n.Identity, a.Cluster
 	}
-	if at, armed := EvictionTime(w, n); armed {
+	if at, armed := replica.EvictionTime(w, n); armed {
 		out.EvictionTimestamp = at.UnixMilli()
 	}
 	if ok && st.State != model.ConnOnline {
@@ -95,54 +96,4 @@ func Interface(n *model.Node, i model.NetInterface) v1.NetInterface {
 		out.SatellitePort = &p
 	}
 	return out
-}
-
-// Online tells whether a node's satellite is connected and up to date.
-func Online(w *model.World, node string) bool {
-	st, ok := w.NodeStatus.Get(node)
-	return ok && st.State == model.ConnOnline
-}
-
-// WhyOffline says in words why a node's satellite cannot be reached.
-func WhyOffline(w *model.World, node string) string {
-	st, _ := w.NodeStatus.Get(node)
-	return WhyNotOnline(st)
-}
-
-// WhyNotOnline says it by what is known of the satellite; nil is nothing.
-func WhyNotOnline(st *model.NodeStatus) string {
-	switch {
-	case st == nil:
-		return "the satellite has not been connected yet"
-	case st.State == model.ConnOnline:
-		return ""
-	case st.Why == "":
-		return string(st.State)
-	}
-	return string(st.State) + ": " + st.Why
-}
-
-// BackOnline says what brings a satellite back that is not online.
-func BackOnline(w *model.World, node string) string {
-	st, ok := w.NodeStatus.Get(node)
-	if !ok {
-		st = &model.NodeStatus{}
-	}
-	switch st.State {
-	case model.ConnAuthError, model.ConnOtherController:
-		if st.Fix != "" {
-			return st.Fix
-		}
-	}
-	switch st.State {
-	case model.ConnVersionMismatch:
-		return "Upgrade the older of controller and satellite: their versions may differ by one. The controller tries again by itself."
-	case model.ConnOtherController:
-		return "Stop the other controller, or remove the node from its cluster."
-	case model.ConnHostname:
-		return "Correct the node's address ('node interface modify'), or the satellite's node name."
-	case model.ConnAuthError:
-		return "Give both sides certificates that the other one trusts; the controller tries again by itself."
-	}
-	return "Start the satellite on the node, and check its address; the controller tries again by itself."
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -18,11 +19,11 @@ func TestBackOnline(t *testing.T) {
 	} {
 		tx := model.NewWorld().Begin(model.Env{})
 		tx.SetNodeStatus(&model.NodeStatus{Node: "n1", State: state})
-		if got := BackOnline(tx.World, "n1"); !strings.Contains(got, says) {
+		if got := describe.BackOnline(tx.World, "n1"); !strings.Contains(got, says) {
 			t.Errorf("%s: %q, want %q", state, got, says)
 		}
 	}
-	if got := BackOnline(model.NewWorld(), "n1"); !strings.Contains(got, "Start the satellite") {
+	if got := describe.BackOnline(model.NewWorld(), "n1"); !strings.Contains(got, "Start the satellite") {
 		t.Errorf("never connected: %q", got)
 	}
 }

@@ -3,7 +3,8 @@ package render
 import (
 	"math"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -29,9 +30,9 @@ func Pool(w *model.World, p *model.Pool) v1.StoragePool {
 }
 
 func poolReports(w *model.World, p *model.Pool, st *model.PoolStatus) []v1.ApiCallRc {
-	if !Online(w, p.Node) {
+	if !w.Online(p.Node) {
 		f := apierror.New(v1.WarnNotConnected, "No active connection to satellite '%s'; its free space is the last one known.", p.Node).
-			Because("%s", WhyOffline(w, p.Node)).Fix("See 'node list'; the controller connects again by itself.")
+			Because("%s", describe.WhyOffline(w, p.Node)).Fix("See 'node list'; the controller connects again by itself.")
 		return []v1.ApiCallRc{f.RC()}
 	}
 	if st != nil && st.Problem != nil {

@@ -4,9 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -19,7 +21,7 @@ func Resource(w *model.World, r *model.Resource) v1.Resource {
 	if r.Created != nil {
 		out.CreateTimestamp = r.Created.UnixMilli()
 	}
-	if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok && Online(w, r.Node) {
+	if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok && w.Online(r.Node) {
 		out.State = &v1.ResourceState{InUse: st.InUse, NoQuorum: slices.ContainsFunc(st.Volumes, noQuorum)}
 		if st.DRBD != nil {
 			out.State.Suspended = st.DRBD.Suspended
@@ -86,7 +88,7 @@ func resourceFlags(w *model.World, r *model.Resource) []string {
 	n, ok := w.Nodes.Get(r.Node)
 	if ok && n.Evicted && r.Inactive && model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		flags = append(flags, "EVICTED")
-		if r.Props[KeyWasInactive] != "" {
+		if r.Props[replica.KeyWasInactive] != "" {
 			flags = append(flags, "INACTIVE_BEFORE_EVICTION")
 		}
 	}
@@ -101,9 +103,6 @@ func resourceFlags(w *model.World, r *model.Resource) []string {
 	}
 	return flags
 }
-
-// KeyWasInactive marks a replica that was inactive before its node was evicted.
-const KeyWasInactive = "Internal/InactiveBeforeEviction"
 
 // ResourceWithVolumes renders a replica as views show it.
 func ResourceWithVolumes(w *model.World, r *model.Resource) v1.ResourceWithVolumes {
@@ -128,7 +127,7 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	vs, known := st.Volume(v.Number)
 	out.LayerDataList = volumeLayers(d, r, v, vs)
 	out.Flags = volumeFlags(d, r, v, vs)
-	if v.From != nil && r.DRBD == nil && Online(w, r.Node) {
+	if v.From != nil && r.DRBD == nil && w.Online(r.Node) {
 		// The device may exist before all data of the snapshot is on it.
 		out.State = &v1.VolumeState{DiskState: v1.DiskStateRestoring}
 		if st != nil && st.Problem != nil {
@@ -142,7 +141,7 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	out.DevicePath = vs.DevicePath
 	allocated, usable := vs.AllocatedKiB, vs.UsableKiB
 	out.AllocatedSizeKiB, out.UsableSizeKiB = &allocated, &usable
-	online := Online(w, r.Node)
+	online := w.Online(r.Node)
 	disk := vs.DiskState
 	// The report of a replica that has just joined or was just activated is still that of its storage.
 	storageOnly := r.DRBD != nil && !r.Inactive && r.Standby == "" && disk == "Created" && vs.DevicePath == ""
@@ -170,14 +169,14 @@ const attaching = "Attaching"
 // locked tells whether a volume waits for the master passphrase.
 func locked(w *model.World, r *model.Resource, vs model.VolumeStatus) bool {
 	_, unlocked := w.MasterKey()
-	return !unlocked && w.Crypt() != nil && model.HasLayer(r.Stack, v1.LayerTypeLuks) && Online(w, r.Node) &&
+	return !unlocked && w.Crypt() != nil && model.HasLayer(r.Stack, v1.LayerTypeLuks) && w.Online(r.Node) &&
 		!membership.Diskless(r) && !r.Inactive && !membership.Joining(r) && !layerStatus(vs, v1.LayerTypeLuks, "").Opened
 }
 
 // Pending says what a replica still waits for; empty when it is as wanted.
 func Pending(w *model.World, r *model.Resource) string {
-	if !Online(w, r.Node) {
-		return "node '" + r.Node + "' is not online: " + WhyOffline(w, r.Node)
+	if !w.Online(r.Node) {
+		return "node '" + r.Node + "' is not online: " + describe.WhyOffline(w, r.Node)
 	}
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	if !ok || st.Fingerprint != desired.Resource(w, r).Fingerprint {

@@ -1,31 +1,9 @@
 package render
 
 import (
-	"strings"
-
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
-
-// SnapshotName is the inline form of a snapshot, with the nodes where that is of matter.
-func SnapshotName(definition, name string, nodes ...string) string {
-	out := "snapshot '" + name + "' of resource '" + definition + "'"
-	if len(nodes) > 0 {
-		out += " on nodes '" + strings.Join(nodes, "','") + "'"
-	}
-	return out
-}
-
-// SnapshotLost tells whether a node's part of a snapshot was taken, and is not found in its
-// storage any more.
-func SnapshotLost(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode) bool {
-	if n.Created == nil || n.Deleting != nil {
-		return false
-	}
-	st, _ := w.SnapshotStatus.Get(s.Definition, n.Node)
-	rep, _ := st.Snapshot(n.UUID)
-	return rep.Lost
-}
 
 // flagFailed marks a snapshot, or a node's part of it, whose data is not there.
 const flagFailed = "FAILED_DEPLOYMENT"
@@ -40,7 +18,7 @@ func Snapshot(w *model.World, s *model.SnapshotDefinition) v1.Snapshot {
 	made, lost := len(s.Nodes) > 0, 0
 	for _, n := range s.Nodes {
 		part := snapshotNode(s, n)
-		if SnapshotLost(w, s, n) {
+		if w.SnapshotLost(s, n) {
 			part.Flags = append(part.Flags, flagFailed)
 			lost++
 		}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -63,7 +62,7 @@ var nothing = &model.SpaceDay{}
 // be. Pools that nobody knows anything of now are left out.
 func noted(w *model.World, p *model.Pool, now time.Time) *model.SpaceDay {
 	st, ok := w.PoolStatus.Get(p.Node, p.Name)
-	if !ok || !st.Known || st.TotalKiB <= 0 || p.Diskless() || !render.Online(w, p.Node) {
+	if !ok || !st.Known || st.TotalKiB <= 0 || p.Diskless() || !w.Online(p.Node) {
 		return nothing
 	}
 	day, hour := moment(now)

@@ -5,7 +5,7 @@ package cloning
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -20,7 +20,7 @@ func waits(_ *model.World, d *model.Definition) []workflow.Wait {
 	if d.Clone == nil || d.Clone.Snapshot == "" || d.Deleting != nil {
 		return nil
 	}
-	wait := workflow.Wait{Object: render.DefinitionName(d.Name), Wanted: "a copy of '" + d.Clone.Source + "'", Missing: "the snapshot of '" + d.Clone.Source + "'",
+	wait := workflow.Wait{Object: describe.DefinitionName(d.Name), Wanted: "a copy of '" + d.Clone.Source + "'", Missing: "the snapshot of '" + d.Clone.Source + "'",
 		Why: "writes there are held back while it is taken on all nodes at one moment"}
 	if d.Clone.Copying {
 		wait.Missing, wait.Why = "the data", "the nodes make the volumes from snapshot '"+d.Clone.Snapshot+"' of '"+d.Clone.Source+"'"

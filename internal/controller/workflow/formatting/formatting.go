@@ -6,11 +6,12 @@ package formatting
 import (
 	"slices"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // Flow is the flow, for the list of all.
@@ -27,9 +28,9 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 		wait := workflow.Wait{Node: r.Node, Missing: "the file system of a new volume", Why: "it is made once the device can be used"}
 		// Without the other nodes the device may have no quorum.
 		if away := replica.DisksAway(w, d.Name); len(away) > 0 {
-			wait.Why, wait.Fix = wait.Why+", and "+render.NodeNames(away)+" cannot be reached", "Start the satellites there."
+			wait.Why, wait.Fix = wait.Why+", and "+describe.NodeNames(away)+" cannot be reached", "Start the satellites there."
 		} else {
-			wait.Soon = !replica.IsTrue(r.Props[replica.KeySkipDisk])
+			wait.Soon = !prop.IsTrue(r.Props[replica.KeySkipDisk])
 		}
 		out = append(out, wait)
 	}

@@ -7,9 +7,9 @@ package handover
 import (
 	"slices"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -23,7 +23,7 @@ func waits(w *model.World, d *model.Definition) (out []workflow.Wait) {
 	for r := range w.Resources.Under(d.Name) {
 		if owner := sharedpool.Owner(w, d.Name, r.Standby); owner != nil && !r.Inactive && r.Deleting == nil {
 			st, ok := replica.Reported(w, owner)
-			out = append(out, workflow.Wait{Node: r.Node, Missing: "the shared volumes", Why: render.NodeName(owner.Node) + " has not deactivated them yet",
+			out = append(out, workflow.Wait{Node: r.Node, Missing: "the shared volumes", Why: describe.NodeName(owner.Node) + " has not deactivated them yet",
 				Fix: "Stop what uses them there.", Soon: !ok || st.Problem == nil})
 		}
 	}
@@ -64,7 +64,7 @@ func step(tx *model.Tx, r *model.Resource) bool {
 // released tells whether an owner has let go. For a node that cannot be asked lvmlockd decides.
 func released(w *model.World, owner *model.Resource) bool {
 	st, ok := replica.Reported(w, owner)
-	return owner.Inactive && (!render.Online(w, owner.Node) || ok && st.Progress == model.ProgressReady)
+	return owner.Inactive && (!w.Online(owner.Node) || ok && st.Progress == model.ProgressReady)
 }
 
 // exchange gives a standby replica the identities and grants of the owner's volumes, and the other way round.

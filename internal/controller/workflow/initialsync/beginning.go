@@ -7,9 +7,9 @@ package initialsync
 import (
 	"slices"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -29,7 +29,7 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 		away := replica.DisksAway(w, d.Name)
 		switch {
 		case len(away) > 0:
-			wait.Why, wait.Fix = wait.Why+", and "+render.NodeNames(away)+" cannot be reached", "Start the satellites there."
+			wait.Why, wait.Fix = wait.Why+", and "+describe.NodeNames(away)+" cannot be reached", "Start the satellites there."
 		case !slices.ContainsFunc(replica.Replicas(w, d.Name), replica.HasDisk):
 			wait.Why, wait.Fix = wait.Why+", and none is active", "Activate one with 'resource activate', or create one."
 		default:

@@ -6,9 +6,9 @@
 package joining
 
 import (
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -47,10 +47,10 @@ func Awaits(w *model.World, r *model.Resource) (missing, why, fix string) {
 	untold, powerless := replica.Awaited(w, r)
 	switch {
 	case len(powerless) > 0:
-		return "waits for a quorum of " + render.NodeNames(powerless), "too few nodes see each other there, so the data may be old, and the vote of a new copy must not make it usable",
+		return "waits for a quorum of " + describe.NodeNames(powerless), "too few nodes see each other there, so the data may be old, and the vote of a new copy must not make it usable",
 			"Bring the other nodes, or the network between them, back; it goes on by itself. Use 'node lost' for nodes that will never come back."
 	case len(untold) > 0:
-		return "waits for " + render.NodeNames(untold), "what is written on a node that does not know of it yet would not reach it",
+		return "waits for " + describe.NodeNames(untold), "what is written on a node that does not know of it yet would not reach it",
 			"Start the satellites there; it goes on by itself."
 	}
 	return "", "", ""

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -42,15 +42,15 @@ func reported(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	}
 	if nodes := replica.Unreplicated(w, d.Name); nodes != nil {
 		out = append(out, v1.DoctorFinding{Kind: v1.DoctorUnreplicated, Nodes: nodes,
-			Message: "The layer list has no DRBD: " + render.NodeNames(nodes) +
+			Message: "The layer list has no DRBD: " + describe.NodeNames(nodes) +
 				" each have different data, and none of it is redundant."})
 	}
 	for r := range w.Resources.Under(d.Name) {
-		if r.Diskless == model.Diskful && !model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !render.Online(w, r.Node) {
+		if r.Diskless == model.Diskful && !model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !w.Online(r.Node) {
 			out = append(out, v1.DoctorFinding{Kind: v1.DoctorUnreachable, Nodes: []string{r.Node},
-				Message: fmt.Sprintf("Node '%s' is offline, and no other node replicates the data there: %s.", r.Node, render.WhyOffline(w, r.Node))})
+				Message: fmt.Sprintf("Node '%s' is offline, and no other node replicates the data there: %s.", r.Node, describe.WhyOffline(w, r.Node))})
 		}
-		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok && st.DRBD != nil && st.DRBD.Stalled && render.Online(w, r.Node) {
+		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok && st.DRBD != nil && st.DRBD.Stalled && w.Online(r.Node) {
 			out = append(out, v1.DoctorFinding{Kind: v1.DoctorResync, Nodes: []string{r.Node},
 				Message: "A handshake or resync of DRBD is stalled on " + r.Node + ". The satellite reconnects, " +
 					"unless the resource is in use there and has only one UpToDate peer: then move or stop its user first. " +
@@ -68,7 +68,7 @@ func reported(w *model.World, d *model.Definition) []v1.DoctorFinding {
 // failed is what keeps an online satellite from its part; nil for nothing.
 func failed(w *model.World, r *model.Resource) *v1.ApiCallRc {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	if !ok || !render.Online(w, r.Node) || st.Progress != model.ProgressFailed {
+	if !ok || !w.Online(r.Node) || st.Progress != model.ProgressFailed {
 		return nil
 	}
 	return st.Problem

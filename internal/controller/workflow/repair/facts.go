@@ -14,10 +14,9 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/doctor"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -299,7 +298,7 @@ func Clear(w *model.World, definition string) bool {
 	}
 	for _, r := range members(w, definition) {
 		st, ok := w.ResourceStatus.Get(definition, r.Node)
-		if !ok || !render.Online(w, r.Node) || st.DRBD == nil || len(st.DRBD.Suspended) > 0 || distrusts(st) {
+		if !ok || !w.Online(r.Node) || st.DRBD == nil || len(st.DRBD.Suspended) > 0 || distrusts(st) {
 			return false
 		}
 		for _, l := range st.DRBD.Links {

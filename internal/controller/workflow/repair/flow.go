@@ -3,8 +3,8 @@ package repair
 import (
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -36,7 +36,7 @@ func advance(tx *model.Tx, d *model.Definition) {
 func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	var out []workflow.Wait
 	for _, p := range Yields(w, d.Name) {
-		out = append(out, workflow.Wait{Node: p.Node, Missing: "its data is given up for that of " + render.NodeNames(p.Survivors) + " once snapshot '" + p.Snapshot + "' keeps it",
+		out = append(out, workflow.Wait{Node: p.Node, Missing: "its data is given up for that of " + describe.NodeNames(p.Survivors) + " once snapshot '" + p.Snapshot + "' keeps it",
 			Why: strings.TrimSuffix(p.WaitingFor, "."), Fix: p.Correction})
 	}
 	return out

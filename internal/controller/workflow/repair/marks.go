@@ -4,16 +4,15 @@ import (
 	"fmt"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // outOfSync reports blocks that are marked out of sync between connected, UpToDate replicas.
 func outOfSync(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	var out []v1.DoctorFinding
-	for _, m := range replica.MarkedPairs(w, d.Name, render.Online) {
+	for _, m := range replica.MarkedPairs(w, d.Name, (*model.World).Online) {
 		if m.A.DRBD == nil || m.B.DRBD == nil {
 			continue
 		}

@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // poolProblems reports the pools of a resource that are full or cannot be used.
@@ -16,7 +17,7 @@ func poolProblems(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	for r := range w.Resources.Under(d.Name) {
 		for _, pool := range poolsOf(r) {
 			st, ok := w.PoolStatus.Get(r.Node, pool)
-			if !ok || st.Problem == nil || !render.Online(w, r.Node) {
+			if !ok || st.Problem == nil || !w.Online(r.Node) {
 				continue
 			}
 			out = append(out, v1.DoctorFinding{Kind: v1.DoctorStoragePool, Nodes: []string{r.Node},
@@ -45,7 +46,7 @@ func detachedDisks(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	var nodes []string
 	var attach []v1.DoctorAdvice
 	for _, r := range members(w, d.Name) {
-		if r.Diskless != model.Diskful || !replica.IsTrue(r.Props[replica.KeySkipDisk]) {
+		if r.Diskless != model.Diskful || !prop.IsTrue(r.Props[replica.KeySkipDisk]) {
 			continue
 		}
 		nodes = append(nodes, r.Node)
@@ -59,7 +60,7 @@ func detachedDisks(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	return []v1.DoctorFinding{{Kind: v1.DoctorDisk, Nodes: nodes, Advice: append(closeDevices(w, d), attach...),
 		Message: fmt.Sprintf("Property %s is set on %s, as it is after I/O errors from a failed disk or a full pool. "+
 			"If no replica is UpToDate, attach all disks before you use the volume: any may have the newest data.",
-			replica.KeySkipDisk, render.NodeNames(nodes))}}
+			replica.KeySkipDisk, describe.NodeNames(nodes))}}
 }
 
 // closeDevices is the advice for users of a resource without any UpToDate replica: DRBD attaches no disk

@@ -15,9 +15,9 @@ import (
 	"fmt"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -55,12 +55,12 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 }
 
 func waitOf(w *model.World, d *model.Definition, vd model.VolumeDefinition) workflow.Wait {
-	out := workflow.Wait{Object: render.VolumeDefinitionName(d.Name, vd.Number), Wanted: fmt.Sprintf("%d KiB", vd.SizeKiB),
+	out := workflow.Wait{Object: describe.VolumeDefinitionName(d.Name, vd.Number), Wanted: fmt.Sprintf("%d KiB", vd.SizeKiB),
 		Have: fmt.Sprintf("%d KiB", vd.Resize.FromKiB), Missing: "the size is being changed", Why: steps(vd.Resize.Step)}
 	away := replica.DisksAway(w, d.Name)
 	switch {
 	case len(away) > 0:
-		out.Why, out.Fix = "it waits for "+render.NodeNames(away)+", which cannot be reached", "Start the satellites there."
+		out.Why, out.Fix = "it waits for "+describe.NodeNames(away)+", which cannot be reached", "Start the satellites there."
 	case len(replica.ActiveDisks(w, d.Name, vd.Number)) == 0:
 		out.Why, out.Fix = "no replica with a disk is active", "Activate one with 'resource activate'."
 	default:

@@ -6,10 +6,9 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -110,7 +109,7 @@ func resizedSoFar(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition, 
 	for _, r := range disks {
 		st, ok := replica.Reported(tx.World, r)
 		vs, known := st.Volume(vd.Number)
-		if !ok || !known || !render.Online(tx.World, r.Node) {
+		if !ok || !known || !tx.Online(r.Node) {
 			return resized{}
 		}
 		out.grown = out.grown && replica.BelowKiB(r, vs) >= desired.LowerKiB(vd, r, target)
@@ -169,7 +168,7 @@ func stillGrows(tx *model.Tx, disks []*model.Resource, node string, number int) 
 		if model.Key(r.Node) == model.Key(node) {
 			st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)
 			vs, known := st.Volume(number)
-			return ok && known && render.Online(tx.World, r.Node) && vs.DiskState == drbd.DiskUpToDate
+			return ok && known && tx.Online(r.Node) && vs.DiskState == drbd.DiskUpToDate
 		}
 	}
 	return false

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -227,14 +227,14 @@ func unusable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode)
 		return bad(v1.FailNotFoundSnapshot, "it is being deleted there", "Choose another node, or another snapshot.")
 	case n.Created == nil || s.Group != "":
 		return bad(v1.FailNotFoundSnapshot, "it has not been taken there yet", "Wait until 'snapshot list' shows it as Successful.")
-	case render.SnapshotLost(w, s, n):
+	case w.SnapshotLost(s, n):
 		return bad(v1.FailNotFoundSnapshot, "its storage has vanished there", "Bring the storage back, or choose another node, or another snapshot.")
 	case len(n.Stack) == 0:
 		return bad(v1.FailInvalidLayerStack, "it was taken by an earlier version, which did not note the layers of its volumes", "Take a new snapshot.")
 	case !known || node.Evacuating || node.Evicted || node.Deleting != nil:
 		return bad(v1.FailEvacuating, "the node is to be empty, or has been given up", "Choose another node, or take this one back with 'node restore'.")
-	case !render.Online(w, n.Node):
-		return bad(v1.FailNotConnected, "the node is not online: "+render.WhyOffline(w, n.Node), "Bring its satellite back, or choose another node.")
+	case !w.Online(n.Node):
+		return bad(v1.FailNotConnected, "the node is not online: "+describe.WhyOffline(w, n.Node), "Bring its satellite back, or choose another node.")
 	}
 	return nil
 }
@@ -280,7 +280,7 @@ func poolFor(w *model.World, node, old string, renamed map[string]string) (*mode
 	}
 	p, ok := w.Pools.Get(node, name)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundStoragePool, render.PoolName(node, name), "Node", node, "StorPoolDfn", name)
+		return nil, apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(node, name), "Node", node, "StorPoolDfn", name)
 	}
 	source, ok := w.Pools.Get(node, old)
 	if !ok || family(p) != family(source) {

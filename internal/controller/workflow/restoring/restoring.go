@@ -10,13 +10,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -40,7 +40,7 @@ func volumes(tx *model.Tx, s *model.SnapshotDefinition, d *model.Definition, key
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, routes.Created(render.VolumeDefinitionName(d.Name, v.Number), made.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number)))
+		out = append(out, apicall.Created(describe.VolumeDefinitionName(d.Name, v.Number), made.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number)))
 	}
 	return out, nil
 }

@@ -4,9 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -68,7 +67,7 @@ func Blocked(w *model.World, d *model.Definition) string {
 	for r := range w.Resources.Under(d.Name) {
 		restoring := slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil })
 		st, reported := w.ResourceStatus.Get(d.Name, r.Node)
-		switch online := render.Online(w, r.Node); {
+		switch online := w.Online(r.Node); {
 		case restoring && !online && r.Deleting == nil:
 			return "node '" + r.Node + "' is not online"
 		case online && reported && st.Progress == model.ProgressFailed && st.Problem != nil:
@@ -142,7 +141,7 @@ func recoverable(w *model.World, d *model.Definition) bool {
 	for _, r := range formerDisks(w, d) {
 		_, held := s.On(r.Node)
 		_, _, err := restoring.Holders(w, s, []string{r.Node})
-		usable := held && (err == nil || !render.Online(w, r.Node))
+		usable := held && (err == nil || !w.Online(r.Node))
 		if !usable && r.DRBD == nil {
 			return false
 		}

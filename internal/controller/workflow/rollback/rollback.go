@@ -16,12 +16,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -66,7 +66,7 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 
 // withoutDisk refuses a snapshot that no replica would be made from: all would begin empty.
 func withoutDisk(d *model.Definition, s *model.SnapshotDefinition, parts []model.SnapshotNode) error {
-	return refused(d, s, v1.FailNotFoundResource, "the snapshot is on "+render.NodeNames(restoring.Nodes(parts))+", where the resource has no replica with a disk",
+	return refused(d, s, v1.FailNotFoundResource, "the snapshot is on "+describe.NodeNames(restoring.Nodes(parts))+", where the resource has no replica with a disk",
 		"Create a replica there first; or restore the snapshot into a new resource.")
 }
 
@@ -88,7 +88,7 @@ func checkReplica(w *model.World, d *model.Definition, s *model.SnapshotDefiniti
 	case r.DRBD == nil && !kept:
 		return refused(d, s, v1.FailNotFoundSnapshot, "without DRBD each node has data of its own, and the snapshot is not on node '"+r.Node+"'",
 			"Restore the snapshot into a new resource; or delete the disk on that node if its data is not needed.").Ref("Node", r.Node)
-	case r.DRBD == nil && !render.Online(w, r.Node):
+	case r.DRBD == nil && !w.Online(r.Node):
 		return refused(d, s, v1.FailNotConnected, "without DRBD each node has data of its own, and node '"+r.Node+"' is not online",
 			"Bring the node back; or restore the snapshot into a new resource.").Ref("Node", r.Node)
 	}
@@ -106,7 +106,7 @@ func Begin(tx *model.Tx, d *model.Definition, s, safety *model.SnapshotDefinitio
 		return err
 	}
 	if len(used) > 0 {
-		return refused(d, s, v1.FailInUse, "it is in use on "+render.NodeNames(used), "Unmount it or stop what uses it; or restore the snapshot into a new resource.").Ref("Node", used[0])
+		return refused(d, s, v1.FailInUse, "it is in use on "+describe.NodeNames(used), "Unmount it or stop what uses it; or restore the snapshot into a new resource.").Ref("Node", used[0])
 	}
 	for _, n := range safety.Nodes {
 		st, _ := tx.SnapshotStatus.Get(d.Name, n.Node)
@@ -151,7 +151,7 @@ func Needed(w *model.World, s *model.SnapshotDefinition) bool {
 // that are away.
 func Cleared(w *model.World, definition string) bool {
 	for r := range w.Resources.Under(definition) {
-		if render.Online(w, r.Node) {
+		if w.Online(r.Node) {
 			return false
 		}
 	}
@@ -172,7 +172,7 @@ func refill(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 	}
 	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.Snapshot)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundSnapshot, render.SnapshotName(d.Name, d.Rollback.Snapshot), "RscDfn", d.Name, "Snapshot", d.Rollback.Snapshot)
+		return nil, apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(d.Name, d.Rollback.Snapshot), "RscDfn", d.Name, "Snapshot", d.Rollback.Snapshot)
 	}
 	parts, notes, err := restoring.Holders(tx.World, s, nil)
 	if err != nil {
@@ -256,7 +256,7 @@ func succeed(tx *model.Tx, d *model.Definition) ([]v1.ApiCallRc, error) {
 		if _, known := tx.Nodes.Get(was.Node); !known {
 			continue
 		}
-		if there || !render.Online(tx.World, was.Node) {
+		if there || !tx.Online(was.Node) {
 			left = append(left, was)
 			continue
 		}

@@ -3,7 +3,7 @@ package snapshotting
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -24,11 +24,11 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	var out []workflow.Wait
 	for s := range w.Snapshots.Under(d.Name) {
 		for _, n := range s.Nodes {
-			lost := render.SnapshotLost(w, s, n)
+			lost := w.SnapshotLost(s, n)
 			if n.Created != nil && n.Deleting == nil && !lost {
 				continue
 			}
-			wait := workflow.Wait{Node: n.Node, Object: render.SnapshotName(d.Name, s.Name) + " on node '" + n.Node + "'", Wanted: "to be taken", Missing: "the snapshot"}
+			wait := workflow.Wait{Node: n.Node, Object: describe.SnapshotName(d.Name, s.Name) + " on node '" + n.Node + "'", Wanted: "to be taken", Missing: "the snapshot"}
 			if n.Deleting != nil {
 				wait.Wanted, wait.Missing = "to be removed", "the end of its deletion"
 			}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -62,14 +61,14 @@ func Abandon(tx *model.Tx, s *model.SnapshotDefinition) {
 }
 
 // Reachable tells whether the satellite of a replica can be asked.
-func Reachable(w *model.World, r *model.Resource) bool { return render.Online(w, r.Node) }
+func Reachable(w *model.World, r *model.Resource) bool { return w.Online(r.Node) }
 
 // MayWrite tells whether a replica whose satellite is away may be in use: a node that reaches
 // its kernel says that it is primary there.
 func MayWrite(w *model.World, r *model.Resource) bool {
 	for _, o := range replica.Replicas(w, r.Definition) {
 		st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
-		if !ok || st.DRBD == nil || !render.Online(w, o.Node) {
+		if !ok || st.DRBD == nil || !w.Online(o.Node) {
 			continue
 		}
 		for _, l := range st.DRBD.Links {

@@ -4,18 +4,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
 // Waits says what a node's part of a snapshot waits for to be made, or gone, or found again,
 // and what helps; empty where it waits for nothing.
 func Waits(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode) (why, fix string) {
-	if n.Created != nil && n.Deleting == nil && !render.SnapshotLost(w, s, n) {
+	if n.Created != nil && n.Deleting == nil && !w.SnapshotLost(s, n) {
 		return "", ""
 	}
-	if !render.Online(w, n.Node) {
-		return "node '" + n.Node + "' is not online: " + render.WhyOffline(w, n.Node),
+	if !w.Online(n.Node) {
+		return "node '" + n.Node + "' is not online: " + describe.WhyOffline(w, n.Node),
 			"Start the satellite, or use 'node lost " + n.Node + "' if the host will never come back."
 	}
 	st, known := w.SnapshotStatus.Get(s.Definition, n.Node)

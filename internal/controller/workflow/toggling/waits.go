@@ -1,9 +1,9 @@
 package toggling
 
 import (
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/joining"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -31,7 +31,7 @@ func waitOf(w *model.World, r *model.Resource) workflow.Wait {
 			return workflow.Wait{Missing: "the disk " + missing, Why: why, Fix: takeBack}
 		}
 		if few := replica.Outvoted(w, r); len(few) > 0 && !membership.Announced(r) {
-			return workflow.Wait{Missing: "the disk waits until the replica is connected with " + render.NodeNames(few),
+			return workflow.Wait{Missing: "the disk waits until the replica is connected with " + describe.NodeNames(few),
 				Why: "too few others are there: the vote of a disk that is not there yet would take the quorum away", Fix: takeBack}
 		}
 		return workflow.Wait{Missing: "the disk is about to be made", Fix: takeBack}

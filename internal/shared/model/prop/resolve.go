@@ -1,27 +1,27 @@
 package prop
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
 // Level is the properties of one object in a chain of inheritance.
 type Level struct {
 	Class Class
 	// Name is the object as users know it.
-	Name  string
-	Props map[string]string
+	Name string
+	// Node is set for objects on one node: replicas, volumes and storage pools.
+	Node string
+	// Volume is the number of a volume, volume definition or volume group.
+	Volume int
+	Props  map[string]string
 }
 
 // Found is a value with the object it comes from.
 type Found struct {
 	Value string
-	Class Class
-	Name  string
+	Level
 }
 
 // Effective is the value that counts, and those it hides, closest first.
@@ -69,7 +69,7 @@ func Resolve(key string, levels ...Level) (Effective, bool) {
 		if !ok {
 			continue
 		}
-		f := Found{Value: v, Class: levels[i].Class, Name: levels[i].Name}
+		f := Found{Value: v, Level: levels[i]}
 		if !found {
 			out.Found, found = f, true
 			continue
@@ -79,33 +79,43 @@ func Resolve(key string, levels ...Level) (Effective, bool) {
 	return out, found
 }
 
-// EffectiveProps resolves all keys that start with a prefix, such as
-// DrbdOptions/Net/.
-func EffectiveProps(prefix string, levels ...Level) map[string]Effective {
-	keys := map[string]struct{}{}
+// NonEmpty is like Get but skips levels whose value is empty. It returns "" if no level has a value.
+func NonEmpty(key string, levels ...Level) string {
 	for i := range levels {
-		for key := range levels[i].Props {
-			if strings.HasPrefix(key, prefix) {
-				keys[key] = struct{}{}
-			}
+		if v := levels[i].Props[key]; v != "" {
+			return v
 		}
 	}
-	out := make(map[string]Effective, len(keys))
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		out[key], _ = Resolve(key, levels...)
+	return ""
+}
+
+// Merge returns the effective value of every key that starts with one of the prefixes, or nil if there
+// is no such key.
+func Merge(prefixes []string, levels ...Level) map[string]string {
+	var out map[string]string
+	for i := len(levels) - 1; i >= 0; i-- {
+		for key, value := range levels[i].Props {
+			if !slices.ContainsFunc(prefixes, func(p string) bool { return key != p && strings.HasPrefix(key, p) }) {
+				continue
+			}
+			if out == nil {
+				out = map[string]string{}
+			}
+			out[key] = value
+		}
 	}
 	return out
 }
 
-// API is the value as the API shows it.
-func (e Effective) API() v1.EffectivePropertiesMapValue {
-	out := v1.EffectivePropertiesMapValue{PropertyWithDescription: e.api()}
-	for _, f := range e.Overridden {
-		out.Other = append(out.Other, f.api())
-	}
-	return out
+// IsTrue reports whether a property value is "true" or "yes", ignoring case.
+func IsTrue(value string) bool {
+	truth, _ := ParseBool(value)
+	return truth
 }
 
-func (f Found) api() v1.PropertyWithDescription {
-	return v1.PropertyWithDescription{Type: string(f.Class), Value: f.Value, Descr: f.Name}
+// IsFalse reports whether a property value is "false" or "no", ignoring case. An empty value is neither
+// true nor false.
+func IsFalse(value string) bool {
+	truth, ok := ParseBool(value)
+	return ok && !truth
 }

@@ -21,12 +21,9 @@ func TestResolve(t *testing.T) {
 	s := Scope{ResourceDefinition: level(ResourceDefinition, "web", key, "off"), Controller: level(Controller, "", key, "majority"),
 		ResourceGroup: level(ResourceGroup, "fast")}
 	got, ok := Resolve(key, s.ResourceOptions()...)
-	want := Effective{Found: Found{"off", ResourceDefinition, "web"}, Overridden: []Found{{"majority", Controller, ""}}}
+	want := Effective{Found: Found{"off", s.ResourceDefinition}, Overridden: []Found{{"majority", s.Controller}}}
 	if d := cmp.Diff(want, got); !ok || d != "" {
 		t.Error(ok, d)
-	}
-	if api := got.API(); api.Value != "off" || api.Type != "RESOURCE_DEFINITION" || api.Descr != "web" || len(api.Other) != 1 {
-		t.Errorf("%+v", api)
 	}
 	if _, ok := Resolve("other", s.ResourceOptions()...); ok {
 		t.Error("a key that nobody has is found")
@@ -41,7 +38,7 @@ func TestOrders(t *testing.T) {
 		return out
 	}
 	s := Scope{Volume: Level{Name: "V"}, Resource: Level{Name: "R"}, VolumeDefinition: Level{Name: "VD"}, VolumeGroup: Level{Name: "VG"},
-		ResourceDefinition: Level{Name: "RD"}, ResourceGroup: Level{Name: "RG"}, StoragePool: Level{Name: "SP"}, PoolDefinition: Level{Name: "SPD"},
+		ResourceDefinition: Level{Name: "RD"}, ResourceGroup: Level{Name: "RG"}, Pools: []Level{{Name: "SP"}}, PoolDefinition: Level{Name: "SPD"},
 		Node: Level{Name: "N"}, NodeConnection: Level{Name: "NC"}, ResourceConnection: Level{Name: "RC"}, Controller: Level{Name: "C"}}
 	for _, tt := range []struct {
 		got  []Level
@@ -56,7 +53,10 @@ func TestOrders(t *testing.T) {
 		{s.BlockSizeOptions(), "VD RD VG RG C "},
 		{s.AutoDiskfulOptions(), "R N RD RG C "},
 		{s.PoolOptions(), "SP SPD N C "},
-		{s.InterfaceOptions(), "SP R RD RG N C "},
+		{s.PoolAndResourceOptions(), "SP R RD RG N C "},
+		{s.NVMeInterfaceOptions(), "R SP N C "},
+		{s.StorageOptions(), "V R VD RD VG RG "},
+		{s.PeerVolumeOptions(&Scope{Volume: Level{Name: "peer"}}), "V peer VD VG "},
 		{s.PoolChoice(), "V R VD RD VG RG N "},
 		{s.NodeOptions(), "N C "},
 	} {
@@ -86,12 +86,12 @@ func TestResolveIsTheFirst(t *testing.T) {
 			l.Props = rapid.MapOfN(rapid.SampledFrom([]string{"n/a", "n/b", "m/c"}), rapid.SampledFrom([]string{"", "1", "2"}), 0, 3).Draw(t, "props")
 			levels = append(levels, l)
 		}
-		all := EffectiveProps("n/", levels...)
+		all := Merge([]string{"n/"}, levels...)
 		for _, key := range []string{"n/a", "n/b", "m/c"} {
 			var want []Found
 			for _, l := range levels {
 				if v, ok := l.Props[key]; ok {
-					want = append(want, Found{Value: v, Name: l.Name})
+					want = append(want, Found{Value: v, Level: l})
 				}
 			}
 			got, ok := Resolve(key, levels...)
@@ -99,7 +99,7 @@ func TestResolveIsTheFirst(t *testing.T) {
 			if ok != (len(want) > 0) || okGet != ok || v != got.Value {
 				t.Fatal("found by one and not by the other")
 			}
-			if _, listed := all[key]; listed != (ok && key != "m/c") {
+			if merged, listed := all[key]; listed != (ok && key != "m/c") || (listed && merged != v) {
 				t.Fatal("the namespace is not complete")
 			}
 			if !ok {

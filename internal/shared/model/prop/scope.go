@@ -1,5 +1,7 @@
 package prop
 
+import "slices"
+
 // Scope is the objects around one replica, volume or pool whose properties it
 // inherits. Its methods give the order in which they count, closest first; levels
 // that are left empty have no effect.
@@ -10,7 +12,8 @@ type Scope struct {
 	VolumeGroup        Level
 	ResourceDefinition Level
 	ResourceGroup      Level
-	StoragePool        Level
+	// Pools holds one storage pool, or those of all volumes of a replica in volume order.
+	Pools              []Level
 	PoolDefinition     Level
 	Node               Level
 	NodeConnection     Level
@@ -63,12 +66,25 @@ func (s *Scope) AutoDiskfulOptions() []Level {
 
 // PoolOptions is the order for options of a storage pool.
 func (s *Scope) PoolOptions() []Level {
-	return []Level{s.StoragePool, s.PoolDefinition, s.Node, s.Controller}
+	return slices.Concat(s.Pools, []Level{s.PoolDefinition, s.Node, s.Controller})
 }
 
-// InterfaceOptions is the order for PrefNic.
-func (s *Scope) InterfaceOptions() []Level {
-	return []Level{s.StoragePool, s.Resource, s.ResourceDefinition, s.ResourceGroup, s.Node, s.Controller}
+// PoolAndResourceOptions is the order for PrefNic and DrbdOptions/SkipDisk.
+func (s *Scope) PoolAndResourceOptions() []Level { return slices.Concat(s.Pools, s.ResourceOptions()) }
+
+// NVMeInterfaceOptions is the order for the network interface of an NVMe target.
+func (s *Scope) NVMeInterfaceOptions() []Level {
+	return slices.Concat([]Level{s.Resource}, s.Pools, s.NodeOptions())
+}
+
+// StorageOptions is the order for the settings of a volume's storage provider and layers.
+func (s *Scope) StorageOptions() []Level {
+	return []Level{s.Volume, s.Resource, s.VolumeDefinition, s.ResourceDefinition, s.VolumeGroup, s.ResourceGroup}
+}
+
+// PeerVolumeOptions is the order for DRBD's peer-device options of one volume on two replicas.
+func (s *Scope) PeerVolumeOptions(peer *Scope) []Level {
+	return []Level{s.Volume, peer.Volume, s.VolumeDefinition, s.VolumeGroup}
 }
 
 // PoolChoice is the order for StorPoolName, the pool that a volume is put in.

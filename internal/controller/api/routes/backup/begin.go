@@ -6,8 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -91,7 +90,7 @@ func chainNode(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) s
 	if last == nil || !t.Incremental || t.Wanted != "" && model.Key(t.Wanted) != model.Key(last.Node) {
 		return ""
 	}
-	if n, here := s.On(last.Node); !here || n.Created == nil || n.Deleting != nil || !render.Online(w, n.Node) || limitOn(w, n.Node) == 0 {
+	if n, here := s.On(last.Node); !here || n.Created == nil || n.Deleting != nil || !w.Online(n.Node) || limitOn(w, n.Node) == 0 {
 		return ""
 	}
 	return last.Node
@@ -129,7 +128,7 @@ func base(w *model.World, t *model.Transfer) {
 		slices.EqualFunc(n.Devices, now.Devices, func(a, b model.SnapshotDevice) bool {
 			return a.Number == b.Number && a.Source == b.Source && a.Pool == b.Pool
 		})
-	if !here || n.Created == nil || n.Deleting != nil || !same || render.SnapshotLost(w, old, n) {
+	if !here || n.Created == nil || n.Deleting != nil || !same || w.SnapshotLost(old, n) {
 		return
 	}
 	t.Base, t.BaseBackup, t.BaseSnapshot = last.ID, last.Backup, old.Name

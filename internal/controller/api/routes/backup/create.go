@@ -5,13 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/snapshot"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -168,7 +169,7 @@ func nodeAble(w *model.World, d *model.Definition, wanted string) error {
 	if wanted != "" {
 		r, ok := w.Resources.Get(d.Name, wanted)
 		if !ok {
-			return routes.NotFound(v1.FailNotFoundResource, render.ResourceName(d.Name, wanted), "RscDfn", d.Name, "Node", wanted)
+			return apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, wanted), "RscDfn", d.Name, "Node", wanted)
 		}
 		if why := cannotShip(w, r); why != "" {
 			return unable(d.Name, why).Ref("Node", r.Node)

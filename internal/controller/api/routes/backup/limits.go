@@ -1,14 +1,13 @@
 package backup
 
 import (
-	"cmp"
 	"fmt"
 	"strconv"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
 // keyLimit is the property with the number of transfers that a node works on at a time.
@@ -22,7 +21,7 @@ const defaultLimit = 3
 
 // busy says why a node takes no more work; empty where it does.
 func busy(w *model.World, node string) string {
-	if !render.Online(w, node) {
+	if !w.Online(node) {
 		return "node '" + node + "' is not online"
 	}
 	if n, limit := moving(w, node), limitOn(w, node); limit >= 0 && n >= limit {
@@ -48,11 +47,7 @@ func Rate(w *model.World, node string) int64 { return int64(max(setting(w, node,
 
 // setting is a number that a node has, or the controller for all of them.
 func setting(w *model.World, node, key string, missing int) int {
-	own := ""
-	if n, ok := w.Nodes.Get(node); ok {
-		own = n.Props[key]
-	}
-	if n, err := strconv.Atoi(cmp.Or(own, w.Props()[key])); err == nil {
+	if n, err := strconv.Atoi(prop.NonEmpty(key, w.NodeScope(node).NodeOptions()...)); err == nil {
 		return n
 	}
 	return missing

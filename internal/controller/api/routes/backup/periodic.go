@@ -5,11 +5,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -79,7 +78,7 @@ func periodicSource(w *model.World, run schedule.Run) (source *model.Resource) {
 	for r := range w.Resources.Under(run.Definition) {
 		switch {
 		case run.Node != "" && model.Key(r.Node) != model.Key(run.Node), model.Key(r.Node) == model.Key(run.To.Node):
-		case r.Diskless != model.Diskful, r.Inactive, r.Deleting != nil, !render.Online(w, r.Node), r.DRBD != nil && !replica.UpToDate(w, r):
+		case r.Diskless != model.Diskful, r.Inactive, r.Deleting != nil, !w.Online(r.Node), r.DRBD != nil && !replica.UpToDate(w, r):
 		case source == nil:
 			source = r
 		}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
@@ -78,7 +78,7 @@ func fitting(class prop.Class, props map[string]string) map[string]string {
 	out := restoring.OwnProps(class, props)
 	maps.DeleteFunc(out, func(key, value string) bool {
 		namespace, _, _ := strings.Cut(key, "/")
-		_, _, err := routes.ModifyProps(class, nil, map[string]string{key: value}, nil, nil)
+		_, _, err := apicall.ModifyProps(class, nil, map[string]string{key: value}, nil, nil)
 		return err != nil || slices.Contains([]string{"Schedule", "BackupShipping", "SnapshotShipping", "files"}, namespace)
 	})
 	return out

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -33,7 +33,7 @@ func Receive(tx *model.Tx, in *v1.BackupReceive) ([]v1.ApiCallRc, error) {
 			Because("field 'id', 'addresses', 'port', 'fingerprint' or 'token' is missing or wrong").Fix("Use 'backup ship' on the sending cluster.")
 	}
 	if t := receiving(tx.World, in.ID); t != nil {
-		return []v1.ApiCallRc{routes.Info(v1.MaskInfo, "That transfer into resource '"+t.Definition+"' is known already.")}, nil
+		return []v1.ApiCallRc{apicall.Info(v1.MaskInfo, "That transfer into resource '"+t.Definition+"' is known already.")}, nil
 	}
 	from := &model.Sender{Cluster: in.ClusterID, Keep: in.Keep, Meta: in.Meta, Addresses: in.Addresses, Port: in.Port, Fingerprint: in.Fingerprint, Token: in.Token}
 	c, err := Offered(from)
@@ -75,10 +75,10 @@ func beside(w *model.World, theirs string, b *backupmanifest.Backup, want *v1.Ba
 		return "", gone.Because("snapshot '%s', from which they are, was deleted", last.Snapshot)
 	}
 	n, here := s.On(last.Node)
-	if !here || n.Created == nil || n.Deleting != nil || !render.Online(w, last.Node) {
+	if !here || n.Created == nil || n.Deleting != nil || !w.Online(last.Node) {
 		return "", gone.Because("node '%s', which has snapshot '%s', is not online", last.Node, s.Name)
 	}
-	if render.SnapshotLost(w, s, n) {
+	if w.SnapshotLost(s, n) {
 		return "", gone.Because("snapshot '%s' is lost on node '%s'", s.Name, last.Node)
 	}
 	want.NodeName, want.StorPoolMap = last.Node, map[string]string{}
@@ -136,7 +136,7 @@ func roomiest(w *model.World, b *backupmanifest.Backup, renamed map[string]strin
 	best, node, names := int64(-1), "", 0
 	var first error
 	for n := range w.Nodes.All {
-		if !render.Online(w, n.Name) {
+		if !w.Online(n.Name) {
 			continue
 		}
 		names++

@@ -7,8 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -45,7 +46,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	text := "[" + strings.Join(names, ", ") + "]"
 	if r.Bool("dryrun", false) {
-		return append(out, routes.Info(v1.MaskInfo, "These backups would be deleted: "+text+"; nothing was changed.")), nil
+		return append(out, apicall.Info(v1.MaskInfo, "These backups would be deleted: "+text+"; nothing was changed.")), nil
 	}
 	t := drop(tx, rem.Name, picked, others, r.Bool("keep_snaps", false))
 	id, definition := t.ID, t.Definition

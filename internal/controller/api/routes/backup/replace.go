@@ -5,10 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/snapshot"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -51,7 +50,7 @@ func replaceable(tx *model.Tx, d *model.Definition, s *model.SnapshotDefinition)
 // replicaNode is an online node on which a resource has a disk; empty for none.
 func replicaNode(w *model.World, definition string) string {
 	for r := range w.Resources.Under(definition) {
-		if r.Diskless == model.Diskful && r.Deleting == nil && render.Online(w, r.Node) {
+		if r.Diskless == model.Diskful && r.Deleting == nil && w.Online(r.Node) {
 			return r.Node
 		}
 	}

@@ -7,11 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -70,7 +71,7 @@ func fetch(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup, t *mode
 		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name) // the snapshot that the backup was made of may still be there
 	}
 	if _, taken := tx.Snapshots.Get(d.Name, s.Name); taken {
-		return nil, routes.Exists(v1.FailExistsSnapshotDefinition, render.SnapshotName(d.Name, s.Name)).
+		return nil, apicall.Exists(v1.FailExistsSnapshotDefinition, describe.SnapshotName(d.Name, s.Name)).
 			Fix("Restore into another resource, or delete that snapshot.").Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 	}
 	if err := contents(tx, s, b, node, in); err != nil {
@@ -121,10 +122,10 @@ func warnGroup(tx *model.Tx, d *model.Definition, n model.SnapshotNode, group st
 func onlineNode(w *model.World, n string) (*model.Node, error) {
 	node, ok := w.Nodes.Get(n)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundNode, render.NodeName(n), "Node", n)
+		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(n), "Node", n)
 	}
-	if !render.Online(w, node.Name) {
-		return nil, apierror.New(v1.FailNotConnected, "Nothing can be restored on node '%s'.", node.Name).Because("it is not online: %s", render.WhyOffline(w, node.Name)).
+	if !w.Online(node.Name) {
+		return nil, apierror.New(v1.FailNotConnected, "Nothing can be restored on node '%s'.", node.Name).Because("it is not online: %s", describe.WhyOffline(w, node.Name)).
 			Fix("Bring its satellite back, or choose another node.").Ref("Node", node.Name)
 	}
 	return node, nil

@@ -4,11 +4,10 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -78,7 +77,7 @@ func prove(tx *model.Tx, rem string, b *backupmanifest.Backup, in *v1.BackupVeri
 func idlest(w *model.World, wanted string) []*model.Node {
 	var out []*model.Node
 	for n := range w.Nodes.All {
-		if n.Type.HasSatellite() && !n.Type.Special() && n.Deleting == nil && render.Online(w, n.Name) && (wanted == "" || model.Key(wanted) == model.Key(n.Name)) {
+		if n.Type.HasSatellite() && !n.Type.Special() && n.Deleting == nil && w.Online(n.Name) && (wanted == "" || model.Key(wanted) == model.Key(n.Name)) {
 			out = append(out, n)
 		}
 	}

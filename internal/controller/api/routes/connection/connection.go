@@ -3,9 +3,11 @@
 package connection
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/node"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -93,7 +95,7 @@ func modifyNodes(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if c, ok := tx.NodeConns.Get(a, b); ok {
 		old = c.Props
 	}
-	props, msgs, err := routes.ModifyProps(prop.NodeConnection, old, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.NodeConnection, old, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +116,7 @@ func definition(w *model.World, r *routes.Request) (*model.Definition, error) {
 	if d, ok := w.Definitions.Get(n); ok {
 		return d, nil
 	}
-	return nil, routes.NotFound(v1.FailNotFoundResourceDefinition, render.DefinitionName(n), "RscDfn", n)
+	return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(n), "RscDfn", n)
 }
 
 func showResource(c *model.ResourceConnection) v1.ResourceConnection {
@@ -175,7 +177,7 @@ func replicas(w *model.World, r *routes.Request) (d *model.Definition, a, b stri
 	}
 	for _, n := range []string{a, b} {
 		if _, ok := w.Resources.Get(d.Name, n); !ok {
-			return nil, "", "", routes.NotFound(v1.FailNotFoundResource, render.ResourceName(d.Name, n), "RscDfn", d.Name, "Node", n)
+			return nil, "", "", apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn", d.Name, "Node", n)
 		}
 	}
 	return d, a, b, nil
@@ -194,7 +196,7 @@ func modifyResources(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if c, ok := tx.ResourceConns.Get(d.Name, a, b); ok {
 		next = *c
 	}
-	props, msgs, err := routes.ModifyProps(prop.ResourceConnection, next.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.ResourceConnection, next.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}

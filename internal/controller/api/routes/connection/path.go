@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -28,7 +28,7 @@ func checkPaths(w *model.World, a, b string, override map[string]string) error {
 		}
 		n, ok := w.Nodes.Get(end)
 		if ok && !slices.ContainsFunc(n.Interfaces, func(i model.NetInterface) bool { return model.Key(i.Name) == model.Key(nic) }) {
-			return routes.NotFound(v1.FailNotFoundNetInterface, render.InterfaceName(n.Name, nic), "Node", n.Name, "NetIf", nic)
+			return apicall.NotFound(v1.FailNotFoundNetInterface, describe.InterfaceName(n.Name, nic), "Node", n.Name, "NetIf", nic)
 		}
 	}
 	return nil

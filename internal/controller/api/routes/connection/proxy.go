@@ -4,9 +4,10 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -55,7 +56,7 @@ func modifyProxy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	for _, c := range changes {
 		out = append(out, c.RC())
 	}
-	return append(out, routes.Modified(render.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name)), nil
+	return append(out, apicall.Modified(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name)), nil
 }
 
 func compression(props map[string]string, in *v1.DrbdProxyModify) ([]prop.Change, map[string]string, error) {

@@ -2,8 +2,9 @@
 package controller
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -46,7 +47,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 }
 
 func set(tx *model.Tx, override map[string]string, keys, namespaces []string) ([]v1.ApiCallRc, error) {
-	props, msgs, err := routes.ModifyProps(prop.Controller, tx.Props(), override, keys, namespaces)
+	props, msgs, err := apicall.ModifyProps(prop.Controller, tx.Props(), override, keys, namespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +56,7 @@ func set(tx *model.Tx, override map[string]string, keys, namespaces []string) ([
 		return nil, err
 	}
 	if len(msgs) == 0 {
-		msgs = append(msgs, routes.Info(v1.Modified, "Controller properties are unchanged."))
+		msgs = append(msgs, apicall.Info(v1.Modified, "Controller properties are unchanged."))
 	}
 	return msgs, nil
 }

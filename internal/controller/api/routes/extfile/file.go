@@ -8,10 +8,11 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -62,7 +63,7 @@ func Find(w *model.World, path string) (*model.ExternalFile, error) {
 	if f, ok := w.File(path); ok {
 		return f, nil
 	}
-	return nil, routes.NotFound(v1.FailNotFoundExternalFile, inline(path), "ExtFile", path)
+	return nil, apicall.NotFound(v1.FailNotFoundExternalFile, inline(path), "ExtFile", path)
 }
 
 func get(w *model.World, r *routes.Request) (any, error) {
@@ -95,10 +96,10 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			next.AltSuffixes = old.AltSuffixes
 		}
 		tx.PutFile(next)
-		return []v1.ApiCallRc{routes.Modified(inline(path), next.UUID, "ExtFile", path)}, nil
+		return []v1.ApiCallRc{apicall.Modified(inline(path), next.UUID, "ExtFile", path)}, nil
 	}
 	tx.PutFile(next)
-	return []v1.ApiCallRc{routes.Created(inline(path), next.UUID, "ExtFile", path)}, nil
+	return []v1.ApiCallRc{apicall.Created(inline(path), next.UUID, "ExtFile", path)}, nil
 }
 
 func decoded(in *v1.ExternalFile) ([]byte, error) {
@@ -124,7 +125,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	path := wanted(r)
 	f, ok := tx.File(path)
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(inline(path), "ExtFile", path)}, nil
+		return []v1.ApiCallRc{apicall.Missing(inline(path), "ExtFile", path)}, nil
 	}
 	tx.DeleteFile(path)
 	for d := range tx.Definitions.All {
@@ -132,7 +133,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			without(tx, d, path)
 		}
 	}
-	return []v1.ApiCallRc{routes.Deleted(inline(path), f.UUID, "ExtFile", path)}, nil
+	return []v1.ApiCallRc{apicall.Deleted(inline(path), f.UUID, "ExtFile", path)}, nil
 }
 
 func deploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -149,7 +150,7 @@ func deploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		next.Props = with(d.Props, namespace+f.Path)
 		tx.PutDefinition(&next)
 	}
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + inline(f.Path) + " goes with " + render.DefinitionName(d.Name) + ".",
+	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + inline(f.Path) + " goes with " + describe.DefinitionName(d.Name) + ".",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "ExtFile": f.Path}}}, nil
 }
 
@@ -160,11 +161,11 @@ func undeploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	path := wanted(r)
 	if !asks(d, path) {
-		return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "The " + inline(path) + " does not go with " + render.DefinitionName(d.Name) + "; nothing was changed.",
+		return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "The " + inline(path) + " does not go with " + describe.DefinitionName(d.Name) + "; nothing was changed.",
 			ObjRefs: map[string]string{"RscDfn": d.Name, "ExtFile": path}}}, nil
 	}
 	without(tx, d, path)
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + inline(path) + " no longer goes with " + render.DefinitionName(d.Name) + ".",
+	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + inline(path) + " no longer goes with " + describe.DefinitionName(d.Name) + ".",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "ExtFile": path}}}, nil
 }
 

@@ -6,14 +6,16 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
@@ -66,8 +68,8 @@ func (p protocol) create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 			return nil, err
 		}
 	}
-	out := []v1.ApiCallRc{routes.Created(Inline(p.kind, id), t.UUID, "RscDfn", resource)}
-	placed, err := placement.Autoplace(tx, r, resource, nil, nil)
+	out := []v1.ApiCallRc{apicall.Created(Inline(p.kind, id), t.UUID, "RscDfn", resource)}
+	placed, err := placement.Autoplace(tx, &r.Placements, resource, nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -85,10 +87,8 @@ const (
 
 // set tells whether users have set a property where definitions of a group inherit it from.
 func set(w *model.World, group, key string) bool {
-	if g, ok := w.Groups.Get(cmp.Or(group, model.DefaultGroup)); ok && g.Props[key] != "" {
-		return true
-	}
-	return w.Props()[key] != ""
+	in := w.Scope(&model.Definition{Group: cmp.Or(group, model.DefaultGroup)})
+	return prop.NonEmpty(key, in.DefinitionOptions()...) != ""
 }
 
 // repeats tells whether a request asks for just the target that exists.
@@ -110,7 +110,7 @@ func (p protocol) repeats(w *model.World, t *model.Target, in *v1.GatewayTarget)
 // unused refuses a name that is taken.
 func (p protocol) unused(w *model.World, id string) error {
 	if t, err := Find(w, p.kind, id); err == nil {
-		f := routes.Exists(v1.FailExistsResourceDefinition, Inline(p.kind, id))
+		f := apicall.Exists(v1.FailExistsResourceDefinition, Inline(p.kind, id))
 		if t.Deleting != nil {
 			return f.Because("it is still being deleted").Fix("Wait until it is gone.")
 		}
@@ -211,7 +211,7 @@ func (p protocol) putVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, er
 	rcs, err := p.change(tx, r, func(t *model.Target) error {
 		d, ok := tx.Definitions.Get(t.Definition)
 		if !ok {
-			return routes.NotFound(v1.FailNotFoundResourceDefinition, "resource definition '"+t.Definition+"'")
+			return apicall.NotFound(v1.FailNotFoundResourceDefinition, "resource definition '"+t.Definition+"'")
 		}
 		if _, there := t.Volume(n); there {
 			var err error

@@ -3,8 +3,9 @@ package gateway
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
@@ -25,7 +26,7 @@ func Find(w *model.World, kind model.TargetKind, id string) (gatewayconf.Externa
 			return t, nil
 		}
 	}
-	return gatewayconf.External{}, routes.NotFound(v1.FailNotFoundResourceDefinition, Inline(kind, id))
+	return gatewayconf.External{}, apicall.NotFound(v1.FailNotFoundResourceDefinition, Inline(kind, id))
 }
 
 func showExternal(w *model.World, t gatewayconf.External) v1.GatewayTarget {
@@ -68,5 +69,5 @@ func (p protocol) handBack(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, err
 			Because("its volumes are being made or deleted").Fix("Repeat the command afterwards.")
 	}
 	gatewayconf.HandBack(tx, t)
-	return []v1.ApiCallRc{routes.Modified(Inline(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
+	return []v1.ApiCallRc{apicall.Modified(Inline(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
 }

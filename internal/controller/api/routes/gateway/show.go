@@ -3,9 +3,8 @@ package gateway
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
@@ -82,7 +81,7 @@ func Active(w *model.World, t *model.Target) string {
 		if !ok || st.InUse == nil || !*st.InUse {
 			continue
 		}
-		if render.Online(w, r.Node) {
+		if w.Online(r.Node) {
 			return r.Node
 		}
 		last = r.Node
@@ -94,12 +93,12 @@ func Active(w *model.World, t *model.Target) string {
 // node uses the resource.
 func Unserved(w *model.World, t *model.Target) map[string]string {
 	out := map[string]string{}
-	if on := Active(w, t); !t.Serves() || on != "" && render.Online(w, on) {
+	if on := Active(w, t); !t.Serves() || on != "" && w.Online(on) {
 		return out
 	}
 	for r := range w.Resources.Under(t.Definition) {
 		out[r.Node] = "no node is known to serve it; that needs quorum, good data and services that start: see 'holdfast doctor' and the satellite's log"
-		if !render.Online(w, r.Node) {
+		if !w.Online(r.Node) {
 			out[r.Node] = "the satellite does not answer; see 'node list'"
 		}
 	}
@@ -129,7 +128,7 @@ func volumeState(w *model.World, t *model.Target, number int) string {
 		}
 		st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 		vs, told := st.Volume(number)
-		online := render.Online(w, r.Node)
+		online := w.Online(r.Node)
 		known = known || ok && told && online
 		if online && vs.DiskState == drbd.DiskUpToDate {
 			good++

@@ -9,9 +9,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -76,7 +77,7 @@ func (p protocol) getVolume(w *model.World, r *routes.Request) (any, error) {
 			return v1.GatewayVolumeResponse{Volume: v, Status: shown.Status.Volumes[i]}, nil
 		}
 	}
-	return nil, routes.NotFound(v1.FailNotFoundVolumeDefinition, "volume "+r.Param("volume")+" of "+Inline(p.kind, t.ID))
+	return nil, apicall.NotFound(v1.FailNotFoundVolumeDefinition, "volume "+r.Param("volume")+" of "+Inline(p.kind, t.ID))
 }
 
 // change stores a changed copy of a target that is not being deleted.
@@ -95,7 +96,7 @@ func (p protocol) change(tx *model.Tx, r *routes.Request, f func(*model.Target) 
 		return nil, err
 	}
 	tx.PutTarget(&next)
-	return []v1.ApiCallRc{routes.Modified(Inline(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
+	return []v1.ApiCallRc{apicall.Modified(Inline(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
 }
 
 func (p protocol) start(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -110,7 +111,7 @@ func (p protocol) stop(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 func (p protocol) remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	t, err := p.own(tx, r)
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundResourceDefinition {
-		return []v1.ApiCallRc{routes.Missing(Inline(p.kind, r.Param("target")))}, nil
+		return []v1.ApiCallRc{apicall.Missing(Inline(p.kind, r.Param("target")))}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -120,7 +121,7 @@ func (p protocol) remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 			Because("snapshot '%s' exists", s.Name).Fix("Delete the snapshots of resource '%s' first.", t.Definition).Ref("Snapshot", s.Name)
 	}
 	Abandon(tx, t)
-	return []v1.ApiCallRc{routes.Deleted(Inline(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
+	return []v1.ApiCallRc{apicall.Deleted(Inline(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
 }
 
 // Abandon marks a target for deletion.

@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -40,7 +41,7 @@ func get(w *model.World, r *routes.Request) (any, error) {
 	n := r.Param("instance")
 	k, ok := w.KeyValueStores.Get(n)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundKVS, inline(n), "KVS", n)
+		return nil, apicall.NotFound(v1.FailNotFoundKVS, inline(n), "KVS", n)
 	}
 	return []v1.KeyValueStore{{Name: k.Name, Props: k.Props}}, nil
 }
@@ -102,7 +103,7 @@ func changed(current map[string]string, in *v1.KeyValueStoreModify) (map[string]
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n := r.Param("instance")
 	if _, ok := tx.KeyValueStores.Get(n); !ok {
-		return []v1.ApiCallRc{routes.Missing(inline(n), "KVS", n)}, nil
+		return []v1.ApiCallRc{apicall.Missing(inline(n), "KVS", n)}, nil
 	}
 	tx.DeleteKeyValueStore(n)
 	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: "Successfully deleted " + inline(n) + ".", ObjRefs: map[string]string{"KVS": n}}}, nil

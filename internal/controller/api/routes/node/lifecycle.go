@@ -5,12 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/maintenance"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
@@ -20,7 +21,7 @@ import (
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n, ok := tx.Nodes.Get(r.Param("node"))
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(render.NodeName(r.Param("node")), "Node", r.Param("node"))}, nil
+		return []v1.ApiCallRc{apicall.Missing(describe.NodeName(r.Param("node")), "Node", r.Param("node"))}, nil
 	}
 	held := slices.Collect(tx.ResourcesOn(n.Name))
 	if err := checkHeld(tx.World, n, held); err != nil {
@@ -29,7 +30,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := checkSnapshots(tx.World, n); err != nil {
 		return nil, err
 	}
-	gone := routes.Deleted(render.NodeName(n.Name), n.UUID, "Node", n.Name)
+	gone := apicall.Deleted(describe.NodeName(n.Name), n.UUID, "Node", n.Name)
 	if len(held) == 0 {
 		tx.DeleteNode(n.Name)
 		return []v1.ApiCallRc{gone}, nil
@@ -69,7 +70,7 @@ func Leave(tx *model.Tx, name string) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	tx.DeleteNode(n.Name)
-	return []v1.ApiCallRc{routes.Deleted(render.NodeName(n.Name), n.UUID, "Node", n.Name)}, nil
+	return []v1.ApiCallRc{apicall.Deleted(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}, nil
 }
 
 // checkHeld refuses to delete a node with a resource that somebody uses or that is the last
@@ -95,9 +96,9 @@ func checkHeld(w *model.World, n *model.Node, held []*model.Resource) error {
 			Because("no other node is known to have all data of %s", names(last)).
 			Fix("Delete or move them first ('node evacuate %s'), or use 'node lost %s' if the host will never come back.", n.Name, n.Name).
 			Ref("Node", n.Name)
-	case len(held) > 0 && !render.Online(w, n.Name):
+	case len(held) > 0 && !w.Online(n.Name):
 		return apierror.New(v1.FailNotConnected, "Node '%s' is offline and holds %d resources.", n.Name, len(held)).
-			Because("its satellite cannot take them down: %s", render.WhyOffline(w, n.Name)).
+			Because("its satellite cannot take them down: %s", describe.WhyOffline(w, n.Name)).
 			Fix("Start the satellite, or use 'node lost %s' if the host will never come back.", n.Name).Ref("Node", n.Name)
 	}
 	return nil
@@ -115,7 +116,7 @@ func checkSnapshots(w *model.World, n *model.Node) error {
 		return nil
 	}
 	return apierror.New(v1.FailExistsSnapshot, "Node '%s' still holds %d snapshots and is not deleted.", n.Name, len(kept)).
-		Because("one of them is %s", render.SnapshotName(kept[0].Definition, kept[0].Name)).
+		Because("one of them is %s", describe.SnapshotName(kept[0].Definition, kept[0].Name)).
 		Fix("Delete them on this node alone with 'snapshot delete -n %[1]s RESOURCE SNAPSHOT' ('snapshot list -n %[1]s' shows them), or use 'node lost %[1]s' if the host will never come back.", n.Name).
 		Ref("Node", n.Name)
 }
@@ -138,9 +139,9 @@ func names(rs []*model.Resource) string {
 func lost(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n, ok := tx.Nodes.Get(r.Param("node"))
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(render.NodeName(r.Param("node")), "Node", r.Param("node"))}, nil
+		return []v1.ApiCallRc{apicall.Missing(describe.NodeName(r.Param("node")), "Node", r.Param("node"))}, nil
 	}
-	if render.Online(tx.World, n.Name) {
+	if tx.Online(n.Name) {
 		return nil, apierror.New(v1.FailExistsNodeConnection, "Node '%s' is online and not lost.", n.Name).
 			Because("its satellite is connected").
 			Fix("Use 'node delete %s', or stop the satellite if you really want to forget what is on it.", n.Name)
@@ -156,7 +157,7 @@ func lost(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	snapshotting.ForgetNode(tx, n.Name)
 	uuid := n.UUID
 	tx.DeleteNode(n.Name)
-	rc := routes.Deleted(render.NodeName(n.Name), uuid, "Node", n.Name)
+	rc := apicall.Deleted(describe.NodeName(n.Name), uuid, "Node", n.Name)
 	if len(forgotten) > 0 {
 		rc.Correction = "The volumes on the host were not touched; wipe them by hand before the host joins a cluster again."
 	}
@@ -216,7 +217,7 @@ func evacuate(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("it was given up, and its replicas are placed elsewhere already").
 			Fix("Use 'node restore %s' first, or 'node lost %s'.", n.Name, n.Name).Ref("Node", n.Name)
 	}
-	out := []v1.ApiCallRc{routes.Modified(render.NodeName(n.Name), n.UUID, "Node", n.Name)}
+	out := []v1.ApiCallRc{apicall.Modified(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}
 	warnStayingSnapshots(tx, n.Name)
 	return append(out, maintenance.BeginEvacuation(tx, n, targets, others)...), nil
 }
@@ -227,7 +228,7 @@ func evict(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if render.Online(tx.World, n.Name) {
+	if tx.Online(n.Name) {
 		return nil, apierror.New(v1.FailInUse, "Node '%s' is online and is not evicted.", n.Name).
 			Because("its satellite is connected").Fix("Use 'node evacuate %s' to move its resources away.", n.Name).Ref("Node", n.Name)
 	}
@@ -236,10 +237,10 @@ func evict(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("its type is %s", n.Type).Fix("There is nothing to evict.").Ref("Node", n.Name)
 	}
 	if n.Evicted {
-		return []v1.ApiCallRc{routes.Info(v1.InfoNoop, "Node '"+n.Name+"' is evicted already.")}, nil
+		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, "Node '"+n.Name+"' is evicted already.")}, nil
 	}
 	maintenance.Evict(tx, n)
-	return []v1.ApiCallRc{routes.Modified(render.NodeName(n.Name), n.UUID, "Node", n.Name)}, nil
+	return []v1.ApiCallRc{apicall.Modified(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}, nil
 }
 
 // restore takes a node back that was evicted or evacuated.
@@ -257,7 +258,7 @@ func restore(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if in != nil && in.DeleteResources {
 		deleteAll(tx, n.Name)
 	}
-	return []v1.ApiCallRc{routes.Modified(render.NodeName(n.Name), n.UUID, "Node", n.Name)}, nil
+	return []v1.ApiCallRc{apicall.Modified(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}, nil
 }
 
 // deleteAll marks the node's replicas for deletion, but never the last diskful one nor

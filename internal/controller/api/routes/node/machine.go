@@ -1,9 +1,10 @@
 package node
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -21,7 +22,7 @@ func checkMachine(w *model.World, n *model.Node) error {
 		if !ok || !other.Type.HasSatellite() || has.Address != at.Address || has.Port != at.Port {
 			continue
 		}
-		if other.Identity != "" && !render.Online(w, other.Name) {
+		if other.Identity != "" && !w.Online(other.Name) {
 			continue
 		}
 		return apierror.New(v1.FailExistsNode, "The satellite at %s, port %d, is the node '%s' already.", at.Address, at.Port, other.Name).
@@ -38,7 +39,7 @@ func adopt(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	in, _ := r.Body.(*v1.NodeAdopt)
-	if render.Online(tx.World, n.Name) {
+	if tx.Online(n.Name) {
 		return nil, apierror.New(v1.FailInUse, "No other machine takes the place of node '%s'.", n.Name).
 			Because("its own machine is online").Fix("Stop the satellite there first, or delete the node.").Ref("Node", n.Name)
 	}
@@ -62,5 +63,5 @@ func adopt(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		tx.SetNodeStatus(&again)
 	}
 	r.AwaitNodes = append(r.AwaitNodes, n.Name)
-	return []v1.ApiCallRc{routes.Modified(render.NodeName(n.Name), n.UUID, "Node", n.Name)}, nil
+	return []v1.ApiCallRc{apicall.Modified(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}, nil
 }

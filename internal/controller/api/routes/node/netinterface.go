@@ -5,8 +5,10 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -48,7 +50,7 @@ func getInterface(w *model.World, r *routes.Request) (any, error) {
 }
 
 func missingInterface(node, i string) *apierror.Fault {
-	return routes.NotFound(v1.FailNotFoundNetInterface, render.InterfaceName(node, i), "Node", node, "NetIf", i)
+	return apicall.NotFound(v1.FailNotFoundNetInterface, describe.InterfaceName(node, i), "Node", node, "NetIf", i)
 }
 
 func addInterfaces(tx *model.Tx, n *model.Node, in []v1.NetInterface) error {
@@ -57,7 +59,7 @@ func addInterfaces(tx *model.Tx, n *model.Node, in []v1.NetInterface) error {
 			i.Name = "default"
 		}
 		if _, taken := n.Interface(i.Name); taken {
-			return routes.Exists(v1.FailExistsNetInterface, render.InterfaceName(n.Name, i.Name))
+			return apicall.Exists(v1.FailExistsNetInterface, describe.InterfaceName(n.Name, i.Name))
 		}
 		made, err := interfaceOf(i, model.NetInterface{UUID: tx.NewUUID(), Name: i.Name})
 		if err != nil {
@@ -132,7 +134,7 @@ func createInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		next.Active = active
 	}
 	tx.PutNode(&next)
-	return []v1.ApiCallRc{routes.Created(render.InterfaceName(n.Name, made.Name), made.UUID, "Node", n.Name, "NetIf", made.Name)}, nil
+	return []v1.ApiCallRc{apicall.Created(describe.InterfaceName(n.Name, made.Name), made.UUID, "Node", n.Name, "NetIf", made.Name)}, nil
 }
 
 func notAStltConn(i string) *apierror.Fault {
@@ -172,7 +174,7 @@ func modifyInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		next.Active = made.Name
 	}
 	tx.PutNode(&next)
-	return []v1.ApiCallRc{routes.Modified(render.InterfaceName(n.Name, made.Name), made.UUID, "Node", n.Name, "NetIf", made.Name)}, nil
+	return []v1.ApiCallRc{apicall.Modified(describe.InterfaceName(n.Name, made.Name), made.UUID, "Node", n.Name, "NetIf", made.Name)}, nil
 }
 
 func removeInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -182,7 +184,7 @@ func removeInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	old, ok := n.Interface(r.Param("netinterface"))
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(render.InterfaceName(n.Name, r.Param("netinterface")), "Node", n.Name)}, nil
+		return []v1.ApiCallRc{apicall.Missing(describe.InterfaceName(n.Name, r.Param("netinterface")), "Node", n.Name)}, nil
 	}
 	if p := n.Props["PrefNic"]; strings.EqualFold(p, old.Name) {
 		return nil, apierror.New(v1.FailInUse, "Net interface '%s' of node '%s' is in use.", old.Name, n.Name).
@@ -190,7 +192,7 @@ func removeInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	next := *n
 	next.Interfaces = slices.DeleteFunc(slices.Clone(n.Interfaces), func(i model.NetInterface) bool { return i.Name == old.Name })
-	out := []v1.ApiCallRc{routes.Deleted(render.InterfaceName(n.Name, old.Name), old.UUID, "Node", n.Name, "NetIf", old.Name)}
+	out := []v1.ApiCallRc{apicall.Deleted(describe.InterfaceName(n.Name, old.Name), old.UUID, "Node", n.Name, "NetIf", old.Name)}
 	if strings.EqualFold(n.Active, old.Name) {
 		next.Active = ""
 		for _, i := range next.Interfaces {

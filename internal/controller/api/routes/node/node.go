@@ -5,8 +5,10 @@ package node
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -37,7 +39,7 @@ func Find(w *model.World, n string) (*model.Node, error) {
 	if got, ok := w.Nodes.Get(n); ok {
 		return got, nil
 	}
-	return nil, routes.NotFound(v1.FailNotFoundNode, render.NodeName(n), "Node", n)
+	return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(n), "Node", n)
 }
 
 func list(w *model.World, r *routes.Request) (any, error) {
@@ -78,7 +80,7 @@ func checkNew(w *model.World, node string) error {
 		return f
 	}
 	if _, ok := w.Nodes.Get(node); ok {
-		return routes.Exists(v1.FailExistsNode, render.NodeName(node)).Ref("Node", node)
+		return apicall.Exists(v1.FailExistsNode, describe.NodeName(node)).Ref("Node", node)
 	}
 	return nil
 }
@@ -107,11 +109,11 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := checkMachine(tx.World, n); err != nil {
 		return nil, err
 	}
-	if n.Props, _, err = routes.ModifyProps(prop.Node, nil, in.Props, nil, nil); err != nil {
+	if n.Props, _, err = apicall.ModifyProps(prop.Node, nil, in.Props, nil, nil); err != nil {
 		return nil, err
 	}
 	tx.PutNode(n)
-	out := []v1.ApiCallRc{routes.Created(render.NodeName(n.Name), n.UUID, "Node", n.Name)}
+	out := []v1.ApiCallRc{apicall.Created(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}
 	if t.HasSatellite() {
 		EnsureDisklessPool(tx, n.Name)
 		r.AwaitNodes = append(r.AwaitNodes, n.Name)
@@ -146,7 +148,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, apierror.New(v1.FailNoSatelliteConnectionDefined, "Node '%s' cannot become a %s.", n.Name, strings.ToLower(in.NodeType)).
 			Because("it has no satellite connection").Fix("First make one with 'node interface modify --active'.")
 	}
-	props, msgs, err := routes.ModifyProps(prop.Node, render.NodeProps(n), in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.Node, render.NodeProps(n), in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +158,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	next.Props = props
 	tx.PutNode(&next)
-	return append([]v1.ApiCallRc{routes.Modified(render.NodeName(n.Name), n.UUID, "Node", n.Name)}, msgs...), nil
+	return append([]v1.ApiCallRc{apicall.Modified(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}, msgs...), nil
 }
 
 func checkPrefNic(n *model.Node, props map[string]string) error {

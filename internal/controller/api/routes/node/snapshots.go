@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -50,7 +49,7 @@ func warnLostSnapshots(tx *model.Tx, node string) {
 // onlyOn reports whether no other node has the data that a snapshot has on a node.
 func onlyOn(w *model.World, s *model.SnapshotDefinition, node string) bool {
 	return replica.UnreplicatedSnapshot(s) != nil || !slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
-		complete := n.Created != nil && n.Deleting == nil && !render.SnapshotLost(w, s, n)
+		complete := n.Created != nil && n.Deleting == nil && !w.SnapshotLost(s, n)
 		return complete && model.Key(n.Node) != model.Key(node)
 	})
 }

@@ -3,9 +3,10 @@ package node
 import (
 	"net/netip"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -27,7 +28,7 @@ func createSPDK(tx *model.Tx, r *routes.Request, in *v1.Node) ([]v1.ApiCallRc, e
 			Because("property '%s' is missing or no IP address", keySPDKHost).Fix("Give the IP address of the host that runs SPDK's HTTP proxy.")
 	}
 	n := &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeRemoteSPDK}
-	if n.Props, _, err = routes.ModifyProps(prop.Node, nil, in.Props, nil, nil); err != nil {
+	if n.Props, _, err = apicall.ModifyProps(prop.Node, nil, in.Props, nil, nil); err != nil {
 		return nil, err
 	}
 	return putSpecial(tx, r, n, host.String()), nil
@@ -58,5 +59,5 @@ func putSpecial(tx *model.Tx, r *routes.Request, n *model.Node, address string) 
 	n.Interfaces = []model.NetInterface{{UUID: tx.NewUUID(), Name: n.Active, Address: address, Port: nominalPort, Encryption: "PLAIN"}}
 	tx.PutNode(n)
 	r.AwaitNodes = append(r.AwaitNodes, n.Name)
-	return []v1.ApiCallRc{routes.Created(render.NodeName(n.Name), n.UUID, "Node", n.Name)}
+	return []v1.ApiCallRc{apicall.Created(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}
 }

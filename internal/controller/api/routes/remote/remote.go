@@ -6,8 +6,9 @@ package remote
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -91,7 +92,7 @@ func begun(tx *model.Tx, r *routes.Request, wanted string, kind model.RemoteKind
 		return nil, false, f
 	}
 	if _, taken := tx.Remotes.Get(wanted); taken {
-		return nil, false, routes.Exists(v1.FailExistsRemote, Inline(wanted)).Fix("Use another name, or change it with 'remote modify'.").Ref("Remote", wanted)
+		return nil, false, apicall.Exists(v1.FailExistsRemote, Inline(wanted)).Fix("Use another name, or change it with 'remote modify'.").Ref("Remote", wanted)
 	}
 	return &model.Remote{Name: wanted, UUID: tx.NewUUID(), Kind: kind, Created: tx.Now}, true, nil
 }
@@ -100,9 +101,9 @@ func begun(tx *model.Tx, r *routes.Request, wanted string, kind model.RemoteKind
 func stored(tx *model.Tx, r *model.Remote, created bool) []v1.ApiCallRc {
 	tx.PutRemote(r)
 	if created {
-		return []v1.ApiCallRc{routes.Created(Inline(r.Name), r.UUID, "Remote", r.Name)}
+		return []v1.ApiCallRc{apicall.Created(Inline(r.Name), r.UUID, "Remote", r.Name)}
 	}
-	return []v1.ApiCallRc{routes.Modified(Inline(r.Name), r.UUID, "Remote", r.Name)}
+	return []v1.ApiCallRc{apicall.Modified(Inline(r.Name), r.UUID, "Remote", r.Name)}
 }
 
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -113,7 +114,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	old, ok := tx.Remotes.Get(n)
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(Inline(n), "Remote", n)}, nil
+		return []v1.ApiCallRc{apicall.Missing(Inline(n), "Remote", n)}, nil
 	}
 	for _, p := range volumesAt(tx.World, n) {
 		return nil, apierror.New(v1.FailInUse, "Remote '%s' is not deleted.", old.Name).Because("the volumes of storage pool '%s' on node '%s' are there", p.Name, p.Node).
@@ -134,5 +135,5 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		tx.DeleteTransfer(t)
 	}
 	tx.DeleteRemote(n)
-	return []v1.ApiCallRc{routes.Deleted(Inline(old.Name), old.UUID, "Remote", old.Name)}, nil
+	return []v1.ApiCallRc{apicall.Deleted(Inline(old.Name), old.UUID, "Remote", old.Name)}, nil
 }

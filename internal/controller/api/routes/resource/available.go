@@ -4,17 +4,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/node"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placer"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -62,7 +63,7 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			return nil, f
 		}
 	}
-	out, err := placement.Onto(tx, r, d.Name, r.Param("node"), stack)
+	out, err := placement.Onto(tx, &r.Placements, d.Name, r.Param("node"), stack)
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotEnoughNodes {
 		// OpenNebula's driver looks for these words and then takes a diskless replica.
 		f.Message = "Autoplacer could not find diskful storage pool on node '" + n.Name + "' for resource '" + d.Name + "'."
@@ -97,7 +98,7 @@ func elsewhere(tx *model.Tx, d *model.Definition, here string) *apierror.Fault {
 // whyNot says what is wrong with each storage pool of a node, out of the verdicts.
 func whyNot(r *routes.Request, n string) string {
 	var why []string
-	for _, v := range r.Verdicts() {
+	for _, v := range r.Placements.Rows() {
 		if v.NodeName == n && v.ProviderKind != v1.ProviderKindDiskless && v.Verdict == placer.Rejected {
 			why = append(why, "pool '"+v.StoragePool+"': "+v.Reason)
 		}
@@ -156,7 +157,7 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 			Because("its device is open").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
 	if res.Inactive == inactive {
-		return []v1.ApiCallRc{routes.Info(v1.InfoNoop, "The "+render.ResourceName(d.Name, res.Node)+" is already as wanted.")}, nil
+		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, "The "+describe.ResourceName(d.Name, res.Node)+" is already as wanted.")}, nil
 	}
 	if other := sharedpool.Active(tx.World, res); other != nil && !inactive {
 		return nil, apierror.New(v1.FailOnlyOneActResourcePerSharedStoragePoolAllowed, "Resource '%s' on node '%s' is not activated.", d.Name, res.Node).
@@ -178,7 +179,7 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 	next := *res
 	next.Inactive = inactive
 	tx.PutResource(&next)
-	return []v1.ApiCallRc{routes.Modified(render.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)}, nil
+	return []v1.ApiCallRc{apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)}, nil
 }
 
 // availableDiskless makes a replica without a disk usable as asked for: with a disk,
@@ -189,9 +190,9 @@ func availableDiskless(tx *model.Tx, r *routes.Request, d *model.Definition, res
 	}
 	switch {
 	case in.Diskful && replica.Adding(res):
-		return []v1.ApiCallRc{noop(res, "The "+render.ResourceName(d.Name, res.Node)+" is getting its disk.")}, true, nil
+		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" is getting its disk.")}, true, nil
 	case in.Diskful:
-		out, err := placement.Onto(tx, r, d.Name, res.Node, nil)
+		out, err := placement.Onto(tx, &r.Placements, d.Name, res.Node, nil)
 		if f, ok := apierror.As(err); ok && f.Code == v1.FailNotEnoughNodes {
 			f.Code = v1.FailNotFoundStoragePool
 			f.Because("%s", whyNot(r, res.Node)).Fix("Mend that, or use the resource without a disk.")

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -70,6 +70,6 @@ func checkLast(tx *model.Tx, d *model.Definition, res *model.Resource) error {
 	return apierror.New(v1.FailInUse, "The last disk of resource '%s' is on node '%s' and is not deleted.", d.Name, res.Node).
 		Because("the diskless replicas on node %s reach their data there", strings.Join(users, ", ")).
 		Fix("Delete the diskless replicas first, or create another diskful one.").
-		Detail("The %s would leave them without data.", render.ResourceName(d.Name, res.Node)).
+		Detail("The %s would leave them without data.", describe.ResourceName(d.Name, res.Node)).
 		Ref("RscDfn", d.Name).Ref("Node", res.Node)
 }

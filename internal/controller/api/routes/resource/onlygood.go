@@ -6,9 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -117,7 +116,7 @@ func lacks(w *model.World, r *model.Resource, volume int) bool {
 // diskState is what the node says of its disk now; empty where it says nothing.
 func diskState(w *model.World, r *model.Resource, volume int) string {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	if !ok || !render.Online(w, r.Node) {
+	if !ok || !w.Online(r.Node) {
 		return ""
 	}
 	vs, _ := st.Volume(volume)

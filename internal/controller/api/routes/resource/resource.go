@@ -5,10 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
@@ -59,7 +61,7 @@ func find(w *model.World, r *routes.Request) (*model.Definition, *model.Resource
 	if res, ok := w.Resources.Get(d.Name, n); ok {
 		return d, res, nil
 	}
-	return nil, nil, routes.NotFound(v1.FailNotFoundResource, render.ResourceName(d.Name, n), "RscDfn", d.Name, "Node", n)
+	return nil, nil, apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn", d.Name, "Node", n)
 }
 
 func get(w *model.World, r *routes.Request) (any, error) {
@@ -123,7 +125,7 @@ func create(tx *model.Tx, r *routes.Request, node string, in v1.ResourceCreate) 
 		if nr.Diskless, err = disklessness(in.Resource.Flags, nr.Stack); err != nil {
 			return nil, err
 		}
-		if nr.Props, _, err = routes.ModifyProps(prop.Resource, nil, in.Resource.Props, nil, nil); err != nil {
+		if nr.Props, _, err = apicall.ModifyProps(prop.Resource, nil, in.Resource.Props, nil, nil); err != nil {
 			return nil, err
 		}
 	}
@@ -184,14 +186,14 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	props, msgs, err := routes.ModifyProps(prop.Resource, res.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.Resource, res.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
 	next := *res
 	next.Props = props
 	tx.PutResource(&next)
-	return append(msgs, routes.Modified(render.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)), nil
+	return append(msgs, apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)), nil
 }
 
 // remove marks a replica for deletion; its satellite's report takes it away.
@@ -199,15 +201,15 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	d, err := resourcedefinition.Find(tx.World, r.Param("resource"))
 	if err != nil {
 		if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundResourceDefinition {
-			return []v1.ApiCallRc{routes.Missing(render.ResourceName(r.Param("resource"), r.Param("node")), "RscDfn", r.Param("resource"))}, nil
+			return []v1.ApiCallRc{apicall.Missing(describe.ResourceName(r.Param("resource"), r.Param("node")), "RscDfn", r.Param("resource"))}, nil
 		}
 		return nil, err
 	}
 	res, ok := tx.Resources.Get(d.Name, r.Param("node"))
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(render.ResourceName(d.Name, r.Param("node")), "RscDfn", d.Name, "Node", r.Param("node"))}, nil
+		return []v1.ApiCallRc{apicall.Missing(describe.ResourceName(d.Name, r.Param("node")), "RscDfn", d.Name, "Node", r.Param("node"))}, nil
 	}
-	if st, ok := tx.ResourceStatus.Get(d.Name, res.Node); ok && st.InUse != nil && *st.InUse && render.Online(tx.World, res.Node) {
+	if st, ok := tx.ResourceStatus.Get(d.Name, res.Node); ok && st.InUse != nil && *st.InUse && tx.Online(res.Node) {
 		return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
 			Because("its device is open").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
@@ -236,7 +238,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		replica.DeleteAgain(tx, res)
 		r.AwaitReplicas = append(r.AwaitReplicas, [2]string{d.Name, res.Node})
 	}
-	return append([]v1.ApiCallRc{routes.Deleted(render.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)}, out...), nil
+	return append([]v1.ApiCallRc{apicall.Deleted(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)}, out...), nil
 }
 
 func autoplace(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -260,7 +262,7 @@ func autoplace(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		yes := true
 		filter.DisklessOnRemaining = &yes
 	}
-	rcs, err := placement.Autoplace(tx, r, d.Name, &filter, stack)
+	rcs, err := placement.Autoplace(tx, &r.Placements, d.Name, &filter, stack)
 	if err != nil {
 		return nil, err
 	}

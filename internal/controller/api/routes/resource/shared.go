@@ -1,10 +1,9 @@
 package resource
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -28,7 +27,7 @@ func availableShared(tx *model.Tx, d *model.Definition, p *model.Pool) ([]v1.Api
 	}
 	res, _ := tx.Resources.Get(d.Name, p.Node)
 	if other := sharedpool.Active(tx.World, res); other != nil {
-		if replica.InUse(tx.World, other) && render.Online(tx.World, other.Node) {
+		if replica.InUse(tx.World, other) && tx.Online(other.Node) {
 			return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, other.Node).
 				Because("its device is open, and a shared volume is active on a single node").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", other.Node)
 		}

@@ -1,10 +1,10 @@
 package resource
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -58,7 +58,7 @@ func dropTiebreaker(tx *model.Tx, d *model.Definition, res *model.Resource, keep
 			Cause:   got.Why, ObjRefs: map[string]string{"RscDfn": d.Name}})
 	}
 	if got.Keep && res.Diskless == model.Tiebreaker {
-		return append(out, v1.ApiCallRc{RetCode: v1.InfoNoop, Message: "The " + render.ResourceName(d.Name, res.Node) + " is kept as tiebreaker.",
+		return append(out, v1.ApiCallRc{RetCode: v1.InfoNoop, Message: "The " + describe.ResourceName(d.Name, res.Node) + " is kept as tiebreaker.",
 			ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node}}), true
 	}
 	return out, false

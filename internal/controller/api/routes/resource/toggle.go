@@ -3,13 +3,14 @@ package resource
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -168,7 +169,7 @@ func addDisk(tx *model.Tx, d *model.Definition, res *model.Resource, disk replic
 		}
 	}
 	if replica.HasDisk(res) {
-		return []v1.ApiCallRc{noop(res, "The "+render.ResourceName(d.Name, res.Node)+" has a disk already.")}, nil
+		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" has a disk already.")}, nil
 	}
 	out, err := placement.GiveDisk(tx, d, res, disk)
 	if err != nil {
@@ -187,7 +188,7 @@ func sameDisk(w *model.World, d *model.Definition, res *model.Resource, pool str
 	}
 	p, ok := w.Pools.Get(res.Node, pool)
 	if !ok {
-		return routes.NotFound(v1.FailNotFoundStoragePool, render.PoolName(res.Node, pool), "Node", res.Node, "StorPoolDfn", pool).
+		return apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(res.Node, pool), "Node", res.Node, "StorPoolDfn", pool).
 			Fix("Leave the storage pool out, for the replica has a disk, or name the one of its disk; 'storage-pool list -n %s' shows those of the node.", res.Node)
 	}
 	for _, v := range res.Volumes {
@@ -216,7 +217,7 @@ func migrationSource(w *model.World, d *model.Definition, target, from string) (
 	}
 	switch {
 	case !ok:
-		return "", routes.NotFound(v1.FailNotFoundResource, render.ResourceName(d.Name, from), "RscDfn", d.Name, "Node", from)
+		return "", apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, from), "RscDfn", d.Name, "Node", from)
 	case model.Key(src.Node) == model.Key(target):
 		return refuse(v1.FailInvalidRequest, "it is the target itself", "Name the node that has the disk now.")
 	case !replica.HasDisk(src):
@@ -235,7 +236,7 @@ func removeDisk(tx *model.Tx, d *model.Definition, res *model.Resource, pool str
 	if pool != "" {
 		p, ok := tx.Pools.Get(res.Node, pool)
 		if !ok {
-			return nil, routes.NotFound(v1.FailNotFoundStoragePool, render.PoolName(res.Node, pool), "Node", res.Node, "StorPoolDfn", pool)
+			return nil, apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(res.Node, pool), "Node", res.Node, "StorPoolDfn", pool)
 		}
 		if !p.Diskless() {
 			return nil, apierror.New(v1.FailInvalidStoragePoolName, "Storage pool '%s' on node '%s' does not fit.", p.Name, res.Node).
@@ -250,7 +251,7 @@ func removeDisk(tx *model.Tx, d *model.Definition, res *model.Resource, pool str
 		return nil, err
 	}
 	setClient(tx, next, client)
-	done := v1.ApiCallRc{RetCode: v1.Modified, Message: "The " + render.ResourceName(d.Name, res.Node) + " becomes diskless.",
+	done := v1.ApiCallRc{RetCode: v1.Modified, Message: "The " + describe.ResourceName(d.Name, res.Node) + " becomes diskless.",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node, "UUID": res.UUID}}
 	if replica.OtherUpToDate(tx.World, d.Name, res.Node) == nil && replica.Removing(next) {
 		done.Details = "Its disk is kept until another replica is up to date."
@@ -262,7 +263,7 @@ func removeDisk(tx *model.Tx, d *model.Definition, res *model.Resource, pool str
 func becomeVoter(tx *model.Tx, d *model.Definition, res *model.Resource, client bool) ([]v1.ApiCallRc, error) {
 	isClient := res.DRBD != nil && res.DRBD.Client
 	if res.Diskless != model.Tiebreaker && isClient == client {
-		return []v1.ApiCallRc{noop(res, "The "+render.ResourceName(d.Name, res.Node)+" is diskless already.")}, nil
+		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" is diskless already.")}, nil
 	}
 	next := *res
 	if next.Diskless == model.Tiebreaker {
@@ -270,7 +271,7 @@ func becomeVoter(tx *model.Tx, d *model.Definition, res *model.Resource, client 
 	}
 	tx.PutResource(&next)
 	setClient(tx, &next, client)
-	return []v1.ApiCallRc{routes.Modified(render.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)}, nil
+	return []v1.ApiCallRc{apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)}, nil
 }
 
 func setClient(tx *model.Tx, res *model.Resource, client bool) {

@@ -4,8 +4,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -47,7 +49,7 @@ func findVolume(w *model.World, r *routes.Request) (*model.Definition, *model.Re
 	if v, ok := res.Volume(nr); ok {
 		return d, res, v, nil
 	}
-	return nil, nil, model.Volume{}, routes.NotFound(v1.FailNotFoundVolume, "volume "+strconv.Itoa(nr)+" of "+render.ResourceName(d.Name, res.Node), "RscDfn", d.Name, "Node", res.Node)
+	return nil, nil, model.Volume{}, apicall.NotFound(v1.FailNotFoundVolume, "volume "+strconv.Itoa(nr)+" of "+describe.ResourceName(d.Name, res.Node), "RscDfn", d.Name, "Node", res.Node)
 }
 
 func getVolume(w *model.World, r *routes.Request) (any, error) {
@@ -64,7 +66,7 @@ func modifyVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	props, msgs, err := routes.ModifyProps(prop.Volume, v.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.Volume, v.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -76,5 +78,5 @@ func modifyVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	tx.PutResource(&next)
-	return append(msgs, routes.Modified("volume "+strconv.Itoa(v.Number)+" of "+render.ResourceName(d.Name, res.Node), v.UUID, "RscDfn", d.Name, "Node", res.Node)), nil
+	return append(msgs, apicall.Modified("volume "+strconv.Itoa(v.Number)+" of "+describe.ResourceName(d.Name, res.Node), v.UUID, "RscDfn", d.Name, "Node", res.Node)), nil
 }

@@ -6,10 +6,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -34,7 +35,7 @@ func modifyPassphrase(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			busy = append(busy, res.Node)
 		}
 	}
-	inline := render.VolumeDefinitionName(d.Name, v.Number)
+	inline := describe.VolumeDefinitionName(d.Name, v.Number)
 	switch {
 	case !encrypted:
 		return nil, apierror.New(v1.FailInvalidLayerStack, "The %s is not encrypted.", inline).
@@ -59,7 +60,7 @@ func modifyPassphrase(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	tx.PutDefinition(&next)
-	return []v1.ApiCallRc{routes.Modified(inline, v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))}, nil
+	return []v1.ApiCallRc{apicall.Modified(inline, v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))}, nil
 }
 
 // rekey gives the new passphrase to all replicas that have a key.

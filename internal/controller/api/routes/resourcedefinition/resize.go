@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -21,12 +21,12 @@ func checkReplicated(w *model.World, d *model.Definition, v model.VolumeDefiniti
 		return nil
 	}
 	if desired.ExactSize(w, d) {
-		return apierror.New(v1.FailInvalidProp, "The size of the %s cannot change.", render.VolumeDefinitionName(d.Name, v.Number)).
+		return apierror.New(v1.FailInvalidProp, "The size of the %s cannot change.", describe.VolumeDefinitionName(d.Name, v.Number)).
 			Because("property '%s' fixes the size of DRBD's device", desired.KeyExactSize).
 			Fix("Delete the property first.").Ref("RscDfn", d.Name)
 	}
 	if v.Resize != nil && v.Resize.Step != link.GrowStorage {
-		return apierror.New(v1.FailNotAllUptodate, "The size of the %s cannot change now.", render.VolumeDefinitionName(d.Name, v.Number)).
+		return apierror.New(v1.FailNotAllUptodate, "The size of the %s cannot change now.", describe.VolumeDefinitionName(d.Name, v.Number)).
 			Because("it is growing to %d KiB, and DRBD's metadata has been moved for that", v.SizeKiB).
 			Fix("Wait until that has ended ('explain resource %s' says how far it is), then try again.", d.Name).Ref("RscDfn", d.Name)
 	}
@@ -40,15 +40,15 @@ func checkReplicated(w *model.World, d *model.Definition, v model.VolumeDefiniti
 		return nil
 	}
 	slices.Sort(bad)
-	return apierror.New(v1.FailNotAllUptodate, "The size of the %s cannot change now.", render.VolumeDefinitionName(d.Name, v.Number)).
+	return apierror.New(v1.FailNotAllUptodate, "The size of the %s cannot change now.", describe.VolumeDefinitionName(d.Name, v.Number)).
 		Because("all replicas must be up to date: %s", strings.Join(bad, "; ")).
 		Fix("Wait for the resync, or bring the nodes back; a replica that will never return is removed with 'resource delete' or 'node lost'.").
 		Ref("RscDfn", d.Name)
 }
 
 func notUpToDate(w *model.World, r *model.Resource, number int) string {
-	if !render.Online(w, r.Node) {
-		return "the satellite is not online (" + render.WhyOffline(w, r.Node) + ")"
+	if !w.Online(r.Node) {
+		return "the satellite is not online (" + describe.WhyOffline(w, r.Node) + ")"
 	}
 	st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
 	vs, ok := st.Volume(number)
@@ -99,7 +99,7 @@ func changeGross(w *model.World, d *model.Definition, v *model.VolumeDefinition)
 		return nil
 	}
 	if v.Gross {
-		return apierror.New(v1.FailInvalidVolumeSize, "The %s cannot be made smaller.", render.VolumeDefinitionName(d.Name, v.Number)).
+		return apierror.New(v1.FailInvalidVolumeSize, "The %s cannot be made smaller.", describe.VolumeDefinitionName(d.Name, v.Number)).
 			Because("flag GROSS_SIZE makes DRBD's metadata a part of its size, and the end of a volume may hold data").
 			Fix("Leave the flag out.").Ref("RscDfn", d.Name)
 	}

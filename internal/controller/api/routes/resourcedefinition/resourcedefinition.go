@@ -5,9 +5,11 @@ package resourcedefinition
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/drbdalloc"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
@@ -41,7 +43,7 @@ func Find(w *model.World, n string) (*model.Definition, error) {
 	if d, ok := w.Definitions.Get(n); ok {
 		return d, nil
 	}
-	return nil, routes.NotFound(v1.FailNotFoundResourceDefinition, render.DefinitionName(n), "RscDfn", n)
+	return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(n), "RscDfn", n)
 }
 
 func list(w *model.World, r *routes.Request) (any, error) {
@@ -97,7 +99,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append([]v1.ApiCallRc{routes.Created(render.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", d.Group)}, warnings...), nil
+	return append([]v1.ApiCallRc{apicall.Created(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", d.Group)}, warnings...), nil
 }
 
 func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -107,7 +109,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	next := *d
-	props, msgs, err := routes.ModifyProps(prop.ResourceDefinition, d.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.ResourceDefinition, d.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +131,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	// Clients read the second entry as the modification itself.
-	out := append(msgs, routes.Modified(render.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name))
+	out := append(msgs, apicall.Modified(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name))
 	return append(out, joinedGroup(tx, r, d, &next)...), nil
 }
 
@@ -142,7 +144,7 @@ func joinedGroup(tx *model.Tx, r *routes.Request, old, d *model.Definition) []v1
 	}
 	for res := range tx.Resources.Under(d.Name) {
 		if res.Diskless == model.Diskful && res.Deleting == nil {
-			return placement.Adjust(tx, r, d.Name, nil)
+			return placement.Adjust(tx, &r.Placements, d.Name, nil)
 		}
 	}
 	return nil
@@ -154,7 +156,7 @@ func modifyGroup(tx *model.Tx, d *model.Definition, group string) error {
 	}
 	g, ok := tx.Groups.Get(group)
 	if !ok {
-		return routes.NotFound(v1.FailNotFoundResourceGroup, render.GroupName(group), "RscGrp", group)
+		return apicall.NotFound(v1.FailNotFoundResourceGroup, describe.GroupName(group), "RscGrp", group)
 	}
 	d.Group = g.Name
 	return nil
@@ -204,7 +206,7 @@ func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n := r.Param("resource")
 	d, ok := tx.Definitions.Get(n)
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(render.DefinitionName(n), "RscDfn", n)}, nil
+		return []v1.ApiCallRc{apicall.Missing(describe.DefinitionName(n), "RscDfn", n)}, nil
 	}
 	if t, ok := tx.TargetOf(d.Name); ok && t.Deleting == nil {
 		// The target would export, and later delete, the next resource of this name.
@@ -223,7 +225,7 @@ func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	now := tx.Now
 	for _, res := range slices.Collect(tx.Resources.Under(d.Name)) {
-		if st, ok := tx.ResourceStatus.Get(d.Name, res.Node); ok && st.InUse != nil && *st.InUse && render.Online(tx.World, res.Node) {
+		if st, ok := tx.ResourceStatus.Get(d.Name, res.Node); ok && st.InUse != nil && *st.InUse && tx.Online(res.Node) {
 			return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
 				Because("its device is open").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 		}
@@ -241,7 +243,7 @@ func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		next.Deleting = &now
 	}
 	tx.PutDefinition(&next)
-	return []v1.ApiCallRc{routes.Deleted(render.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name)}, nil
+	return []v1.ApiCallRc{apicall.Deleted(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name)}, nil
 }
 
 func syncStatus(w *model.World, r *routes.Request) (any, error) {

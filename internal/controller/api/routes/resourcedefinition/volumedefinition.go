@@ -5,9 +5,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
@@ -59,7 +61,7 @@ func findVolume(w *model.World, r *routes.Request) (*model.Definition, model.Vol
 	if v, ok := d.Volume(nr); ok {
 		return d, v, nil
 	}
-	return nil, model.VolumeDefinition{}, routes.NotFound(v1.FailNotFoundVolumeDefinition, render.VolumeDefinitionName(d.Name, nr), "RscDfn", d.Name, "VlmNr", strconv.Itoa(nr))
+	return nil, model.VolumeDefinition{}, apicall.NotFound(v1.FailNotFoundVolumeDefinition, describe.VolumeDefinitionName(d.Name, nr), "RscDfn", d.Name, "VlmNr", strconv.Itoa(nr))
 }
 
 func getVolume(w *model.World, r *routes.Request) (any, error) {
@@ -106,7 +108,7 @@ func CreateVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	d, _ := tx.Definitions.Get(r.Param("resource"))
-	return []v1.ApiCallRc{routes.Created(render.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))}, nil
+	return []v1.ApiCallRc{apicall.Created(describe.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))}, nil
 }
 
 // ModifyVolume changes the properties, flags or size of a volume definition.
@@ -116,7 +118,7 @@ func ModifyVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	props, msgs, err := routes.ModifyProps(prop.VolumeDefinition, v.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.VolumeDefinition, v.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +147,7 @@ func ModifyVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	tx.PutDefinition(&next)
-	return append(msgs, routes.Modified(render.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))), nil
+	return append(msgs, apicall.Modified(describe.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))), nil
 }
 
 func volumeFlags(v *model.VolumeDefinition, flags []string) error {
@@ -170,18 +172,18 @@ func resize(w *model.World, d *model.Definition, v *model.VolumeDefinition, kib 
 		return nil, err
 	}
 	if v.Deleting != nil || d.Deleting != nil {
-		return nil, apierror.New(v1.FailInUse, "The %s is being deleted.", render.VolumeDefinitionName(d.Name, v.Number)).
+		return nil, apierror.New(v1.FailInUse, "The %s is being deleted.", describe.VolumeDefinitionName(d.Name, v.Number)).
 			Because("its size cannot change any more").Fix("Create a new one with the size you need.").Ref("RscDfn", d.Name)
 	}
 	switch {
 	case kib == v.SizeKiB:
 		return []v1.ApiCallRc{{RetCode: v1.WarnVolumeDefinitionResizeSameSize,
-			Message: "The " + render.VolumeDefinitionName(d.Name, v.Number) + " already has that size."}}, nil
+			Message: "The " + describe.VolumeDefinitionName(d.Name, v.Number) + " already has that size."}}, nil
 	case kib < v.SizeKiB && !placed(w, d.Name):
 		v.SizeKiB = kib // there is nothing yet that could hold data
 		return nil, nil
 	case kib < v.SizeKiB:
-		return nil, apierror.New(v1.FailInvalidVolumeSize, "The %s cannot be made smaller.", render.VolumeDefinitionName(d.Name, v.Number)).
+		return nil, apierror.New(v1.FailInvalidVolumeSize, "The %s cannot be made smaller.", describe.VolumeDefinitionName(d.Name, v.Number)).
 			Because("it has %d KiB, wanted are %d KiB; the end of a volume may hold data", v.SizeKiB, kib).
 			Fix("Create a smaller volume and copy the data.")
 	}
@@ -208,13 +210,13 @@ func placed(w *model.World, definition string) bool {
 func RemoveVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	d, v, err := findVolume(tx.World, r)
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundVolumeDefinition {
-		return []v1.ApiCallRc{routes.Missing("volume definition", "RscDfn", r.Param("resource"), "VlmNr", r.Param("volume_number"))}, nil
+		return []v1.ApiCallRc{apicall.Missing("volume definition", "RscDfn", r.Param("resource"), "VlmNr", r.Param("volume_number"))}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	for res := range tx.Resources.Under(d.Name) {
-		if st, ok := tx.ResourceStatus.Get(d.Name, res.Node); ok && st.InUse != nil && *st.InUse && render.Online(tx.World, res.Node) {
+		if st, ok := tx.ResourceStatus.Get(d.Name, res.Node); ok && st.InUse != nil && *st.InUse && tx.Online(res.Node) {
 			return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
 				Because("its device is open").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 		}
@@ -228,5 +230,5 @@ func RemoveVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	tx.PutDefinition(&next)
-	return []v1.ApiCallRc{routes.Deleted(render.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))}, nil
+	return []v1.ApiCallRc{apicall.Deleted(describe.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))}, nil
 }

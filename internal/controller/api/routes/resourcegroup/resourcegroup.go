@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/mixing"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/netoptions"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
@@ -42,7 +44,7 @@ func Find(w *model.World, n string) (*model.Group, error) {
 	if g, ok := w.Groups.Get(n); ok {
 		return g, nil
 	}
-	return nil, routes.NotFound(v1.FailNotFoundResourceGroup, render.GroupName(n), "RscGrp", n)
+	return nil, apicall.NotFound(v1.FailNotFoundResourceGroup, describe.GroupName(n), "RscGrp", n)
 }
 
 func list(w *model.World, r *routes.Request) (any, error) {
@@ -70,9 +72,9 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, f
 	}
 	if _, ok := tx.Groups.Get(in.Name); ok {
-		return nil, routes.Exists(v1.FailExistsResourceGroup, render.GroupName(in.Name)).Ref("RscGrp", in.Name)
+		return nil, apicall.Exists(v1.FailExistsResourceGroup, describe.GroupName(in.Name)).Ref("RscGrp", in.Name)
 	}
-	props, _, err := routes.ModifyProps(prop.ResourceGroup, nil, in.Props, nil, nil)
+	props, _, err := apicall.ModifyProps(prop.ResourceGroup, nil, in.Props, nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +97,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := netoptions.Group(tx.Base(), tx.World, g.Name); err != nil {
 		return nil, err
 	}
-	out := []v1.ApiCallRc{routes.Created(render.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}
+	out := []v1.ApiCallRc{apicall.Created(describe.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}
 	return slices.Concat(out, placement.UnknownPools(tx.World, &g.Filter), warnUnreplicated(g)), nil
 }
 
@@ -138,7 +140,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	props, msgs, err := routes.ModifyProps(prop.ResourceGroup, g.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.ResourceGroup, g.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -170,7 +172,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			return nil, err
 		}
 	}
-	out := append([]v1.ApiCallRc{routes.Modified(render.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}, msgs...)
+	out := append([]v1.ApiCallRc{apicall.Modified(describe.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}, msgs...)
 	if in.SelectFilter != nil {
 		out = append(out, placement.UnknownPools(tx.World, in.SelectFilter)...)
 		out = append(out, warnUnreplicated(&next)...)
@@ -185,7 +187,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n := r.Param("resource_group")
 	g, ok := tx.Groups.Get(n)
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(render.GroupName(n), "RscGrp", n)}, nil
+		return []v1.ApiCallRc{apicall.Missing(describe.GroupName(n), "RscGrp", n)}, nil
 	}
 	used := 0
 	for range tx.DefinitionsOf(n) {
@@ -197,7 +199,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Fix("Delete them, or move them with 'resource-definition modify --resource-group'.").Ref("RscGrp", g.Name)
 	}
 	tx.DeleteGroup(n)
-	return []v1.ApiCallRc{routes.Deleted(render.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}, nil
+	return []v1.ApiCallRc{apicall.Deleted(describe.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}, nil
 }
 
 // adjustGroup adds missing replicas to each definition of a group.
@@ -210,7 +212,7 @@ func adjustGroup(tx *model.Tx, r *routes.Request, g *model.Group, over *v1.AutoS
 	}
 	var out []v1.ApiCallRc
 	for _, d := range defs {
-		out = append(out, placement.Adjust(tx, r, d.Name, over)...)
+		out = append(out, placement.Adjust(tx, &r.Placements, d.Name, over)...)
 	}
 	return out
 }
@@ -220,7 +222,7 @@ func adjust(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := []v1.ApiCallRc{routes.Info(v1.Modified, "Resource group '"+g.Name+"' adjusted.")}
+	out := []v1.ApiCallRc{apicall.Info(v1.Modified, "Resource group '"+g.Name+"' adjusted.")}
 	return append(out, adjustGroup(tx, r, g, filterOf(r))...), nil
 }
 
@@ -236,7 +238,7 @@ func adjustAll(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	for g := range tx.Groups.All {
 		groups = append(groups, g)
 	}
-	out := []v1.ApiCallRc{routes.Info(v1.Modified, "All resource groups adjusted.")}
+	out := []v1.ApiCallRc{apicall.Info(v1.Modified, "All resource groups adjusted.")}
 	for _, g := range groups {
 		out = append(out, adjustGroup(tx, r, g, filterOf(r))...)
 	}

@@ -3,11 +3,12 @@ package resourcegroup
 import (
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -42,18 +43,18 @@ func spawned(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := []v1.ApiCallRc{routes.Created(render.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", g.Name)}
+	out := []v1.ApiCallRc{apicall.Created(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", g.Name)}
 	for i, size := range in.VolumeSizes {
 		vd, err := spawnVolume(tx, d, g, in, i, size)
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, routes.Created(render.VolumeDefinitionName(d.Name, vd.Number), vd.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(vd.Number)))
+		out = append(out, apicall.Created(describe.VolumeDefinitionName(d.Name, vd.Number), vd.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(vd.Number)))
 	}
 	if in.DefinitionsOnly || filter.PlaceCount == nil && filter.AdditionalPlaceCount == nil {
-		return append(out, routes.Info(v1.InfoNoResourceSpawned, "Resource definition '"+d.Name+"' was made without resources.")), nil
+		return append(out, apicall.Info(v1.InfoNoResourceSpawned, "Resource definition '"+d.Name+"' was made without resources.")), nil
 	}
-	placed, err := placement.Autoplace(tx, r, d.Name, in.SelectFilter, nil)
+	placed, err := placement.Autoplace(tx, &r.Placements, d.Name, in.SelectFilter, nil)
 	if err != nil {
 		// A placement that fails leaves nothing behind: the whole change is dropped.
 		return nil, err

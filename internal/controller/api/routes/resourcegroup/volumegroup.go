@@ -6,8 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -64,7 +66,7 @@ func findVolumeGroup(w *model.World, r *routes.Request) (*model.Group, model.Vol
 	if v, ok := g.Volume(nr); ok {
 		return g, v, nil
 	}
-	return nil, model.VolumeGroup{}, routes.NotFound(v1.FailNotFoundVolumeGroup, render.VolumeGroupName(g.Name, nr), "RscGrp", g.Name)
+	return nil, model.VolumeGroup{}, apicall.NotFound(v1.FailNotFoundVolumeGroup, describe.VolumeGroupName(g.Name, nr), "RscGrp", g.Name)
 }
 
 func getVolumeGroup(w *model.World, r *routes.Request) (any, error) {
@@ -113,10 +115,10 @@ func createVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 		return nil, f
 	}
 	if _, ok := g.Volume(nr); ok {
-		return nil, routes.Exists(v1.FailExistsVolumeGroup, render.VolumeGroupName(g.Name, nr))
+		return nil, apicall.Exists(v1.FailExistsVolumeGroup, describe.VolumeGroupName(g.Name, nr))
 	}
 	v := model.VolumeGroup{Number: nr, UUID: tx.NewUUID()}
-	if v.Props, _, err = routes.ModifyProps(prop.VolumeGroup, nil, in.Props, nil, nil); err != nil {
+	if v.Props, _, err = apicall.ModifyProps(prop.VolumeGroup, nil, in.Props, nil, nil); err != nil {
 		return nil, err
 	}
 	if v.Gross, err = gross(false, in.Flags); err != nil {
@@ -126,7 +128,7 @@ func createVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 	next.Volumes = append(slices.Clone(g.Volumes), v)
 	slices.SortFunc(next.Volumes, func(a, b model.VolumeGroup) int { return cmp.Compare(a.Number, b.Number) })
 	tx.PutGroup(&next)
-	return []v1.ApiCallRc{routes.Created(render.VolumeGroupName(g.Name, nr), v.UUID, "RscGrp", g.Name, "VlmNr", strconv.Itoa(nr))}, nil
+	return []v1.ApiCallRc{apicall.Created(describe.VolumeGroupName(g.Name, nr), v.UUID, "RscGrp", g.Name, "VlmNr", strconv.Itoa(nr))}, nil
 }
 
 func modifyVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -135,7 +137,7 @@ func modifyVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 	if err != nil {
 		return nil, err
 	}
-	props, msgs, err := routes.ModifyProps(prop.VolumeGroup, v.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.VolumeGroup, v.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +153,7 @@ func modifyVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 		}
 	}
 	tx.PutGroup(&next)
-	return append([]v1.ApiCallRc{routes.Modified(render.VolumeGroupName(g.Name, v.Number), v.UUID, "RscGrp", g.Name)}, msgs...), nil
+	return append([]v1.ApiCallRc{apicall.Modified(describe.VolumeGroupName(g.Name, v.Number), v.UUID, "RscGrp", g.Name)}, msgs...), nil
 }
 
 func removeVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -166,10 +168,10 @@ func removeVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 	}
 	v, ok := g.Volume(nr)
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(render.VolumeGroupName(g.Name, nr), "RscGrp", g.Name)}, nil
+		return []v1.ApiCallRc{apicall.Missing(describe.VolumeGroupName(g.Name, nr), "RscGrp", g.Name)}, nil
 	}
 	next := *g
 	next.Volumes = slices.DeleteFunc(slices.Clone(g.Volumes), func(o model.VolumeGroup) bool { return o.Number == nr })
 	tx.PutGroup(&next)
-	return []v1.ApiCallRc{routes.Deleted(render.VolumeGroupName(g.Name, nr), v.UUID, "RscGrp", g.Name)}, nil
+	return []v1.ApiCallRc{apicall.Deleted(describe.VolumeGroupName(g.Name, nr), v.UUID, "RscGrp", g.Name)}, nil
 }

@@ -8,26 +8,18 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// levels are the properties that count for a definition, the closest first.
-func levels(w *model.World, d *model.Definition) [3]map[string]string {
-	out := [3]map[string]string{0: d.Props, 2: w.Props()}
-	if g, ok := w.Groups.Get(d.Group); ok {
-		out[1] = g.Props
-	}
-	return out
-}
-
 // uses are all that any level says something of, in order.
-func uses(ls [3]map[string]string) []use {
+func uses(ls []prop.Level) []use {
 	var out []use
 	for _, l := range ls {
-		for _, k := range slices.Sorted(maps.Keys(l)) {
+		for _, k := range slices.Sorted(maps.Keys(l.Props)) {
 			if u, rest, ok := parse(k); ok && rest == keyEnabled && !slices.ContainsFunc(out, u.same) {
 				out = append(out, u)
 			}
@@ -50,10 +42,10 @@ func (u use) said(props map[string]string) *bool {
 }
 
 // decides is the closest level that says anything of a use.
-func (u use) decides(ls [3]map[string]string) (props map[string]string, on bool) {
+func (u use) decides(ls []prop.Level) (props map[string]string, on bool) {
 	for _, l := range ls {
-		if said := u.said(l); said != nil {
-			return l, *said
+		if said := u.said(l.Props); said != nil {
+			return l.Props, *said
 		}
 	}
 	return nil, false
@@ -100,7 +92,7 @@ func runs(w *model.World, due func(*Run, use, *model.Schedule, *model.Definition
 		if d.Deleting != nil || !deployed(w, d) {
 			continue
 		}
-		ls := levels(w, d)
+		ls := w.Scope(d).DefinitionOptions()
 		for _, u := range uses(ls) {
 			props, on := u.decides(ls)
 			s, known := w.Schedules.Get(u.schedule)
@@ -209,7 +201,7 @@ func byResource(w *model.World, r *routes.Request) (any, error) {
 		if !names.Has(d.Name) {
 			continue
 		}
-		ls, any := levels(w, d), false
+		ls, any := w.Scope(d).DefinitionOptions(), false
 		for _, u := range uses(ls) {
 			_, on := u.decides(ls)
 			s, known := w.Schedules.Get(u.schedule)
@@ -256,9 +248,9 @@ func levelsOf(w *model.World, r *routes.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, ls := v1.ScheduleDetailsList{Data: []v1.ScheduleDetails{}}, levels(w, d)
-	for _, u := range uses(ls) {
-		out.Data = append(out.Data, v1.ScheduleDetails{RemoteName: u.remote, ScheduleName: u.schedule, RscDfn: u.said(ls[0]), RscGrp: u.said(ls[1]), Ctrl: u.said(ls[2])})
+	out, in := v1.ScheduleDetailsList{Data: []v1.ScheduleDetails{}}, w.Scope(d)
+	for _, u := range uses(in.DefinitionOptions()) {
+		out.Data = append(out.Data, v1.ScheduleDetails{RemoteName: u.remote, ScheduleName: u.schedule, RscDfn: u.said(in.ResourceDefinition.Props), RscGrp: u.said(in.ResourceGroup.Props), Ctrl: u.said(in.Controller.Props)})
 	}
 	return out, nil
 }

@@ -5,12 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -72,13 +73,13 @@ func levelFor(tx *model.Tx, definition, group string) (level, error) {
 		if err != nil {
 			return level{}, err
 		}
-		return level{render.DefinitionName(d.Name), d.Props, func(p map[string]string) { next := *d; next.Props = p; tx.PutDefinition(&next) }}, nil
+		return level{describe.DefinitionName(d.Name), d.Props, func(p map[string]string) { next := *d; next.Props = p; tx.PutDefinition(&next) }}, nil
 	case group != "":
 		g, ok := tx.Groups.Get(group)
 		if !ok {
-			return level{}, routes.NotFound(v1.FailNotFoundResourceGroup, render.GroupName(group), "RscGrp", group)
+			return level{}, apicall.NotFound(v1.FailNotFoundResourceGroup, describe.GroupName(group), "RscGrp", group)
 		}
-		return level{render.GroupName(g.Name), g.Props, func(p map[string]string) { next := *g; next.Props = p; tx.PutGroup(&next) }}, nil
+		return level{describe.GroupName(g.Name), g.Props, func(p map[string]string) { next := *g; next.Props = p; tx.PutGroup(&next) }}, nil
 	}
 	return level{"all resources", tx.Props(), func(p map[string]string) { tx.SetController(&model.Controller{Props: p}) }}, nil
 }
@@ -112,7 +113,7 @@ func enable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, replica.NodeRequired(in.RscName, nodes, "--node")
 	}
 	if _, known := tx.Nodes.Get(in.NodeName); in.NodeName != "" && !known {
-		return nil, routes.NotFound(v1.FailNotFoundNode, render.NodeName(in.NodeName), "Node", in.NodeName)
+		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(in.NodeName), "Node", in.NodeName)
 	}
 	destination := in.DstRscGrp + in.DstRscName + in.DstStorPool
 	if rem, ok := tx.Remotes.Get(r.Param("remote")); ok && rem.Kind == model.RemoteS3 {

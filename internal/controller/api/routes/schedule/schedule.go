@@ -11,8 +11,9 @@ import (
 
 	"github.com/adhocore/gronx"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
@@ -64,7 +65,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, f
 	}
 	if _, taken := tx.Schedules.Get(in.ScheduleName); taken {
-		return nil, routes.Exists(v1.FailExistsSchedule, inline(in.ScheduleName)).Ref("Schedule", in.ScheduleName)
+		return nil, apicall.Exists(v1.FailExistsSchedule, inline(in.ScheduleName)).Ref("Schedule", in.ScheduleName)
 	}
 	if in.FullCron == "" {
 		return nil, apierror.New(v1.FailInvalidBackupConfig, "The schedule cannot be created.").Because("field 'full_cron' is missing or empty").Fix("Say when full backups are made, such as '0 2 * * *'.")
@@ -74,7 +75,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	tx.PutSchedule(s)
-	return []v1.ApiCallRc{routes.Created(inline(s.Name), s.UUID, "Schedule", s.Name)}, nil
+	return []v1.ApiCallRc{apicall.Created(inline(s.Name), s.UUID, "Schedule", s.Name)}, nil
 }
 
 // change takes over what is given; the rest stays.
@@ -131,7 +132,7 @@ func checkCron(field, expr string) error {
 func find(w *model.World, n string) (*model.Schedule, error) {
 	s, ok := w.Schedules.Get(n)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundSchedule, inline(n), "Schedule", n)
+		return nil, apicall.NotFound(v1.FailNotFoundSchedule, inline(n), "Schedule", n)
 	}
 	return s, nil
 }
@@ -146,18 +147,18 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	tx.PutSchedule(&next)
-	return []v1.ApiCallRc{routes.Modified(inline(next.Name), next.UUID, "Schedule", next.Name)}, nil
+	return []v1.ApiCallRc{apicall.Modified(inline(next.Name), next.UUID, "Schedule", next.Name)}, nil
 }
 
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n := r.Param("schedule")
 	s, ok := tx.Schedules.Get(n)
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(inline(n), "Schedule", n)}, nil
+		return []v1.ApiCallRc{apicall.Missing(inline(n), "Schedule", n)}, nil
 	}
 	forget(tx, func(u use) bool { return model.Key(u.schedule) == model.Key(n) })
 	tx.DeleteSchedule(n)
-	return []v1.ApiCallRc{routes.Deleted(inline(s.Name), s.UUID, "Schedule", s.Name)}, nil
+	return []v1.ApiCallRc{apicall.Deleted(inline(s.Name), s.UUID, "Schedule", s.Name)}, nil
 }
 
 // next is the first time after a moment at which a cron expression is due; zero for none.

@@ -1,12 +1,13 @@
 package snapshot
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/cloning"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
@@ -48,14 +49,14 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 		return nil
 	}
-	out := []v1.ApiCallRc{routes.Created(render.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", d.Group)}
+	out := []v1.ApiCallRc{apicall.Created(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", d.Group)}
 	return append(append(out, warnings...), notes...), nil
 }
 
 // cloneDefinition makes the definition of a copy: like the source where nothing else is asked
 // for.
 func cloneDefinition(tx *model.Tx, source *model.Definition, in *v1.ResourceDefinitionCloneRequest) (*model.Definition, []v1.ApiCallRc, error) {
-	props, _, err := routes.ModifyProps(prop.ResourceDefinition, restoring.OwnProps(prop.ResourceDefinition, source.Props), in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, _, err := apicall.ModifyProps(prop.ResourceDefinition, restoring.OwnProps(prop.ResourceDefinition, source.Props), in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -6,11 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
@@ -58,7 +59,7 @@ func Order(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, no
 		return created, nil, f
 	}
 	if _, taken := tx.Snapshots.Get(d.Name, in.Name); taken {
-		return created, nil, routes.Exists(v1.FailExistsSnapshotDefinition, render.SnapshotName(d.Name, in.Name)).Ref("RscDfn", d.Name).Ref("Snapshot", in.Name)
+		return created, nil, apicall.Exists(v1.FailExistsSnapshotDefinition, describe.SnapshotName(d.Name, in.Name)).Ref("RscDfn", d.Name).Ref("Snapshot", in.Name)
 	}
 	replicas, notes, err := sources(tx.World, d, in.Nodes)
 	if err != nil {
@@ -70,7 +71,7 @@ func Order(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, no
 	maps.Copy(next.Props, in.SnapshotDefinitionProps)
 	next.Props[snapshotting.KeySequence] = s.Props[snapshotting.KeySequence]
 	tx.PutSnapshot(&next)
-	return routes.Created(render.SnapshotName(d.Name, s.Name, nodesOf(replicas)...), s.UUID, "RscDfn", d.Name, "Snapshot", s.Name), notes, nil
+	return apicall.Created(describe.SnapshotName(d.Name, s.Name, nodesOf(replicas)...), s.UUID, "RscDfn", d.Name, "Snapshot", s.Name), notes, nil
 }
 
 func nodesOf(replicas []*model.Resource) []string {
@@ -93,7 +94,7 @@ func sources(w *model.World, d *model.Definition, nodes []string) ([]*model.Reso
 			}
 			r, ok := w.Resources.Get(d.Name, n)
 			if !ok {
-				return nil, nil, routes.NotFound(v1.FailNotFoundResource, render.ResourceName(d.Name, n), "RscDfn", d.Name, "Node", n)
+				return nil, nil, apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn", d.Name, "Node", n)
 			}
 			if f := unfit(w, r); f != nil {
 				return nil, nil, f
@@ -150,11 +151,11 @@ func filled(st *model.PoolStatus) float64 {
 // unfit says why no snapshot can be taken of a replica now; nil where it can.
 func unfit(w *model.World, r *model.Resource) *apierror.Fault {
 	bad := func(code v1.Code, why, fix string) *apierror.Fault {
-		return apierror.New(code, "No snapshot can be taken of %s.", render.ResourceName(r.Definition, r.Node)).
+		return apierror.New(code, "No snapshot can be taken of %s.", describe.ResourceName(r.Definition, r.Node)).
 			Because("%s", why).Fix("%s", fix).Ref("RscDfn", r.Definition).Ref("Node", r.Node)
 	}
-	if !render.Online(w, r.Node) {
-		return bad(v1.FailNotConnected, "node '"+r.Node+"' is not online: "+render.WhyOffline(w, r.Node), "Bring its satellite back, or name other nodes.")
+	if !w.Online(r.Node) {
+		return bad(v1.FailNotConnected, "node '"+r.Node+"' is not online: "+describe.WhyOffline(w, r.Node), "Bring its satellite back, or name other nodes.")
 	}
 	if why := snapshotting.Impossible(w, r); why != "" {
 		return bad(v1.FailSnapshotsNotSupported, why, "Use a storage pool whose kind takes snapshots: "+capability.Names(capability.Snapshots)+".")
@@ -197,7 +198,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	rd, snap := r.Param("resource"), r.Param("snapshot")
 	s, ok := tx.Snapshots.Get(rd, snap)
 	if !ok {
-		return nil, routes.NotFound(v1.FailNotFoundSnapshot, render.SnapshotName(rd, snap), "RscDfn", rd, "Snapshot", snap)
+		return nil, apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(rd, snap), "RscDfn", rd, "Snapshot", snap)
 	}
 	in := r.Body.(*v1.SnapshotModify)
 	for key := range in.OverrideProps {
@@ -206,12 +207,12 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 				Because("it orders the snapshots of a resource").Fix("Leave it out.")
 		}
 	}
-	props, out, err := routes.ModifyProps(prop.Snapshot, s.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, out, err := apicall.ModifyProps(prop.Snapshot, s.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
 	next := *s
 	next.Props = props
 	tx.PutSnapshot(&next)
-	return append([]v1.ApiCallRc{routes.Modified(render.SnapshotName(s.Definition, s.Name), s.UUID, "RscDfn", s.Definition, "Snapshot", s.Name)}, out...), nil
+	return append([]v1.ApiCallRc{apicall.Modified(describe.SnapshotName(s.Definition, s.Name), s.UUID, "RscDfn", s.Definition, "Snapshot", s.Name)}, out...), nil
 }

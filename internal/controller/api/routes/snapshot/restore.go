@@ -1,10 +1,11 @@
 package snapshot
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -53,5 +54,5 @@ func find(w *model.World, r *routes.Request) (*model.SnapshotDefinition, error) 
 	if s, ok := w.Snapshots.Get(d.Name, name); ok {
 		return s, nil
 	}
-	return nil, routes.NotFound(v1.FailNotFoundSnapshot, render.SnapshotName(d.Name, name), "RscDfn", d.Name, "Snapshot", name)
+	return nil, apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(d.Name, name), "RscDfn", d.Name, "Snapshot", name)
 }

@@ -3,10 +3,11 @@ package snapshot
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -94,7 +95,7 @@ func giveWay(tx *model.Tx, definition, name, safety string, used []string) error
 	s, ok := tx.Snapshots.Get(definition, name)
 	kept, taken := tx.Snapshots.Get(definition, safety)
 	if !ok || !taken {
-		return routes.NotFound(v1.FailNotFoundSnapshot, render.SnapshotName(definition, name), "RscDfn", definition, "Snapshot", name)
+		return apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(definition, name), "RscDfn", definition, "Snapshot", name)
 	}
 	return rollback.Begin(tx, d, s, kept, used)
 }

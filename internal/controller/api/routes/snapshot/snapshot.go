@@ -5,9 +5,11 @@ package snapshot
 import (
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/resourcedefinition"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/restoring"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
@@ -79,7 +81,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	rd, name := r.Param("resource"), r.Param("snapshot")
 	s, ok := tx.Snapshots.Get(rd, name)
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(render.SnapshotName(rd, name), "RscDfn", rd, "Snapshot", name)}, nil
+		return []v1.ApiCallRc{apicall.Missing(describe.SnapshotName(rd, name), "RscDfn", rd, "Snapshot", name)}, nil
 	}
 	var nodes []string
 	var out []v1.ApiCallRc
@@ -89,7 +91,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 				nodes = append(nodes, part.Node)
 				continue
 			}
-			out = append(out, routes.Missing(render.SnapshotName(s.Definition, s.Name, n), "RscDfn", s.Definition, "Snapshot", s.Name, "Node", n))
+			out = append(out, apicall.Missing(describe.SnapshotName(s.Definition, s.Name, n), "RscDfn", s.Definition, "Snapshot", s.Name, "Node", n))
 		}
 	} else {
 		for _, n := range s.Nodes {
@@ -103,7 +105,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	snapshotting.GiveUp(tx, s, nodes...)
-	return append([]v1.ApiCallRc{routes.Deleted(render.SnapshotName(s.Definition, s.Name, nodes...), s.UUID, "RscDfn", s.Definition, "Snapshot", s.Name)}, out...), nil
+	return append([]v1.ApiCallRc{apicall.Deleted(describe.SnapshotName(s.Definition, s.Name, nodes...), s.UUID, "RscDfn", s.Definition, "Snapshot", s.Name)}, out...), nil
 }
 
 // inUse says what needs the parts of a snapshot on some nodes; nil for nothing.

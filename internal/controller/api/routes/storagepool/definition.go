@@ -1,8 +1,10 @@
 package storagepool
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -37,7 +39,7 @@ func findDefinition(w *model.World, p string) (*model.PoolDefinition, error) {
 	if got, ok := w.PoolDefinitions.Get(p); ok {
 		return got, nil
 	}
-	return nil, routes.NotFound(v1.FailNotFoundStoragePoolDefinition, render.PoolDefinitionName(p), "StorPoolDfn", p)
+	return nil, apicall.NotFound(v1.FailNotFoundStoragePoolDefinition, describe.PoolDefinitionName(p), "StorPoolDfn", p)
 }
 
 func getDefinition(w *model.World, r *routes.Request) (any, error) {
@@ -54,15 +56,15 @@ func createDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, f
 	}
 	if _, ok := tx.PoolDefinitions.Get(in.StoragePoolName); ok {
-		return nil, routes.Exists(v1.FailExistsStoragePoolDefinition, render.PoolDefinitionName(in.StoragePoolName))
+		return nil, apicall.Exists(v1.FailExistsStoragePoolDefinition, describe.PoolDefinitionName(in.StoragePoolName))
 	}
-	props, _, err := routes.ModifyProps(prop.StoragePoolDefinition, nil, in.Props, nil, nil)
+	props, _, err := apicall.ModifyProps(prop.StoragePoolDefinition, nil, in.Props, nil, nil)
 	if err != nil {
 		return nil, err
 	}
 	p := &model.PoolDefinition{Name: in.StoragePoolName, UUID: tx.NewUUID(), Props: props}
 	tx.PutPoolDefinition(p)
-	return []v1.ApiCallRc{routes.Created(render.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)}, nil
+	return []v1.ApiCallRc{apicall.Created(describe.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)}, nil
 }
 
 func modifyDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -71,21 +73,21 @@ func modifyDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	props, msgs, err := routes.ModifyProps(prop.StoragePoolDefinition, p.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.StoragePoolDefinition, p.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
 	next := *p
 	next.Props = props
 	tx.PutPoolDefinition(&next)
-	return append([]v1.ApiCallRc{routes.Modified(render.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)}, msgs...), nil
+	return append([]v1.ApiCallRc{apicall.Modified(describe.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)}, msgs...), nil
 }
 
 func removeDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n := r.Param("storagepool")
 	p, ok := tx.PoolDefinitions.Get(n)
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(render.PoolDefinitionName(n), "StorPoolDfn", n)}, nil
+		return []v1.ApiCallRc{apicall.Missing(describe.PoolDefinitionName(n), "StorPoolDfn", n)}, nil
 	}
 	for o := range tx.Pools.All {
 		if model.Key(o.Name) == model.Key(n) {
@@ -98,5 +100,5 @@ func removeDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("every cluster has it").Fix("Nothing needs to be done.")
 	}
 	tx.DeletePoolDefinition(n)
-	return []v1.ApiCallRc{routes.Deleted(render.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)}, nil
+	return []v1.ApiCallRc{apicall.Deleted(describe.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)}, nil
 }

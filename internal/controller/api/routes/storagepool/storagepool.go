@@ -4,10 +4,12 @@ package storagepool
 import (
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/node"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/sharedpool"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
@@ -63,7 +65,7 @@ func find(w *model.World, r *routes.Request) (*model.Pool, error) {
 	if got, ok := w.Pools.Get(n, p); ok {
 		return got, nil
 	}
-	return nil, routes.NotFound(v1.FailNotFoundStoragePool, render.PoolName(n, p), "Node", n, "StorPoolDfn", p)
+	return nil, apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(n, p), "Node", n, "StorPoolDfn", p)
 }
 
 func get(w *model.World, r *routes.Request) (any, error) {
@@ -127,7 +129,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, f
 	}
 	if _, ok := tx.Pools.Get(n.Name, in.StoragePoolName); ok {
-		return nil, routes.Exists(v1.FailExistsStoragePool, render.PoolName(n.Name, in.StoragePoolName)).
+		return nil, apicall.Exists(v1.FailExistsStoragePool, describe.PoolName(n.Name, in.StoragePoolName)).
 			Ref("Node", n.Name).Ref("StorPoolDfn", in.StoragePoolName)
 	}
 	if !n.Type.HasSatellite() {
@@ -144,7 +146,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	ensureDefinition(tx, p.Name)
 	tx.PutPool(p)
 	r.AwaitPools = append(r.AwaitPools, [2]string{n.Name, p.Name})
-	return []v1.ApiCallRc{routes.Created(render.PoolName(n.Name, p.Name), p.UUID, "Node", n.Name, "StorPoolDfn", p.Name)}, nil
+	return []v1.ApiCallRc{apicall.Created(describe.PoolName(n.Name, p.Name), p.UUID, "Node", n.Name, "StorPoolDfn", p.Name)}, nil
 }
 
 func newPool(tx *model.Tx, n *model.Node, in *v1.StoragePool) (*model.Pool, error) {
@@ -163,7 +165,7 @@ func newPool(tx *model.Tx, n *model.Node, in *v1.StoragePool) (*model.Pool, erro
 	if err := checkTaken(tx.World, n.Name, in.ProviderKind, given[model.KeyPoolBacking]); err != nil {
 		return nil, err
 	}
-	props, _, err := routes.ModifyProps(prop.StoragePool, nil, given, nil, nil)
+	props, _, err := apicall.ModifyProps(prop.StoragePool, nil, given, nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -209,7 +211,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, apierror.New(v1.FailInUse, "Storage pool '%s' on node '%s' cannot be moved to '%s'.", p.Name, p.Node, b).
 			Because("it holds volumes").Fix("Move or delete its volumes first.")
 	}
-	props, msgs, err := routes.ModifyProps(prop.StoragePool, p.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.StoragePool, p.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -222,7 +224,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	next := *p
 	next.Props = props
 	tx.PutPool(&next)
-	return append([]v1.ApiCallRc{routes.Modified(render.PoolName(p.Node, p.Name), p.UUID, "Node", p.Node, "StorPoolDfn", p.Name)}, msgs...), nil
+	return append([]v1.ApiCallRc{apicall.Modified(describe.PoolName(p.Node, p.Name), p.UUID, "Node", p.Node, "StorPoolDfn", p.Name)}, msgs...), nil
 }
 
 func inUse(w *model.World, p *model.Pool) int {
@@ -237,7 +239,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n, name := r.Param("node"), r.Param("storagepool")
 	p, ok := tx.Pools.Get(n, name)
 	if !ok {
-		return []v1.ApiCallRc{routes.Missing(render.PoolName(n, name), "Node", n, "StorPoolDfn", name)}, nil
+		return []v1.ApiCallRc{apicall.Missing(describe.PoolName(n, name), "Node", n, "StorPoolDfn", name)}, nil
 	}
 	if model.Key(p.Name) == model.Key(model.DefaultDisklessPool) {
 		return nil, apierror.New(v1.FailInUse, "The storage pool '%s' cannot be deleted.", p.Name).
@@ -255,7 +257,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	tx.DeletePool(p.Node, p.Name)
 	dropDefinition(tx, p.Name)
-	return []v1.ApiCallRc{routes.Deleted(render.PoolName(p.Node, p.Name), p.UUID, "Node", p.Node, "StorPoolDfn", p.Name)}, nil
+	return []v1.ApiCallRc{apicall.Deleted(describe.PoolName(p.Node, p.Name), p.UUID, "Node", p.Node, "StorPoolDfn", p.Name)}, nil
 }
 
 // dropDefinition removes a definition that came with a pool and is of no use any more.

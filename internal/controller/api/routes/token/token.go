@@ -8,9 +8,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/apicall"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -92,7 +93,7 @@ func role(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
 	}
 	for _, g := range in.ResourceGroups {
 		if _, ok := tx.Groups.Get(g); !ok {
-			return "", routes.NotFound(v1.FailNotFoundResourceGroup, "resource group '"+g+"'", "RscGrp", g)
+			return "", apicall.NotFound(v1.FailNotFoundResourceGroup, "resource group '"+g+"'", "RscGrp", g)
 		}
 	}
 	return role.String(), nil
@@ -174,7 +175,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		t.Inactive = !*in.IsActive
 	}
 	tx.PutToken(t)
-	return []v1.ApiCallRc{routes.Info(v1.Modified, "Token '"+t.Description+"' modified.")}, nil
+	return []v1.ApiCallRc{apicall.Info(v1.Modified, "Token '"+t.Description+"' modified.")}, nil
 }
 
 func revoke(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -185,7 +186,7 @@ func revoke(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	now := tx.Now
 	t.Revoked = &now
 	tx.PutToken(t)
-	return []v1.ApiCallRc{routes.Info(v1.Deleted, "Token '"+t.Description+"' revoked; nobody can use it any more.")}, nil
+	return []v1.ApiCallRc{apicall.Info(v1.Deleted, "Token '"+t.Description+"' revoked; nobody can use it any more.")}, nil
 }
 
 // initialise is how upstream's clients begin to use tokens: it asks for them where the
@@ -193,7 +194,7 @@ func revoke(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 func initialise(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.InitAuthTokenRequest)
 	if in.OnlySatellites {
-		return []v1.ApiCallRc{routes.Info(v1.WarnNoEffect, "Satellites need no tokens of the API here; nothing was done.")}, nil
+		return []v1.ApiCallRc{apicall.Info(v1.WarnNoEffect, "Satellites need no tokens of the API here; nothing was done.")}, nil
 	}
 	for t := range tx.Tokens.All {
 		if t.Host == "" && t.Valid(tx.Now) && tx.Props()[KeyEnabled] == "True" {

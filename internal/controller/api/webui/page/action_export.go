@@ -4,7 +4,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
@@ -56,7 +57,7 @@ func addExport() Action {
 			wrong := needed(v, "name", "address", "size", "group")
 			kib, err := name.ParseSizeKiB(v.Get("size"), "G")
 			if err != nil && v.Get("size") != "" {
-				wrong = append(wrong, Wrong{"size", upperFirst(err.Error()) + "."})
+				wrong = append(wrong, Wrong{"size", describe.Capitalize(err.Error()) + "."})
 			}
 			id, addr := strings.TrimSpace(v.Get("name")), strings.TrimSpace(v.Get("address"))
 			t := v1.GatewayTarget{ResourceGroup: v.Get("group"), Volumes: []v1.GatewayVolume{{Number: 1, SizeKiB: kib}}}

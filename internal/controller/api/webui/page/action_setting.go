@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
@@ -145,7 +146,7 @@ func propertyFields(f Facts, v url.Values) []Field {
 	}
 	value.Value = o.props(f.World, v)[k]
 	if p, ok := prop.Find(o.class, k); ok && p.Help != "" {
-		key.Help, value.Help = p.Help+".", upperFirst(p.Rule.Words())+"; empty for what holds without it."
+		key.Help, value.Help = p.Help+".", describe.Capitalize(p.Rule.Words())+"; empty for what holds without it."
 	}
 	return append(out, key, value)
 }

@@ -5,7 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
@@ -29,7 +30,7 @@ func spawn() Action {
 			wrong := needed(v, "name", "size", "group")
 			kib, err := name.ParseSizeKiB(v.Get("size"), "G")
 			if err != nil && v.Get("size") != "" {
-				wrong = append(wrong, Wrong{"size", upperFirst(err.Error()) + "."})
+				wrong = append(wrong, Wrong{"size", describe.Capitalize(err.Error()) + "."})
 			}
 			return Call{Method: "POST", Path: at("resource-groups", v.Get("group"), "spawn"),
 				Body:    v1.ResourceGroupSpawn{ResourceDefinitionName: strings.TrimSpace(v.Get("name")), VolumeSizes: []int64{kib}},
@@ -83,7 +84,7 @@ func grow() Action {
 			wrong := needed(v, "size")
 			kib, err := name.ParseSizeKiB(v.Get("size"), "G")
 			if err != nil && len(wrong) == 0 {
-				wrong = append(wrong, Wrong{"size", upperFirst(err.Error()) + "."})
+				wrong = append(wrong, Wrong{"size", describe.Capitalize(err.Error()) + "."})
 			}
 			number := v.Get("number")
 			if number == "" {

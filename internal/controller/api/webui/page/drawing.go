@@ -6,7 +6,6 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -82,7 +81,7 @@ func linkTone(w *model.World, a, b *model.Resource) Tone {
 	tone := ToneUnknown
 	for _, pair := range [][2]*model.Resource{{a, b}, {b, a}} {
 		st, ok := w.ResourceStatus.Get(a.Definition, pair[0].Node)
-		if !ok || st.DRBD == nil || !render.Online(w, pair[0].Node) {
+		if !ok || st.DRBD == nil || !w.Online(pair[0].Node) {
 			continue
 		}
 		for _, l := range st.DRBD.Links {

@@ -3,6 +3,7 @@ package page
 import (
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -56,7 +57,7 @@ func policy(g *model.Group) string {
 			parts = append(parts, p.words+And(p.list))
 		}
 	}
-	return upperFirst(strings.Join(parts, ", "))
+	return describe.Capitalize(strings.Join(parts, ", "))
 }
 
 // poolsAsked are the storage pools that a group asks for.

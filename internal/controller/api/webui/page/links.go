@@ -1,7 +1,6 @@
 package page
 
 import (
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -17,7 +16,7 @@ type DRBDLink struct {
 func drbdLinks(w *model.World, volume string) []DRBDLink {
 	var out []DRBDLink
 	for st := range w.ResourceStatus.Under(volume) {
-		if st.DRBD == nil || !render.Online(w, st.Node) {
+		if st.DRBD == nil || !w.Online(st.Node) {
 			continue
 		}
 		for _, l := range st.DRBD.Links {

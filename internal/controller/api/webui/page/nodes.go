@@ -8,9 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -93,11 +94,11 @@ func nodeLabel(w *model.World, n *model.Node) Label {
 		return Label{ToneAttention, "attention", "Given up"}
 	case !n.Type.HasSatellite():
 		return Label{ToneQuiet, "none", "No satellite"}
-	case render.Online(w, n.Name) && n.Evacuating:
+	case w.Online(n.Name) && n.Evacuating:
 		return Label{ToneWorking, "working", "Being evacuated"}
-	case render.Online(w, n.Name) && maintained(n):
+	case w.Online(n.Name) && maintained(n):
 		return Label{ToneQuiet, "none", "In maintenance"}
-	case render.Online(w, n.Name):
+	case w.Online(n.Name):
 		return Label{ToneQuiet, "good", "Online"}
 	case alerts.Awaited(w, n.Name):
 		return Label{ToneUnknown, "unknown", "Not heard yet"}
@@ -138,7 +139,7 @@ func poolRow(w *model.World, p *model.Pool) PoolRow {
 		return out
 	}
 	out.Known, out.TotalKiB, out.FreeKiB, out.UsedKiB = true, st.TotalKiB, st.FreeKiB, st.TotalKiB-st.FreeKiB
-	out.Old = !render.Online(w, p.Node)
+	out.Old = !w.Online(p.Node)
 	out.Percent, _ = alerts.Fill(&model.PoolStatus{Known: true, TotalKiB: st.TotalKiB, FreeKiB: st.FreeKiB})
 	if ahead, known := space.Ahead(w, p.Node, p.Name); known {
 		out.FullInDays = ahead.FullInDays
@@ -205,7 +206,7 @@ func ShowNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 	if st, ok := w.NodeStatus.Get(n.Name); ok {
 		out.Host = st.Host
 		if st.State != model.ConnOnline {
-			out.Since, out.Why, out.Fix = st.Since, upperFirst(render.WhyOffline(w, n.Name)), render.BackOnline(w, n.Name)
+			out.Since, out.Why, out.Fix = st.Since, describe.Capitalize(describe.WhyOffline(w, n.Name)), describe.BackOnline(w, n.Name)
 		}
 		if st.Host != nil {
 			for _, what := range slices.Sorted(maps.Keys(st.Host.UnsupportedWhy)) {
@@ -213,7 +214,7 @@ func ShowNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 			}
 		}
 	}
-	out.Evicts, _ = render.EvictionTime(w, n)
+	out.Evicts, _ = replica.EvictionTime(w, n)
 	out.Failure = alerts.IfFails(w, n.Name)
 	out.Outcome = outcome(out.Failure, out.Replicas, out.Why != "")
 	out.Settings = visibleSettings(prop.Node, n.Props)

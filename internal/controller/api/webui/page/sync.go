@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -36,7 +35,7 @@ func Syncs(w *model.World) []Sync {
 		for i := range st.DRBD.Links {
 			l := &st.DRBD.Links[i]
 			for _, v := range l.Volumes {
-				if drbd.Receives(v.Replication) && render.Online(w, st.Node) {
+				if drbd.Receives(v.Replication) && w.Online(st.Node) {
 					out = append(out, Sync{Resource: st.Definition, Volume: v.Number, From: l.Peer, To: st.Node,
 						Percent: max(0, v.DonePercent), LeftKiB: v.OutOfSyncKiB, Waits: v.Replication != drbd.SyncTarget})
 				}

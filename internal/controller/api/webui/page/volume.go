@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/explain"
-	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow/repair"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
@@ -101,7 +101,7 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 	for _, e := range explain.Resource(w, d) {
 		if !strings.HasPrefix(e.Object, "resource '") {
 			e.Object, _, _ = strings.Cut(e.Object, " of resource")
-			e.Object = upperFirst(e.Object)
+			e.Object = describe.Capitalize(e.Object)
 			out.Reasons = append(out.Reasons, e)
 		}
 	}
@@ -138,7 +138,7 @@ func replicaState(w *model.World, r *model.Resource, h alerts.Health) Replica {
 			out.Pool = p.Name
 		}
 	}
-	if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok && len(st.Volumes) > 0 && render.Online(w, r.Node) {
+	if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok && len(st.Volumes) > 0 && w.Online(r.Node) {
 		out.Measured, out.Device = out.HasDisk, st.Volumes[0].DevicePath
 		for _, v := range st.Volumes {
 			out.AllocatedKiB += v.AllocatedKiB

@@ -75,13 +75,6 @@ func be(n int) string {
 	return "are"
 }
 
-func upperFirst(s string) string {
-	if s == "" {
-		return s
-	}
-	return strings.ToUpper(s[:1]) + s[1:]
-}
-
 // fillTone says how much the fill of a pool, in percent, wants to be seen.
 func fillTone(percent float64) Tone {
 	switch {

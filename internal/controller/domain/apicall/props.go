@@ -1,7 +1,7 @@
-package routes
+package apicall
 
 import (
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/volumekey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )

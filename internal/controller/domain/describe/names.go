@@ -1,14 +1,11 @@
-// Package render renders state as the API's bodies and as the words of its answers.
-// It is pure; every list and every single GET of an object goes through it, so
-// that an object looks the same wherever it appears.
-package render
+// Package describe formats object names and connection states for messages, so that every message
+// refers to an object in the same way.
+package describe
 
 import (
 	"fmt"
 	"strings"
 )
-
-// The inline forms of objects, as answers name them.
 
 // NodeName is the inline form of a node.
 func NodeName(n string) string { return fmt.Sprintf("node '%s'", n) }
@@ -49,4 +46,29 @@ func ResourceName(d, node string) string { return fmt.Sprintf("resource '%s' on 
 // InterfaceName is the inline form of a net interface.
 func InterfaceName(node, i string) string {
 	return fmt.Sprintf("net interface '%s' of node '%s'", i, node)
+}
+
+// SnapshotName is the inline form of a snapshot, with the nodes where that is of matter.
+func SnapshotName(definition, name string, nodes ...string) string {
+	out := "snapshot '" + name + "' of resource '" + definition + "'"
+	if len(nodes) > 0 {
+		out += " on nodes '" + strings.Join(nodes, "','") + "'"
+	}
+	return out
+}
+
+// Capitalize returns s with its first letter, which must be ASCII, in upper case.
+func Capitalize(s string) string {
+	if s == "" {
+		return s
+	}
+	return strings.ToUpper(s[:1]) + s[1:]
+}
+
+// List joins names as in a sentence: "a", "a and b", "a, b and c".
+func List(names []string) string {
+	if len(names) < 2 {
+		return strings.Join(names, "")
+	}
+	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
 }

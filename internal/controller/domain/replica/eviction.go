@@ -1,0 +1,44 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
+)
+
+// KeyWasInactive marks a replica that was already inactive when its node was evicted.
+const KeyWasInactive = "Internal/InactiveBeforeEviction"
+
+// Properties of automatic eviction.
+const (
+	keyEvictAllow = "DrbdOptions/AutoEvictAllowEviction"
+	keyEvictAfter = "DrbdOptions/AutoEvictAfterTime"
+
+	defaultEvictMinutes = 60
+)
+
+// EvictionTime returns when an offline node will be evicted unless it reconnects. It returns false if
+// no eviction is scheduled.
+func EvictionTime(w *model.World, n *model.Node) (time.Time, bool) {
+	if w.Guard().HeldBack != "" {
+		return time.Time{}, false // in safe mode, the node may be offline only because of the controller
+	}
+	st, ok := w.NodeStatus.Get(n.Name)
+	if !ok || st.State != model.ConnOffline {
+		return time.Time{}, false
+	}
+	ordinary := n.Type.HasSatellite() && !n.Type.Special()
+	if n.Evicted || n.Deleting != nil || !ordinary {
+		return time.Time{}, false
+	}
+	levels := w.NodeScope(n.Name).NodeOptions()
+	if !prop.Bool(keyEvictAllow, false, levels...) {
+		return time.Time{}, false
+	}
+	minutes := prop.Int(keyEvictAfter, defaultEvictMinutes, levels...)
+	if minutes < 0 {
+		minutes = defaultEvictMinutes
+	}
+	return st.Since.Add(time.Duration(minutes) * time.Minute), true
+}
