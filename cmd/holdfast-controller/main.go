@@ -9,14 +9,17 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/admin"
+	"github.com/holdfast-storage/holdfast/internal/controller/adopt/linstordb"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/satlink/special"
 	"github.com/holdfast-storage/holdfast/internal/controller/server"
-	"github.com/holdfast-storage/holdfast/internal/controller/store"
-	"github.com/holdfast-storage/holdfast/internal/controller/store/all"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/crd"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbconfig"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
 	"github.com/holdfast-storage/holdfast/internal/platform/certs"
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
@@ -32,27 +35,27 @@ const recentLog = 1 << 20
 
 func main() {
 	args := os.Args[1:]
-	if filepath.Base(os.Args[0]) == upstreamTool {
+	if filepath.Base(os.Args[0]) == linstordb.ToolName {
 		args = likeUpstream(args)
 	}
 	os.Exit(run(daemon.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, args))
 }
 
 func run(st daemon.Streams, args []string) int {
-	c, err := load(args)
+	c, err := admin.Load(args)
 	if err == nil {
 		args = daemon.CommandFirst(args, c.Rest, "config", "db", "member")
 	}
 	if len(args) > 0 {
 		switch args[0] {
 		case "config":
-			return daemon.ShowConfig(st, program, version.Get().String(), args[1:], func(a []string) (daemon.Settings, error) { return load(a) })
+			return daemon.ShowConfig(st, program, version.Get().String(), args[1:], func(a []string) (daemon.Settings, error) { return admin.Load(a) })
 		case "db":
-			return database(st, args[1:])
+			return admin.DB(st, args[1:])
 		case "adopt":
-			return adoption(st, args[1:])
+			return admin.Adopt(st, args[1:])
 		case "member":
-			return membership(st, args[1:])
+			return admin.Member(st, args[1:])
 		}
 	}
 	if err == nil && len(c.Rest) > 0 {
@@ -84,18 +87,14 @@ func run(st daemon.Streams, args []string) int {
 			started()
 			ready(address)
 		}
-		return (&pausable{settings: c, reload: func() (*config.Controller, error) { return load(args) }, cfg: cfg}).run(ctx)
+		return admin.Supervise(ctx, args, c, cfg, configure)
 	})
-}
-
-func load(args []string) (*config.Controller, error) {
-	return config.LoadController(config.Input{Args: args, Getenv: os.Getenv, ReadFile: os.ReadFile, Stat: os.Stat})
 }
 
 func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (server.Config, error) {
 	cfg := server.Config{
 		HTTP: daemon.Wildcard(c.HTTP.Addr()), HTTPS: daemon.Wildcard(c.HTTPS.Addr()), Gateway: daemon.Wildcard(c.Gateway.Addr()),
-		LogDir: c.Logging.Directory, Wait: c.Wait, Log: log, Level: level, Special: startSpecial,
+		LogDir: c.Logging.Directory, Wait: c.Wait, Log: log, Level: level, Special: special.Start,
 		GUI: c.GUI, MasterPassphrase: c.MasterPassphrase, JoinToken: c.JoinToken, Settings: c.Settings(), Version: version.Get().API(),
 	}
 	var err error
@@ -114,10 +113,10 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 		}
 		cfg.Archives = append(cfg.Archives, backups)
 	}
-	cfg.TokenFile, cfg.Several = c.Access.TokenFile, c.DB.Remote() || folderOf(c).Present()
+	cfg.TokenFile, cfg.Several = c.Access.TokenFile, c.DB.Remote() || dbconfig.MemberDir(c).Present()
 	cfg.InKubernetes = strings.HasPrefix(c.DB.URL, "k8s")
 	cfg.InPod = os.Getenv("KUBERNETES_SERVICE_HOST") != ""
-	if cfg.Open, err = openerOf(c, log); err != nil {
+	if cfg.Open, err = dbconfig.Opener(c, log); err != nil {
 		return cfg, fmt.Errorf("[db]: %w", err)
 	}
 	if c.HTTPS.Enabled {
@@ -145,24 +144,15 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 	return cfg, nil
 }
 
-// openerOf opens the database that the settings name.
-func openerOf(c *config.Controller, log *slog.Logger) (all.Opener, error) {
-	switch {
-	case c.DB.InMemory:
-		return all.Memory(), nil
-	case c.DB.Remote():
-	case folderOf(c).Present():
-		return all.Members(folderOf(c), log), nil
-	default:
-		return all.SQLite(c.DB.Path, log), nil
-	}
-	from := store.Source{URL: c.DB.URL, User: c.DB.User, Password: c.DB.Password, Prefix: c.DB.EtcdPrefix}
-	if pem := c.DB.PEM; pem != (config.Certificates{}) {
-		var err error
-		from.TLS, err = certs.Database(certs.Files{Certificate: c.InDir(pem.Certificate), Key: c.InDir(pem.Key), CA: c.InDir(pem.CA)}, c.DB.KeyPassword)
-		if err != nil {
-			return nil, err
+// likeUpstream translates upstream's subcommands. Its import replaces what is there.
+func likeUpstream(args []string) []string {
+	for i, a := range args {
+		switch a {
+		case "export-db":
+			return slices.Concat([]string{"db", "export"}, args[:i], args[i+1:])
+		case "import-db":
+			return slices.Concat([]string{"db", "import", "--force"}, args[:i], args[i+1:])
 		}
 	}
-	return all.Server(from, log), nil
+	return []string{"db"}
 }

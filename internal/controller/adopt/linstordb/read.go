@@ -1,4 +1,6 @@
-package main
+// Package linstordb reads and writes LINSTOR's database on the controller's host, using LINSTOR's own
+// tools. It is the I/O side of package adopt, which converts the records.
+package linstordb
 
 import (
 	"bytes"
@@ -7,10 +9,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
+
+// ToolName is the name of upstream's program for exports; a link of that name does the same.
+const ToolName = "linstor-database"
 
 // linstorHome is where LINSTOR's packages have its programs and libraries.
 const linstorHome = "/usr/share/linstor-server"
@@ -21,9 +28,9 @@ const (
 	h2Magic  = "H:2,"
 )
 
-// readLinstor converts a file with LINSTOR's database; without a file LINSTOR's own program reads
+// Read converts a file with LINSTOR's database; without a file LINSTOR's own program reads
 // its database, of whichever kind that is.
-func readLinstor(ctx context.Context, file, passphrase string) (_ *taken, err error) {
+func Read(ctx context.Context, file, passphrase string) (_ *Converted, err error) {
 	var content []byte
 	if file == "" {
 		content, err = exportLinstor(ctx)
@@ -36,7 +43,7 @@ func readLinstor(ctx context.Context, file, passphrase string) (_ *taken, err er
 	if err != nil {
 		return nil, err
 	}
-	return convert(content, passphrase)
+	return Convert(content, passphrase)
 }
 
 func unreadable(cause error) error {
@@ -46,14 +53,14 @@ func unreadable(cause error) error {
 
 // linstorDatabase runs LINSTOR's program for exports and imports.
 func linstorDatabase(ctx context.Context, verb, file string) error {
-	tool, err := filepath.EvalSymlinks(filepath.Join(linstorHome, "bin", upstreamTool))
+	tool, err := filepath.EvalSymlinks(filepath.Join(linstorHome, "bin", ToolName))
 	if err != nil {
 		return err
 	}
-	if filepath.Base(tool) == program {
-		return fmt.Errorf("%s belongs to Holdfast here", upstreamTool)
+	if filepath.Base(tool) == "holdfast-controller" {
+		return fmt.Errorf("%s belongs to Holdfast here", ToolName)
 	}
-	return succeed(ctx, tool, verb, file)
+	return Run(ctx, tool, verb, file)
 }
 
 func exportLinstor(ctx context.Context) ([]byte, error) {
@@ -69,7 +76,7 @@ func h2Script(ctx context.Context, content []byte) ([]byte, error) {
 		var first error
 		// User and password are the same, and public, in LINSTOR's two defaults.
 		for _, login := range []string{"linstor", ""} {
-			err := succeed(ctx, "java", "-cp", linstorHome+"/lib/*", "org.h2.tools.Script", "-url", "jdbc:h2:"+file, "-user", login, "-password", login, "-script", file)
+			err := Run(ctx, "java", "-cp", linstorHome+"/lib/*", "org.h2.tools.Script", "-url", "jdbc:h2:"+file, "-user", login, "-password", login, "-script", file)
 			if err == nil {
 				return nil
 			}
@@ -95,4 +102,15 @@ func written(write func(file string) error) (content []byte, err error) {
 		return nil, unreadable(err)
 	}
 	return content, nil
+}
+
+// H2File is the file of LINSTOR's embedded database, where the settings name that; a copy of it
+// can be read while LINSTOR runs.
+func H2File(c *config.Controller) string {
+	path, ok := strings.CutPrefix(cmp.Or(c.DB.URL, "jdbc:h2:/var/lib/linstor/linstordb"), "jdbc:h2:")
+	if !ok {
+		return ""
+	}
+	path, _, _ = strings.Cut(strings.TrimPrefix(path, "file:"), ";")
+	return path + h2Suffix
 }

@@ -1,4 +1,6 @@
-package main
+// Package special starts the satellite processes of special nodes (EBS and remote SPDK targets) on the
+// controller's host.
+package special
 
 import (
 	"errors"
@@ -20,8 +22,8 @@ type specialSatellite struct {
 	folder  string
 }
 
-// startSpecial starts the satellite of a special node, on a socket in a private folder.
-func startSpecial(node string) (link.Peer, error) {
+// Start starts the satellite of a special node, on a socket in a private folder.
+func Start(node string) (link.Peer, error) {
 	folder, err := os.MkdirTemp("", "holdfast-")
 	if err != nil {
 		return nil, fmt.Errorf("make a folder for the special satellite: %w", err)

@@ -1,11 +1,11 @@
-package main
+package dbconfig
 
 import (
 	"context"
 	"os"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
@@ -24,19 +24,19 @@ func databaseName(c *config.Controller) string {
 	if c.DB.Remote() {
 		return c.DB.Shown()
 	}
-	if folderOf(c).Present() {
+	if MemberDir(c).Present() {
 		return membersDatabase
 	}
 	return ownDatabase
 }
 
-// noteDatabase remembers that the cluster is in the database that the settings name.
-func noteDatabase(c *config.Controller) error {
+// RecordLastUsed remembers that the cluster is in the database that the settings name.
+func RecordLastUsed(c *config.Controller) error {
 	return atomicfile.Write(lastUsedFile(c), []byte(databaseName(c)+"\n"))
 }
 
-// sameDatabase refuses settings that lead away from the cluster, to a database that is empty or old.
-func sameDatabase(ctx context.Context, c *config.Controller) error {
+// CheckLastUsed refuses settings that lead away from the cluster, to a database that is empty or old.
+func CheckLastUsed(ctx context.Context, c *config.Controller) error {
 	text, _ := os.ReadFile(lastUsedFile(c)) // without it nothing speaks against the settings
 	last, now := strings.TrimSpace(string(text)), databaseName(c)
 	if last == "" || last == now || last == ownDatabase && now == membersDatabase {
@@ -44,10 +44,10 @@ func sameDatabase(ctx context.Context, c *config.Controller) error {
 	}
 	if last == membersDatabase && now == ownDatabase {
 		return apierror.New(v1.FailSQL, "This host was one of several controllers, and is no member any more.").
-			Because("%s is gone, and %s is empty or old", folderOf(c), c.DB.Path).
+			Because("%s is gone, and %s is empty or old", MemberDir(c), c.DB.Path).
 			Fix("Let it join again with 'holdfast-controller member join', or disable its unit. To run on that file all the same, remove %s.", lastUsedFile(c))
 	}
-	if last == ownDatabase && !folderOf(c).Present() {
+	if last == ownDatabase && !MemberDir(c).Present() {
 		if r, err := dbadmin.Check(ctx, c.DB.Path); err == nil && r.Kinds["node"] == 0 {
 			return nil // a new installation is being set up
 		}

@@ -1,22 +1,18 @@
-package main
+package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"text/tabwriter"
-	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbconfig"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/etcd/embedded"
-	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
@@ -33,25 +29,19 @@ const memberUsage = `write one of
 ADDRESS is where the other controllers reach the host; without it they use its name.
 The options of the daemon, such as -c DIR, come before NAME.`
 
-// folderOf is where the state is kept if this controller is one of several with a database of
-// their own.
-func folderOf(c *config.Controller) embedded.Folder {
-	return embedded.Folder(filepath.Join(filepath.Dir(c.DB.Path), "members"))
-}
-
-// membership is the subcommand "member": several controllers that have the database themselves.
-func membership(st daemon.Streams, args []string) int {
+// Member is the subcommand "member": several controllers that have the database themselves.
+func Member(st daemon.Streams, args []string) int {
 	verb := ""
 	if len(args) > 0 {
 		verb, args = args[0], args[1:]
 	}
-	c, err := load(args)
+	c, err := Load(args)
 	if code, goOn := daemon.Opening(st, program, version.Get().String(), c, err); !goOn {
 		return code
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	m := memberCommand{Streams: st, c: c, folder: folderOf(c)}
+	m := memberCommand{Streams: st, c: c, folder: dbconfig.MemberDir(c)}
 	switch n := len(c.Rest); {
 	case c.DB.Remote():
 		err = fmt.Errorf("the controllers share %s; each that is started with the same settings takes part", c.DB.Shown())
@@ -87,8 +77,6 @@ type memberCommand struct {
 	folder embedded.Folder
 }
 
-func quietly() *slog.Logger { return slog.New(slog.DiscardHandler) }
-
 // create works with a controller that runs, that is stopped, or that has never run.
 func (m memberCommand) create(ctx context.Context) error {
 	if m.folder.Present() {
@@ -98,45 +86,11 @@ func (m memberCommand) create(ctx context.Context) error {
 	if err := (order{Verb: "init", To: address}).give(ctx, m.c, m.Out); !errors.Is(err, errNotRunning) {
 		return err
 	}
-	done, err := foundMembers(ctx, m.c, address)
+	done, err := dbconfig.InitMembers(ctx, m.c, address)
 	if err == nil {
 		fmt.Fprintln(m.Out, done, "Start the controller first.")
 	}
 	return err
-}
-
-// foundMembers takes the cluster from the file of SQLite into a new folder, which gets its name last: no
-// controller starts on a part of the cluster. An empty address is the host's name.
-func foundMembers(ctx context.Context, c *config.Controller, address string) (string, error) {
-	if c.DB.Remote() {
-		return "", fmt.Errorf("it uses %s; 'db move' it to the file first", c.DB.Shown())
-	}
-	name, err := os.Hostname()
-	if err != nil {
-		return "", fmt.Errorf("find this host's name: %w", err)
-	}
-	folder, draft := string(folderOf(c)), folderOf(c)+".new"
-	if err := os.RemoveAll(string(draft)); err != nil {
-		return "", fmt.Errorf("remove what a former attempt has left: %w", err)
-	}
-	defer os.RemoveAll(string(draft))
-	if err := draft.Create(name, cmp.Or(address, name)); err != nil {
-		return "", err
-	}
-	db, err := draft.Open(ctx, quietly())
-	if err != nil {
-		return "", err
-	}
-	if _, absent := os.Stat(c.DB.Path); !errors.Is(absent, os.ErrNotExist) {
-		_, err = copyFinal(ctx, c, dbadmin.Server{Name: folder, Store: db}, false)
-	}
-	if err = errors.Join(err, db.Close()); err != nil {
-		return "", err
-	}
-	if err := atomicfile.Rename(string(draft), folder); err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("The database is in %s from now on; 'holdfast-controller member add NAME' lets other hosts join.", folder), noteDatabase(c)
 }
 
 func (m memberCommand) dissolve(ctx context.Context) error {
@@ -148,19 +102,6 @@ func (m memberCommand) dissolve(ctx context.Context) error {
 		return fmt.Errorf("there are %d members; remove the other members first with 'holdfast-controller member remove NAME'", len(all))
 	}
 	return order{Verb: "dissolve"}.give(ctx, m.c, m.Out)
-}
-
-// dissolveMembers puts the members' folder aside once the file of SQLite has its content.
-func dissolveMembers(ctx context.Context, c *config.Controller) (string, error) {
-	if _, err := copyFinal(ctx, c, dbadmin.File(c.DB.Path), true); err != nil {
-		return "", err
-	}
-	folder := string(folderOf(c))
-	aside := folder + "-until-" + time.Now().UTC().Format("20060102T150405Z")
-	if err := atomicfile.Rename(folder, aside); err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("The database is in %s from now on; %s can be removed.", c.DB.Path, aside), noteDatabase(c)
 }
 
 func (m memberCommand) add(ctx context.Context) error {
@@ -204,28 +145,9 @@ func (m memberCommand) list(ctx context.Context) error {
 }
 
 func (m memberCommand) alone(ctx context.Context) error {
-	if err := m.folder.Alone(ctx, quietly()); err != nil {
+	if err := m.folder.Alone(ctx, slog.New(slog.DiscardHandler)); err != nil {
 		return err
 	}
 	fmt.Fprintln(m.Out, "This host is the only controller now. Start it. Remove the folder of the former ones before they are started again.")
 	return nil
-}
-
-// placeOfMember is the database of the controllers, through the one that runs on this host.
-func placeOfMember(ctx context.Context, c *config.Controller, f embedded.Folder) (dbadmin.Place, func(), error) {
-	server := dbadmin.Server{Name: string(f), Copies: filepath.Dir(c.DB.Path), Former: c.DB.Path, Displace: true}
-	db, running, err := f.Connect(ctx, quietly())
-	if err != nil {
-		return nil, nil, err
-	}
-	if running {
-		server.Store = db
-		return server, func() { _ = db.Close() }, nil
-	}
-	own, err := f.Open(ctx, quietly())
-	if err != nil {
-		return nil, nil, err
-	}
-	server.Store = own
-	return server, func() { _ = own.Close() }, nil
 }

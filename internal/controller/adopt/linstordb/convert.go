@@ -1,4 +1,4 @@
-package main
+package linstordb
 
 import (
 	"bytes"
@@ -15,39 +15,39 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// taken is a database of LINSTOR as Holdfast has it.
-type taken struct {
+// Converted is a database of LINSTOR as Holdfast has it.
+type Converted struct {
 	switchover.Cluster
 	version string
-	// document is what dbtool imports.
-	document bytes.Buffer
+	// Document is what dbtool imports.
+	Document bytes.Buffer
 }
 
-func (t *taken) summary() string {
+func (t *Converted) summary() string {
 	w := t.World
 	return fmt.Sprintf("LINSTOR %s has %d nodes, %d storage pools, %d resource groups, %d resource definitions, %d resources, %d snapshots, %d remotes, %d schedules",
 		t.version, w.Nodes.Len(), w.Pools.Len(), w.Groups.Len(), w.Definitions.Len(), w.Resources.Len(), w.Snapshots.Len(), w.Remotes.Len(), w.Schedules.Len())
 }
 
-// tell prints the numbers of objects, and what is not taken over.
-func (t *taken) tell(out io.Writer) {
+// Print prints the numbers of objects, and what is not taken over.
+func (t *Converted) Print(out io.Writer) {
 	fmt.Fprintln(out, t.summary())
 	for _, f := range t.Findings {
 		fmt.Fprintf(out, "note: %s\n", f)
 	}
 }
 
-// ofLinstor tells LINSTOR's JSON and H2's SQL from Holdfast's exports by their beginning.
-func ofLinstor(content []byte) bool {
+// IsExport tells LINSTOR's JSON and H2's SQL from Holdfast's exports by their beginning.
+func IsExport(content []byte) bool {
 	head := content[:min(len(content), 4096)]
 	return bytes.Contains(head, []byte(`"linstor_version"`)) || !isJSON(head) && bytes.Contains(head, []byte("CREATE "))
 }
 
 func isJSON(content []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(content), []byte("{")) }
 
-// convert reads LINSTOR's JSON or H2's SQL. With the master passphrase encrypted volumes are unlocked
+// Convert reads LINSTOR's JSON or H2's SQL. With the master passphrase encrypted volumes are unlocked
 // in the world; the document does not depend on it.
-func convert(content []byte, passphrase string) (_ *taken, err error) {
+func Convert(content []byte, passphrase string) (_ *Converted, err error) {
 	var dump *adopt.Dump
 	if isJSON(content) {
 		dump, err = adopt.Read(bytes.NewReader(content))
@@ -57,7 +57,7 @@ func convert(content []byte, passphrase string) (_ *taken, err error) {
 	if err != nil {
 		return nil, err
 	}
-	t, exported := &taken{version: dump.Version}, time.UnixMilli(dump.Exported)
+	t, exported := &Converted{version: dump.Version}, time.UnixMilli(dump.Exported)
 	tx := model.NewWorld().Begin(model.Env{Now: exported, NewUUID: uuid.NewString, Actor: "import"})
 	if t.Findings, err = adopt.Convert(dump, tx); err != nil {
 		return nil, err
@@ -78,5 +78,5 @@ func convert(content []byte, passphrase string) (_ *taken, err error) {
 		tx.Unlock(key, *r)
 	}
 	t.World = tx.Commit(1)
-	return t, dbadmin.Write(&t.document, store.Snapshot{Rev: 1, Records: records}, exported)
+	return t, dbadmin.Write(&t.Document, store.Snapshot{Rev: 1, Records: records}, exported)
 }

@@ -1,4 +1,4 @@
-package main
+package admin
 
 import (
 	"bytes"
@@ -7,16 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/adopt/linstordb"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbconfig"
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
@@ -38,40 +37,21 @@ const dbUsage = `write one of
                                 EXPORT is what LINSTOR wrote before the cluster was taken over
 The options of the daemon, such as -c DIR or --set db.path=FILE, come before FILE.`
 
-// upstreamTool is the name of upstream's program for exports; a link of that name does the same.
-const upstreamTool = "linstor-database"
-
-// likeUpstream translates upstream's subcommands. Its import replaces what is there.
-func likeUpstream(args []string) []string {
-	for i, a := range args {
-		switch a {
-		case "export-db":
-			return slices.Concat([]string{"db", "export"}, args[:i], args[i+1:])
-		case "import-db":
-			return slices.Concat([]string{"db", "import", "--force"}, args[:i], args[i+1:])
-		}
-	}
-	return []string{"db"}
-}
-
-// errUnsound is a database that was read and has something wrong with it.
-var errUnsound = errors.New("the database is not sound")
-
-// database is the subcommand "db": looking after the database file.
-func database(st daemon.Streams, args []string) int {
+// DB is the subcommand "db": looking after the database file.
+func DB(st daemon.Streams, args []string) int {
 	verb := ""
 	if len(args) > 0 {
 		verb, args = args[0], args[1:]
 	}
 	args, asJSON := daemon.TakeSwitch(args, "--json")
 	args, force := daemon.TakeSwitch(args, "--force")
-	c, err := load(args)
+	c, err := Load(args)
 	if code, goOn := daemon.Opening(st, program, version.Get().String(), c, err); !goOn {
 		return code
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	place, done, err := placeOf(ctx, c)
+	place, done, err := dbconfig.Open(ctx, c)
 	if err != nil {
 		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
 	}
@@ -91,7 +71,7 @@ func database(st daemon.Streams, args []string) int {
 		err = d.export(ctx)
 	case "import":
 		if err = d.restore(ctx); err == nil {
-			err = noteDatabase(c)
+			err = dbconfig.RecordLastUsed(c)
 		}
 	case "restore-to-time":
 		err = d.rewind(ctx, filepath.Dir(c.DB.Path))
@@ -108,33 +88,10 @@ func database(st daemon.Streams, args []string) int {
 		return daemon.ExitOK
 	case errors.As(err, &usage):
 		return daemon.Fail(st.Err, daemon.ExitUsage, program, err)
-	case errors.Is(err, errUnsound):
+	case errors.Is(err, dbconfig.ErrDamaged):
 		return daemon.ExitCritical
 	}
 	return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
-}
-
-// placeOf opens the database that the settings name; done closes it.
-func placeOf(ctx context.Context, c *config.Controller) (place dbadmin.Place, done func(), err error) {
-	if f := folderOf(c); !c.DB.Remote() && f.Present() {
-		return placeOfMember(ctx, c, f)
-	}
-	if !c.DB.Remote() {
-		return dbadmin.File(c.DB.Path), func() {}, nil
-	}
-	open, err := openerOf(c, slog.New(slog.DiscardHandler))
-	if err != nil {
-		return nil, nil, fmt.Errorf("[db]: %w", err)
-	}
-	db, err := open(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	shared, ok := db.(store.Shared)
-	if !ok {
-		return nil, nil, errors.Join(fmt.Errorf("%s cannot be looked after with this command", c.DB.Shown()), db.Close())
-	}
-	return dbadmin.Server{Name: c.DB.Shown(), Store: shared, Copies: filepath.Dir(c.DB.Path), Former: c.DB.Path}, func() { _ = db.Close() }, nil
 }
 
 type dbCommand struct {
@@ -167,7 +124,7 @@ func (d dbCommand) check(ctx context.Context) error {
 		return err
 	}
 	if !r.OK {
-		return errUnsound
+		return dbconfig.ErrDamaged
 	}
 	return nil
 }
@@ -209,7 +166,7 @@ func (d dbCommand) export(ctx context.Context) error {
 		}
 		fmt.Fprintf(d.Err, "%s: %s\n", what, p)
 	}
-	return errUnsound
+	return dbconfig.ErrDamaged
 }
 
 func exportFile(ctx context.Context, db dbadmin.Place, path string) (r dbadmin.Report, err error) {
@@ -250,15 +207,15 @@ func (d dbCommand) restore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !ofLinstor(content) {
+	if !linstordb.IsExport(content) {
 		return d.putInPlace(ctx, bytes.NewReader(content))
 	}
-	t, err := convert(content, "")
+	t, err := linstordb.Convert(content, "")
 	if err != nil {
 		return err
 	}
-	t.tell(d.Out)
-	return d.putInPlace(ctx, &t.document)
+	t.Print(d.Out)
+	return d.putInPlace(ctx, &t.Document)
 }
 
 // putInPlace replaces the database by a document, and says what comes next.

@@ -1,51 +1,17 @@
-package main
+package admin
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
-	"time"
 
-	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
+	"github.com/holdfast-storage/holdfast/internal/controller/adopt/linstordb"
 )
-
-// commandPatience bounds a command: LINSTOR's programs start a virtual machine first.
-const commandPatience = 10 * time.Minute
-
-// execute runs a command on this host; see run.Host.
-func execute(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, commandPatience, fmt.Errorf("%s has not ended within %s", c.Argv[0], commandPatience))
-	defer cancel()
-	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
-	var out, errs bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = bytes.NewReader(c.Stdin), &out, &errs, 5*time.Second
-	// An import that outlived this program would write below the next attempt.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	err := cmd.Run()
-	if _, ended := errors.AsType[*exec.ExitError](err); ended {
-		err = context.Cause(ctx)
-	}
-	return hostio.Result{Stdout: out.Bytes(), Stderr: errs.Bytes(), ExitCode: cmd.ProcessState.ExitCode()}, err
-}
-
-// succeed runs a command that has to succeed; its error has the beginning of the complaint, where
-// programs in Java say what is wrong.
-func succeed(ctx context.Context, argv ...string) error {
-	r, err := execute(ctx, hostio.Command(argv...))
-	if err != nil || r.ExitCode == 0 {
-		return err
-	}
-	said, _, _ := strings.Cut(string(r.Stderr)+string(r.Stdout), "\n\tat ")
-	return fmt.Errorf("%s exited with %d: %.600s", filepath.Base(argv[0]), r.ExitCode, strings.Join(strings.Fields(said), " "))
-}
 
 func isLocal(address string) bool {
 	own, _ := net.InterfaceAddrs() // without them this host is reached like every other node
@@ -87,7 +53,7 @@ func agree(ctx context.Context, unseen bool) error {
 	if unseen {
 		argv = append(argv, "--ignore-unreachable")
 	}
-	return succeed(ctx, argv...)
+	return linstordb.Run(ctx, argv...)
 }
 
 // exclusively works in a folder that only root can read, while no other process does.

@@ -1,4 +1,4 @@
-package main
+package admin
 
 import (
 	"cmp"
@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/adopt/linstordb"
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt/switchover"
-	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
@@ -35,9 +35,9 @@ Options:
 
 const defaultSSH = "ssh -l root -o BatchMode=yes -o ConnectTimeout=10"
 
-// adoption is the subcommand "adopt". It takes the daemon's settings from where the units have them.
-func adoption(st daemon.Streams, args []string) int {
-	s := &switchover.Switchover{Run: execute, Local: isLocal, Program: readProgram, Version: version.Get().String(), Agree: agree, Out: st.Out}
+// Adopt is the subcommand "adopt". It takes the daemon's settings from where the units have them.
+func Adopt(st daemon.Streams, args []string) int {
+	s := &switchover.Switchover{Run: linstordb.Execute, Local: isLocal, Program: readProgram, Version: version.Get().String(), Agree: agree, Out: st.Out}
 	stage, file, err := adoptArguments(s, args)
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintln(st.Out, adoptUsage)
@@ -46,14 +46,14 @@ func adoption(st daemon.Streams, args []string) int {
 	if err != nil {
 		return daemon.Fail(st.Err, daemon.ExitUsage, program, fmt.Errorf("%w\n%s", err, adoptUsage))
 	}
-	c, err := load(nil)
+	c, err := Load(nil)
 	if code, goOn := daemon.Opening(st, program, s.Version, c, err); !goOn {
 		return code
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	db := databases{settings: c, dir: filepath.Join(filepath.Dir(c.DB.Path), "adopt"), out: st.Out}
-	s.Databases, s.Checkpoint = db, filepath.Join(db.dir, "checkpoint.json")
+	db := linstordb.Databases{Settings: c, Dir: filepath.Join(filepath.Dir(c.DB.Path), "adopt"), Out: st.Out}
+	s.Databases, s.Checkpoint = db, filepath.Join(db.Dir, "checkpoint.json")
 	if err := runStage(ctx, s, db, stage, file); err != nil {
 		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
 	}
@@ -84,37 +84,26 @@ func adoptArguments(s *switchover.Switchover, args []string) (stage, file string
 	return words[0], strings.Join(words[1:], ""), nil
 }
 
-func runStage(ctx context.Context, s *switchover.Switchover, db databases, stage, file string) (err error) {
+func runStage(ctx context.Context, s *switchover.Switchover, db linstordb.Databases, stage, file string) (err error) {
 	switch stage {
 	case "inspect", "shadow":
-		t, err := readLinstor(ctx, cmp.Or(file, h2File(db.settings)), db.settings.MasterPassphrase)
+		t, err := linstordb.Read(ctx, cmp.Or(file, linstordb.H2File(db.Settings)), db.Settings.MasterPassphrase)
 		if err != nil {
 			return err
 		}
 		if stage == "inspect" {
-			t.tell(s.Out)
+			t.Print(s.Out)
 			return nil
 		}
 		return s.Shadow(ctx, t.Cluster)
 	case "switch":
-		err = exclusively(db.dir, func() error { return s.Switch(ctx) })
+		err = exclusively(db.Dir, func() error { return s.Switch(ctx) })
 	case "revert":
-		err = exclusively(db.dir, func() error { return s.Back(ctx) })
+		err = exclusively(db.Dir, func() error { return s.Back(ctx) })
 	}
 	now, unknown := s.Stage()
 	if unknown == nil {
 		fmt.Fprintln(s.Out, now.Explain())
 	}
 	return cmp.Or(err, unknown)
-}
-
-// h2File is the file of LINSTOR's embedded database, where the settings name that; a copy of it
-// can be read while LINSTOR runs.
-func h2File(c *config.Controller) string {
-	path, ok := strings.CutPrefix(cmp.Or(c.DB.URL, "jdbc:h2:/var/lib/linstor/linstordb"), "jdbc:h2:")
-	if !ok {
-		return ""
-	}
-	path, _, _ = strings.Cut(strings.TrimPrefix(path, "file:"), ";")
-	return path + h2Suffix
 }

@@ -1,4 +1,4 @@
-package main
+package admin
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/server"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbconfig"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
@@ -48,16 +50,28 @@ func socketOf(c *config.Controller) string {
 type pausable struct {
 	settings *config.Controller
 	// reload reads the settings anew.
-	reload func() (*config.Controller, error)
-	cfg    server.Config
-	orders chan order
+	reload    func() (*config.Controller, error)
+	configure Configure
+	cfg       server.Config
+	orders    chan order
+}
+
+// Configure builds the server's configuration from the settings.
+type Configure func(*config.Controller, *slog.Logger, *slog.LevelVar) (server.Config, error)
+
+// Supervise runs the controller until ctx is canceled, and restarts it on another database when
+// 'db move' or a 'member' command asks for that. args are the daemon's arguments, which are read again
+// before a move.
+func Supervise(ctx context.Context, args []string, settings *config.Controller, cfg server.Config, configure Configure) error {
+	reload := func() (*config.Controller, error) { return Load(args) }
+	return (&pausable{settings: settings, reload: reload, configure: configure, cfg: cfg}).run(ctx)
 }
 
 func (p *pausable) run(ctx context.Context) error {
 	if p.settings.DB.InMemory {
 		return server.Run(ctx, p.cfg)
 	}
-	if err := sameDatabase(ctx, p.settings); err != nil {
+	if err := dbconfig.CheckLastUsed(ctx, p.settings); err != nil {
 		return err
 	}
 	var ports server.Ports
@@ -79,7 +93,7 @@ func (p *pausable) run(ctx context.Context) error {
 // listen takes orders until the context ends.
 func (p *pausable) listen(ctx context.Context) {
 	path := socketOf(p.settings)
-	err := errors.Join(noteDatabase(p.settings), os.MkdirAll(filepath.Dir(path), 0o700), os.RemoveAll(path))
+	err := errors.Join(dbconfig.RecordLastUsed(p.settings), os.MkdirAll(filepath.Dir(path), 0o700), os.RemoveAll(path))
 	var l net.Listener
 	if err == nil {
 		l, err = net.Listen("unix", path)
@@ -145,7 +159,7 @@ func (p *pausable) carryOut(ctx context.Context, o order) error {
 		}
 	}
 	_ = json.NewEncoder(o.from).Encode(out) // the command may be gone
-	cfg, err := configure(p.settings, p.cfg.Log, p.cfg.Level)
+	cfg, err := p.configure(p.settings, p.cfg.Log, p.cfg.Level)
 	cfg.Recent, cfg.Ready, cfg.Ports, cfg.Resumed = p.cfg.Recent, p.cfg.Ready, p.cfg.Ports, true
 	p.cfg = cfg
 	return errors.Join(ctx.Err(), err)
@@ -154,15 +168,15 @@ func (p *pausable) carryOut(ctx context.Context, o order) error {
 func (p *pausable) obey(ctx context.Context, o order) (string, error) {
 	switch o.Verb {
 	case "init":
-		return foundMembers(ctx, p.settings, o.To)
+		return dbconfig.InitMembers(ctx, p.settings, o.To)
 	case "dissolve":
-		return dissolveMembers(ctx, p.settings)
+		return dbconfig.DissolveMembers(ctx, p.settings)
 	case "move":
 		next, err := p.reload()
 		if err != nil {
 			return "", err
 		}
-		return moveDatabase(ctx, p.settings, next, o)
+		return dbconfig.Move(ctx, p.settings, next, o.To, o.Force)
 	}
 	return "", fmt.Errorf("the running controller cannot %q; restart it", o.Verb)
 }

@@ -1,10 +1,9 @@
-package main
+package linstordb
 
 import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,42 +12,17 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/adopt"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
-	"github.com/holdfast-storage/holdfast/internal/platform/config"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// giveBack writes the database as one of LINSTOR's.
-func (d dbCommand) giveBack(ctx context.Context, passphrase string) error {
-	if len(d.files) != 2 {
-		return &config.UsageError{What: dbUsage}
-	}
-	w, err := worldOf(ctx, d.place, d.Out)
-	if err != nil {
-		return err
-	}
-	var findings []adopt.Finding
-	err = secretFile(d.files[1], func(out io.Writer) (err error) {
-		findings, err = writeForLinstor(w, d.files[0], passphrase, out)
-		return errors.Join(err, adopt.Blocked(findings))
-	})
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(d.Out, "written for LINSTOR: %d nodes, %d storage pools, %d resource definitions, %d resources\n", w.Nodes.Len(), w.Pools.Len(), w.Definitions.Len(), w.Resources.Len())
-	for _, f := range findings {
-		fmt.Fprintf(d.Out, "note: %s\n", f)
-	}
-	return nil
-}
-
-// writeForLinstor writes a world in the form of an export that LINSTOR has made.
-func writeForLinstor(w *model.World, export, passphrase string, out io.Writer) ([]adopt.Finding, error) {
+// Write writes a world in the form of an export that LINSTOR has made.
+func Write(w *model.World, export, passphrase string, out io.Writer) ([]adopt.Finding, error) {
 	was, err := os.Open(export)
 	if err != nil {
 		return nil, fmt.Errorf("open LINSTOR's export: %w", err)
@@ -61,8 +35,8 @@ func writeForLinstor(w *model.World, export, passphrase string, out io.Writer) (
 	return adopt.GiveBack(w, was, env, out)
 }
 
-// worldOf reads a database as a whole. One that cannot be read completely is given to nobody.
-func worldOf(ctx context.Context, place dbadmin.Place, notes io.Writer) (*model.World, error) {
+// LoadWorld reads a database as a whole. One that cannot be read completely is given to nobody.
+func LoadWorld(ctx context.Context, place dbadmin.Place, notes io.Writer) (*model.World, error) {
 	var text bytes.Buffer
 	report, err := place.Export(ctx, &text)
 	if err != nil {

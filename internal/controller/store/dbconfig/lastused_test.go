@@ -1,0 +1,37 @@
+package dbconfig
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/admin"
+)
+
+// TestFormerMemberDoesNotStart: clients that still list the host would see an old cluster.
+func TestFormerMemberDoesNotStart(t *testing.T) {
+	dir := t.TempDir()
+	c, err := admin.Load([]string{"-c", dir, "--set", "db.path=" + filepath.Join(dir, "holdfast.db")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := RecordLastUsed(c); err != nil {
+		t.Fatal(err)
+	}
+	if err := MemberDir(c).Create("alpha", "127.0.0.1"); err != nil {
+		t.Fatal(err)
+	}
+	if err := CheckLastUsed(t.Context(), c); err != nil {
+		t.Errorf("a new member does not start: %v", err)
+	}
+	if err := RecordLastUsed(c); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.RemoveAll(string(MemberDir(c))); err != nil {
+		t.Fatal(err)
+	}
+	if err := CheckLastUsed(t.Context(), c); err == nil || !strings.Contains(err.Error(), "no member any more") {
+		t.Errorf("without its folder the answer is %v", err)
+	}
+}
