@@ -12,11 +12,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/audit"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -67,7 +68,7 @@ func (c *Controller) noteOpen(ctx context.Context) {
 // prepareToken writes a token for root of this host where there is none; drop takes it back.
 // rootToken says what went wrong, as it tries again.
 func prepareToken(path string) (drop func()) {
-	if path == "" || writeToken(path, authz.Token(random(authz.TokenBytes))) != nil {
+	if path == "" || writeToken(path, authz.Token(entropy.Bytes(authz.TokenBytes))) != nil {
 		return func() {}
 	}
 	return func() { _ = os.Remove(path) }
@@ -83,7 +84,7 @@ func (c *Controller) rootToken(ctx context.Context) {
 	}
 	text, err := readToken(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		text = authz.Token(random(authz.TokenBytes))
+		text = authz.Token(entropy.Bytes(authz.TokenBytes))
 		err = writeToken(path, text)
 	}
 	if err == nil {

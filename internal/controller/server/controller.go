@@ -23,7 +23,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/all"
@@ -40,6 +40,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
+	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
 	"github.com/holdfast-storage/holdfast/internal/platform/httplimit"
 	"github.com/holdfast-storage/holdfast/internal/platform/logging"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
@@ -305,7 +306,7 @@ func diaryOf(cfg Config) *pitr.Diary {
 
 func openEngine(ctx context.Context, cfg Config, db store.Store, holder string, diary *pitr.Diary) (*engine.Engine, error) {
 	ecfg := engine.Config{Store: db, Holder: holder, Rules: rules.All(), Log: cfg.Log, Now: time.Now,
-		NewUUID: uuid.NewString, Secret: secret, Random: random, LeaseTTL: cfg.leaseTTL()}
+		NewUUID: uuid.NewString, Secret: secret, Random: entropy.Bytes, LeaseTTL: cfg.leaseTTL()}
 	if diary != nil {
 		ecfg.Stored = func(rev uint64, changes []store.Change) { diary.Note(rev, time.Now(), changes) }
 	}
@@ -347,14 +348,6 @@ func secret() string {
 	// crypto/rand never fails on Linux.
 	_, _ = rand.Read(b[:])
 	return base64.StdEncoding.EncodeToString(b[:])
-}
-
-// random makes bytes for keys.
-func random(n int) []byte {
-	b := make([]byte, n)
-	// crypto/rand never fails on Linux.
-	_, _ = rand.Read(b)
-	return b
 }
 
 func listen(cfg Config) (map[net.Listener]*tls.Config, error) {

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -260,7 +261,7 @@ func (m *member) endStreams() {
 // announce keeps the others informed of how to reach this controller, whose addresses and
 // certificate may change.
 func (m *member) announce(ctx context.Context, eng *engine.Engine) {
-	key := random(32)
+	key := entropy.Bytes(32)
 	var told uint64 // in which epoch
 	for {
 		lease := eng.Lease()

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -31,7 +31,7 @@ func Create(path string, fill func(io.Writer) error) error {
 		err = os.Link(part, path)
 	}
 	if removed := os.Remove(part); err == nil {
-		err = errors.Join(removed, syncDir(filepath.Dir(path)))
+		err = errors.Join(removed, SyncDir(filepath.Dir(path)))
 	}
 	if errors.Is(err, fs.ErrExist) {
 		return taken(path)

@@ -23,7 +23,7 @@ func Write(path string, data []byte) error {
 	if err := os.Rename(tmp, path); err != nil {
 		return fmt.Errorf("put %s in place: %w", path, err)
 	}
-	return syncDir(filepath.Dir(path))
+	return SyncDir(filepath.Dir(path))
 }
 
 // Remove takes files away for good. Those that are missing are no error.
@@ -32,7 +32,7 @@ func Remove(paths ...string) error {
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove a file of the state directory: %w", err)
 		}
-		if err := syncDir(filepath.Dir(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := SyncDir(filepath.Dir(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -44,11 +44,11 @@ func Rename(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(to))
+	return SyncDir(filepath.Dir(to))
 }
 
-// syncDir makes new names in a directory survive a power failure.
-func syncDir(name string) error {
+// SyncDir makes new names in a directory survive a power failure.
+func SyncDir(name string) error {
 	d, err := os.Open(name)
 	if err != nil {
 		return fmt.Errorf("open the directory: %w", err)

@@ -3,6 +3,8 @@ package config
 import (
 	"fmt"
 	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/platform/spelling"
 )
 
 // Problem is one thing that is wrong with the settings.
@@ -60,7 +62,7 @@ func nearest(wanted string, candidates []string) string {
 	w := strings.ToLower(wanted)
 	best, found := max(2, len(w)/3)+1, ""
 	for _, c := range candidates {
-		d := distance(w, strings.ToLower(c))
+		d := spelling.Distance(w, strings.ToLower(c), best)
 		// The right name in the wrong section is a common slip.
 		if w[strings.LastIndexByte(w, '.')+1:] == strings.ToLower(c[strings.LastIndexByte(c, '.')+1:]) {
 			d = min(d, 2)
@@ -70,25 +72,4 @@ func nearest(wanted string, candidates []string) string {
 		}
 	}
 	return found
-}
-
-// distance is the number of single-byte edits that make a into b.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(cost, row[j]+1, diagonal+1)
-		}
-	}
-	return row[len(b)]
 }

@@ -1,8 +1,6 @@
 package model
 
 import (
-	"bytes"
-	"encoding/json"
 	"slices"
 	"strings"
 )
@@ -83,56 +81,4 @@ func (m Membership) With(peers []Apart, instead ...ApartReason) Membership {
 // Equal tells whether two records say the same.
 func (m Membership) Equal(o Membership) bool {
 	return m.Stage == o.Stage && slices.Equal(m.Unannounced, o.Unannounced) && slices.Equal(m.Apart, o.Apart)
-}
-
-// formerMembership are the fields that ReplicaDRBD had in the place of Membership.
-type formerMembership struct {
-	Parted, Waits, Held     bool
-	Unaware, Untold, Hidden []string
-}
-
-// upgrade reads what older databases have in the place of Membership. Nearly all replicas have
-// nothing there, and are not read twice for it.
-func (r *Resource) upgrade(data []byte) error {
-	_, own, ok := bytes.Cut(data, []byte(`"DRBD":{`))
-	if !ok || r.DRBD == nil || !slices.ContainsFunc([]string{"Parted", "Waits", "Held", "Unaware", "Untold", "Hidden"}, func(field string) bool {
-		return bytes.Contains(own, []byte(`"`+field+`":`))
-	}) {
-		return nil
-	}
-	var former struct{ DRBD formerMembership }
-	if err := json.Unmarshal(data, &former); err != nil {
-		return err
-	}
-	r.DRBD.Membership = former.DRBD.now(r)
-	return nil
-}
-
-func (f *formerMembership) now(r *Resource) Membership {
-	m := Membership{Unannounced: f.Hidden}
-	switch {
-	case f.Parted:
-		m.Stage = StageOut
-	case f.Waits:
-		m.Stage = StageStaying
-	}
-	if f.Held {
-		m.Unannounced = append([]string{Everybody}, f.Hidden...)
-	}
-	why := ApartLostDisk
-	switch {
-	case r.Diskless != Diskful || r.Toggle != ToggleNone:
-	case strings.EqualFold(r.Props["DrbdOptions/SkipDisk"], "true"):
-		why = ApartOldData
-	default:
-		why = ApartNewDisk
-	}
-	var apart []Apart
-	for _, n := range f.Unaware {
-		apart = append(apart, Apart{n, why})
-	}
-	for _, n := range f.Untold {
-		apart = append(apart, Apart{n, ApartNewCopy})
-	}
-	return m.With(apart)
 }

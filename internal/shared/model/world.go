@@ -158,11 +158,6 @@ func kindOf[T any](name string, put func(*World, *T)) recordKind {
 		if err := json.Unmarshal(data, v); err != nil {
 			return nil, fmt.Errorf("read %s: %w", name, err)
 		}
-		if v, ok := any(v).(interface{ upgrade(data []byte) error }); ok {
-			if err := v.upgrade(data); err != nil {
-				return nil, fmt.Errorf("read %s of an older version: %w", name, err)
-			}
-		}
 		if v, ok := any(v).(sharing); ok {
 			v.share(s)
 		}

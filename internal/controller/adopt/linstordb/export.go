@@ -3,7 +3,6 @@ package linstordb
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"io"
 	"os"
@@ -17,6 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -88,11 +88,7 @@ func forLinstor(w *model.World, passphrase string) (*masterkey.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := key.WrapForUpstream(passphrase, func(n int) []byte {
-		b := make([]byte, n)
-		_, _ = rand.Read(b) // never fails on Linux
-		return b
-	})
+	out, err := key.WrapForUpstream(passphrase, entropy.Bytes)
 	return &out, err
 }
 

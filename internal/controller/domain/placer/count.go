@@ -1,14 +1,5 @@
 package placer
 
-// Deployed counts the replicas that a query's place count is compared with: those of
-// its class that stay. Replicas being deleted, with a skipped disk, or on nodes that
-// are evacuated or evicted do not count; those in one shared space count once.
-func Deployed(nodes []*Node, deployed []Replica, q Query) int {
-	w := newWorld(nodes, &q)
-	n, _ := w.count(deployed)
-	return n
-}
-
 // stays tells whether a replica will still be there when all that is under way is done.
 func (w *world) stays(r *Replica) bool {
 	if r.Deleting || r.SkipDisk {

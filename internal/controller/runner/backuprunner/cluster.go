@@ -2,15 +2,15 @@ package backuprunner
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"time"
 
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
+	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -83,7 +83,7 @@ func (s *Shipper) fetched(ctx context.Context, t *model.Transfer, rep wire.ShipR
 		return s.toLinstor(ctx, t, rep)
 	}
 	if !t.To.Accepted {
-		order, err := backup.Order(s.cfg.Engine.World(), t, rep, time.Now(), random)
+		order, err := backup.Order(s.cfg.Engine.World(), t, rep, time.Now(), entropy.Bytes)
 		if err != nil {
 			return err
 		}
@@ -138,11 +138,4 @@ func (s *Shipper) takeBack(ctx context.Context, t *model.Transfer) bool {
 	}
 	// It notices by itself that the snapshot is not offered any more.
 	return ctx.Err() == nil && (err == nil || errors.Is(err, ErrRefused)) || time.Since(*t.Started) > patience
-}
-
-// random makes bytes for keys.
-func random(n int) []byte {
-	b := make([]byte, n)
-	_, _ = rand.Read(b) // never fails on Linux
-	return b
 }

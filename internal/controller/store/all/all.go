@@ -12,11 +12,11 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/crd"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/etcd"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/etcd/embedded"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/sqldb"
-	"github.com/holdfast-storage/holdfast/internal/controller/store/sqlite"
 )
 
 // Opener opens a store when the controller is ready for it.
@@ -28,7 +28,7 @@ func SQLite(path string, log *slog.Logger) Opener {
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			return nil, fmt.Errorf("make the directory for the database: %w", err)
 		}
-		return sqlite.Open(ctx, path, log)
+		return dbadmin.OpenFile(ctx, path, log)
 	}
 }
 

@@ -114,7 +114,7 @@ func Repair(ctx context.Context, path string) (Repaired, error) {
 	if err := sqlite.Present(path); err != nil {
 		return Repaired{}, err
 	}
-	d, err := sqlite.Open(ctx, path, slog.New(slog.DiscardHandler))
+	d, err := OpenFile(ctx, path, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return Repaired{}, err
 	}

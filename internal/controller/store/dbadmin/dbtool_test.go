@@ -2,9 +2,11 @@ package dbadmin_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -16,6 +18,7 @@ import (
 
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/dbadmin"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/sqlite"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -187,11 +190,27 @@ func TestImportChecksTheWholeDocument(t *testing.T) {
 	}
 }
 
+// backUpAndAddRecord writes an automatic backup, then adds a record that only the change log has.
+func backUpAndAddRecord(t *testing.T, path string) {
+	t.Helper()
+	dir := filepath.Dir(path)
+	export := func(w io.Writer) error { _, err := dbadmin.Export(t.Context(), path, w); return err }
+	if _, err := pitr.Directory(dir).Write(t.Context(), time.Now().Add(-time.Hour), export); err != nil {
+		t.Fatal(err)
+	}
+	log := &pitr.Diary{Dir: dir, Log: slog.New(slog.DiscardHandler)}
+	log.Note(2, time.Now(), []store.Change{{Kind: "node", Key: "late", Data: []byte(`{}`)}})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	log.Run(ctx) // writes the pending changes before it returns
+}
+
 func TestDamageIsCheckedExportedRepaired(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "holdfast.db")
 	if err := filled(t, path, 500).Close(); err != nil {
 		t.Fatal(err)
 	}
+	backUpAndAddRecord(t, path)
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -201,12 +220,12 @@ func TestDamageIsCheckedExportedRepaired(t *testing.T) {
 		t.Fatal(err)
 	}
 	r, err := dbadmin.Check(t.Context(), path)
-	if err != nil || r.OK || len(r.Damage) == 0 || r.Records != 500 {
+	if err != nil || r.OK || len(r.Damage) == 0 {
 		t.Fatalf("check: %+v, %v", r, err)
 	}
 	var doc bytes.Buffer
-	if _, err := dbadmin.Export(t.Context(), path, &doc); err != nil || bytes.Count(doc.Bytes(), []byte(`"key"`)) != 500 {
-		t.Errorf("export of a damaged database: %v", err)
+	if r, err := dbadmin.Export(t.Context(), path, &doc); err != nil || r.OK {
+		t.Errorf("the export of a damaged database must report the damage: %+v, %v", r, err)
 	}
 	if now, err := os.ReadFile(path); err != nil || !bytes.Equal(now, b) {
 		t.Error("check or export changed the file")
@@ -216,7 +235,10 @@ func TestDamageIsCheckedExportedRepaired(t *testing.T) {
 		t.Fatalf("repair: %+v, %v", done, err)
 	}
 	r, err = dbadmin.Check(t.Context(), path)
-	if err != nil || !r.OK || r.Records != 500 || len(r.DamagedFiles) != 1 || r.Quarantined == 0 {
+	if len(done.HeldBack) != 1 || !strings.Contains(done.HeldBack[0].Why, "change log, of revision 2") {
+		t.Errorf("a restored database must start in safe mode: %+v", done)
+	}
+	if err != nil || r.Records != 501 || len(r.DamagedFiles) != 1 {
 		t.Errorf("check after repair: %+v, %v", r, err)
 	}
 	if again, err := dbadmin.Repair(t.Context(), path); err != nil || len(again.Done)+len(again.Acknowledged) > 0 {

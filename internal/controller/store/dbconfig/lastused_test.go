@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/internal/controller/admin"
+	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
 // TestFormerMemberDoesNotStart: clients that still list the host would see an old cluster.
 func TestFormerMemberDoesNotStart(t *testing.T) {
 	dir := t.TempDir()
-	c, err := admin.Load([]string{"-c", dir, "--set", "db.path=" + filepath.Join(dir, "holdfast.db")})
+	c, err := loadSettings([]string{"-c", dir, "--set", "db.path=" + filepath.Join(dir, "holdfast.db")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,4 +34,8 @@ func TestFormerMemberDoesNotStart(t *testing.T) {
 	if err := CheckLastUsed(t.Context(), c); err == nil || !strings.Contains(err.Error(), "no member any more") {
 		t.Errorf("without its folder the answer is %v", err)
 	}
+}
+
+func loadSettings(args []string) (*config.Controller, error) {
+	return config.LoadController(config.Input{Args: args, Getenv: os.Getenv, ReadFile: os.ReadFile, Stat: os.Stat})
 }

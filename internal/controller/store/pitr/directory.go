@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 )
 
@@ -74,4 +75,18 @@ func (d Directory) times() ([]time.Time, error) {
 	}
 	slices.SortFunc(out, time.Time.Compare)
 	return out, nil
+}
+
+// ReadNewest returns the state of the newest backup that read accepts, or an empty state if there is no
+// backup.
+func (d Directory) ReadNewest(read func(io.Reader) (store.Snapshot, error)) (store.Snapshot, error) {
+	times, err := d.times()
+	for _, at := range slices.Backward(times) {
+		state, readErr := readCopy(d.path(at), read)
+		if readErr == nil {
+			return state, nil
+		}
+		err = errors.Join(err, readErr)
+	}
+	return store.Snapshot{}, err
 }

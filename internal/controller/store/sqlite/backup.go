@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 )
 
 const (
@@ -85,7 +87,7 @@ func (d *DB) copyTo(ctx context.Context, what string) (string, error) {
 		_, err = d.conn.c.ExecContext(ctx, "VACUUM INTO ?", part)
 	}
 	if err == nil {
-		err = errors.Join(syncFile(part), os.Rename(part, name), syncDir(name))
+		err = errors.Join(syncFile(part), os.Rename(part, name), atomicfile.SyncDir(filepath.Dir(name)))
 	}
 	if err != nil {
 		return "", classify(errors.Join(err, removeDB(part)))

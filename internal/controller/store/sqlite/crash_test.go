@@ -147,7 +147,10 @@ func TestCrashWhileRescuing(t *testing.T) {
 		clear(files[""][:16]) // magic gone
 		path += "2"
 		writeFiles(t, path, files)
-		c, _ := carve(image{main: files[""], wal: readWAL(files["-wal"]).pages})
+		restore := func() (store.Snapshot, error) { return w.final, nil }
+		var c content
+		c.setRecords(w.final.Records)
+		c.settle(watermark{}, true)
 		d := &DB{path: path, log: quiet(), opt: options{now: time.Now, migrations: migrations()}}
 		if err := d.build(t.Context(), &c); err != nil {
 			t.Fatal(err)
@@ -157,7 +160,7 @@ func TestCrashWhileRescuing(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := checkRescue(t, path, fmt.Sprintf("stopped before step %d", stop), w); got != len(w.last) {
+		if got := checkRescue(t, path, fmt.Sprintf("stopped before step %d", stop), w, restore); got != len(w.last) {
 			t.Errorf("stopped before step %d: %d of %d records", stop, got, len(w.last))
 		}
 	}

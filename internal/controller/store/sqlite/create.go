@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+
+	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 )
 
 // Names of a file that is being made: .new is not complete yet, .salvaged is, and
@@ -29,7 +32,7 @@ func (d *DB) create(ctx context.Context) error {
 	if err := d.build(ctx, &c); err != nil {
 		return err
 	}
-	if err := errors.Join(os.Rename(d.path+newSuffix, d.path), syncDir(d.path)); err != nil {
+	if err := errors.Join(os.Rename(d.path+newSuffix, d.path), atomicfile.SyncDir(filepath.Dir(d.path))); err != nil {
 		return unreachable(d.path, err)
 	}
 	d.keep(c)

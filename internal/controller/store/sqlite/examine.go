@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"slices"
 )
 
 // health is what examining a database file has found.
@@ -50,18 +52,18 @@ func readSound(ctx context.Context, path string) (_ content, broken []string, er
 	defer func() { _ = c.close() }()
 	all, err := c.read(ctx)
 	if err == nil {
-		broken, err = c.quickCheck(ctx)
+		broken, err = c.integrityCheck(ctx)
 	}
 	if err != nil && damaged(err) {
-		return content{schema: all.schema}, append(broken, err.Error()), nil
+		return all, append(broken, err.Error()), nil
 	}
 	return all, broken, classify(err)
 }
 
-// quickCheck asks SQLite whether its structure is sound: a free list that names
+// integrityCheck asks SQLite whether its structure is sound: a free list that names
 // pages in use does no harm until the next write.
-func (c *conn) quickCheck(ctx context.Context) ([]string, error) {
-	rows, err := c.c.QueryContext(ctx, "PRAGMA quick_check(5)")
+func (c *conn) integrityCheck(ctx context.Context) ([]string, error) {
+	rows, err := c.c.QueryContext(ctx, "PRAGMA integrity_check(5)")
 	if err != nil {
 		return nil, err
 	}
@@ -79,29 +81,54 @@ func (c *conn) quickCheck(ctx context.Context) ([]string, error) {
 	return out, rows.Err()
 }
 
-// probe looks for damage that SQLite itself would pass over in silence.
+// probe looks for damage that SQLite itself would not report.
 func probe(path string) []string {
-	var out []string
-	head := make([]byte, 100)
+	return slices.DeleteFunc([]string{checkHeader(path), checkWALFile(path)}, func(s string) bool { return s == "" })
+}
+
+// checkHeader describes the damage to the header of the database file, or returns "" if there is none.
+func checkHeader(path string) string {
 	f, err := os.Open(path)
 	if err != nil {
-		return []string{"the database file is missing, but its write-ahead log is there"}
+		return "the database file is missing, but its write-ahead log exists"
 	}
 	defer f.Close()
+	head := make([]byte, 100)
 	switch n, err := f.ReadAt(head, 0); {
 	case n == 0 && errors.Is(err, io.EOF):
-		out = append(out, "the database file is empty")
+		return "the database file is empty"
 	case err != nil:
-		out = append(out, fmt.Sprintf("the header of the database file cannot be read: %v", err))
+		return fmt.Sprintf("the header of the database file cannot be read: %v", err)
 	case string(head[:16]) != "SQLite format 3\x00":
-		out = append(out, "the file does not begin like a database")
-	case !modeSound(head, path) || head[20] != 0 || head[59] != 1 || binary.BigEndian.Uint16(head[16:]) != pageSize:
-		out = append(out, "the header of the database file is damaged")
+		return "the file is not an SQLite database"
 	}
-	if w := readWAL(readTolerant(path + "-wal")); w.broken != "" {
-		out = append(out, w.broken)
+	// No reserved bytes per page, text in UTF-8, and the page size of every database created here.
+	expectedFormat := head[20] == 0 && head[59] == 1 && binary.BigEndian.Uint16(head[16:]) == pageSize
+	if !expectedFormat || !modeSound(head, path) {
+		return "the header of the database file is damaged"
 	}
-	return out
+	return ""
+}
+
+func checkWALFile(path string) string {
+	b, err := os.ReadFile(path + "-wal")
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Sprintf("the write-ahead log cannot be read: %v", err)
+	}
+	return checkWAL(b)
+}
+
+// readDamaged returns the rows that SQLite can still read from a damaged database and whose checksums
+// match. A file with a damaged header is not opened, because SQLite might delete its write-ahead log.
+func readDamaged(ctx context.Context, path string) (content, error) {
+	if checkHeader(path) != "" {
+		return content{}, nil
+	}
+	c, _, err := readSound(ctx, path)
+	if err != nil {
+		return content{}, unreachable(path, err)
+	}
+	return c, nil
 }
 
 // modeSound checks the journal mode in the header. A backup that was put in place
@@ -109,29 +136,4 @@ func probe(path string) []string {
 // the log.
 func modeSound(head []byte, path string) bool {
 	return head[18] == head[19] && (head[18] == 2 || head[18] == 1 && size(path+"-wal") == 0)
-}
-
-// readTolerant reads a file; what the disk does not give back reads as zeroes.
-func readTolerant(path string) []byte {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return nil
-	}
-	out := make([]byte, info.Size())
-	const chunk, sector = 64 * pageSize, 512
-	for at := 0; at < len(out); at += chunk {
-		part := out[at:min(len(out), at+chunk)]
-		if _, err := f.ReadAt(part, int64(at)); err == nil {
-			continue
-		}
-		for i := 0; i < len(part); i += sector {
-			_, _ = f.ReadAt(part[i:min(len(part), i+sector)], int64(at+i))
-		}
-	}
-	return out
 }

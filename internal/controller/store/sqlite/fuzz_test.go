@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,11 +14,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
+type id struct{ kind, key string }
+
 // written remembers every version that was ever written, and the last one.
 type written struct {
 	ever map[string]bool
 	last map[id]string
 	rev  uint64
+	// final is the state that the automatic backups and the change log would restore.
+	final store.Snapshot
 }
 
 func versionOf(r store.Record) string {
@@ -61,6 +66,9 @@ func populate(t *testing.T, path string) written {
 				t.Fatal(err)
 			}
 		}
+	}
+	if w.final, err = d.Load(t.Context()); err != nil {
+		t.Fatal(err)
 	}
 	return w
 }
@@ -127,12 +135,7 @@ func TestDamagedFileAlwaysOpens(t *testing.T) {
 	origin := filepath.Join(t.TempDir(), "holdfast.db")
 	w := populate(t, origin)
 	sound := readFiles(t, origin)
-	variants := 120
-	if testing.Short() {
-		variants = 100
-	}
-	rescued := 0
-	for seed := range uint64(variants) {
+	for seed := range uint64(120) {
 		rng := rand.New(rand.NewPCG(7, seed))
 		files := map[string][]byte{}
 		for suffix, b := range sound {
@@ -146,20 +149,24 @@ func TestDamagedFileAlwaysOpens(t *testing.T) {
 		}
 		path := filepath.Join(t.TempDir(), "holdfast.db")
 		writeFiles(t, path, files)
-		rescued += checkRescue(t, path, fmt.Sprintf("seed %d: %q", seed, how), w)
-	}
-	t.Logf("%d of %d records rescued in all", rescued, variants*len(w.last))
-	if all := variants * len(w.last); rescued < all*3/4 {
-		t.Errorf("only %d of %d records rescued in all", rescued, all)
+		what := fmt.Sprintf("seed %d: %q", seed, how)
+		if seed%2 == 0 {
+			checkRescue(t, path, what, w, nil)
+			continue
+		}
+		restore := func() (store.Snapshot, error) {
+			return store.Snapshot{Rev: w.final.Rev, Records: slices.Clone(w.final.Records)}, nil
+		}
+		checkRescue(t, path, what, w, restore)
 	}
 }
 
 // checkRescue opens a damaged database twice and answers how many records it has.
-func checkRescue(t *testing.T, path, what string, w written) int {
+func checkRescue(t *testing.T, path, what string, w written, restore Restore) int {
 	t.Helper()
 	var first store.Snapshot
 	for try := range 2 {
-		d, err := Open(t.Context(), path, quiet())
+		d, err := OpenWithRestore(t.Context(), path, quiet(), restore)
 		if err != nil {
 			t.Fatalf("%s: open: %v", what, err)
 		}
@@ -192,6 +199,10 @@ func checkRescue(t *testing.T, path, what string, w written) int {
 	if !complete && len(first.Bad) == 0 {
 		t.Errorf("%s: %d of %d records are right and nothing is reported", what, right, len(w.last))
 	}
+	// Rows with a bad checksum in an otherwise intact file are quarantined and reported by name instead.
+	if rebuilt := len(siblings(path, "damaged")) > 0; restore != nil && rebuilt && !complete {
+		t.Errorf("%s: only %d of %d records after the restore", what, right, len(w.last))
+	}
 	if first.Rev < w.rev {
 		t.Errorf("%s: revision went back to %d from %d", what, first.Rev, w.rev)
 	}
@@ -209,13 +220,7 @@ func checkWritable(t *testing.T, d *DB, rev uint64, what string) {
 	}
 }
 
-func FuzzReadPages(f *testing.F) {
-	f.Add([]byte{pageLeaf, 0, 0, 0, 1, 0, 100}, uint16(0))
-	f.Add([]byte{pageInterior, 0, 0, 255, 255}, uint16(9))
-	f.Fuzz(func(_ *testing.T, b []byte, at uint16) {
-		main := make([]byte, 3*pageSize)
-		copy(main[pageSize+int(at)%16:], b)
-		// No input may make it panic or run away.
-		carve(image{main: main, wal: readWAL(b).pages})
-	})
+func FuzzCheckWAL(f *testing.F) {
+	f.Add(make([]byte, walHeader+frameHeader+pageSize))
+	f.Fuzz(func(_ *testing.T, b []byte) { checkWAL(b) })
 }

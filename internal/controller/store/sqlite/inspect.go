@@ -63,7 +63,9 @@ func Inspect(ctx context.Context, path string) (Inspection, error) {
 		}
 	}
 	if len(in.Broken) > 0 {
-		c, _ = carve(image{main: readTolerant(path), wal: readWAL(readTolerant(path + "-wal")).pages})
+		if c, err = readDamaged(ctx, path); err != nil {
+			return Inspection{}, err
+		}
 	}
 	if err := checkVersion(path, c.schema, newest(migrations())); err != nil {
 		return Inspection{}, err

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -49,15 +49,6 @@ func unreachable(path string, err error) error {
 		return f.Fix("Mount the file system of %s writable.", filepath.Dir(path))
 	}
 	return f.Fix("Name a file in a directory that the controller may write to; its directory is made if missing.")
-}
-
-// syncDir makes renames in the directory of a file durable.
-func syncDir(path string) error {
-	d, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 func exists(path string) bool {

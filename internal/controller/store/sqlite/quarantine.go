@@ -47,7 +47,7 @@ func (c *conn) addQuarantine(ctx context.Context, qs []quarantined) error {
 }
 
 // errNotFound means that a bad row cannot be reached by its own key: the tree is
-// out of order, and only reading the file page by page helps.
+// out of order, and the file must be rebuilt.
 var errNotFound = fmt.Errorf("%w: a bad row cannot be found by its key", errBadMeta)
 
 // heal moves bad rows into quarantine and reports losses, in one transaction.

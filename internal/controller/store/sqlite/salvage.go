@@ -1,31 +1,43 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 )
 
 // stamp names files by time in UTC so that they sort by age.
 const stamp = "20060102T150405.000Z"
 
-// salvage builds a fresh database from all that can be read of a damaged one. The
-// damaged file is kept.
+// salvage replaces a damaged database by a new file and keeps the damaged file. The new file has the
+// records that SQLite can still read if they are provably complete, and otherwise the newest state that
+// the backups provide.
 func (d *DB) salvage(ctx context.Context, broken []string) error {
 	mark := watermark{d.lock.rev, d.lock.epoch}
-	c, whole := carve(image{main: readTolerant(d.path), wal: readWAL(readTolerant(d.path + "-wal")).pages})
+	c, err := readDamaged(ctx, d.path)
+	if err != nil {
+		return err
+	}
 	if err := checkVersion(d.path, c.schema, newest(d.opt.migrations)); err != nil {
 		return err
 	}
-	losses, missing := c.losses(mark), len(c.missing(mark)) > 0
-	if len(c.records) == 0 && (!c.stateOK || c.state.Rows > 0) {
-		losses, missing = append(losses, d.restore(ctx, &c)...), true
-	} else if len(losses) > 0 {
-		c.bad = append(c.bad, d.lost(ctx, &c, whole)...)
+	c.setRecords(c.records)
+	losses, missing := c.losses(mark), len(c.missing(mark))+len(c.bad) > 0
+	if checkWALFile(d.path) != "" {
+		losses, missing = append(losses, "the changes after the damage in the write-ahead log are missing"), true
+	}
+	if missing {
+		losses = append(losses, d.restore(ctx, &c))
 	}
 	c.settle(mark, len(losses) > 0)
 	aside := d.path + ".damaged-" + d.opt.now().UTC().Format(stamp)
@@ -64,73 +76,57 @@ func (d *DB) file(ctx context.Context, c *content, broken, losses []string, miss
 	c.quarantine, c.bad = append(c.quarantine, all...), nil
 }
 
-// restore falls back to the newest backup when nothing could be read.
-func (d *DB) restore(ctx context.Context, c *content) []string {
-	for _, b := range d.backups() {
-		old, broken, err := readSound(ctx, b)
-		if err != nil || len(broken) > 0 || !old.stateOK || len(old.records) == 0 {
+// restore replaces the records of c by those of the newest backup, unless c is consistent and at least
+// as new. It returns a description of the result.
+func (d *DB) restore(ctx context.Context, c *content) string {
+	backup, source := d.newestBackup(ctx)
+	consistent := c.stateOK && len(c.rowLosses())+len(c.bad) == 0
+	if backup.Rev == 0 || (consistent && c.state.Rev >= backup.Rev) {
+		return "there is no newer backup, so the database has only the records that could be read"
+	}
+	c.setRecords(backup.Records)
+	c.bad = nil
+	c.state.Rev = max(c.state.Rev, backup.Rev)
+	return fmt.Sprintf("the records were restored from %s, of revision %d; any later changes are missing", source, backup.Rev)
+}
+
+// newestBackup returns the newest state that the backups provide, and its source. Without a usable
+// backup, the revision is 0.
+func (d *DB) newestBackup(ctx context.Context) (newest store.Snapshot, source string) {
+	if d.opt.restore != nil {
+		state, err := d.opt.restore()
+		if err != nil {
+			d.log.WarnContext(ctx, "cannot restore the database from the automatic backups", "err", err)
+		} else {
+			newest, source = state, "the automatic backups and the change log"
+		}
+	}
+	for _, name := range d.backups() {
+		old, broken, err := readSound(ctx, name)
+		if err != nil || len(broken) > 0 || len(old.missing(watermark{})) > 0 {
 			continue
 		}
-		lease, ok := c.lease, c.leaseOK
-		if !ok {
-			lease = old.lease
+		if old.state.Rev > newest.Rev {
+			return store.Snapshot{Rev: old.state.Rev, Records: old.records}, "backup " + name
 		}
-		quarantine := append(c.quarantine, old.quarantine...)
-		rev := max(c.state.Rev, old.state.Rev)
-		*c = old
-		c.quarantine, c.lease, c.state.Rev = quarantine, lease, rev
-		return []string{fmt.Sprintf("nothing could be read, so the records are those of backup %s, of revision %d; "+
-			"all that was written after it is missing", b, old.recordsRev())}
+		break
 	}
-	return []string{"nothing could be read and there is no usable backup, so the database is empty"}
+	return newest, source
 }
 
-func (c *content) recordsRev() uint64 {
-	rev := uint64(0)
+// setRecords sets the records and their digest. It keeps only the newest version of each record, because
+// a damaged tree can return a row twice, or an old version from a free page.
+func (c *content) setRecords(records []store.Record) {
+	c.records = records
+	slices.SortFunc(c.records, func(a, b store.Record) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key), cmp.Compare(b.Rev, a.Rev))
+	})
+	c.records = slices.CompactFunc(c.records, func(a, b store.Record) bool { return a.Kind == b.Kind && a.Key == b.Key })
+	c.digest = 0
+	var s summer
 	for _, r := range c.records {
-		rev = max(rev, r.Rev)
+		c.digest += uint64(s.object(r.Kind, r.Key, r.Rev, r.Data))
 	}
-	return rev
-}
-
-// lost names, by the newest backup, records that may have been lost. They are not
-// put back, because they may as well have been deleted since; their old version
-// is in quarantine for the user to decide.
-func (d *DB) lost(ctx context.Context, c *content, whole [][2]id) []quarantined {
-	have := make(map[id]bool, len(c.records))
-	for _, r := range c.records {
-		have[id{r.Kind, r.Key}] = true
-	}
-	for _, q := range c.bad {
-		have[id{q.Kind, q.Key}] = true
-	}
-	for _, b := range d.backups() {
-		old, broken, err := readSound(ctx, b)
-		if err != nil || len(broken) > 0 || !old.stateOK {
-			continue
-		}
-		var out []quarantined
-		for _, r := range old.records {
-			at := id{r.Kind, r.Key}
-			if have[at] || deleted(at, whole) {
-				continue
-			}
-			out = append(out, quarantined{Kind: r.Kind, Key: r.Key, Data: r.Data, Why: fmt.Sprintf(
-				"it was in backup %s (revision %d) and is missing now: lost, or deleted since", b, old.state.Rev)})
-		}
-		return out
-	}
-	return nil
-}
-
-// deleted tells that a key would be on an undamaged page if it were still there.
-func deleted(at id, whole [][2]id) bool {
-	for _, w := range whole {
-		if w[0].compare(at) <= 0 && at.compare(w[1]) <= 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // swapSteps put <db>.new in the place of the damaged database. After a crash
@@ -140,9 +136,9 @@ func swapSteps(path, aside string) []func() error {
 	return []func() error{
 		func() error { return keepFile(path, aside) },
 		func() error { return keepFile(path+"-wal", aside+"-wal") },
-		func() error { return syncDir(path) },
+		func() error { return atomicfile.SyncDir(filepath.Dir(path)) },
 		func() error { return os.Rename(path+newSuffix, path+salvagedSuffix) },
-		func() error { return syncDir(path) },
+		func() error { return atomicfile.SyncDir(filepath.Dir(path)) },
 		func() error { return finishSwap(path) },
 	}
 }
@@ -158,7 +154,7 @@ func finishSwap(path string) error {
 			return err
 		}
 	}
-	return errors.Join(syncDir(path), os.Rename(path+salvagedSuffix, path), syncDir(path))
+	return errors.Join(atomicfile.SyncDir(filepath.Dir(path)), os.Rename(path+salvagedSuffix, path), atomicfile.SyncDir(filepath.Dir(path)))
 }
 
 // keepFile gives a file a second name, or copies it where that cannot be done.

@@ -47,6 +47,7 @@ var _ store.Store = (*DB)(nil)
 type options struct {
 	now        func() time.Time
 	migrations []migration
+	restore    Restore
 	// pragma is run on the connection, for tests.
 	pragma string
 }
@@ -56,6 +57,15 @@ type options struct {
 // space, or written by a newer version.
 func Open(ctx context.Context, path string, logger *slog.Logger) (*DB, error) {
 	return open(ctx, path, logger, options{now: time.Now, migrations: migrations()})
+}
+
+// Restore returns the newest state that can be built from backups outside the database file.
+type Restore func() (store.Snapshot, error)
+
+// OpenWithRestore is like Open, but also considers the result of restore if the file is so damaged that
+// records are missing.
+func OpenWithRestore(ctx context.Context, path string, logger *slog.Logger, restore Restore) (*DB, error) {
+	return open(ctx, path, logger, options{now: time.Now, migrations: migrations(), restore: restore})
 }
 
 func open(ctx context.Context, path string, logger *slog.Logger, opt options) (*DB, error) {

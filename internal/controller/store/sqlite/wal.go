@@ -8,54 +8,32 @@ const (
 	frameHeader = 24
 )
 
-// walPages are the pages that a write-ahead log holds, newest version of each.
-type walPages struct {
-	pages map[uint32][]byte
-	// broken says why committed changes may be missing, "" if the log is sound. A
-	// log that merely ends in the middle of a transaction is sound: that is what
-	// a crash leaves.
-	broken string
-}
-
-// readWAL follows the log as SQLite does. Where SQLite would silently drop the rest
-// of a damaged log, it goes on with all frames that belong to the same run of the
-// log: each row has a checksum of its own, so nothing false gets in.
-func readWAL(b []byte) walPages {
-	out := walPages{pages: map[uint32][]byte{}}
-	const frame = frameHeader + pageSize
-	count := (len(b) - walHeader) / frame
-	if len(b) < walHeader || count == 0 {
-		return out
+// checkWAL verifies the checksums of a write-ahead log and describes the damage, or returns "" if there
+// is none. SQLite itself silently ignores all transactions after a damaged frame. A log that merely ends
+// in the middle of a transaction is intact: that is what a crash leaves behind.
+func checkWAL(b []byte) string {
+	const frameSize = frameHeader + pageSize
+	if len(b) < walHeader+frameSize {
+		return ""
 	}
-	at := func(i int) []byte { return b[walHeader+i*frame : walHeader+(i+1)*frame] }
-	sum, ok := walSum(b)
+	sum, valid := walSum(b)
+	if !valid {
+		return "the header of the write-ahead log is damaged"
+	}
 	salt := string(b[16:24])
-	if !ok {
-		out.broken = "the header of the write-ahead log is damaged"
-		salt = string(at(0)[8:16])
-	}
-	good, last := ok, -1
-	for i := range count {
-		f := at(i)
-		ours := string(f[8:16]) == salt
-		if good {
-			sum = sum.add(f[:8]).add(f[frameHeader:])
-			good = ours && sum.is(f[16:24])
+	for rest := b[walHeader:]; len(rest) >= frameSize; rest = rest[frameSize:] {
+		frame := rest[:frameSize]
+		current := string(frame[8:16]) == salt // other frames are from before the last checkpoint
+		if valid {
+			sum = sum.add(frame[:8]).add(frame[frameHeader:])
+			valid = current && sum.is(frame[16:24])
 		}
-		if !ours || binary.BigEndian.Uint32(f[4:]) == 0 {
-			continue
-		}
-		last = i
-		if !good && out.broken == "" {
-			out.broken = "the write-ahead log is damaged in the middle"
+		isCommit := binary.BigEndian.Uint32(frame[4:]) != 0
+		if current && isCommit && !valid {
+			return "the write-ahead log is damaged in the middle"
 		}
 	}
-	for i := 0; i <= last; i++ {
-		if f := at(i); string(f[8:16]) == salt {
-			out.pages[binary.BigEndian.Uint32(f)] = f[frameHeader:]
-		}
-	}
-	return out
+	return ""
 }
 
 // walChecksum is the running checksum of the log.

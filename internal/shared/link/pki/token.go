@@ -70,9 +70,6 @@ func ReadToken(text string) (Token, error) {
 	return Token{Cluster: hex.EncodeToString(data[:16]), until: binary.BigEndian.Uint32(data[16:20]), secret: data[20:]}, nil
 }
 
-// Until is when the token ends, by the controller's clock.
-func (t Token) Until() time.Time { return time.Unix(int64(t.until)*60, 0) }
-
 // Candidate makes the certificate (DER) that a machine shows while it belongs to no
 // cluster. With a token it proves that the machine has it, without telling it.
 func Candidate(key *ecdsa.PrivateKey, t *Token, now time.Time) ([]byte, error) {

@@ -3,35 +3,12 @@ package name
 import (
 	"strconv"
 	"strings"
-
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 const (
-	maxExternal = 4096
 	// maxCounter ends the search for a free name.
 	maxCounter = 1 << 20
 )
-
-// CheckExternal checks the name by which another system knows a resource
-// definition: anything that can be printed.
-func CheckExternal(s string) *apierror.Fault {
-	why := ""
-	switch {
-	case s == "":
-		why = "it is empty"
-	case len(s) > maxExternal:
-		why = "it is longer than 4096 bytes"
-	case strings.ContainsFunc(s, func(c rune) bool { return c < ' ' || c == 0x7f }):
-		why = "it contains a control character"
-	}
-	if why == "" {
-		return nil
-	}
-	return refuse(v1.FailInvalidExternalName, "external name", "external_name", s, why,
-		"1 to 4096 bytes without control characters", "Volume 7 of web server")
-}
 
 // FromExternal makes a resource name out of an external one. Characters that a
 // resource name cannot have become '_', and a counter is appended when the name is

@@ -5,13 +5,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
-
-// Key is the form under which names are looked up and compared: names keep their
-// spelling, but two that differ in case only are the same name.
-func Key(s string) string { return strings.ToUpper(s) }
 
 // shape is the rule of one kind of name: its length in bytes and the characters
 // besides ASCII letters and digits.

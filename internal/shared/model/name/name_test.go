@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
@@ -37,7 +37,6 @@ func TestNames(t *testing.T) {
 		{"schedule", CheckSchedule, v1.FailInvalidScheduleName, []string{"nightly"}, map[string]string{"x": "shorter"}},
 		{"external file", CheckExternalFile, v1.FailInvalidExternalFileName, []string{"/etc/a.conf", "/a b"},
 			map[string]string{"": "empty", "etc/a": "start with '/'", "/" + long(1024): "1024", "/a/../b": "'..'", "/a/": "directory", "/a\x00": "printed", "/a\x1b[31m": "printed", "/a//b": "two names"}},
-		{"external name", CheckExternal, v1.FailInvalidExternalName, []string{"vm 100 disk é", "a"}, map[string]string{"": "empty", "a\n": "control"}},
 		{"address", CheckAddress, v1.FailInvalidNetAddr, []string{"192.0.2.1", "2001:db8::1", "127.0.0.1"},
 			map[string]string{"": "empty", "host": "neither", "192.0.2.256": "neither", "0.0.0.0": "every", "::": "every", "fe80::1%eth0": "zone", "224.0.0.1": "multicast"}},
 	} {
@@ -56,12 +55,6 @@ func TestNames(t *testing.T) {
 				t.Errorf("%s %q: %x %q %q", tt.what, s, f.Code, f.Cause, f.Correction)
 			}
 		}
-	}
-}
-
-func TestKeyIgnoresCase(t *testing.T) {
-	if Key("Node-a") != Key("NODE-A") {
-		t.Error("names that differ in case differ")
 	}
 }
 
@@ -102,7 +95,7 @@ func FuzzNames(f *testing.F) {
 	f.Add("a-b")
 	f.Add("node.example.com")
 	f.Fuzz(func(t *testing.T, s string) {
-		for _, check := range []func(string) *apierror.Fault{CheckResource, CheckNode, CheckSharedSpace, CheckExternalFile, CheckExternal, CheckAddress} {
+		for _, check := range []func(string) *apierror.Fault{CheckResource, CheckNode, CheckSharedSpace, CheckExternalFile, CheckAddress} {
 			if refused := check(s); refused != nil && (refused.Cause == "" || refused.Correction == "" || len(refused.Message) > 600) {
 				t.Fatalf("%q is refused without help: %+v", s, refused)
 			}

@@ -6,9 +6,6 @@ import (
 	"math/bits"
 	"strconv"
 	"strings"
-
-	"github.com/holdfast-storage/holdfast/api/v1"
-	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
 // Limits of volume sizes.
@@ -95,21 +92,4 @@ func FormatKiB(kib int64) string {
 		return fmt.Sprintf("%d %s", kib/per, units[unit])
 	}
 	return fmt.Sprintf("%.2f %s", float64(kib)/float64(per), units[unit])
-}
-
-// CheckVolumeSizeKiB checks the usable size of a volume.
-func CheckVolumeSizeKiB(kib int64, drbd bool) *apierror.Fault {
-	switch {
-	case kib < MinVolumeKiB:
-		return apierror.New(v1.FailInvalidVolumeSize, "%d KiB is not a valid volume size.", kib).
-			Because("field 'size_kib': it is not positive").Fix("Use at least 1 KiB, or 4 KiB with DRBD.")
-	case drbd && kib < MinDRBDVolumeKiB:
-		return apierror.New(v1.FailInvalidVolumeSize, "%d KiB is too small for a volume with DRBD.", kib).
-			Because("field 'size_kib': DRBD needs at least 4 KiB").Fix("Use at least 4 KiB.")
-	case drbd && kib > MaxDRBDVolumeKiB:
-		return apierror.New(v1.FailInvalidVolumeSize, "%s is too large for a volume with DRBD.", FormatKiB(kib)).
-			Because("field 'size_kib': DRBD handles at most 1 PiB (%d KiB)", int64(MaxDRBDVolumeKiB)).
-			Fix("Use a smaller size, or several volumes.")
-	}
-	return nil
 }

@@ -54,19 +54,6 @@ func TestParseSizeRoundsUp(t *testing.T) {
 	})
 }
 
-func TestVolumeSizes(t *testing.T) {
-	for _, tt := range []struct {
-		kib      int64
-		drbd, ok bool
-	}{
-		{0, false, false}, {-1, true, false}, {1, false, true}, {3, true, false}, {4, true, true}, {1 << 40, true, true}, {1<<40 + 1, true, false}, {1<<40 + 1, false, true},
-	} {
-		if f := CheckVolumeSizeKiB(tt.kib, tt.drbd); (f == nil) != tt.ok {
-			t.Errorf("%d, %v: %v", tt.kib, tt.drbd, f)
-		}
-	}
-}
-
 func FuzzParseSize(f *testing.F) {
 	f.Add("10G")
 	f.Add("1 PiB")
