@@ -2,6 +2,8 @@ module github.com/holdfast-storage/holdfast
 
 go 1.26.0
 
+toolchain go1.26.12
+
 require (
 	beryju.io/ldap v0.2.2
 	github.com/adhocore/gronx v1.20.4

@@ -2,6 +2,8 @@ module github.com/holdfast-storage/holdfast/k8s
 
 go 1.26.0
 
+toolchain go1.26.12
+
 replace github.com/holdfast-storage/holdfast => ../
 
 require (

@@ -2,6 +2,8 @@ module github.com/holdfast-storage/holdfast/k8s/image
 
 go 1.26.0
 
+toolchain go1.26.12
+
 require github.com/google/go-containerregistry v0.22.1
 
 require (

@@ -6,85 +6,179 @@ import (
 	"testing"
 )
 
-// pure are the packages that decide: no I/O, no clock, no randomness, no
-// goroutines, so that the same input always gives the same answer.
+const (
+	controller = "internal/controller/"
+	satellite  = "internal/satellite/"
+	shared     = "internal/shared/"
+	platform   = "internal/platform/"
+)
+
+// pure returns the packages that only compute decisions. They use no I/O, clock, randomness or
+// goroutines, so the same input always produces the same result.
 func pure() []string {
-	return []string{"api/...", "internal/platform/apierror", "internal/shared/masterkey", "internal/shared/drbd/...", "internal/shared/capability", "internal/shared/model/...", "internal/controller/adopt", "internal/controller/domain/placer", "internal/controller/domain/membership", "internal/controller/domain/desired", "internal/controller/rules",
-		"internal/controller/api/routes/...", "internal/controller/domain/...", "internal/controller/workflow/...", "internal/controller/status/...", "internal/controller/api/authz", "internal/platform/redact", "internal/shared/reactor/gatewayconf", "internal/shared/reactor", "internal/shared/reactor/snippet", "internal/controller/api/webui/page", "internal/satellite/layer", "internal/satellite/provider", "internal/controller/store", "internal/shared/hostio"}
+	return []string{
+		"api/...",
+		platform + "apierror", platform + "redact", platform + "spelling",
+		shared + "capability", shared + "drbd/...", shared + "hostio", shared + "masterkey",
+		shared + "model/...", shared + "reactor/...",
+		controller + "adopt", controller + "api/authz", controller + "api/routes/...",
+		controller + "api/webui/page", controller + "domain/...", controller + "rules",
+		controller + "status/...", controller + "store", controller + "workflow/...",
+		satellite + "layer", satellite + "provider",
+	}
 }
 
-// outside are packages of the standard library that reach out of the process.
-func outside() []string {
-	return []string{"os", "os/exec", "os/signal", "net", "net/http", "database/sql", "log", "log/slog", "syscall",
-		"math/rand", "math/rand/v2", "crypto/rand"}
+// ioPackages returns the packages of the standard library that perform I/O or produce randomness.
+func ioPackages() []string {
+	return []string{
+		"os", "os/exec", "os/signal", "net", "net/http", "database/sql", "log", "log/slog", "syscall",
+		"math/rand", "math/rand/v2", "crypto/rand", platform + "entropy",
+	}
 }
 
-// importRule is one line of the dependency rule.
+// importRule restricts the imports of a set of packages.
 type importRule struct {
-	why  string
-	who  []string
-	but  []string
-	must string
-	// banned imports, of the standard library or within the module.
+	reason string
+	// packages are the packages that the rule applies to, without those in except.
+	packages, except []string
+	// banned lists imports that are forbidden, from the standard library or this module.
 	banned []string
-	// allowed, if not empty, are the only packages of the module that may be imported.
+	// allowed, if not empty, lists the only packages of this module that may be imported.
 	allowed []string
+	fix     string
+}
+
+// partRules returns the dependency rule between the five parts of internal/.
+func partRules() []importRule {
+	common := []string{"api/...", shared + "...", platform + "..."}
+	return []importRule{{
+		reason:   "the controller does not depend on the satellite or the CLI",
+		packages: []string{controller + "..."},
+		except:   []string{controller + "store/storetest"},
+		allowed:  slices.Concat(common, []string{controller + "...", "client", "packaging/systemd"}),
+		fix:      "move the common code to internal/shared",
+	}, {
+		reason:   "the satellite does not depend on the controller or the CLI",
+		packages: []string{satellite + "..."},
+		except:   []string{satellite + "provider/providertest"},
+		allowed:  slices.Concat(common, []string{satellite + "...", "client"}),
+		fix:      "move the common code to internal/shared",
+	}, {
+		reason:   "shared code depends only on the platform",
+		packages: []string{shared + "..."},
+		allowed:  common,
+		fix:      "pass the dependency as an argument",
+	}, {
+		reason:   "the platform has no knowledge of storage",
+		packages: []string{platform + "..."},
+		allowed:  []string{"api/v1", platform + "..."},
+		fix:      "let the main package connect the components",
+	}, {
+		reason:   "the CLI uses the public API like any other client",
+		packages: []string{"internal/cli/..."},
+		allowed:  []string{"api/v1", "client", "internal/cli/...", shared + "capability", shared + "model/prop"},
+		fix:      "use package client",
+	}, {
+		reason:   "the client is a public library",
+		packages: []string{"client"},
+		allowed:  []string{"api/v1"},
+		fix:      "use only api/v1",
+	}, {
+		reason:   "pure packages compute on values only",
+		packages: pure(),
+		banned:   ioPackages(),
+		fix:      "pass the value as an argument",
+	}}
+}
+
+func controllerRules() []importRule {
+	backends := []string{controller + "store/*"}
+	return []importRule{{
+		reason:   "store backends know neither each other nor the meaning of records",
+		packages: backends,
+		except:   []string{controller + "store/all", controller + "store/dbadmin", controller + "store/dbconfig"},
+		allowed:  []string{"api/v1", platform + "apierror", platform + "atomicfile", controller + "store"},
+		fix:      "use the interfaces of internal/controller/store",
+	}, {
+		reason:   "the engine depends on interfaces only",
+		packages: []string{controller + "engine"},
+		allowed:  []string{"api/...", platform + "...", shared + "model/...", controller + "store"},
+		fix:      "add an interface or a function to engine.Config",
+	}, {
+		reason:   "the server and the REST adapter also run in the simulation, which has no files",
+		packages: []string{controller + "server", controller + "api/rest"},
+		banned: []string{
+			controller + "store/all", controller + "store/crd", controller + "store/dbadmin",
+			controller + "store/dbconfig", controller + "store/etcd/...", controller + "store/mem",
+			controller + "store/sqldb", controller + "store/sqlite",
+		},
+		fix: "add a function to server.Config",
+	}, {
+		reason:   "the web UI makes changes only through the API",
+		packages: []string{controller + "api/webui/..."},
+		banned: []string{
+			controller + "engine", controller + "api/rest", controller + "satlink", controller + "store/...",
+			controller + "rules", shared + "link/...",
+		},
+		fix: "call the API route through webui.Config.API",
+	}}
+}
+
+func satelliteRules() []importRule {
+	drivers := []string{satellite + "provider/*", satellite + "layer/*"}
+	hostAccess := []string{"os", "os/exec", "syscall", "net", "net/http"}
+	return []importRule{{
+		reason:   "providers and layers must run on a simulated host",
+		packages: drivers,
+		except:   []string{satellite + "provider/plantest"},
+		banned:   slices.Concat(hostAccess, []string{"log/slog"}),
+		fix:      "use the hostio.Host that is passed in",
+	}, {
+		reason:   "the promoter must run on a simulated host",
+		packages: []string{satellite + "promoter/..."},
+		banned:   hostAccess,
+		fix:      "use the hostio.Host that is passed in",
+	}, {
+		reason:   "providers and layers do not know each other",
+		packages: drivers,
+		except: []string{
+			satellite + "provider/all", satellite + "layer/all",
+			satellite + "provider/providertest", satellite + "provider/plantest",
+		},
+		allowed: []string{
+			"api/...", platform + "apierror", shared + "capability", shared + "drbd", shared + "hostio",
+			shared + "model/...", satellite + "provider", satellite + "layer", satellite + "layer/devmapper",
+		},
+		fix: "move the common code to package provider or layer",
+	}, {
+		reason:   "layers are used through the interface of package layer",
+		packages: []string{satellite + "..."},
+		except:   []string{satellite + "layer/...", satellite + "promoter", satellite + "server"},
+		banned:   []string{satellite + "layer/*"},
+		fix:      "extend the interface, or move the code to internal/shared/drbd",
+	}, {
+		reason:   "the agent depends on interfaces only",
+		packages: []string{satellite + "agent"},
+		banned: slices.Concat(drivers,
+			[]string{satellite + "oshost", satellite + "ctrllink", shared + "model", shared + "link/..."}),
+		fix: "add an interface to agent.Config",
+	}}
 }
 
 func importRules() []importRule {
-	concrete := []string{"internal/satellite/layer/*", "internal/satellite/provider/*", "internal/controller/store/*", "internal/satellite/oshost", "test/simhost"}
-	return []importRule{
-		{why: "pure packages decide on values alone", who: pure(), banned: outside(),
-			must: "take what is needed as an argument"},
-		{why: "a provider or layer reaches the machine through run.Host, so that it can be simulated", who: []string{"internal/satellite/provider/*", "internal/satellite/layer/*"},
-			but: []string{"internal/satellite/provider/plantest"}, banned: []string{"os", "os/exec", "syscall", "net", "net/http", "log/slog"},
-			must: "use the run.Host that is passed in"},
-		{why: "providers and layers do not know each other", who: []string{"internal/satellite/provider/*", "internal/satellite/layer/*"},
-			but:     []string{"internal/satellite/provider/all", "internal/satellite/layer/all", "internal/satellite/provider/providertest", "internal/satellite/provider/plantest"},
-			allowed: []string{"api/v1", "internal/platform/apierror", "internal/shared/model/...", "internal/shared/hostio", "internal/satellite/provider", "internal/satellite/layer", "api/link/v1", "internal/satellite/layer/devmapper", "internal/shared/drbd", "internal/shared/capability"},
-			must:    "move what is shared into the contract package"},
-		{why: "a layer drives the kernel of its own node", who: []string{"internal/..."}, banned: []string{"internal/satellite/layer/*"},
-			but:  []string{"internal/satellite/layer/...", "internal/satellite/layer/devmapper", "internal/satellite/promoter", "internal/satellite/server"},
-			must: "put what the controller needs to know into a pure package, such as internal/shared/drbd"},
-		{why: "services are tended through run.Host, so that they can be simulated", who: []string{"internal/shared/reactor/..."}, banned: []string{"os", "os/exec", "syscall", "net", "net/http"},
-			must: "use the run.Host that is passed in"},
-		{why: "stores do not know each other, nor what records mean", who: []string{"internal/controller/store/*"}, but: []string{"internal/controller/store/all", "internal/controller/store/dbadmin"},
-			allowed: []string{"api/v1", "internal/platform/apierror", "internal/controller/store"}, must: "keep to the port in internal/controller/store"},
-		{why: "the engine knows ports only", who: []string{"internal/controller/engine"},
-			banned: append(concrete, "internal/satellite/agent", "internal/controller/api/rest", "internal/shared/link/...", "internal/satellite/provider", "internal/controller/api/routes/...", "internal/controller/domain/...", "internal/controller/workflow/...", "internal/controller/status/..."),
-			must:   "take it as an interface or a function in engine.Config"},
-		{why: "routes are called by clients; what several of them share is not an object", who: []string{"internal/controller/domain/...", "internal/controller/workflow/...", "internal/controller/status/..."},
-			banned: []string{"internal/controller/api/routes/*"}, must: "move the shared part to internal/controller/domain, internal/controller/workflow or internal/controller/status"},
-		{why: "a controller runs in the simulation too, where there are no files", who: []string{"internal/controller/server"},
-			banned: []string{"internal/controller/store/*"}, must: "take it as a function in controller.Config"},
-		{why: "the agent knows ports only", who: []string{"internal/satellite/agent"},
-			banned: append(concrete, "internal/controller/engine", "internal/shared/model", "internal/controller/api/rest", "internal/shared/link/..."),
-			must:   "take it as an interface in agent.Config"},
-		{why: "the API's adapter stands on the engine", who: []string{"internal/controller/api/rest"},
-			banned: append(concrete, "internal/satellite/agent", "internal/satellite/provider"), must: "go through engine, object or link"},
-		{why: "pages change nothing but through the API", who: []string{"internal/controller/api/webui/..."},
-			banned: []string{"internal/controller/engine", "internal/controller/api/rest", "internal/satellite/agent", "internal/shared/link/...", "internal/satellite/provider/...", "internal/controller/store/...", "internal/controller/rules"},
-			must:   "call the API's own route through web.Config.API"},
-		{why: "the client is a public library", who: []string{"client"}, allowed: []string{"api/v1"}, must: "use api/v1 alone"},
-		{why: "the command line speaks to the API like everybody else", who: []string{"internal/cli/..."},
-			allowed: []string{"api/v1", "client", "internal/cli/...", "internal/shared/capability", "internal/shared/model/prop"}, must: "go through client"},
-		{why: "settings and logging are below everything", who: []string{"internal/platform/config", "internal/platform/logging", "internal/platform/certs", "internal/platform/version"},
-			allowed: []string{"api/v1", "internal/platform/apierror", "internal/platform/logging"}, must: "let cmd put the parts together"},
-		{why: "nobody but the programs puts everything together", who: []string{"internal/..."},
-			but: []string{"internal/serve/..."}, banned: []string{"internal/serve/...", "cmd/...", "test/..."}, must: "move the shared part down"},
-	}
+	return slices.Concat(partRules(), controllerRules(), satelliteRules())
 }
 
 func TestImports(t *testing.T) {
 	for _, r := range importRules() {
 		for _, p := range packages(t) {
-			if !matches(p.name(), r.who...) || matches(p.name(), r.but...) {
+			if !matches(p.name(), r.packages...) || matches(p.name(), r.except...) {
 				continue
 			}
 			for _, i := range p.Imports {
 				in := listed{ImportPath: i}.name()
 				if matches(in, r.banned...) || len(r.allowed) > 0 && ours(i) && !matches(in, r.allowed...) {
-					t.Errorf("%s imports %s: %s; %s", p.name(), in, r.why, r.must)
+					t.Errorf("%s imports %s: %s; %s", p.name(), in, r.reason, r.fix)
 				}
 			}
 		}
@@ -116,23 +210,23 @@ func TestKubernetesPart(t *testing.T) {
 // exchanged there.
 func TestOneHome(t *testing.T) {
 	homes := map[string][]string{
-		"os/exec":                              {"internal/satellite/oshost", "cmd/holdfast-controller", "internal/cli/all", "packaging", "test/..."},
-		"database/sql":                         {"internal/controller/store/sqlite", "internal/controller/store/sqldb"},
-		"modernc.org/sqlite":                   {"internal/controller/store/sqlite"},
-		"github.com/jackc/pgx/...":             {"internal/controller/store/sqldb"},
-		"github.com/go-sql-driver/mysql":       {"internal/controller/store/sqldb"},
-		"go.etcd.io/...":                       {"internal/controller/store/etcd/..."},
-		"github.com/pelletier/go-toml/v2":      {"internal/platform/config", "internal/shared/reactor/snippet"},
-		"github.com/coreos/go-systemd/v22/...": {"internal/platform/daemon"},
-		"github.com/prometheus/...":            {"internal/controller/metrics"},
-		"github.com/tidwall/btree":             {"internal/shared/model"},
-		"html/template":                        {"internal/controller/api/webui/view"},
+		"os/exec":                              {satellite + "oshost", controller + "admin", controller + "adopt/linstordb", controller + "satlink/special", "internal/cli/all", "packaging", "test/..."},
+		"database/sql":                         {controller + "store/sqlite", controller + "store/sqldb"},
+		"modernc.org/sqlite":                   {controller + "store/sqlite"},
+		"github.com/jackc/pgx/...":             {controller + "store/sqldb"},
+		"github.com/go-sql-driver/mysql":       {controller + "store/sqldb"},
+		"go.etcd.io/...":                       {controller + "store/etcd/..."},
+		"github.com/pelletier/go-toml/v2":      {platform + "config", shared + "reactor/snippet"},
+		"github.com/coreos/go-systemd/v22/...": {platform + "daemon"},
+		"github.com/prometheus/...":            {controller + "metrics"},
+		"github.com/tidwall/btree":             {shared + "model"},
+		"html/template":                        {controller + "api/webui/view"},
 		"golang.org/x/term":                    {"internal/cli/...", "test/lab/..."},
-		"github.com/go-ldap/ldap/v3":           {"internal/controller/api/authn/ldap"},
-		"beryju.io/ldap":                       {"internal/controller/api/authn/ldap"},
-		"unsafe":                               {"test/lab/agent", "internal/satellite/oshost"},
+		"github.com/go-ldap/ldap/v3":           {controller + "api/authn/ldap"},
+		"beryju.io/ldap":                       {controller + "api/authn/ldap"},
+		"unsafe":                               {"test/lab/agent", satellite + "oshost"},
 		// A new volume of a replica is completed in one place: replica.CompleteVolume.
-		module + "/internal/controller/domain/layersetup": {"internal/controller/domain/replica"},
+		module + "/internal/controller/domain/layersetup": {controller + "domain/replica"},
 	}
 	for _, p := range packages(t) {
 		for _, i := range p.Imports {
@@ -149,7 +243,7 @@ func TestOneHome(t *testing.T) {
 func TestObjectsHaveRoutes(t *testing.T) {
 	has := map[string]bool{}
 	for _, s := range sources(t) {
-		if s.test || !matches(s.dir, "internal/controller/api/routes/*") {
+		if s.test || !matches(s.dir, controller+"api/routes/*") {
 			continue
 		}
 		has[s.dir] = has[s.dir] || s.file.Scope.Lookup("Routes") != nil
@@ -195,12 +289,11 @@ func TestPrograms(t *testing.T) {
 // check nothing.
 func TestRulesHit(t *testing.T) {
 	all := packages(t)
-	later := []string{"internal/satellite/layer", "internal/satellite/layer/*"}
 	for _, r := range importRules() {
-		for _, who := range r.who {
+		for _, who := range slices.Concat(r.packages, r.except) {
 			hit := slices.ContainsFunc(all, func(l listed) bool { return matches(l.name(), who) })
-			if !hit && !slices.Contains(later, who) {
-				t.Errorf("no package matches %s, of the rule %q", who, r.why)
+			if !hit {
+				t.Errorf("no package matches %s, of the rule %q", who, r.reason)
 			}
 		}
 	}

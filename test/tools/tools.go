@@ -20,10 +20,11 @@ func Need(t testing.TB, programs ...string) {
 	}
 }
 
-// Have tells whether the test runs as root and all programs are installed.
+// Have reports whether the test runs as root and all tools are installed. It is always false with
+// -short, so that unit tests behave the same on every host.
 func Have(t testing.TB, programs ...string) bool {
 	t.Helper()
-	if os.Geteuid() != 0 {
+	if testing.Short() || os.Geteuid() != 0 {
 		return false
 	}
 	for _, name := range programs {
