@@ -13,7 +13,7 @@ import (
 func cloudVolumes(st daemon.Streams, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	m, err := ec2.ThisMachine()
+	m, err := ec2.LocalMachine()
 	if err == nil {
 		err = ec2.Command(ctx, m, args, st.In, st.Out)
 	}

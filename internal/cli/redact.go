@@ -10,7 +10,10 @@ import (
 const redactedWord = "…"
 
 // secretFields lists the request fields that contain secrets.
-var secretFields = []string{"passphrase", "new_passphrase", "old_passphrase", "volume_passphrases", "secret_key", "access_key"}
+var secretFields = []string{
+	"passphrase", "new_passphrase", "old_passphrase", "volume_passphrases",
+	"secret_key", "access_key", "token", "password", "secret", "drbd_secret",
+}
 
 // redact masks the secrets in a request body. A body without secrets is returned unchanged.
 func redact(path string, body []byte) string {

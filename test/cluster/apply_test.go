@@ -164,7 +164,7 @@ func TestExportThenApplyGivesAnEqualCluster(t *testing.T) {
 					t.Errorf("(-exported +applied):\n%s", diff)
 				}
 				_, out, _ := runApply(t, to, file, "apply", "-f", "-")
-				if out != "The cluster has all that the file says.\n" {
+				if out != "The cluster already matches the file.\n" {
 					t.Errorf("the second apply says:\n%s", out)
 				}
 			})

@@ -83,7 +83,7 @@ func show(c *cli.Call, d difference) {
 		}
 	}
 	if len(d.drift) > 0 {
-		c.Printf("Left unchanged:\n  %s\n", strings.Join(d.drift, "\n    "))
+		c.Printf("Left unchanged:\n    %s\n", strings.Join(d.drift, "\n    "))
 	}
 }
 

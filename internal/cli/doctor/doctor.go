@@ -68,7 +68,7 @@ func diagnose(ctx context.Context, c *cli.Call, names []string) error {
 		case healthy == len(list):
 			c.Printf("No problems found in %d resources.\n", healthy)
 		case healthy > 0:
-			c.Printf("No problems found in the other %d resources.\n", healthy)
+			c.Printf("Other resources without problems: %d.\n", healthy)
 		}
 		return nil
 	})

@@ -16,7 +16,7 @@ import (
 func describe() *cli.Command {
 	return &cli.Command{
 		Name: "describe", Aliases: []string{"dsc"}, Short: "Prints nodes with their storage pools, resources and volumes as a tree.",
-		Args: func(s *args.Spec) { s.Pos("name", "name of the node; all nodes when it is missing").Optional() },
+		Args: func(s *args.Spec) { s.Pos("name", "name of the node (default: all nodes)").Optional() },
 		Run:  runDescribe,
 	}
 }
@@ -62,7 +62,7 @@ func runDescribe(ctx context.Context, c *cli.Call) error {
 	return nil
 }
 
-// describeNode makes the tree: node, storage pools, resources, volumes.
+// describeNode builds the tree of a node with its storage pools, resources and volumes.
 func describeNode(n v1.Node, pools []v1.StoragePool, resources []v1.ResourceWithVolumes) *tree {
 	root := newTree(n.Name, "node", table.Red)
 	byPool := map[string]*tree{}
@@ -83,18 +83,18 @@ func describeNode(n v1.Node, pools []v1.StoragePool, resources []v1.ResourceWith
 	return root
 }
 
-// defaultDiskless is the pool that every node has for resources without a disk.
+// defaultDiskless is the pool that every node has for diskless replicas.
 const defaultDiskless = "DfltDisklessStorPool"
 
 func describeResource(r v1.ResourceWithVolumes, byPool map[string]*tree, diskless *tree) {
-	made := map[*tree]*tree{}
+	resourceTrees := map[*tree]*tree{}
 	for _, v := range r.Volumes {
 		pool := byPool[strings.ToLower(v.StoragePoolName)]
 		if pool == nil || cli.SameName(v.StoragePoolName, defaultDiskless) {
 			pool = diskless
 		}
-		if made[pool] == nil {
-			made[pool] = pool.add(newTree(r.Name, "resource", table.Blue))
+		if resourceTrees[pool] == nil {
+			resourceTrees[pool] = pool.add(newTree(r.Name, "resource", table.Blue))
 		}
 		text, size := "", int64(0)
 		if n := volume.Minor(v); n != "" {
@@ -103,6 +103,6 @@ func describeResource(r v1.ResourceWithVolumes, byPool map[string]*tree, diskles
 		if v.AllocatedSizeKiB != nil {
 			size = *v.AllocatedSizeKiB
 		}
-		made[pool].add(newTree(fmt.Sprintf("volume%d", v.VolumeNumber), text+", size: "+cli.FormatSize(size), table.Green))
+		resourceTrees[pool].add(newTree(fmt.Sprintf("volume%d", v.VolumeNumber), text+", size: "+cli.FormatSize(size), table.Green))
 	}
 }

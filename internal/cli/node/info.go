@@ -18,7 +18,7 @@ func info() *cli.Command {
 	return &cli.Command{
 		Name: "info", Short: "Prints which providers and layers the nodes support.",
 		Args: func(s *args.Spec) {
-			s.Flag("-f,--full", "tell why something is not supported")
+			s.Flag("-f,--full", "show why a provider or layer is not supported")
 			s.Opt("-n,--nodes", "only these nodes").OneOrMore()
 			cli.Pastable(s)
 		},
@@ -30,36 +30,36 @@ func info() *cli.Command {
 	}
 }
 
-// support is one column: any of the kinds makes it a plus.
-type support struct {
+// supportColumn is a column that shows a plus if the node supports any of its kinds.
+type supportColumn struct {
 	title string
 	kinds []string
 }
 
-func providerColumns() []support {
-	var out []support
+func providerColumns() []supportColumn {
+	var out []supportColumn
 	for _, k := range capability.Pools(0) {
-		out = under(out, k.Column, string(k.Kind))
+		out = addKind(out, k.Column, string(k.Kind))
 	}
 	return out
 }
 
-func layerColumns() []support {
-	var out []support
+func layerColumns() []supportColumn {
+	var out []supportColumn
 	for _, l := range capability.Layers() {
-		out = under(out, l.Column, string(l.Type))
+		out = addKind(out, l.Column, string(l.Type))
 	}
 	return out
 }
 
-// under adds a kind to the column with a title, or begins that column.
-func under(columns []support, title, kind string) []support {
-	i := slices.IndexFunc(columns, func(s support) bool { return s.title == title })
+// addKind adds a kind to the column with the given title, and creates that column if necessary.
+func addKind(columns []supportColumn, title, kind string) []supportColumn {
+	i := slices.IndexFunc(columns, func(s supportColumn) bool { return s.title == title })
 	switch {
 	case title == "":
 		return columns
 	case i < 0:
-		return append(columns, support{title, []string{kind}})
+		return append(columns, supportColumn{title, []string{kind}})
 	}
 	columns[i].kinds = append(columns[i].kinds, kind)
 	return columns
@@ -72,24 +72,24 @@ func showInfo(c *cli.Call, nodes []v1.Node) error {
 			shown = append(shown, n)
 		}
 	}
-	err := infoTable(c, shown, providerColumns(), func(n v1.Node) []string { return texts(n.StorageProviders) })
+	err := infoTable(c, shown, providerColumns(), func(n v1.Node) []string { return toStrings(n.StorageProviders) })
 	if err != nil {
 		return err
 	}
 	c.Printf("\n")
-	if err := infoTable(c, shown, layerColumns(), func(n v1.Node) []string { return texts(n.ResourceLayers) }); err != nil {
+	if err := infoTable(c, shown, layerColumns(), func(n v1.Node) []string { return toStrings(n.ResourceLayers) }); err != nil {
 		return err
 	}
 	if c.Args.Bool("full") {
-		reasons(c, "Unsupported storage providers", shown, func(n v1.Node) map[string][]string { return n.UnsupportedProviders })
-		reasons(c, "Unsupported resource layers", shown, func(n v1.Node) map[string][]string { return n.UnsupportedLayers })
+		showUnsupported(c, "Unsupported storage providers", shown, func(n v1.Node) map[string][]string { return n.UnsupportedProviders })
+		showUnsupported(c, "Unsupported resource layers", shown, func(n v1.Node) map[string][]string { return n.UnsupportedLayers })
 	}
-	return machines(c, shown)
+	return showIdentities(c, shown)
 }
 
-// machines shows by which keys nodes are known, and to which cluster they belong: the same as
-// 'holdfast-satellite status' on the node.
-func machines(c *cli.Call, nodes []v1.Node) error {
+// showIdentities prints the identity and the cluster of each node, as 'holdfast-satellite status' does on the
+// node.
+func showIdentities(c *cli.Call, nodes []v1.Node) error {
 	if !slices.ContainsFunc(nodes, func(n v1.Node) bool { return n.Identity != "" }) {
 		return nil
 	}
@@ -101,7 +101,7 @@ func machines(c *cli.Call, nodes []v1.Node) error {
 	return t.Render(c.Env.Out)
 }
 
-func texts[T ~string](list []T) []string {
+func toStrings[T ~string](list []T) []string {
 	out := make([]string, len(list))
 	for i, v := range list {
 		out[i] = string(v)
@@ -109,18 +109,18 @@ func texts[T ~string](list []T) []string {
 	return out
 }
 
-func infoTable(c *cli.Call, nodes []v1.Node, columns []support, of func(v1.Node) []string) error {
+func infoTable(c *cli.Call, nodes []v1.Node, columns []supportColumn, supportedBy func(v1.Node) []string) error {
 	t := c.Table().Columns("Node")
 	for _, col := range columns {
 		t.Columns(col.title)
 	}
 	for _, n := range nodes {
-		have := of(n)
+		supported := supportedBy(n)
 		cells := []table.Cell{table.Text(n.Name)}
 		for _, col := range columns {
 			cell := table.Colored("-", table.Red)
 			for _, k := range col.kinds {
-				if cli.HasFlag(have, k) {
+				if cli.HasFlag(supported, k) {
 					cell = table.Colored("+", table.Lime)
 				}
 			}
@@ -131,8 +131,8 @@ func infoTable(c *cli.Call, nodes []v1.Node, columns []support, of func(v1.Node)
 	return t.Render(c.Env.Out)
 }
 
-// reasons tells per node why providers or layers are missing.
-func reasons(c *cli.Call, title string, nodes []v1.Node, missing func(v1.Node) map[string][]string) {
+// showUnsupported prints, for each node, why providers or layers are not supported.
+func showUnsupported(c *cli.Call, title string, nodes []v1.Node, missing func(v1.Node) map[string][]string) {
 	c.Printf("\n%s:\n", title)
 	for _, n := range nodes {
 		if !strings.EqualFold(n.ConnectionStatus, "ONLINE") {
@@ -145,8 +145,8 @@ func reasons(c *cli.Call, title string, nodes []v1.Node, missing func(v1.Node) m
 		}
 		c.Printf(" %s:\n", n.Name)
 		for _, kind := range slices.Sorted(maps.Keys(list)) {
-			for _, why := range list[kind] {
-				c.Printf("  %s: %s\n", kind, why)
+			for _, reason := range list[kind] {
+				c.Printf("  %s: %s\n", kind, reason)
 			}
 		}
 	}

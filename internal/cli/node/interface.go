@@ -20,13 +20,13 @@ func interfaces() *cli.Command {
 func connectionArgs(s *args.Spec) {
 	s.Opt("-p,--port", "port of the satellite").Range(1, 65535)
 	s.Opt("--communication-type", "whether the connection is encrypted (default: plain)").Choose("plain", "ssl").IgnoreCase()
-	s.Flag("--active", "connect to the satellite by this interface")
+	s.Flag("--active", "use this interface for the satellite connection")
 	s.Pos("node_name", "name of the node")
 }
 
-// connection reads the options of connectionArgs. The encryption type is sent only
-// with a port or when it was given: an interface without it is for data alone.
-func connection(c *cli.Call, name, address string) v1.NetInterface {
+// interfaceFromArgs builds an interface from the options of connectionArgs. It sets the encryption type only
+// if a port or a type was given, because an interface without a type carries only replication traffic.
+func interfaceFromArgs(c *cli.Call, name, address string) v1.NetInterface {
 	i := v1.NetInterface{Name: name, Address: address}
 	if c.Args.Given("port") {
 		port := v1.FlexInt(c.Args.Int("port"))
@@ -57,7 +57,7 @@ func createInterface() *cli.Command {
 				return err
 			}
 			return c.Change(api.Nodes.CreateInterface(ctx, c.Args.Str("node_name"),
-				connection(c, c.Args.Str("interface_name"), c.Args.Str("ip")), c.Opts()...))
+				interfaceFromArgs(c, c.Args.Str("interface_name"), c.Args.Str("ip")), c.Opts()...))
 		},
 	}
 }
@@ -76,7 +76,7 @@ func modifyInterface() *cli.Command {
 				return err
 			}
 			name := c.Args.Str("interface_name")
-			return c.Change(api.Nodes.ModifyInterface(ctx, c.Args.Str("node_name"), name, connection(c, name, c.Args.Str("ip")), c.Opts()...))
+			return c.Change(api.Nodes.ModifyInterface(ctx, c.Args.Str("node_name"), name, interfaceFromArgs(c, name, c.Args.Str("ip")), c.Opts()...))
 		},
 	}
 }
@@ -122,14 +122,14 @@ func showInterfaces(c *cli.Call, nodes []v1.Node) error {
 	}
 	t := c.Table().Columns(node.Name, "NetInterface", "IP", "Port", "EncryptionType")
 	for _, i := range node.NetInterfaces {
-		mark, port := "+", ""
+		marker, port := "+", ""
 		if i.IsActive != nil && *i.IsActive {
-			mark = "+ StltCon"
+			marker = "+ StltCon"
 		}
 		if i.SatellitePort != nil {
 			port = cli.IntList([]v1.FlexInt{*i.SatellitePort}, "")
 		}
-		t.Row(table.Colored(mark, table.Lime), table.Text(i.Name), table.Text(i.Address), table.Text(port), table.Text(i.SatelliteEncryptionType))
+		t.Row(table.Colored(marker, table.Lime), table.Text(i.Name), table.Text(i.Address), table.Text(port), table.Text(i.SatelliteEncryptionType))
 	}
 	return t.Render(c.Env.Out)
 }

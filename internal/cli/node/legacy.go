@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli"
 )
 
-// legacyNode is a node in the v0 shape.
+// legacyNode is a node in the v0 output format.
 type legacyNode struct {
 	Name             string              `json:"name"`
 	Type             string              `json:"type"`
@@ -26,12 +26,12 @@ type legacyNode struct {
 type legacyInterface struct {
 	Name    string `json:"name"`
 	Address string `json:"address"`
-	// StltPort and EncryptionType are null where the interface is for data alone.
+	// StltPort and EncryptionType are null if the interface carries only replication traffic.
 	StltPort       *v1.FlexInt `json:"stlt_port"`
 	EncryptionType *string     `json:"stlt_encryption_type"`
 }
 
-// legacyStatus numbers the connection states as the protocol before REST did.
+// legacyStatus returns the number that LINSTOR's pre-REST protocol used for a connection status.
 func legacyStatus(status string) int {
 	for i, s := range []string{"OFFLINE", "CONNECTED", "ONLINE", "VERSION_MISMATCH", "FULL_SYNC_FAILED",
 		"AUTHENTICATION_ERROR", "UNKNOWN", "HOSTNAME_MISMATCH", "OTHER_CONTROLLER", "AUTHENTICATED", "NO_STLT_CONN"} {

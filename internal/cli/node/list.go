@@ -29,7 +29,7 @@ func ListArgs(s *args.Spec) {
 	cli.FromFile(s)
 }
 
-// List prints the nodes; watch uses it too.
+// List prints the nodes. The watch command also uses it.
 func List(ctx context.Context, c *cli.Call) error {
 	return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.Node, error) {
 		return api.Nodes.List(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...), client.Filter("props", c.Args.List("props")...))...)
@@ -44,7 +44,7 @@ func show(c *cli.Call, nodes []v1.Node) error {
 	}
 	t.Columns("State")
 	c.PropColumns(t)
-	var unguarded []string
+	var unauthenticated []string
 	evicting := slices.ContainsFunc(nodes, func(n v1.Node) bool { return n.EvictionTimestamp > 0 })
 	for _, n := range nodes {
 		cells := []table.Cell{table.Text(n.Name), table.Text(strings.ToUpper(n.Type)), table.Text(address(n))}
@@ -52,24 +52,21 @@ func show(c *cli.Call, nodes []v1.Node) error {
 			cells = append(cells, table.Text(auxProps(n.Props)))
 		}
 		if n.Unauthenticated {
-			unguarded = append(unguarded, n.Name)
+			unauthenticated = append(unauthenticated, n.Name)
 		}
 		t.Row(append(append(cells, state(n, evicting)), c.PropCells(n.Props)...)...)
 	}
 	if err := t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out); err != nil {
 		return err
 	}
-	if len(unguarded) > 0 {
-		c.Printf("%s The link to %s has no TLS: whoever reaches the satellite's port commands the node's disks.\n"+
-			"Upgrade the satellite, or remove netcom.plain from its settings.\n", c.Paint("WARNING:", table.Yellow), strings.Join(unguarded, ", "))
+	if len(unauthenticated) > 0 {
+		c.Printf("%s The connection to %s does not use TLS: anyone who can reach the satellite's port controls the node's disks.\nUpgrade the satellite, or remove netcom.plain from its configuration.\n", c.Paint("WARNING:", table.Yellow), strings.Join(unauthenticated, ", "))
 	}
 	if slices.ContainsFunc(nodes, func(n v1.Node) bool { return n.OpenAPI }) {
-		c.Printf("%s The controller asks nobody for credentials: whoever reaches its API can read, change and delete everything.\n"+
-			"'%s status' says how to change that.\n", c.Paint("WARNING:", table.Yellow), c.Prog())
+		c.Printf("%s The controller does not require authentication: anyone who can reach its API can read, change and delete everything.\nRun '%s status' to see how to enable authentication.\n", c.Paint("WARNING:", table.Yellow), c.Prog())
 	}
 	if evicting {
-		c.Printf("The properties DrbdOptions/AutoEvict* of the controller or of a node decide whether and when its resources are moved away\n"+
-			"('%[1]s controller set-property', '%[1]s node set-property').\n", c.Prog())
+		c.Printf("The DrbdOptions/AutoEvict* properties of the controller or of a node control whether and when an offline node is evicted\n('%[1]s controller set-property', '%[1]s node set-property').\n", c.Prog())
 	}
 	return nil
 }
@@ -93,7 +90,8 @@ func auxProps(props map[string]string) string {
 	return strings.Join(lines, "\n")
 }
 
-// state is the state cell. Where a node has a time of eviction, all that are offline tell theirs.
+// state returns the State cell. If any node has an eviction time (evicting), every offline node shows its
+// own.
 func state(n v1.Node, evicting bool) table.Cell {
 	text, color := connectionText(n.ConnectionStatus)
 	offline := strings.EqualFold(n.ConnectionStatus, "OFFLINE")
@@ -115,8 +113,8 @@ func state(n v1.Node, evicting bool) table.Cell {
 	return table.Colored(text+" (Auto-eviction at "+when+")", color)
 }
 
-// connectionText is how a connection status is shown. A status that is not known here
-// is shown as it is: a newer controller may have it.
+// connectionText returns the text and color for a connection status. An unknown status, which a newer
+// controller may send, is shown verbatim.
 func connectionText(status string) (string, table.Color) {
 	switch s := strings.ToUpper(status); s {
 	case "ONLINE":

@@ -11,9 +11,9 @@ import (
 
 func adopt() *cli.Command {
 	return &cli.Command{
-		Name: "adopt", Short: "Lets another machine take a node's place, after its host was replaced or installed anew.",
+		Name: "adopt", Short: "Accepts a new host as a node, after the original host was replaced or reinstalled.",
 		Args: func(s *args.Spec) {
-			s.Flag("--force", "also if the node has volumes: the machine at its address is told all about them")
+			s.Flag("--force", "proceed even if the node has volumes; the host at its address receives their full configuration")
 			s.Pos("node_name", "name of the node")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -27,14 +27,14 @@ func adopt() *cli.Command {
 }
 
 func leave() *cli.Command {
-	return simple("leave", nil, "Removes a node and lets its satellite join another cluster.", "name",
+	return nodeCommand("leave", nil, "Removes a node and lets its satellite join another cluster.", "name",
 		func(ctx context.Context, api *client.Client, name string, o ...client.Option) (*client.Reply, error) {
 			return api.Nodes.Leave(ctx, name, o...)
 		})
 }
 
 func joinToken() *cli.Command {
-	return simple("join-token", nil, "Prints a token by which a satellite joins as a node.", "name",
+	return nodeCommand("join-token", nil, "Prints a token with which a satellite joins the cluster as a node.", "name",
 		func(ctx context.Context, api *client.Client, name string, o ...client.Option) (*client.Reply, error) {
 			return api.Nodes.JoinToken(ctx, name, o...)
 		})

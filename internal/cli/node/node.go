@@ -1,6 +1,6 @@
-// Package node holds the commands of nodes and their network interfaces.
+// Package node implements the commands that manage nodes and their network interfaces.
 //
-// It must not decide anything about nodes: it sends what the user asked for.
+// The package must not make decisions about nodes. It only sends the user's requests to the controller.
 package node
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object node.
+// Command returns the node command.
 func Command() *cli.Command {
 	return &cli.Command{
 		Name: "node", Aliases: []string{"n"}, Short: "Manages the nodes of the cluster.",
@@ -32,19 +32,19 @@ func create() *cli.Command {
 		Name: "create", Aliases: []string{"c"}, Short: "Registers a node.",
 		Args: func(s *args.Spec) {
 			s.Opt("-p,--port", "port (default: 3366 for a plain satellite, 3367 with ssl, 3370 for a plain controller, 3371 with ssl)").Range(1, 65535)
-			s.Opt("--node-type", "what runs on the node").Choose(nodeTypes()...).IgnoreCase().WithDefault("satellite")
+			s.Opt("--node-type", "type of the node").Choose(nodeTypes()...).IgnoreCase().WithDefault("satellite")
 			s.Opt("--communication-type", "whether the connection is encrypted").Choose("plain", "ssl").IgnoreCase().WithDefault("plain")
 			s.Opt("--interface-type", "kind of interface").Choose("ip").IgnoreCase().WithDefault("ip")
 			s.Opt("--interface-name", "name of the first network interface").WithDefault("default")
 			s.Pos("name", "the node's host name")
-			s.Pos("ip", "the node's address; the name is looked up when it is missing").Optional()
+			s.Pos("ip", "the node's address; resolved from the name if omitted").Optional()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			ip := c.Args.Str("ip")
 			if ip == "" {
 				found, err := c.Env.LookupHost(c.Args.Str("name"))
 				if err != nil || len(found) == 0 {
-					return cli.Exitf(cli.ExitArgs, "Error: Unable to resolve the address of node '%s': %v; give it as the second argument", c.Args.Str("name"), err)
+					return cli.Exitf(cli.ExitArgs, "Error: Unable to resolve the address of node '%s': %v; specify it as the second argument", c.Args.Str("name"), err)
 				}
 				ip = found[0]
 			}
@@ -82,9 +82,9 @@ func createSpdk() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Opt("--api-port", "port of the target's API").Range(1, 65535)
 			s.Opt("--api-user", "user of the target's API")
-			s.Opt("--api-user-env", "environment variable of the controller with the user")
-			s.Opt("--api-pw", "password of the target's API; asked for when it is left out").Optional().Secret()
-			s.Opt("--api-pw-env", "environment variable of the controller with the password")
+			s.Opt("--api-user-env", "environment variable on the controller that holds the user name")
+			s.Opt("--api-pw", "password of the target's API; prompted for if no value is given").Optional().Secret()
+			s.Opt("--api-pw-env", "environment variable on the controller that holds the password")
 			s.Pos("node_name", "name of the new node")
 			s.Pos("api_host", "host of the target's API")
 		},
@@ -135,9 +135,9 @@ func createEbs() *cli.Command {
 
 func modify() *cli.Command {
 	return &cli.Command{
-		Name: "modify", Aliases: []string{"m"}, Short: "Changes what runs on a node.",
+		Name: "modify", Aliases: []string{"m"}, Short: "Changes the type of a node.",
 		Args: func(s *args.Spec) {
-			s.Opt("--node-type,-t", "what runs on the node").Choose(nodeTypes()...).IgnoreCase().WithDefault("satellite")
+			s.Opt("--node-type,-t", "type of the node").Choose(nodeTypes()...).IgnoreCase().WithDefault("satellite")
 			s.Pos("node_name", "name of the node")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -150,13 +150,13 @@ func modify() *cli.Command {
 	}
 }
 
-// simple makes a command that does one thing to one node.
-func simple(name string, aliases []string, short, pos string,
-	do func(context.Context, *client.Client, string, ...client.Option) (*client.Reply, error)) *cli.Command {
+// nodeCommand returns a command that sends one request for each node named in the argument pos.
+func nodeCommand(name string, aliases []string, short, pos string,
+	send func(context.Context, *client.Client, string, ...client.Option) (*client.Reply, error)) *cli.Command {
 	return &cli.Command{
 		Name: name, Aliases: aliases, Short: short,
 		Args: func(s *args.Spec) {
-			s.Flag("--async", "kept for old scripts").Hide()
+			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
 			p := s.Pos(pos, "name of the node")
 			if pos == "nodes" {
 				p.OneOrMore()
@@ -168,28 +168,28 @@ func simple(name string, aliases []string, short, pos string,
 				return err
 			}
 			return c.Each(c.Args.List(pos), func(name string) (*client.Reply, error) {
-				return do(ctx, api, name, c.Opts()...)
+				return send(ctx, api, name, c.Opts()...)
 			})
 		},
 	}
 }
 
 func remove() *cli.Command {
-	return simple("delete", []string{"d"}, "Removes a node with its resources.", "name",
+	return nodeCommand("delete", []string{"d"}, "Removes a node with its resources.", "name",
 		func(ctx context.Context, api *client.Client, name string, o ...client.Option) (*client.Reply, error) {
 			return api.Nodes.Delete(ctx, name, o...)
 		})
 }
 
 func lost() *cli.Command {
-	return simple("lost", []string{"lo"}, "Forgets a node that will never come back.", "name",
+	return nodeCommand("lost", []string{"lo"}, "Removes a node that is permanently lost.", "name",
 		func(ctx context.Context, api *client.Client, name string, o ...client.Option) (*client.Reply, error) {
 			return api.Nodes.Lost(ctx, name, o...)
 		})
 }
 
 func reconnect() *cli.Command {
-	return simple("reconnect", []string{"rc"}, "Makes new connections to nodes.", "nodes",
+	return nodeCommand("reconnect", []string{"rc"}, "Reconnects to the satellites of nodes.", "nodes",
 		func(ctx context.Context, api *client.Client, name string, o ...client.Option) (*client.Reply, error) {
 			return api.Nodes.Reconnect(ctx, name, o...)
 		})
@@ -197,9 +197,9 @@ func reconnect() *cli.Command {
 
 func restore() *cli.Command {
 	return &cli.Command{
-		Name: "restore", Aliases: []string{"rst"}, Short: "Takes an evicted or evacuating node back.",
+		Name: "restore", Aliases: []string{"rst"}, Short: "Returns an evicted or evacuating node to service.",
 		Args: func(s *args.Spec) {
-			s.Flag("--delete-resources", "delete the resources that are still on it")
+			s.Flag("--delete-resources", "delete the resources that remain on the node")
 			s.Flag("--delete-snapshots", "has no effect; use 'snapshot delete -n'")
 			s.Pos("node_name", "name of the node")
 		},
@@ -217,7 +217,7 @@ func restore() *cli.Command {
 
 func evacuate() *cli.Command {
 	return &cli.Command{
-		Name: "evacuate", Aliases: []string{"evac"}, Short: "Moves all resources away from a node.",
+		Name: "evacuate", Aliases: []string{"evac"}, Short: "Moves all resources off a node.",
 		Args: func(s *args.Spec) {
 			s.Opt("--target", "move to these nodes only").OneOrMore().Metavar("NODE_NAME").Exclusive("target")
 			s.Opt("--do-not-target", "do not move to these nodes").OneOrMore().Metavar("NODE_NAME").Exclusive("target")
@@ -272,13 +272,13 @@ func listProperties() *cli.Command {
 		})
 }
 
-// byName reads one node by the list, which --from-file can stand for.
+// byName reads one node through the list endpoint, so that --from-file can replace the request.
 func byName(ctx context.Context, c *cli.Call, name string) (v1.Node, error) {
 	nodes, _, err := cli.Read(c, func(api *client.Client, o ...client.Option) ([]v1.Node, error) {
 		return api.Nodes.List(ctx, append(o, client.Filter("nodes", name))...)
 	})
 	if err != nil {
-		return v1.Node{}, fmt.Errorf("read node: %w", err)
+		return v1.Node{}, fmt.Errorf("cannot read the node: %w", err)
 	}
 	return cli.FindByName(nodes, "Node", name, func(n v1.Node) string { return n.Name })
 }

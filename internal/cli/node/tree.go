@@ -5,7 +5,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// tree is one object with what is on it.
+// tree is an object with its child objects.
 type tree struct {
 	Name        string  `json:"name"`
 	Description string  `json:"description"`
@@ -22,19 +22,19 @@ func (t *tree) add(child *tree) *tree {
 	return child
 }
 
-// lines are the characters that a tree is drawn with.
-type lines struct{ trunk, branch, last string }
+// treeChars holds the characters with which a tree is drawn.
+type treeChars struct{ trunk, branch, last string }
 
-func branches(utf8 bool) lines {
+func branches(utf8 bool) treeChars {
 	if utf8 {
-		return lines{"│", "├───", "└───"}
+		return treeChars{"│", "├───", "└───"}
 	}
-	return lines{"|", "|---", "+---"}
+	return treeChars{"|", "|---", "+---"}
 }
 
-// print draws the object and below it, each after a line of its own, what is on it. The
-// indent stands before everything that is below.
-func (t *tree) print(c *cli.Call, l lines, indent string) {
+// print draws the object and, below it, its children, each preceded by a spacer line. indent is the prefix of
+// all lines after the first.
+func (t *tree) print(c *cli.Call, l treeChars, indent string) {
 	c.Printf("%s (%s)\n", c.Paint(t.Name, t.color), t.Description)
 	for i, child := range t.Children {
 		branch, next := l.branch, l.trunk

@@ -1,4 +1,4 @@
-// Package physicalstorage holds the commands of unused block devices.
+// Package physicalstorage implements the commands that list unused block devices and create pools from them.
 package physicalstorage
 
 import (
@@ -16,9 +16,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-// Command is the object physical-storage.
+// Command returns the physical-storage command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "physical-storage", Aliases: []string{"ps"}, Short: "Finds unused devices and makes pools of them.",
+	return &cli.Command{Name: "physical-storage", Aliases: []string{"ps"}, Short: "Lists unused devices and creates pools from them.",
 		Sub: []*cli.Command{list(), createPool()}}
 }
 
@@ -68,19 +68,19 @@ func nodesText(nodes map[string][]v1.PhysicalStorageDevice) string {
 
 func createPool() *cli.Command {
 	return &cli.Command{
-		Name: "create-device-pool", Aliases: []string{"cdp"}, Short: "Makes a volume group or zpool of devices, and a storage pool of it.",
+		Name: "create-device-pool", Aliases: []string{"cdp"}, Short: "Creates a volume group or zpool from devices, and optionally a storage pool on it.",
 		Args: func(s *args.Spec) {
 			s.Opt("--pool-name", "name of the volume group or zpool").Require()
 			s.Flag("--vdo-enable", "compress and deduplicate with VDO")
 			s.Opt("--vdo-logical-size", "logical size of the VDO device, in KiB unless a unit is given")
 			s.Opt("--vdo-slab-size", "slab size of the VDO device, in KiB unless a unit is given")
-			s.Opt("--storage-pool", "make a storage pool with this name too")
-			s.Flag("--sed", "use the drives' own encryption")
-			s.Opt("--pv-create-arguments", "further arguments of pvcreate").ZeroOrMore()
-			s.Opt("--vg-create-arguments", "further arguments of vgcreate").ZeroOrMore()
-			s.Opt("--lv-create-arguments", "further arguments of lvcreate").ZeroOrMore()
-			s.Opt("--zpool-create-arguments", "further arguments of zpool create").ZeroOrMore()
-			s.Pos("provider_kind", "kind of the pool").Choose(words()...).IgnoreCase()
+			s.Opt("--storage-pool", "also create a storage pool with this name")
+			s.Flag("--sed", "use the drives' built-in encryption")
+			s.Opt("--pv-create-arguments", "additional arguments for pvcreate").ZeroOrMore()
+			s.Opt("--vg-create-arguments", "additional arguments for vgcreate").ZeroOrMore()
+			s.Opt("--lv-create-arguments", "additional arguments for lvcreate").ZeroOrMore()
+			s.Opt("--zpool-create-arguments", "additional arguments for zpool create").ZeroOrMore()
+			s.Pos("provider_kind", "kind of the pool").Choose(providerNames()...).IgnoreCase()
 			s.Pos("node_name", "name of the node")
 			s.Pos("device_paths", "devices to use; their content is lost").OneOrMore()
 		},
@@ -98,8 +98,8 @@ func createPool() *cli.Command {
 	}
 }
 
-// words are the kinds of pools that can be made of devices.
-func words() []string {
+// providerNames returns the kinds of pools that can be created from devices.
+func providerNames() []string {
 	var out []string
 	for _, k := range capability.Pools(capability.OnDevices) {
 		out = append(out, k.Word)

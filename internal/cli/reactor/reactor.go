@@ -1,5 +1,5 @@
-// Package reactor holds the commands about services that follow their data, with the grammar of
-// drbd-reactorctl. They work on the machine where they are called, or with --nodes through the controller.
+// Package reactor implements the commands that manage highly available services, with the syntax of
+// drbd-reactorctl. They act on the local host or, with --nodes, on other nodes through the controller.
 package reactor
 
 import (
@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object reactor.
+// Command returns the reactor command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "reactor", Short: "Shows and moves services that follow their data: on this host, or with --nodes through the controller.",
+	return &cli.Command{Name: "reactor", Short: "Shows and moves highly available services, on this host or, with --nodes, through the controller.",
 		Verbatim: func(ctx context.Context, env *cli.Env, words []string) error {
 			return env.Satellite(ctx, append([]string{"reactor"}, words...))
 		},
@@ -25,14 +25,14 @@ func Command() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Opt("--nodes", "nodes to run the command on, separated by commas")
 			s.Flag("--now", "with disable: stop the services too")
-			s.Flag("--json", "print the answers of the nodes as JSON")
-			s.Pos("command", "what to do; 'reactor help' has the further commands for this host").Choose("status", "evict", "enable", "disable", "restart")
+			s.Flag("--json", "print the nodes' responses as JSON")
+			s.Pos("command", "command to run; 'reactor help' lists the additional commands for this host").Choose("status", "evict", "enable", "disable", "restart")
 			s.Pos("config", "name of a file in /etc/drbd-reactor.d").Optional()
 		},
-		Run: remote}
+		Run: runRemote}
 }
 
-func remote(ctx context.Context, c *cli.Call) error {
+func runRemote(ctx context.Context, c *cli.Call) error {
 	verb, config, nodes := c.Args.Str("command"), c.Args.Str("config"), strings.Split(c.Args.Str("nodes"), ",")
 	if c.Globals.DryRun && verb != "status" {
 		c.Printf("Would run 'reactor %s %s' on %s.\n", verb, config, strings.Join(nodes, ", "))
@@ -42,29 +42,30 @@ func remote(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	var answers []v1.ReactorExecResponse
+	var responses []v1.ReactorExecResponse
 	if verb == "status" || verb == "evict" {
-		answers, err = api.Nodes.Reactor(ctx, verb, v1.ReactorExecRequest{Nodes: nodes, Resource: config, Wait: true})
+		responses, err = api.Nodes.Reactor(ctx, verb, v1.ReactorExecRequest{Nodes: nodes, Resource: config, Wait: true})
 	} else {
-		answers, err = api.Nodes.ReactorPlugin(ctx, verb, v1.ReactorPluginRequest{Nodes: nodes, Config: config, Now: c.Args.Bool("now")})
+		responses, err = api.Nodes.ReactorPlugin(ctx, verb, v1.ReactorPluginRequest{Nodes: nodes, Config: config, Now: c.Args.Bool("now")})
 	}
 	if err != nil {
 		return err
 	}
 	if c.Globals.Machine || c.Args.Bool("json") {
-		err = json.NewEncoder(c.Env.Out).Encode(answers)
+		err = json.NewEncoder(c.Env.Out).Encode(responses)
 	} else {
-		printAnswers(c, answers)
+		printResponses(c, responses)
 	}
-	if slices.ContainsFunc(answers, func(a v1.ReactorExecResponse) bool { return a.ExitCode != 0 }) {
+	if slices.ContainsFunc(responses, func(a v1.ReactorExecResponse) bool { return a.ExitCode != 0 }) {
 		return cli.Exitf(cli.ExitUnknown, "")
 	}
 	return err
 }
 
-// printAnswers prints each line with its node, and the JSON of a status as a line for each resource.
-func printAnswers(c *cli.Call, answers []v1.ReactorExecResponse) {
-	for _, a := range answers {
+// printResponses prints each line of output prefixed with its node. A JSON status is printed as one line per
+// resource.
+func printResponses(c *cli.Call, responses []v1.ReactorExecResponse) {
+	for _, a := range responses {
 		var status struct {
 			Promoter []struct {
 				Resource string `json:"drbd_resource"`

@@ -1,5 +1,5 @@
-// Package reference writes down the command line for readers: as a page of documentation and
-// as a manual page, both from what the program itself goes by.
+// Package reference generates the command reference, as Markdown and as a man page, from the command
+// definitions.
 package reference
 
 import (
@@ -10,19 +10,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-const intro = "The program is called `holdfast`, and `linstor` does the same. Commands and long options " +
-	"can be shortened as long as they stay unique. `--dry-run` shows what a command would do."
+const intro = "The client is called `holdfast`, and is also available as `linstor`. Commands and long options can be abbreviated to any unique prefix. `--dry-run` shows what a command would do."
 
-// Markdown is the reference as a page.
+// Markdown returns the reference as a Markdown document.
 func Markdown(list []*cli.Command) string {
 	var b strings.Builder
-	b.WriteString("# Commands\n\nMade from the program; do not edit. " + intro + "\n\n## Options of all commands\n\n")
-	table(&b, cli.GlobalOptions())
+	b.WriteString("# Commands\n\nGenerated from the command definitions; do not edit. " + intro + "\n\n## Global options\n\n")
+	writeTable(&b, cli.GlobalOptions())
 	for _, d := range cli.Describe(list) {
 		level := min(len(d.Path)+1, 3)
-		fmt.Fprintf(&b, "\n%s %s\n\n%s", strings.Repeat("#", level), strings.Join(d.Path, " "), cell(d.Short))
+		fmt.Fprintf(&b, "\n%s %s\n\n%s", strings.Repeat("#", level), strings.Join(d.Path, " "), escapeCell(d.Short))
 		if len(d.Aliases) > 0 {
-			fmt.Fprintf(&b, " Short: `%s`.", strings.Join(d.Aliases, "`, `"))
+			fmt.Fprintf(&b, " Aliases: `%s`.", strings.Join(d.Aliases, "`, `"))
 		}
 		b.WriteString("\n")
 		if d.Spec == nil {
@@ -30,23 +29,23 @@ func Markdown(list []*cli.Command) string {
 		}
 		fmt.Fprintf(&b, "\n    linstor %s%s\n", strings.Join(d.Path, " "), synopsis(d.Spec))
 		if isDRBD(d) {
-			b.WriteString("\nTakes the options of DRBD: `--help` lists them.\n")
+			b.WriteString("\nAccepts the DRBD options; `--help` lists them.\n")
 			continue
 		}
-		if options := shown(d.Spec.Args()); len(options) > 0 {
+		if options := visibleArgs(d.Spec.Args()); len(options) > 0 {
 			b.WriteString("\n")
-			table(&b, options)
+			writeTable(&b, options)
 		}
 	}
 	return b.String()
 }
 
-// isDRBD tells commands with the hundred options of DRBD.
+// isDRBD reports whether a command accepts the DRBD options, which are too numerous to list.
 func isDRBD(d cli.Described) bool {
 	return strings.HasPrefix(d.Name, "drbd-") && len(d.Spec.Args()) > 50
 }
 
-func shown(list []*args.Arg) (out []*args.Arg) {
+func visibleArgs(list []*args.Arg) (out []*args.Arg) {
 	for _, a := range list {
 		if !a.Hidden {
 			out = append(out, a)
@@ -55,18 +54,18 @@ func shown(list []*args.Arg) (out []*args.Arg) {
 	return out
 }
 
-func table(b *strings.Builder, list []*args.Arg) {
-	b.WriteString("| argument | meaning |\n|-|-|\n")
+func writeTable(b *strings.Builder, list []*args.Arg) {
+	b.WriteString("| argument | description |\n|-|-|\n")
 	for _, a := range list {
-		fmt.Fprintf(b, "| `%s` | %s |\n", strings.ReplaceAll(name(a), "|", `\|`), cell(a.Help+extra(a)))
+		fmt.Fprintf(b, "| `%s` | %s |\n", strings.ReplaceAll(name(a), "|", `\|`), escapeCell(a.Help+choicesAndDefault(a)))
 	}
 }
 
-func cell(text string) string {
+func escapeCell(text string) string {
 	return strings.NewReplacer("|", `\|`, "<", "&lt;", "\n", " ").Replace(text)
 }
 
-// name is how an argument is written.
+// name returns the syntax of an argument.
 func name(a *args.Arg) string {
 	if len(a.Names) == 0 {
 		return a.Meta
@@ -83,21 +82,21 @@ func name(a *args.Arg) string {
 	return out
 }
 
-func extra(a *args.Arg) string {
+func choicesAndDefault(a *args.Arg) string {
 	out := ""
 	if len(a.Choices) > 0 && len(a.Choices) <= 12 {
 		out += "; one of " + strings.Join(a.Choices, ", ")
 	}
 	if a.Default != "" {
-		out += "; " + a.Default + " unless given"
+		out += "; default: " + a.Default
 	}
 	return out
 }
 
-// synopsis has the positionals, and whether there are options.
+// synopsis returns the positional arguments, preceded by "[options]" if the command has options.
 func synopsis(s *args.Spec) string {
 	out, options := "", ""
-	for _, a := range shown(s.Args()) {
+	for _, a := range visibleArgs(s.Args()) {
 		if len(a.Names) > 0 {
 			options = " [options]"
 			continue
@@ -117,12 +116,12 @@ func synopsis(s *args.Spec) string {
 	return options + out
 }
 
-// Man is the reference as a manual page.
+// Man returns the reference as a man page.
 func Man(list []*cli.Command) string {
 	var b strings.Builder
-	b.WriteString(".\\\" Made from the program; do not edit.\n.TH HOLDFAST 1 \"\" \"Holdfast\" \"User Commands\"\n.SH NAME\nholdfast, linstor \\- manage a cluster's storage\n" +
+	b.WriteString(".\\\" Generated from the command definitions; do not edit.\n.TH HOLDFAST 1 \"\" \"Holdfast\" \"User Commands\"\n.SH NAME\nholdfast, linstor \\- manage a cluster's storage\n" +
 		".SH SYNOPSIS\n.B holdfast\n[global options] COMMAND ...\n.SH DESCRIPTION\n" + roff(strings.ReplaceAll(intro, "`", "")) + "\n.SH OPTIONS\n")
-	items(&b, cli.GlobalOptions())
+	writeItems(&b, cli.GlobalOptions())
 	b.WriteString(".SH COMMANDS\n")
 	for _, d := range cli.Describe(list) {
 		if d.Spec == nil && len(d.Sub) > 0 {
@@ -136,27 +135,27 @@ func Man(list []*cli.Command) string {
 		fmt.Fprintf(&b, ".PP\n.B %s\n.br\n%s\n", roff(line), roff(d.Short))
 		if d.Spec != nil && !isDRBD(d) {
 			var options []*args.Arg
-			for _, a := range shown(d.Spec.Args()) {
+			for _, a := range visibleArgs(d.Spec.Args()) {
 				if len(a.Names) > 0 {
 					options = append(options, a)
 				}
 			}
 			b.WriteString(".RS\n")
-			items(&b, options)
+			writeItems(&b, options)
 			b.WriteString(".RE\n")
 		}
 	}
-	b.WriteString(".SH ENVIRONMENT\n.TP\n.B LS_CONTROLLERS\ncontrollers to use, separated by commas\n.TP\n.B LS_BEARER_TOKEN_FILE\nfile with the token to show\n")
+	b.WriteString(".SH ENVIRONMENT\n.TP\n.B LS_CONTROLLERS\ncontrollers to use, separated by commas\n.TP\n.B LS_BEARER_TOKEN_FILE\nfile that contains the API token\n")
 	return b.String()
 }
 
-func items(b *strings.Builder, list []*args.Arg) {
+func writeItems(b *strings.Builder, list []*args.Arg) {
 	for _, a := range list {
-		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", roff(name(a)), roff(a.Help+extra(a)))
+		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", roff(name(a)), roff(a.Help+choicesAndDefault(a)))
 	}
 }
 
-// roff keeps a text from being taken for formatting.
+// roff escapes text so that it is not interpreted as formatting.
 func roff(text string) string {
 	text = strings.NewReplacer(`\`, `\\`, "-", `\-`, "\n", " ").Replace(text)
 	if strings.HasPrefix(text, ".") || strings.HasPrefix(text, "'") {

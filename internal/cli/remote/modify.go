@@ -10,13 +10,13 @@ import (
 
 func modifyS3() *cli.Command {
 	return &cli.Command{
-		Name: "s3", Short: "Changes an S3 bucket.",
+		Name: "s3", Short: "Changes an S3 remote.",
 		Args: func(s *args.Spec) {
 			s.Opt("--endpoint", "host of the S3 service")
 			s.Opt("--bucket", "name of the bucket")
 			s.Opt("--region", "region of the bucket")
 			s.Opt("--access_key", "access key")
-			s.Opt("--secret_key", "secret key; asked for when it is left out").Optional().Secret()
+			s.Opt("--secret_key", "secret key; prompted for if no value is given").Optional().Secret()
 			caOption(s)
 			limitOptions(s)
 			s.Pos("name", "name of the remote")
@@ -42,13 +42,13 @@ func modifyS3() *cli.Command {
 
 func modifyLinstor() *cli.Command {
 	return &cli.Command{
-		Name: "linstor", Aliases: []string{"l"}, Short: "Changes another cluster.",
+		Name: "linstor", Aliases: []string{"l"}, Short: "Changes a remote cluster.",
 		Args: func(s *args.Spec) {
 			s.Opt("--url", "address of the other controller")
-			s.Opt("--cluster-id", "the other cluster's id")
-			s.Opt("--passphrase", "the other cluster's passphrase; asked for when it is left out").Optional().Secret()
-			s.Opt("--token", "a token of the other cluster; asked for when it is left out").Optional().Secret()
-			s.Opt("--fingerprint", "SHA-256 of the other controller's certificate, where no authority vouches for it")
+			s.Opt("--cluster-id", "the other cluster's ID")
+			s.Opt("--passphrase", "the other cluster's passphrase; prompted for if no value is given").Optional().Secret()
+			s.Opt("--token", "a token of the other cluster; prompted for if no value is given").Optional().Secret()
+			s.Opt("--fingerprint", "SHA-256 fingerprint of the other controller's certificate, if no trusted CA has signed it")
 			limitOptions(s)
 			s.Pos("name", "name of the remote")
 		},
@@ -73,13 +73,13 @@ func modifyLinstor() *cli.Command {
 
 func modifyEbs() *cli.Command {
 	return &cli.Command{
-		Name: "ebs", Short: "Changes an EBS service.",
+		Name: "ebs", Short: "Changes an EBS remote.",
 		Args: func(s *args.Spec) {
 			s.Opt("--endpoint", "address of the service")
 			s.Opt("--availability-zone,--az", "availability zone")
 			s.Opt("--region", "region of the service")
 			s.Opt("--access_key", "access key")
-			s.Opt("--secret_key", "secret key; asked for when it is left out").Optional().Secret()
+			s.Opt("--secret_key", "secret key; prompted for if no value is given").Optional().Secret()
 			s.Pos("name", "name of the remote")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {

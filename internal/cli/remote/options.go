@@ -11,8 +11,8 @@ import (
 )
 
 func limitOptions(s *args.Spec) {
-	s.Opt("--max-rate", "KiB a second that all nodes together move to and from the remote; 0 is no limit").Int().Range(0, math.MaxInt32)
-	s.Opt("--max-concurrent", "backups that are sent to the remote at a time; 0 is no limit").Int().Range(0, math.MaxInt32)
+	s.Opt("--max-rate", "combined transfer rate of all nodes to and from the remote, in KiB/s; 0 means unlimited").Int().Range(0, math.MaxInt32)
+	s.Opt("--max-concurrent", "maximum number of concurrent backups to the remote; 0 means unlimited").Int().Range(0, math.MaxInt32)
 }
 
 func limits(c *cli.Call) v1.RemoteLimits {
@@ -20,10 +20,10 @@ func limits(c *cli.Call) v1.RemoteLimits {
 }
 
 func caOption(s *args.Spec) {
-	s.Opt("--ca-file", "PEM file of the certificate authority that vouches for the endpoint; an empty name trusts the hosts' authorities")
+	s.Opt("--ca-file", "PEM file with the CA certificate for the endpoint; an empty name selects the hosts' trusted CAs")
 }
 
-// caCertificate is the content of --ca-file; nil without the option.
+// caCertificate returns the content of --ca-file, or nil if the option was not given.
 func caCertificate(c *cli.Call) (*string, error) {
 	if !c.Args.Given("ca-file") {
 		return nil, nil
@@ -33,7 +33,7 @@ func caCertificate(c *cli.Call) (*string, error) {
 	}
 	pem, err := os.ReadFile(c.Args.Str("ca-file"))
 	if err != nil {
-		return nil, fmt.Errorf("read --ca-file: %w", err)
+		return nil, fmt.Errorf("cannot read --ca-file: %w", err)
 	}
 	return new(string(pem)), nil
 }

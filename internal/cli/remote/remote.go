@@ -1,5 +1,4 @@
-// Package remote holds the commands of remotes: where backups and other clusters
-// are.
+// Package remote implements the commands that manage remotes: S3 buckets, EBS endpoints and other clusters.
 package remote
 
 import (
@@ -12,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object remote.
+// Command returns the remote command.
 func Command() *cli.Command {
 	return &cli.Command{Name: "remote", Short: "Manages remotes: S3 buckets, EBS and other clusters.",
 		Sub: []*cli.Command{
@@ -60,7 +59,7 @@ func remove() *cli.Command {
 	}
 }
 
-// secretKey is the positional's value, or what the user types.
+// secretKey returns the secret_key argument, and prompts for it if it was omitted.
 func secretKey(c *cli.Call) (string, error) {
 	if s := c.Args.Str("secret_key"); s != "" {
 		return s, nil
@@ -70,7 +69,7 @@ func secretKey(c *cli.Call) (string, error) {
 
 func createS3() *cli.Command {
 	return &cli.Command{
-		Name: "s3", Short: "Adds an S3 bucket.",
+		Name: "s3", Short: "Adds an S3 remote.",
 		Args: func(s *args.Spec) {
 			s.Flag("--use-path-style", "put the bucket into the path instead of the host name")
 			caOption(s)
@@ -80,7 +79,7 @@ func createS3() *cli.Command {
 			s.Pos("bucket", "name of the bucket")
 			s.Pos("region", "region of the bucket")
 			s.Pos("access_key", "access key")
-			s.Pos("secret_key", "secret key; asked for when it is missing").Optional().Secret()
+			s.Pos("secret_key", "secret key; prompted for if omitted").Optional().Secret()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			secret, err := secretKey(c)
@@ -104,12 +103,12 @@ func createS3() *cli.Command {
 
 func createLinstor() *cli.Command {
 	return &cli.Command{
-		Name: "linstor", Aliases: []string{"l"}, Short: "Adds another cluster.",
+		Name: "linstor", Aliases: []string{"l"}, Short: "Adds a remote cluster.",
 		Args: func(s *args.Spec) {
-			s.Opt("--cluster-id", "the other cluster's id")
-			s.Opt("--passphrase", "the other cluster's passphrase; asked for when it is left out").Optional().Secret()
-			s.Opt("--token", "a token of the other cluster; asked for when it is left out").Optional().Secret()
-			s.Opt("--fingerprint", "SHA-256 of the other controller's certificate, where no authority vouches for it")
+			s.Opt("--cluster-id", "the other cluster's ID")
+			s.Opt("--passphrase", "the other cluster's passphrase; prompted for if no value is given").Optional().Secret()
+			s.Opt("--token", "a token of the other cluster; prompted for if no value is given").Optional().Secret()
+			s.Opt("--fingerprint", "SHA-256 fingerprint of the other controller's certificate, if no trusted CA has signed it")
 			limitOptions(s)
 			s.Pos("name", "name of the new remote")
 			s.Pos("url", "address of the other controller")
@@ -135,14 +134,14 @@ func createLinstor() *cli.Command {
 
 func createEbs() *cli.Command {
 	return &cli.Command{
-		Name: "ebs", Short: "Adds an EBS service.",
+		Name: "ebs", Short: "Adds an EBS remote.",
 		Args: func(s *args.Spec) {
 			s.Opt("--endpoint", "address of the service")
 			s.Opt("--region", "region of the service")
 			s.Pos("name", "name of the new remote")
 			s.Pos("availability_zone", "availability zone")
 			s.Pos("access_key", "access key")
-			s.Pos("secret_key", "secret key; asked for when it is missing").Optional().Secret()
+			s.Pos("secret_key", "secret key; prompted for if omitted").Optional().Secret()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			secret, err := secretKey(c)

@@ -13,16 +13,16 @@ func create() *cli.Command {
 	return &cli.Command{
 		Name: "create", Aliases: []string{"c"}, Short: "Deploys a resource definition on nodes.", Transaction: true,
 		Args: func(s *args.Spec) {
-			s.Flag("--diskless,-d", "without a disk; use --drbd-diskless or --nvme-initiator")
-			s.Opt("--node-id", "DRBD node id to use").Range(0, 31)
-			s.Flag("--async", "kept for old scripts").Hide()
-			s.Flag("--nvme-initiator", "as an NVMe initiator")
-			s.Flag("--drbd-diskless", "as a diskless DRBD resource")
-			s.Flag("--ebs-initiator", "as an EBS initiator")
-			s.Flag("--inactive", "make it, but do not bring it up")
+			s.Flag("--diskless,-d", "create a diskless replica; prefer --drbd-diskless or --nvme-initiator")
+			s.Opt("--node-id", "DRBD node ID to use").Range(0, 31)
+			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
+			s.Flag("--nvme-initiator", "create an NVMe initiator")
+			s.Flag("--drbd-diskless", "create a diskless DRBD replica")
+			s.Flag("--ebs-initiator", "create an EBS initiator")
+			s.Flag("--inactive", "create the replica without activating it")
 			s.Opt("--drbd-tcp-port", "DRBD port to use").Range(1, 65535)
 			cli.SelectOptions(s, "--auto-place", "-l,--layer-list", "--providers,-p")
-			s.Pos("node_name", "names of the nodes; none with --auto-place").ZeroOrMore()
+			s.Pos("node_name", "names of the nodes; omit them with --auto-place").ZeroOrMore()
 			s.Pos("resource_definition_name", "name of the resource definition")
 		},
 		Run: runCreate,
@@ -38,14 +38,14 @@ func runCreate(ctx context.Context, c *cli.Call) error {
 	if len(nodes) == 0 {
 		return cli.Usagef("%s resource create: error: too few arguments: Node name missing; name the nodes or use --auto-place", c.Prog())
 	}
-	one, err := template(c)
+	base, err := template(c)
 	if err != nil {
 		return err
 	}
 	var list []v1.ResourceCreate
 	for _, n := range nodes {
-		r := one
-		res := *one.Resource
+		r := base
+		res := *base.Resource
 		res.NodeName = n
 		r.Resource = &res
 		list = append(list, r)
@@ -63,7 +63,7 @@ func runCreate(ctx context.Context, c *cli.Call) error {
 	return c.Change(api.Resources.Create(ctx, name, list, c.Opts()...))
 }
 
-// template is what all nodes get.
+// template returns the part of the request that is the same for all nodes.
 func template(c *cli.Call) (v1.ResourceCreate, error) {
 	var r v1.ResourceCreate
 	res := &v1.Resource{}
@@ -75,7 +75,7 @@ func template(c *cli.Call) (v1.ResourceCreate, error) {
 	}
 	if pools := c.Args.List("storage-pool"); len(pools) > 0 {
 		if len(pools) > 1 {
-			return r, cli.Usagef("Error: A resource on a named node takes one storage pool; put --storage-pool last or use --auto-place")
+			return r, cli.Usagef("Error: A resource on a named node accepts only one storage pool; put --storage-pool last or use --auto-place")
 		}
 		res.Props = map[string]string{"StorPoolName": pools[0]}
 	}
@@ -98,8 +98,8 @@ func autoPlace(ctx context.Context, c *cli.Call, name string) error {
 	return AutoPlace(ctx, c, name, filter)
 }
 
-// AutoPlace places replicas by the options that were given; resource-definition
-// auto-place uses it too.
+// AutoPlace places replicas according to the command's options. The resource-definition auto-place command
+// also uses it.
 func AutoPlace(ctx context.Context, c *cli.Call, name string, filter *v1.AutoSelectFilter) error {
 	if c.InTransaction() {
 		return cli.Exitf(cli.ExitIllegalState, "Error: --auto-place is not possible within a transaction")
@@ -128,20 +128,20 @@ func AutoPlace(ctx context.Context, c *cli.Call, name string, filter *v1.AutoSel
 
 func transactional() *cli.Command {
 	return &cli.Command{
-		Name: "create-transactional", Aliases: []string{"ct"}, Short: "Collects resources and makes them with one request, in interactive mode.",
+		Name: "create-transactional", Aliases: []string{"ct"}, Short: "Queues resources and creates them with one request, in interactive mode.",
 		Sub: []*cli.Command{
-			{Name: "begin", Aliases: []string{"b"}, Short: "Starts to collect.", Args: func(s *args.Spec) {
-				s.Flag("--terminate-on-error", "drop the transaction when a command fails")
+			{Name: "begin", Aliases: []string{"b"}, Short: "Starts a transaction.", Args: func(s *args.Spec) {
+				s.Flag("--terminate-on-error", "abort the transaction if a command fails")
 			}, Run: func(_ context.Context, c *cli.Call) error { return c.Begin(c.Args.Bool("terminate-on-error")) }},
-			{Name: "abort", Aliases: []string{"a"}, Short: "Forgets what was collected.", Transaction: true,
+			{Name: "abort", Aliases: []string{"a"}, Short: "Aborts the transaction and discards the queued resources.", Transaction: true,
 				Run: func(_ context.Context, c *cli.Call) error { _, err := c.End(); return err }},
-			{Name: "commit", Aliases: []string{"c"}, Short: "Makes what was collected.", Transaction: true,
-				Args: func(s *args.Spec) { s.Flag("--async", "kept for old scripts").Hide() }, Run: commit},
+			{Name: "commit", Aliases: []string{"c"}, Short: "Creates the queued resources.", Transaction: true,
+				Args: func(s *args.Spec) { s.Flag("--async", "accepted for compatibility; has no effect").Hide() }, Run: commit},
 		},
 	}
 }
 
-// commit sends one request per resource definition, in the order of collecting.
+// commit sends one request per resource definition, in the order in which they were queued.
 func commit(ctx context.Context, c *cli.Call) error {
 	queue, err := c.End()
 	if err != nil {

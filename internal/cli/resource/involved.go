@@ -12,11 +12,11 @@ import (
 
 func involved() *cli.Command {
 	return &cli.Command{
-		Name: "involved", Aliases: []string{"inv"}, Short: "Prints all resources that have something to do with a node.",
+		Name: "involved", Aliases: []string{"inv"}, Short: "Prints all resources that have a replica on a node.",
 		Args: func(s *args.Spec) {
-			s.Flag("-i,--inuse", "only those in use anywhere")
-			s.Flag("-d,--diskless-inuse", "only those in use by a diskless node")
-			s.Opt("-m,--min-diskful", "only those with fewer replicas with a disk").Range(0, 1<<15)
+			s.Flag("-i,--inuse", "only resources that are in use on any node")
+			s.Flag("-d,--diskless-inuse", "only resources that are in use on a diskless node")
+			s.Opt("-m,--min-diskful", "only resources with fewer diskful replicas than this").Range(0, 1<<15)
 			cli.ShowProps(s, "-s,--show-props")
 			cli.Pastable(s)
 			s.Pos("node", "name of the node")
@@ -30,7 +30,7 @@ func involved() *cli.Command {
 			if err != nil {
 				return err
 			}
-			list := involvedWith(all, c.Args.Str("node"), func(of []v1.ResourceWithVolumes) bool { return wanted(c, of) })
+			list := involvedWith(all, c.Args.Str("node"), func(replicas []v1.ResourceWithVolumes) bool { return matchesFilters(c, replicas) })
 			if c.Globals.Machine && c.Globals.V0 {
 				return c.PrintJSON([]any{volume.Legacy(list)})
 			}
@@ -42,28 +42,28 @@ func involved() *cli.Command {
 	}
 }
 
-// involvedWith keeps the resources whose definition has one on the node and is
-// wanted.
-func involvedWith(all []v1.ResourceWithVolumes, node string, wanted func([]v1.ResourceWithVolumes) bool) []v1.ResourceWithVolumes {
+// involvedWith returns all replicas of the resources that have a replica on node and for which match returns
+// true.
+func involvedWith(all []v1.ResourceWithVolumes, node string, match func([]v1.ResourceWithVolumes) bool) []v1.ResourceWithVolumes {
 	byName := map[string][]v1.ResourceWithVolumes{}
-	here := map[string]bool{}
+	onNode := map[string]bool{}
 	for _, r := range all {
 		key := strings.ToLower(r.Name)
 		byName[key] = append(byName[key], r)
-		here[key] = here[key] || cli.SameName(r.NodeName, node)
+		onNode[key] = onNode[key] || cli.SameName(r.NodeName, node)
 	}
 	out := []v1.ResourceWithVolumes{}
 	for _, r := range all {
-		if key := strings.ToLower(r.Name); here[key] && wanted(byName[key]) {
+		if key := strings.ToLower(r.Name); onNode[key] && match(byName[key]) {
 			out = append(out, r)
 		}
 	}
 	return out
 }
 
-func wanted(c *cli.Call, of []v1.ResourceWithVolumes) bool {
+func matchesFilters(c *cli.Call, replicas []v1.ResourceWithVolumes) bool {
 	used, disklessUsed, diskful := false, false, int64(0)
-	for _, r := range of {
+	for _, r := range replicas {
 		diskless := cli.HasFlag(r.Flags, "DISKLESS")
 		used = used || inUse(r)
 		disklessUsed = disklessUsed || inUse(r) && diskless

@@ -26,8 +26,8 @@ func ListArgs(s *args.Spec) {
 	cli.GroupBy(s, "resourcename", "node", "layers", "usage", "conns", "state", "createdon")
 	s.Opt("-r,--resources", "only these resources").OneOrMore()
 	s.Opt("-n,--nodes", "only on these nodes").OneOrMore()
-	s.Flag("-a,--all", "kept for old scripts: everything is shown")
-	s.Flag("--faulty", "only resources that are not in order")
+	s.Flag("-a,--all", "has no effect; all resources are always shown")
+	s.Flag("--faulty", "only resources with problems")
 	cli.Props(s)
 	cli.ShowProps(s, "-s,--show-props")
 	s.Flag("--show-drbd-ports", "add a column with the DRBD ports")
@@ -35,7 +35,7 @@ func ListArgs(s *args.Spec) {
 	cli.FromFile(s)
 }
 
-// List prints the resources; watch uses it too.
+// List prints the resources. The watch command also uses it.
 func List(ctx context.Context, c *cli.Call) error {
 	return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ResourceWithVolumes, error) {
 		return api.Resources.View(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
@@ -79,40 +79,41 @@ func show(c *cli.Call, list []v1.ResourceWithVolumes) error {
 	return nil
 }
 
-// usage says nothing of what is going away or not up.
+// usage returns the Usage cell, which is empty for a replica that is inactive or being deleted.
 func usage(r v1.ResourceWithVolumes, primaries map[string]int) table.Cell {
-	if cli.HasFlag(r.Flags, "INACTIVE") || deleting(r) {
+	if cli.HasFlag(r.Flags, "INACTIVE") || isDeleting(r) {
 		return table.Cell{}
 	}
 	return volume.Usage(r, primaries)
 }
 
-func deleting(r v1.ResourceWithVolumes) bool {
+func isDeleting(r v1.ResourceWithVolumes) bool {
 	return cli.HasFlag(r.Flags, "DELETE") || cli.HasFlag(r.Flags, "DRBD_DELETE")
 }
 
 func connections(r v1.ResourceWithVolumes, state table.Cell) table.Cell {
-	failed := volume.Failed(r)
+	failed := volume.FailedConnections(r)
 	if len(failed) == 0 {
 		if strings.HasPrefix(state.Text, "Unknown") {
 			return table.Cell{}
 		}
 		return table.Colored("Ok", table.Green)
 	}
-	// The state of the first peer comes first.
-	first := func(a, b string) int { return table.Natural(failed[a][0], failed[b][0]) }
+	// Sort the states by their first peer.
+	byFirstPeer := func(a, b string) int { return table.Natural(failed[a][0], failed[b][0]) }
 	var parts []string
-	for _, st := range slices.SortedFunc(maps.Keys(failed), first) {
+	for _, st := range slices.SortedFunc(maps.Keys(failed), byFirstPeer) {
 		parts = append(parts, st+"("+strings.Join(failed[st], ",")+")")
 	}
 	return table.Colored(strings.Join(parts, ","), table.Red)
 }
 
-// stateCell is the worst volume state, or that there is an error, unless the whole resource has one.
+// stateCell returns the State cell. A state of the entire replica takes precedence; otherwise the cell shows
+// the worst volume state or an error.
 func stateCell(r v1.ResourceWithVolumes) table.Cell {
 	text, color := "", table.None
 	switch {
-	case deleting(r):
+	case isDeleting(r):
 		return table.Colored("DELETING", table.Red)
 	case cli.HasFlag(r.Flags, "INACTIVE"):
 		return table.Colored("INACTIVE", table.Yellow)
@@ -129,8 +130,8 @@ func stateCell(r v1.ResourceWithVolumes) table.Cell {
 	if rank(color) < rank(table.Red) && slices.ContainsFunc(r.Volumes, func(v v1.Volume) bool { return v1.HasError(v.Reports) }) {
 		text, color = "Error", table.Red
 	}
-	if held := volume.Held(r); held != "" {
-		text, color = strings.TrimPrefix(text+", ", ", ")+held, table.Red
+	if reason := volume.BlockedReason(r); reason != "" {
+		text, color = strings.TrimPrefix(text+", ", ", ")+reason, table.Red
 	}
 	if cli.HasFlag(r.Flags, "EVACUATE") {
 		text += ", Evacuating"

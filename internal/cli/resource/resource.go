@@ -1,4 +1,4 @@
-// Package resource holds the commands of resources.
+// Package resource implements the commands that manage resources (replicas).
 package resource
 
 import (
@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/volume"
 )
 
-// Command is the object resource.
+// Command returns the resource command.
 func Command() *cli.Command {
 	return &cli.Command{
 		Name: "resource", Aliases: []string{"r"}, Short: "Manages the resources on the nodes.",
@@ -24,10 +24,10 @@ func Command() *cli.Command {
 
 func makeAvailable() *cli.Command {
 	return &cli.Command{
-		Name: "make-available", Aliases: []string{"mkavail"}, Short: "Makes a resource usable on a node, without a disk if that is enough.",
+		Name: "make-available", Aliases: []string{"mkavail"}, Short: "Makes a resource usable on a node, with a diskless replica if that is sufficient.",
 		Args: func(s *args.Spec) {
-			s.Flag("--diskful", "with a disk")
-			s.Opt("-l,--layer-list", "layers to use if the resource has to be made")
+			s.Flag("--diskful", "create a diskful replica")
+			s.Opt("-l,--layer-list", "layers to use if a replica has to be created")
 			s.Opt("--drbd-tcp-port", "DRBD port to use").Range(1, 65535)
 			s.Pos("node_name", "name of the node")
 			s.Pos("resource_name", "name of the resource")
@@ -58,8 +58,8 @@ func remove() *cli.Command {
 	return &cli.Command{
 		Name: "delete", Aliases: []string{"d"}, Short: "Removes a resource from nodes.",
 		Args: func(s *args.Spec) {
-			s.Flag("--keep-tiebreaker", "keep it as a diskless tiebreaker if one is needed")
-			s.Flag("--async", "kept for old scripts").Hide()
+			s.Flag("--keep-tiebreaker", "keep the replica as a diskless tiebreaker if one is needed")
+			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
 			s.Pos("node_name", "names of the nodes").OneOrMore()
 			s.Pos("name", "name of the resource")
 		},
@@ -120,13 +120,13 @@ func peerOptions() *cli.Command {
 
 func toggleDisk() *cli.Command {
 	return &cli.Command{
-		Name: "toggle-disk", Aliases: []string{"td"}, Short: "Gives a resource a disk, takes it away, or moves it from another node.",
+		Name: "toggle-disk", Aliases: []string{"td"}, Short: "Adds or removes the disk of a replica, or migrates it from another node.",
 		Args: func(s *args.Spec) {
 			s.Opt("--storage-pool,-s", "storage pool for the disk").Exclusive("disk")
 			s.Flag("--default-storage-pool,--dflt", "use the default storage pool").Exclusive("disk")
-			s.Flag("--diskless,-d", "take the disk away").Exclusive("disk")
+			s.Flag("--diskless,-d", "remove the disk").Exclusive("disk")
 			s.Opt("--migrate-from", "move the disk from this node").Metavar("MIGRATION_SOURCE")
-			s.Flag("--async", "kept for old scripts").Hide()
+			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
 			s.Pos("node_name", "name of the node")
 			s.Pos("name", "name of the resource")
 		},
@@ -152,20 +152,20 @@ func toggleDisk() *cli.Command {
 }
 
 func activate() *cli.Command {
-	return upDown("activate", "act", "Brings an inactive resource up.",
+	return activationCommand("activate", "act", "Activates an inactive resource on a node.",
 		func(ctx context.Context, api *client.Client, res, node string, o ...client.Option) (*client.Reply, error) {
 			return api.Resources.Activate(ctx, res, node, o...)
 		})
 }
 
 func deactivate() *cli.Command {
-	return upDown("deactivate", "deact", "Takes a resource down on a node; the data stays.",
+	return activationCommand("deactivate", "deact", "Deactivates a resource on a node and keeps its data.",
 		func(ctx context.Context, api *client.Client, res, node string, o ...client.Option) (*client.Reply, error) {
 			return api.Resources.Deactivate(ctx, res, node, o...)
 		})
 }
 
-func upDown(name, alias, short string, do func(context.Context, *client.Client, string, string, ...client.Option) (*client.Reply, error)) *cli.Command {
+func activationCommand(name, alias, short string, send func(context.Context, *client.Client, string, string, ...client.Option) (*client.Reply, error)) *cli.Command {
 	return &cli.Command{
 		Name: name, Aliases: []string{alias}, Short: short,
 		Args: func(s *args.Spec) {
@@ -177,7 +177,7 @@ func upDown(name, alias, short string, do func(context.Context, *client.Client, 
 			if err != nil {
 				return err
 			}
-			return c.Change(do(ctx, api, c.Args.Str("resource_name"), c.Args.Str("node_name"), c.Opts()...))
+			return c.Change(send(ctx, api, c.Args.Str("resource_name"), c.Args.Str("node_name"), c.Opts()...))
 		},
 	}
 }

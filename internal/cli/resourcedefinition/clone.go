@@ -10,18 +10,18 @@ import (
 
 func clone() *cli.Command {
 	return &cli.Command{
-		Name: "clone", Aliases: []string{"cln"}, Short: "Makes a copy of a resource.",
+		Name: "clone", Aliases: []string{"cln"}, Short: "Clones a resource.",
 		Args: func(s *args.Spec) {
-			s.Opt("-e,--external-name", "name given by the user; a valid name is made of it")
-			s.Flag("--no-wait", "do not wait until the copy is complete")
-			s.Opt("--wait-timeout", "stop waiting after so many seconds").Range(0, 1<<31-1)
-			s.Flag("--use-zfs-clone", "let the copy depend on the source (ZFS clone)")
+			s.Opt("-e,--external-name", "external name, from which a valid resource name is derived")
+			s.Flag("--no-wait", "do not wait for the clone to complete")
+			s.Opt("--wait-timeout", "stop waiting after this many seconds").Range(0, 1<<31-1)
+			s.Flag("--use-zfs-clone", "use a ZFS clone, which depends on the source")
 			s.Opt("--volume-passphrase", "new passphrases of the volumes").ZeroOrMore().Secret()
-			s.Opt("-l,--layer-list", "layers of the copy, from top to bottom")
-			s.Opt("--resource-group,--rsc-grp", "resource group of the copy")
+			s.Opt("-l,--layer-list", "layers of the clone, from top to bottom")
+			s.Opt("--resource-group,--rsc-grp", "resource group of the clone")
 			s.Opt("--node", "node whose disk is cloned; required if the source has unreplicated disks on several nodes")
-			s.Pos("source_resource", "resource to copy")
-			s.Pos("clone_name", "name of the copy").Optional()
+			s.Pos("source_resource", "resource to clone")
+			s.Pos("clone_name", "name of the clone").Optional()
 		},
 		Run: runClone,
 	}
@@ -70,28 +70,28 @@ func runClone(ctx context.Context, c *cli.Call) error {
 	})
 }
 
-func awaitClone(c *cli.Call, ask func() (string, error)) error {
-	say := func(text string) {
+func awaitClone(c *cli.Call, getStatus func() (string, error)) error {
+	printStatus := func(text string) {
 		if !c.Globals.Machine {
 			c.Printf("%s\n", text)
 		}
 	}
-	say("Waiting for cloning to complete...")
+	printStatus("Waiting for cloning to complete...")
 	status := ""
 	done, err := poll(c, func() (bool, error) {
 		var err error
-		status, err = ask()
+		status, err = getStatus()
 		return status == "COMPLETE" || status == "FAILED", err
 	})
 	switch {
 	case err != nil:
 		return err
 	case !done:
-		return cli.Exitf(cli.ExitTimeout, "Error: Timeout while waiting for the clone; it goes on")
+		return cli.Exitf(cli.ExitTimeout, "Error: Timeout while waiting for the clone; cloning continues")
 	case status == "FAILED":
-		say("Failed.")
+		printStatus("Failed.")
 		return &cli.Exit{Code: cli.ExitAPI}
 	}
-	say("Completed.")
+	printStatus("Completed.")
 	return nil
 }

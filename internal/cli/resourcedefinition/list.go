@@ -18,7 +18,7 @@ func list() *cli.Command {
 		Args: func(s *args.Spec) {
 			cli.GroupBy(s, "resourcename", "resourcegroup", "layers", "state")
 			s.Opt("-r,--resource-definitions", "only these definitions").OneOrMore()
-			s.Flag("-e,--external-name", "add a column with the name given by the user")
+			s.Flag("-e,--external-name", "add a column with the external name")
 			cli.Props(s)
 			cli.ShowProps(s, "-s,--show-props")
 			s.Flag("--show-preferred-drbd-ports,--ports", "add a column with the preferred DRBD port")
@@ -88,7 +88,7 @@ func port(d v1.ResourceDefinition) string {
 		return fmt.Sprintf("%.0f", p)
 	}
 	if data != nil {
-		return "-1" // none is preferred
+		return "-1" // no preferred port
 	}
 	return "-"
 }
@@ -112,7 +112,7 @@ type legacyVolume struct {
 	Minor  any              `json:"vlm_minor,omitempty"`
 }
 
-// Legacy is a list of definitions in the v0 shape.
+// Legacy converts resource definitions to the v0 output format.
 func Legacy(list []v1.ResourceDefinition) any {
 	out := []legacyDefinition{}
 	for _, d := range list {

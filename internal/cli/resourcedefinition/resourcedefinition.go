@@ -1,4 +1,4 @@
-// Package resourcedefinition holds the commands of resource definitions.
+// Package resourcedefinition implements the commands that manage resource definitions.
 package resourcedefinition
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/resource"
 )
 
-// Command is the object resource-definition.
+// Command returns the resource-definition command.
 func Command() *cli.Command {
 	return &cli.Command{
 		Name: "resource-definition", Aliases: []string{"rd"}, Short: "Manages resource definitions.",
@@ -22,13 +22,13 @@ func Command() *cli.Command {
 
 func create() *cli.Command {
 	return &cli.Command{
-		Name: "create", Aliases: []string{"c"}, Short: "Makes a resource definition.",
+		Name: "create", Aliases: []string{"c"}, Short: "Creates a resource definition.",
 		Args: func(s *args.Spec) {
 			s.Opt("-p,--port", "preferred DRBD port").Range(1, 65535)
-			s.Opt("-e,--external-name", "name given by the user; a valid name is made of it")
+			s.Opt("-e,--external-name", "external name, from which a valid resource name is derived")
 			s.Opt("-l,--layer-list", "layers from top to bottom, such as drbd,luks,storage")
-			s.Opt("--peer-slots", "how many peers the DRBD metadata has room for").Range(1, 31)
-			s.Opt("--resource-group", "resource group to belong to")
+			s.Opt("--peer-slots", "number of peer slots in the DRBD metadata").Range(1, 31)
+			s.Opt("--resource-group", "resource group of the definition")
 			s.Pos("name", "name of the new definition").Optional()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -56,11 +56,11 @@ func create() *cli.Command {
 
 func autoPlace() *cli.Command {
 	return &cli.Command{
-		Name: "auto-place", Aliases: []string{"ap"}, Short: "Places replicas on the nodes that suit best.",
+		Name: "auto-place", Aliases: []string{"ap"}, Short: "Places replicas on the most suitable nodes.",
 		Args: func(s *args.Spec) {
 			cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,-p")
-			s.Flag("--nvme-initiator", "as NVMe initiators")
-			s.Flag("--drbd-diskless", "as diskless DRBD resources")
+			s.Flag("--nvme-initiator", "place NVMe initiators")
+			s.Flag("--drbd-diskless", "place diskless DRBD replicas")
 			s.Pos("resource_definition_name", "name of the definition")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -77,7 +77,7 @@ func modify() *cli.Command {
 	return &cli.Command{
 		Name: "modify", Aliases: []string{"m"}, Short: "Changes a resource definition.",
 		Args: func(s *args.Spec) {
-			s.Opt("--peer-slots", "how many peers the DRBD metadata of new replicas has room for").Range(1, 31)
+			s.Opt("--peer-slots", "number of peer slots in the DRBD metadata of new replicas").Range(1, 31)
 			s.Opt("-p,--port", "preferred DRBD port").Range(1, 65535)
 			s.Opt("--resource-group", "resource group to move to")
 			s.Pos("name", "name of the definition")
@@ -98,7 +98,7 @@ func remove() *cli.Command {
 	return &cli.Command{
 		Name: "delete", Aliases: []string{"d"}, Short: "Removes resource definitions with all their resources and data.",
 		Args: func(s *args.Spec) {
-			s.Flag("--async", "kept for old scripts").Hide()
+			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
 			s.Pos("name", "names of the definitions").OneOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -117,7 +117,7 @@ func waitSync() *cli.Command {
 	return &cli.Command{
 		Name: "wait-sync", Aliases: []string{"ws"}, Short: "Waits until all replicas are up to date.",
 		Args: func(s *args.Spec) {
-			s.Opt("--wait-timeout", "give up after so many seconds").Range(0, 1<<31-1)
+			s.Opt("--wait-timeout", "stop waiting after this many seconds").Range(0, 1<<31-1)
 			s.Pos("resource_name", "name of the definition")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -139,15 +139,15 @@ func waitSync() *cli.Command {
 
 const pollInterval = time.Second
 
-// poll asks until it is done or --wait-timeout is over.
-func poll(c *cli.Call, ask func() (bool, error)) (bool, error) {
+// poll calls check until it reports completion or fails, or until --wait-timeout expires.
+func poll(c *cli.Call, check func() (bool, error)) (bool, error) {
 	var limit time.Duration
 	if c.Args.Given("wait-timeout") {
 		limit = time.Duration(c.Args.Int("wait-timeout")) * time.Second
 	}
 	start := c.Env.Now()
 	for {
-		done, err := ask()
+		done, err := check()
 		if done || err != nil {
 			return done, err
 		}

@@ -48,7 +48,7 @@ func show(ctx context.Context, c *cli.Call, list []v1.ResourceGroup) error {
 	return t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out)
 }
 
-// volumeNumbers are not known when the groups come from a file.
+// volumeNumbers returns the volume numbers of a group. They are unknown if the groups come from a file.
 func volumeNumbers(ctx context.Context, c *cli.Call, group string) (string, error) {
 	if c.Args.Str("from-file") != "" {
 		return "", nil
@@ -59,7 +59,7 @@ func volumeNumbers(ctx context.Context, c *cli.Call, group string) (string, erro
 	}
 	groups, err := api.ResourceGroups.VolumeGroups(ctx, group)
 	if client.IsNotFound(err) {
-		return "", nil // deleted just now
+		return "", nil // the group was deleted concurrently
 	}
 	if err != nil {
 		return "", err
@@ -73,7 +73,7 @@ func volumeNumbers(ctx context.Context, c *cli.Call, group string) (string, erro
 	return cli.IntList(nrs, ","), nil
 }
 
-// filterText has one line per condition.
+// filterText formats a select filter with one line per condition.
 func filterText(f *v1.AutoSelectFilter) string {
 	if f == nil {
 		return ""
@@ -118,7 +118,7 @@ func filterText(f *v1.AutoSelectFilter) string {
 	return strings.Join(lines, "\n")
 }
 
-// listText writes ['a', 'b'], the form that users know.
+// listText formats a list as ['a', 'b'], as the linstor client does.
 func listText(list []string) string {
 	quoted := make([]string, len(list))
 	for i, s := range list {

@@ -27,7 +27,7 @@ func queryMaxVolumeSize() *cli.Command {
 	}
 }
 
-// ShowMaxSizes prints candidates; the controller command uses it too.
+// ShowMaxSizes prints the candidates. The controller command also uses it.
 func ShowMaxSizes(c *cli.Call, m v1.MaxVolumeSizes) error {
 	t := c.Table().Columns("StoragePool").Right("MaxVolumeSize").Columns("Provisioning", "Nodes")
 	for _, cand := range m.Candidates {
@@ -40,7 +40,7 @@ func ShowMaxSizes(c *cli.Call, m v1.MaxVolumeSizes) error {
 	return t.Render(c.Env.Out)
 }
 
-// ratio always has a digit behind the point: 20.0.
+// ratio formats f with at least one decimal place, as in 20.0.
 func ratio(f float64) string {
 	s := strconv.FormatFloat(f, 'f', -1, 64)
 	if !strings.Contains(s, ".") {
@@ -51,7 +51,7 @@ func ratio(f float64) string {
 
 func querySizeInfo() *cli.Command {
 	return &cli.Command{
-		Name: "query-size-info", Aliases: []string{"qsi"}, Short: "Prints how large the group's next resource can be, and where it would be.",
+		Name: "query-size-info", Aliases: []string{"qsi"}, Short: "Prints the maximum size and the placement of the group's next resource.",
 		Args: func(s *args.Spec) {
 			cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,--prov")
 			cli.Pastable(s)
@@ -75,15 +75,15 @@ func showSizeInfo(c *cli.Call, r v1.QuerySizeInfoResponse) error {
 	}
 	if info := r.SpaceInfo; info != nil {
 		t := c.Table().Right("MaxVolumeSize", "AvailableSize", "Capacity").Columns("Next_Spawn_Result")
-		var where []string
+		var placement []string
 		for _, s := range info.NextSpawnResult {
-			where = append(where, s.StorPoolName+" on "+s.NodeName)
+			placement = append(placement, s.StorPoolName+" on "+s.NodeName)
 		}
-		if len(where) == 0 {
-			where = []string{"-"}
+		if len(placement) == 0 {
+			placement = []string{"-"}
 		}
 		t.Row(table.Text(cli.FormatSize(info.MaxVlmSizeInKiB)), table.Text(cli.FormatSize(info.AvailableSizeInKiB)),
-			table.Text(cli.FormatSize(info.CapacityInKiB)), table.Text(strings.Join(where, "\n")))
+			table.Text(cli.FormatSize(info.CapacityInKiB)), table.Text(strings.Join(placement, "\n")))
 		if err := t.Render(c.Env.Out); err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-// Package resourcegroup holds the commands of resource groups and volume groups.
+// Package resourcegroup implements the commands that manage resource groups and volume groups.
 package resourcegroup
 
 import (
@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object resource-group.
+// Command returns the resource-group command.
 func Command() *cli.Command {
 	return &cli.Command{
 		Name: "resource-group", Aliases: []string{"rg"}, Short: "Manages resource groups, the templates of resources.",
@@ -20,22 +20,22 @@ func Command() *cli.Command {
 }
 
 func groupArgs(s *args.Spec) {
-	s.Opt("-d,--description", "text about the group")
-	s.Opt("--peer-slots", "how many peers the DRBD metadata has room for").Range(1, 31)
+	s.Opt("-d,--description", "description of the group")
+	s.Opt("--peer-slots", "number of peer slots in the DRBD metadata").Range(1, 31)
 	cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,-p")
 	s.Pos("name", "name of the group")
 }
 
 func create() *cli.Command {
 	return &cli.Command{
-		Name: "create", Aliases: []string{"c"}, Short: "Makes a resource group.", Args: groupArgs,
+		Name: "create", Aliases: []string{"c"}, Short: "Creates a resource group.", Args: groupArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			filter, err := c.SelectFilter("place-count")
 			if err != nil {
 				return err
 			}
 			if filter.PlaceCount == nil && filter.AdditionalPlaceCount == nil {
-				two := v1.FlexInt(2) // as the linstor client does
+				two := v1.FlexInt(2) // the linstor client's default
 				filter.PlaceCount = &two
 			}
 			api, err := c.API()
@@ -86,10 +86,10 @@ func remove() *cli.Command {
 
 func adjust() *cli.Command {
 	return &cli.Command{
-		Name: "adjust", Aliases: []string{"adj"}, Short: "Places what the resources of a group, or of all groups, lack.",
+		Name: "adjust", Aliases: []string{"adj"}, Short: "Places the missing replicas of the resources in a group, or in all groups.",
 		Args: func(s *args.Spec) {
 			cli.Pastable(s)
-			s.Pos("resource_group_name", "name of the group; all groups when it is missing").Optional()
+			s.Pos("resource_group_name", "name of the group (default: all groups)").Optional()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()

@@ -10,13 +10,13 @@ import (
 
 func spawn() *cli.Command {
 	return &cli.Command{
-		Name: "spawn-resources", Aliases: []string{"spawn"}, Short: "Makes a resource of the group, with volumes of the given sizes.",
+		Name: "spawn-resources", Aliases: []string{"spawn"}, Short: "Creates a resource from the group, with volumes of the given sizes.",
 		Args: func(s *args.Spec) {
 			s.Flag("-p,--partial", "allow fewer sizes than the group has volumes")
-			s.Flag("-d,--definition-only", "make the definitions, but no resources")
+			s.Flag("-d,--definition-only", "create only the definitions, without replicas")
 			s.Opt("--volume-passphrase", "passphrases of the volumes").ZeroOrMore().Secret()
-			s.Opt("--external-name", "name given by the user")
-			s.Opt("--peer-slots", "how many peers the DRBD metadata has room for").Range(1, 31)
+			s.Opt("--external-name", "external name of the resource")
+			s.Opt("--peer-slots", "number of peer slots in the DRBD metadata").Range(1, 31)
 			cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,--prov")
 			s.Pos("resource_group_name", "name of the group")
 			s.Pos("resource_definition_name", "name of the new resource")
@@ -36,7 +36,7 @@ func spawn() *cli.Command {
 	}
 }
 
-// SpawnRequest reads the options of spawn-resources; explain uses it too.
+// SpawnRequest builds the request from the options of spawn-resources. The explain command also uses it.
 func SpawnRequest(c *cli.Call) (v1.ResourceGroupSpawn, error) {
 	req := v1.ResourceGroupSpawn{
 		ResourceDefinitionName: c.Args.Str("resource_definition_name"), ResourceDefinitionExternalName: c.Args.Str("external-name"),

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// VolumeGroupCommand is the object volume-group.
+// VolumeGroupCommand returns the volume-group command.
 func VolumeGroupCommand() *cli.Command {
 	return &cli.Command{
 		Name: "volume-group", Aliases: []string{"vg"}, Short: "Manages the volumes of resource groups.",
@@ -25,7 +25,7 @@ func createVolume() *cli.Command {
 		Name: "create", Aliases: []string{"c"}, Short: "Adds a volume to a group.",
 		Args: func(s *args.Spec) {
 			s.Opt("-n,--vlmnr", "volume number").Range(0, 65534)
-			s.Flag("--gross", "sizes are those of the storage, metadata included")
+			s.Flag("--gross", "sizes refer to the backing storage, including metadata")
 			s.Pos("name", "name of the group")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -90,9 +90,9 @@ func listVolumes() *cli.Command {
 }
 
 func withNumber(cmd *cli.Command) *cli.Command {
-	rest := cmd.Args
+	declareArgs := cmd.Args
 	cmd.Args = func(s *args.Spec) {
-		rest(s)
+		declareArgs(s)
 		cli.InsertNumber(s, 1, "volume_nr")
 	}
 	return cmd

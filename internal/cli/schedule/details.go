@@ -8,8 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// level is v1.ScheduleDetails with levels that may be absent: not set is not the
-// same as disabled.
+// level is like v1.ScheduleDetails, with pointers that distinguish an unset level from a disabled level.
 type level struct {
 	RemoteName   string `json:"remote_name"`
 	ScheduleName string `json:"schedule_name"`
@@ -26,7 +25,7 @@ func showDetails(c *cli.Call, raw []byte) error {
 		Data []level `json:"data"`
 	}
 	if err := json.Unmarshal(raw, &l); err != nil {
-		return fmt.Errorf("schedules of resource: %w", err)
+		return fmt.Errorf("cannot decode the schedules of the resource: %w", err)
 	}
 	t := c.Table().Columns("Remote", "Schedule", "Resource-Definition", "Resource-Group", "Controller")
 	for _, d := range l.Data {

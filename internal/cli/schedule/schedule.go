@@ -1,4 +1,4 @@
-// Package schedule holds the commands of backup schedules.
+// Package schedule implements the commands that manage backup schedules.
 package schedule
 
 import (
@@ -13,15 +13,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// Command is the object schedule.
+// Command returns the schedule command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "schedule", Aliases: []string{"sched"}, Short: "Manages schedules of backups.",
+	return &cli.Command{Name: "schedule", Aliases: []string{"sched"}, Short: "Manages backup schedules.",
 		Sub: []*cli.Command{list(), byResource(), details(), create(), modify(), remove()}}
 }
 
-func optional(n *int32, none string) string {
+func formatLimit(n *int32, unlimited string) string {
 	if n == nil || *n < 0 {
-		return none
+		return unlimited
 	}
 	return fmt.Sprint(*n)
 }
@@ -37,9 +37,9 @@ func list() *cli.Command {
 				for _, s := range l.Data {
 					failure := s.OnFailure
 					if failure == "RETRY" {
-						failure += "(" + optional(s.MaxRetries, "forever") + ")"
+						failure += "(" + formatLimit(s.MaxRetries, "forever") + ")"
 					}
-					t.Strings(s.ScheduleName, s.FullCron, s.IncCron, optional(s.KeepLocal, "all"), optional(s.KeepRemote, "all"), failure)
+					t.Strings(s.ScheduleName, s.FullCron, s.IncCron, formatLimit(s.KeepLocal, "all"), formatLimit(s.KeepRemote, "all"), failure)
 				}
 				return t.Render(c.Env.Out)
 			})
@@ -49,12 +49,12 @@ func list() *cli.Command {
 
 func byResource() *cli.Command {
 	return &cli.Command{
-		Name: "list-by-resource", Aliases: []string{"lbr"}, Short: "Prints when which resource is backed up.",
+		Name: "list-by-resource", Aliases: []string{"lbr"}, Short: "Prints the backup times of each resource.",
 		Args: func(s *args.Spec) {
 			s.Opt("-r,--resource", "only this resource")
-			s.Opt("-o,--remote", "only to this remote")
-			s.Opt("-s,--schedule", "only by this schedule")
-			s.Flag("-a,--active-only", "only what is planned")
+			s.Opt("-o,--remote", "only backups to this remote")
+			s.Opt("-s,--schedule", "only backups of this schedule")
+			s.Flag("-a,--active-only", "only active schedules")
 			cli.Pastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -71,7 +71,7 @@ func byResource() *cli.Command {
 			}, nil, func(l v1.ScheduledRscsList) error {
 				t := c.Table().Columns("Resource", "Remote", "Schedule", "Last", "Next", "Planned_Inc", "Planned_Full", "Reason")
 				for _, s := range l.Data {
-					t.Strings(s.RscName, s.RemoteName, s.ScheduleName, at(s.LastSnapTime, s.LastSnapInc), at(s.NextExecTime, s.NextExecInc),
+					t.Strings(s.RscName, s.RemoteName, s.ScheduleName, formatBackupTime(s.LastSnapTime, s.LastSnapInc), formatBackupTime(s.NextExecTime, s.NextExecInc),
 						cli.Date(s.NextPlannedInc), cli.Date(s.NextPlannedFull), s.Reason)
 				}
 				return t.Render(c.Env.Out)
@@ -80,7 +80,7 @@ func byResource() *cli.Command {
 	}
 }
 
-func at(ms int64, incremental bool) string {
+func formatBackupTime(ms int64, incremental bool) string {
 	if ms <= 0 {
 		return ""
 	}
@@ -92,7 +92,7 @@ func at(ms int64, incremental bool) string {
 
 func details() *cli.Command {
 	return &cli.Command{
-		Name: "list-by-resource-details", Aliases: []string{"lbd"}, Short: "Prints where the schedules of a resource are set.",
+		Name: "list-by-resource-details", Aliases: []string{"lbd"}, Short: "Prints the levels at which the schedules of a resource are set.",
 		Args: func(s *args.Spec) {
 			cli.Pastable(s)
 			s.Pos("resource_name", "name of the resource")
@@ -111,7 +111,8 @@ func details() *cli.Command {
 	}
 }
 
-// state is a level's cell: the first level that is set is the one that counts.
+// state returns the cell for one level. The first level that is set takes effect, and only that level is
+// colored.
 func state(v *bool, decided *bool) table.Cell {
 	if v == nil {
 		return table.Cell{}
@@ -128,55 +129,55 @@ func state(v *bool, decided *bool) table.Cell {
 	return cell
 }
 
-func keep(c *cli.Call, dest, word string) (*int32, error) {
+func parseLimit(c *cli.Call, dest, unlimited string) (*int32, error) {
 	text := c.Args.Str(dest)
 	if text == "" {
 		return nil, nil
 	}
-	if text == word {
+	if text == unlimited {
 		n := int32(-1)
 		return &n, nil
 	}
 	n, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || n < 0 {
-		return nil, cli.Usagef("Error: --%s: '%s' is not a number or '%s'", dest, text, word)
+		return nil, cli.Usagef("Error: --%s: '%s' is not a number or '%s'", dest, text, unlimited)
 	}
 	v := int32(n)
 	return &v, nil
 }
 
 func scheduleArgs(s *args.Spec) {
-	s.Opt("-i,--incremental-cron", "when to make incremental backups, as a cron expression")
-	s.Opt("-l,--keep-local", "how many snapshots to keep here, or all")
-	s.Opt("-r,--keep-remote", "how many backups to keep, or all")
+	s.Opt("-i,--incremental-cron", "cron expression for incremental backups")
+	s.Opt("-l,--keep-local", "number of local snapshots to keep, or 'all'")
+	s.Opt("-r,--keep-remote", "number of backups to keep on the remote, or 'all'")
 	s.Opt("--on-failure", "what to do when a backup fails").Choose("RETRY", "SKIP").IgnoreCase()
-	s.Opt("--max-retries", "how often to try again, or forever")
-	s.Opt("--restore-test-cron", "when to restore the newest backup on trial, as a cron expression")
+	s.Opt("--max-retries", "maximum number of retries, or 'forever'")
+	s.Opt("--restore-test-cron", "cron expression for restore tests of the newest backup")
 	s.Pos("schedule_name", "name of the schedule")
 }
 
-func read(c *cli.Call) (v1.ScheduleModify, error) {
+func modifyFromArgs(c *cli.Call) (v1.ScheduleModify, error) {
 	m := v1.ScheduleModify{IncCron: c.Args.Str("incremental-cron"), OnFailure: c.Args.Str("on-failure"), RestoreTestCron: c.Args.Str("restore-test-cron")}
 	var err error
-	if m.KeepLocal, err = keep(c, "keep-local", "all"); err != nil {
+	if m.KeepLocal, err = parseLimit(c, "keep-local", "all"); err != nil {
 		return m, err
 	}
-	if m.KeepRemote, err = keep(c, "keep-remote", "all"); err != nil {
+	if m.KeepRemote, err = parseLimit(c, "keep-remote", "all"); err != nil {
 		return m, err
 	}
-	m.MaxRetries, err = keep(c, "max-retries", "forever")
+	m.MaxRetries, err = parseLimit(c, "max-retries", "forever")
 	return m, err
 }
 
 func create() *cli.Command {
 	return &cli.Command{
-		Name: "create", Aliases: []string{"c"}, Short: "Makes a schedule.",
+		Name: "create", Aliases: []string{"c"}, Short: "Creates a schedule.",
 		Args: func(s *args.Spec) {
 			scheduleArgs(s)
-			s.Pos("full_cron", "when to make full backups, as a cron expression")
+			s.Pos("full_cron", "cron expression for full backups")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			m, err := read(c)
+			m, err := modifyFromArgs(c)
 			if err != nil {
 				return err
 			}
@@ -194,11 +195,11 @@ func modify() *cli.Command {
 	return &cli.Command{
 		Name: "modify", Aliases: []string{"m"}, Short: "Changes a schedule.",
 		Args: func(s *args.Spec) {
-			s.Opt("-f,--full-cron", "when to make full backups, as a cron expression")
+			s.Opt("-f,--full-cron", "cron expression for full backups")
 			scheduleArgs(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			m, err := read(c)
+			m, err := modifyFromArgs(c)
 			if err != nil {
 				return err
 			}

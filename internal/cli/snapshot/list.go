@@ -16,7 +16,7 @@ func list() *cli.Command {
 	return &cli.Command{
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the snapshots.",
 		Args: func(s *args.Spec) {
-			s.Opt("-r,--resources", "only of these resources").OneOrMore()
+			s.Opt("-r,--resources", "only snapshots of these resources").OneOrMore()
 			s.Opt("-n,--nodes", "only on these nodes").OneOrMore()
 			cli.Pastable(s)
 		},

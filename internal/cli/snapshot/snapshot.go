@@ -1,4 +1,4 @@
-// Package snapshot holds the commands of snapshots.
+// Package snapshot implements the commands that manage snapshots.
 package snapshot
 
 import (
@@ -12,23 +12,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object snapshot.
+// Command returns the snapshot command.
 func Command() *cli.Command {
 	return &cli.Command{
 		Name: "snapshot", Aliases: []string{"s"}, Short: "Manages snapshots.",
 		Sub: []*cli.Command{
 			create(), createMultiple(), remove(), rollback(), list(), listProperties(), setProperty(),
-			{Name: "volume-definition", Aliases: []string{"vd"}, Short: "Makes volume definitions out of a snapshot.", Sub: []*cli.Command{restoreVolumes()}},
-			{Name: "resource", Aliases: []string{"r"}, Short: "Makes resources out of a snapshot.", Sub: []*cli.Command{restoreResource()}},
+			{Name: "volume-definition", Aliases: []string{"vd"}, Short: "Restores volume definitions from a snapshot.", Sub: []*cli.Command{restoreVolumes()}},
+			{Name: "resource", Aliases: []string{"r"}, Short: "Restores resources from a snapshot.", Sub: []*cli.Command{restoreResource()}},
 		},
 	}
 }
 
 func create() *cli.Command {
 	return &cli.Command{
-		Name: "create", Aliases: []string{"c"}, Short: "Takes a snapshot of a resource, on all nodes with a disk or on the given ones.",
+		Name: "create", Aliases: []string{"c"}, Short: "Takes a snapshot of a resource on the given nodes, or on all diskful nodes.",
 		Args: func(s *args.Spec) {
-			s.Flag("--async", "kept for old scripts").Hide()
+			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
 			s.Pos("node_name", "names of the nodes").ZeroOrMore()
 			s.Pos("resource_definition_name", "name of the resource")
 			s.Pos("snapshot_name", "name of the new snapshot")
@@ -46,7 +46,7 @@ func create() *cli.Command {
 
 func createMultiple() *cli.Command {
 	return &cli.Command{
-		Name: "create-multiple", Aliases: []string{"cm"}, Short: "Takes snapshots of several resources at one moment.",
+		Name: "create-multiple", Aliases: []string{"cm"}, Short: "Takes snapshots of several resources at the same point in time.",
 		Args: func(s *args.Spec) {
 			s.Opt("--node_names,-n", "names of the nodes").ZeroOrMore()
 			s.Opt("--resource_names,-r", "names of the resources").OneOrMore().Require()
@@ -91,7 +91,7 @@ func remove() *cli.Command {
 
 func rollback() *cli.Command {
 	return &cli.Command{
-		Name: "rollback", Aliases: []string{"rb"}, Short: "Takes a resource back to a snapshot; what was written since is lost.",
+		Name: "rollback", Aliases: []string{"rb"}, Short: "Rolls a resource back to a snapshot. All data written since the snapshot is lost.",
 		Args: func(s *args.Spec) {
 			s.Opt("--zfs-rollback-strategy", "has no effect").Choose("rollback", "clone", "dynamic")
 			s.Pos("resource_definition_name", "name of the resource")
@@ -109,14 +109,14 @@ func rollback() *cli.Command {
 }
 
 func restoreArgs(s *args.Spec) {
-	s.Opt("--from-resource,--fr", "resource that the snapshot is of").Require()
+	s.Opt("--from-resource,--fr", "source resource of the snapshot").Require()
 	s.Opt("--from-snapshot,--fs", "name of the snapshot").Require()
 	s.Opt("--to-resource,--tr", "resource to restore to").Require()
 }
 
 func restoreVolumes() *cli.Command {
 	return &cli.Command{
-		Name: "restore", Aliases: []string{"rst"}, Short: "Makes the volume definitions that the snapshot had.", Args: restoreArgs,
+		Name: "restore", Aliases: []string{"rst"}, Short: "Recreates the volume definitions that the snapshot recorded.", Args: restoreArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
@@ -130,10 +130,10 @@ func restoreVolumes() *cli.Command {
 
 func restoreResource() *cli.Command {
 	return &cli.Command{
-		Name: "restore", Aliases: []string{"rst"}, Short: "Makes resources with the data of the snapshot.",
+		Name: "restore", Aliases: []string{"rst"}, Short: "Creates resources with the data of the snapshot.",
 		Args: func(s *args.Spec) {
 			restoreArgs(s)
-			s.Opt("--storpool-rename", "pairs old=new of storage pools").ZeroOrMore()
+			s.Opt("--storpool-rename", "storage pool renames as old=new pairs").ZeroOrMore()
 			s.Pos("node_name", "names of the nodes").ZeroOrMore()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -151,7 +151,7 @@ func restoreResource() *cli.Command {
 	}
 }
 
-// Pairs reads old=new arguments; the backup commands use it too.
+// Pairs parses old=new arguments. The backup commands also use it.
 func Pairs(list []string, option string) (map[string]string, error) {
 	if len(list) == 0 {
 		return nil, nil
@@ -160,7 +160,7 @@ func Pairs(list []string, option string) (map[string]string, error) {
 	for _, p := range list {
 		old, renamed, ok := strings.Cut(p, "=")
 		if !ok || old == "" || renamed == "" {
-			return nil, cli.Usagef("Error: %s: '%s' is not a pair old=new", option, p)
+			return nil, cli.Usagef("Error: %s: '%s' is not an old=new pair", option, p)
 		}
 		out[old] = renamed
 	}

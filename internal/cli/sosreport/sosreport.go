@@ -1,5 +1,5 @@
-// Package sosreport holds the commands that collect logs and state for support,
-// and the space report.
+// Package sosreport implements the commands that collect logs and state for support, and the command that
+// prints the space report.
 package sosreport
 
 import (
@@ -14,19 +14,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object sos-report.
+// Command returns the sos-report command.
 func Command() *cli.Command {
 	return &cli.Command{Name: "sos-report", Aliases: []string{"sos"}, Short: "Collects logs and state for support.",
 		Sub: []*cli.Command{
 			{Name: "create", Aliases: []string{"c"}, Short: "Writes a report on the controller.", Args: reportArgs, Run: create},
-			{Name: "download", Aliases: []string{"dl"}, Short: "Fetches a report.", Args: func(s *args.Spec) {
+			{Name: "download", Aliases: []string{"dl"}, Short: "Downloads a report.", Args: func(s *args.Spec) {
 				reportArgs(s)
-				s.Pos("path", "file or folder to write to").Optional()
+				s.Pos("path", "file or directory to write to").Optional()
 			}, Run: download},
 		}}
 }
 
-// SpaceCommand is the object space-reporting.
+// SpaceCommand returns the space-reporting command.
 func SpaceCommand() *cli.Command {
 	return &cli.Command{Name: "space-reporting", Aliases: []string{"spr"}, Short: "Reports used space.",
 		Sub: []*cli.Command{{
@@ -43,11 +43,11 @@ func SpaceCommand() *cli.Command {
 }
 
 func reportArgs(s *args.Spec) {
-	s.Opt("-s,--since", "only logs since so long ago, such as 1d10h or 3h")
+	s.Opt("-s,--since", "only logs newer than this age, such as 1d10h or 3h")
 	s.Opt("-n,--nodes", "only these nodes").OneOrMore()
 	s.Opt("-r,--resources", "only nodes with these resources").OneOrMore()
-	s.Opt("-e,--exclude-nodes", "not these nodes").OneOrMore()
-	s.Flag("--no-controller", "nothing of the controller")
+	s.Opt("-e,--exclude-nodes", "exclude these nodes").OneOrMore()
+	s.Flag("--no-controller", "exclude the controller")
 }
 
 func options(c *cli.Call) ([]client.Option, error) {
@@ -103,9 +103,9 @@ func download(ctx context.Context, c *cli.Call) error {
 			name = path
 		}
 	}
-	// The report may hold what others must not read.
+	// The report may contain sensitive data.
 	if err := os.WriteFile(name, content, 0o600); err != nil {
-		return fmt.Errorf("write report: %w", err)
+		return fmt.Errorf("cannot write the report: %w", err)
 	}
 	c.Printf("File saved to: %s\n", name)
 	return nil

@@ -1,58 +1,83 @@
-// Package status holds the command that says whether the data is safe and what needs
-// somebody. It shows what the controller says and decides nothing itself.
+// Package status implements the command that prints the health of the cluster and its alerts. It only
+// summarizes what the controller reports.
 package status
 
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/internal/cli"
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the command status.
+// Command returns the status command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "status", Short: "Says whether the data is safe, and what needs you.", Run: run}
+	return &cli.Command{Name: "status", Short: "Prints the health of the cluster and its alerts.", Run: run}
 }
 
 func run(ctx context.Context, c *cli.Call) error {
 	return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.ClusterStatus, error) {
 		return api.Status(ctx, o...)
 	}, nil, func(s v1.ClusterStatus) error {
-		r, n := s.Resources, s.Nodes
-		c.Printf("%d of %d volumes have all their copies", r.Healthy, r.Total)
-		for _, part := range []struct {
-			count int
-			words string
-		}{{r.Unreachable, "cannot be used"}, {r.Unknown, "are in an unknown state"}, {r.Degraded, "lack copies"},
-			{r.Unreplicated, "have disks that are not replicated"},
-			{r.Syncing, "are being brought up to date"}, {r.Pending, "are not heard of yet"}} {
-			if part.count > 0 {
-				c.Printf(", %d %s", part.count, part.words)
-			}
-		}
-		c.Printf(".\n%d of %d nodes are heard from.\n", n.Online, n.Total)
-		for _, need := range s.Alerts {
-			show(c, need)
-		}
-		if len(s.Alerts) == 0 {
-			c.Printf("Nothing needs you.\n")
+		c.Printf("%s\n", summary(s))
+		for _, alert := range s.Alerts {
+			showAlert(c, alert)
 		}
 		return nil
 	})
 }
 
-func show(c *cli.Call, n v1.Alert) {
+// summary returns the one-line overview of the cluster.
+func summary(s v1.ClusterStatus) string {
+	r := s.Resources
+	resources := fmt.Sprintf("%d/%d healthy", r.Healthy, r.Total)
+	for _, part := range []struct {
+		count int
+		state string
+	}{
+		{r.Unreachable, "unreachable"}, {r.Unknown, "unknown"}, {r.Degraded, "degraded"},
+		{r.Unreplicated, "unreplicated"}, {r.Syncing, "syncing"}, {r.Pending, "pending"},
+	} {
+		if part.count > 0 {
+			resources += fmt.Sprintf(", %d %s", part.count, part.state)
+		}
+	}
+	alerts := "No alerts"
+	if len(s.Alerts) > 0 {
+		alerts = fmt.Sprintf("Alerts: %d", len(s.Alerts))
+	}
+	return fmt.Sprintf("Health: %s · Resources: %s · Nodes: %d/%d online · %s",
+		health(s), resources, s.Nodes.Online, s.Nodes.Total, alerts)
+}
+
+// health condenses the status into one word. It also considers the counts, so that the cluster is not
+// called OK while a problem has no alert yet or the controller is still waiting for nodes.
+func health(s v1.ClusterStatus) string {
+	r := s.Resources
+	isCritical := func(a v1.Alert) bool { return a.Severity == v1.AlertCritical }
+	switch {
+	case slices.ContainsFunc(s.Alerts, isCritical), r.Unreachable > 0:
+		return "CRITICAL"
+	case len(s.Alerts) > 0, r.Degraded+r.Unreplicated > 0:
+		return "WARNING"
+	case r.Unknown+r.Pending > 0, s.Nodes.Online < s.Nodes.Total:
+		return "UNKNOWN"
+	}
+	return "OK"
+}
+
+func showAlert(c *cli.Call, n v1.Alert) {
 	text := "[" + n.Severity + "] "
 	switch {
 	case n.Resource != "":
 		text += n.Resource + ": "
 	case n.Count > 1:
-		text += fmt.Sprintf("%d volumes (%s): ", n.Count, strings.Join(n.Resources[:min(3, len(n.Resources))], ", ")+more(len(n.Resources)))
+		text += fmt.Sprintf("%d resources (%s): ", n.Count, strings.Join(n.Resources[:min(3, len(n.Resources))], ", ")+ellipsis(len(n.Resources)))
 	}
 	text += n.Message
 	if n.Since > 0 {
@@ -61,16 +86,16 @@ func show(c *cli.Call, n v1.Alert) {
 	width := max(40, c.Env.Width)
 	c.Printf("\n%s\n", args.Wrap(text, width, ""))
 	if n.Cause != "" {
-		c.Printf("%s\n", args.Wrap("Why: "+strings.TrimSuffix(n.Cause, ".")+".", width, "  "))
+		c.Printf("%s\n", args.Wrap("Cause: "+strings.TrimSuffix(n.Cause, ".")+".", width, "  "))
 	}
 	c.Printf("%s\n", args.Wrap(n.Correction, width, "  "))
 	if n.Command != "" {
-		// Commands stay in one line, to be copied.
+		// Commands are not wrapped, so that they can be copied.
 		c.Printf("    %s\n", n.Command)
 	}
 }
 
-func more(n int) string {
+func ellipsis(n int) string {
 	if n > 3 {
 		return " …"
 	}

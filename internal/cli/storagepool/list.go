@@ -98,7 +98,7 @@ type legacySpace struct {
 	TotalCapacity *int64 `json:"total_capacity"`
 }
 
-// legacyDriver is what a provider was called before REST, "" for those that came later.
+// legacyDriver returns a provider's name in LINSTOR's pre-REST protocol, or "" for newer providers.
 func legacyDriver(kind v1.ProviderKind) string {
 	return map[v1.ProviderKind]string{
 		v1.ProviderKindDiskless: "DisklessDriver", v1.ProviderKindLvm: "LvmDriver", v1.ProviderKindLvmThin: "LvmThinDriver",

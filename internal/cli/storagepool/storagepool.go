@@ -1,4 +1,4 @@
-// Package storagepool holds the commands of storage pools.
+// Package storagepool implements the commands that manage storage pools.
 package storagepool
 
 import (
@@ -13,7 +13,7 @@ import (
 
 const poolKey = "StorDriver/StorPoolName"
 
-// Command is the object storage-pool.
+// Command returns the storage-pool command.
 func Command() *cli.Command {
 	return &cli.Command{
 		Name: "storage-pool", Aliases: []string{"sp"}, Short: "Manages the storage pools of the nodes.",
@@ -22,9 +22,9 @@ func Command() *cli.Command {
 }
 
 func create() *cli.Command {
-	cmd := &cli.Command{Name: "create", Aliases: []string{"c"}, Short: "Makes a storage pool out of what a node has."}
+	cmd := &cli.Command{Name: "create", Aliases: []string{"c"}, Short: "Creates a storage pool on a node's existing storage."}
 	for _, k := range capability.Pools(0) {
-		if k.Backing.Help != "" && k.Kind != v1.ProviderKindEbsInit { // that has a grammar of its own
+		if k.Backing.Help != "" && k.Kind != v1.ProviderKindEbsInit { // EBS pools have their own syntax
 			cmd.Sub = append(cmd.Sub, createKind(k))
 		}
 	}
@@ -34,10 +34,10 @@ func create() *cli.Command {
 
 func createKind(k capability.Pool) *cli.Command {
 	return &cli.Command{
-		Name: k.Word, Short: "Makes a pool of this kind; it needs " + k.Backing.Help + ".",
+		Name: k.Word, Short: "Creates a pool of this kind, which requires " + k.Backing.Help + ".",
 		Args: func(s *args.Spec) {
-			s.Opt("--shared-space", "name of the space if other nodes see the same devices")
-			s.Flag("--external-locking", "something else takes care of locking the shared space")
+			s.Opt("--shared-space", "name of the shared space, if other nodes access the same devices")
+			s.Flag("--external-locking", "the shared space is locked by an external lock manager")
 			s.Pos("node_name", "name of the node")
 			s.Pos("name", "name of the new pool")
 			s.Pos("driver_pool_name", k.Backing.Help)
@@ -53,7 +53,7 @@ func createKind(k capability.Pool) *cli.Command {
 
 func createDiskless() *cli.Command {
 	return &cli.Command{
-		Name: "diskless", Short: "Makes a pool for diskless resources.",
+		Name: "diskless", Short: "Creates a pool for diskless resources.",
 		Args: func(s *args.Spec) {
 			s.Pos("node_name", "name of the node")
 			s.Pos("name", "name of the new pool")
@@ -66,7 +66,7 @@ func createDiskless() *cli.Command {
 
 func createEbs() *cli.Command {
 	return &cli.Command{
-		Name: "ebs_initiator", Aliases: []string{"ebs_init"}, Short: "Makes a pool of an EBS remote.",
+		Name: "ebs_initiator", Aliases: []string{"ebs_init"}, Short: "Creates a pool on an EBS remote.",
 		Args: func(s *args.Spec) {
 			s.Pos("node_name", "name of the node")
 			s.Pos("name", "name of the new pool")
@@ -89,9 +89,9 @@ func send(ctx context.Context, c *cli.Call, p v1.StoragePool) error {
 
 func remove() *cli.Command {
 	return &cli.Command{
-		Name: "delete", Aliases: []string{"d"}, Short: "Removes a storage pool from nodes; the volume group or zpool stays.",
+		Name: "delete", Aliases: []string{"d"}, Short: "Removes a storage pool from nodes, but keeps the volume group or zpool.",
 		Args: func(s *args.Spec) {
-			s.Flag("-q,--quiet", "kept for old scripts").Hide()
+			s.Flag("-q,--quiet", "accepted for compatibility; has no effect").Hide()
 			s.Pos("node_name", "names of the nodes").OneOrMore()
 			s.Pos("name", "name of the pool")
 		},

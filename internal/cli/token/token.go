@@ -1,4 +1,4 @@
-// Package token holds the commands of the tokens that clients of the API show.
+// Package token implements the commands that manage API tokens.
 package token
 
 import (
@@ -12,21 +12,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object token.
+// Command returns the token command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "token", Short: "Manages the tokens with which clients are let in.",
+	return &cli.Command{Name: "token", Short: "Manages API authentication tokens.",
 		Sub: []*cli.Command{create(), list(), revoke()}}
 }
 
 func create() *cli.Command {
 	return &cli.Command{
-		Name: "create", Aliases: []string{"c"}, Short: "Makes a token and prints it, this once.",
+		Name: "create", Aliases: []string{"c"}, Short: "Creates a token and prints it. The token cannot be displayed again.",
 		Args: func(s *args.Spec) {
-			s.Opt("--role", "what the token lets do; administrator if not given").Choose("reader", "pool-creator", "operator", "provisioner", "administrator").IgnoreCase()
-			s.Opt("-g,--resource-groups", "limit an operator to what is in these resource groups").OneOrMore()
-			s.Opt("--expires", "day from which the token is no longer valid, YYYY-MM-DD")
+			s.Opt("--role", "role of the token (default: administrator)").Choose("reader", "pool-creator", "operator", "provisioner", "administrator").IgnoreCase()
+			s.Opt("-g,--resource-groups", "restrict an operator to these resource groups").OneOrMore()
+			s.Opt("--expires", "first day on which the token is no longer valid (YYYY-MM-DD)")
 			s.Opt("--address", "the only IP address that the token may be used from")
-			s.Pos("description", "who or what the token is for")
+			s.Pos("description", "owner or purpose of the token")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
@@ -35,8 +35,11 @@ func create() *cli.Command {
 			}
 			reply, err := api.Controller.CreateToken(ctx, v1.CreateAuthToken{Description: c.Args.Str("description"), Role: c.Args.Str("role"),
 				ResourceGroups: c.Args.List("resource-groups"), ExpiresAt: c.Args.Str("expires"), IpFilter: c.Args.Str("address")}, c.Opts()...)
-			if err := c.Change(reply, err); err != nil || c.Globals.Machine || c.Globals.Curl || c.Globals.DryRun {
+			if err := c.Change(reply, err); err != nil {
 				return err
+			}
+			if c.Globals.Machine || c.Globals.Curl || c.Globals.DryRun {
+				return nil
 			}
 			c.Printf("%s\n", reply.Ref("token"))
 			return nil
@@ -46,9 +49,9 @@ func create() *cli.Command {
 
 func list() *cli.Command {
 	return &cli.Command{
-		Name: "list", Aliases: []string{"l"}, Short: "Prints the tokens, without what would let somebody in.",
+		Name: "list", Aliases: []string{"l"}, Short: "Prints the tokens, without their secrets.",
 		Args: func(s *args.Spec) {
-			s.Flag("-a,--all", "also show those that were revoked")
+			s.Flag("-a,--all", "include revoked tokens")
 			cli.Pastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -80,7 +83,7 @@ func show(c *cli.Call, tokens []v1.AuthToken) error {
 	return t.Render(c.Env.Out)
 }
 
-// day is the date at the beginning of a time.
+// day returns the date part of an RFC 3339 timestamp.
 func day(stamp string) string {
 	date, _, _ := strings.Cut(stamp, "T")
 	return date
@@ -88,8 +91,8 @@ func day(stamp string) string {
 
 func revoke() *cli.Command {
 	return &cli.Command{
-		Name: "delete", Aliases: []string{"d"}, Short: "Revokes tokens: nobody gets in with them any more.",
-		Args: func(s *args.Spec) { s.Pos("id", "numbers of the tokens, from the list").OneOrMore() },
+		Name: "delete", Aliases: []string{"d"}, Short: "Revokes tokens.",
+		Args: func(s *args.Spec) { s.Pos("id", "IDs of the tokens, as shown by 'token list'").OneOrMore() },
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
@@ -98,7 +101,7 @@ func revoke() *cli.Command {
 			return c.Each(c.Args.List("id"), func(id string) (*client.Reply, error) {
 				n, err := strconv.ParseInt(id, 10, 64)
 				if err != nil {
-					return nil, cli.Usagef("Error: '%s' is not the number of a token", id)
+					return nil, cli.Usagef("Error: '%s' is not a token ID", id)
 				}
 				return api.Controller.DeleteToken(ctx, n, c.Opts()...)
 			})

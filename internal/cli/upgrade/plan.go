@@ -7,28 +7,28 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// before is what should be mended first: a satellite that is started anew needs its peers, and
-// one that is away gets no new version.
-func before(s v1.ClusterStatus, nodes []v1.Node) []string {
+// prerequisites returns what should be done before an upgrade. A restarted satellite depends on its peers,
+// and an offline node does not receive the new version.
+func prerequisites(s v1.ClusterStatus, nodes []v1.Node) []string {
 	var out []string
 	if n := s.Resources.Unreachable + s.Resources.Degraded + s.Resources.Syncing; n > 0 {
-		out = append(out, fmt.Sprintf("%d volumes cannot be used, lack copies or are being brought up to date: see 'holdfast status', and wait until all have their copies.", n))
+		out = append(out, fmt.Sprintf("%d resources are unreachable, degraded or syncing; see 'holdfast status', and wait until all are healthy.", n))
 	}
-	var away []string
+	var offline []string
 	for _, n := range satellites(nodes) {
 		if n.ConnectionStatus != "ONLINE" {
-			away = append(away, n.Name)
+			offline = append(offline, n.Name)
 		}
 	}
-	if len(away) > 0 {
-		out = append(out, "These nodes are not online; bring them back, or upgrade them before they return: "+strings.Join(away, ", ")+".")
+	if len(offline) > 0 {
+		out = append(out, "These nodes are not online; bring them back online, or upgrade them before they return: "+strings.Join(offline, ", ")+".")
 	}
-	return append(out, "Write the database to a safe place: 'holdfast-controller db export FILE'. An older controller cannot read it once a newer one has changed it.")
+	return append(out, "Back up the database to a safe place with 'holdfast-controller db export FILE'. An older controller cannot read the database after a newer controller has changed it.")
 }
 
-// order is in which order new versions are installed: satellites understand the controllers of
-// the version before and after theirs.
-func order(controller string, nodes []v1.Node) []string {
+// upgradeOrder returns the order in which to install a new version. Satellites are compatible with
+// controllers that are one version older or newer.
+func upgradeOrder(controller string, nodes []v1.Node) []string {
 	byVersion := map[string][]string{}
 	var versions []string
 	for _, n := range satellites(nodes) {
@@ -38,12 +38,12 @@ func order(controller string, nodes []v1.Node) []string {
 		}
 		byVersion[v] = append(byVersion[v], n.Name)
 	}
-	out := []string{"The controllers, those that stand by first. Volumes go on without them."}
+	out := []string{"The controllers, standby controllers first. I/O continues while they are down."}
 	for _, v := range versions {
 		if v != "" && v != controller && len(versions) > 1 {
-			out = append(out, fmt.Sprintf("The satellites that have version %s still, one after the other: %s.", v, strings.Join(byVersion[v], ", ")))
+			out = append(out, fmt.Sprintf("The satellites that still run version %s, one at a time: %s.", v, strings.Join(byVersion[v], ", ")))
 		}
 	}
-	return append(out, "All other satellites, one after the other. Volumes go on meanwhile; with 'holdfast upgrade check' see that a node is online again before the next one.",
-		"DRBD's kernel module and the kernel need a restart of the host: move what runs there first.")
+	return append(out, "All other satellites, one at a time. I/O continues meanwhile. Use 'holdfast upgrade check' to confirm that each node is online again before you upgrade the next.",
+		"The DRBD kernel module and the kernel require a reboot; move the workloads off the host first.")
 }

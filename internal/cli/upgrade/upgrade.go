@@ -1,4 +1,4 @@
-// Package upgrade holds the commands that help with new versions of the programs.
+// Package upgrade implements the commands that assist with upgrading Holdfast.
 package upgrade
 
 import (
@@ -10,14 +10,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object upgrade.
+// Command returns the upgrade command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "upgrade", Short: "Helps with new versions of the programs.", Sub: []*cli.Command{check()}}
+	return &cli.Command{Name: "upgrade", Short: "Assists with upgrading Holdfast.", Sub: []*cli.Command{check()}}
 }
 
 func check() *cli.Command {
 	return &cli.Command{
-		Name: "check", Aliases: []string{"c"}, Short: "Says which versions run, whether it is a good moment for new ones, and in which order to install them.",
+		Name: "check", Aliases: []string{"c"}, Short: "Prints the running versions, whether the cluster is ready for an upgrade, and the upgrade order.",
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
@@ -31,7 +31,7 @@ func check() *cli.Command {
 			if err != nil {
 				return err
 			}
-			now, err := api.Status(ctx, c.Opts()...)
+			status, err := api.Status(ctx, c.Opts()...)
 			if err != nil {
 				return err
 			}
@@ -39,14 +39,14 @@ func check() *cli.Command {
 			for _, n := range satellites(nodes) {
 				t.Strings(n.Name, n.Versions["satellite"], n.Versions["drbd"], n.Versions["drbd-utils"], n.ConnectionStatus)
 			}
-			c.Printf("The controller has version %s.\n", version.Version)
+			c.Printf("The controller runs version %s.\n", version.Version)
 			if err := t.Render(c.Env.Out); err != nil {
 				return err
 			}
 			for _, part := range []struct {
 				title string
 				lines []string
-			}{{"First", before(now, nodes)}, {"Then, in this order", order(version.Version, nodes)}} {
+			}{{"First", prerequisites(status, nodes)}, {"Then upgrade in this order", upgradeOrder(version.Version, nodes)}} {
 				if len(part.lines) > 0 {
 					c.Printf("\n%s:\n", part.title)
 				}
@@ -59,7 +59,7 @@ func check() *cli.Command {
 	}
 }
 
-// satellites are the nodes that have one.
+// satellites returns the nodes that run a satellite.
 func satellites(nodes []v1.Node) []v1.Node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n v1.Node) bool { return n.Type != "SATELLITE" && n.Type != "COMBINED" })
 }

@@ -24,7 +24,7 @@ type legacyVolume struct {
 	*legacyDRBD
 }
 
-// legacyDRBD is there only where DRBD is the uppermost layer.
+// legacyDRBD is present only if DRBD is the top layer.
 type legacyDRBD struct {
 	MinorNr     *int64 `json:"vlm_minor_nr,omitempty"`
 	BackingDisk string `json:"backing_disk,omitempty"`
@@ -41,16 +41,16 @@ type legacyState struct {
 
 type legacyVolumeState struct {
 	Number int32 `json:"vlm_nr"`
-	// DiskState is null where no state is known.
+	// DiskState is null if the state is unknown.
 	DiskState *string `json:"disk_state"`
 }
 
-// Legacy is a list of resources in the v0 shape.
+// Legacy converts resources to the v0 output format.
 func Legacy(list []v1.ResourceWithVolumes) any {
 	resources, states := []legacyResource{}, []legacyState{}
 	for _, r := range list {
 		lr := legacyResource{Name: r.Name, UUID: r.UUID, NodeName: r.NodeName,
-			// Scripts rely on the lists being there.
+			// Scripts rely on these lists being present even if they are empty.
 			Flags: append([]string{}, r.Flags...), Props: append([]cli.LegacyProp{}, cli.LegacyProps(r.Props)...), Volumes: []legacyVolume{}}
 		ls := legacyState{ResourceName: r.Name, NodeName: r.NodeName}
 		if r.State != nil {

@@ -12,16 +12,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// List is the command that prints volumes; resource list-volumes is the same.
+// List returns the command that prints volumes. It also implements resource list-volumes.
 func List(name, alias string, fromFile bool) *cli.Command {
 	return &cli.Command{
 		Name: name, Aliases: []string{alias}, Short: "Prints the volumes of all resources.",
 		Args: func(s *args.Spec) {
 			s.Opt("-n,--nodes", "only on these nodes").OneOrMore()
 			s.Opt("-s,--storage-pools", "only in these storage pools").OneOrMore()
-			s.Opt("-r,--resources", "only of these resources").OneOrMore()
-			s.Flag("-a,--all", "kept for old scripts: everything is shown")
-			s.Flag("--hide-replication-states,--hrep", "leave the Repl column out")
+			s.Opt("-r,--resources", "only volumes of these resources").OneOrMore()
+			s.Flag("-a,--all", "has no effect; all volumes are always shown")
+			s.Flag("--hide-replication-states,--hrep", "omit the Repl column")
 			cli.ShowProps(s, "--show-props")
 			cli.Pastable(s)
 			if fromFile {
@@ -80,7 +80,7 @@ func row(r v1.ResourceWithVolumes, v v1.Volume, usage table.Cell, repl bool) []t
 	return cells
 }
 
-// allocated is empty where nothing is known or nothing is allocated.
+// allocated formats the allocated size. It returns "" if the size is unknown or zero.
 func allocated(v v1.Volume) string {
 	if v.AllocatedSizeKiB == nil || *v.AllocatedSizeKiB == 0 {
 		return ""
@@ -88,7 +88,7 @@ func allocated(v v1.Volume) string {
 	return cli.FormatSize(*v.AllocatedSizeKiB)
 }
 
-// Primaries counts the nodes that use a resource, by its name in lower case.
+// Primaries counts the nodes on which each resource is in use, keyed by the lower-case resource name.
 func Primaries(list []v1.ResourceWithVolumes) map[string]int {
 	out := map[string]int{}
 	for _, r := range list {
@@ -99,8 +99,8 @@ func Primaries(list []v1.ResourceWithVolumes) map[string]int {
 	return out
 }
 
-// Usage tells whether a resource is in use on its node; it stands out where more nodes
-// use it than one.
+// Usage returns the cell that shows whether a resource is in use on its node. The cell is highlighted if the
+// resource is in use on several nodes.
 func Usage(r v1.ResourceWithVolumes, primaries map[string]int) table.Cell {
 	switch {
 	case r.State == nil || r.State.InUse == nil:
@@ -121,8 +121,8 @@ func stateCell(r v1.ResourceWithVolumes, v v1.Volume) table.Cell {
 	if cli.HasFlag(r.Flags, "INACTIVE") {
 		text, color = "INACTIVE", table.Yellow
 	}
-	if held := Held(r); held != "" {
-		text, color = text+", "+held, table.Red
+	if reason := BlockedReason(r); reason != "" {
+		text, color = text+", "+reason, table.Red
 	}
 	if suffix := SkipDisk(r); suffix != "" {
 		text += suffix
@@ -130,7 +130,7 @@ func stateCell(r v1.ResourceWithVolumes, v v1.Volume) table.Cell {
 			color = table.Yellow
 		}
 	}
-	if len(Failed(r)) > 0 {
+	if len(FailedConnections(r)) > 0 {
 		color = table.Red
 	}
 	return table.Colored(text, color)

@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// State is how the disk state of a volume is shown, without regard to connections
-// and errors.
+// State returns the text and color for a volume's disk state, ignoring connections and errors.
 func State(r v1.ResourceWithVolumes, v v1.Volume) (string, table.Color) {
 	prefix := ""
 	if cli.HasFlag(v.Flags, "RESIZE") {
@@ -21,7 +20,9 @@ func State(r v1.ResourceWithVolumes, v v1.Volume) (string, table.Color) {
 	if v.State != nil && v.State.DiskState == v1.DiskStateRestoring {
 		return prefix + v1.DiskStateRestoring, table.Yellow
 	}
-	if len(v.LayerDataList) > 0 && v.LayerDataList[0].Type != v1.LayerTypeDrbd && (r.State != nil || v.State != nil) {
+	withoutDRBD := len(v.LayerDataList) > 0 && v.LayerDataList[0].Type != v1.LayerTypeDrbd
+	hasState := r.State != nil || v.State != nil
+	if withoutDRBD && hasState {
 		return prefix + "Created", table.Green
 	}
 	disk := ""
@@ -33,7 +34,7 @@ func State(r v1.ResourceWithVolumes, v v1.Volume) (string, table.Color) {
 		return prefix + "Unknown", table.Yellow
 	case "Diskless":
 		switch {
-		case !diskless(r.Flags):
+		case !isDiskless(r.Flags):
 			return prefix + disk, table.Red
 		case cli.HasFlag(r.Flags, "TIE_BREAKER"):
 			return "TieBreaker", table.Green
@@ -49,42 +50,42 @@ func State(r v1.ResourceWithVolumes, v v1.Volume) (string, table.Color) {
 	}
 }
 
-// Held says in words why a replica cannot be used although its data may be good; empty where
-// it can.
-func Held(r v1.ResourceWithVolumes) string {
+// BlockedReason explains why I/O on a replica is blocked although its data may be valid. It returns "" if I/O
+// is not blocked.
+func BlockedReason(r v1.ResourceWithVolumes) string {
 	if r.State == nil {
 		return ""
 	}
-	words := map[string]string{
+	descriptions := map[string]string{
 		"quorum":  "no quorum",
-		"no-data": "no good copy reachable",
+		"no-data": "no UpToDate replica reachable",
 		"fencing": "a peer is being fenced",
 		// DRBD reports the same reason for Holdfast's own pauses and for an administrator's command.
 		"user": "resize, snapshot or suspend-io",
 	}
-	var why []string
+	var reasons []string
 	for _, s := range r.State.Suspended {
-		if w, known := words[s]; known {
+		if w, known := descriptions[s]; known {
 			s = w
 		}
-		why = append(why, s)
+		reasons = append(reasons, s)
 	}
 	switch {
-	case len(why) > 0:
-		return "I/O suspended (" + strings.Join(why, ", ") + ")"
+	case len(reasons) > 0:
+		return "I/O suspended (" + strings.Join(reasons, ", ") + ")"
 	case r.State.NoQuorum:
 		return "no quorum"
 	}
 	return ""
 }
 
-func diskless(flags []string) bool {
-	return cli.HasFlag(flags, "DISKLESS") || cli.HasFlag(flags, "DRBD_DISKLESS") ||
-		cli.HasFlag(flags, "NVME_INITIATOR") || cli.HasFlag(flags, "EBS_INITIATOR")
+func isDiskless(flags []string) bool {
+	disklessFlags := []string{"DISKLESS", "DRBD_DISKLESS", "NVME_INITIATOR", "EBS_INITIATOR"}
+	return slices.ContainsFunc(flags, func(f string) bool { return slices.Contains(disklessFlags, f) })
 }
 
-// Failed groups the broken DRBD connections of a resource by their state.
-func Failed(r v1.ResourceWithVolumes) map[string][]string {
+// FailedConnections groups the peers of a replica's broken DRBD connections by connection state.
+func FailedConnections(r v1.ResourceWithVolumes) map[string][]string {
 	failed := map[string][]string{}
 	walk(r.LayerObject, func(l *v1.ResourceLayer) {
 		if l.DRBD == nil {
@@ -112,7 +113,7 @@ func walk(l *v1.ResourceLayer, visit func(*v1.ResourceLayer)) {
 	}
 }
 
-// Layers is the layer stack of a resource, each layer once.
+// Layers returns the layer stack of a resource without duplicates.
 func Layers(r v1.ResourceWithVolumes) []string {
 	var out []string
 	walk(r.LayerObject, func(l *v1.ResourceLayer) {
@@ -123,7 +124,7 @@ func Layers(r v1.ResourceWithVolumes) []string {
 	return out
 }
 
-// Minor is the DRBD minor number of a volume, "" without DRBD.
+// Minor returns the DRBD minor number of a volume, or "" if it has no DRBD layer.
 func Minor(v v1.Volume) string {
 	for _, l := range v.LayerDataList {
 		if l.Type != v1.LayerTypeDrbd {
@@ -144,34 +145,34 @@ func Minor(v v1.Volume) string {
 	return ""
 }
 
-// replication is the Repl cell.
+// replication returns the Repl cell.
 func replication(v v1.Volume) table.Cell {
 	if v.State == nil || len(v.State.ReplicationStates) == 0 {
 		return table.Cell{}
 	}
-	good := true
+	established := true
 	var lines []string
 	for _, peer := range slices.SortedFunc(maps.Keys(v.State.ReplicationStates), table.Natural) {
 		st := v.State.ReplicationStates[peer]
 		if st == nil {
 			continue
 		}
-		good = good && st.ReplicationState == "Established"
+		established = established && st.ReplicationState == "Established"
 		line := peer + ": " + st.ReplicationState
-		// Only the side that receives data knows how far it is.
+		// Only the sync target knows the progress.
 		if st.DonePercentage != nil && st.ReplicationState != "SyncSource" {
 			line += fmt.Sprintf("(%.2f%%)", *st.DonePercentage)
 		}
 		lines = append(lines, line)
 	}
-	if good {
+	if established {
 		return table.Colored(fmt.Sprintf("Established(%d)", len(lines)), table.Lime)
 	}
 	return table.Colored(strings.Join(lines, "\n"), table.Yellow)
 }
 
-// SkipDisk is the suffix of resources that run without their disk after an error,
-// or "". It names the objects on which the property is set.
+// SkipDisk returns the state suffix for a replica that runs without its disk after an I/O error, or "". The
+// suffix names the objects on which the property is set.
 func SkipDisk(r v1.ResourceWithVolumes) string {
 	p := r.EffectiveProps["DrbdOptions/SkipDisk"]
 	if p == nil || p.Value != "True" {
@@ -184,17 +185,17 @@ func SkipDisk(r v1.ResourceWithVolumes) string {
 		}
 		return t
 	}
-	at := []string{name(p.Type)}
+	sources := []string{name(p.Type)}
 	for _, o := range p.Other {
-		at = append(at, name(o.Type))
+		sources = append(sources, name(o.Type))
 	}
-	return ", SkipDisk (" + strings.Join(at, ", ") + ")"
+	return ", SkipDisk (" + strings.Join(sources, ", ") + ")"
 }
 
-// SkipDiskHint explains the suffix.
+// SkipDiskHint prints an explanation of the SkipDisk suffix.
 func SkipDiskHint(c *cli.Call) {
 	c.Printf("%s:\n", c.Paint("SkipDisk", table.Yellow))
 	c.Printf("  At least one resource runs without its disk after an I/O error ('DrbdOptions/SkipDisk' is set).\n"+
-		"  When the device is good again, remove the property with\n"+
+		"  After repairing the device, remove the property with\n"+
 		"  '%s resource set-property $node $rsc DrbdOptions/SkipDisk'; the volume is then attached again.\n", c.Prog())
 }

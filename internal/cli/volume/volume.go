@@ -1,5 +1,4 @@
-// Package volume holds the commands of volumes, and the rules by which the state
-// of a volume is shown.
+// Package volume implements the commands that manage volumes, and the rules for displaying a volume's state.
 package volume
 
 import (
@@ -11,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-// Command is the object volume.
+// Command returns the volume command.
 func Command() *cli.Command {
 	return &cli.Command{
 		Name: "volume", Aliases: []string{"v"}, Short: "Shows volumes and sets their properties.",
@@ -31,11 +30,11 @@ func setProperty() *cli.Command {
 	return withNumber(cmd)
 }
 
-// withNumber puts the volume number behind the two names.
+// withNumber adds the volume number argument after the node and resource names.
 func withNumber(cmd *cli.Command) *cli.Command {
-	rest := cmd.Args
+	declareArgs := cmd.Args
 	cmd.Args = func(s *args.Spec) {
-		rest(s)
+		declareArgs(s)
 		cli.InsertNumber(s, 2, "volume_number")
 	}
 	return cmd

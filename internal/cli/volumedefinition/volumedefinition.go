@@ -1,4 +1,4 @@
-// Package volumedefinition holds the commands of volume definitions.
+// Package volumedefinition implements the commands that manage volume definitions.
 package volumedefinition
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// Command is the object volume-definition.
+// Command returns the volume-definition command.
 func Command() *cli.Command {
 	return &cli.Command{
 		Name: "volume-definition", Aliases: []string{"vd"}, Short: "Manages the volumes of resource definitions.",
@@ -29,8 +29,8 @@ func create() *cli.Command {
 			s.Opt("-n,--vlmnr", "volume number").Range(0, 65534)
 			s.Opt("-m,--minor", "DRBD minor number").Range(0, 1048575)
 			s.Flag("--encrypt", "encrypt the volume")
-			s.Flag("--gross", "the size is that of the storage, metadata included")
-			s.Opt("--passphrase", "passphrase of an encrypted volume; asked for when it is left out").Optional().Secret()
+			s.Flag("--gross", "the size refers to the backing storage, including metadata")
+			s.Opt("--passphrase", "passphrase of an encrypted volume; prompted for if no value is given").Optional().Secret()
 			s.Pos("resource_name", "name of the resource definition")
 			s.Pos("size", "size of the volume, in GiB unless a unit is given")
 		},
@@ -70,9 +70,9 @@ func object(name string) []cli.Positional {
 func number(c *cli.Call) int32 { return int32(c.Args.Int("volume_nr")) }
 
 func withNumber(cmd *cli.Command) *cli.Command {
-	rest := cmd.Args
+	declareArgs := cmd.Args
 	cmd.Args = func(s *args.Spec) {
-		rest(s)
+		declareArgs(s)
 		cli.InsertNumber(s, 1, "volume_nr")
 	}
 	return cmd
@@ -82,7 +82,7 @@ func remove() *cli.Command {
 	return &cli.Command{
 		Name: "delete", Aliases: []string{"d"}, Short: "Removes a volume with its data.",
 		Args: func(s *args.Spec) {
-			s.Flag("--async", "kept for old scripts").Hide()
+			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
 			s.Pos("resource_name", "name of the resource definition")
 			cli.InsertNumber(s, 1, "volume_nr")
 		},
@@ -100,7 +100,7 @@ func setSize() *cli.Command {
 	return &cli.Command{
 		Name: "set-size", Aliases: []string{"size"}, Short: "Changes the size of a volume.",
 		Args: func(s *args.Spec) {
-			s.Flag("--gross", "the size is that of the storage, metadata included")
+			s.Flag("--gross", "the size refers to the backing storage, including metadata")
 			s.Pos("resource_name", "name of the resource definition")
 			cli.InsertNumber(s, 1, "volume_nr")
 			s.Pos("size", "new size, in GiB unless a unit is given")
@@ -129,7 +129,7 @@ func passphrase() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Pos("resource_name", "name of the resource definition")
 			cli.InsertNumber(s, 1, "volume_nr")
-			s.Pos("new_passphrase", "new passphrase; asked for when it is missing").Optional().Secret()
+			s.Pos("new_passphrase", "new passphrase; prompted for if omitted").Optional().Secret()
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			secret := c.Args.Str("new_passphrase")
@@ -191,8 +191,8 @@ func list() *cli.Command {
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the volume definitions.",
 		Args: func(s *args.Spec) {
 			cli.GroupBy(s, "resourcename", "volumenr", "volumeminor", "size", "gross", "state")
-			s.Opt("-r,--resource-definitions", "only of these definitions").OneOrMore()
-			s.Flag("-e,--external-name", "add a column with the name given by the user")
+			s.Opt("-r,--resource-definitions", "only volumes of these resource definitions").OneOrMore()
+			s.Flag("-e,--external-name", "add a column with the external name")
 			cli.ShowProps(s, "-s,--show-props")
 			cli.Pastable(s)
 		},

@@ -1,5 +1,5 @@
-// Package watch holds the command that shows a list again whenever it changes. It
-// polls, which every controller allows, and writes only when something changed.
+// Package watch implements the command that reprints a list whenever it changes. It polls, which works with
+// every controller, and prints only after a change.
 package watch
 
 import (
@@ -14,24 +14,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/table"
 )
 
-// Command is the object watch.
+// Command returns the watch command.
 func Command() *cli.Command {
 	return &cli.Command{
-		Name: "watch", Short: "Shows a list, and shows it again whenever it changes.",
+		Name: "watch", Short: "Prints a list, and prints it again whenever it changes.",
 		Sub: []*cli.Command{
-			watched("resource", "r", "Watches the resource list.", resource.ListArgs, resource.List),
-			watched("node", "n", "Watches the node list.", node.ListArgs, node.List),
+			watchCommand("resource", "r", "Watches the resource list.", resource.ListArgs, resource.List),
+			watchCommand("node", "n", "Watches the node list.", node.ListArgs, node.List),
 		},
 	}
 }
 
-func watched(name, alias, short string, declare func(*args.Spec), list func(context.Context, *cli.Call) error) *cli.Command {
+func watchCommand(name, alias, short string, declare func(*args.Spec), list func(context.Context, *cli.Call) error) *cli.Command {
 	return &cli.Command{
 		Name: name, Aliases: []string{alias}, Short: short,
 		Args: func(s *args.Spec) {
 			declare(s)
-			s.Opt("--interval", "seconds between two looks").Range(1, 3600).WithDefault("1")
-			s.Opt("--count", "look so many times and end; 0 goes on until it is interrupted").Range(0, 1<<31-1).WithDefault("0")
+			s.Opt("--interval", "polling interval in seconds").Range(1, 3600).WithDefault("1")
+			s.Opt("--count", "exit after this many polls; 0 polls until interrupted").Range(0, 1<<31-1).WithDefault("0")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error { return run(ctx, c, list) },
 	}
@@ -42,23 +42,23 @@ func run(ctx context.Context, c *cli.Call, list func(context.Context, *cli.Call)
 	defer func() { c.Env.Out = out }()
 	var last []byte
 	for n := int64(1); ; n++ {
-		var now bytes.Buffer
-		c.Env.Out = &now
+		var current bytes.Buffer
+		c.Env.Out = &current
 		err := list(ctx, c)
 		c.Env.Out = out
 		if ctx.Err() != nil {
-			// Interrupting is how one ends it.
+			// An interrupt is the normal way to end the command.
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		if n == 1 || !bytes.Equal(now.Bytes(), last) {
+		if n == 1 || !bytes.Equal(current.Bytes(), last) {
 			if c.Env.OutTTY {
 				c.Printf("%s", table.ClearScreen)
 			}
-			c.Printf("%s", now.String())
-			last = now.Bytes()
+			c.Printf("%s", current.String())
+			last = current.Bytes()
 		}
 		if limit := c.Args.Int("count"); limit > 0 && n >= limit {
 			return nil

@@ -23,7 +23,7 @@ func (d devices) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.P
 	if req.Create == nil {
 		return d.list(ctx)
 	}
-	m := physical.NewMaker(all.Providers()...)
+	m := physical.NewCreator(all.Providers()...)
 	backing, err := m.Backing(*req.Create)
 	if err != nil {
 		return wire.PhysicalResponse{}, err
@@ -52,7 +52,7 @@ func (d devices) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.P
 		Because("the same steps are needed again and again").Fix("Look at the devices by hand.")
 }
 
-func (d devices) plan(ctx context.Context, m *physical.Maker, req v1.PhysicalStorageCreate) ([]provider.Step, error) {
+func (d devices) plan(ctx context.Context, m *physical.Creator, req v1.PhysicalStorageCreate) ([]provider.Step, error) {
 	o, err := m.Observe(ctx, d.host, req)
 	if err != nil {
 		return nil, err

@@ -51,7 +51,7 @@ func (services) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	case "holdfast-satellite " + spdkrpc.Name:
 		err = spdkrpc.Command(ctx, c.Argv[2:], bytes.NewReader(c.Stdin), &out)
 	case "holdfast-satellite " + ec2.Name:
-		err = ec2.Command(ctx, ec2.Machine{Host: ec2.TargetHost, Pause: time.Second}, c.Argv[2:], bytes.NewReader(c.Stdin), &out)
+		err = ec2.Command(ctx, ec2.Machine{Host: ec2.TargetHost, PollInterval: time.Second}, c.Argv[2:], bytes.NewReader(c.Stdin), &out)
 	default:
 		return hostio.Result{}, fs.ErrNotExist
 	}

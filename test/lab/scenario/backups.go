@@ -116,7 +116,7 @@ func (c cluster) drill(ctx context.Context, t *testing.T, resource string) {
 	var out string
 	c.await(ctx, t, "the end of the drill", func() (bool, string) {
 		out = c.client(ctx, t, "--no-color", "backup", "list", "store")
-		return strings.Contains(out, "on trial") || strings.Contains(out, "Check failed"), out
+		return strings.Contains(out, "restore-tested") || strings.Contains(out, "Verification failed"), out
 	})
 	if !strings.Contains(out, "ext4 checked") {
 		t.Errorf("the drill has not checked the file system:\n%s", out)

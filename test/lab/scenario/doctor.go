@@ -22,7 +22,7 @@ func splitBrain(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
 	dev := c.device(ctx, t, one, "vol")
 	script(ctx, t, one, "mkfs.ext4 -q "+dev+" && mount "+dev+" /mnt && echo before >/mnt/data && umount /mnt")
-	if out := c.client(ctx, t, "--no-color", "doctor", "vol"); !strings.Contains(out, "all is well") {
+	if out := c.client(ctx, t, "--no-color", "doctor", "vol"); !strings.Contains(out, "no problems found") {
 		t.Errorf("the doctor finds something where nothing is wrong:\n%s", out)
 	}
 	do(t, l.Part(ctx, 1, 2))
@@ -76,6 +76,6 @@ func splitBrain(ctx context.Context, t *testing.T, l *vm.Lab) {
 	})
 	c.await(ctx, t, "a content doctor", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "doctor", "vol")
-		return strings.Contains(out, "all is well"), out
+		return strings.Contains(out, "no problems found"), out
 	})
 }

@@ -105,7 +105,7 @@ func (c cluster) followAdvice(ctx context.Context, t *testing.T, resource string
 			}
 		}
 		out := c.report(ctx, "doctor", resource)
-		return strings.Contains(out, "all is well"), out
+		return strings.Contains(out, "no problems found"), out
 	})
 	c.awaitDisks(ctx, t, resource, upToDate, upToDate, upToDate)
 }

@@ -64,7 +64,7 @@ func outOfSyncBlocks(ctx context.Context, t *testing.T, l *vm.Lab) {
 			}
 		}
 	}
-	c.awaitOutput(ctx, t, "All is well", "doctor")
+	c.awaitOutput(ctx, t, "No problems found in", "doctor")
 	c.client(ctx, t, "snapshot", "create", "rotten", "snap")
 }
 

@@ -72,8 +72,8 @@ func TestStartReal(t *testing.T) {
 		createMetadata(t, path, 8192, drbd.MetaLayout{})
 		for _, gi := range drbd.StartGIs(start, id, []int{5, 7}, day0, random) {
 			argv := []string{"drbdmeta", "--force", "--node-id", strconv.Itoa(gi.NodeID), realMinor, "v09", path, "internal", "set-gi", gi.Arg}
-			if _, said, code := runTool(t, argv...); code != 0 {
-				t.Fatalf("%q exited with %d: %s", argv, code, said)
+			if _, stderr, code := runTool(t, argv...); code != 0 {
+				t.Fatalf("%q exited with %d: %s", argv, code, stderr)
 			}
 		}
 		return dumpMetadata(t, path)

@@ -86,16 +86,16 @@ func headerBytes(opts toolopt.Options) (bytes int64, specified bool, err error) 
 }
 
 // openOptions returns the arguments for opening a container, and reports whether they allow discards.
-func openOptions(props map[string]string) (words []string, discards bool, err error) {
+func openOptions(props map[string]string) (args []string, discards bool, err error) {
 	opts, err := userOptions(props, keyOpen, toolopt.LuksOpen())
 	if err != nil {
 		return nil, false, err
 	}
-	words, discards = opts.Words(), opts.Has("--allow-discards")
+	args, discards = opts.Words(), opts.Has("--allow-discards")
 	if !discards && strings.EqualFold(props[keyDiscards], "true") {
-		words, discards = append([]string{"--allow-discards"}, words...), true
+		args, discards = append([]string{"--allow-discards"}, args...), true
 	}
-	return words, discards, nil
+	return args, discards, nil
 }
 
 // userOptions parses a property that contains cryptsetup options.

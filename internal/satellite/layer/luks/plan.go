@@ -117,9 +117,9 @@ func (p *volumePlanner) assignUUID() {
 func (p *volumePlanner) isLocked() bool { return p.v.LUKS == nil || p.v.LUKS.Passphrase == "" }
 
 // waitForPassphrase reports that the volume is waiting for the master passphrase.
-func (p *volumePlanner) waitForPassphrase(what string) {
+func (p *volumePlanner) waitForPassphrase(state string) {
 	p.out.Waiting = append(p.out.Waiting, fmt.Sprintf("volume %d %s until the cluster's master passphrase is entered: "+
-		"use 'encryption enter-passphrase'", p.v.Number, what))
+		"use 'encryption enter-passphrase'", p.v.Number, state))
 }
 
 func (p *volumePlanner) format() error {

@@ -1,5 +1,4 @@
-// Package all lists the storage providers. A new provider is one folder and one
-// line here.
+// Package all lists the storage providers. To add a provider, create its package and add it to Providers.
 package all
 
 import (
@@ -12,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/zfs"
 )
 
-// Providers is every provider that a satellite can drive.
+// Providers returns all providers that a satellite can use.
 func Providers() []provider.Provider {
 	return []provider.Provider{diskless.New(), file.New(), lvm.New(), zfs.New(), spdk.New(), ebs.New()}
 }

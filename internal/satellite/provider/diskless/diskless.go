@@ -1,7 +1,7 @@
-// Package diskless is the provider of pools without storage: a resource in such a
-// pool has no devices on its node and reads and writes over the network.
+// Package diskless implements the provider for pools without storage. A resource in such a pool has no
+// devices on its node, and reads and writes over the network.
 //
-// Invariant: it never touches the machine, not even to look.
+// Invariant: the provider never accesses the node, not even to scan it.
 package diskless
 
 import (
@@ -13,18 +13,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Provider is the provider of DISKLESS pools.
+// Provider manages DISKLESS pools.
 type Provider struct{}
 
 var _ provider.Provider = Provider{}
 
-// New makes the provider.
+// New returns the diskless provider.
 func New() Provider { return Provider{} }
 
-// Kinds lists DISKLESS.
+// Kinds returns DISKLESS.
 func (Provider) Kinds() []provider.Kind { return []provider.Kind{{Kind: v1.ProviderKindDiskless}} }
 
-// Scan finds every pool usable, without limit and without devices.
+// Scan reports every pool as usable, with unlimited space and no devices.
 func (Provider) Scan(_ context.Context, _ hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{Pools: map[string]provider.PoolState{}, Devices: map[string]map[string]provider.Observed{}}
 	for _, p := range pools {
@@ -36,12 +36,12 @@ func (Provider) Scan(_ context.Context, _ hostio.Host, pools []provider.Pool) (p
 	return obs, nil
 }
 
-// Plan has nothing to do.
+// Plan returns no steps.
 func (Provider) Plan(provider.Pool, provider.PoolState, provider.Volume, *provider.Observed) ([]provider.Step, error) {
 	return nil, nil
 }
 
-// PlanDelete has nothing to do.
+// PlanDelete returns no steps.
 func (Provider) PlanDelete(provider.Pool, provider.Volume, *provider.Observed) ([]provider.Step, error) {
 	return nil, nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-func TestDisklessNeverTouchesTheMachine(t *testing.T) {
+func TestDisklessRunsNoCommands(t *testing.T) {
 	m := simhost.NewMachine("n1")
 	p := New()
 	pool := provider.Pool{Name: "DfltDisklessStorPool", Kind: v1.ProviderKindDiskless}

@@ -34,7 +34,7 @@ func TestContract(t *testing.T) {
 			return m, pool()
 		},
 		Missing: func(p provider.Pool) provider.Pool { p.Remote = nil; return p },
-		Foreign: map[string]func(*simhost.Machine, provider.Pool, string) error{"volume without identity": plant(""), "other identity": plant("other")},
+		Foreign: map[string]func(*simhost.Machine, provider.Pool, string) error{"volume without UUID": plant(""), "different UUID": plant("other")},
 		Linstor: func(p provider.Pool, name string, _ int64) []hostio.Cmd {
 			return []hostio.Cmd{command(p, "create", "--name", name, "--gib", "1")}
 		},
@@ -43,7 +43,7 @@ func TestContract(t *testing.T) {
 	})
 }
 
-// TestCommands has the very command lines; the keys are in none of them.
+// TestCommands checks the exact command line, which must not contain the credentials.
 func TestCommands(t *testing.T) {
 	want := provider.Volume{UUID: "u1", Name: "r_00000", SizeKiB: 5<<20 + 1, Props: map[string]string{"EBS/VolumeType": "gp3", "EBS/Tags/owner": "shop"}}
 	steps, err := New().Plan(pool(), provider.PoolState{}, want, nil)
@@ -55,10 +55,10 @@ func TestCommands(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, line)
 	}
 	if !strings.Contains(string(steps[0].Cmd.Stdin), "topsecret") {
-		t.Error("the command does not get the keys")
+		t.Error("the command does not receive the credentials")
 	}
 	err = New().Explain(hostio.Cmd{}, hostio.Result{Stderr: []byte("ModifyVolume: VolumeModificationRateExceeded: wait")})
-	if f, is := apierror.As(err); !is || f.Code != v1.FailEBSCooldown {
-		t.Errorf("a second change within six hours is explained as %v", err)
+	if f, ok := apierror.As(err); !ok || f.Code != v1.FailEBSCooldown {
+		t.Errorf("a second modification within six hours was explained as %v", err)
 	}
 }

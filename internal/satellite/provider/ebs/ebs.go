@@ -1,9 +1,8 @@
-// Package ebs is the provider of EBS_INIT pools: volumes of Amazon's Elastic Block Store, attached to
-// the instance that the satellite runs on; and of EBS_TARGET pools, whose volumes any instance of the
-// zone can attach. It drives a command of the satellite's own program,
-// holdfast-satellite ebs.
+// Package ebs implements the provider for Amazon Elastic Block Store. The volumes of an EBS_INIT pool are
+// attached to the instance that the satellite runs on. The volumes of an EBS_TARGET pool can be attached by
+// any instance in the availability zone. The provider runs the subcommand "holdfast-satellite ebs".
 //
-// Invariant: the keys of the service go to the command's input alone, which is never shown.
+// Invariant: the AWS credentials are passed only on the command's standard input, which is never displayed.
 package ebs
 
 import (
@@ -24,35 +23,35 @@ import (
 )
 
 const (
-	program = "holdfast-satellite"
-	gibKiB  = 1 << 20
-	// maxGiB is the largest volume of the usual types.
+	satelliteBinary = "holdfast-satellite"
+	gibKiB          = 1 << 20
+	// maxGiB is the maximum size of the common volume types.
 	maxGiB = 16 << 10
 )
 
-// Properties of volumes.
+// Volume property keys.
 const (
 	keyType = "EBS/VolumeType"
 	keyTags = "EBS/Tags/"
-	// usualType is what volumes are where nobody says anything.
-	usualType = "gp2"
+	// defaultType is the volume type that is used if none is configured.
+	defaultType = "gp2"
 )
 
-// Provider drives EBS_INIT pools.
+// Provider manages EBS_INIT and EBS_TARGET pools.
 type Provider struct{}
 
 var _ provider.Provider = Provider{}
 
-// New makes the provider.
+// New returns the EBS provider.
 func New() Provider { return Provider{} }
 
-// Kinds lists EBS_INIT, which only instances of EC2 can have, and EBS_TARGET.
+// Kinds returns EBS_INIT, which requires an EC2 instance, and EBS_TARGET.
 func (Provider) Kinds() []provider.Kind {
-	return []provider.Kind{{Kind: v1.ProviderKindEbsInit, Tools: []provider.Tool{{Name: "EC2", Argv: []string{program, "ebs", "version"},
-		Version: regexp.MustCompile(`EC2 (i-[0-9a-f]+)`), Package: program}}}, {Kind: v1.ProviderKindEbsTarget}}
+	return []provider.Kind{{Kind: v1.ProviderKindEbsInit, Tools: []provider.Tool{{Name: "EC2", Argv: []string{satelliteBinary, "ebs", "version"},
+		Version: regexp.MustCompile(`EC2 (i-[0-9a-f]+)`), Package: satelliteBinary}}}, {Kind: v1.ProviderKindEbsTarget}}
 }
 
-// volume is what the command lists.
+// volume is one entry in the output of the list command.
 type volume struct {
 	ID        string `json:"id"`
 	Name      string `json:"name"`
@@ -64,43 +63,43 @@ type volume struct {
 	Borrowed  bool   `json:"borrowed"`
 }
 
-// Scan asks the service once for each pool. One that does not answer keeps no other back.
+// Scan queries EC2 once per pool. A pool whose query is rejected does not affect the other pools.
 func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{Pools: map[string]provider.PoolState{}, Devices: map[string]map[string]provider.Observed{}}
 	for _, p := range pools {
-		list, err := look(ctx, h, p)
-		if _, told := apierror.As(err); err != nil && !told {
+		list, err := listVolumes(ctx, h, p)
+		if _, isAPIError := apierror.As(err); err != nil && !isAPIError {
 			return provider.Observation{}, err
 		}
-		free := provider.Space{TotalKiB: maxGiB * gibKiB, FreeKiB: maxGiB * gibKiB, DataPercent: -1, MetaPercent: -1, GranularityKiB: gibKiB}
-		obs.Pools[p.Name] = provider.PoolState{Space: free, Err: err}
+		space := provider.Space{TotalKiB: maxGiB * gibKiB, FreeKiB: maxGiB * gibKiB, DataPercent: -1, MetaPercent: -1, GranularityKiB: gibKiB}
+		obs.Pools[p.Name] = provider.PoolState{Space: space, Err: err}
 		obs.Devices[p.Name] = devices(p, list)
 	}
 	return obs, nil
 }
 
-func look(ctx context.Context, h hostio.Host, p provider.Pool) ([]volume, error) {
+func listVolumes(ctx context.Context, h hostio.Host, p provider.Pool) ([]volume, error) {
 	if p.Remote == nil {
-		return nil, apierror.New(v1.FailNotFoundCryptKey, "The volumes of pool %s cannot be looked at.", p.Name).
-			Because("the satellite does not know the keys of remote '%s'", p.Backing).
-			Fix("Enter the master passphrase, by which the controller keeps them, and see 'remote list'. Volumes that are attached go on.").Ref("StorPool", p.Name)
+		return nil, apierror.New(v1.FailNotFoundCryptKey, "Cannot list the volumes of pool %s.", p.Name).
+			Because("the satellite does not have the credentials of remote '%s'", p.Backing).
+			Fix("Enter the master passphrase, which protects the credentials on the controller, and check 'remote list'. Attached volumes keep working.").Ref("StorPool", p.Name)
 	}
 	r, err := h.Run(ctx, command(p, "list"))
 	if err != nil {
-		return nil, fmt.Errorf("list the volumes of pool %s: %w", p.Name, err)
+		return nil, fmt.Errorf("cannot list the volumes of pool %s: %w", p.Name, err)
 	}
 	if r.ExitCode != 0 {
-		return nil, apierror.New(v1.FailStoragePoolConfigurationError, "The volumes of pool %s cannot be looked at.", p.Name).
-			Because("%s", strings.TrimSpace(string(r.Stderr))).Fix("See whether remote '%s' has the right endpoint, region and keys.", p.Backing).Ref("StorPool", p.Name)
+		return nil, apierror.New(v1.FailStoragePoolConfigurationError, "Cannot list the volumes of pool %s.", p.Name).
+			Because("%s", strings.TrimSpace(string(r.Stderr))).Fix("Check the endpoint, region and credentials of remote '%s'.", p.Backing).Ref("StorPool", p.Name)
 	}
 	var list []volume
 	if err := json.Unmarshal(r.Stdout, &list); err != nil {
-		return nil, fmt.Errorf("list the volumes of pool %s: %w", p.Name, err)
+		return nil, fmt.Errorf("cannot list the volumes of pool %s: %w", p.Name, err)
 	}
 	return list, nil
 }
 
-// devices are the volumes by name. Of several with one name none is ours.
+// devices returns the volumes by name. If several volumes have the same name, all of them count as foreign.
 func devices(p provider.Pool, list []volume) map[string]provider.Observed {
 	out := map[string]provider.Observed{}
 	for _, v := range list {
@@ -113,7 +112,7 @@ func devices(p provider.Pool, list []volume) map[string]provider.Observed {
 			d.Path = "ebs:" + v.ID
 		}
 		if v.Borrowed {
-			// By identity: the volumes of targets take no names in this pool.
+			// Key by UUID, because the volumes of targets do not occupy names in this pool.
 			d.Notes[noteBorrowed] = "true"
 			out[v.UUID] = d
 			continue
@@ -121,7 +120,7 @@ func devices(p provider.Pool, list []volume) map[string]provider.Observed {
 		if v.UUID == "" && v.Elsewhere == "" {
 			d.Notes[provider.NoteUntagged] = v.ID
 		}
-		if first, twice := out[v.Name]; twice {
+		if first, duplicate := out[v.Name]; duplicate {
 			d.UUID, d.Notes = "", map[string]string{noteID: first.Notes[noteID] + " and " + v.ID}
 		}
 		out[v.Name] = d
@@ -129,27 +128,28 @@ func devices(p provider.Pool, list []volume) map[string]provider.Observed {
 	return out
 }
 
-// command is a command line with the way to the service as its input.
+// command returns a command line that receives the endpoint and credentials on standard input.
 func command(p provider.Pool, verb string, args ...string) hostio.Cmd {
-	// Plain data cannot fail.
+	// Marshaling plain data cannot fail.
 	input, _ := json.Marshal(map[string]string{"endpoint": p.Remote.Endpoint, "region": p.Remote.Region, "zone": p.Remote.Zone,
 		"access_key": p.Remote.AccessKey, "secret_key": p.Remote.SecretKey})
-	return hostio.Cmd{Argv: append([]string{program, "ebs", verb, "--pool", p.Name}, args...), Stdin: input}
+	return hostio.Cmd{Argv: append([]string{satelliteBinary, "ebs", verb, "--pool", p.Name}, args...), Stdin: input}
 }
 
 func gib(sizeKiB int64) int64 { return (sizeKiB + gibKiB - 1) / gibKiB }
 
-// options are the type and the tags of a new volume; its own properties win over those of the pool.
-func options(pool provider.Pool, want provider.Volume) []string {
+// createArgs returns the type, tag and size arguments for a new volume. The volume's properties override the
+// pool's.
+func createArgs(pool provider.Pool, want provider.Volume) []string {
 	props := maps.Clone(pool.Props)
 	if props == nil {
 		props = map[string]string{}
 	}
 	maps.Copy(props, want.Props)
-	out := []string{"--type", cmp.Or(props[keyType], usualType)}
+	out := []string{"--type", cmp.Or(props[keyType], defaultType)}
 	var tags []string
 	for key, value := range props {
-		if name, is := strings.CutPrefix(key, keyTags); is {
+		if name, ok := strings.CutPrefix(key, keyTags); ok {
 			tags = append(tags, name+"="+value)
 		}
 	}

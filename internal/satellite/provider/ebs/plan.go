@@ -13,41 +13,42 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Notes of volumes: their identity at the service, and another instance that has them.
+// Keys of the volume notes: the EBS volume ID, and the ID of another instance to which the volume is
+// attached.
 const (
 	noteID        = "id"
 	noteElsewhere = "elsewhere"
-	// noteBorrowed marks a volume that an EBS target makes, grows and deletes.
+	// noteBorrowed marks a volume that an EBS target creates, grows and deletes.
 	noteBorrowed = "borrowed"
 )
 
-// patience is how long the service may take for a change.
-const patience = 5 * time.Minute
+// changeTimeout is how long EC2 may take to complete a change.
+const changeTimeout = 5 * time.Minute
 
-// Plan makes the volume, attaches it, or makes it larger.
+// Plan creates, attaches or grows the volume.
 func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	if state.Err != nil {
 		return nil, state.Err
 	}
 	if gib(want.SizeKiB) > maxGiB {
 		return nil, apierror.New(v1.FailInvalidVolumeSize, "Volume %s is too large.", want.Name).
-			Because("it needs %d GiB, and the service makes volumes of %d GiB at most", gib(want.SizeKiB), maxGiB).Fix("Use several volumes.")
+			Because("it needs %d GiB, but EBS volumes are limited to %d GiB", gib(want.SizeKiB), maxGiB).Fix("Use several volumes.")
 	}
 	if have == nil {
-		return []provider.Step{step(pool, want, provider.EffectCreate, "make and attach a volume of "+strconv.FormatInt(gib(want.SizeKiB), 10)+" GiB", "create", options(pool, want)...)}, nil
+		return []provider.Step{step(pool, want, provider.EffectCreate, "create and attach a volume of "+strconv.FormatInt(gib(want.SizeKiB), 10)+" GiB", "create", createArgs(pool, want)...)}, nil
 	}
-	if takes, err := want.ShouldTakeOver(have); takes || err != nil {
+	if takeOver, err := want.ShouldTakeOver(have); takeOver || err != nil {
 		if err != nil {
 			return nil, err
 		}
-		return []provider.Step{step(pool, want, provider.EffectModify, "take volume "+have.Notes[noteID]+" over from LINSTOR", "mark")}, nil
+		return []provider.Step{step(pool, want, provider.EffectModify, "take over volume "+have.Notes[noteID]+" from LINSTOR", "mark")}, nil
 	}
-	if err := owned(want, have); err != nil {
+	if err := checkOwnership(want, have); err != nil {
 		return nil, err
 	}
 	var steps []provider.Step
 	if have.Path == "" {
-		if err := free(have); err != nil {
+		if err := checkNotAttachedElsewhere(have); err != nil {
 			return nil, err
 		}
 		steps = append(steps, step(pool, want, provider.EffectAttach, "attach volume "+have.Notes[noteID], "attach"))
@@ -64,12 +65,12 @@ func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provi
 	if have == nil || have.Notes[noteBorrowed] != "" && have.Path == "" {
 		return nil, nil
 	}
-	if err := cmp.Or(free(have), owned(want, have)); err != nil {
+	if err := cmp.Or(checkNotAttachedElsewhere(have), checkOwnership(want, have)); err != nil {
 		return nil, err
 	}
 	if have.Open {
-		return nil, apierror.New(v1.FailInUse, "Volume %s cannot be deleted.", have.Notes[noteID]).Because("something on the node uses %s", have.Path).
-			Fix("Find the user with lsblk %s and end it.", have.Path)
+		return nil, apierror.New(v1.FailInUse, "Cannot delete volume %s.", have.Notes[noteID]).Because("%s is in use on the node", have.Path).
+			Fix("Run lsblk %s to find out what is using it, and stop that.", have.Path)
 	}
 	if have.Notes[noteBorrowed] != "" {
 		return []provider.Step{step(pool, want, provider.EffectDetach, "detach volume "+have.Notes[noteID], "detach")}, nil
@@ -81,37 +82,37 @@ func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provi
 
 func step(pool provider.Pool, want provider.Volume, e provider.Effect, why, verb string, args ...string) provider.Step {
 	c := command(pool, verb, append([]string{"--name", want.Name, "--uuid", want.UUID}, args...)...)
-	c.Patience = patience
+	c.Patience = changeTimeout
 	return provider.Step{Cmd: &c, Why: why, Effect: e}
 }
 
-// free refuses a volume that a different instance has attached.
-func free(have *provider.Observed) error {
+// checkNotAttachedElsewhere rejects a volume that is attached to another instance.
+func checkNotAttachedElsewhere(have *provider.Observed) error {
 	if at := have.Notes[noteElsewhere]; at != "" {
-		return apierror.New(v1.FailInUse, "Volume %s cannot be used here.", have.Notes[noteID]).Because("it is attached to the instance %s", at).
-			Fix("Detach it there if nothing needs it any more.")
+		return apierror.New(v1.FailInUse, "Cannot use volume %s on this node.", have.Notes[noteID]).Because("it is attached to instance %s", at).
+			Fix("If it is no longer needed there, detach it from that instance.")
 	}
 	return nil
 }
 
-// owned refuses a volume that is not the wanted one.
-func owned(want provider.Volume, have *provider.Observed) error {
+// checkOwnership returns an error if have is not the desired volume.
+func checkOwnership(want provider.Volume, have *provider.Observed) error {
 	if have.UUID != "" && have.UUID == want.UUID {
 		return nil
 	}
-	cause := "it bears no mark of Holdfast's"
+	cause := "it has no Holdfast ownership tag"
 	if have.UUID != "" {
-		cause = fmt.Sprintf("its identity is %s, wanted is %s", have.UUID, want.UUID)
+		cause = fmt.Sprintf("its UUID tag is %s instead of %s", have.UUID, want.UUID)
 	}
-	return apierror.New(v1.FailUUIDVolume, "The volume %s is not the one that Holdfast has made as %s.", have.Notes[noteID], have.Name).
-		Because("%s", cause).Fix("Remove its tag LinstorID at the service, or use another resource name.")
+	return apierror.New(v1.FailUUIDVolume, "Volume %s is not the volume that Holdfast created as %s.", have.Notes[noteID], have.Name).
+		Because("%s", cause).Fix("Remove its LinstorID tag in EC2, or use another resource name.")
 }
 
-// Explain knows why the service refuses to change a volume.
+// Explain recognizes the error that EC2 returns if a volume is modified too often.
 func (Provider) Explain(_ hostio.Cmd, r hostio.Result) error {
 	if !strings.Contains(string(r.Stderr), "VolumeModificationRateExceeded") {
 		return nil
 	}
-	return apierror.New(v1.FailEBSCooldown, "The volume cannot grow yet.").Because("the service changes a volume once in six hours").
-		Fix("Wait; it is tried again by itself.")
+	return apierror.New(v1.FailEBSCooldown, "The volume cannot grow yet.").Because("EBS allows only one modification of a volume every six hours").
+		Fix("Wait. The resize is retried automatically.")
 }

@@ -112,7 +112,7 @@ func TestPlanDelete(t *testing.T) {
 // A broken pool blocks only the operations that need it.
 func TestPlanInBrokenPool(t *testing.T) {
 	h := recordedHost(t)
-	h.Answers[0].Stdout = strings.ReplaceAll(h.Answers[0].Stdout, `"vg_missing_pv_count":"0"`, `"vg_missing_pv_count":"1"`)
+	h.Responses[0].Stdout = strings.ReplaceAll(h.Responses[0].Stdout, `"vg_missing_pv_count":"0"`, `"vg_missing_pv_count":"1"`)
 	obs := scan(t, h, thin())
 	for _, tc := range []struct {
 		want  provider.Volume
@@ -134,7 +134,7 @@ func TestPlanInBrokenPool(t *testing.T) {
 // A different volume group with the same name is not accepted as the pool's group.
 func TestDifferentVolumeGroupWithSameName(t *testing.T) {
 	h := recordedHost(t)
-	h.Answers[0].Stdout = strings.ReplaceAll(h.Answers[0].Stdout, `"vg_name":"lab"`, `"vg_name":"lab", "vg_uuid":"new"`)
+	h.Responses[0].Stdout = strings.ReplaceAll(h.Responses[0].Stdout, `"vg_name":"lab"`, `"vg_name":"lab", "vg_uuid":"new"`)
 	pool := thick(provider.KeyIdentity, "old")
 	obs := scan(t, h, pool)
 	steps, err := lvm.New().Plan(pool, obs.Pools["fat"], vol("db_00000", uuidA, 4096), nil)
@@ -149,17 +149,17 @@ func TestPVSelection(t *testing.T) {
 	var b strings.Builder
 	for _, line := range []string{"--sort pv_name", "--select 'pv_size > 1g' -O -pv_free", "--select=pv_tags=x", "-o pv_all", "--config x", "--sort", "'"} {
 		h := recordedHost(t)
-		h.Answers = append(h.Answers, plantest.Answer{Tool: "pvs", Stdout: pvs})
+		h.Responses = append(h.Responses, plantest.Response{Tool: "pvs", Stdout: pvs})
 		obs := scan(t, h, thick(lvm.KeyPVSelection, line))
 		fmt.Fprintf(&b, "== %s\n", line)
-		if len(h.Asked) == 3 {
-			fmt.Fprintf(&b, "ran: %s\n", h.Asked[2])
+		if len(h.Commands) == 3 {
+			fmt.Fprintf(&b, "ran: %s\n", h.Commands[2])
 		}
 		b.WriteString(plantest.Show(lvm.New().Plan(thick(lvm.KeyPVSelection, line), obs.Pools["fat"], vol("db_00000", uuidA, 4096), nil)))
 		b.WriteString(plantest.Show(lvm.New().Plan(thick(lvm.KeyPVSelection, line), obs.Pools["fat"], vol("fat_00000", uuidB, 20000), findDevice(obs, "fat", "fat_00000"))))
 	}
 	h := recordedHost(t)
-	h.Answers = append(h.Answers, plantest.Answer{Tool: "pvs", Stdout: `{"report":[{"pv":[]}]}`})
+	h.Responses = append(h.Responses, plantest.Response{Tool: "pvs", Stdout: `{"report":[{"pv":[]}]}`})
 	obs := scan(t, h, thick(lvm.KeyPVSelection, "--select pv_tags=x"))
 	b.WriteString("== selects nothing\n")
 	b.WriteString(plantest.Show(lvm.New().Plan(thick(), obs.Pools["fat"], vol("db_00000", uuidA, 4096), nil)))
@@ -268,7 +268,7 @@ func TestScanDevicePool(t *testing.T) {
 		{name: "foreign", pool: "r0_00000", vgs: strings.ReplaceAll(readTestdata(t, "vgs.json"), `"lab"`, `"linstor_r0_00000"`),
 			want: provider.DevicePoolState{Exists: true, Devices: []string{"/dev/vdc", "/dev/vdb"}, Notes: map[string]string{"thin": "other"}}},
 	} {
-		h := &plantest.Host{T: t, Answers: []plantest.Answer{
+		h := &plantest.Host{T: t, Responses: []plantest.Response{
 			{Tool: "vgs", Stdout: tc.vgs, Stderr: tc.stderr, Exit: tc.exit},
 			{Tool: "lvs", Stdout: strings.ReplaceAll(readTestdata(t, "lvs.json"), `"vg_name":"lab"`, `"vg_name":"linstor_`+tc.pool+`"`)},
 		}}

@@ -207,7 +207,7 @@ func observed(p provider.Pool, b backing, l lvRow) provider.Observed {
 	case p.Kind == v1.ProviderKindLvmThin && l.Pool != b.thin:
 		o.Notes[noteForeign] = "it is not in the thin pool " + b.thin
 	case p.Kind == v1.ProviderKindLvm && l.Pool != "":
-		o.Notes[noteForeign] = "it is in the thin pool " + l.Pool
+		o.Notes[noteForeign] = "it is in the pool " + l.Pool
 	case uuid == "":
 		o.Notes[noteForeign] = "it has no tag " + tagUUID + "*"
 		if isAdoptable(p.Kind, l) {

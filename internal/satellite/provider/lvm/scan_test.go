@@ -47,7 +47,7 @@ func readTestdata(t testing.TB, name string) string {
 
 // recordedHost returns a host that replays the recorded output for the volume group "lab".
 func recordedHost(t testing.TB) *plantest.Host {
-	return &plantest.Host{T: t, Answers: []plantest.Answer{
+	return &plantest.Host{T: t, Responses: []plantest.Response{
 		{Tool: "vgs", Stdout: readTestdata(t, "vgs.json")}, {Tool: "lvs", Stdout: readTestdata(t, "lvs.json")},
 	}}
 }
@@ -68,21 +68,21 @@ func TestScan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plantest.Golden(t, "scan", strings.Join(h.Asked, "\n")+"\n"+string(got)+"\n")
+	plantest.Golden(t, "scan", strings.Join(h.Commands, "\n")+"\n"+string(got)+"\n")
 }
 
 func TestScanWithoutPoolsRunsNoCommands(t *testing.T) {
 	h := &plantest.Host{T: t}
 	scan(t, h)
-	if len(h.Asked) != 0 {
-		t.Errorf("ran %q, want no commands", h.Asked)
+	if len(h.Commands) != 0 {
+		t.Errorf("ran %q, want no commands", h.Commands)
 	}
 }
 
 func TestScanMissingGroup(t *testing.T) {
 	h := recordedHost(t)
-	h.Answers[0].Exit = 5
-	h.Answers[0].Stderr = "  Volume group \"gone\" not found\n  Cannot process volume group gone\n"
+	h.Responses[0].Exit = 5
+	h.Responses[0].Stderr = "  Volume group \"gone\" not found\n  Cannot process volume group gone\n"
 	missing := provider.Pool{Name: "gone", Kind: v1.ProviderKindLvm, Backing: "gone"}
 	obs := scan(t, h, thick(), missing)
 	if obs.Pools["fat"].Err != nil {
@@ -91,21 +91,21 @@ func TestScanMissingGroup(t *testing.T) {
 	var b strings.Builder
 	plantest.ShowErr(&b, obs.Pools["gone"].Err)
 	plantest.Golden(t, "scan-missing", b.String())
-	if strings.Contains(h.Asked[1], "gone") {
-		t.Errorf("lvs was run for the missing group: %s", h.Asked[1])
+	if strings.Contains(h.Commands[1], "gone") {
+		t.Errorf("lvs was run for the missing group: %s", h.Commands[1])
 	}
 }
 
 // Possibly incomplete output must never look as if volumes had been deleted.
 func TestScanUnknown(t *testing.T) {
 	for name, change := range map[string]func(h *plantest.Host){
-		"vgs not run":   func(h *plantest.Host) { h.Answers[0].Err = errors.New("timed out") },
-		"vgs no report": func(h *plantest.Host) { h.Answers[0].Stdout = "" },
-		"vgs truncated": func(h *plantest.Host) { h.Answers[0].Stdout = h.Answers[0].Stdout[:100] },
-		"lvs not run":   func(h *plantest.Host) { h.Answers[1].Err = errors.New("timed out") },
-		"lvs failed":    func(h *plantest.Host) { h.Answers[1].Exit = 5 },
-		"lvs truncated": func(h *plantest.Host) { h.Answers[1].Stdout = h.Answers[1].Stdout[:300] },
-		"lvs empty":     func(h *plantest.Host) { h.Answers[1].Stdout = `{"report":[]}` },
+		"vgs not run":   func(h *plantest.Host) { h.Responses[0].Err = errors.New("timed out") },
+		"vgs no report": func(h *plantest.Host) { h.Responses[0].Stdout = "" },
+		"vgs truncated": func(h *plantest.Host) { h.Responses[0].Stdout = h.Responses[0].Stdout[:100] },
+		"lvs not run":   func(h *plantest.Host) { h.Responses[1].Err = errors.New("timed out") },
+		"lvs failed":    func(h *plantest.Host) { h.Responses[1].Exit = 5 },
+		"lvs truncated": func(h *plantest.Host) { h.Responses[1].Stdout = h.Responses[1].Stdout[:300] },
+		"lvs empty":     func(h *plantest.Host) { h.Responses[1].Stdout = `{"report":[]}` },
 	} {
 		h := recordedHost(t)
 		change(h)
@@ -135,10 +135,10 @@ func TestScanPoolErrors(t *testing.T) {
 	} {
 		h := recordedHost(t)
 		i := map[string]int{"vgs": 0, "lvs": 1}[tc.file]
-		if !strings.Contains(h.Answers[i].Stdout, tc.old) {
+		if !strings.Contains(h.Responses[i].Stdout, tc.old) {
 			t.Fatalf("%s: the sample does not contain %s", tc.name, tc.old)
 		}
-		h.Answers[i].Stdout = strings.ReplaceAll(h.Answers[i].Stdout, tc.old, tc.new)
+		h.Responses[i].Stdout = strings.ReplaceAll(h.Responses[i].Stdout, tc.old, tc.new)
 		err := scan(t, h, thin()).Pools["slim"].Err
 		if err == nil {
 			t.Errorf("%s: want an error", tc.name)
@@ -167,7 +167,7 @@ func TestBadBacking(t *testing.T) {
 // A healthy but inactive thin pool is activated before a volume is created in it.
 func TestInactiveThinPool(t *testing.T) {
 	h := recordedHost(t)
-	h.Answers[1].Stdout = strings.NewReplacer(`"data_percent":"11.20"`, `"data_percent":""`, `"metadata_percent":"12.40"`, `"metadata_percent":""`).Replace(h.Answers[1].Stdout)
+	h.Responses[1].Stdout = strings.NewReplacer(`"data_percent":"11.20"`, `"data_percent":""`, `"metadata_percent":"12.40"`, `"metadata_percent":""`).Replace(h.Responses[1].Stdout)
 	state := scan(t, h, thin()).Pools["slim"]
 	plantest.Golden(t, "inactive-pool", plantest.Show(lvm.New().Plan(thin(), state, vol("new_00000", uuidA, 4096), nil)))
 }
@@ -176,7 +176,7 @@ func TestInactiveThinPool(t *testing.T) {
 func TestReceiveIntoPoolThatDoesNotZero(t *testing.T) {
 	for attr, unzeroed := range map[string]bool{"twi-aotz--": false, "twi-aot---": true} {
 		h := recordedHost(t)
-		h.Answers[1].Stdout = strings.ReplaceAll(h.Answers[1].Stdout, "twi-aotz--", attr)
+		h.Responses[1].Stdout = strings.ReplaceAll(h.Responses[1].Stdout, "twi-aotz--", attr)
 		state := scan(t, h, thin()).Pools[thin().Name]
 		access, err := lvm.New().PlanReceive(thin(), state, provider.Volume{UUID: "11111111-2222-4333-8444-555555555555", Name: "db_00000_back", SizeKiB: 4096}, nil)
 		if err != nil || (access.UnzeroedChunk >= 64<<10) != unzeroed {

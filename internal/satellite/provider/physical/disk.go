@@ -1,9 +1,8 @@
-// Package physical lists the unused block devices of a node and plans device pools
-// (volume groups, thin pools, ZFS pools) on them.
+// Package physical lists the unused block devices of a node and plans device pools (volume groups, thin pools
+// and ZFS pools) on them.
 //
-// Invariant: a plan touches only devices of which nothing is known but that they
-// are empty. Whatever is on a device, even if it looks like a leftover, is the
-// user's to clear; the tools' own checks stay in force beside this one.
+// Invariant: a plan touches only devices that appear to be completely empty. The user must clear anything
+// that is on a device, even if it looks like a leftover. The tools' own checks apply in addition to this one.
 package physical
 
 import (
@@ -16,10 +15,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// minBytes is the smallest device that is offered.
+// minBytes is the size of the smallest device that is listed.
 const minBytes = 1 << 30
 
-// majorDRBD is the device number of DRBD in the kernel's list of devices.
+// majorDRBD is the major device number of DRBD.
 const majorDRBD = "147"
 
 // Disk is one block device of a node.
@@ -31,24 +30,24 @@ type Disk struct {
 	Model      string
 	Serial     string
 	WWN        string
-	// Names are the paths of what lies directly upon it, such as partitions.
-	Names []string
-	// Unfit says what it is that no pool can be made of; Holds says what is on it
-	// already. Both are empty for an unused disk.
-	Unfit []string
-	Holds []string
+	// Children are the paths of the devices directly on top of the disk, such as partitions.
+	Children []string
+	// Unsuitable lists the reasons why this type of device cannot be used for a pool, and Contents describes
+	// what is already on it. Both are empty for an unused disk.
+	Unsuitable []string
+	Contents   []string
 }
 
-// Unused tells whether a pool may be made of the disk.
-func (d Disk) Unused() bool { return len(d.Unfit)+len(d.Holds) == 0 }
+// Unused reports whether a pool may be created on the disk.
+func (d Disk) Unused() bool { return len(d.Unsuitable)+len(d.Contents) == 0 }
 
-// Node is the disk as the API shows it.
+// Node returns the API representation of the disk.
 func (d Disk) Node() v1.PhysicalStorageNode {
 	return v1.PhysicalStorageNode{Size: d.SizeBytes, Rotational: d.Rotational, Device: d.Path,
 		Model: d.Model, Serial: d.Serial, WWN: d.WWN}
 }
 
-// List lists the unused block devices.
+// List returns the unused block devices.
 func List(ctx context.Context, h hostio.Host) ([]Disk, error) {
 	disks, err := scan(ctx, h)
 	if err != nil {
@@ -57,52 +56,53 @@ func List(ctx context.Context, h hostio.Host) ([]Disk, error) {
 	return slices.DeleteFunc(disks, func(d Disk) bool { return !d.Unused() }), nil
 }
 
-// unfit says what a device is that no pool can be made of.
-func unfit(n node) []string {
-	var why []string
+// unsuitableReasons returns the reasons why a device cannot be used for a pool, regardless of its content.
+func unsuitableReasons(n node) []string {
+	var reasons []string
 	major, _, _ := strings.Cut(n.MajMin, ":")
 	switch {
 	case major == majorDRBD || strings.HasPrefix(n.KName, "drbd"):
-		why = append(why, "it is a DRBD device")
+		reasons = append(reasons, "it is a DRBD device")
 	case n.Parent != "":
-		why = append(why, fmt.Sprintf("it lies on %s, give a whole device", n.Parent))
+		reasons = append(reasons, fmt.Sprintf("it is on top of %s; specify an entire device", n.Parent))
 	case n.Type != "disk":
-		why = append(why, fmt.Sprintf("it is of type %s", n.Type))
-	case virtualDisk(n.KName):
-		why = append(why, "it is not a disk but memory, a network device or a ZFS volume")
+		reasons = append(reasons, fmt.Sprintf("it is of type %s", n.Type))
+	case isVirtualDisk(n.KName):
+		reasons = append(reasons, "it is a RAM disk, a network device or a ZFS volume")
 	}
 	if n.Size < minBytes {
-		why = append(why, fmt.Sprintf("it has %d bytes, at least %d are needed", n.Size, int64(minBytes)))
+		reasons = append(reasons, fmt.Sprintf("it has %d bytes, but at least %d are required", n.Size, int64(minBytes)))
 	}
 	if n.ReadOnly {
-		why = append(why, "it is read-only")
+		reasons = append(reasons, "it is read-only")
 	}
-	return why
+	return reasons
 }
 
-// holds says what is on a device.
-func holds(n node, upon []string) []string {
-	var what []string
+// contentsOf describes what is on a device.
+func contentsOf(n node, children []string) []string {
+	var contents []string
 	if n.Mountpoint != "" {
-		what = append(what, "it is mounted on "+n.Mountpoint)
+		contents = append(contents, "it is mounted on "+n.Mountpoint)
 	}
-	if len(upon) > 0 {
-		what = append(what, "used by "+strings.Join(upon, ", "))
+	if len(children) > 0 {
+		contents = append(contents, "used by "+strings.Join(children, ", "))
 	}
 	if n.FSType != "" {
-		what = append(what, "it has the signature "+n.FSType)
+		contents = append(contents, "it has the signature "+n.FSType)
 	}
 	if n.PTType != "" {
-		what = append(what, "it has a partition table of type "+n.PTType)
+		contents = append(contents, "it has a partition table of type "+n.PTType)
 	}
-	return what
+	return contents
 }
 
-// virtualDisk knows the devices that lsblk calls disks although they are none.
-func virtualDisk(kname string) bool {
+// isVirtualDisk reports whether a device is virtual although lsblk reports it as a disk.
+func isVirtualDisk(kname string) bool {
 	for _, p := range []string{"zram", "ram", "nbd", "zd", "loop", "md", "dm-", "bcache", "sr", "fd"} {
 		rest, found := strings.CutPrefix(kname, p)
-		if found && rest != "" && rest[0] >= '0' && rest[0] <= '9' {
+		numbered := rest != "" && rest[0] >= '0' && rest[0] <= '9'
+		if found && numbered {
 			return true
 		}
 	}

@@ -15,10 +15,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/plantest"
 )
 
-// update makes the golden files anew; plantest.Golden looks it up.
+// The -update flag rewrites the golden files. plantest.Golden looks it up by name.
 var _ = flag.Bool("update", false, "rewrite golden files")
 
-func file(t testing.TB, name string) string {
+func readTestdata(t testing.TB, name string) string {
 	t.Helper()
 	b, err := os.ReadFile("testdata/" + name)
 	if err != nil {
@@ -27,12 +27,12 @@ func file(t testing.TB, name string) string {
 	return string(b)
 }
 
-func list(t testing.TB, answer string) ([]physical.Disk, error) {
-	return physical.List(context.Background(), &plantest.Host{T: t, Answers: []plantest.Answer{{Tool: "lsblk", Stdout: answer}}})
+func list(t testing.TB, output string) ([]physical.Disk, error) {
+	return physical.List(context.Background(), &plantest.Host{T: t, Responses: []plantest.Response{{Tool: "lsblk", Stdout: output}}})
 }
 
 func TestList(t *testing.T) {
-	disks, err := list(t, file(t, "lsblk.json"))
+	disks, err := list(t, readTestdata(t, "lsblk.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,48 +50,48 @@ func TestList(t *testing.T) {
 	}
 }
 
-// In the recorded answer of a lab node one of three disks is empty.
+// In this output, recorded on a test node, one of three disks is empty.
 func TestListRecorded(t *testing.T) {
-	disks, err := list(t, file(t, "lsblk-recorded.json"))
+	disks, err := list(t, readTestdata(t, "lsblk-recorded.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(disks) != 1 || disks[0].Path != "/dev/vdc" {
-		t.Errorf("the disks are %v", disks)
+		t.Errorf("unexpected disks %v", disks)
 	}
 }
 
-// Nothing is known about devices after an answer that is cut off or strange.
+// Truncated or malformed output is an error.
 func TestListUnknown(t *testing.T) {
-	good := file(t, "lsblk.json")
-	for name, answer := range map[string]string{
-		"empty": "", "cut off": good[:400], "no list": "{}", "no name": `{"blockdevices":[{"path":"/dev/sda"}]}`,
-		"strange flag": strings.Replace(good, `"rota":true`, `"rota":"maybe"`, 1),
+	good := readTestdata(t, "lsblk.json")
+	for name, output := range map[string]string{
+		"empty": "", "truncated": good[:400], "no list": "{}", "no name": `{"blockdevices":[{"path":"/dev/sda"}]}`,
+		"invalid boolean": strings.Replace(good, `"rota":true`, `"rota":"maybe"`, 1),
 	} {
-		if disks, err := list(t, answer); err == nil {
+		if disks, err := list(t, output); err == nil {
 			t.Errorf("%s: %d disks and no error", name, len(disks))
 		}
 	}
 }
 
 func FuzzList(f *testing.F) {
-	f.Add(file(f, "lsblk.json"))
+	f.Add(readTestdata(f, "lsblk.json"))
 	f.Add(`{"blockdevices":[{"kname":"sda","path":"/dev/sda","type":"disk","size":2147483648,"pkname":"sda"}]}`)
-	f.Fuzz(func(t *testing.T, answer string) {
-		disks, err := list(t, answer)
+	f.Fuzz(func(t *testing.T, output string) {
+		disks, err := list(t, output)
 		if err != nil {
 			return
 		}
 		for _, d := range disks {
-			if d.SizeBytes < 1<<30 || d.Path == "" || len(d.Names) > 0 {
-				t.Fatalf("unfit disk is listed: %+v", d)
+			if d.SizeBytes < 1<<30 || d.Path == "" || len(d.Children) > 0 {
+				t.Fatalf("an unsuitable disk is listed: %+v", d)
 			}
 		}
 	})
 }
 
 func TestBadSizeAffectsItsOwnDisk(t *testing.T) {
-	good := file(t, "lsblk.json")
+	good := readTestdata(t, "lsblk.json")
 	want, _ := list(t, good)
 	got, err := list(t, strings.Replace(good, "8589934592", `"8G"`, 1))
 	offered := slices.ContainsFunc(got, func(d physical.Disk) bool { return d.SizeBytes == 0 })

@@ -13,7 +13,7 @@ import (
 
 const columns = "NAME,KNAME,PATH,TYPE,SIZE,ROTA,RO,MODEL,SERIAL,WWN,FSTYPE,PTTYPE,MOUNTPOINT,PKNAME,MAJ:MIN"
 
-// node is one entry of lsblk's tree.
+// node is one entry in the device tree of lsblk.
 type node struct {
 	KName      string `json:"kname"`
 	Path       string `json:"path"`
@@ -32,40 +32,40 @@ type node struct {
 	Children   []node `json:"children"`
 }
 
-// scan lists all block devices, unused or not.
+// scan lists all block devices, whether they are used or not.
 func scan(ctx context.Context, h hostio.Host) ([]Disk, error) {
 	r, err := hostio.Must(ctx, h, hostio.Command("lsblk", "--json", "--bytes", "--output", columns))
 	if err != nil {
-		return nil, fmt.Errorf("list block devices: %w", err)
+		return nil, fmt.Errorf("cannot list block devices: %w", err)
 	}
 	disks, err := parse(r.Stdout)
 	if err != nil {
-		return nil, fmt.Errorf("list block devices: %w", err)
+		return nil, fmt.Errorf("cannot list block devices: %w", err)
 	}
 	return disks, nil
 }
 
-// parse reads lsblk's answer, a tree or a flat list with the names of the parents.
-// A device with several parents comes several times.
+// parse parses the output of lsblk, which is either a tree or a flat list with parent names. A device with
+// several parents appears several times.
 func parse(out []byte) ([]Disk, error) {
 	var doc struct {
 		Devices []node `json:"blockdevices"`
 	}
 	if err := json.Unmarshal(out, &doc); err != nil {
-		return nil, fmt.Errorf("read lsblk: %w", err)
+		return nil, fmt.Errorf("cannot parse lsblk output: %w", err)
 	}
 	if doc.Devices == nil {
-		return nil, fmt.Errorf("read lsblk: no block devices in the answer")
+		return nil, fmt.Errorf("cannot parse lsblk output: the list of block devices is missing")
 	}
 	var disks []Disk
 	flat := flatten(nil, doc.Devices, "")
-	upon := map[string][]string{}
+	children := map[string][]string{}
 	for _, n := range flat {
 		if n.KName == "" || n.Path == "" {
-			return nil, fmt.Errorf("read lsblk: a device has no name")
+			return nil, fmt.Errorf("cannot parse lsblk output: a device has no name")
 		}
-		if n.Parent != "" && !slices.Contains(upon[n.Parent], n.Path) {
-			upon[n.Parent] = append(upon[n.Parent], n.Path)
+		if n.Parent != "" && !slices.Contains(children[n.Parent], n.Path) {
+			children[n.Parent] = append(children[n.Parent], n.Path)
 		}
 	}
 	seen := map[string]bool{}
@@ -76,7 +76,7 @@ func parse(out []byte) ([]Disk, error) {
 		seen[n.KName] = true
 		disks = append(disks, Disk{Path: n.Path, KName: n.KName, SizeBytes: int64(n.Size), Rotational: bool(n.Rotational),
 			Model: strings.TrimSpace(n.Model), Serial: strings.TrimSpace(n.Serial), WWN: n.WWN,
-			Names: upon[n.KName], Unfit: unfit(n), Holds: holds(n, upon[n.KName])})
+			Children: children[n.KName], Unsuitable: unsuitableReasons(n), Contents: contentsOf(n, children[n.KName])})
 	}
 	return disks, nil
 }
@@ -92,10 +92,10 @@ func flatten(to, list []node, parent string) []node {
 	return to
 }
 
-// number is a size; older versions of lsblk quote it.
+// number is a size, which older versions of lsblk quote.
 type number int64
 
-// UnmarshalJSON reads the size.
+// UnmarshalJSON parses the size.
 func (n *number) UnmarshalJSON(data []byte) error {
 	s := strings.Trim(string(data), `"`)
 	if s == "null" || s == "" {
@@ -104,16 +104,16 @@ func (n *number) UnmarshalJSON(data []byte) error {
 	}
 	v, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || v < 0 {
-		v = 0 // A device without a size is not offered.
+		v = 0 // A device without a size is never listed as unused.
 	}
 	*n = number(v)
 	return nil
 }
 
-// flag is a boolean; older versions of lsblk write "0" and "1".
+// flag is a boolean, which older versions of lsblk print as "0" or "1".
 type flag bool
 
-// UnmarshalJSON reads the flag.
+// UnmarshalJSON parses the flag.
 func (f *flag) UnmarshalJSON(data []byte) error {
 	switch strings.Trim(string(data), `"`) {
 	case "true", "1":
@@ -121,7 +121,7 @@ func (f *flag) UnmarshalJSON(data []byte) error {
 	case "false", "0", "null", "":
 		*f = false
 	default:
-		return fmt.Errorf("%s is neither true nor false", data)
+		return fmt.Errorf("invalid boolean %s", data)
 	}
 	return nil
 }

@@ -14,36 +14,36 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Maker makes device pools with the providers that can.
-type Maker struct {
-	makers map[v1.ProviderKind]provider.PoolCreator
+// Creator plans device pools, using the providers that can create them.
+type Creator struct {
+	creators map[v1.ProviderKind]provider.PoolCreator
 }
 
-// NewMaker takes the providers of a node; those that make no pools are left out.
-func NewMaker(providers ...provider.Provider) *Maker {
-	m := &Maker{makers: map[v1.ProviderKind]provider.PoolCreator{}}
+// NewCreator returns a Creator for the given providers. Providers that cannot create pools are ignored.
+func NewCreator(providers ...provider.Provider) *Creator {
+	m := &Creator{creators: map[v1.ProviderKind]provider.PoolCreator{}}
 	for _, p := range providers {
-		pm, ok := p.(provider.PoolCreator)
+		creator, ok := p.(provider.PoolCreator)
 		if !ok {
 			continue
 		}
 		for _, k := range p.Kinds() {
-			m.makers[k.Kind] = pm
+			m.creators[k.Kind] = creator
 		}
 	}
 	return m
 }
 
-// Observed is what a node has that matters to one request.
+// Observed is the state of a node that is relevant to one request.
 type Observed struct {
 	Disks []Disk
-	// Links are the requested paths that lead to a device of another path.
+	// Links maps the requested paths that are symlinks to their devices.
 	Links map[string]string
-	// Pool is what is there under the pool's name.
+	// Pool describes what already exists under the pool's name.
 	Pool provider.DevicePoolState
 }
 
-// PoolName is the name of the device pool on the node.
+// PoolName returns the name of the device pool on the node.
 func PoolName(req v1.PhysicalStorageCreate) string {
 	if req.PoolName != "" || len(req.DevicePaths) == 0 {
 		return req.PoolName
@@ -51,19 +51,19 @@ func PoolName(req v1.PhysicalStorageCreate) string {
 	return "linstor_" + path.Base(req.DevicePaths[0])
 }
 
-// Backing is StorDriver/StorPoolName of a storage pool on the device pool.
-func (m *Maker) Backing(req v1.PhysicalStorageCreate) (string, error) {
-	pm, err := m.check(req)
+// Backing returns the value of StorDriver/StorPoolName for a storage pool on the device pool.
+func (m *Creator) Backing(req v1.PhysicalStorageCreate) (string, error) {
+	creator, err := m.check(req)
 	if err != nil {
 		return "", err
 	}
-	return pm.Backing(req.ProviderKind, PoolName(req)), nil
+	return creator.Backing(req.ProviderKind, PoolName(req)), nil
 }
 
-// Observe looks at the devices and at what bears the pool's name.
-func (m *Maker) Observe(ctx context.Context, h hostio.Host, req v1.PhysicalStorageCreate) (Observed, error) {
+// Observe inspects the devices and anything that already has the pool's name.
+func (m *Creator) Observe(ctx context.Context, h hostio.Host, req v1.PhysicalStorageCreate) (Observed, error) {
 	o := Observed{Links: map[string]string{}}
-	pm, err := m.check(req)
+	creator, err := m.check(req)
 	if err != nil {
 		return o, err
 	}
@@ -82,15 +82,16 @@ func (m *Maker) Observe(ctx context.Context, h hostio.Host, req v1.PhysicalStora
 			o.Links[p] = to
 		}
 	}
-	o.Pool, err = pm.ScanDevicePool(ctx, h, req.ProviderKind, PoolName(req))
+	o.Pool, err = creator.ScanDevicePool(ctx, h, req.ProviderKind, PoolName(req))
 	return o, err
 }
 
-// resolve follows a link such as /dev/disk/by-id/…; "" where it leads to no device.
+// resolve follows a symlink such as /dev/disk/by-id/NAME. It returns "" if the path does not lead to a
+// device.
 func resolve(ctx context.Context, h hostio.Host, p string) (string, error) {
 	r, err := h.Run(ctx, hostio.Command("lsblk", "--json", "--bytes", "--nodeps", "--output", "KNAME,PATH", p))
 	if err != nil {
-		return "", fmt.Errorf("find device %s: %w", p, err)
+		return "", fmt.Errorf("cannot resolve device %s: %w", p, err)
 	}
 	if r.ExitCode != 0 {
 		return "", nil
@@ -99,7 +100,7 @@ func resolve(ctx context.Context, h hostio.Host, p string) (string, error) {
 		Devices []node `json:"blockdevices"`
 	}
 	if err := json.Unmarshal(r.Stdout, &doc); err != nil {
-		return "", fmt.Errorf("find device %s: read lsblk: %w", p, err)
+		return "", fmt.Errorf("cannot resolve device %s: cannot parse lsblk output: %w", p, err)
 	}
 	if len(doc.Devices) != 1 {
 		return "", nil
@@ -119,15 +120,15 @@ func (o Observed) find(p string) *Disk {
 	return nil
 }
 
-// PlanCreate gives the steps that make the device pool, or what a crash has left
-// of them; none when it is there. Pure.
-func (m *Maker) PlanCreate(req v1.PhysicalStorageCreate, o Observed) ([]provider.Step, error) {
-	pm, err := m.check(req)
+// PlanCreate returns the steps that create the device pool or complete a creation that a crash interrupted.
+// It returns no steps if the pool is complete, and has no side effects.
+func (m *Creator) PlanCreate(req v1.PhysicalStorageCreate, o Observed) ([]provider.Step, error) {
+	creator, err := m.check(req)
 	if err != nil {
 		return nil, err
 	}
 	want := provider.DevicePool{Kind: req.ProviderKind, Name: PoolName(req)}
-	if want.Args, err = args(req); err != nil {
+	if want.Args, err = splitArgs(req); err != nil {
 		return nil, err
 	}
 	started := o.Pool.Exists && o.Pool.Owned
@@ -137,55 +138,56 @@ func (m *Maker) PlanCreate(req v1.PhysicalStorageCreate, o Observed) ([]provider
 		switch {
 		case d == nil:
 			return nil, badDevice(p, "there is no such block device").
-				Fix("Give one of the devices that the list of physical storage shows.")
+				Fix("Specify a device from the list of physical storage.")
 		case taken[d.Path] != "":
-			return nil, badDevice(p, fmt.Sprintf("it is the same device as %s", taken[d.Path])).Fix("Give each device once.")
+			return nil, badDevice(p, fmt.Sprintf("it is the same device as %s", taken[d.Path])).Fix("Specify each device only once.")
 		case !o.Pool.Exists && !d.Unused():
-			return nil, notUnused(p, d)
+			return nil, unavailableDeviceError(p, d)
 		}
 		taken[d.Path] = p
 		want.Devices = append(want.Devices, provider.BlockDevice{Path: p, SizeBytes: d.SizeBytes,
-			Aliases: append([]string{d.Path}, d.Names...)})
+			Aliases: append([]string{d.Path}, d.Children...)})
 	}
 	if started {
-		if err := sameDevices(want, o.Pool); err != nil {
+		if err := checkSameDevices(want, o.Pool); err != nil {
 			return nil, err
 		}
 	}
-	return pm.PlanDevicePool(want, o.Pool)
+	return creator.PlanDevicePool(want, o.Pool)
 }
 
-// sameDevices refuses to go on with a pool that is made of other devices.
-func sameDevices(want provider.DevicePool, have provider.DevicePoolState) error {
+// checkSameDevices rejects an existing pool that consists of different devices.
+func checkSameDevices(want provider.DevicePool, have provider.DevicePoolState) error {
 	rest := slices.Clone(have.Devices)
 	for _, d := range want.Devices {
 		n := len(rest)
 		rest = slices.DeleteFunc(rest, func(p string) bool { return p == d.Path || slices.Contains(d.Aliases, p) })
 		if len(rest) == n {
-			return otherDevices(want, have)
+			return deviceMismatchError(want, have)
 		}
 	}
 	if len(rest) > 0 {
-		return otherDevices(want, have)
+		return deviceMismatchError(want, have)
 	}
 	return nil
 }
 
-func otherDevices(want provider.DevicePool, have provider.DevicePoolState) error {
-	return apierror.New(v1.FailExistsStoragePool, "device pool %s exists", want.Name).
-		Because("it is made of other devices: %s", strings.Join(have.Devices, ", ")).
-		Fix("Use another pool name, or give just these devices.")
+func deviceMismatchError(want provider.DevicePool, have provider.DevicePoolState) error {
+	return apierror.New(v1.FailExistsStoragePool, "device pool %s already exists", want.Name).
+		Because("it consists of different devices: %s", strings.Join(have.Devices, ", ")).
+		Fix("Use another pool name, or specify exactly these devices.")
 }
 
-// notUnused says why a device is not taken; how to clear it only if that would help.
-func notUnused(p string, d *Disk) error {
-	f := badDevice(p, strings.Join(slices.Concat(d.Unfit, d.Holds), "; "))
-	if len(d.Unfit) > 0 {
-		return f.Fix("Give one of the devices that the list of physical storage shows.")
+// unavailableDeviceError explains why a device cannot be used. It says how to clear the device only if that
+// would help.
+func unavailableDeviceError(p string, d *Disk) error {
+	f := badDevice(p, strings.Join(slices.Concat(d.Unsuitable, d.Contents), "; "))
+	if len(d.Unsuitable) > 0 {
+		return f.Fix("Specify a device from the list of physical storage.")
 	}
-	return f.Fix("Give another device. If nothing on this one is needed, unmount and take apart what lies on it, then clear it with wipefs -a %s.", p)
+	return f.Fix("Specify another device. If nothing on this device is needed, unmount and remove everything on top of it, then clear it with wipefs -a %s.", p)
 }
 
 func badDevice(p, cause string) *apierror.Fault {
-	return apierror.New(v1.FailInvalidRequest, "device %s in device_paths cannot be used", p).Because("%s", cause)
+	return apierror.New(v1.FailInvalidRequest, "cannot use device %s in device_paths", p).Because("%s", cause)
 }

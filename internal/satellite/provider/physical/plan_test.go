@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-func maker() *physical.Maker { return physical.NewMaker(lvm.New(), zfs.New()) }
+func newCreator() *physical.Creator { return physical.NewCreator(lvm.New(), zfs.New()) }
 
 func req(kind v1.ProviderKind, devices ...string) v1.PhysicalStorageCreate {
 	return v1.PhysicalStorageCreate{ProviderKind: kind, PoolName: "tank", DevicePaths: devices}
@@ -29,12 +29,12 @@ func with(r v1.PhysicalStorageCreate, change func(r *v1.PhysicalStorageCreate)) 
 	return r
 }
 
-// empty answers like a node on which nothing has the pool's name.
-func empty(t *testing.T) *plantest.Host {
-	return &plantest.Host{T: t, Answers: []plantest.Answer{
+// hostWithoutPool returns a host on which nothing has the pool's name.
+func hostWithoutPool(t *testing.T) *plantest.Host {
+	return &plantest.Host{T: t, Responses: []plantest.Response{
 		{Tool: "lsblk --json --bytes --nodeps --output KNAME,PATH /dev/disk/by-id/ata-1", Stdout: `{"blockdevices":[{"kname":"sda","path":"/dev/sda"}]}`},
 		{Tool: "lsblk --json --bytes --nodeps", Exit: 32, Stderr: "not a block device"},
-		{Tool: "lsblk", Stdout: file(t, "lsblk.json")},
+		{Tool: "lsblk", Stdout: readTestdata(t, "lsblk.json")},
 		{Tool: "vgs", Exit: 5, Stdout: `{"report":[{"vg":[]}]}`, Stderr: `Volume group "x" not found`},
 		{Tool: "zpool", Exit: 1, Stderr: "cannot open 'tank': no such pool"},
 	}}
@@ -68,40 +68,40 @@ func TestPlanCreate(t *testing.T) {
 		{"DRBD", req(lvmThin, "/dev/drbd1001")},
 		{"loop", req(lvmThin, "/dev/loop0")},
 		{"zvol", req(lvmThin, "/dev/zd0")},
-		{"swap in memory", req(lvmThin, "/dev/zram0")},
-		{"one good, one not", req(lvmThin, "/dev/sda", "/dev/vda")},
+		{"zram swap", req(lvmThin, "/dev/zram0")},
+		{"one usable and one unusable device", req(lvmThin, "/dev/sda", "/dev/vda")},
 		{"no device", req(lvmThin)},
-		{"no absolute path", req(lvmThin, "sda")},
+		{"relative path", req(lvmThin, "sda")},
 		{"path with parent", req(lvmThin, "/dev/../sda")},
 		{"other kind", req(v1.ProviderKindSpdk, "/dev/sda")},
 		{"RAID level", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.RaidLevel = "RAID5" })},
 		{"VDO", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.VDOEnable = true })},
 		{"SED", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.Sed = true })},
 		{"force", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.VGCreateArguments = []string{"--metadatasize 1m -f"} })},
-		{"open quote", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.VGCreateArguments = []string{"'"} })},
+		{"unterminated quote", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.VGCreateArguments = []string{"'"} })},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
-		o, err := maker().Observe(context.Background(), empty(t), tc.req)
+		o, err := newCreator().Observe(context.Background(), hostWithoutPool(t), tc.req)
 		if err != nil {
 			plantest.ShowErr(&b, err)
 			continue
 		}
-		b.WriteString(plantest.Show(maker().PlanCreate(tc.req, o)))
-		if backing, err := maker().Backing(tc.req); err == nil {
+		b.WriteString(plantest.Show(newCreator().PlanCreate(tc.req, o)))
+		if backing, err := newCreator().Backing(tc.req); err == nil {
 			fmt.Fprintf(&b, "backing: %s\n", backing)
 		}
 	}
 	plantest.Golden(t, "plan", b.String())
 }
 
-// makePool plans and carries out until nothing is left to do.
-func makePool(h hostio.Host, r v1.PhysicalStorageCreate) error {
+// createPool plans and executes steps until there is nothing left to do.
+func createPool(h hostio.Host, r v1.PhysicalStorageCreate) error {
 	for range 6 {
-		o, err := maker().Observe(context.Background(), h, r)
+		o, err := newCreator().Observe(context.Background(), h, r)
 		if err != nil {
 			return err
 		}
-		steps, err := maker().PlanCreate(r, o)
+		steps, err := newCreator().PlanCreate(r, o)
 		if err != nil || len(steps) == 0 {
 			return err
 		}
@@ -111,10 +111,10 @@ func makePool(h hostio.Host, r v1.PhysicalStorageCreate) error {
 			}
 		}
 	}
-	return fmt.Errorf("no fixpoint")
+	return fmt.Errorf("the plan does not converge")
 }
 
-func machine() *simhost.Machine {
+func newMachine() *simhost.Machine {
 	m := simhost.NewMachine("n1")
 	for _, d := range []string{"b", "c", "d"} {
 		m.AddDisk("/dev/vd"+d, d, 2<<30)
@@ -135,17 +135,16 @@ func providerOf(kind v1.ProviderKind) provider.Provider {
 	return zfs.New()
 }
 
-// A device pool that was made can be used as a storage pool, and its disks are no
-// longer offered.
-func TestMakeAndUse(t *testing.T) {
+// A new device pool can be used as a storage pool, and its disks are no longer listed as unused.
+func TestCreateAndUse(t *testing.T) {
 	for _, kind := range kinds() {
 		t.Run(string(kind), func(t *testing.T) {
-			m := machine()
+			m := newMachine()
 			r := req(kind, "/dev/vdb", "/dev/disk/by-id/virtio-c")
-			if err := makePool(m, r); err != nil {
+			if err := createPool(m, r); err != nil {
 				t.Fatal(err)
 			}
-			backing, err := maker().Backing(r)
+			backing, err := newCreator().Backing(r)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -159,15 +158,15 @@ func TestMakeAndUse(t *testing.T) {
 			}
 			left, err := physical.List(context.Background(), m)
 			if err != nil || len(left) != 1 || left[0].Path != "/dev/vdd" {
-				t.Errorf("still offered: %v, %v", left, err)
+				t.Errorf("still listed as unused: %v, %v", left, err)
 			}
 			m.ForgetCommands()
-			if err := makePool(m, r); err != nil || len(m.Changes()) != 0 {
-				t.Errorf("a second time: %v, changes %v", err, m.Changes())
+			if err := createPool(m, r); err != nil || len(m.Changes()) != 0 {
+				t.Errorf("second run: %v, changes %v", err, m.Changes())
 			}
 			other := with(r, func(r *v1.PhysicalStorageCreate) { r.DevicePaths = []string{"/dev/vdb", "/dev/vdd"} })
-			if _, isFault := apierror.As(makePool(m, other)); !isFault {
-				t.Error("the same pool on other devices is no fault")
+			if _, isAPIError := apierror.As(createPool(m, other)); !isAPIError {
+				t.Error("want an error for the same pool name on different devices")
 			}
 		})
 	}
@@ -178,11 +177,11 @@ func TestCrash(t *testing.T) {
 		for name, f := range map[string]simhost.Fault{"killed": {Kind: simhost.Crash}, "power loss": {Kind: simhost.Power, Lost: -1}, "lost reply": {Kind: simhost.Half}} {
 			t.Run(string(kind)+" "+name, func(t *testing.T) {
 				for k := range 3 {
-					m := machine()
+					m := newMachine()
 					m.SetFaults(simhost.AfterChange(k, f))
-					_ = makePool(m.Process(), req(kind, "/dev/vdb", "/dev/vdc"))
+					_ = createPool(m.Process(), req(kind, "/dev/vdb", "/dev/vdc"))
 					m.SetFaults(nil)
-					if err := makePool(m.Process(), req(kind, "/dev/vdb", "/dev/vdc")); err != nil {
+					if err := createPool(m.Process(), req(kind, "/dev/vdb", "/dev/vdc")); err != nil {
 						t.Errorf("after a fault at change %d: %v", k, err)
 					}
 				}
@@ -191,30 +190,30 @@ func TestCrash(t *testing.T) {
 	}
 }
 
-// What is on a disk stays there, whatever it is and however late it came.
+// Existing data on a disk is never overwritten, whatever it is and whenever it appeared.
 func TestDataIsSafe(t *testing.T) {
-	signs := map[string]string{"file system": simhost.MarkFS, "LUKS": "luks", "DRBD": "drbd-md", "LVM": "lvm", "ZFS": "zfs", "partitions": simhost.MarkPartitions}
+	signatures := map[string]string{"file system": simhost.MarkFS, "LUKS": "luks", "DRBD": "drbd-md", "LVM": "lvm", "ZFS": "zfs", "partitions": simhost.MarkPartitions}
 	for _, kind := range kinds() {
-		for what, mark := range signs {
-			m := machine()
+		for name, mark := range signatures {
+			m := newMachine()
 			if err := m.SetMark("/dev/vdc", mark, "ext4"); err != nil {
 				t.Fatal(err)
 			}
-			if _, isFault := apierror.As(makePool(m, req(kind, "/dev/vdb", "/dev/vdc"))); !isFault {
-				t.Errorf("%s over %s: no fault", kind, what)
+			if _, isAPIError := apierror.As(createPool(m, req(kind, "/dev/vdb", "/dev/vdc"))); !isAPIError {
+				t.Errorf("%s over %s: want an error", kind, name)
 			}
 			if len(m.Changes()) != 0 || m.Mark("/dev/vdc", mark) != "ext4" {
-				t.Errorf("%s over %s: changed by %v", kind, what, m.Changes())
+				t.Errorf("%s over %s: changed by %v", kind, name, m.Changes())
 			}
 		}
-		// Between the look and the deed the tool's own check holds.
-		m := machine()
+		// Between the scan and the command, the tool's own check protects the data.
+		m := newMachine()
 		r := req(kind, "/dev/vdb")
-		o, err := maker().Observe(context.Background(), m, r)
+		o, err := newCreator().Observe(context.Background(), m, r)
 		if err != nil {
 			t.Fatal(err)
 		}
-		steps, err := maker().PlanCreate(r, o)
+		steps, err := newCreator().PlanCreate(r, o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -227,7 +226,7 @@ func TestDataIsSafe(t *testing.T) {
 	}
 }
 
-func TestForeignPoolOfThatName(t *testing.T) {
+func TestForeignPoolWithSameName(t *testing.T) {
 	m := simhost.NewMachine("n1")
 	m.AddDisk("/dev/vdb", "b", 2<<30)
 	m.AddDisk("/dev/vdc", "c", 2<<30)
@@ -240,8 +239,8 @@ func TestForeignPoolOfThatName(t *testing.T) {
 	}
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindLvm, v1.ProviderKindZfs} {
 		for _, dev := range []string{"/dev/vdb", "/dev/vdc"} {
-			f, isFault := apierror.As(makePool(m, req(kind, dev)))
-			if !isFault || f.Code != v1.FailExistsStoragePool {
+			f, isAPIError := apierror.As(createPool(m, req(kind, dev)))
+			if !isAPIError || f.Code != v1.FailExistsStoragePool {
 				t.Errorf("%s on %s: %v", kind, dev, f)
 			}
 		}
@@ -254,11 +253,11 @@ func TestForeignPoolOfThatName(t *testing.T) {
 func TestDevicesAreNeverForced(t *testing.T) {
 	for _, kind := range kinds() {
 		r := req(kind, "/dev/sda", "/dev/nvme0n1")
-		o, err := maker().Observe(context.Background(), empty(t), r)
+		o, err := newCreator().Observe(context.Background(), hostWithoutPool(t), r)
 		if err != nil {
 			t.Fatal(err)
 		}
-		steps, err := maker().PlanCreate(r, o)
+		steps, err := newCreator().PlanCreate(r, o)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,37 +11,37 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// check refuses requests that are wrong whatever is on the node.
-func (m *Maker) check(req v1.PhysicalStorageCreate) (provider.PoolCreator, error) {
-	pm, ok := m.makers[req.ProviderKind]
+// check rejects requests that are invalid regardless of the state of the node.
+func (m *Creator) check(req v1.PhysicalStorageCreate) (provider.PoolCreator, error) {
+	creator, ok := m.creators[req.ProviderKind]
 	bad := func(field, cause, fix string) error {
-		return apierror.New(v1.FailInvalidRequest, "field %s cannot be used", field).Because("%s", cause).Fix("%s", fix)
+		return apierror.New(v1.FailInvalidRequest, "field %s is invalid", field).Because("%s", cause).Fix("%s", fix)
 	}
 	switch {
 	case !ok:
-		return nil, apierror.New(v1.FailInvalidProvider, "provider_kind %s cannot be made of devices", req.ProviderKind).
-			Because("only LVM, LVM_THIN, ZFS and ZFS_THIN can").Fix("Use one of these kinds.")
+		return nil, apierror.New(v1.FailInvalidProvider, "a pool of provider_kind %s cannot be created from devices", req.ProviderKind).
+			Because("only LVM, LVM_THIN, ZFS and ZFS_THIN support this").Fix("Use one of these kinds.")
 	case len(req.DevicePaths) == 0:
-		return nil, bad("device_paths", "it is empty", "Give at least one device.")
+		return nil, bad("device_paths", "it is empty", "Specify at least one device.")
 	case req.RaidLevel != "" && !strings.EqualFold(req.RaidLevel, "JBOD"):
 		return nil, bad("raid_level", fmt.Sprintf("%q is not JBOD", req.RaidLevel),
-			"Leave it out; for ZFS give the level in zpool_create_arguments, for LVM set StorDriver/LvcreateType on the storage pool.")
+			"Omit it. For ZFS, specify the RAID level in zpool_create_arguments; for LVM, set StorDriver/LvcreateType on the storage pool.")
 	case req.VDOEnable:
-		return nil, bad("vdo_enable", "pools on VDO are not made by Holdfast",
-			"Leave it out, or make the volume group yourself and create a storage pool on it.")
+		return nil, bad("vdo_enable", "Holdfast does not create pools on VDO",
+			"Omit it, or create the volume group manually and create a storage pool on it.")
 	case req.Sed:
-		return nil, bad("sed", "self-encrypting drives are not set up by Holdfast", "Leave it out and use the LUKS layer for encryption.")
+		return nil, bad("sed", "Holdfast does not set up self-encrypting drives", "Omit it and use the LUKS layer for encryption.")
 	}
 	for _, p := range req.DevicePaths {
 		if !strings.HasPrefix(p, "/dev/") || path.Clean(p) != p || strings.ContainsAny(p, "\x00\n\t ") {
-			return nil, bad("device_paths", fmt.Sprintf("%q is no path of a device", p), "Give absolute paths below /dev.")
+			return nil, bad("device_paths", fmt.Sprintf("%q is not a device path", p), "Specify absolute paths under /dev.")
 		}
 	}
-	return pm, nil
+	return creator, nil
 }
 
-// args splits the words of the argument lists, whose elements may hold several.
-func args(req v1.PhysicalStorageCreate) (provider.DevicePoolArgs, error) {
+// splitArgs splits the elements of the argument lists into individual words.
+func splitArgs(req v1.PhysicalStorageCreate) (provider.DevicePoolArgs, error) {
 	var a provider.DevicePoolArgs
 	for _, f := range []struct {
 		field string
@@ -56,8 +56,8 @@ func args(req v1.PhysicalStorageCreate) (provider.DevicePoolArgs, error) {
 		for _, line := range f.from {
 			words, err := toolopt.Words(line)
 			if err != nil {
-				return a, apierror.New(v1.FailInvalidRequest, "field %s cannot be used", f.field).
-					Because("%s", err).Fix("Mend the quoting of %q.", line)
+				return a, apierror.New(v1.FailInvalidRequest, "field %s is invalid", f.field).
+					Because("%s", err).Fix("Fix the quoting of %q.", line)
 			}
 			*f.to = append(*f.to, words...)
 		}

@@ -1,8 +1,8 @@
-// Package plantest helps to test providers by golden files: what a tool printed
-// goes in, the exact command lines come out.
+// Package plantest supports golden-file tests of providers: the test supplies tool output and checks the
+// exact command lines.
 //
-// Invariant: a Host answers only what it was told to; any other command fails the
-// test, so a provider cannot ask more than the test says.
+// Invariant: a Host responds only to the commands that it was configured with. Any other command fails the
+// test, so a provider cannot run more commands than the test expects.
 package plantest
 
 import (
@@ -23,30 +23,30 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Answer is what a command prints and ends with.
-type Answer struct {
-	// Tool is argv[0], or the beginning of the command line where that says more.
+// Response is the canned output and exit code of a command.
+type Response struct {
+	// Tool is argv[0], or a longer prefix of the command line if that is needed to tell commands apart.
 	Tool   string
 	Stdout string
 	Stderr string
 	Exit   int
-	// Err makes the outcome unknown.
+	// Err is returned by Run, which makes the outcome of the command unknown.
 	Err error
 }
 
-// Host is a machine with canned answers.
+// Host is a hostio.Host with canned responses.
 type Host struct {
-	T       testing.TB
-	Answers []Answer
-	// Asked are the command lines so far.
-	Asked []string
+	T         testing.TB
+	Responses []Response
+	// Commands are the command lines that have been run.
+	Commands []string
 }
 
-// Run gives the first answer that fits.
+// Run returns the first response that matches the command.
 func (h *Host) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
 	line := c.String()
-	h.Asked = append(h.Asked, line)
-	for _, a := range h.Answers {
+	h.Commands = append(h.Commands, line)
+	for _, a := range h.Responses {
 		if strings.HasPrefix(line, a.Tool) {
 			return hostio.Result{Stdout: []byte(a.Stdout), Stderr: []byte(a.Stderr), ExitCode: a.Exit}, a.Err
 		}
@@ -55,25 +55,25 @@ func (h *Host) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
 	return hostio.Result{}, errors.New("unexpected command")
 }
 
-// ReadFile finds nothing.
+// ReadFile always returns fs.ErrNotExist.
 func (h *Host) ReadFile(context.Context, string) ([]byte, error) { return nil, fs.ErrNotExist }
 
-// WriteFile must not be called.
+// WriteFile fails the test.
 func (h *Host) WriteFile(_ context.Context, f hostio.File) error {
 	h.T.Errorf("unexpected write of %s", f.Path)
 	return errors.New("unexpected write")
 }
 
-// Remove must not be called.
+// Remove fails the test.
 func (h *Host) Remove(_ context.Context, path string) error {
 	h.T.Errorf("unexpected removal of %s", path)
 	return errors.New("unexpected removal")
 }
 
-// Glob finds nothing.
+// Glob never returns a match.
 func (h *Host) Glob(context.Context, string) ([]string, error) { return nil, nil }
 
-// Show writes a plan or its fault as text.
+// Show formats a plan or its error as text.
 func Show(steps []provider.Step, err error) string {
 	var b strings.Builder
 	if err != nil {
@@ -83,11 +83,11 @@ func Show(steps []provider.Step, err error) string {
 		b.WriteString("nothing to do\n")
 	}
 	for _, s := range steps {
-		mark := ""
+		suffix := ""
 		if s.Destructive {
-			mark = " (destructive)"
+			suffix = " (destructive)"
 		}
-		fmt.Fprintf(&b, "%s%s: %s\n", s.Effect, mark, s.Why)
+		fmt.Fprintf(&b, "%s%s: %s\n", s.Effect, suffix, s.Why)
 		if s.Cmd != nil {
 			fmt.Fprintf(&b, "  %s\n", s.Cmd)
 		}
@@ -95,18 +95,18 @@ func Show(steps []provider.Step, err error) string {
 	return b.String()
 }
 
-// ShowErr writes all parts of a fault.
+// ShowErr writes the code, message, cause and correction of an error.
 func ShowErr(b *strings.Builder, err error) {
 	f, ok := apierror.As(err)
 	if !ok {
 		fmt.Fprintf(b, "error: %v\n", err)
 		return
 	}
-	fmt.Fprintf(b, "fault %d: %s\n  cause: %s\n  fix: %s\n", f.Code.Number(), f.Message, f.Cause, f.Correction)
+	fmt.Fprintf(b, "error %d: %s\n  cause: %s\n  fix: %s\n", f.Code.Number(), f.Message, f.Cause, f.Correction)
 }
 
-// Golden compares text with testdata/<name>.golden. The flag -update, if the test
-// binary has one, rewrites the file.
+// Golden compares got with testdata/<name>.golden. If the test binary has an -update flag and it is set,
+// Golden rewrites the file.
 func Golden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name+".golden")
@@ -120,6 +120,6 @@ func Golden(t *testing.T, name, got string) {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff(string(want), got); d != "" {
-		t.Errorf("%s differs, -update rewrites it:\n%s", path, d)
+		t.Errorf("%s differs (run with -update to rewrite it):\n%s", path, d)
 	}
 }

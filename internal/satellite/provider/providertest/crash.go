@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// testCrash stops a creation, a growth and a deletion after each of their changes
-// in every way, and wants the next run to get there nevertheless.
+// testCrash injects every type of fault after each change of a creation, a resize and a deletion, and checks
+// that the next run completes the operation.
 func testCrash(t *testing.T, h Harness) {
 	faults := map[string]simhost.Fault{
 		"killed":                         {Kind: simhost.Crash},
@@ -20,8 +20,8 @@ func testCrash(t *testing.T, h Harness) {
 		"power loss, newest change lost": {Kind: simhost.Power, Lost: 1},
 		"power loss, unsynced lost":      {Kind: simhost.Power, Lost: -1},
 	}
-	for what, f := range faults {
-		t.Run(what, func(t *testing.T) {
+	for name, f := range faults {
+		t.Run(name, func(t *testing.T) {
 			t.Run("create", func(t *testing.T) {
 				crashEverywhere(t, h, f, nil, vol("r_00000", smallKiB), false)
 			})
@@ -31,95 +31,95 @@ func testCrash(t *testing.T, h Harness) {
 			t.Run("delete", func(t *testing.T) {
 				crashEverywhere(t, h, f, []provider.Volume{vol("r_00000", smallKiB)}, vol("r_00000", smallKiB), true)
 			})
-			t.Run("create, then delete what is there", func(t *testing.T) { crashThenDelete(t, h, f) })
+			t.Run("delete after interrupted create", func(t *testing.T) { crashThenDelete(t, h, f) })
 		})
 	}
 }
 
-// maxSteps bounds how many changes any operation may need.
+// maxSteps limits the number of changes in one operation.
 const maxSteps = 60
 
-// crashEverywhere repeats an operation with a fault after its kth change for every
-// k there is, and goes on after it.
-func crashEverywhere(t *testing.T, h Harness, f simhost.Fault, first []provider.Volume, want provider.Volume, remove bool) {
+// crashEverywhere runs an operation with a fault after its kth change, for every k, and then resumes it.
+func crashEverywhere(t *testing.T, h Harness, f simhost.Fault, existing []provider.Volume, want provider.Volume, remove bool) {
 	for k := range maxSteps {
-		b := newBench(t, h)
-		b.prepare(first)
-		struck, err := b.strikeAt(k, f, want, remove)
-		if !struck {
+		b := newFixture(t, h)
+		b.prepare(existing)
+		injected, err := b.convergeWithFault(k, f, want, remove)
+		if !injected {
 			if err != nil {
 				t.Fatalf("without a fault: %v", err)
 			}
 			return
 		}
-		if errors.Is(err, errNoFixpoint) {
+		if errors.Is(err, errNoConvergence) {
 			t.Fatalf("fault after change %d: %v", k, err)
 		}
 		b.restart()
 		if err := b.converge(want, remove); err != nil {
 			t.Fatalf("after a fault at change %d: %v", k, err)
 		}
-		b.wantEnd(want, remove, len(first) > 0, fmt.Sprintf("after a fault at change %d", k))
+		b.checkResult(want, remove, len(existing) > 0, fmt.Sprintf("after a fault at change %d", k))
 	}
 	t.Fatalf("more than %d changes", maxSteps)
 }
 
-// crashThenDelete gives up a creation that was cut off.
+// crashThenDelete deletes a volume whose creation was interrupted.
 func crashThenDelete(t *testing.T, h Harness, f simhost.Fault) {
 	want := vol("r_00000", smallKiB)
 	for k := range maxSteps {
-		b := newBench(t, h)
+		b := newFixture(t, h)
 		free, _, err := b.scan()
 		if err != nil {
 			t.Fatal(err)
 		}
-		struck, _ := b.strikeAt(k, f, want, false)
-		if !struck {
+		injected, _ := b.convergeWithFault(k, f, want, false)
+		if !injected {
 			return
 		}
 		b.restart()
 		if err := b.converge(want, true); err != nil {
-			t.Fatalf("delete what was cut off after change %d: %v", k, err)
+			t.Fatalf("deleting after an interruption at change %d: %v", k, err)
 		}
-		b.wantEnd(want, true, false, fmt.Sprintf("cut off after change %d", k))
+		b.checkResult(want, true, false, fmt.Sprintf("interrupted after change %d", k))
 		after, _, err := b.scan()
 		if err != nil {
 			t.Fatal(err)
 		}
 		if free.Space.FreeKiB != after.Space.FreeKiB {
-			t.Errorf("cut off after change %d: %d KiB are not free again", k, free.Space.FreeKiB-after.Space.FreeKiB)
+			t.Errorf("interrupted after change %d: %d KiB were not freed", k, free.Space.FreeKiB-after.Space.FreeKiB)
 		}
 	}
 }
 
-func (b *bench) prepare(first []provider.Volume) {
+func (b *fixture) prepare(existing []provider.Volume) {
 	b.t.Helper()
-	for _, v := range first {
-		b.must(v, false)
+	for _, v := range existing {
+		b.mustConverge(v, false)
 		if err := b.m.SetMark(b.wantReady(v).Path, simhost.MarkData, "precious"); err != nil {
 			b.t.Fatal(err)
 		}
 	}
 }
 
-// strikeAt carries an operation out with a fault after its kth change.
-func (b *bench) strikeAt(k int, f simhost.Fault, want provider.Volume, remove bool) (struck bool, err error) {
-	aimed := simhost.AfterChange(k, f)
+// convergeWithFault runs an operation with a fault after its kth change. injected reports whether the fault
+// occurred.
+func (b *fixture) convergeWithFault(k int, f simhost.Fault, want provider.Volume, remove bool) (injected bool, err error) {
+	schedule := simhost.AfterChange(k, f)
 	b.m.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
-		out := aimed.At(p)
-		struck = struck || out.Kind != simhost.None
+		out := schedule.At(p)
+		injected = injected || out.Kind != simhost.None
 		return out
 	}))
 	err = b.converge(want, remove)
-	return struck, err
+	return injected, err
 }
 
-// wantEnd checks the end of an operation.
-func (b *bench) wantEnd(want provider.Volume, remove, data bool, when string) {
+// checkResult checks the final state after an operation.
+func (b *fixture) checkResult(want provider.Volume, remove, data bool, when string) {
 	b.t.Helper()
 	if remove {
 		if d := b.find(want.Name); d != nil {
-			b.t.Errorf("%s: still there: %+v", when, d)
+			b.t.Errorf("%s: the volume still exists: %+v", when, d)
 		}
 		return
 	}

@@ -9,10 +9,10 @@ import (
 )
 
 func testOtherUUID(t *testing.T, h Harness) {
-	b := newBench(t, h)
-	mine := vol("r_00000", smallKiB)
-	b.must(mine, false)
-	path := b.wantReady(mine).Path
+	b := newFixture(t, h)
+	owned := vol("r_00000", smallKiB)
+	b.mustConverge(owned, false)
+	path := b.wantReady(owned).Path
 	if err := b.m.SetMark(path, simhost.MarkData, "precious"); err != nil {
 		t.Fatal(err)
 	}
@@ -22,61 +22,61 @@ func testOtherUUID(t *testing.T, h Harness) {
 	for _, remove := range []bool{false, true} {
 		steps, err := b.planOne(other, remove)
 		if len(steps) != 0 {
-			t.Errorf("remove %v: steps for another's volume: %v", remove, steps)
+			t.Errorf("remove %v: got steps for a volume with a different UUID: %v", remove, steps)
 		}
-		wantFault(t, err)
+		wantAPIError(t, err)
 	}
 	if c := b.m.Changes(); len(c) != 0 {
-		t.Errorf("another's volume was changed: %v", c)
+		t.Errorf("a volume with a different UUID was changed: %v", c)
 	}
-	if b.m.Mark(b.wantReady(mine).Path, simhost.MarkData) != "precious" {
-		t.Error("data of another's volume is gone")
+	if b.m.Mark(b.wantReady(owned).Path, simhost.MarkData) != "precious" {
+		t.Error("the data of a volume with a different UUID was lost")
 	}
 }
 
 func testForeign(t *testing.T, h Harness) {
 	if len(h.Foreign) == 0 {
-		t.Fatal("the harness plants nothing foreign")
+		t.Fatal("the harness defines no foreign objects")
 	}
-	for what, plantIt := range h.Foreign {
-		t.Run(what, func(t *testing.T) {
-			b := newBench(t, h)
-			if err := plantIt(b.m, b.pool, "r_00000"); err != nil {
+	for name, plant := range h.Foreign {
+		t.Run(name, func(t *testing.T) {
+			b := newFixture(t, h)
+			if err := plant(b.m, b.pool, "r_00000"); err != nil {
 				t.Fatal(err)
 			}
 			for _, want := range []int64{smallKiB, largeKiB} {
 				for _, remove := range []bool{false, true, true} {
 					steps, err := b.planOne(vol("r_00000", want), remove)
 					if len(steps) != 0 {
-						t.Errorf("remove %v: steps for something foreign: %v", remove, steps)
+						t.Errorf("remove %v: got steps for a foreign object: %v", remove, steps)
 					}
-					wantFault(t, err)
+					wantAPIError(t, err)
 				}
 			}
-			// Its neighbours are served all the same.
-			b.must(vol("r_00001", smallKiB), false)
+			// Other volumes in the pool are not affected.
+			b.mustConverge(vol("r_00001", smallKiB), false)
 			b.wantReady(vol("r_00001", smallKiB))
-			b.must(vol("r_00001", smallKiB), true)
+			b.mustConverge(vol("r_00001", smallKiB), true)
 			b.wantUndisturbed()
 		})
 	}
 }
 
-// testForeignRace lets somebody take the name between a plan and its steps.
+// testForeignRace creates a foreign object with the volume's name between planning and execution.
 func testForeignRace(t *testing.T, h Harness) {
-	for what, plantIt := range h.Foreign {
-		t.Run(what, func(t *testing.T) {
-			b := newBench(t, h)
+	for name, plant := range h.Foreign {
+		t.Run(name, func(t *testing.T) {
+			b := newFixture(t, h)
 			steps, err := b.planOne(vol("r_00000", smallKiB), false)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := plantIt(b.m, b.pool, "r_00000"); err != nil {
+			if err := plant(b.m, b.pool, "r_00000"); err != nil {
 				t.Fatal(err)
 			}
 			before, err := b.planOne(vol("r_00000", smallKiB), false)
 			if err == nil {
-				t.Fatalf("the name is taken, and still the plan is %v", before)
+				t.Fatalf("the name is taken, but got the plan %v", before)
 			}
 			for _, s := range steps {
 				if err = provider.Execute(context.Background(), b.host, s); err != nil {
@@ -89,18 +89,18 @@ func testForeignRace(t *testing.T, h Harness) {
 }
 
 func testMissing(t *testing.T, h Harness) {
-	b := newBench(t, h)
+	b := newFixture(t, h)
 	good := b.pool
 	b.pool = h.Missing(b.pool)
 	state, _, err := b.scan()
 	if err != nil {
-		t.Fatalf("one missing pool makes the whole scan fail: %v", err)
+		t.Fatalf("one missing pool fails the entire scan: %v", err)
 	}
-	wantFault(t, state.Err)
+	wantAPIError(t, state.Err)
 	steps, err := h.Provider.Plan(b.pool, state, vol("r_00000", smallKiB), nil)
 	if err == nil || len(steps) != 0 {
 		t.Errorf("Plan in a missing pool = %v, %v", steps, err)
 	}
 	b.pool = good
-	b.must(vol("r_00000", smallKiB), false)
+	b.mustConverge(vol("r_00000", smallKiB), false)
 }

@@ -1,9 +1,9 @@
-// Package providertest is the contract of package provider as tests: what a
-// storage provider has to do, on a simulated machine, whatever goes wrong.
+// Package providertest is the conformance test suite for package provider. It checks on a simulated node how
+// a storage provider must behave, including under injected faults.
 //
-// Invariant: a provider that passes Run converges from every crash point, never
-// touches what is not Holdfast's, and leaves nothing half-made behind. It knows
-// nothing of any single provider; what differs comes in through Harness.
+// A provider that passes Run converges after a crash at any point, never touches objects that Holdfast does
+// not own, and leaves no partially created volumes behind. The suite has no provider-specific knowledge; all
+// differences are supplied through Harness.
 package providertest
 
 import (
@@ -16,38 +16,39 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// Sizes that the suite uses; a pool has to be able to hold a few of them.
+// Volume and pool sizes that the suite uses. A pool must be able to hold several volumes.
 const (
-	// PoolKiB is the size that Setup should give a pool, roughly.
+	// PoolKiB is the approximate size of the pool that Setup should create.
 	PoolKiB  = 1 << 20
 	smallKiB = 8 << 10
 	largeKiB = 24 << 10
 )
 
-// Harness is what the suite needs to know about one kind of pool.
+// Harness adapts the suite to one kind of pool.
 type Harness struct {
 	Kind     v1.ProviderKind
 	Provider provider.Provider
-	// Setup makes a machine with one healthy, empty pool of about PoolKiB.
+	// Setup creates a machine with one healthy, empty pool of about PoolKiB.
 	Setup func(t testing.TB) (*simhost.Machine, provider.Pool)
-	// Missing is a pool whose backing does not exist on that machine.
+	// Missing returns a pool whose backing storage does not exist on that machine.
 	Missing func(pool provider.Pool) provider.Pool
-	// Foreign plants things that somebody else made under the on-disk name of a
-	// volume, guarded with sim's Guard, each on a machine of its own.
+	// Foreign lists ways to plant a foreign object under the on-disk name of a volume, protected with
+	// simhost's Guard. Each runs on its own machine.
 	Foreign map[string]func(m *simhost.Machine, pool provider.Pool, name string) error
-	// Linstor are the commands by which LINSTOR makes a volume of that size.
+	// Linstor returns the commands with which LINSTOR creates a volume of the given size.
 	Linstor func(pool provider.Pool, name string, sizeKiB int64) []hostio.Cmd
-	// GuardsTakeOver tells that the tool itself leaves a volume alone that has got another
-	// mark between the look at it and the step.
+	// GuardsTakeOver reports that the tool itself skips a volume that has received a different ownership tag
+	// between the scan and the step.
 	GuardsTakeOver bool
-	// UnitKiB is what sizes are rounded up to, where that is more than the suite's volumes have.
+	// UnitKiB is the unit to which sizes are rounded up. It must be set if it is larger than the suite's
+	// volumes.
 	UnitKiB int64
-	// Fill leaves the pool without free space; nil where the provider cannot see
-	// that a pool is full before a volume is written (thin).
+	// Fill uses up all free space in the pool. It is nil for thin pools, where the provider cannot detect
+	// that the pool is full before a volume is written.
 	Fill func(m *simhost.Machine, pool provider.Pool)
 }
 
-// Run runs the whole contract.
+// Run runs the entire suite.
 func Run(t *testing.T, h Harness) {
 	t.Helper()
 	for _, c := range []struct {
@@ -56,23 +57,23 @@ func Run(t *testing.T, h Harness) {
 	}{
 		{"traits", testTraits},
 		{"create", testCreate},
-		{"create again changes nothing", testFixpoint},
+		{"create is idempotent", testIdempotent},
 		{"plan is pure", testPure},
-		{"scan does not change and does not grow", testScan},
+		{"scan is read-only and runs a fixed number of commands", testScan},
 		{"grow keeps data", testGrow},
-		{"smaller is no change", testSmaller},
+		{"smaller size is ignored", testSmaller},
 		{"delete", testDelete},
-		{"in use is kept", testInUse},
+		{"volume in use is kept", testInUse},
 		{"reboot", testReboot},
 		{"other UUID", testOtherUUID},
 		{"foreign", testForeign},
-		{"foreign, between plan and steps", testForeignRace},
-		{"taken over from LINSTOR", testTakeOver},
-		{"taken over, foreign", testTakeOverForeign},
+		{"foreign object appears after planning", testForeignRace},
+		{"takeover from LINSTOR", testTakeOver},
+		{"takeover of a foreign volume", testTakeOverForeign},
 		{"missing pool", testMissing},
 		{"missing tool", testMissingTool},
 		{"too large", testTooLarge},
-		{"full in the middle", testFullInTheMiddle},
+		{"pool fills up during creation", testFullDuringCreation},
 		{"crash", testCrash},
 		{"random faults", testRandom},
 	} {
@@ -84,7 +85,7 @@ func testTraits(t *testing.T, h Harness) {
 	for _, k := range h.Provider.Kinds() {
 		if k.Kind == h.Kind {
 			if !capability.Of(k.Kind).Has(capability.Driven) {
-				t.Errorf("the catalogue does not say that %s is driven", k.Kind)
+				t.Errorf("the capability catalog does not list %s as supported by a provider", k.Kind)
 			}
 			return
 		}

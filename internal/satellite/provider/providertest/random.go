@@ -11,31 +11,30 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// testRandom lets a few volumes be made, grown and deleted on a machine where
-// everything goes wrong now and then, next to something foreign. When the trouble
-// is over, all that is wanted must be there, with its data.
+// testRandom creates, grows and deletes a few volumes next to a foreign object while random faults are
+// injected. Once the faults stop, all desired volumes must exist with their data.
 func testRandom(t *testing.T, h Harness) {
 	seeds := 60
 	if testing.Short() {
 		seeds = 10
 	}
 	for seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { randomLife(t, h, uint64(seed)) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { runRandomOperations(t, h, uint64(seed)) })
 	}
 }
 
-func randomLife(t *testing.T, h Harness, seed uint64) {
-	b := newBench(t, h)
-	for i, what := range slices.Sorted(maps.Keys(h.Foreign)) {
+func runRandomOperations(t *testing.T, h Harness, seed uint64) {
+	b := newFixture(t, h)
+	for i, kind := range slices.Sorted(maps.Keys(h.Foreign)) {
 		if uint64(i) != seed%uint64(len(h.Foreign)) {
 			continue
 		}
-		if err := h.Foreign[what](b.m, b.pool, "foreign_00000"); err != nil {
+		if err := h.Foreign[kind](b.m, b.pool, "foreign_00000"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	rnd := rand.New(rand.NewPCG(seed, 7))
-	torment := simhost.Seeded(seed, simhost.Rates{Fail: .04, Full: .02, Hang: .03, Half: .05, Crash: .04, Power: .02})
+	faults := simhost.Seeded(seed, simhost.Rates{Fail: .04, Full: .02, Hang: .03, Half: .05, Crash: .04, Power: .02})
 	sizes := map[string]int64{}
 	written := map[string]bool{}
 	for range 25 {
@@ -45,33 +44,33 @@ func randomLife(t *testing.T, h Harness, seed uint64) {
 			sizes[name] = max(sizes[name], smallKiB*int64(1+rnd.IntN(3)))
 		}
 		want := vol(name, max(sizes[name], smallKiB))
-		b.m.SetFaults(torment)
+		b.m.SetFaults(faults)
 		err := b.converge(want, remove)
 		b.restart()
 		if remove {
-			// A deletion that was ordered goes on until it is done.
-			b.must(want, true)
+			// A requested deletion is retried until it completes.
+			b.mustConverge(want, true)
 			delete(sizes, name)
 			delete(written, name)
 			continue
 		}
 		if err == nil && rnd.IntN(2) == 0 {
-			b.must(want, false)
+			b.mustConverge(want, false)
 			b.write(want)
 			written[name] = true
 		}
 	}
 	for name, size := range sizes {
 		want := vol(name, size)
-		b.must(want, false)
+		b.mustConverge(want, false)
 		if d := b.wantReady(want); written[name] && b.m.Mark(d.Path, simhost.MarkData) != name {
-			t.Errorf("%s has lost its data", name)
+			t.Errorf("%s lost its data", name)
 		}
 	}
 	b.wantUndisturbed()
 }
 
-func (b *bench) write(v provider.Volume) {
+func (b *fixture) write(v provider.Volume) {
 	b.t.Helper()
 	if err := b.m.SetMark(b.wantReady(v).Path, simhost.MarkData, v.Name); err != nil {
 		b.t.Fatal(err)

@@ -8,139 +8,139 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// restoreBench is a bench with a snapshot, and the volume that is to be made from it.
-type restoreBench struct {
-	*snapBench
-	copy provider.Volume
+// restoreFixture is a fixture with a snapshot and the volume to restore from it.
+type restoreFixture struct {
+	*snapshotFixture
+	target provider.Volume
 }
 
-func (h SnapshotHarness) restoring(t *testing.T) *restoreBench {
+func (h SnapshotHarness) newRestoreFixture(t *testing.T) *restoreFixture {
 	t.Helper()
-	b := &restoreBench{h.bench(t), vol("copy_00000", smallKiB)}
-	b.copy.UUID, b.copy.MayCreate = snapUUID(3), true
-	if err := b.reach(false); err != nil {
+	b := &restoreFixture{h.newSnapshotFixture(t), vol("copy_00000", smallKiB)}
+	b.target.UUID, b.target.MayCreate = snapUUID(3), true
+	if err := b.convergeSnapshot(false); err != nil {
 		t.Fatal(err)
 	}
 	b.write("later")
 	return b
 }
 
-func (b *restoreBench) planCopy() ([]provider.Step, error) {
+func (b *restoreFixture) planRestore() ([]provider.Step, error) {
 	state, devices, err := b.scan()
 	if err != nil {
 		return nil, err
 	}
-	at := func(name string) *provider.Observed {
+	device := func(name string) *provider.Observed {
 		if d, found := devices[name]; found {
 			return &d
 		}
 		return nil
 	}
-	steps, err := b.taker.PlanRestore(b.pool, state, b.copy, at(b.copy.Name), b.snap, at(b.snap.Name))
+	steps, err := b.snapshotter.PlanRestore(b.pool, state, b.target, device(b.target.Name), b.snap, device(b.snap.Name))
 	if err != nil || len(steps) > 0 {
 		return steps, err
 	}
-	return b.h.Provider.Plan(b.pool, state, b.copy, at(b.copy.Name))
+	return b.h.Provider.Plan(b.pool, state, b.target, device(b.target.Name))
 }
 
-// restore plans and carries out until nothing is left to do.
-func (b *restoreBench) restore() error {
+// restore plans and executes steps until there is nothing left to do.
+func (b *restoreFixture) restore() error {
 	for range maxRounds {
-		steps, err := b.planCopy()
+		steps, err := b.planRestore()
 		if err != nil || len(steps) == 0 {
 			return err
 		}
 		for _, s := range steps {
 			if s.Destructive {
-				b.t.Errorf("restoring is destructive: %s", s)
+				b.t.Errorf("a restore step is destructive: %s", s)
 			}
 			if err := provider.Execute(context.Background(), b.host, s); err != nil {
 				return err
 			}
 		}
 	}
-	return errNoFixpoint
+	return errNoConvergence
 }
 
-func (b *restoreBench) holds(name, want string) {
+func (b *restoreFixture) checkData(name, want string) {
 	b.t.Helper()
 	d := b.find(name)
 	if d == nil || d.Path == "" {
-		b.t.Fatalf("%s cannot be used: %+v", name, d)
+		b.t.Fatalf("%s is not usable: %+v", name, d)
 	}
 	if got := b.m.Mark(d.Path, simhost.MarkData); got != want {
 		b.t.Errorf("%s holds %q, want %q", name, got, want)
 	}
 }
 
-// restoredVolume: a copy has the data of the snapshot, and goes its own way from then on, also
-// when the snapshot is deleted and another one takes its name.
-func (h SnapshotHarness) restoredVolume(t *testing.T) {
-	b := h.restoring(t)
+// testRestore checks that a restored volume has the data of the snapshot and is independent of it, even if
+// the snapshot is deleted and its name is reused.
+func (h SnapshotHarness) testRestore(t *testing.T) {
+	b := h.newRestoreFixture(t)
 	if err := b.restore(); err != nil {
 		t.Fatal(err)
 	}
-	b.holds(b.copy.Name, "at snapshot")
-	b.holds(b.source.Name, "later")
+	b.checkData(b.target.Name, "at snapshot")
+	b.checkData(b.source.Name, "later")
 	b.m.ForgetCommands()
 	if err := b.restore(); err != nil || len(b.m.Changes()) > 0 {
 		t.Errorf("restoring it again: %v, %v", err, b.m.Changes())
 	}
-	if err := b.reach(true); err != nil {
-		t.Fatalf("deleting the snapshot of a copy: %v", err)
+	if err := b.convergeSnapshot(true); err != nil {
+		t.Fatalf("deleting the source snapshot: %v", err)
 	}
 	b.snap.UUID = snapUUID(4)
-	if err := b.reach(false); err != nil {
-		t.Fatalf("another snapshot of that name: %v", err)
+	if err := b.convergeSnapshot(false); err != nil {
+		t.Fatalf("reusing the snapshot name: %v", err)
 	}
 	b.wantData("later")
-	b.holds(b.copy.Name, "at snapshot")
+	b.checkData(b.target.Name, "at snapshot")
 }
 
-// interruptedRestore stops the making of a copy after each of its changes.
-func (h SnapshotHarness) interruptedRestore(t *testing.T, f simhost.Fault) {
+// testInterruptedRestore injects a fault after each change of a restore.
+func (h SnapshotHarness) testInterruptedRestore(t *testing.T, f simhost.Fault) {
 	for k := range maxSteps {
-		b := h.restoring(t)
+		b := h.newRestoreFixture(t)
 		b.m.SetFaults(simhost.AfterChange(k, f))
-		before := b.restore()
+		firstErr := b.restore()
 		b.restart()
 		if err := b.restore(); err != nil {
 			t.Fatalf("after a fault at change %d: %v", k, err)
 		}
-		b.holds(b.copy.Name, "at snapshot")
-		if before == nil {
+		b.checkData(b.target.Name, "at snapshot")
+		if firstErr == nil {
 			return
 		}
 	}
 }
 
-// strangeRestore: what is not the wanted snapshot is not restored, and what is in the place of
-// the copy stays.
-func (h SnapshotHarness) strangeRestore(t *testing.T) {
-	b := h.restoring(t)
+// testRestoreRejectsMismatches checks that an unexpected or missing snapshot is not restored, and that an
+// existing volume with the target's name is preserved.
+func (h SnapshotHarness) testRestoreRejectsMismatches(t *testing.T) {
+	b := h.newRestoreFixture(t)
 	good := b.snap
 	b.snap.UUID = snapUUID(9)
-	steps, err := b.planCopy()
+	steps, err := b.planRestore()
 	if len(steps) > 0 {
-		t.Errorf("another snapshot of that name is restored: %v", steps)
+		t.Errorf("a different snapshot of the same name would be restored: %v", steps)
 	}
-	wantFault(t, err)
+	wantAPIError(t, err)
 	b.snap = good
-	taken := b.copy
+	taken := b.target
 	taken.UUID = snapUUID(8)
-	b.must(taken, false)
-	steps, err = b.planCopy()
+	b.mustConverge(taken, false)
+	steps, err = b.planRestore()
 	if len(steps) > 0 {
-		t.Errorf("another volume is overwritten: %v", steps)
+		t.Errorf("a different volume would be overwritten: %v", steps)
 	}
-	wantFault(t, err)
-	b = h.restoring(t)
-	if err := b.reach(true); err != nil {
+	wantAPIError(t, err)
+	b = h.newRestoreFixture(t)
+	if err := b.convergeSnapshot(true); err != nil {
 		t.Fatal(err)
 	}
-	steps, err = b.planCopy()
+	steps, err = b.planRestore()
 	if len(steps) > 0 {
-		t.Errorf("a snapshot that is gone is restored: %v", steps)
+		t.Errorf("a deleted snapshot would be restored: %v", steps)
 	}
-	wantFault(t, err)
+	wantAPIError(t, err)
 }

@@ -7,47 +7,47 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// shipped copies a snapshot byte by byte into another one, as a backup and its restore do. One
-// that was cut off in the middle is begun again, and nothing of somebody else's is written over.
-func (h SnapshotHarness) shipped(t *testing.T) {
-	b := h.bench(t)
-	if err := b.reach(false); err != nil {
+// testShip copies a snapshot byte by byte into another snapshot, as a backup and restore does. It checks that
+// an interrupted transfer is restarted and that a foreign snapshot is never overwritten.
+func (h SnapshotHarness) testShip(t *testing.T) {
+	b := h.newSnapshotFixture(t)
+	if err := b.convergeSnapshot(false); err != nil {
 		t.Fatal(err)
 	}
 	b.write("later")
-	ships := h.Provider.(provider.Shipper)
-	text := make([]byte, 64<<10)
-	way, err := ships.PlanRead(b.pool, b.snap, b.find(b.snap.Name))
+	shipper := h.Provider.(provider.Shipper)
+	data := make([]byte, 64<<10)
+	access, err := shipper.PlanRead(b.pool, b.snap, b.find(b.snap.Name))
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.access(way, false, text, true)
+	b.transfer(access, false, data, true)
 
-	target := provider.Volume{UUID: snapUUID(7), Name: ships.SnapshotName("other_00000", "s1"), SizeKiB: smallKiB}
+	target := provider.Volume{UUID: snapUUID(7), Name: shipper.SnapshotName("other_00000", "s1"), SizeKiB: smallKiB}
 	for _, complete := range []bool{false, true} {
-		way, err := ships.PlanReceive(b.pool, b.state(), target, b.find(target.Name))
+		access, err := shipper.PlanReceive(b.pool, b.state(), target, b.find(target.Name))
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.access(way, true, text, complete)
+		b.transfer(access, true, data, complete)
 	}
 	if got := h.Data(b.m, b.pool, target.Name); got != "at snapshot" {
 		t.Errorf("the copy holds %q", got)
 	}
-	stranger := target
-	stranger.UUID = snapUUID(8)
-	if _, err := ships.PlanReceive(b.pool, b.state(), stranger, b.find(target.Name)); err == nil {
-		t.Error("another snapshot would be written over")
+	foreign := target
+	foreign.UUID = snapUUID(8)
+	if _, err := shipper.PlanReceive(b.pool, b.state(), foreign, b.find(target.Name)); err == nil {
+		t.Error("a different snapshot would be overwritten")
 	}
-	if _, err := ships.PlanRead(b.pool, stranger, b.find(target.Name)); err == nil {
-		t.Error("another snapshot would be read")
+	if _, err := shipper.PlanRead(b.pool, foreign, b.find(target.Name)); err == nil {
+		t.Error("a different snapshot would be read")
 	}
-	if _, err := ships.PlanRead(b.pool, stranger, nil); err == nil {
-		t.Error("a snapshot that is not there would be read")
+	if _, err := shipper.PlanRead(b.pool, foreign, nil); err == nil {
+		t.Error("a missing snapshot would be read")
 	}
 }
 
-func (b *snapBench) state() provider.PoolState {
+func (b *snapshotFixture) state() provider.PoolState {
 	b.t.Helper()
 	state, _, err := b.scan()
 	if err != nil {
@@ -56,29 +56,29 @@ func (b *snapBench) state() provider.PoolState {
 	return state
 }
 
-// access reads or writes the beginning of a snapshot; one that is not complete is left in the
-// middle.
-func (b *snapBench) access(way provider.Access, write bool, text []byte, complete bool) {
+// transfer reads or writes the start of a snapshot. Unless complete is set, it skips the Close steps, as an
+// interrupted transfer would.
+func (b *snapshotFixture) transfer(access provider.Access, write bool, data []byte, complete bool) {
 	b.t.Helper()
-	do := func(steps []provider.Step) {
+	execute := func(steps []provider.Step) {
 		for _, s := range steps {
 			if s.Destructive {
-				b.t.Errorf("access is destructive: %s", s)
+				b.t.Errorf("an access step is destructive: %s", s)
 			}
 			if err := provider.Execute(context.Background(), b.host, s); err != nil {
 				b.t.Fatal(err)
 			}
 		}
 	}
-	do(way.Open)
-	d, err := b.m.OpenDisk(context.Background(), way.Path, write)
+	execute(access.Open)
+	d, err := b.m.OpenDisk(context.Background(), access.Path, write)
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	if write {
-		_, err = d.WriteAt(text, 0)
+		_, err = d.WriteAt(data, 0)
 	} else {
-		_, err = d.ReadAt(text, 0)
+		_, err = d.ReadAt(data, 0)
 	}
 	if err == nil {
 		err = d.Sync()
@@ -87,6 +87,6 @@ func (b *snapBench) access(way provider.Access, write bool, text []byte, complet
 		b.t.Fatal(err)
 	}
 	if complete {
-		do(way.Close)
+		execute(access.Close)
 	}
 }

@@ -9,87 +9,85 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// SnapshotHarness is what the contract of snapshots needs to know about a kind of pool
-// that takes them.
+// SnapshotHarness adapts the snapshot tests to a kind of pool that supports snapshots.
 type SnapshotHarness struct {
 	Harness
-	// Data reads the user data that a snapshot holds, by its on-disk name; empty where
-	// it is not there.
+	// Data returns the user data of the snapshot with the given on-disk name, or "" if it does not exist.
 	Data func(m *simhost.Machine, pool provider.Pool, name string) string
-	// Plant makes something of somebody else's under the on-disk name of a snapshot,
-	// guarded with sim's Guard where it can be.
+	// Plant creates a foreign object under the on-disk name of a snapshot, protected with simhost's Guard if
+	// possible.
 	Plant func(m *simhost.Machine, pool provider.Pool, name string) error
 }
 
-// Snapshots runs the contract of package provider's Snapshotter.
+// Snapshots runs the conformance tests for provider.Snapshotter.
 func Snapshots(t *testing.T, h SnapshotHarness) {
 	t.Helper()
-	t.Run("take and remove", h.takeAndRemove)
-	t.Run("foreign", h.foreignSnapshot)
-	t.Run("only of the wanted volume", h.otherSource)
-	for what, f := range map[string]simhost.Fault{"killed": {Kind: simhost.Crash}, "lost reply": {Kind: simhost.Half}, "power loss": {Kind: simhost.Power, Lost: -1}} {
-		t.Run(what, func(t *testing.T) { h.interrupted(t, f) })
-		t.Run("restore "+what, func(t *testing.T) { h.interruptedRestore(t, f) })
+	t.Run("take and remove", h.testTakeAndRemove)
+	t.Run("foreign", h.testForeignSnapshot)
+	t.Run("wrong source volume", h.testWrongSource)
+	for name, f := range map[string]simhost.Fault{"killed": {Kind: simhost.Crash}, "lost reply": {Kind: simhost.Half}, "power loss": {Kind: simhost.Power, Lost: -1}} {
+		t.Run(name, func(t *testing.T) { h.testInterrupted(t, f) })
+		t.Run("restore "+name, func(t *testing.T) { h.testInterruptedRestore(t, f) })
 	}
-	t.Run("full", h.fullForSnapshot)
-	t.Run("restore", h.restoredVolume)
-	t.Run("restore of something strange", h.strangeRestore)
-	if _, ships := h.Provider.(provider.Shipper); ships {
-		t.Run("ship", h.shipped)
+	t.Run("full", h.testFullPool)
+	t.Run("restore", h.testRestore)
+	t.Run("restore with mismatches", h.testRestoreRejectsMismatches)
+	if _, canShip := h.Provider.(provider.Shipper); canShip {
+		t.Run("ship", h.testShip)
 	}
 }
 
 func snapUUID(n int) string { return fmt.Sprintf("77777777-2222-4333-8444-%012d", n) }
 
-// snapBench is a bench with a volume that holds data.
-type snapBench struct {
-	*bench
-	h      SnapshotHarness
-	taker  provider.Snapshotter
-	source provider.Volume
-	snap   provider.Volume
+// snapshotFixture is a fixture with a volume that holds data.
+type snapshotFixture struct {
+	*fixture
+	h           SnapshotHarness
+	snapshotter provider.Snapshotter
+	source      provider.Volume
+	snap        provider.Volume
 }
 
-func (h SnapshotHarness) bench(t *testing.T) *snapBench {
+func (h SnapshotHarness) newSnapshotFixture(t *testing.T) *snapshotFixture {
 	t.Helper()
 	taker, ok := h.Provider.(provider.Snapshotter)
 	if !ok {
-		t.Fatalf("%s: the provider takes no snapshots", h.Kind)
+		t.Fatalf("%s: the provider does not support snapshots", h.Kind)
 	}
-	b := &snapBench{bench: newBench(t, h.Harness), h: h, taker: taker, source: vol("r_00000", smallKiB)}
+	b := &snapshotFixture{fixture: newFixture(t, h.Harness), h: h, snapshotter: taker, source: vol("r_00000", smallKiB)}
 	b.snap = provider.Volume{UUID: snapUUID(1), Name: taker.SnapshotName(b.source.Name, "s1"), SizeKiB: 1}
-	b.must(b.source, false)
+	b.mustConverge(b.source, false)
 	b.write("at snapshot")
 	return b
 }
 
-func (b *snapBench) write(data string) {
+func (b *snapshotFixture) write(data string) {
 	b.t.Helper()
-	b.must(b.source, false)
+	b.mustConverge(b.source, false)
 	if err := b.m.SetMark(b.wantReady(b.source).Path, simhost.MarkData, data); err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-func (b *snapBench) plan(remove bool) ([]provider.Step, error) {
+func (b *snapshotFixture) plan(remove bool) ([]provider.Step, error) {
 	state, devices, err := b.scan()
 	if err != nil {
 		return nil, err
 	}
-	at := func(name string) *provider.Observed {
+	device := func(name string) *provider.Observed {
 		if d, found := devices[name]; found {
 			return &d
 		}
 		return nil
 	}
 	if remove {
-		return b.taker.PlanSnapshotDelete(b.pool, b.snap, at(b.snap.Name))
+		return b.snapshotter.PlanSnapshotDelete(b.pool, b.snap, device(b.snap.Name))
 	}
-	return b.taker.PlanSnapshot(b.pool, state, b.source, at(b.source.Name), b.snap, at(b.snap.Name))
+	return b.snapshotter.PlanSnapshot(b.pool, state, b.source, device(b.source.Name), b.snap, device(b.snap.Name))
 }
 
-// reach plans and carries out until nothing is left to do.
-func (b *snapBench) reach(remove bool) error {
+// convergeSnapshot plans and executes steps until the snapshot has been created or removed.
+func (b *snapshotFixture) convergeSnapshot(remove bool) error {
 	for range maxRounds {
 		steps, err := b.plan(remove)
 		if err != nil || len(steps) == 0 {
@@ -101,37 +99,37 @@ func (b *snapBench) reach(remove bool) error {
 			}
 		}
 	}
-	return errNoFixpoint
+	return errNoConvergence
 }
 
-func (b *snapBench) wantData(want string) {
+func (b *snapshotFixture) wantData(want string) {
 	b.t.Helper()
 	if got := b.h.Data(b.m, b.pool, b.snap.Name); got != want {
 		b.t.Errorf("the snapshot holds %q, want %q", got, want)
 	}
 }
 
-func (h SnapshotHarness) takeAndRemove(t *testing.T) {
-	b := h.bench(t)
+func (h SnapshotHarness) testTakeAndRemove(t *testing.T) {
+	b := h.newSnapshotFixture(t)
 	steps, err := b.plan(false)
 	if err != nil || len(steps) == 0 {
 		t.Fatalf("plan = %v, %v", steps, err)
 	}
 	for _, s := range steps {
 		if s.Destructive {
-			t.Errorf("taking a snapshot is destructive: %s", s)
+			t.Errorf("a snapshot step is destructive: %s", s)
 		}
 	}
-	if err := b.reach(false); err != nil {
+	if err := b.convergeSnapshot(false); err != nil {
 		t.Fatal(err)
 	}
 	if d := b.find(b.snap.Name); d == nil || d.UUID != b.snap.UUID {
-		t.Fatalf("a scan shows the snapshot as %+v", d)
+		t.Fatalf("the scan reports the snapshot as %+v", d)
 	}
 	b.write("later")
 	b.wantData("at snapshot")
 	b.m.ForgetCommands()
-	if err := b.reach(false); err != nil || len(b.m.Changes()) > 0 {
+	if err := b.convergeSnapshot(false); err != nil || len(b.m.Changes()) > 0 {
 		t.Errorf("taking it again: %v, %v", err, b.m.Changes())
 	}
 	destructive := false
@@ -140,81 +138,81 @@ func (h SnapshotHarness) takeAndRemove(t *testing.T) {
 		destructive = destructive || s.Destructive
 	}
 	if err != nil || !destructive {
-		t.Errorf("removing it is not destructive: %v, %v", steps, err)
+		t.Errorf("removing the snapshot is not marked as destructive: %v, %v", steps, err)
 	}
-	if err := b.reach(true); err != nil {
+	if err := b.convergeSnapshot(true); err != nil {
 		t.Fatal(err)
 	}
 	b.wantData("")
 	if b.find(b.snap.Name) != nil || b.m.Mark(b.wantReady(b.source).Path, simhost.MarkData) != "later" {
-		t.Error("the snapshot is left, or the volume went with it")
+		t.Error("the snapshot still exists, or the volume was removed with it")
 	}
-	if err := b.reach(true); err != nil {
-		t.Errorf("removing what is gone: %v", err)
+	if err := b.convergeSnapshot(true); err != nil {
+		t.Errorf("removing the snapshot again: %v", err)
 	}
 }
 
-func (h SnapshotHarness) foreignSnapshot(t *testing.T) {
-	b := h.bench(t)
+func (h SnapshotHarness) testForeignSnapshot(t *testing.T) {
+	b := h.newSnapshotFixture(t)
 	if err := h.Plant(b.m, b.pool, b.snap.Name); err != nil {
 		t.Fatal(err)
 	}
 	for _, remove := range []bool{false, true} {
 		steps, err := b.plan(remove)
 		if len(steps) > 0 {
-			t.Errorf("remove %v: steps for something foreign: %v", remove, steps)
+			t.Errorf("remove %v: got steps for a foreign object: %v", remove, steps)
 		}
-		wantFault(t, err)
+		wantAPIError(t, err)
 	}
 	b.wantUndisturbed()
-	// A snapshot of our own with another identity is another one.
-	own := h.bench(t)
-	if err := own.reach(false); err != nil {
+	// A Holdfast snapshot with a different UUID is a different snapshot.
+	second := h.newSnapshotFixture(t)
+	if err := second.convergeSnapshot(false); err != nil {
 		t.Fatal(err)
 	}
-	own.snap.UUID = snapUUID(2)
+	second.snap.UUID = snapUUID(2)
 	for _, remove := range []bool{false, true} {
-		steps, err := own.plan(remove)
+		steps, err := second.plan(remove)
 		if len(steps) > 0 {
-			t.Errorf("remove %v: steps for another snapshot: %v", remove, steps)
+			t.Errorf("remove %v: got steps for a different snapshot: %v", remove, steps)
 		}
-		wantFault(t, err)
+		wantAPIError(t, err)
 	}
-	own.wantData("at snapshot")
+	second.wantData("at snapshot")
 }
 
-func (h SnapshotHarness) otherSource(t *testing.T) {
-	b := h.bench(t)
+func (h SnapshotHarness) testWrongSource(t *testing.T) {
+	b := h.newSnapshotFixture(t)
 	good := b.source
 	b.source.UUID = snapUUID(9)
 	steps, err := b.plan(false)
 	if len(steps) > 0 {
-		t.Errorf("a snapshot of somebody else's volume: %v", steps)
+		t.Errorf("got steps for a snapshot of a foreign volume: %v", steps)
 	}
-	wantFault(t, err)
+	wantAPIError(t, err)
 	b.source = good
-	b.must(good, true)
+	b.mustConverge(good, true)
 	steps, err = b.plan(false)
 	if len(steps) > 0 {
-		t.Errorf("a snapshot of nothing: %v", steps)
+		t.Errorf("got steps for a snapshot of a missing volume: %v", steps)
 	}
-	wantFault(t, err)
+	wantAPIError(t, err)
 }
 
-// interrupted stops the taking and the removal after each of their changes.
-func (h SnapshotHarness) interrupted(t *testing.T, f simhost.Fault) {
+// testInterrupted injects a fault after each change of taking and of removing a snapshot.
+func (h SnapshotHarness) testInterrupted(t *testing.T, f simhost.Fault) {
 	for _, remove := range []bool{false, true} {
 		for k := range maxSteps {
-			b := h.bench(t)
+			b := h.newSnapshotFixture(t)
 			if remove {
-				if err := b.reach(false); err != nil {
+				if err := b.convergeSnapshot(false); err != nil {
 					t.Fatal(err)
 				}
 			}
 			b.m.SetFaults(simhost.AfterChange(k, f))
-			before := b.reach(remove)
+			firstErr := b.convergeSnapshot(remove)
 			b.restart()
-			if err := b.reach(remove); err != nil {
+			if err := b.convergeSnapshot(remove); err != nil {
 				t.Fatalf("remove %v, after a fault at change %d: %v", remove, k, err)
 			}
 			want := "at snapshot"
@@ -222,27 +220,27 @@ func (h SnapshotHarness) interrupted(t *testing.T, f simhost.Fault) {
 				want = ""
 			}
 			b.wantData(want)
-			if before == nil {
+			if firstErr == nil {
 				break
 			}
 		}
 	}
 }
 
-func (h SnapshotHarness) fullForSnapshot(t *testing.T) {
-	b := h.bench(t)
+func (h SnapshotHarness) testFullPool(t *testing.T) {
+	b := h.newSnapshotFixture(t)
 	b.m.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 		if p.After {
 			return simhost.Fault{}
 		}
 		return simhost.Fault{Kind: simhost.Full}
 	}))
-	if err := b.reach(false); err == nil {
-		t.Error("a snapshot was taken without space")
+	if err := b.convergeSnapshot(false); err == nil {
+		t.Error("a snapshot was taken in a full pool")
 	}
 	b.restart()
-	if err := b.reach(false); err != nil {
-		t.Fatalf("with space again: %v", err)
+	if err := b.convergeSnapshot(false); err != nil {
+		t.Fatalf("after space became available: %v", err)
 	}
 	b.wantData("at snapshot")
 }

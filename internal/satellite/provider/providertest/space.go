@@ -9,50 +9,51 @@ import (
 
 func testTooLarge(t *testing.T, h Harness) {
 	if h.Fill == nil {
-		t.Skip("a thin pool takes volumes of any size")
+		t.Skip("a thin pool accepts volumes of any size")
 	}
-	b := newBench(t, h)
+	b := newFixture(t, h)
 	b.m.ForgetCommands()
-	f := wantFault(t, b.converge(vol("r_00000", 2*PoolKiB), false))
+	f := wantAPIError(t, b.converge(vol("r_00000", 2*PoolKiB), false))
 	if f.Code != v1.FailNotEnoughFreeSpace {
-		t.Errorf("code = %#x, want that of too little space", uint64(f.Code))
+		t.Errorf("code = %#x, want FailNotEnoughFreeSpace", uint64(f.Code))
 	}
 	if c := b.m.Changes(); len(c) != 0 {
-		t.Errorf("a volume that does not fit was begun: %v", c)
+		t.Errorf("creation started for a volume that does not fit: %v", c)
 	}
 	grown := vol("r_00001", smallKiB)
-	b.must(grown, false)
-	f = wantFault(t, b.converge(vol("r_00001", 2*PoolKiB), false))
+	b.mustConverge(grown, false)
+	f = wantAPIError(t, b.converge(vol("r_00001", 2*PoolKiB), false))
 	if f.Code != v1.FailNotEnoughFreeSpace {
-		t.Errorf("code = %#x, want that of too little space", uint64(f.Code))
+		t.Errorf("code = %#x, want FailNotEnoughFreeSpace", uint64(f.Code))
 	}
 	b.wantReady(grown)
 }
 
-// testFullInTheMiddle lets a creation fail after each of its changes, and the pool
-// be full from then on: the volume is complete, or nothing of it is left.
-func testFullInTheMiddle(t *testing.T, h Harness) {
+// testFullDuringCreation makes the pool fill up after each change of a creation. The volume must end up
+// either complete or completely removed.
+func testFullDuringCreation(t *testing.T, h Harness) {
 	if h.Fill == nil {
-		t.Skip("the provider cannot see that a thin pool is full")
+		t.Skip("the provider cannot detect that a thin pool is full")
 	}
 	want := vol("r_00000", smallKiB)
 	for k := 0; ; k++ {
-		b := newBench(t, h)
-		struck, seen := false, 0
+		b := newFixture(t, h)
+		injected, changes := false, 0
 		b.m.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 			if p.After && p.Changing {
-				seen++
+				changes++
 			}
-			if !p.After && seen >= k && (p.Op == simhost.OpWrite || p.Op == simhost.OpRun) {
-				struck = true
+			needsSpace := p.Op == simhost.OpWrite || p.Op == simhost.OpRun
+			if !p.After && changes >= k && needsSpace {
+				injected = true
 				return simhost.Fault{Kind: simhost.Full}
 			}
 			return simhost.Fault{}
 		}))
 		err := b.converge(want, false)
 		if err == nil {
-			if k == 0 && struck {
-				// Nothing this provider does needs space as far as the model knows.
+			if k == 0 && injected {
+				// According to the simulation, none of this provider's steps needs space.
 				t.Fatal("a full pool does not stop the creation")
 			}
 			return
@@ -63,10 +64,10 @@ func testFullInTheMiddle(t *testing.T, h Harness) {
 			b.wantReady(want)
 			continue
 		} else {
-			wantFault(t, err)
+			wantAPIError(t, err)
 		}
 		if d := b.find(want.Name); d != nil {
-			t.Errorf("full after %d changes: half-made volume stays: %+v", k, d)
+			t.Errorf("full after %d changes: a partially created volume remains: %+v", k, d)
 		}
 	}
 }

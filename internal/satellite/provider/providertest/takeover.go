@@ -8,10 +8,10 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// linstorMade is a pool with one volume as LINSTOR leaves it, with data on it.
-func linstorMade(t *testing.T, h Harness) *bench {
+// newLinstorFixture returns a pool with one volume that LINSTOR created and that holds data.
+func newLinstorFixture(t *testing.T, h Harness) *fixture {
 	t.Helper()
-	b := newBench(t, h)
+	b := newFixture(t, h)
 	for _, c := range h.Linstor(b.pool, "r_00000", smallKiB) {
 		if _, err := hostio.Must(t.Context(), b.m, c); err != nil {
 			t.Fatal(err)
@@ -24,10 +24,9 @@ func linstorMade(t *testing.T, h Harness) *bench {
 	return b
 }
 
-// Only with the grant does a volume of LINSTOR's get its mark, by one step, and nothing else
-// happens to it.
+// A volume that LINSTOR created is tagged only under the grant, with a single step that changes nothing else.
 func testTakeOver(t *testing.T, h Harness) {
-	b := linstorMade(t, h)
+	b := newLinstorFixture(t, h)
 	want := vol("r_00000", smallKiB)
 	before := b.find("r_00000")
 	if steps, err := b.planOne(want, false); err == nil {
@@ -37,45 +36,45 @@ func testTakeOver(t *testing.T, h Harness) {
 	if steps, err := b.planOne(want, false); err != nil || len(steps) != 1 || steps[0].Effect != provider.EffectModify {
 		t.Fatalf("steps = %v, %v", steps, err)
 	}
-	b.must(want, false)
+	b.mustConverge(want, false)
 	after := b.wantReady(want)
 	if after.Path != before.Path || after.SizeKiB != before.SizeKiB || b.m.Mark(after.Path, simhost.MarkData) != "precious" {
-		t.Errorf("it was %+v, and is %+v", before, after)
+		t.Errorf("the volume changed from %+v to %+v", before, after)
 	}
 	if c := b.m.Changes(); len(c) > 1 {
-		t.Errorf("more than the mark was changed: %v", c)
+		t.Errorf("more than the ownership tag was changed: %v", c)
 	}
-	// From now on it is like any other.
+	// From now on it behaves like any other volume.
 	want.TakeOver = false
-	b.must(want, false)
-	b.must(want, true)
+	b.mustConverge(want, false)
+	b.mustConverge(want, true)
 }
 
-// The grant is for whole devices without a mark; it does not cover what another volume owns,
-// nor one that is too small.
+// The grant applies to intact, untagged devices. It does not cover a device that another volume owns or that
+// is too small.
 func testTakeOverForeign(t *testing.T, h Harness) {
-	b := linstorMade(t, h)
-	large, mine, other := vol("r_00000", largeKiB+h.UnitKiB), vol("r_00000", smallKiB), vol("r_00000", smallKiB)
-	large.TakeOver, mine.TakeOver, other.TakeOver = true, true, true
+	b := newLinstorFixture(t, h)
+	large, owned, other := vol("r_00000", largeKiB+h.UnitKiB), vol("r_00000", smallKiB), vol("r_00000", smallKiB)
+	large.TakeOver, owned.TakeOver, other.TakeOver = true, true, true
 	other.UUID = "99999999-2222-4333-8444-555555555555"
 	steps, err := b.planOne(large, false)
 	if len(steps) != 0 {
-		t.Errorf("one that is too small: %v", steps)
+		t.Errorf("got steps for a device that is too small: %v", steps)
 	}
-	wantFault(t, err)
-	late, err := b.planOne(other, false)
+	wantAPIError(t, err)
+	staleSteps, err := b.planOne(other, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.must(mine, false)
+	b.mustConverge(owned, false)
 	if steps, err = b.planOne(other, false); len(steps) != 0 {
-		t.Errorf("another's volume: %v", steps)
+		t.Errorf("got steps for a device that another volume owns: %v", steps)
 	}
-	wantFault(t, err)
+	wantAPIError(t, err)
 	if h.GuardsTakeOver {
-		for _, s := range late {
-			_ = provider.Execute(t.Context(), b.m, s) // whether it says so is the tool's business
+		for _, s := range staleSteps {
+			_ = provider.Execute(t.Context(), b.m, s) // The tool may or may not report an error.
 		}
-		b.wantReady(mine)
+		b.wantReady(owned)
 	}
 }

@@ -12,18 +12,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// patience is how long the target may take for a change.
-const patience = 5 * time.Minute
+// changeTimeout is how long the target may take to complete a change.
+const changeTimeout = 5 * time.Minute
 
-// Plan makes or grows the volume, and exports it; also after a restart of SPDK, which forgets its exports.
+// Plan creates or grows the volume and exports it. It also restores the export after a restart of SPDK, which
+// does not persist exports.
 func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
-	found, err := owned(want, have)
+	found, err := checkOwnership(want, have)
 	if err := cmp.Or(state.Err, err); err != nil {
 		return nil, err
 	}
 	if need := want.SizeKiB - found.KiB; need > state.Space.FreeKiB {
-		return nil, apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool %s has too little space for volume %s.", pool.Name, want.Name).
-			Because("%d KiB are free, %d KiB are needed", state.Space.FreeKiB, need).Fix("Delete volumes of this pool, or use a different pool.")
+		return nil, apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool %s does not have enough space for volume %s.", pool.Name, want.Name).
+			Because("%d KiB are free, but %d KiB are needed", state.Space.FreeKiB, need).Fix("Delete volumes from this pool, or use another pool.")
 	}
 	var steps []provider.Step
 	switch mib := strconv.FormatInt((want.SizeKiB+1023)>>10, 10); {
@@ -42,14 +43,14 @@ func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider
 	return steps, nil
 }
 
-// PlanDelete ends the export of the volume and deletes it.
+// PlanDelete unexports the volume and deletes it.
 func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
-	if _, err := owned(want, have); err != nil || have == nil {
+	if _, err := checkOwnership(want, have); err != nil || have == nil {
 		return nil, err
 	}
 	if have.Open {
-		return nil, apierror.New(v1.FailInUse, "Volume %s cannot be deleted.", have.Path).
-			Because("something else in SPDK has claimed it").Fix("Remove that subsystem or device first.")
+		return nil, apierror.New(v1.FailInUse, "Cannot delete volume %s.", have.Path).
+			Because("another SPDK component has claimed it").Fix("Remove that subsystem or device first.")
 	}
 	remove := step(pool, want, provider.EffectDestroy, "delete")
 	remove.Destructive = true
@@ -57,20 +58,21 @@ func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provi
 }
 
 func step(pool provider.Pool, want provider.Volume, e provider.Effect, verb string, args ...string) provider.Step {
-	name := want.Name[:min(len(want.Name), readable)] + "@" + want.UUID
+	name := want.Name[:min(len(want.Name), maxNamePrefix)] + "@" + want.UUID
 	c := command(pool, verb, append([]string{"--name", name}, args...)...)
-	c.Patience = patience
+	c.Patience = changeTimeout
 	return provider.Step{Cmd: &c, Why: verb + " volume " + want.Name, Effect: e}
 }
 
-// owned gives what was found of the wanted volume, and refuses a foreign volume of its name.
-func owned(want provider.Volume, have *provider.Observed) (volume, error) {
+// checkOwnership returns the scanned state of the desired volume, or an error if a foreign volume has its
+// name.
+func checkOwnership(want provider.Volume, have *provider.Observed) (volume, error) {
 	if have == nil {
 		return volume{}, nil
 	}
 	if found, ok := have.Private.(volume); ok && have.UUID != "" && have.UUID == want.UUID {
 		return found, nil
 	}
-	return volume{}, apierror.New(v1.FailUUIDVolume, "Volume %s was not made by Holdfast.", have.Path).
-		Because("its name does not end with the identity %s", want.UUID).Fix("Rename it with bdev_lvol_rename, or use a different resource name.")
+	return volume{}, apierror.New(v1.FailUUIDVolume, "Volume %s was not created by Holdfast.", have.Path).
+		Because("its name does not end with the UUID %s", want.UUID).Fix("Rename it with bdev_lvol_rename, or use a different resource name.")
 }

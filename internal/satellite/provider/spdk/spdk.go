@@ -1,8 +1,9 @@
-// Package spdk is the provider of SPDK and REMOTE_SPDK pools: logical volume stores of an SPDK target,
-// which exports the volumes by NVMe over fabrics itself. It drives holdfast-satellite spdk.
+// Package spdk implements the provider for SPDK and REMOTE_SPDK pools. A pool is a logical volume store of an
+// SPDK target, which exports the volumes over NVMe over Fabrics itself. The provider runs the subcommand
+// "holdfast-satellite spdk".
 //
-// Invariant: SPDK has no tags, so a volume's name ends with its identity. Every command names the
-// volume in full and cannot hit a foreign volume.
+// Invariant: SPDK has no tags, so the name of a volume ends with its UUID. Every command uses the full name
+// and therefore cannot affect a foreign volume.
 package spdk
 
 import (
@@ -20,24 +21,25 @@ import (
 )
 
 const (
-	program = "holdfast-satellite"
-	// readable is how much of a volume's name fits before its identity; SPDK takes 63 characters.
-	readable = 26
+	satelliteBinary = "holdfast-satellite"
+	// maxNamePrefix is the length of the part of the volume name that fits before the UUID. SPDK allows 63
+	// characters in total.
+	maxNamePrefix = 26
 )
 
-// Provider drives SPDK and REMOTE_SPDK pools.
+// Provider manages SPDK and REMOTE_SPDK pools.
 type Provider struct{}
 
-// New makes the provider.
+// New returns the SPDK provider.
 func New() Provider { return Provider{} }
 
-// Kinds lists SPDK, which needs a running target, and REMOTE_SPDK.
+// Kinds returns SPDK, which requires a running target, and REMOTE_SPDK.
 func (Provider) Kinds() []provider.Kind {
 	return []provider.Kind{{Kind: v1.ProviderKindRemoteSpdk}, {Kind: v1.ProviderKindSpdk, Tools: []provider.Tool{{Name: "SPDK",
-		Argv: []string{program, "spdk", "version"}, Version: regexp.MustCompile(`SPDK v([0-9.]+)`), Package: program}}}}
+		Argv: []string{satelliteBinary, "spdk", "version"}, Version: regexp.MustCompile(`SPDK v([0-9.]+)`), Package: satelliteBinary}}}}
 }
 
-// store and volume are what the command lists.
+// store is the output of the list command.
 type store struct {
 	UUID                          string
 	ClusterKiB, TotalKiB, FreeKiB int64
@@ -51,7 +53,7 @@ type volume struct {
 	Busy      bool
 }
 
-// Scan asks the target once for each pool. Devices are listed by identity, those without by name.
+// Scan queries the target once per pool. Devices are keyed by UUID, or by name if they have no UUID.
 func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{Pools: map[string]provider.PoolState{}, Devices: map[string]map[string]provider.Observed{}}
 	for _, p := range pools {
@@ -61,9 +63,9 @@ func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) 
 			err = json.Unmarshal(r.Stdout, &s)
 		}
 		if err != nil {
-			return provider.Observation{}, fmt.Errorf("list the volumes of pool %s: %w", p.Name, err)
+			return provider.Observation{}, fmt.Errorf("cannot list the volumes of pool %s: %w", p.Name, err)
 		}
-		obs.Pools[p.Name] = provider.PoolState{Identity: s.UUID, Err: poolFault(p, s, r),
+		obs.Pools[p.Name] = provider.PoolState{Identity: s.UUID, Err: checkPool(p, s, r),
 			Space: provider.Space{TotalKiB: s.TotalKiB, FreeKiB: s.FreeKiB, GranularityKiB: s.ClusterKiB, DataPercent: -1, MetaPercent: -1}}
 		obs.Devices[p.Name] = map[string]provider.Observed{}
 		for _, v := range s.Volumes {
@@ -75,24 +77,25 @@ func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) 
 	return obs, nil
 }
 
-func poolFault(p provider.Pool, s store, r hostio.Result) error {
-	f := apierror.New(v1.FailStoragePoolConfigurationError, "The logical volume store %s of pool %s cannot be used.", p.Backing, p.Name).Ref("StorPool", p.Name)
+func checkPool(p provider.Pool, s store, r hostio.Result) error {
+	f := apierror.New(v1.FailStoragePoolConfigurationError, "Cannot use logical volume store %s of pool %s.", p.Backing, p.Name).Ref("StorPool", p.Name)
 	switch {
 	case r.ExitCode != 0:
 		return f.Because("%s", strings.TrimSpace(string(r.Stderr))).
-			Fix("See whether SPDK runs and has this store; for a remote target check the node's properties StorDriver/RemoteSpdk.")
+			Fix("Check that SPDK is running and has this store. For a remote target, check the node's StorDriver/RemoteSpdk properties.")
 	case p.IdentityChanged(s.UUID):
-		return f.Because("it is a different store of the same name").Fix("Bring the former store back, or remove the pool's property %s.", provider.KeyIdentity)
+		return f.Because("it is a different store with the same name").Fix("Restore the original store, or remove the pool's property %s.", provider.KeyIdentity)
 	}
 	return nil
 }
 
-// command has the way to a remote target, with its password, as its input.
+// command returns a command line. For a remote target, the address and the credentials are passed on standard
+// input.
 func command(p provider.Pool, verb string, args ...string) hostio.Cmd {
-	c := hostio.Command(append([]string{program, "spdk", verb, "--store", p.Backing}, args...)...)
+	c := hostio.Command(append([]string{satelliteBinary, "spdk", verb, "--store", p.Backing}, args...)...)
 	if p.Kind == v1.ProviderKindRemoteSpdk {
 		get := func(key string) string { return p.Props["StorDriver/RemoteSpdk/"+key] }
-		// Plain data cannot fail.
+		// Marshaling plain data cannot fail.
 		c.Stdin, _ = json.Marshal(map[string]string{"Host": cmp.Or(get("ApiHost"), "localhost"), "Port": get("ApiPort"), "User": get("UserName"),
 			"Password": get("UserPassword"), "UserEnv": get("UserNameEnv"), "PasswordEnv": get("UserPasswordEnv")})
 	}

@@ -1,8 +1,8 @@
-// Package support finds out which kinds of storage pool a node can have, by asking
-// the tools for their versions.
+// Package support determines which kinds of storage pool a node supports by querying the versions of the
+// required tools.
 //
-// Invariant: it only looks. A kind without proof of its tools is unsupported, with
-// the reason in words that say what to install or load.
+// Invariant: it changes nothing on the node. A kind whose tools cannot be confirmed is unsupported, and the
+// reason says what to install or load.
 package support
 
 import (
@@ -15,22 +15,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Kind says whether a node can have pools of a kind.
+// Kind describes whether a node supports one kind of pool.
 type Kind struct {
 	Supported bool
-	// Versions by tool, as far as known.
+	// Versions maps tool names to their versions, if known.
 	Versions map[string]string
-	// Reasons say why it is not supported.
+	// Reasons explain why the kind is not supported.
 	Reasons []string
 }
 
-// Check asks every tool of some providers once. An error means that the node could not be asked.
+// Check runs the version command of each tool of the given providers once. An error means that the node could
+// not be queried.
 func Check(ctx context.Context, h hostio.Host, providers ...provider.Provider) (map[v1.ProviderKind]Kind, error) {
-	answers := map[string]answer{}
+	outputs := map[string]versionOutput{}
 	out := map[v1.ProviderKind]Kind{}
 	for _, p := range providers {
 		for _, k := range p.Kinds() {
-			found, err := check(ctx, h, k.Tools, answers)
+			found, err := check(ctx, h, k.Tools, outputs)
 			if err != nil {
 				return nil, err
 			}
@@ -40,19 +41,19 @@ func Check(ctx context.Context, h hostio.Host, providers ...provider.Provider) (
 	return out, nil
 }
 
-// check judges the tools of one kind; what they have answered is kept for others.
-func check(ctx context.Context, h hostio.Host, tools []provider.Tool, answers map[string]answer) (Kind, error) {
+// check evaluates the tools of one kind. It caches their output in outputs for other kinds.
+func check(ctx context.Context, h hostio.Host, tools []provider.Tool, outputs map[string]versionOutput) (Kind, error) {
 	found := Kind{Supported: true, Versions: map[string]string{}}
 	for _, t := range tools {
 		key := strings.Join(t.Argv, " ")
-		if _, asked := answers[key]; !asked {
-			a, err := ask(ctx, h, t)
+		if _, cached := outputs[key]; !cached {
+			a, err := runVersionCommand(ctx, h, t)
 			if err != nil {
 				return Kind{}, err
 			}
-			answers[key] = a
+			outputs[key] = a
 		}
-		version, reason := judge(t, answers[key])
+		version, reason := evaluate(t, outputs[key])
 		if reason != "" {
 			found.Supported = false
 			found.Reasons = append(found.Reasons, reason)
@@ -63,34 +64,34 @@ func check(ctx context.Context, h hostio.Host, tools []provider.Tool, answers ma
 	return found, nil
 }
 
-type answer struct {
+type versionOutput struct {
 	missing bool
-	said    string
+	text    string
 	exit    int
 }
 
-func ask(ctx context.Context, h hostio.Host, t provider.Tool) (answer, error) {
+func runVersionCommand(ctx context.Context, h hostio.Host, t provider.Tool) (versionOutput, error) {
 	r, err := h.Run(ctx, hostio.Command(t.Argv...))
 	if hostio.NotInstalled(err) {
-		return answer{missing: true}, nil
+		return versionOutput{missing: true}, nil
 	}
 	if err != nil {
-		return answer{}, fmt.Errorf("ask for the version of %s: %w", t.Name, err)
+		return versionOutput{}, fmt.Errorf("cannot determine the version of %s: %w", t.Name, err)
 	}
-	return answer{said: string(r.Stdout) + "\n" + string(r.Stderr), exit: r.ExitCode}, nil
+	return versionOutput{text: string(r.Stdout) + "\n" + string(r.Stderr), exit: r.ExitCode}, nil
 }
 
-// judge gives the version, or the reason why the tool cannot be used.
-func judge(t provider.Tool, a answer) (version, reason string) {
+// evaluate returns the version of a tool, or the reason why the tool cannot be used.
+func evaluate(t provider.Tool, a versionOutput) (version, reason string) {
 	if a.missing {
 		return "", fmt.Sprintf("%s is not installed (package %s)", t.Argv[0], t.Package)
 	}
-	if m := t.Version.FindStringSubmatch(a.said); m != nil {
+	if m := t.Version.FindStringSubmatch(a.text); m != nil {
 		return m[1], ""
 	}
 	if t.Module != "" {
 		return "", fmt.Sprintf("the kernel has no %s: load the module %s", t.Name, t.Module)
 	}
-	first, _, _ := strings.Cut(strings.TrimSpace(a.said), "\n")
-	return "", fmt.Sprintf("%s exited with %d and told no version: %s", strings.Join(t.Argv, " "), a.exit, first)
+	first, _, _ := strings.Cut(strings.TrimSpace(a.text), "\n")
+	return "", fmt.Sprintf("%s exited with %d without printing a version: %s", strings.Join(t.Argv, " "), a.exit, first)
 }

@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	lvmSays = "  LVM version:     2.03.16(2) (2022-05-18)\n  Library version: 1.02.185 (2022-05-18)\n  Driver version:  4.47.0\n"
-	noDM    = "  LVM version:     2.03.16(2) (2022-05-18)\n  Library version: 1.02.185 (2022-05-18)\n"
-	zfsSays = "zfs-2.1.11-1+deb12u1\nzfs-kmod-2.1.11-1+deb12u1\n"
+	lvmVersionOutput        = "  LVM version:     2.03.16(2) (2022-05-18)\n  Library version: 1.02.185 (2022-05-18)\n  Driver version:  4.47.0\n"
+	lvmVersionWithoutDriver = "  LVM version:     2.03.16(2) (2022-05-18)\n  Library version: 1.02.185 (2022-05-18)\n"
+	zfsVersionOutput        = "zfs-2.1.11-1+deb12u1\nzfs-kmod-2.1.11-1+deb12u1\n"
 )
 
 func TestCheck(t *testing.T) {
-	h := &plantest.Host{T: t, Answers: []plantest.Answer{
-		{Tool: "lvm", Stdout: lvmSays}, {Tool: "zfs", Stdout: zfsSays},
+	h := &plantest.Host{T: t, Responses: []plantest.Response{
+		{Tool: "lvm", Stdout: lvmVersionOutput}, {Tool: "zfs", Stdout: zfsVersionOutput},
 		{Tool: "thin_check", Stdout: "0.9.0\n"}, {Tool: "losetup", Stdout: "losetup from util-linux 2.38.1\n"},
 		{Tool: "holdfast-satellite", Stdout: "EC2 i-0123456789abcdef0\nSPDK v23.05\n"},
 	}}
@@ -54,30 +54,30 @@ func TestCheck(t *testing.T) {
 	if len(got) != len(want) {
 		t.Errorf("%d kinds, want %d", len(got), len(want))
 	}
-	if len(h.Asked) != 6 {
-		t.Errorf("asked more than once: %q", h.Asked)
+	if len(h.Commands) != 6 {
+		t.Errorf("want each command to run once, got %q", h.Commands)
 	}
 }
 
 func TestCheckReasons(t *testing.T) {
-	missing := plantest.Answer{Err: fs.ErrNotExist}
+	missing := plantest.Response{Err: fs.ErrNotExist}
 	for _, tc := range []struct {
 		name   string
-		lvm    plantest.Answer
-		zfs    plantest.Answer
+		lvm    plantest.Response
+		zfs    plantest.Response
 		kind   v1.ProviderKind
 		reason string
 	}{
 		{"no lvm", missing, missing, v1.ProviderKindLvm, "lvm is not installed (package lvm2)"},
-		{"no lvm in the path", plantest.Answer{Err: fmt.Errorf("run lvm: %w", exec.ErrNotFound)}, missing, v1.ProviderKindLvm, "lvm is not installed"},
-		{"no thin_check", plantest.Answer{Stdout: lvmSays}, missing, v1.ProviderKindLvmThin, "thin_check is not installed (package thin-provisioning-tools)"},
-		{"no device-mapper", plantest.Answer{Stdout: noDM, Stderr: "/dev/mapper/control: open failed: No such device\n"}, missing,
+		{"no lvm in the path", plantest.Response{Err: fmt.Errorf("run lvm: %w", exec.ErrNotFound)}, missing, v1.ProviderKindLvm, "lvm is not installed"},
+		{"no thin_check", plantest.Response{Stdout: lvmVersionOutput}, missing, v1.ProviderKindLvmThin, "thin_check is not installed (package thin-provisioning-tools)"},
+		{"no device-mapper", plantest.Response{Stdout: lvmVersionWithoutDriver, Stderr: "/dev/mapper/control: open failed: No such device\n"}, missing,
 			v1.ProviderKindLvm, "the kernel has no device-mapper: load the module dm_mod"},
-		{"no module", missing, plantest.Answer{Stdout: "zfs-2.1.11-1\n", Exit: 1}, v1.ProviderKindZfs, "the kernel has no zfs-kmod: load the module zfs"},
-		{"strange answer", plantest.Answer{Stderr: "segfault\n", Exit: 139}, missing, v1.ProviderKindLvm, "lvm version exited with 139 and told no version: segfault"},
+		{"no module", missing, plantest.Response{Stdout: "zfs-2.1.11-1\n", Exit: 1}, v1.ProviderKindZfs, "the kernel has no zfs-kmod: load the module zfs"},
+		{"unexpected output", plantest.Response{Stderr: "segfault\n", Exit: 139}, missing, v1.ProviderKindLvm, "lvm version exited with 139 without printing a version: segfault"},
 	} {
 		tc.lvm.Tool, tc.zfs.Tool = "lvm", "zfs"
-		h := &plantest.Host{T: t, Answers: []plantest.Answer{tc.lvm, tc.zfs,
+		h := &plantest.Host{T: t, Responses: []plantest.Response{tc.lvm, tc.zfs,
 			{Tool: "thin_check", Err: fs.ErrNotExist}, {Tool: "losetup", Err: fs.ErrNotExist}, {Tool: "holdfast-satellite", Err: fs.ErrNotExist}}}
 		got, err := support.Check(context.Background(), h, all.Providers()...)
 		if err != nil {
@@ -87,15 +87,15 @@ func TestCheckReasons(t *testing.T) {
 			t.Errorf("%s: %+v, want %q", tc.name, k, tc.reason)
 		}
 		if !got[v1.ProviderKindDiskless].Supported {
-			t.Error("DISKLESS needs a tool")
+			t.Error("DISKLESS requires a tool")
 		}
 	}
 }
 
-// A node that cannot be asked is unknown, not without tools.
+// If the node cannot be queried, Check returns an error instead of reporting the tools as missing.
 func TestCheckUnknown(t *testing.T) {
-	h := &plantest.Host{T: t, Answers: []plantest.Answer{{Tool: "losetup", Err: errors.New("timed out")}}}
+	h := &plantest.Host{T: t, Responses: []plantest.Response{{Tool: "losetup", Err: errors.New("timed out")}}}
 	if got, err := support.Check(context.Background(), h, all.Providers()...); err == nil {
-		t.Errorf("no error: %v", got)
+		t.Errorf("got %v, want an error", got)
 	}
 }

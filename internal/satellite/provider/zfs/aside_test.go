@@ -15,16 +15,16 @@ import (
 
 const uuidSnap = "77777777-2222-4333-8444-555555555555"
 
-// bench is a machine with a pool, on which plans are carried out.
-type bench struct {
+// fixture is a simulated node with a pool on which plans are executed.
+type fixture struct {
 	t    *testing.T
 	m    *simhost.Machine
 	z    *simhost.ZFS
 	pool provider.Pool
 }
 
-func newBench(t *testing.T) *bench {
-	b := &bench{t: t, m: simhost.NewMachine("n1"), pool: thick()}
+func newFixture(t *testing.T) *fixture {
+	b := &fixture{t: t, m: simhost.NewMachine("n1"), pool: thick()}
 	b.m.AddDisk("/dev/vdb", "b", 1<<30)
 	b.z = simhost.NewZFS(b.m)
 	if err := b.z.AddPool("tank", "/dev/vdb"); err != nil {
@@ -33,7 +33,7 @@ func newBench(t *testing.T) *bench {
 	return b
 }
 
-func (b *bench) look() provider.Observation {
+func (b *fixture) scan() provider.Observation {
 	b.t.Helper()
 	obs, err := zfs.New().Scan(context.Background(), b.m, []provider.Pool{b.pool})
 	if err != nil {
@@ -42,160 +42,160 @@ func (b *bench) look() provider.Observation {
 	return obs
 }
 
-// do carries out at most some steps of a plan.
-func (b *bench) do(most int, steps []provider.Step, err error) {
+// execute runs at most the first limit steps of a plan.
+func (b *fixture) execute(limit int, steps []provider.Step, err error) {
 	b.t.Helper()
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	for _, s := range steps[:min(most, len(steps))] {
+	for _, s := range steps[:min(limit, len(steps))] {
 		if err := provider.Execute(context.Background(), b.m, s); err != nil {
 			b.t.Fatal(err)
 		}
 	}
 }
 
-func (b *bench) make(v provider.Volume) {
+func (b *fixture) create(v provider.Volume) {
 	b.t.Helper()
-	steps, err := zfs.New().Plan(b.pool, b.look().Pools["fat"], v, have(b.look(), "fat", v.Name))
-	b.do(9, steps, err)
+	steps, err := zfs.New().Plan(b.pool, b.scan().Pools["fat"], v, findDevice(b.scan(), "fat", v.Name))
+	b.execute(9, steps, err)
 }
 
-func (b *bench) snapshot(of provider.Volume, s provider.Volume) {
+func (b *fixture) snapshot(of provider.Volume, s provider.Volume) {
 	b.t.Helper()
-	obs := b.look()
-	steps, err := zfs.New().PlanSnapshot(b.pool, obs.Pools["fat"], of, have(obs, "fat", of.Name), s, have(obs, "fat", s.Name))
-	b.do(9, steps, err)
+	obs := b.scan()
+	steps, err := zfs.New().PlanSnapshot(b.pool, obs.Pools["fat"], of, findDevice(obs, "fat", of.Name), s, findDevice(obs, "fat", s.Name))
+	b.execute(9, steps, err)
 }
 
-func (b *bench) remove(v provider.Volume, most int) {
+func (b *fixture) remove(v provider.Volume, limit int) {
 	b.t.Helper()
-	steps, err := zfs.New().PlanDelete(b.pool, v, have(b.look(), "fat", v.Name))
-	b.do(most, steps, err)
+	steps, err := zfs.New().PlanDelete(b.pool, v, findDevice(b.scan(), "fat", v.Name))
+	b.execute(limit, steps, err)
 }
 
-func (b *bench) sweep() (done int) {
+func (b *fixture) sweep() (done int) {
 	b.t.Helper()
-	for _, steps := range zfs.New().PlanSweep([]provider.Pool{b.pool}, b.look()) {
-		b.do(9, steps, nil)
+	for _, steps := range zfs.New().PlanSweep([]provider.Pool{b.pool}, b.scan()) {
+		b.execute(9, steps, nil)
 		done++
 	}
 	return done
 }
 
-// TestPutAside: a volume on which a snapshot depends makes room for a new one of its
-// name, wherever the work on it is interrupted; the snapshot stays reachable, and the
-// volume goes after it.
-func TestPutAside(t *testing.T) {
-	for cut := range 5 {
-		t.Run(fmt.Sprint(cut), func(t *testing.T) {
-			b := newBench(t)
+// TestSetAside checks that a volume with a snapshot frees its name for a new volume, no matter where the
+// deletion is interrupted. The snapshot stays accessible, and the volume is removed after the snapshot.
+func TestSetAside(t *testing.T) {
+	for stepsDone := range 5 {
+		t.Run(fmt.Sprint(stepsDone), func(t *testing.T) {
+			b := newFixture(t)
 			old, next := vol("r_00000", uuidA, 8192), vol("r_00000", uuidC, 8192)
 			snap := provider.Volume{Name: "r_00000@s1", UUID: uuidSnap}
-			b.make(old)
+			b.create(old)
 			b.snapshot(old, snap)
-			b.remove(old, cut)
-			if cut < 3 && b.sweep() > 0 {
-				t.Fatal("a volume that still has its name was removed")
+			b.remove(old, stepsDone)
+			if stepsDone < 3 && b.sweep() > 0 {
+				t.Fatal("a volume that had not been renamed was removed")
 			}
 			b.remove(old, 9)
-			b.make(next)
-			obs := b.look()
-			if d := have(obs, "fat", "r_00000"); d == nil || d.UUID != uuidC {
-				t.Fatalf("the new volume is %+v", d)
+			b.create(next)
+			obs := b.scan()
+			if d := findDevice(obs, "fat", "r_00000"); d == nil || d.UUID != uuidC {
+				t.Fatalf("unexpected new volume %+v", d)
 			}
-			s := have(obs, "fat", snap.Name)
-			if s == nil || s.UUID != uuidSnap || !strings.HasPrefix(s.Name, "_deleted_r_00000_"+uuidA) || b.sweep() > 0 {
-				t.Fatalf("the snapshot is %+v", s)
+			s := findDevice(obs, "fat", snap.Name)
+			accessible := s != nil && s.UUID == uuidSnap && strings.HasPrefix(s.Name, "_deleted_r_00000_"+uuidA)
+			if !accessible || b.sweep() > 0 {
+				t.Fatalf("unexpected snapshot %+v", s)
 			}
-			// The new volume has snapshots of its own, and is put aside in its turn.
+			// The new volume gets its own snapshot and is then also set aside.
 			newer := provider.Volume{Name: "r_00000@s2", UUID: "88888888-2222-4333-8444-555555555555"}
 			b.snapshot(next, newer)
 			b.remove(next, 9)
 			for i, s := range []provider.Volume{snap, newer} {
-				steps, err := zfs.New().PlanSnapshotDelete(b.pool, s, have(b.look(), "fat", s.Name))
-				b.do(9, steps, err)
+				steps, err := zfs.New().PlanSnapshotDelete(b.pool, s, findDevice(b.scan(), "fat", s.Name))
+				b.execute(9, steps, err)
 				if got := b.sweep(); got != 1 {
 					t.Errorf("after snapshot %d: %d volumes removed", i, got)
 				}
 			}
-			if left := b.look().Devices["fat"]; len(left) > 0 {
-				t.Errorf("left: %+v", left)
+			if left := b.scan().Devices["fat"]; len(left) > 0 {
+				t.Errorf("left behind: %+v", left)
 			}
 		})
 	}
 }
 
-// TestPutAsideTwice: the same volume may be put aside again after its deletion was taken
-// back and an empty one was made in its place.
-func TestPutAsideTwice(t *testing.T) {
-	b := newBench(t)
+// TestSetAsideTwice checks that the same volume can be set aside again after its deletion was canceled and an
+// empty volume was created in its place.
+func TestSetAsideTwice(t *testing.T) {
+	b := newFixture(t)
 	v := vol("r_00000", uuidA, 8192)
 	for range 2 {
-		b.make(v)
+		b.create(v)
 		b.z.Snapshot("tank/r_00000", "s")
 		b.remove(v, 9)
 	}
-	if got := len(b.look().Devices["fat"]); got != 4 {
-		t.Errorf("%d volumes and snapshots: %+v", got, b.look().Devices["fat"])
+	if got := len(b.scan().Devices["fat"]); got != 4 {
+		t.Errorf("%d volumes and snapshots: %+v", got, b.scan().Devices["fat"])
 	}
 }
 
-// TestDeletionTakenBack: a volume that bears the mark only because its deletion was taken
-// back is never removed.
-func TestDeletionTakenBack(t *testing.T) {
-	b := newBench(t)
+// TestCanceledDeletionIsNotSwept checks that a volume that has the property only because its deletion was
+// canceled is never removed.
+func TestCanceledDeletionIsNotSwept(t *testing.T) {
+	b := newFixture(t)
 	v := vol("r_00000", uuidA, 8192)
 	snap := provider.Volume{Name: "r_00000@s1", UUID: uuidSnap}
-	b.make(v)
+	b.create(v)
 	b.snapshot(v, snap)
 	b.remove(v, 2)
-	steps, err := zfs.New().PlanSnapshotDelete(b.pool, snap, have(b.look(), "fat", snap.Name))
-	b.do(9, steps, err)
-	if d := have(b.look(), "fat", "r_00000"); b.sweep() > 0 || d == nil || d.UUID != uuidA {
-		t.Errorf("the volume is %+v", d)
+	steps, err := zfs.New().PlanSnapshotDelete(b.pool, snap, findDevice(b.scan(), "fat", snap.Name))
+	b.execute(9, steps, err)
+	if d := findDevice(b.scan(), "fat", "r_00000"); b.sweep() > 0 || d == nil || d.UUID != uuidA {
+		t.Errorf("unexpected volume %+v", d)
 	}
 }
 
-// TestSweepTakesOnlyItsOwn: the mark, the name and the identity are all needed, and
-// nothing may depend on the volume; a pool that is in trouble is left alone.
-func TestSweepTakesOnlyItsOwn(t *testing.T) {
-	obs := scan(t, lab(t), thick(), thin())
+// TestSweepRemovesOnlySetAsideVolumes checks that a sweep requires the property, the name and the UUID, and
+// that the volume has no dependents. A pool with an error is left alone.
+func TestSweepRemovesOnlySetAsideVolumes(t *testing.T) {
+	obs := scan(t, recordedHost(t), thick(), thin())
 	var b strings.Builder
 	for _, steps := range zfs.New().PlanSweep([]provider.Pool{thick(), thin()}, obs) {
 		b.WriteString(plantest.Show(steps, nil))
 	}
 	plantest.Golden(t, "sweep", b.String())
-	sick := obs.Pools["fat"]
-	sick.Err = context.DeadlineExceeded
-	obs.Pools["fat"] = sick
+	failed := obs.Pools["fat"]
+	failed.Err = context.DeadlineExceeded
+	obs.Pools["fat"] = failed
 	if got := zfs.New().PlanSweep([]provider.Pool{thick()}, obs); len(got) > 0 {
-		t.Errorf("a sick pool is swept: %v", got)
+		t.Errorf("a pool with an error is swept: %v", got)
 	}
 }
 
-// TestSweepLosesTheRace: a snapshot that somebody took meanwhile saves the volume.
-func TestSweepLosesTheRace(t *testing.T) {
-	b := newBench(t)
+// TestSweepKeepsVolumeWithNewSnapshot checks that a snapshot taken after the scan prevents the removal.
+func TestSweepKeepsVolumeWithNewSnapshot(t *testing.T) {
+	b := newFixture(t)
 	v := vol("r_00000", uuidA, 8192)
-	b.make(v)
+	b.create(v)
 	b.z.Snapshot("tank/r_00000", "s")
 	b.remove(v, 9)
 	aside := "tank/_deleted_r_00000_" + uuidA
 	if _, err := hostio.Must(context.Background(), b.m, hostio.Command("zfs", "destroy", aside+"@s")); err != nil {
 		t.Fatal(err)
 	}
-	plan := zfs.New().PlanSweep([]provider.Pool{b.pool}, b.look())
+	plan := zfs.New().PlanSweep([]provider.Pool{b.pool}, b.scan())
 	if len(plan) != 1 {
 		t.Fatalf("planned %v", plan)
 	}
 	b.z.Snapshot(aside, "late")
 	for _, s := range plan[0] {
 		if err := provider.Execute(context.Background(), b.m, s); err == nil && s.Destructive {
-			t.Error("the volume was removed with a snapshot")
+			t.Error("the volume was removed although it has a snapshot")
 		}
 	}
-	if d := have(b.look(), "fat", strings.TrimPrefix(aside, "tank/")); d == nil {
-		t.Error("the volume is gone")
+	if d := findDevice(b.scan(), "fat", strings.TrimPrefix(aside, "tank/")); d == nil {
+		t.Error("the volume no longer exists")
 	}
 }

@@ -18,36 +18,36 @@ import (
 func TestContract(t *testing.T) {
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindZfs, v1.ProviderKindZfsThin} {
 		t.Run(string(kind), func(t *testing.T) {
-			on := map[*simhost.Machine]*simhost.ZFS{}
+			zfsOf := map[*simhost.Machine]*simhost.ZFS{}
 			h := providertest.Harness{
 				Kind: kind, Provider: zfs.New(),
 				Setup: func(t testing.TB) (*simhost.Machine, provider.Pool) {
 					m := simhost.NewMachine("n1")
 					m.AddDisk("/dev/vdb", "b", providertest.PoolKiB<<10)
-					on[m] = simhost.NewZFS(m)
-					if err := on[m].AddPool("tank", "/dev/vdb"); err != nil {
+					zfsOf[m] = simhost.NewZFS(m)
+					if err := zfsOf[m].AddPool("tank", "/dev/vdb"); err != nil {
 						t.Fatal(err)
 					}
-					on[m].AddDataset("tank/volumes", nil)
+					zfsOf[m].AddDataset("tank/volumes", nil)
 					return m, provider.Pool{Name: "p", Kind: kind, Backing: "tank/volumes"}
 				},
 				Missing: func(p provider.Pool) provider.Pool { p.Backing = "gone"; return p },
 				Foreign: map[string]func(*simhost.Machine, provider.Pool, string) error{
 					"volume without property": func(m *simhost.Machine, p provider.Pool, name string) error {
-						on[m].PlantVolume(p.Backing+"/"+name, 8<<20, nil)
+						zfsOf[m].PlantVolume(p.Backing+"/"+name, 8<<20, nil)
 						return nil
 					},
-					"volume with another identity": func(m *simhost.Machine, p provider.Pool, name string) error {
-						on[m].PlantVolume(p.Backing+"/"+name, 8<<20, map[string]string{"holdfast:uuid": "aaaaaaaa-2222-4333-8444-555555555555"})
+					"volume with a different UUID": func(m *simhost.Machine, p provider.Pool, name string) error {
+						zfsOf[m].PlantVolume(p.Backing+"/"+name, 8<<20, map[string]string{"holdfast:uuid": "aaaaaaaa-2222-4333-8444-555555555555"})
 						return nil
 					},
-					"volume that inherits the identity": func(m *simhost.Machine, p provider.Pool, name string) error {
-						on[m].AddDataset(p.Backing, map[string]string{"holdfast:uuid": "11111111-2222-4333-8444-000000000007" + name})
-						on[m].PlantVolume(p.Backing+"/"+name, 8<<20, nil)
+					"volume that inherits the UUID": func(m *simhost.Machine, p provider.Pool, name string) error {
+						zfsOf[m].AddDataset(p.Backing, map[string]string{"holdfast:uuid": "11111111-2222-4333-8444-000000000007" + name})
+						zfsOf[m].PlantVolume(p.Backing+"/"+name, 8<<20, nil)
 						return nil
 					},
 					"file system": func(m *simhost.Machine, p provider.Pool, name string) error {
-						on[m].PlantDataset(p.Backing + "/" + name)
+						zfsOf[m].PlantDataset(p.Backing + "/" + name)
 						return nil
 					},
 				},
@@ -56,14 +56,14 @@ func TestContract(t *testing.T) {
 				},
 			}
 			if kind == v1.ProviderKindZfs {
-				h.Fill = func(m *simhost.Machine, _ provider.Pool) { on[m].Fill("tank") }
+				h.Fill = func(m *simhost.Machine, _ provider.Pool) { zfsOf[m].Fill("tank") }
 			}
 			providertest.Run(t, h)
 		})
 	}
 }
 
-// One look costs two commands; a volume takes one and the wait for its device.
+// A scan takes two commands. Creating a volume takes one command plus the wait for its device.
 func TestCommandCount(t *testing.T) {
 	m := simhost.NewMachine("n1")
 	m.AddDisk("/dev/vdb", "b", 1<<30)
@@ -75,15 +75,15 @@ func TestCommandCount(t *testing.T) {
 		t.Fatal(err)
 	}
 	if c := m.Commands(); len(c) != 2 {
-		t.Errorf("a scan runs %v", c)
+		t.Errorf("a scan ran %v", c)
 	}
 	steps, err := zfs.New().Plan(thick(), obs.Pools["fat"], vol("r_00000", uuidA, 8192), nil)
 	if err != nil || len(steps) != 2 {
-		t.Errorf("a volume takes %v, %v", steps, err)
+		t.Errorf("creating a volume takes %v, %v", steps, err)
 	}
 }
 
-// A snapshot that somebody took after the look stops the deletion all the same.
+// A snapshot that is taken after the scan still prevents the deletion.
 func TestSnapshotIsKept(t *testing.T) {
 	m := simhost.NewMachine("n1")
 	m.AddDisk("/dev/vdb", "b", 1<<30)
@@ -93,14 +93,14 @@ func TestSnapshotIsKept(t *testing.T) {
 	}
 	z.PlantVolume("tank/r_00000", 8<<20, map[string]string{"holdfast:uuid": uuidA})
 	pool := thick(zfs.KeyDeleteStrategy, "Delete")
-	look := func() ([]provider.Step, error) {
+	planDelete := func() ([]provider.Step, error) {
 		obs, err := zfs.New().Scan(context.Background(), m, []provider.Pool{pool})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return zfs.New().PlanDelete(pool, vol("r_00000", uuidA, 0), have(obs, "fat", "r_00000"))
+		return zfs.New().PlanDelete(pool, vol("r_00000", uuidA, 0), findDevice(obs, "fat", "r_00000"))
 	}
-	steps, err := look()
+	steps, err := planDelete()
 	if err != nil || len(steps) != 2 {
 		t.Fatalf("%v, %v", steps, err)
 	}
@@ -115,21 +115,21 @@ func TestSnapshotIsKept(t *testing.T) {
 	if err := zfs.New().Explain(exit.Cmd, exit.Result); !errors.Is(err, zfs.ErrDependents) {
 		t.Errorf("explained as %v", err)
 	}
-	if steps, err := look(); err == nil {
-		t.Errorf("planned %v over a snapshot", steps)
+	if steps, err := planDelete(); err == nil {
+		t.Errorf("planned %v although the volume has a snapshot", steps)
 	}
 }
 
-// A volume can be removed right after it was made, although udev looks at a new
-// device and zfs calls it busy meanwhile.
-func TestRemoveWhileUdevLooks(t *testing.T) {
+// A volume can be removed immediately after it was created, although zfs reports it as busy while udev probes
+// the new device.
+func TestRemoveWhileUdevProbes(t *testing.T) {
 	m := simhost.NewMachine("n1")
 	m.AddDisk("/dev/vdb", "b", 1<<30)
 	if err := simhost.NewZFS(m).AddPool("tank", "/dev/vdb"); err != nil {
 		t.Fatal(err)
 	}
 	ctx, p := context.Background(), zfs.New()
-	carryOut := func(steps []provider.Step, err error) {
+	execute := func(steps []provider.Step, err error) {
 		t.Helper()
 		for _, s := range steps {
 			err = errors.Join(err, provider.Execute(ctx, m, s))
@@ -138,7 +138,7 @@ func TestRemoveWhileUdevLooks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	look := func() provider.Observation {
+	scanPool := func() provider.Observation {
 		t.Helper()
 		obs, err := p.Scan(ctx, m, []provider.Pool{thick()})
 		if err != nil {
@@ -147,27 +147,27 @@ func TestRemoveWhileUdevLooks(t *testing.T) {
 		return obs
 	}
 	want := vol("r_00000", uuidA, 8192)
-	carryOut(p.Plan(thick(), look().Pools["fat"], want, nil))
+	execute(p.Plan(thick(), scanPool().Pools["fat"], want, nil))
 	r, err := m.Run(ctx, hostio.Command("zfs", "destroy", "tank/r_00000"))
 	if err != nil || !errors.Is(p.Explain(hostio.Command("zfs", "destroy", "tank/r_00000"), r), zfs.ErrInUse) {
 		t.Fatalf("without waiting: %v, %s", err, r.Stderr)
 	}
-	carryOut(p.PlanDelete(thick(), want, have(look(), "fat", "r_00000")))
-	if d := have(look(), "fat", "r_00000"); d != nil {
-		t.Errorf("left: %+v", d)
+	execute(p.PlanDelete(thick(), want, findDevice(scanPool(), "fat", "r_00000")))
+	if d := findDevice(scanPool(), "fat", "r_00000"); d != nil {
+		t.Errorf("left behind: %+v", d)
 	}
 }
 
 func TestSnapshotContract(t *testing.T) {
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindZfs, v1.ProviderKindZfsThin} {
 		t.Run(string(kind), func(t *testing.T) {
-			on := map[*simhost.Machine]*simhost.ZFS{}
+			zfsOf := map[*simhost.Machine]*simhost.ZFS{}
 			providertest.Snapshots(t, providertest.SnapshotHarness{
 				Harness: providertest.Harness{Kind: kind, Provider: zfs.New(), Setup: func(t testing.TB) (*simhost.Machine, provider.Pool) {
 					m := simhost.NewMachine("n1")
 					m.AddDisk("/dev/vdb", "b", providertest.PoolKiB<<10)
-					on[m] = simhost.NewZFS(m)
-					if err := on[m].AddPool("tank", "/dev/vdb"); err != nil {
+					zfsOf[m] = simhost.NewZFS(m)
+					if err := zfsOf[m].AddPool("tank", "/dev/vdb"); err != nil {
 						t.Fatal(err)
 					}
 					return m, provider.Pool{Name: "p", Kind: kind, Backing: "tank"}
@@ -177,12 +177,12 @@ func TestSnapshotContract(t *testing.T) {
 					if err != nil {
 						return err.Error()
 					}
-					return on[m].SnapshotMark(p.Backing+"/"+obs.Devices[p.Name][name].Name, simhost.MarkData)
+					return zfsOf[m].SnapshotMark(p.Backing+"/"+obs.Devices[p.Name][name].Name, simhost.MarkData)
 				},
-				// It shows the identity of its volume, which it inherits.
+				// The snapshot inherits the UUID of its volume.
 				Plant: func(m *simhost.Machine, p provider.Pool, name string) error {
 					volume, snap, _ := strings.Cut(name, "@")
-					on[m].Snapshot(p.Backing+"/"+volume, snap)
+					zfsOf[m].Snapshot(p.Backing+"/"+volume, snap)
 					return nil
 				},
 			})
@@ -190,7 +190,7 @@ func TestSnapshotContract(t *testing.T) {
 	}
 }
 
-// Options that reach beyond the volume, or take the identity away, are refused.
+// Options that affect other datasets or override the UUID are rejected.
 func TestSnapshotOptions(t *testing.T) {
 	want, have := vol("r_00000", uuidA, 1), &provider.Observed{Pool: "fat", Name: "r_00000", UUID: uuidA}
 	snap := provider.Volume{Name: "r_00000@s1", UUID: "77777777-2222-4333-8444-555555555555"}
@@ -198,14 +198,14 @@ func TestSnapshotOptions(t *testing.T) {
 		pool := thick()
 		pool.Props = map[string]string{zfs.KeySnapshotOptions: bad}
 		if steps, err := zfs.New().PlanSnapshot(pool, provider.PoolState{}, want, have, snap, nil); err == nil {
-			t.Errorf("options %q are taken: %v", bad, steps)
+			t.Errorf("options %q were accepted: %v", bad, steps)
 		}
 	}
 	for _, name := range []string{"r_00000", "r_00000@", "r_00000@a,b", "r_00000@%", "r_00000@-r"} {
-		odd := snap
-		odd.Name = name
-		if steps, err := zfs.New().PlanSnapshotDelete(thick(), odd, &provider.Observed{Name: name, UUID: snap.UUID}); err == nil {
-			t.Errorf("the name %q is taken: %v", name, steps)
+		invalid := snap
+		invalid.Name = name
+		if steps, err := zfs.New().PlanSnapshotDelete(thick(), invalid, &provider.Observed{Name: name, UUID: snap.UUID}); err == nil {
+			t.Errorf("the name %q was accepted: %v", name, steps)
 		}
 	}
 }

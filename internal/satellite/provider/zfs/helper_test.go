@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/zfs"
 )
 
-// update makes the golden files anew; plantest.Golden looks it up.
+// The -update flag rewrites the golden files. plantest.Golden looks it up by name.
 var _ = flag.Bool("update", false, "rewrite golden files")
 
 const (
@@ -42,7 +42,7 @@ func vol(name, uuid string, sizeKiB int64, props ...string) provider.Volume {
 	return provider.Volume{Name: name, UUID: uuid, SizeKiB: sizeKiB, Props: pairs(props)}
 }
 
-func file(t testing.TB, name string) string {
+func readTestdata(t testing.TB, name string) string {
 	t.Helper()
 	b, err := os.ReadFile("testdata/" + name)
 	if err != nil {
@@ -51,10 +51,10 @@ func file(t testing.TB, name string) string {
 	return string(b)
 }
 
-// lab is a host with the recorded pool.
-func lab(t testing.TB) *plantest.Host {
-	return &plantest.Host{T: t, Answers: []plantest.Answer{
-		{Tool: "zpool list", Stdout: file(t, "zpool-list.txt")}, {Tool: "zfs list", Stdout: file(t, "zfs-list.txt")},
+// recordedHost returns a host that replays the recorded output for the pool "tank".
+func recordedHost(t testing.TB) *plantest.Host {
+	return &plantest.Host{T: t, Responses: []plantest.Response{
+		{Tool: "zpool list", Stdout: readTestdata(t, "zpool-list.txt")}, {Tool: "zfs list", Stdout: readTestdata(t, "zfs-list.txt")},
 	}}
 }
 
@@ -67,8 +67,8 @@ func scan(t testing.TB, h *plantest.Host, pools ...provider.Pool) provider.Obser
 	return obs
 }
 
-// have finds a device of the recorded scan; nil for none.
-func have(obs provider.Observation, pool, name string) *provider.Observed {
+// findDevice returns a copy of a device from a scan, or nil if there is no such device.
+func findDevice(obs provider.Observation, pool, name string) *provider.Observed {
 	o, ok := obs.Devices[pool][name]
 	if !ok {
 		return nil

@@ -11,17 +11,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// defaultBlock is the volblocksize that is assumed where the user gives none. ZFS
-// takes 16 KiB since 2.2 and took 8 KiB before, so multiples fit both.
+// defaultBlock is the volblocksize that is assumed if the user specifies none. The ZFS default is 16 KiB
+// since 2.2 and was 8 KiB before, so multiples of 16 KiB work with both.
 const defaultBlock = 16 << 10
 
-// createOptions are the user's options for zfs create: the volume's property, else
-// the pool's.
+// createOptions returns the user's options for zfs create from the volume's property, or else from the
+// pool's.
 func createOptions(pool, volume map[string]string) (toolopt.Options, error) {
-	return options(KeyCreateOptions, toolopt.ZfsCreate(), pool, volume)
+	return parseOptions(KeyCreateOptions, toolopt.ZfsCreate(), pool, volume)
 }
 
-func options(key string, tool *toolopt.Grammar, pool, volume map[string]string) (toolopt.Options, error) {
+func parseOptions(key string, tool *toolopt.Grammar, pool, volume map[string]string) (toolopt.Options, error) {
 	opts, err := tool.Parse(cmp.Or(volume[key], pool[key]))
 	if err != nil {
 		return nil, badProperty(key, err.Error(), "Use only "+tool.Allowed()+".")
@@ -29,7 +29,7 @@ func options(key string, tool *toolopt.Grammar, pool, volume map[string]string) 
 	return opts, nil
 }
 
-// blockSize is the volblocksize in bytes that new volumes get.
+// blockSize returns the volblocksize of new volumes, in bytes.
 func blockSize(pool, volume map[string]string) (int64, error) {
 	opts, err := createOptions(pool, volume)
 	if err != nil {
@@ -37,13 +37,14 @@ func blockSize(pool, volume map[string]string) (int64, error) {
 	}
 	size := int64(defaultBlock)
 	for _, o := range opts {
-		value, given := strings.CutPrefix(o.Value, "volblocksize=")
-		if !given && o.Name != "-b" {
+		value, isProperty := strings.CutPrefix(o.Value, "volblocksize=")
+		if !isProperty && o.Name != "-b" {
 			continue
 		}
 		n, valid := parseSize(value)
-		if !valid || n < 512 || n > 16<<20 || n&(n-1) != 0 {
-			return defaultBlock, badProperty(KeyCreateOptions, fmt.Sprintf("%q is no volblocksize", value),
+		inRange := n >= 512 && n <= 16<<20
+		if !valid || !inRange || n&(n-1) != 0 {
+			return defaultBlock, badProperty(KeyCreateOptions, fmt.Sprintf("%q is not a valid volblocksize", value),
 				"Use a power of two from 512 to 16M, such as 16K.")
 		}
 		size = n
@@ -51,7 +52,7 @@ func blockSize(pool, volume map[string]string) (int64, error) {
 	return size, nil
 }
 
-// parseSize reads a number with an optional binary suffix.
+// parseSize parses a number with an optional binary suffix.
 func parseSize(s string) (int64, bool) {
 	s = strings.TrimSuffix(strings.ToUpper(s), "B")
 	shift := 0
@@ -65,5 +66,5 @@ func parseSize(s string) (int64, bool) {
 }
 
 func badProperty(key, cause, fix string) error {
-	return apierror.New(v1.FailInvalidProp, "property %s cannot be used", key).Because("%s", cause).Fix("%s", fix)
+	return apierror.New(v1.FailInvalidProp, "property %s is invalid", key).Because("%s", cause).Fix("%s", fix)
 }

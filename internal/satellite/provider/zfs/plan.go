@@ -10,21 +10,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Plan creates the volume or grows it; it never makes it smaller.
+// Plan creates or grows the volume. It never shrinks a volume.
 func (*Provider) Plan(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	if err := checkBacking(pool); err != nil {
 		return nil, err
 	}
-	if err := checkWant(pool, want); err != nil {
+	if err := validateVolume(pool, want); err != nil {
 		return nil, err
 	}
 	if have == nil {
 		return create(pool, state, want)
 	}
-	if takes, err := want.ShouldTakeOver(have); takes || err != nil {
-		return takeOver(pool, want, takes), err
+	if takeOver, err := want.ShouldTakeOver(have); takeOver || err != nil {
+		return takeOverSteps(pool, want, takeOver), err
 	}
-	if err := owned(pool, want, have); err != nil {
+	if err := checkOwnership(pool, want, have); err != nil {
 		return nil, err
 	}
 	if have.Notes[noteLocked] != "" {
@@ -43,14 +43,14 @@ func (*Provider) Plan(pool provider.Pool, state provider.PoolState, want provide
 		block = defaultBlock
 	}
 	size := roundUp(want.SizeKiB<<10, block)
-	if err := room(pool, state, want, (footprint(size, block)-footprint(have.SizeKiB<<10, block))>>10); err != nil {
+	if err := checkSpace(pool, state, want, (footprint(size, block)-footprint(have.SizeKiB<<10, block))>>10); err != nil {
 		return nil, err
 	}
 	return []provider.Step{step(provider.EffectModify, fmt.Sprintf("grow volume %s to %d KiB", dataset(pool, want), size>>10),
 		"zfs", "set", fmt.Sprintf("volsize=%d", size), dataset(pool, want))}, nil
 }
 
-// create makes a volume; props are further user properties for it, as in key=value.
+// create creates a volume. props are additional user properties in the form key=value.
 func create(pool provider.Pool, state provider.PoolState, want provider.Volume, props ...string) ([]provider.Step, error) {
 	if state.Err != nil {
 		return nil, state.Err
@@ -64,36 +64,36 @@ func create(pool provider.Pool, state provider.PoolState, want provider.Volume, 
 		return nil, err
 	}
 	size := roundUp(roundUp(want.SizeKiB, state.Space.GranularityKiB)<<10, block)
-	if err := room(pool, state, want, footprint(size, block)>>10); err != nil {
+	if err := checkSpace(pool, state, want, footprint(size, block)>>10); err != nil {
 		return nil, err
 	}
 	args := []string{"zfs", "create", "-o", propUUID + "=" + want.UUID}
 	for _, p := range props {
 		args = append(args, "-o", p)
 	}
-	what := "volume"
+	noun := "volume"
 	if pool.Kind == v1.ProviderKindZfsThin {
-		args, what = append(args, "-s"), "thin volume"
+		args, noun = append(args, "-s"), "thin volume"
 	}
 	args = append(append(args, opts.Words()...), "-V", strconv.FormatInt(size, 10), dataset(pool, want))
-	made := step(provider.EffectCreate, fmt.Sprintf("create %s %s of %d KiB", what, dataset(pool, want), size>>10), args...)
-	// zfs ends before udev has given the device its name, which the next layer opens.
-	named := settle(provider.EffectCreate, fmt.Sprintf("wait for the device of %s", dataset(pool, want)),
+	createStep := step(provider.EffectCreate, fmt.Sprintf("create %s %s of %d KiB", noun, dataset(pool, want), size>>10), args...)
+	// zfs exits before udev has created the device link, which the next layer opens.
+	waitStep := settle(provider.EffectCreate, fmt.Sprintf("wait for the device of %s", dataset(pool, want)),
 		"--exit-if-exists=/dev/zvol/"+dataset(pool, want))
-	return []provider.Step{made, named}, nil
+	return []provider.Step{createStep, waitStep}, nil
 }
 
-// settle waits for udev. Its own time-out is no error: what comes next finds out
-// whether there was anything to wait for.
+// settle returns a step that waits for udev. A timeout of udevadm is not an error, because the next step
+// finds out whether there was anything to wait for.
 func settle(effect provider.Effect, why string, args ...string) provider.Step {
 	s := step(effect, why, append([]string{"udevadm", "settle", "--timeout=30"}, args...)...)
 	s.OKExit = []int{1}
 	return s
 }
 
-// footprint is what a thick volume of a size takes in bytes: ZFS adds two copies of
-// the blocks that index the data, which have 1024 entries and up to 128 KiB each.
-// RAIDZ may take more; zfs refuses by itself then.
+// footprint returns the number of bytes that a thick volume of the given size occupies. ZFS adds two copies
+// of the indirect blocks, which have 1024 entries and up to 128 KiB each. RAIDZ may need more, in which case
+// zfs itself rejects the request.
 func footprint(size, block int64) int64 {
 	const entries, levels, indexBytes, copies = 1024, 7, 128 << 10, 2
 	index := int64(levels)
@@ -104,19 +104,20 @@ func footprint(size, block int64) int64 {
 	return size + index*indexBytes*copies
 }
 
-// room refuses early what the dataset cannot hold, with all the numbers.
-func room(pool provider.Pool, state provider.PoolState, want provider.Volume, needKiB int64) error {
+// checkSpace rejects a volume that does not fit in the dataset before zfs does, so that the error can include
+// the sizes.
+func checkSpace(pool provider.Pool, state provider.PoolState, want provider.Volume, needKiB int64) error {
 	if pool.Kind == v1.ProviderKindZfsThin || needKiB <= state.Space.FreeKiB {
 		return nil
 	}
-	return apierror.New(v1.FailNotEnoughFreeSpace, "storage pool %s has too little space for volume %s", pool.Name, want.Name).
-		Because("dataset %s has %d KiB available, %d KiB are needed", pool.Backing, state.Space.FreeKiB, needKiB).
-		Fix("Add disks with zpool add, or delete volumes or snapshots of this pool, or use another pool.").
+	return apierror.New(v1.FailNotEnoughFreeSpace, "storage pool %s does not have enough space for volume %s", pool.Name, want.Name).
+		Because("dataset %s has %d KiB available, but %d KiB are needed", pool.Backing, state.Space.FreeKiB, needKiB).
+		Fix("Add disks with zpool add, delete volumes or snapshots from this pool, or use another pool.").
 		Ref("StorPool", pool.Name)
 }
 
-// PlanDelete destroys the zvol, and nothing that depends on it: snapshots and
-// clones are somebody's data. A zvol that has some is put aside, or stays.
+// PlanDelete destroys the zvol, but never the snapshots and clones that depend on it, because they hold user
+// data. A zvol with dependents is set aside or kept.
 func (*Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	if err := checkBacking(pool); err != nil {
 		return nil, err
@@ -124,36 +125,37 @@ func (*Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *prov
 	if have == nil {
 		return nil, nil
 	}
-	if err := checkWant(pool, provider.Volume{Name: want.Name, UUID: want.UUID, SizeKiB: 1}); err != nil {
+	if err := validateVolume(pool, provider.Volume{Name: want.Name, UUID: want.UUID, SizeKiB: 1}); err != nil {
 		return nil, err
 	}
-	if err := owned(pool, want, have); err != nil {
+	if err := checkOwnership(pool, want, have); err != nil {
 		return nil, err
 	}
 	name := dataset(pool, want)
 	if have.Notes[noteDependents] != "" {
-		return putAside(pool, want, have)
+		return setAside(pool, want, have)
 	}
-	// udev looks at a device that was made or written to; zfs calls it busy until then.
-	free := settle(provider.EffectDetach, fmt.Sprintf("wait until udev has let go of %s", name))
+	// udev probes a device after it is created or written, and zfs reports the device as busy until then.
+	waitStep := settle(provider.EffectDetach, fmt.Sprintf("wait for udev to release %s", name))
 	s := step(provider.EffectDestroy, fmt.Sprintf("remove volume %s", name), "zfs", "destroy", name)
 	s.Destructive = true
-	return []provider.Step{free, s}, nil
+	return []provider.Step{waitStep, s}, nil
 }
 
-// owned refuses a device that is not the wanted one.
-func owned(pool provider.Pool, want provider.Volume, have *provider.Observed) error {
-	if have.UUID != "" && have.UUID == want.UUID && (have.Name == want.Name || have.Notes[noteWas] == want.Name) {
+// checkOwnership returns an error if have is not the desired volume.
+func checkOwnership(pool provider.Pool, want provider.Volume, have *provider.Observed) error {
+	nameMatches := have.Name == want.Name || have.Notes[noteFormerName] == want.Name
+	if have.UUID != "" && have.UUID == want.UUID && nameMatches {
 		return nil
 	}
 	cause := have.Notes[noteForeign]
 	if have.UUID != "" {
-		cause = fmt.Sprintf("its identity is %s, wanted is %s", have.UUID, want.UUID)
+		cause = fmt.Sprintf("its UUID property is %s instead of %s", have.UUID, want.UUID)
 	}
 	name := pool.Backing + "/" + have.Name
-	return apierror.New(v1.FailUUIDVolume, "ZFS dataset %s is not the volume that Holdfast has made", name).
+	return apierror.New(v1.FailUUIDVolume, "ZFS dataset %s is not the volume that Holdfast created", name).
 		Because("%s", cause).
-		Fix("Rename it with zfs rename, or use another resource name; destroy %s only if its data is not needed.", name)
+		Fix("Rename it with zfs rename, or use another resource name. Destroy %s only if its data is not needed.", name)
 }
 
 func dataset(pool provider.Pool, want provider.Volume) string { return pool.Backing + "/" + want.Name }

@@ -19,15 +19,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// realHost runs commands on this machine.
+// realHost runs commands on the host that runs the test.
 type realHost struct{ hostio.Host }
 
 func (realHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
-	var out, said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &said
+	var out, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &stderr
 	err := cmd.Run()
-	r := hostio.Result{Stdout: out.Bytes(), Stderr: said.Bytes()}
+	r := hostio.Result{Stdout: out.Bytes(), Stderr: stderr.Bytes()}
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
 		r.ExitCode = exit.ExitCode()
 		return r, nil
@@ -35,7 +35,7 @@ func (realHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	return r, err
 }
 
-// TestReal makes a pool on a file, and volumes in it.
+// TestReal creates a pool on a file, and volumes in it.
 func TestReal(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("not root")
@@ -49,11 +49,11 @@ func TestReal(t *testing.T) {
 		t.Skip("the kernel has no ZFS: /dev/zfs is missing")
 	}
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindZfs, v1.ProviderKindZfsThin} {
-		t.Run(string(kind), func(t *testing.T) { realLife(t, kind) })
+		t.Run(string(kind), func(t *testing.T) { testRealLifecycle(t, kind) })
 	}
 }
 
-func realLife(t *testing.T, kind v1.ProviderKind) {
+func testRealLifecycle(t *testing.T, kind v1.ProviderKind) {
 	ctx, h, p := context.Background(), realHost{}, zfs.New()
 	image := filepath.Join(t.TempDir(), "disk")
 	if err := os.WriteFile(image, nil, 0o600); err != nil {
@@ -84,7 +84,7 @@ func realLife(t *testing.T, kind v1.ProviderKind) {
 			if err != nil {
 				return nil, err
 			}
-			have := have(obs, "p", v.Name)
+			have := findDevice(obs, "p", v.Name)
 			if remove {
 				return p.PlanDelete(pool, v, have)
 			}
@@ -97,9 +97,9 @@ func realLife(t *testing.T, kind v1.ProviderKind) {
 	other := want
 	other.UUID = uuid.NewString()
 	if steps, err := volume(other, true)(); err == nil {
-		t.Errorf("a volume of another identity would be removed: %v", steps)
+		t.Errorf("a volume with a different UUID would be removed: %v", steps)
 	}
-	realSnapshot(t, h, p, pool, want)
+	testRealSnapshot(t, h, p, pool, want)
 	if _, err := hostio.Must(ctx, h, hostio.Command("zfs", "snapshot", name+"/r_00000@s")); err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +108,7 @@ func realLife(t *testing.T, kind v1.ProviderKind) {
 	if steps, err := volume(kept, true)(); err == nil {
 		t.Errorf("a volume with a snapshot would be removed: %v", steps)
 	}
-	settle(t, h, volume(want, true)) // it is put aside
+	settle(t, h, volume(want, true)) // The volume is set aside.
 	sweep := func() ([]provider.Step, error) {
 		obs, err := p.Scan(ctx, h, []provider.Pool{pool})
 		return slices.Concat(p.PlanSweep([]provider.Pool{pool}, obs)...), err
@@ -122,13 +122,13 @@ func realLife(t *testing.T, kind v1.ProviderKind) {
 	settle(t, h, sweep)
 	r, err := hostio.Must(ctx, h, hostio.Command("zfs", "list", "-H", "-o", "name", "-r", name))
 	if err != nil || strings.Contains(string(r.Stdout), "r_00000") {
-		t.Errorf("left: %s, %v", r.Stdout, err)
+		t.Errorf("left behind: %s, %v", r.Stdout, err)
 	}
 }
 
-// realSnapshot takes a snapshot and removes it; one that merely inherits the identity of
-// its volume is somebody else's.
-func realSnapshot(t *testing.T, h hostio.Host, p *zfs.Provider, pool provider.Pool, source provider.Volume) {
+// testRealSnapshot takes a snapshot and removes it. It also checks that a snapshot that only inherits the
+// UUID of its volume counts as foreign.
+func testRealSnapshot(t *testing.T, h hostio.Host, p *zfs.Provider, pool provider.Pool, source provider.Volume) {
 	t.Helper()
 	ctx := context.Background()
 	snapshot := func(s provider.Volume, remove bool) func() ([]provider.Step, error) {
@@ -138,19 +138,19 @@ func realSnapshot(t *testing.T, h hostio.Host, p *zfs.Provider, pool provider.Po
 				return nil, err
 			}
 			if remove {
-				return p.PlanSnapshotDelete(pool, s, have(obs, "p", s.Name))
+				return p.PlanSnapshotDelete(pool, s, findDevice(obs, "p", s.Name))
 			}
-			return p.PlanSnapshot(pool, obs.Pools["p"], source, have(obs, "p", source.Name), s, have(obs, "p", s.Name))
+			return p.PlanSnapshot(pool, obs.Pools["p"], source, findDevice(obs, "p", source.Name), s, findDevice(obs, "p", s.Name))
 		}
 	}
 	snap := provider.Volume{Name: p.SnapshotName(source.Name, "before-heal-20261121-191500"), UUID: uuid.NewString()}
 	settle(t, h, snapshot(snap, false))
 	r, err := hostio.Must(ctx, h, hostio.Command("zfs", "list", "-H", "-t", "snapshot", "-o", "name,holdfast:uuid", "-r", pool.Backing))
 	if err != nil || strings.TrimSpace(string(r.Stdout)) != pool.Backing+"/"+snap.Name+"\t"+snap.UUID {
-		t.Errorf("the snapshot is %q, %v", r.Stdout, err)
+		t.Errorf("unexpected snapshot list %q, %v", r.Stdout, err)
 	}
 	if steps, err := snapshot(provider.Volume{Name: snap.Name, UUID: uuid.NewString()}, true)(); err == nil {
-		t.Errorf("a snapshot of another identity would be removed: %v", steps)
+		t.Errorf("a snapshot with a different UUID would be removed: %v", steps)
 	}
 	settle(t, h, snapshot(snap, true))
 	foreign := provider.Volume{Name: p.SnapshotName(source.Name, "foreign"), UUID: source.UUID}
@@ -158,14 +158,14 @@ func realSnapshot(t *testing.T, h hostio.Host, p *zfs.Provider, pool provider.Po
 		t.Fatal(err)
 	}
 	if steps, err := snapshot(foreign, true)(); err == nil {
-		t.Errorf("somebody else's snapshot would be removed: %v", steps)
+		t.Errorf("a foreign snapshot would be removed: %v", steps)
 	}
 	if _, err := hostio.Must(ctx, h, hostio.Command("zfs", "destroy", pool.Backing+"/"+foreign.Name)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// settle plans and carries out until nothing is left to do.
+// settle plans and executes steps until there is nothing left to do.
 func settle(t *testing.T, h hostio.Host, plan func() ([]provider.Step, error)) {
 	t.Helper()
 	for range 5 {
@@ -182,5 +182,5 @@ func settle(t *testing.T, h hostio.Host, plan func() ([]provider.Step, error)) {
 			}
 		}
 	}
-	t.Fatal("no fixpoint")
+	t.Fatal("the plan does not converge")
 }

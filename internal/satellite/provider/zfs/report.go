@@ -31,33 +31,34 @@ type row struct {
 	aside     string
 }
 
-// parsePools reads zpool list -H -p -o poolFields. A malformed line hides only its own pool.
+// parsePools parses the output of zpool list -H -p -o poolFields. A malformed line hides only its own pool.
 func parsePools(out []byte) ([]poolRow, error) {
 	var rows []poolRow
-	malformed, err := lines(out, 6, func(f []string) {
+	malformed, err := forEachLine(out, 6, func(f []string) {
 		rows = append(rows, poolRow{name: f[0], health: f[4], readOnly: f[5] == "on"})
 	})
 	if len(rows) == 0 && len(malformed) > 0 {
-		return nil, fmt.Errorf("the line of %q does not have 6 fields", malformed[0])
+		return nil, fmt.Errorf("the line for %q does not have 6 fields", malformed[0])
 	}
 	return rows, err
 }
 
-// parseList reads zfs list -H -p -o listFields; malformed has the names of the lines that it skips.
+// parseList parses the output of zfs list -H -p -o listFields. malformed lists the names on the lines that it
+// skips.
 func parseList(out []byte) (rows []row, malformed []string, err error) {
-	malformed, err = lines(out, 10, func(f []string) {
+	malformed, err = forEachLine(out, 10, func(f []string) {
 		rows = append(rows, row{name: f[0], kind: f[1],
-			used: number(f[2]), available: number(f[3]), volsize: number(f[4]), blockSize: number(f[5]),
-			origin: dash(f[6]), locked: f[7] == "unavailable", uuid: dash(f[8]), aside: dash(f[9])})
+			used: parseNumber(f[2]), available: parseNumber(f[3]), volsize: parseNumber(f[4]), blockSize: parseNumber(f[5]),
+			origin: emptyIfDash(f[6]), locked: f[7] == "unavailable", uuid: emptyIfDash(f[8]), aside: emptyIfDash(f[9])})
 	})
 	return rows, malformed, err
 }
 
-// lines splits scripted output, in which one tab separates the fields. It returns the first field of
-// each line with another number of fields.
-func lines(out []byte, fields int, each func(f []string)) (malformed []string, err error) {
+// forEachLine splits scripted (-H) output into tab-separated fields. It returns the first field of each line
+// that has the wrong number of fields.
+func forEachLine(out []byte, fields int, each func(f []string)) (malformed []string, err error) {
 	if len(out) > 0 && out[len(out)-1] != '\n' {
-		return nil, errors.New("the output of zfs is cut off")
+		return nil, errors.New("the output of zfs is truncated")
 	}
 	for line := range strings.Lines(string(out)) {
 		f := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
@@ -70,15 +71,15 @@ func lines(out []byte, fields int, each func(f []string)) (malformed []string, e
 	return malformed, nil
 }
 
-func dash(s string) string {
+func emptyIfDash(s string) string {
 	if s == "-" {
 		return ""
 	}
 	return s
 }
 
-// number is −1 for an unusable value, which concerns only the dataset of its line.
-func number(s string) int64 {
+// parseNumber returns -1 for an invalid value, so that only the dataset on that line is affected.
+func parseNumber(s string) int64 {
 	if s == "-" || s == "none" || s == "" {
 		return 0
 	}

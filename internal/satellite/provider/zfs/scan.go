@@ -14,46 +14,46 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// facts is everything one scan has learnt.
-type facts struct {
+// scanResult is everything that one scan has found.
+type scanResult struct {
 	pools map[string]poolRow
 	rows  map[string]row
-	// children are the names of the rows below a dataset.
+	// children maps a dataset to the names of its direct children.
 	children map[string][]string
-	// snapshots by zvol.
+	// snapshots is keyed by zvol.
 	snapshots map[string][]string
-	// clones are the datasets that stand on a snapshot of a zvol.
+	// clones maps a zvol to the clones of its snapshots.
 	clones map[string][]string
-	// clonesOf are the same by snapshot.
-	clonesOf  map[string][]string
-	complaint string
-	// malformed has the names of the datasets whose lines could not be split into fields.
+	// clonesOf maps a snapshot to its clones.
+	clonesOf    map[string][]string
+	zpoolErrors string
+	// malformed lists the datasets whose lines could not be split into fields.
 	malformed []string
 }
 
-// Scan observes the pools with one zpool list and one zfs list. The latter is not
-// asked for pools that do no I/O, because it would wait for them.
+// Scan inspects the pools with one zpool list and one zfs list command. Pools that cannot perform I/O are
+// excluded from zfs list, because it would block on them.
 func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{
 		Pools:   make(map[string]provider.PoolState, len(pools)),
 		Devices: make(map[string]map[string]provider.Observed, len(pools)),
 	}
-	var good []provider.Pool
+	var valid []provider.Pool
 	for _, p := range pools {
 		if err := checkBacking(p); err != nil {
 			obs.Pools[p.Name] = provider.PoolState{Space: unknownSpace(), Err: err}
 			continue
 		}
-		good = append(good, p)
+		valid = append(valid, p)
 	}
-	if len(good) == 0 {
+	if len(valid) == 0 {
 		return obs, nil
 	}
-	f, err := readFacts(ctx, h, good)
+	f, err := readState(ctx, h, valid)
 	if err != nil {
 		return provider.Observation{}, err
 	}
-	for _, p := range good {
+	for _, p := range valid {
 		obs.Pools[p.Name] = poolState(p, f)
 		obs.Devices[p.Name] = devices(p, f)
 	}
@@ -65,8 +65,8 @@ func zpoolOf(p provider.Pool) string {
 	return name
 }
 
-func readFacts(ctx context.Context, h hostio.Host, pools []provider.Pool) (facts, error) {
-	f := facts{pools: map[string]poolRow{}, rows: map[string]row{}, children: map[string][]string{},
+func readState(ctx context.Context, h hostio.Host, pools []provider.Pool) (scanResult, error) {
+	f := scanResult{pools: map[string]poolRow{}, rows: map[string]row{}, children: map[string][]string{},
 		snapshots: map[string][]string{}, clones: map[string][]string{}, clonesOf: map[string][]string{}}
 	zpools, datasets := map[string]bool{}, map[string]bool{}
 	for _, p := range pools {
@@ -74,18 +74,18 @@ func readFacts(ctx context.Context, h hostio.Host, pools []provider.Pool) (facts
 	}
 	r, err := h.Run(ctx, hostio.Command(append([]string{"zpool", "list", "-H", "-p", "-o", poolFields}, slices.Sorted(maps.Keys(zpools))...)...))
 	if err != nil {
-		return f, fmt.Errorf("list ZFS pools: %w", err)
+		return f, fmt.Errorf("cannot list ZFS pools: %w", err)
 	}
 	rows, err := parsePools(r.Stdout)
 	if err != nil {
-		return f, fmt.Errorf("list ZFS pools: %w", err)
+		return f, fmt.Errorf("cannot list ZFS pools: %w", err)
 	}
-	f.complaint = complaint(r.Stderr)
+	f.zpoolErrors = errorText(r.Stderr)
 	for _, row := range rows {
 		f.pools[row.name] = row
 	}
 	for _, p := range pools {
-		if z, found := f.pools[zpoolOf(p)]; found && z.works() {
+		if z, found := f.pools[zpoolOf(p)]; found && z.isOperational() {
 			datasets[p.Backing] = true
 		}
 	}
@@ -95,20 +95,20 @@ func readFacts(ctx context.Context, h hostio.Host, pools []provider.Pool) (facts
 	return f, f.readDatasets(ctx, h, slices.Sorted(maps.Keys(datasets)))
 }
 
-// readDatasets lists the datasets, their volumes, and the snapshots of these.
-func (f *facts) readDatasets(ctx context.Context, h hostio.Host, names []string) error {
+// readDatasets lists the datasets, their volumes and the snapshots of those volumes.
+func (f *scanResult) readDatasets(ctx context.Context, h hostio.Host, names []string) error {
 	c := hostio.Command(append([]string{"zfs", "list", "-H", "-p", "-r", "-d", "2", "-t", "filesystem,volume,snapshot", "-o", listFields}, names...)...)
 	r, err := h.Run(ctx, c)
 	if err != nil {
-		return fmt.Errorf("list ZFS datasets: %w", err)
+		return fmt.Errorf("cannot list ZFS datasets: %w", err)
 	}
-	if r.ExitCode != 0 && !onlyMissing(r.Stderr) {
-		// A list that may be incomplete must not look like volumes that are gone.
-		return fmt.Errorf("list ZFS datasets: %w", &hostio.ExitError{Cmd: c, Result: r})
+	if r.ExitCode != 0 && !onlyMissingDatasets(r.Stderr) {
+		// A possibly incomplete list must not look as if volumes had been deleted.
+		return fmt.Errorf("cannot list ZFS datasets: %w", &hostio.ExitError{Cmd: c, Result: r})
 	}
 	rows, malformed, err := parseList(r.Stdout)
 	if err != nil {
-		return fmt.Errorf("list ZFS datasets: %w", err)
+		return fmt.Errorf("cannot list ZFS datasets: %w", err)
 	}
 	f.malformed = malformed
 	for _, row := range rows {
@@ -117,18 +117,18 @@ func (f *facts) readDatasets(ctx context.Context, h hostio.Host, names []string)
 	return nil
 }
 
-func (f *facts) add(r row) {
-	if _, twice := f.rows[r.name]; twice {
+func (f *scanResult) add(r row) {
+	if _, duplicate := f.rows[r.name]; duplicate {
 		return
 	}
 	f.rows[r.name] = r
-	if of, _, snap := strings.Cut(r.name, "@"); snap {
-		f.snapshots[of] = append(f.snapshots[of], r.name)
+	if volume, _, snap := strings.Cut(r.name, "@"); snap {
+		f.snapshots[volume] = append(f.snapshots[volume], r.name)
 		return
 	}
 	if r.origin != "" {
-		of, _, _ := strings.Cut(r.origin, "@")
-		f.clones[of] = append(f.clones[of], r.name)
+		volume, _, _ := strings.Cut(r.origin, "@")
+		f.clones[volume] = append(f.clones[volume], r.name)
 		f.clonesOf[r.origin] = append(f.clonesOf[r.origin], r.name)
 	}
 	if i := strings.LastIndexByte(r.name, '/'); i > 0 {
@@ -136,10 +136,10 @@ func (f *facts) add(r row) {
 	}
 }
 
-// onlyMissing tells whether zfs complained about nothing but datasets that do not
-// exist; it lists the others completely then.
-func onlyMissing(stderr []byte) bool {
-	said := 0
+// onlyMissingDatasets reports whether all errors of zfs are about datasets that do not exist. In that case,
+// the listing of the other datasets is complete.
+func onlyMissingDatasets(stderr []byte) bool {
+	missing := 0
 	for line := range strings.Lines(string(stderr)) {
 		if line = strings.TrimSpace(line); line == "" {
 			continue
@@ -147,16 +147,16 @@ func onlyMissing(stderr []byte) bool {
 		if !strings.HasPrefix(line, "cannot open '") || !strings.HasSuffix(line, "dataset does not exist") {
 			return false
 		}
-		said++
+		missing++
 	}
-	return said > 0
+	return missing > 0
 }
 
-func complaint(stderr []byte) string {
+func errorText(stderr []byte) string {
 	return strings.Join(strings.FieldsFunc(strings.TrimSpace(string(stderr)), func(r rune) bool { return r == '\n' }), "; ")
 }
 
-// Notes of an observed volume.
+// Keys of the notes on an observed volume.
 const (
 	noteForeign    = "foreign"
 	noteDependents = "dependents"
@@ -164,38 +164,38 @@ const (
 	noteLocked     = "locked"
 )
 
-func devices(p provider.Pool, f facts) map[string]provider.Observed {
+func devices(p provider.Pool, f scanResult) map[string]provider.Observed {
 	out := map[string]provider.Observed{}
 	for _, full := range f.children[p.Backing] {
 		r := f.rows[full]
 		name := full[len(p.Backing)+1:]
-		if _, is := carried(p, name, r, f); is {
+		if _, ok := carriedSnapshot(p, name, r, f); ok {
 			continue
 		}
 		out[name] = observed(p, name, r, f)
-		if out[name].Notes[noteWas] == "" {
+		if out[name].Notes[noteFormerName] == "" {
 			maps.Copy(out, snapshotsOf(p, r, f))
 		}
 	}
 	for _, full := range f.children[p.Backing] {
-		if o, is := carried(p, full[len(p.Backing)+1:], f.rows[full], f); is {
-			key := o.Notes[noteWas]
+		if o, ok := carriedSnapshot(p, full[len(p.Backing)+1:], f.rows[full], f); ok {
+			key := o.Notes[noteFormerName]
 			if out[key].UUID != "" {
 				key = o.Name
 			}
 			out[key] = o
 			continue
 		}
-		if was := out[full[len(p.Backing)+1:]].Notes[noteWas]; was != "" {
-			underFormerName(was, snapshotsOf(p, f.rows[full], f), out)
+		if former := out[full[len(p.Backing)+1:]].Notes[noteFormerName]; former != "" {
+			addUnderFormerName(former, snapshotsOf(p, f.rows[full], f), out)
 		}
 	}
 	return out
 }
 
-func observed(p provider.Pool, name string, r row, f facts) provider.Observed {
+func observed(p provider.Pool, name string, r row, f scanResult) provider.Observed {
 	o := provider.Observed{Pool: p.Name, Name: name, SizeKiB: max(0, r.volsize) / 1024,
-		AllocatedKiB: max(0, r.used) / 1024, Notes: map[string]string{}, Err: r.unreadable()}
+		AllocatedKiB: max(0, r.used) / 1024, Notes: map[string]string{}, Err: r.parseError()}
 	if r.blockSize > 0 {
 		o.Notes[noteBlockSize] = strconv.FormatInt(r.blockSize, 10)
 	}
@@ -205,7 +205,7 @@ func observed(p provider.Pool, name string, r row, f facts) provider.Observed {
 	}
 	switch {
 	case r.kind != "volume":
-		o.Notes[noteForeign] = "it is a " + r.kind + ", no volume"
+		o.Notes[noteForeign] = "it is a " + r.kind + ", not a volume"
 		return o
 	case r.uuid == "":
 		o.Notes[noteForeign], o.Notes[provider.NoteUntagged] = "it has no property "+propUUID, "true"
@@ -214,8 +214,8 @@ func observed(p provider.Pool, name string, r row, f facts) provider.Observed {
 	default:
 		o.UUID = r.uuid
 	}
-	if was := wasName(name, r, o.UUID); was != "" {
-		o.Notes[noteWas] = was
+	if former := formerName(name, r, o.UUID); former != "" {
+		o.Notes[noteFormerName] = former
 	} else if o.UUID != "" && o.Notes[noteDependents] != "" {
 		o.Notes[noteAside] = asideName(p, name, o.UUID, f)
 	}
@@ -227,29 +227,30 @@ func observed(p provider.Pool, name string, r row, f facts) provider.Observed {
 	return o
 }
 
-// unreadable returns why nothing can be planned for a dataset; nil if its line is usable.
-func (r row) unreadable() error {
+// parseError returns an error if the dataset's line has invalid values, in which case nothing can be planned
+// for it.
+func (r row) parseError() error {
 	if r.volsize < 0 || r.blockSize < 0 {
 		return provider.UnparsableError("zfs list", r.name)
 	}
 	return nil
 }
 
-// works tells whether the pool does I/O.
-func (z poolRow) works() bool { return z.health == "ONLINE" || z.health == "DEGRADED" }
+// isOperational reports whether the pool can perform I/O.
+func (z poolRow) isOperational() bool { return z.health == "ONLINE" || z.health == "DEGRADED" }
 
 func unknownSpace() provider.Space { return provider.Space{DataPercent: -1, MetaPercent: -1} }
 
-// poolState is the capacity of the dataset, which quotas and reservations may make
-// smaller than the pool's.
-func poolState(p provider.Pool, f facts) provider.PoolState {
-	s := provider.PoolState{Space: unknownSpace(), Err: poolFault(p, f)}
+// poolState returns the state of a pool. The capacity is that of the dataset, which quotas and reservations
+// may make smaller than that of the zpool.
+func poolState(p provider.Pool, f scanResult) provider.PoolState {
+	s := provider.PoolState{Space: unknownSpace(), Err: checkPool(p, f)}
 	if z := f.pools[zpoolOf(p)]; z.health == "DEGRADED" {
 		s.Degraded = "Run 'zpool status " + z.name + "' on the node, and replace the failed disk with 'zpool replace'."
 	}
 	r, found := f.rows[p.Backing]
 	if name := f.malformedIn(p); name != "" {
-		// The line may describe any volume or snapshot, so nothing in this pool is known to be absent.
+		// The line could describe any volume or snapshot, so nothing in this pool is known to be absent.
 		s.Err = provider.UnparsableError("zfs list", name)
 	}
 	if !found {
@@ -271,8 +272,8 @@ func poolState(p provider.Pool, f facts) provider.PoolState {
 	return s
 }
 
-// malformedIn returns a dataset of a pool whose line is malformed; empty for none.
-func (f facts) malformedIn(p provider.Pool) string {
+// malformedIn returns a dataset in the pool whose line is malformed, or "" if there is none.
+func (f scanResult) malformedIn(p provider.Pool) string {
 	for _, name := range f.malformed {
 		if name == p.Backing || strings.HasPrefix(name, p.Backing+"/") {
 			return name
@@ -281,23 +282,23 @@ func (f facts) malformedIn(p provider.Pool) string {
 	return ""
 }
 
-func poolFault(p provider.Pool, f facts) error {
+func checkPool(p provider.Pool, f scanResult) error {
 	z, found := f.pools[zpoolOf(p)]
-	e := apierror.New(v1.FailStoragePoolConfigurationError, "ZFS dataset %s of storage pool %s cannot be used", p.Backing, p.Name).
+	e := apierror.New(v1.FailStoragePoolConfigurationError, "cannot use ZFS dataset %s of storage pool %s", p.Backing, p.Name).
 		Ref("StorPool", p.Name)
 	switch {
-	case !found && f.complaint == "":
-		f.complaint = "zpool list does not show the pool " + zpoolOf(p)
+	case !found && f.zpoolErrors == "":
+		f.zpoolErrors = "zpool list does not show the pool " + zpoolOf(p)
 		fallthrough
 	case !found:
-		return e.Because("%s", f.complaint).
-			Fix("Attach the disks and run zpool import %s, or create the pool, or correct StorDriver/StorPoolName.", zpoolOf(p))
+		return e.Because("%s", f.zpoolErrors).
+			Fix("Attach the disks and run zpool import %s, create the pool, or correct StorDriver/StorPoolName.", zpoolOf(p))
 	case z.health == "SUSPENDED":
-		return e.Because("the pool is SUSPENDED, I/O waits for its disks").
-			Fix("Bring the disks back and run zpool clear %s.", z.name)
-	case !z.works():
+		return e.Because("the pool is SUSPENDED, so I/O blocks until its disks return").
+			Fix("Reattach the disks and run zpool clear %s.", z.name)
+	case !z.isOperational():
 		return e.Because("the pool is %s", z.health).
-			Fix("Look at zpool status %s, replace the failed disks and run zpool clear.", z.name)
+			Fix("Check zpool status %s, replace the failed disks and run zpool clear.", z.name)
 	case z.readOnly:
 		return e.Because("the pool was imported read-only").
 			Fix("Run zpool export %s and import it again without readonly.", z.name)
@@ -308,7 +309,7 @@ func poolFault(p provider.Pool, f facts) error {
 		return e.Because("there is no such dataset").
 			Fix("Create it with zfs create %s, or correct StorDriver/StorPoolName.", p.Backing)
 	case r.kind != "filesystem":
-		return e.Because("it is a %s, volumes can only be made in a file system", r.kind).
+		return e.Because("it is a %s, but volumes can only be created in a file system", r.kind).
 			Fix("Correct StorDriver/StorPoolName.")
 	}
 	return nil

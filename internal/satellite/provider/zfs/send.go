@@ -12,7 +12,8 @@ import (
 
 var _ provider.Sender = (*Provider)(nil)
 
-// SendCommand is "zfs send" without options, whose stream every version of ZFS can receive.
+// SendCommand returns "zfs send" without feature options, so that every version of ZFS can receive the
+// stream.
 func (*Provider) SendCommand(ctx context.Context, h hostio.Host, pool provider.Pool, snap, base *provider.Observed) (*hostio.Cmd, int64, error) {
 	args := []string{pool.Backing + "/" + snap.Name}
 	if base != nil {
@@ -27,10 +28,10 @@ func (*Provider) SendCommand(ctx context.Context, h hostio.Host, pool provider.P
 		err = &hostio.ExitError{Cmd: dry, Result: r}
 	}
 	if err != nil {
-		return nil, 0, fmt.Errorf("estimate the stream of snapshot %s: %w", snap.Name, err)
+		return nil, 0, fmt.Errorf("cannot estimate the stream size of snapshot %s: %w", snap.Name, err)
 	}
 	_, size, _ := strings.Cut(string(r.Stdout), "\nsize\t")
-	bytes := number(strings.TrimSpace(size))
+	bytes := parseNumber(strings.TrimSpace(size))
 	if bytes < 0 {
 		bytes = snap.SizeKiB << 10
 	}

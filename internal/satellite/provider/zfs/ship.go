@@ -11,66 +11,69 @@ import (
 
 var _ provider.IncrementalReceiver = (*Provider)(nil)
 
-// A ZFS snapshot cannot be without its volume. One that comes from elsewhere therefore gets a
-// volume of its own, its carrier: that is written to, and the snapshot is taken of it last, so that
-// there is one only when it is complete. The carrier's property holdfast:deleted has the name of the
-// snapshot that it is for, as in vol_00000@back. When the snapshot goes, the property loses what is
-// behind the volume's name, and the carrier is removed like any volume that was put aside.
+// A ZFS snapshot cannot exist without its volume. A received snapshot therefore gets a dedicated volume,
+// called its carrier. The data is written to the carrier and the snapshot is taken last, so the snapshot
+// exists only once it is complete. The carrier's holdfast:deleted property holds the name of the snapshot,
+// such as vol_00000@back. When the snapshot is deleted, the property is reduced to the volume name, and the
+// carrier is removed like any volume that was set aside.
 const (
-	carrierPrefix = "_received_"
-	carrierUUID   = "for-"
+	carrierPrefix     = "_received_"
+	carrierUUIDPrefix = "for-"
 )
 
-// noteCarrier is the carrier of a snapshot that came from elsewhere. One that is still written to
-// bears the carrier's name itself.
+// noteCarrier holds the name of the carrier of a received snapshot. While the snapshot is incomplete, its
+// observed name is that of the carrier.
 const noteCarrier = "carrier"
 
-// carrierOf is the volume for a snapshot that comes from elsewhere.
+// carrierOf returns the carrier volume for a received snapshot.
 func carrierOf(snap provider.Volume) provider.Volume {
 	volume, _, _ := strings.Cut(snap.Name, "@")
-	uuid := carrierUUID + snap.UUID
+	uuid := carrierUUIDPrefix + snap.UUID
 	return provider.Volume{UUID: uuid, Name: carrierPrefix + volume + "_" + uuid, SizeKiB: snap.SizeKiB, Props: snap.Props}
 }
 
-// carried is the snapshot that a volume is the carrier of, under the name that it is to have.
-func carried(p provider.Pool, name string, r row, f facts) (provider.Observed, bool) {
-	uuid, received := strings.CutPrefix(r.uuid, carrierUUID)
-	_, snap, at := strings.Cut(r.aside, "@")
-	if !received || !at || r.kind != "volume" || name != carrierOf(provider.Volume{UUID: uuid, Name: r.aside}).Name {
+// carriedSnapshot reports whether a volume is a carrier, and returns its snapshot. The snapshot's
+// noteFormerName holds the name under which it is requested.
+func carriedSnapshot(p provider.Pool, name string, r row, f scanResult) (provider.Observed, bool) {
+	uuid, received := strings.CutPrefix(r.uuid, carrierUUIDPrefix)
+	_, snap, hasSnapshot := strings.Cut(r.aside, "@")
+	looksLikeCarrier := received && hasSnapshot && r.kind == "volume"
+	if !looksLikeCarrier || name != carrierOf(provider.Volume{UUID: uuid, Name: r.aside}).Name {
 		return provider.Observed{}, false
 	}
 	o, complete := snapshotsOf(p, r, f)[name+"@"+snap]
 	if !complete {
 		o = provider.Observed{Pool: p.Name, Name: name, UUID: uuid, SizeKiB: max(0, r.volsize) / 1024,
-			AllocatedKiB: max(0, r.used) / 1024, Notes: map[string]string{}, Err: r.unreadable()}
+			AllocatedKiB: max(0, r.used) / 1024, Notes: map[string]string{}, Err: r.parseError()}
 	}
-	o.Notes[noteWas], o.Notes[noteCarrier] = r.aside, name
+	o.Notes[noteFormerName], o.Notes[noteCarrier] = r.aside, name
 	return o, true
 }
 
-// whole refuses a snapshot that is not there, is not the wanted one, or has not arrived yet.
-func whole(pool provider.Pool, snap provider.Volume, have *provider.Observed) error {
+// checkComplete returns an error if a snapshot is missing, is not the expected snapshot, or has not been
+// received completely.
+func checkComplete(pool provider.Pool, snap provider.Volume, have *provider.Observed) error {
 	if have == nil {
-		return apierror.New(v1.FailNotFoundSnapshot, "ZFS snapshot %s cannot be read", dataset(pool, snap)).
-			Because("it is not there").Fix("Take a new snapshot.")
+		return apierror.New(v1.FailNotFoundSnapshot, "cannot read ZFS snapshot %s", dataset(pool, snap)).
+			Because("it does not exist").Fix("Take a new snapshot.")
 	}
-	if err := owned(pool, snap, have); err != nil {
+	if err := checkOwnership(pool, snap, have); err != nil {
 		return err
 	}
 	if !strings.Contains(have.Name, "@") {
-		return apierror.New(v1.FailNotFoundSnapshot, "ZFS snapshot %s cannot be read", dataset(pool, snap)).
-			Because("its data has not arrived completely").Fix("Restore it from the backup again.")
+		return apierror.New(v1.FailNotFoundSnapshot, "cannot read ZFS snapshot %s", dataset(pool, snap)).
+			Because("its data has not been received completely").Fix("Restore it from the backup again.")
 	}
 	return nil
 }
 
-// PlanRead shows the snapshots of the volume as devices while one of them is read. At other times
-// they would only be in the way of what looks through all devices.
+// PlanRead exposes the snapshots of the volume as devices only while one of them is read. At other times they
+// would interfere with tools that scan all devices.
 func (*Provider) PlanRead(pool provider.Pool, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
 	if err := checkSnapshot(pool, snap); err != nil {
 		return provider.Access{}, err
 	}
-	if err := whole(pool, snap, have); err != nil {
+	if err := checkComplete(pool, snap, have); err != nil {
 		return provider.Access{}, err
 	}
 	name := pool.Backing + "/" + have.Name
@@ -78,64 +81,65 @@ func (*Provider) PlanRead(pool provider.Pool, snap provider.Volume, have *provid
 	path := "/dev/zvol/" + name
 	return provider.Access{Path: path,
 		Open: []provider.Step{
-			step(provider.EffectAttach, fmt.Sprintf("show the snapshots of %s as devices", volume), "zfs", "set", "snapdev=visible", volume),
+			step(provider.EffectAttach, fmt.Sprintf("expose the snapshots of %s as devices", volume), "zfs", "set", "snapdev=visible", volume),
 			settle(provider.EffectAttach, fmt.Sprintf("wait for the device of %s", name), "--exit-if-exists="+path),
 		},
 		Close: []provider.Step{step(provider.EffectDetach, fmt.Sprintf("hide the snapshots of %s again", volume), "zfs", "inherit", "snapdev", volume)},
 	}, nil
 }
 
-// PlanReceive makes the carrier, a thin volume that reads as zeroes, and takes the snapshot of it
-// when all has been written.
+// PlanReceive creates the carrier, a thin volume that reads as zeros, and takes the snapshot after all data
+// has been written.
 func (*Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
 	if err := checkSnapshot(pool, snap); err != nil {
 		return provider.Access{}, err
 	}
 	carrier := carrierOf(snap)
 	_, name, _ := strings.Cut(snap.Name, "@")
-	kept := provider.Volume{UUID: snap.UUID, Name: carrier.Name + "@" + name}
-	if err := checkSnapshot(pool, kept); err != nil {
+	carrierSnap := provider.Volume{UUID: snap.UUID, Name: carrier.Name + "@" + name}
+	if err := checkSnapshot(pool, carrierSnap); err != nil {
 		return provider.Access{}, err
 	}
-	way := provider.Access{Path: "/dev/zvol/" + dataset(pool, carrier), Close: []provider.Step{
-		step(provider.EffectCreate, fmt.Sprintf("keep what was received as snapshot %s", dataset(pool, kept)), "zfs", "snapshot", "-o", propUUID+"="+snap.UUID, dataset(pool, kept))}}
+	access := provider.Access{Path: "/dev/zvol/" + dataset(pool, carrier), Close: []provider.Step{
+		step(provider.EffectCreate, fmt.Sprintf("save the received data as snapshot %s", dataset(pool, carrierSnap)), "zfs", "snapshot", "-o", propUUID+"="+snap.UUID, dataset(pool, carrierSnap))}}
 	if have == nil {
-		pool.Kind = v1.ProviderKindZfsThin // a snapshot takes what is in it
+		pool.Kind = v1.ProviderKindZfsThin // A snapshot only needs space for its data.
 		var err error
-		way.Open, err = create(pool, state, carrier, propAside+"="+snap.Name)
-		return way, err
+		access.Open, err = create(pool, state, carrier, propAside+"="+snap.Name)
+		return access, err
 	}
-	if err := owned(pool, snap, have); err != nil {
+	if err := checkOwnership(pool, snap, have); err != nil {
 		return provider.Access{}, err
 	}
 	if strings.Contains(have.Name, "@") {
 		return provider.Access{}, nil
 	}
-	return way, nil
+	return access, nil
 }
 
-// PlanReceiveIncremental makes the carrier as a clone of an earlier snapshot. The space of that snapshot stays
-// in use until both are deleted.
+// PlanReceiveIncremental creates the carrier as a clone of an earlier snapshot. The space of that snapshot
+// stays in use until both are deleted.
 func (p *Provider) PlanReceiveIncremental(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
-	way, err := p.PlanReceive(pool, state, snap, have)
+	access, err := p.PlanReceive(pool, state, snap, have)
 	if err != nil || have != nil {
-		return way, err
+		return access, err
 	}
-	if err := whole(pool, base, haveBase); err != nil {
+	if err := checkComplete(pool, base, haveBase); err != nil {
 		return provider.Access{}, err
 	}
-	way.Open = clone(pool, carrierOf(snap), haveBase, "-o", propAside+"="+snap.Name)
-	return way, nil
+	access.Open = clone(pool, carrierOf(snap), haveBase, "-o", propAside+"="+snap.Name)
+	return access, nil
 }
 
-// leaveCarrier has the carrier of a snapshot that is to go removed when nothing depends on it.
-func leaveCarrier(pool provider.Pool, snap provider.Volume, have *provider.Observed) []provider.Step {
+// releaseCarrier marks the carrier of a snapshot that is being deleted, so that it is removed once nothing
+// depends on it.
+func releaseCarrier(pool provider.Pool, snap provider.Volume, have *provider.Observed) []provider.Step {
 	carrier := have.Notes[noteCarrier]
 	if carrier == "" {
 		return nil
 	}
 	volume, _, _ := strings.Cut(snap.Name, "@")
-	s := step(provider.EffectModify, fmt.Sprintf("mark volume %s/%s, which is there for the snapshot alone, to be removed", pool.Backing, carrier),
+	s := step(provider.EffectModify, fmt.Sprintf("mark volume %s/%s, which exists only for the snapshot, for removal", pool.Backing, carrier),
 		"zfs", "set", propAside+"="+volume, pool.Backing+"/"+carrier)
 	s.Destructive = true
 	return []provider.Step{s}

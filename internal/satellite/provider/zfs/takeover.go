@@ -6,14 +6,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// takeOver puts the property onto a volume or snapshot that LINSTOR has made, where that is
-// to be done. A user property changes nothing for those who use the volume.
-func takeOver(pool provider.Pool, want provider.Volume, takes bool) []provider.Step {
-	if !takes {
+// takeOverSteps sets the ownership property on a volume or snapshot that LINSTOR created, if takeOverSteps is set.
+// A user property does not affect the users of the volume.
+func takeOverSteps(pool provider.Pool, want provider.Volume, takeOver bool) []provider.Step {
+	if !takeOver {
 		return nil
 	}
 	name := dataset(pool, want)
-	mark := step(provider.EffectModify, fmt.Sprintf("take %s over from LINSTOR", name), "zfs", "set", propUUID+"="+want.UUID, name)
-	mark.Bookkeeping = true
-	return []provider.Step{mark}
+	tag := step(provider.EffectModify, fmt.Sprintf("take over %s from LINSTOR", name), "zfs", "set", propUUID+"="+want.UUID, name)
+	tag.Bookkeeping = true
+	return []provider.Step{tag}
 }

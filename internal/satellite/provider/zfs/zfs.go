@@ -1,12 +1,11 @@
-// Package zfs drives storage pools that are ZFS pools or datasets (ZFS, ZFS_THIN).
+// Package zfs implements the provider for storage pools that are ZFS pools or datasets (ZFS and ZFS_THIN).
 //
-// Invariant: a zvol is Holdfast's only while its user property holdfast:uuid, which
-// is set by the very command that creates it, holds the wanted UUID. One of the
-// same name with another value, with none, or with one inherited from its parent
-// is never changed.
+// Invariant: Holdfast owns a zvol only if its user property holdfast:uuid, which is set by the same command
+// that creates the zvol, holds the expected UUID. A zvol of the same name with a different value, no value,
+// or a value inherited from its parent is never changed.
 //
-// The package must not use the options that take more than the named zvol (-r, -R)
-// or override a check (-f).
+// The package must not use options that affect more than the named zvol (-r, -R) or that override a check
+// (-f).
 package zfs
 
 import (
@@ -18,19 +17,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// KeyCreateOptions is the property with additional words for zfs create.
+// KeyCreateOptions is the property with additional arguments for zfs create.
 const KeyCreateOptions = "StorDriver/ZfscreateOptions"
 
-// User properties that mark what Holdfast has made.
+// The ZFS user properties that serve as Holdfast's ownership tags.
 const (
 	propUUID = "holdfast:uuid"
 	propPool = "holdfast:pool"
 )
 
-// Provider drives all ZFS pools of a node. The zero value is ready.
+// Provider manages all ZFS pools of a node. The zero value is ready to use.
 type Provider struct{}
 
-// New makes the provider.
+// New returns the ZFS provider.
 func New() *Provider { return &Provider{} }
 
 var (
@@ -39,7 +38,7 @@ var (
 	_ provider.Explainer   = (*Provider)(nil)
 )
 
-// Kinds lists ZFS and ZFS_THIN.
+// Kinds returns ZFS and ZFS_THIN.
 func (*Provider) Kinds() []provider.Kind {
 	argv := []string{"zfs", "version"}
 	tools := []provider.Tool{
@@ -51,60 +50,61 @@ func (*Provider) Kinds() []provider.Kind {
 
 const nameChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:"
 
-// badComponent says why a name cannot be one part of a dataset's name.
-func badComponent(name string) string {
+// invalidComponentReason returns the reason why name is not a valid component of a dataset name, or "" if it
+// is valid.
+func invalidComponentReason(name string) string {
 	switch {
 	case name == "":
 		return "it is empty"
 	case name == "." || name == "..":
-		return "it is a directory"
+		return "it names a directory"
 	case name[0] == '-':
-		return "it begins with a hyphen"
+		return "it starts with a hyphen"
 	case strings.Trim(name, nameChars) != "":
-		return "it has characters other than letters, digits and _-.:"
+		return "it contains characters other than letters, digits and _-.:"
 	}
 	return ""
 }
 
-// maxDataset is the longest dataset name without its end (ZFS_MAX_DATASET_NAME_LEN).
+// maxDataset is the maximum length of a dataset name: ZFS_MAX_DATASET_NAME_LEN without the terminating NUL.
 const maxDataset = 255
 
 func checkBacking(p provider.Pool) error {
-	why := ""
+	reason := ""
 	for part := range strings.SplitSeq(p.Backing, "/") {
-		if w := badComponent(part); w != "" && why == "" {
-			why = w
+		if w := invalidComponentReason(part); w != "" && reason == "" {
+			reason = w
 		}
 	}
-	if why == "" {
+	if reason == "" {
 		return nil
 	}
 	return apierror.New(v1.FailStoragePoolConfigurationError,
 		"storage pool %s has an invalid StorDriver/StorPoolName", p.Name).
-		Because("%q is no name of a ZFS dataset: a part of it is wrong, %s", p.Backing, why).
-		Fix("Create the storage pool again with the name of a ZFS pool or dataset.").
+		Because("%q is not a valid ZFS dataset name because a component is invalid: %s", p.Backing, reason).
+		Fix("Recreate the storage pool with the name of a ZFS pool or dataset.").
 		Ref("StorPool", p.Name)
 }
 
-// checkWant refuses what zfs would refuse, and an identity that could not be
-// written and found again.
-func checkWant(pool provider.Pool, want provider.Volume) error {
-	why := badComponent(want.Name)
-	if full := pool.Backing + "/" + want.Name; why == "" && len(full) > maxDataset {
-		why = "with the dataset before it, it is longer than 255 characters"
+// validateVolume rejects a volume that zfs would reject, or whose UUID could not be stored in a property and
+// read back.
+func validateVolume(pool provider.Pool, want provider.Volume) error {
+	reason := invalidComponentReason(want.Name)
+	if full := pool.Backing + "/" + want.Name; reason == "" && len(full) > maxDataset {
+		reason = "its full name is longer than 255 characters"
 	}
-	if why != "" {
-		return apierror.New(v1.FailInvalidResourceName, "%s cannot be the name of a ZFS volume", want.Name).
-			Because("%s", why).Fix("Use another resource name.").Ref("StorPool", pool.Name)
+	if reason != "" {
+		return apierror.New(v1.FailInvalidResourceName, "%s is not a valid ZFS volume name", want.Name).
+			Because("%s", reason).Fix("Use another resource name.").Ref("StorPool", pool.Name)
 	}
 	if len(want.UUID) < 8 || len(want.UUID) > 128 || strings.Trim(want.UUID, nameChars) != "" {
-		return apierror.New(v1.FailImplError, "volume %s has no valid identity", want.Name).
-			Because("%q is no UUID", want.UUID).
-			Fix("Report this as a defect; nothing was changed.")
+		return apierror.New(v1.FailImplError, "volume %s has an invalid UUID", want.Name).
+			Because("%q is not a UUID", want.UUID).
+			Fix("Report this as a bug. Nothing was changed.")
 	}
 	if want.SizeKiB <= 0 {
-		return apierror.New(v1.FailInvalidVolumeSize, "volume %s has no valid size", want.Name).
-			Because("%d KiB is not above zero", want.SizeKiB).Fix("Give a size of at least 1 KiB.")
+		return apierror.New(v1.FailInvalidVolumeSize, "volume %s has an invalid size", want.Name).
+			Because("%d KiB is not positive", want.SizeKiB).Fix("Specify a size of at least 1 KiB.")
 	}
 	return nil
 }

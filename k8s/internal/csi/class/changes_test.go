@@ -42,7 +42,7 @@ func TestSurplus(t *testing.T) {
 		{n1 + "," + n2 + "," + n3, 2, []string{"n3"}, ""},
 		{n1 + "," + n2 + "," + n3, 1, []string{"n3", "n2"}, ""},
 		{n2 + "," + n3 + "," + n4, 2, nil, "n4 is not up to date"},
-		{n1 + "," + n2, 0, nil, "in use on node n1"},
+		{n1 + "," + n2, 0, nil, "on node n1 is in use"},
 	} {
 		var all []v1.ResourceWithVolumes
 		if err := yaml.UnmarshalStrict([]byte("["+tt.replicas+"]"), &all); err != nil {

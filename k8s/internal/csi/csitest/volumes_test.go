@@ -89,10 +89,10 @@ func (c fixture) replicas(id string) string {
 	return strings.Join(out, " ")
 }
 
-func (c fixture) expectError(err error, want codes.Code, words string) {
+func (c fixture) expectError(err error, want codes.Code, wantMessage string) {
 	c.t.Helper()
-	if status.Code(err) != want || !strings.Contains(err.Error(), words) {
-		c.t.Errorf("got %v, want code %v with %q", err, want, words)
+	if status.Code(err) != want || !strings.Contains(err.Error(), wantMessage) {
+		c.t.Errorf("got %v, want code %v with %q", err, want, wantMessage)
 	}
 }
 

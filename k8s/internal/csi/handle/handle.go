@@ -69,7 +69,7 @@ func validOrHashed(prefix, requested string) string {
 
 // Hashed returns a version 5 UUID for text, in a namespace that is a string rather than a UUID.
 func Hashed(namespace, text string) string {
-	sum := sha1.Sum([]byte(namespace + text)) //nolint:gosec // as above
+	sum := sha1.Sum([]byte(namespace + text)) //nolint:gosec // version 5 UUIDs are defined with SHA-1
 	id := uuid.UUID(sum[:16])
 	id[6] = id[6]&0x0f | 0x50
 	id[8] = id[8]&0x3f | 0x80

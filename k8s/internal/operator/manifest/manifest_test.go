@@ -45,7 +45,7 @@ func parseSpec(t *testing.T, s string) *v1.LinstorClusterSpec {
 // TestCluster checks that the user's settings appear in the rendered objects, and that nothing else changes.
 func TestCluster(t *testing.T) {
 	for name, tt := range map[string]struct {
-		spec      string
+		spec       string
 		has, omits []string
 	}{
 		"all":                 {`{}`, []string{"name: linstor-controller\n", "name: linstor-csi-controller\n", "name: linstor-csi-node\n", "name: ha-controller\n", "name: linstor-affinity-controller\n", "localhost/holdfast-csi:1", "namespace: ns", "kind: CSIDriver"}, []string{"namespace: holdfast"}},
@@ -166,7 +166,7 @@ func TestBadPatch(t *testing.T) {
 // applied to the pod template.
 func TestSatellitePatches(t *testing.T) {
 	for name, tt := range map[string]struct {
-		patch     string
+		patch      string
 		has, omits string
 	}{
 		"none": {``, "drbd-module-loader", "hostPID"},

@@ -154,7 +154,7 @@ func (r *Satellite) upgradeBlocker(ctx context.Context, s *v1.LinstorSatellite) 
 	defer c.Close()
 	nodes, err := c.Nodes.List(ctx)
 	if err != nil {
-		return "the upgrade waits for the controller: " + err.Error(), nil //nolint:nilerr // it is being upgraded
+		return "the upgrade waits for the controller: " + err.Error(), nil //nolint:nilerr // the controller is being upgraded
 	}
 	all, err = r.workloads(ctx, nodes)
 	return plan.UpgradeBlocker(all, s.Name), err

@@ -1,9 +1,9 @@
-// Package ec2 makes, attaches, grows and deletes volumes of Amazon's Elastic Block Store for the
-// machine that it runs on. Satellites run it as a command of their own, so that their storage
-// provider sees a tool like any other.
+// Package ec2 creates, attaches, grows and deletes Amazon Elastic Block Store volumes for the instance that
+// it runs on. The satellite runs it as a subcommand, so that the storage provider can treat it like any other
+// external tool.
 //
-// Invariant: only volumes that bear the wanted identity are changed or deleted, and none that
-// something on the machine uses is taken from it. Keys come from the standard input alone.
+// Invariants: only volumes with the expected UUID tag are changed or deleted, and a volume that is in use on
+// the instance is never detached. Credentials are read only from standard input.
 package ec2
 
 import (
@@ -23,10 +23,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 )
 
-// apiVersion is that of EC2's calls, which has not changed since 2016.
+// apiVersion is the version of the EC2 API, which has not changed since 2016.
 const apiVersion = "2016-11-15"
 
-// Access is how the service is reached.
+// Access holds the endpoint and the credentials for EC2.
 type Access struct {
 	Endpoint  string `json:"endpoint"`
 	Region    string `json:"region"`
@@ -35,23 +35,23 @@ type Access struct {
 	SecretKey string `json:"secret_key"`
 }
 
-// Refusal is a call that the service has refused.
-type Refusal struct{ Action, Code, Message string }
+// APIError is an error response from EC2.
+type APIError struct{ Action, Code, Message string }
 
-// Error names the call, and why it was refused.
-func (r *Refusal) Error() string { return r.Action + ": " + r.Code + ": " + r.Message }
+// Error returns the action and the reason why it was rejected.
+func (r *APIError) Error() string { return r.Action + ": " + r.Code + ": " + r.Message }
 
 type errorResponse struct {
 	Errors []struct{ Code, Message string } `xml:"Errors>Error"`
 }
 
-// tag is a name and a value that a volume bears.
+// tag is a key-value tag on a volume.
 type tag struct {
 	Key   string `xml:"key"`
 	Value string `xml:"value"`
 }
 
-// cloudVolume is a volume as the service describes it.
+// cloudVolume is a volume as EC2 describes it.
 type cloudVolume struct {
 	ID       string `xml:"volumeId"`
 	GiB      int64  `xml:"size"`
@@ -73,7 +73,7 @@ func (v cloudVolume) tag(key string) string {
 	return ""
 }
 
-// call makes a signed call, and reads the answer.
+// call sends a signed request and decodes the response.
 func (a Access) call(ctx context.Context, action string, params url.Values, into any) error {
 	params.Set("Action", action)
 	params.Set("Version", apiVersion)
@@ -87,7 +87,7 @@ func (a Access) call(ctx context.Context, action string, params url.Values, into
 	err = v4.NewSigner().SignHTTP(ctx, aws.Credentials{AccessKeyID: a.AccessKey, SecretAccessKey: a.SecretKey}, req,
 		hex.EncodeToString(sum[:]), "ec2", a.Region, time.Now())
 	if err != nil {
-		return fmt.Errorf("%s: sign the call: %w", action, err)
+		return fmt.Errorf("%s: cannot sign the request: %w", action, err)
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
@@ -96,25 +96,25 @@ func (a Access) call(ctx context.Context, action string, params url.Values, into
 	defer resp.Body.Close()
 	data, err := io.ReadAll(resp.Body)
 	if err != nil {
-		return fmt.Errorf("%s: read the answer: %w", action, err)
+		return fmt.Errorf("%s: cannot read the response: %w", action, err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		var refused errorResponse
-		if xml.Unmarshal(data, &refused) != nil || len(refused.Errors) == 0 {
-			return &Refusal{action, resp.Status, "the answer is none of EC2's; is the remote's endpoint right?"}
+		var errResp errorResponse
+		if xml.Unmarshal(data, &errResp) != nil || len(errResp.Errors) == 0 {
+			return &APIError{action, resp.Status, "the response is not from EC2; check the endpoint of the remote"}
 		}
-		return &Refusal{action, refused.Errors[0].Code, refused.Errors[0].Message}
+		return &APIError{action, errResp.Errors[0].Code, errResp.Errors[0].Message}
 	}
 	if into == nil {
 		return nil
 	}
 	if err := xml.Unmarshal(data, into); err != nil {
-		return fmt.Errorf("%s: read the answer: %w", action, err)
+		return fmt.Errorf("%s: cannot decode the response: %w", action, err)
 	}
 	return nil
 }
 
-// describe lists the volumes that fit some filters, each a name with a value.
+// describe lists the volumes that match filters, which are alternating names and values.
 func (a Access) describe(ctx context.Context, filters ...string) (out []cloudVolume, err error) {
 	params := url.Values{}
 	for i := 0; i+1 < len(filters); i += 2 {

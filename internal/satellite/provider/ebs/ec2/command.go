@@ -16,27 +16,27 @@ import (
 	"time"
 )
 
-// Name is the command of the satellite's program.
+// Name is the name of the satellite subcommand.
 const Name = "ebs"
 
-// boardFile tells the identity of an instance, without a call over the network.
+// boardFile contains the instance ID, so that no network request is needed to get it.
 const boardFile = "/sys/class/dmi/id/board_asset_tag"
 
-var instanceShape = regexp.MustCompile(`^i-[0-9a-f]+$`)
+var instanceIDPattern = regexp.MustCompile(`^i-[0-9a-f]+$`)
 
-// ThisMachine is the instance that the program runs on.
-func ThisMachine() (Machine, error) {
+// LocalMachine returns the instance that the process runs on.
+func LocalMachine() (Machine, error) {
 	data, err := os.ReadFile(boardFile)
 	id := strings.TrimSpace(string(data))
-	if err != nil || !instanceShape.MatchString(id) {
-		return Machine{}, errors.New("this host is no instance of EC2")
+	if err != nil || !instanceIDPattern.MatchString(id) {
+		return Machine{}, errors.New("this host is not an EC2 instance")
 	}
 	host, err := os.Hostname()
-	return Machine{Instance: id, Host: host, Find: findDevice, Pause: time.Second}, err
+	return Machine{Instance: id, Host: host, Find: findDevice, PollInterval: time.Second}, err
 }
 
-// findDevice knows the two ways in which instances show their volumes: as NVMe devices whose serial
-// number is the volume's identity, and under the name that they were attached as.
+// findDevice finds the device of an attached volume. An instance exposes a volume either as an NVMe device
+// whose serial number is the volume ID, or under the device name with which it was attached.
 func findDevice(id, device string) (string, bool, error) {
 	for _, name := range []string{"/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_" + strings.ReplaceAll(id, "-", ""), device,
 		strings.Replace(device, "/dev/sd", "/dev/xvd", 1)} {
@@ -49,19 +49,19 @@ func findDevice(id, device string) (string, bool, error) {
 			return path, true, nil
 		}
 		if err != nil {
-			return "", false, fmt.Errorf("look whether %s is used: %w", path, err)
+			return "", false, fmt.Errorf("cannot check whether %s is in use: %w", path, err)
 		}
 		return path, false, f.Close()
 	}
 	return "", false, nil
 }
 
-// Command runs one command line. What the service is reached with comes from the input.
+// Command runs one command line. It reads the endpoint and the credentials from in.
 func Command(ctx context.Context, m Machine, args []string, in io.Reader, out io.Writer) error {
 	if len(args) == 0 {
-		return errors.New("a command is missing: list, create, attach, detach, grow, mark, delete or version")
+		return errors.New("missing command: use list, create, attach, detach, grow, mark, delete or version")
 	}
-	w, f := Wish{Tags: map[string]string{}}, flag.NewFlagSet(Name, flag.ContinueOnError)
+	w, f := CreateRequest{Tags: map[string]string{}}, flag.NewFlagSet(Name, flag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	f.StringVar(&w.Pool, "pool", "", "")
 	f.StringVar(&w.Name, "name", "", "")
@@ -81,7 +81,7 @@ func Command(ctx context.Context, m Machine, args []string, in io.Reader, out io
 		return err
 	}
 	if err := json.NewDecoder(in).Decode(&m.Access); err != nil {
-		return fmt.Errorf("read from the standard input how the service is reached: %w", err)
+		return fmt.Errorf("cannot read the endpoint and credentials from standard input: %w", err)
 	}
 	switch args[0] {
 	case "list":
@@ -99,12 +99,12 @@ func Command(ctx context.Context, m Machine, args []string, in io.Reader, out io
 	case "mark":
 		return m.Mark(ctx, w.Pool, w.Name, w.UUID)
 	case "detach":
-		if v, err := m.own(ctx, w.Pool, w.Name, w.UUID); err != nil || v == nil || !v.Borrowed {
-			return cmp.Or(err, errors.New("no EBS target has such a volume"))
+		if v, err := m.findOwned(ctx, w.Pool, w.Name, w.UUID); err != nil || v == nil || !v.Borrowed {
+			return cmp.Or(err, errors.New("no EBS target has this volume"))
 		}
 		return m.Delete(ctx, w.Pool, w.Name, w.UUID)
 	case "delete":
 		return m.Delete(ctx, w.Pool, w.Name, w.UUID)
 	}
-	return fmt.Errorf("there is no command %q", args[0])
+	return fmt.Errorf("unknown command %q", args[0])
 }

@@ -12,47 +12,48 @@ import (
 	"time"
 )
 
-// Tags of volumes. The first is LINSTOR's: pool, resource and number.
+// Volume tags. tagName is LINSTOR's tag and holds the pool, resource and volume number.
 const (
 	tagName = "LinstorID"
 	tagUUID = "holdfast.uuid"
 	tagHost = "holdfast.host"
 )
 
-// TargetHost is the Host of a Machine that stands for the zone: it is no instance, and makes volumes for
-// instances to attach. No host has such a name.
+// TargetHost is the Host of a Machine that represents the availability zone. Such a Machine is not an
+// instance; it creates volumes for instances to attach. No real host can have this name.
 const TargetHost = "@target"
 
-// Volume is a volume of this machine.
+// Volume is an EBS volume that belongs to a Machine.
 type Volume struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
-	// UUID is the identity that Holdfast has given it; empty for a volume that it has not made.
+	// UUID is Holdfast's ownership tag. It is empty for a volume that Holdfast did not create.
 	UUID string `json:"uuid,omitempty"`
 	GiB  int64  `json:"gib"`
-	// Path is the device; empty while the volume is not attached here.
+	// Path is the device path. It is empty while the volume is not attached to this instance.
 	Path string `json:"path,omitempty"`
 	Open bool   `json:"open,omitempty"`
-	// Elsewhere is another machine that has the volume.
+	// Elsewhere is the ID of another instance to which the volume is attached.
 	Elsewhere string `json:"elsewhere,omitempty"`
-	// Borrowed volumes belong to an EBS target; an instance only attaches and detaches them.
+	// Borrowed volumes belong to an EBS target. An instance only attaches and detaches them.
 	Borrowed bool `json:"borrowed,omitempty"`
 }
 
-// Machine is the instance that volumes are attached to.
+// Machine is the EC2 instance that volumes are attached to.
 type Machine struct {
 	Access
-	// Instance is its identity at EC2, and Host its name: a machine that replaces another one
-	// under the same name has its volumes.
+	// Instance is the EC2 instance ID, and Host is the host name. An instance that replaces another instance
+	// with the same host name inherits its volumes.
 	Instance, Host string
-	// Find gives the device of an attached volume, by its identity and by the name that it was
-	// attached as, and tells whether something uses it; an empty path while it is not there.
+	// Find returns the device of an attached volume, given the volume ID and the device name with which it
+	// was attached, and reports whether the device is in use. The path is empty if the device does not exist
+	// yet.
 	Find func(id, device string) (path string, open bool, err error)
-	// Pause is the time between two looks at something that takes a while.
-	Pause time.Duration
+	// PollInterval is the interval at which slow operations are polled.
+	PollInterval time.Duration
 }
 
-// List has the volumes of a pool.
+// List returns the volumes of a pool.
 func (m Machine) List(ctx context.Context, pool string) ([]Volume, error) {
 	all, err := m.describe(ctx, "availability-zone", m.Zone, "tag-key", tagName)
 	if err != nil {
@@ -60,36 +61,37 @@ func (m Machine) List(ctx context.Context, pool string) ([]Volume, error) {
 	}
 	out := []Volume{}
 	for _, v := range all {
-		name, of := strings.CutPrefix(v.tag(tagName), pool+"/")
+		name, inPool := strings.CutPrefix(v.tag(tagName), pool+"/")
 		borrowed := v.tag(tagHost) == TargetHost && m.Host != TargetHost
 		if borrowed {
-			_, name, of = strings.Cut(v.tag(tagName), "/")
+			_, name, inPool = strings.Cut(v.tag(tagName), "/")
 		}
-		if !of || v.Status == "deleting" || v.Status == "deleted" {
+		if !inPool || v.Status == "deleting" || v.Status == "deleted" {
 			continue
 		}
-		shown := Volume{ID: v.ID, Name: name, UUID: v.tag(tagUUID), GiB: v.GiB, Borrowed: borrowed}
-		here := borrowed || v.tag(tagHost) == m.Host
+		vol := Volume{ID: v.ID, Name: name, UUID: v.tag(tagUUID), GiB: v.GiB, Borrowed: borrowed}
+		isLocal := borrowed || v.tag(tagHost) == m.Host
 		for _, a := range v.Attached {
 			if a.Instance != m.Instance {
-				shown.Elsewhere = a.Instance
+				vol.Elsewhere = a.Instance
 				continue
 			}
-			here = true
-			if shown.Path, shown.Open, err = m.Find(v.ID, a.Device); err != nil {
+			isLocal = true
+			if vol.Path, vol.Open, err = m.Find(v.ID, a.Device); err != nil {
 				return nil, err
 			}
 		}
-		if here {
-			out = append(out, shown)
+		if isLocal {
+			out = append(out, vol)
 		}
 	}
 	slices.SortFunc(out, func(a, b Volume) int { return strings.Compare(a.Name+a.ID, b.Name+b.ID) })
 	return out, nil
 }
 
-// own finds the volume with a name; nil for none. Any other one of that name is an error.
-func (m Machine) own(ctx context.Context, pool, name, uuid string) (*Volume, error) {
+// findOwned returns the volume with the given name and UUID, or nil if there is none. A volume with that name
+// and a different UUID is an error.
+func (m Machine) findOwned(ctx context.Context, pool, name, uuid string) (*Volume, error) {
 	all, err := m.List(ctx, pool)
 	if err != nil {
 		return nil, err
@@ -99,7 +101,7 @@ func (m Machine) own(ctx context.Context, pool, name, uuid string) (*Volume, err
 			continue
 		}
 		if v.Name == name && v.UUID != uuid {
-			return nil, fmt.Errorf("the volume %s has the name %s/%s and another identity", v.ID, pool, name)
+			return nil, fmt.Errorf("volume %s has the name %s/%s but a different UUID", v.ID, pool, name)
 		}
 		if v.Name == name {
 			return &v, nil
@@ -108,16 +110,16 @@ func (m Machine) own(ctx context.Context, pool, name, uuid string) (*Volume, err
 	return nil, nil
 }
 
-// Wish is a volume that is to be made.
-type Wish struct {
+// CreateRequest describes a volume to create.
+type CreateRequest struct {
 	Pool, Name, UUID, Type string
 	GiB                    int64
 	Tags                   map[string]string
 }
 
-// Create makes a volume, and attaches it. What an earlier call has begun is completed.
-func (m Machine) Create(ctx context.Context, w Wish) error {
-	have, err := m.own(ctx, w.Pool, w.Name, w.UUID)
+// Create creates a volume and attaches it. It completes the work of an earlier call that was interrupted.
+func (m Machine) Create(ctx context.Context, w CreateRequest) error {
+	have, err := m.findOwned(ctx, w.Pool, w.Name, w.UUID)
 	if err != nil {
 		return err
 	}
@@ -144,31 +146,32 @@ func (m Machine) Create(ctx context.Context, w Wish) error {
 	return m.Attach(ctx, w.Pool, w.Name, w.UUID)
 }
 
-// maxTokens bounds how often a volume with one identity can be created again after it was deleted.
+// maxTokens limits how often a volume with the same UUID can be recreated after being deleted.
 const maxTokens = 32
 
 // createOnce creates a volume with an idempotency token that does not depend on the time, so that a retry
-// after a lost response never creates a second volume. A token is spent only when its volume was deleted.
+// after a lost response never creates a second volume. The next token is used only if the volume of the
+// previous token was deleted.
 func (m Machine) createOnce(ctx context.Context, uuid string, params url.Values) error {
 	for n := range maxTokens {
 		params.Set("ClientToken", uuid+"-"+strconv.Itoa(n))
 		var v cloudVolume
 		err := m.call(ctx, "CreateVolume", params, &v)
-		if r, ok := errors.AsType[*Refusal](err); ok && r.Code == "IdempotentParameterMismatch" {
+		if r, ok := errors.AsType[*APIError](err); ok && r.Code == "IdempotentParameterMismatch" {
 			continue
 		}
 		if err != nil || v.Status != "deleting" && v.Status != "deleted" {
 			return err
 		}
 	}
-	return fmt.Errorf("the volume %s was deleted %d times; delete the replica and create it again", uuid, maxTokens)
+	return fmt.Errorf("volume %s has been deleted %d times; delete the replica and recreate it", uuid, maxTokens)
 }
 
-// Attach attaches a volume, and waits for its device.
+// Attach attaches a volume and waits for its device.
 func (m Machine) Attach(ctx context.Context, pool, name, uuid string) error {
-	asked := false
-	return m.until(ctx, func() (bool, error) {
-		v, err := m.own(ctx, pool, name, uuid)
+	requested := false
+	return m.poll(ctx, func() (bool, error) {
+		v, err := m.findOwned(ctx, pool, name, uuid)
 		if err != nil || v == nil {
 			return false, err
 		}
@@ -176,9 +179,9 @@ func (m Machine) Attach(ctx context.Context, pool, name, uuid string) error {
 			return true, nil
 		}
 		if v.Elsewhere != "" {
-			return false, fmt.Errorf("the volume %s is attached to the machine %s", v.ID, v.Elsewhere)
+			return false, fmt.Errorf("volume %s is attached to instance %s", v.ID, v.Elsewhere)
 		}
-		if asked {
+		if requested {
 			return false, nil
 		}
 		device, err := m.freeName(ctx)
@@ -186,15 +189,15 @@ func (m Machine) Attach(ctx context.Context, pool, name, uuid string) error {
 			return false, err
 		}
 		err = m.call(ctx, "AttachVolume", url.Values{"VolumeId": {v.ID}, "InstanceId": {m.Instance}, "Device": {device}}, nil)
-		if r, ok := errors.AsType[*Refusal](err); ok && r.Code == "IncorrectState" {
-			return false, nil // it is still being made
+		if r, ok := errors.AsType[*APIError](err); ok && r.Code == "IncorrectState" {
+			return false, nil // The volume is still being created.
 		}
-		asked = err == nil
+		requested = err == nil
 		return false, err
 	})
 }
 
-// freeName is a device name that no volume of the machine was attached as.
+// freeName returns a device name that no attachment of this instance uses.
 func (m Machine) freeName(ctx context.Context) (string, error) {
 	taken, err := m.describe(ctx, "attachment.instance-id", m.Instance)
 	if err != nil {
@@ -213,21 +216,21 @@ func (m Machine) freeName(ctx context.Context) (string, error) {
 			}
 		}
 	}
-	return "", errors.New("no name is left for another device; the machine has too many volumes")
+	return "", errors.New("no device name is left; the instance has too many volumes")
 }
 
-// Grow makes a volume larger, and waits until the device is.
+// Grow requests a larger size for a volume.
 func (m Machine) Grow(ctx context.Context, pool, name, uuid string, gib int64) error {
-	v, err := m.own(ctx, pool, name, uuid)
+	v, err := m.findOwned(ctx, pool, name, uuid)
 	if err != nil || v == nil || v.GiB >= gib {
 		return err
 	}
 	return m.call(ctx, "ModifyVolume", url.Values{"VolumeId": {v.ID}, "Size": {strconv.FormatInt(gib, 10)}}, nil)
 }
 
-// Mark gives an identity to a volume that has none.
+// Mark adds the ownership tag to a volume that has none.
 func (m Machine) Mark(ctx context.Context, pool, name, uuid string) error {
-	v, err := m.own(ctx, pool, name, "")
+	v, err := m.findOwned(ctx, pool, name, "")
 	if err != nil || v == nil {
 		return err
 	}
@@ -235,37 +238,37 @@ func (m Machine) Mark(ctx context.Context, pool, name, uuid string) error {
 		"Tag.2.Key": {tagHost}, "Tag.2.Value": {m.Host}}, nil)
 }
 
-// Delete detaches a volume, and deletes it unless it is borrowed.
+// Delete detaches a volume and, unless it is borrowed, deletes it.
 func (m Machine) Delete(ctx context.Context, pool, name, uuid string) error {
-	asked := false
-	return m.until(ctx, func() (bool, error) {
-		v, err := m.own(ctx, pool, name, uuid)
+	requested := false
+	return m.poll(ctx, func() (bool, error) {
+		v, err := m.findOwned(ctx, pool, name, uuid)
 		switch {
 		case err != nil || v == nil:
 			return true, err
 		case v.Borrowed && v.Path == "":
 			return true, nil
 		case v.Open:
-			return false, fmt.Errorf("something uses %s", v.Path)
+			return false, fmt.Errorf("%s is in use", v.Path)
 		case v.Elsewhere != "":
-			return false, fmt.Errorf("the volume %s is attached to the machine %s", v.ID, v.Elsewhere)
-		case v.Path != "" && asked:
+			return false, fmt.Errorf("volume %s is attached to instance %s", v.ID, v.Elsewhere)
+		case v.Path != "" && requested:
 			return false, nil
 		case v.Path != "":
-			asked = true
+			requested = true
 			return false, m.call(ctx, "DetachVolume", url.Values{"VolumeId": {v.ID}, "InstanceId": {m.Instance}}, nil)
 		}
 		err = m.call(ctx, "DeleteVolume", url.Values{"VolumeId": {v.ID}}, nil)
-		if r, ok := errors.AsType[*Refusal](err); ok && (r.Code == "VolumeInUse" || r.Code == "IncorrectState") {
-			return false, nil // it is still being detached
+		if r, ok := errors.AsType[*APIError](err); ok && (r.Code == "VolumeInUse" || r.Code == "IncorrectState") {
+			return false, nil // The volume is still being detached.
 		}
 		return err == nil, err
 	})
 }
 
-// until tries something until it is done.
-func (m Machine) until(ctx context.Context, done func() (bool, error)) error {
-	tick := time.NewTicker(m.Pause)
+// poll calls done until it reports success or an error.
+func (m Machine) poll(ctx context.Context, done func() (bool, error)) error {
+	tick := time.NewTicker(m.PollInterval)
 	defer tick.Stop()
 	for {
 		if ok, err := done(); ok || err != nil {

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// TestRetriedCreateUsesTheSameToken uses a service whose listing lags behind, and whose first token is spent.
+// TestRetriedCreateUsesTheSameToken uses a service whose listing lags behind and whose first token belongs to
+// a deleted volume.
 func TestRetriedCreateUsesTheSameToken(t *testing.T) {
 	tokens := make(chan string, maxTokens)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -26,8 +27,8 @@ func TestRetriedCreateUsesTheSameToken(t *testing.T) {
 	m := Machine{Access: Access{Endpoint: s.URL, AccessKey: "a", SecretKey: "s"}, Host: TargetHost}
 	var got []string
 	for range 2 {
-		if err := m.Create(t.Context(), Wish{Pool: "p", Name: "r", UUID: "u1", GiB: 1}); err == nil {
-			t.Fatal("a request without a response has succeeded")
+		if err := m.Create(t.Context(), CreateRequest{Pool: "p", Name: "r", UUID: "u1", GiB: 1}); err == nil {
+			t.Fatal("a request that timed out succeeded")
 		}
 		got = append(got, <-tokens)
 	}

@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// Name is the command of the satellite's program.
+// Name is the name of the satellite subcommand.
 const Name = "spdk"
 
-// lookLimit bounds the commands that only read.
-const lookLimit = 30 * time.Second
+// readTimeout is the timeout for read-only commands.
+const readTimeout = 30 * time.Second
 
-// Command runs a command line. The Endpoint comes as JSON from the input; an empty input means the local target.
+// Command runs one command line. It reads the Endpoint as JSON from in; empty input selects the local target.
 func Command(ctx context.Context, args []string, in io.Reader, out io.Writer) error {
 	if len(args) == 0 {
-		return errors.New("a command is missing: list, create, grow, export, unexport, delete or version")
+		return errors.New("missing command: use list, create, grow, export, unexport, delete or version")
 	}
 	var x export
 	f := flag.NewFlagSet(Name, flag.ContinueOnError)
@@ -34,15 +34,15 @@ func Command(ctx context.Context, args []string, in io.Reader, out io.Writer) er
 	}
 	var e Endpoint
 	if err := json.NewDecoder(in).Decode(&e); err != nil && !errors.Is(err, io.EOF) {
-		return fmt.Errorf("read from the standard input how the target is reached: %w", err)
+		return fmt.Errorf("cannot read the target endpoint from standard input: %w", err)
 	}
-	look, cancel := context.WithTimeout(ctx, lookLimit)
+	readCtx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	switch alias := *store + "/" + *name; args[0] {
 	case "version":
-		return e.version(look, out)
+		return e.version(readCtx, out)
 	case "list":
-		return e.list(look, *store, out)
+		return e.list(readCtx, *store, out)
 	case "create":
 		return e.call(ctx, "bdev_lvol_create", params{"lvs_name": *store, "lvol_name": *name, "size_in_mib": *mib}, nil)
 	case "grow":
@@ -54,14 +54,14 @@ func Command(ctx context.Context, args []string, in io.Reader, out io.Writer) er
 	case "delete":
 		return e.call(ctx, "bdev_lvol_delete", params{"name": alias}, nil)
 	}
-	return fmt.Errorf("there is no command %q", args[0])
+	return fmt.Errorf("unknown command %q", args[0])
 }
 
 func (e Endpoint) version(ctx context.Context, out io.Writer) error {
-	var answer struct{ Version string }
-	if err := e.call(ctx, "spdk_get_version", nil, &answer); err != nil {
+	var result struct{ Version string }
+	if err := e.call(ctx, "spdk_get_version", nil, &result); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintln(out, answer.Version)
+	_, err := fmt.Fprintln(out, result.Version)
 	return err
 }

@@ -23,7 +23,7 @@ func (e Endpoint) bdev(ctx context.Context, alias string) (bdev, error) {
 	return found[0], err
 }
 
-// grow never shrinks a volume, which SPDK's own call would.
+// grow resizes a volume. Unlike SPDK's own method, it never shrinks it.
 func (e Endpoint) grow(ctx context.Context, alias string, mib int64) error {
 	b, err := e.bdev(ctx, alias)
 	if err != nil || b.kib() >= mib<<10 {
@@ -36,14 +36,15 @@ func (e Endpoint) grow(ctx context.Context, alias string, mib int64) error {
 type volume struct {
 	Name string
 	KiB  int64
-	// NQN is the subsystem of Holdfast's that exports it, and Listeners are its "transport address port".
+	// NQN is the Holdfast subsystem that exports the volume, and Listeners are that subsystem's listeners as
+	// "transport address port".
 	NQN       string
 	Listeners []string
-	// Busy tells that something else has claimed it.
+	// Busy reports that another SPDK component has claimed the volume.
 	Busy bool
 }
 
-// list prints a logical volume store with its volumes as JSON.
+// list prints a logical volume store and its volumes as JSON.
 func (e Endpoint) list(ctx context.Context, store string, out io.Writer) error {
 	var stores [1]struct {
 		UUID    string
@@ -65,7 +66,7 @@ func (e Endpoint) list(ctx context.Context, store string, out io.Writer) error {
 	var volumes []volume
 	for _, b := range bdevs {
 		for _, alias := range b.Aliases {
-			if name, in := strings.CutPrefix(alias, store+"/"); in {
+			if name, inStore := strings.CutPrefix(alias, store+"/"); inStore {
 				volumes = append(volumes, describe(name, b, subsystems))
 			}
 		}
@@ -76,7 +77,7 @@ func (e Endpoint) list(ctx context.Context, store string, out io.Writer) error {
 }
 
 func describe(name string, b bdev, subsystems []subsystem) volume {
-	s, nsid := exporter(subsystems, b)
+	s, nsid := findExport(subsystems, b)
 	v := volume{Name: name, KiB: b.kib(), NQN: s.NQN, Busy: b.Claimed && nsid == 0}
 	for _, l := range s.Listeners {
 		v.Listeners = append(v.Listeners, l.String())

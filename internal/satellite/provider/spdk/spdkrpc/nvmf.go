@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// modelNumber marks the subsystems that Holdfast has made.
+// modelNumber identifies the subsystems that Holdfast created.
 const modelNumber = "Holdfast"
 
 type listener struct {
@@ -33,7 +33,7 @@ type subsystem struct {
 	}
 }
 
-// export is a wanted namespace with its subsystem.
+// export is a desired namespace and its subsystem.
 type export struct {
 	listener
 	nqn, serial, uuid string
@@ -45,8 +45,9 @@ func (e Endpoint) subsystems(ctx context.Context) (all []subsystem, err error) {
 	return all, err
 }
 
-// exporter is the subsystem of Holdfast's that has a device, with the namespace; 0 for none.
-func exporter(all []subsystem, b bdev) (subsystem, int) {
+// findExport returns the Holdfast subsystem that exports a device, and the namespace ID. The ID is 0 if there
+// is no such subsystem.
+func findExport(all []subsystem, b bdev) (subsystem, int) {
 	for _, s := range all {
 		for _, n := range s.Namespaces {
 			if n.Bdev == b.Name && s.Model == modelNumber {
@@ -57,7 +58,7 @@ func exporter(all []subsystem, b bdev) (subsystem, int) {
 	return subsystem{}, 0
 }
 
-// export makes what is missing of subsystem, namespace, transport and listener.
+// export creates the subsystem, namespace, transport and listener if they are missing.
 func (e Endpoint) export(ctx context.Context, alias string, x export) error {
 	b, err := e.bdev(ctx, alias)
 	if err != nil {
@@ -67,7 +68,7 @@ func (e Endpoint) export(ctx context.Context, alias string, x export) error {
 	if err != nil {
 		return err
 	}
-	if _, nsid := exporter([]subsystem{s}, b); nsid == 0 {
+	if _, nsid := findExport([]subsystem{s}, b); nsid == 0 {
 		namespace := params{"bdev_name": b.Name, "nsid": x.nsid, "uuid": x.uuid}
 		if err := e.call(ctx, "nvmf_subsystem_add_ns", params{"nqn": x.nqn, "namespace": namespace}, nil); err != nil {
 			return err
@@ -79,10 +80,11 @@ func (e Endpoint) export(ctx context.Context, alias string, x export) error {
 	if x.Family = "IPv4"; strings.Contains(x.Address, ":") {
 		x.Family = "IPv6"
 	}
-	// This fails where the transport exists, which matters only if listening fails too.
-	transport := e.call(ctx, "nvmf_create_transport", params{"trtype": x.Transport}, nil)
+	// This fails if the transport already exists, so the error matters only if adding the listener also
+	// fails.
+	transportErr := e.call(ctx, "nvmf_create_transport", params{"trtype": x.Transport}, nil)
 	if err := e.call(ctx, "nvmf_subsystem_add_listener", params{"nqn": x.nqn, "listen_address": x.listener}, nil); err != nil {
-		return errors.Join(transport, fmt.Errorf("listen at %s (properties NVMe/TRType, NVMe/PrefNic and NVMe/Port): %w", x.listener, err))
+		return errors.Join(transportErr, fmt.Errorf("cannot listen on %s (properties NVMe/TRType, NVMe/PrefNic and NVMe/Port): %w", x.listener, err))
 	}
 	return nil
 }
@@ -97,19 +99,19 @@ func (e Endpoint) ensureSubsystem(ctx context.Context, x export) (subsystem, err
 		return subsystem{}, e.call(ctx, "nvmf_create_subsystem", params{"nqn": x.nqn, "serial_number": x.serial, "model_number": modelNumber, "allow_any_host": true}, nil)
 	}
 	if all[i].Serial != x.serial {
-		return subsystem{}, fmt.Errorf("subsystem %s exists with a foreign serial number; remove it if nothing needs it, or rename the resource", x.nqn)
+		return subsystem{}, fmt.Errorf("subsystem %s exists with a foreign serial number; remove it if it is not needed, or rename the resource", x.nqn)
 	}
 	return all[i], nil
 }
 
-// unexport removes the namespace of a volume, and with the last namespace the subsystem.
+// unexport removes the namespace of a volume. If it is the last namespace, unexport removes the subsystem.
 func (e Endpoint) unexport(ctx context.Context, alias string) error {
 	b, err := e.bdev(ctx, alias)
 	if err != nil {
 		return err
 	}
 	all, err := e.subsystems(ctx)
-	s, nsid := exporter(all, b)
+	s, nsid := findExport(all, b)
 	switch {
 	case err != nil || nsid == 0:
 		return err

@@ -24,16 +24,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-var record = flag.Bool("record", false, "use the local SPDK target, which needs an empty store lvs0 of 64 MiB or more, and record its answers")
+var record = flag.Bool("record", false, "record the responses of the local SPDK target, which needs an empty store lvs0 of at least 64 MiB")
 
-// transcript has requests and the answers of SPDK 23.05 on alternate lines.
+// transcript contains requests and the responses of SPDK 23.05 on alternating lines.
 const transcript = "testdata/life.jsonl"
 
-// proxy stands for SPDK's HTTP proxy: it expects the recorded requests in their order.
+// proxy simulates SPDK's HTTP proxy. It expects the recorded requests in order.
 func proxy(t *testing.T) *httptest.Server {
 	data, _ := os.ReadFile(transcript)
 	var mu sync.Mutex
-	left, recorded := bytes.NewBuffer(data), &bytes.Buffer{}
+	remaining, recorded := bytes.NewBuffer(data), &bytes.Buffer{}
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -42,30 +42,30 @@ func proxy(t *testing.T) *httptest.Server {
 			return
 		}
 		request, _ := io.ReadAll(r.Body)
-		want, _ := left.ReadBytes('\n')
-		var answer json.RawMessage
-		answer, _ = left.ReadBytes('\n')
+		want, _ := remaining.ReadBytes('\n')
+		var response json.RawMessage
+		response, _ = remaining.ReadBytes('\n')
 		if *record {
 			conn, err := sendLocal(r.Context(), request)
-			if err != nil || json.NewDecoder(conn).Decode(&answer) != nil {
-				t.Errorf("SPDK does not answer: %v", err)
+			if err != nil || json.NewDecoder(conn).Decode(&response) != nil {
+				t.Errorf("SPDK does not respond: %v", err)
 			}
-			fmt.Fprintf(recorded, "%s\n%s\n", request, answer)
+			fmt.Fprintf(recorded, "%s\n%s\n", request, response)
 		} else if !bytes.Equal(request, bytes.TrimSpace(want)) {
 			t.Errorf("got  %s\nwant %s", request, want)
 		}
-		_, _ = w.Write(answer)
+		_, _ = w.Write(response)
 	}))
 	t.Cleanup(func() {
 		srv.Close()
 		if *record && os.WriteFile(transcript, recorded.Bytes(), 0o644) != nil {
-			t.Error("the transcript was not written")
+			t.Error("cannot write the transcript")
 		}
 	})
 	return srv
 }
 
-// inProcess runs the provider's commands without a program.
+// inProcess runs the provider's commands without starting a process.
 type inProcess struct{ hostio.Host }
 
 func (inProcess) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
@@ -76,7 +76,7 @@ func (inProcess) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	return hostio.Result{Stdout: out.Bytes()}, nil
 }
 
-// converge plans and acts until nothing is left to do; a size of 0 deletes the volume.
+// converge plans and executes steps until there is nothing left to do. A size of 0 deletes the volume.
 func converge(ctx context.Context, pool provider.Pool, want provider.Volume) error {
 	for range 2 {
 		obs, err := driver.New().Scan(ctx, inProcess{}, []provider.Pool{pool})
@@ -100,11 +100,11 @@ func converge(ctx context.Context, pool provider.Pool, want provider.Volume) err
 			}
 		}
 	}
-	return errors.New("the steps have not led to the wanted state")
+	return errors.New("the plan does not converge")
 }
 
-// TestLifeOfVolumes: two volumes with the longest names are made, exported, grown and deleted.
-func TestLifeOfVolumes(t *testing.T) {
+// TestVolumeLifecycle creates, exports, grows and deletes two volumes with names of the maximum length.
+func TestVolumeLifecycle(t *testing.T) {
 	const prefix = "StorDriver/RemoteSpdk/"
 	host, number, _ := net.SplitHostPort(proxy(t).Listener.Addr().String())
 	t.Setenv("SPDK_PASSWORD", "hush")
@@ -113,11 +113,11 @@ func TestLifeOfVolumes(t *testing.T) {
 	for _, s := range []struct {
 		volume                             int
 		mib                                int64
-		identity, store, variable, refusal string
+		identity, store, variable, wantErr string
 	}{
-		{mib: 8, variable: "SPDK_WRONG", refusal: "401"}, {mib: 8, variable: "MASTER_PASSPHRASE", refusal: "lacks SPDK"},
-		{mib: 8, store: "absent", refusal: "No such device"}, {mib: 1 << 20, refusal: "too little space"},
-		{mib: 5}, {volume: 1, mib: 4, identity: "stranger", refusal: "foreign serial"}, {volume: 1, mib: 4},
+		{mib: 8, variable: "SPDK_WRONG", wantErr: "401"}, {mib: 8, variable: "MASTER_PASSPHRASE", wantErr: "does not contain SPDK"},
+		{mib: 8, store: "absent", wantErr: "No such device"}, {mib: 1 << 20, wantErr: "does not have enough space"},
+		{mib: 5}, {volume: 1, mib: 4, identity: "stranger", wantErr: "foreign serial"}, {volume: 1, mib: 4},
 		{mib: 16}, {mib: 4}, {}, {volume: 1},
 	} {
 		pool := provider.Pool{Name: "fast", Kind: v1.ProviderKindRemoteSpdk, Backing: cmp.Or(s.store, "lvs0"),
@@ -125,7 +125,7 @@ func TestLifeOfVolumes(t *testing.T) {
 		fabric := &link.NVMe{Subsystem: "nqn.2018-02.linbit.linstor:r", Transport: "tcp", Address: "127.0.0.1", Port: 14420, Identity: s.identity}
 		err := converge(t.Context(), pool, provider.Volume{Name: fmt.Sprintf("%s_%05d", strings.Repeat("r", 48), s.volume), SizeKiB: s.mib << 10,
 			UUID: fmt.Sprintf("00000000-0000-4000-8000-%012d", s.volume), Export: &provider.Export{NVMe: fabric, Volume: s.volume}})
-		if (err != nil) != (s.refusal != "") || !strings.Contains(fmt.Sprint(err), s.refusal) {
+		if (err != nil) != (s.wantErr != "") || !strings.Contains(fmt.Sprint(err), s.wantErr) {
 			t.Fatalf("%+v: %v", s, err)
 		}
 	}

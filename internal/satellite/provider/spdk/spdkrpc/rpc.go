@@ -1,7 +1,8 @@
-// Package spdkrpc makes logical volumes at an SPDK target and exports them by NVMe over fabrics, through
-// SPDK's JSON-RPC. It is a command of the satellite's program, which the provider spdk drives.
+// Package spdkrpc creates logical volumes on an SPDK target and exports them over NVMe over Fabrics, using
+// SPDK's JSON-RPC API. It is a subcommand of the satellite that the spdk provider runs.
 //
-// Invariant: every change can be repeated, and a subsystem with a foreign serial number is never changed.
+// Invariant: every change can safely be repeated, and a subsystem with a foreign serial number is never
+// changed.
 package spdkrpc
 
 import (
@@ -20,14 +21,15 @@ import (
 )
 
 const (
-	// defaultSocket is where SPDK's applications listen.
+	// defaultSocket is the default RPC socket of SPDK applications.
 	defaultSocket = "/var/tmp/spdk.sock"
-	// callLimit bounds a call; deleting a large volume unmaps it first.
-	callLimit = 5 * time.Minute
+	// callTimeout is the timeout for one call. It is long because deleting a large volume unmaps it first.
+	callTimeout = 5 * time.Minute
 )
 
-// Endpoint is how a target is reached: by SPDK's HTTP proxy, or without Host by the local socket,
-// which HOLDFAST_SPDK_SOCKET can name. UserEnv and PasswordEnv name environment variables.
+// Endpoint specifies how to reach a target. If Host is set, SPDK's HTTP proxy is used. Otherwise the local
+// socket is used, whose path HOLDFAST_SPDK_SOCKET can override. UserEnv and PasswordEnv are the names of
+// environment variables.
 type Endpoint struct {
 	Host, Port           string
 	User, Password       string
@@ -36,15 +38,15 @@ type Endpoint struct {
 
 type params map[string]any
 
-// call calls a method and decodes its result into out, which may be nil.
+// call invokes a method and decodes its result into out, which may be nil.
 func (e Endpoint) call(ctx context.Context, method string, in params, out any) error {
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	request := params{"jsonrpc": "2.0", "id": 1, "method": method}
 	if in != nil {
 		request["params"] = in
 	}
-	body, _ := json.Marshal(request) // plain data cannot fail
+	body, _ := json.Marshal(request) // Marshaling plain data cannot fail.
 	send := e.post
 	if e.Host == "" {
 		send = sendLocal
@@ -54,25 +56,25 @@ func (e Endpoint) call(ctx context.Context, method string, in params, out any) e
 		return fmt.Errorf("%s: %w", method, err)
 	}
 	defer stream.Close()
-	var answer struct {
+	var response struct {
 		Result json.RawMessage
 		Error  *struct{ Message string }
 	}
-	switch err := json.NewDecoder(stream).Decode(&answer); {
+	switch err := json.NewDecoder(stream).Decode(&response); {
 	case err != nil:
-		return fmt.Errorf("%s: read the answer: %w", method, err)
-	case answer.Error != nil:
-		return fmt.Errorf("%s: %s", method, answer.Error.Message)
+		return fmt.Errorf("%s: cannot read the response: %w", method, err)
+	case response.Error != nil:
+		return fmt.Errorf("%s: %s", method, response.Error.Message)
 	case out == nil:
 		return nil
 	}
-	return json.Unmarshal(answer.Result, out)
+	return json.Unmarshal(response.Result, out)
 }
 
 func sendLocal(ctx context.Context, body []byte) (io.ReadCloser, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", cmp.Or(os.Getenv("HOLDFAST_SPDK_SOCKET"), defaultSocket))
 	if err != nil {
-		return nil, fmt.Errorf("no SPDK target runs on this host: %w", err)
+		return nil, fmt.Errorf("no SPDK target is running on this host: %w", err)
 	}
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
 	_, err = conn.Write(body)
@@ -85,9 +87,10 @@ func (e Endpoint) post(ctx context.Context, body []byte) (io.ReadCloser, error) 
 		return nil, err
 	}
 	for _, name := range []string{e.UserEnv, e.PasswordEnv} {
-		// Whoever sets the property could else have any secret of the environment sent to any host.
+		// Without this check, a user who can set the property could send any secret in the environment to any
+		// host.
 		if name != "" && (!strings.Contains(name, "SPDK") || os.Getenv(name) == "") {
-			return nil, fmt.Errorf("the environment variable %s is not set for the controller, or lacks SPDK in its name", name)
+			return nil, fmt.Errorf("the environment variable %s is not set for the controller, or its name does not contain SPDK", name)
 		}
 	}
 	req.SetBasicAuth(cmp.Or(e.User, os.Getenv(e.UserEnv)), cmp.Or(e.Password, os.Getenv(e.PasswordEnv)))
@@ -96,7 +99,7 @@ func (e Endpoint) post(ctx context.Context, body []byte) (io.ReadCloser, error) 
 		return nil, err
 	}
 	if resp.StatusCode != http.StatusOK {
-		return nil, errors.Join(fmt.Errorf("the proxy answers %s", resp.Status), resp.Body.Close())
+		return nil, errors.Join(fmt.Errorf("the proxy responded with %s", resp.Status), resp.Body.Close())
 	}
 	return resp.Body, nil
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// maxRounds is how often a plan may need another look at the machine.
+// maxRounds limits the number of scan-and-plan rounds for one operation.
 const maxRounds = 12
 
-// errNoFixpoint is a plan that wants the same again and again.
-var errNoFixpoint = errors.New("no fixpoint reached")
+// errNoConvergence is returned if a plan still has steps after maxRounds.
+var errNoConvergence = errors.New("the plan does not converge")
 
-// bench is one machine with one pool under test.
-type bench struct {
+// fixture is one simulated node with the pool under test.
+type fixture struct {
 	t    *testing.T
 	h    Harness
 	m    *simhost.Machine
@@ -27,23 +27,23 @@ type bench struct {
 	host hostio.Host
 }
 
-func newBench(t *testing.T, h Harness) *bench {
+func newFixture(t *testing.T, h Harness) *fixture {
 	t.Helper()
 	m, pool := h.Setup(t)
-	return &bench{t: t, h: h, m: m, pool: pool, host: m.Process()}
+	return &fixture{t: t, h: h, m: m, pool: pool, host: m.Process()}
 }
 
 func vol(name string, sizeKiB int64) provider.Volume {
 	return provider.Volume{UUID: "11111111-2222-4333-8444-" + fmt.Sprintf("%012x", len(name)) + name, Name: name, SizeKiB: sizeKiB}
 }
 
-// restart stands for the program being started again after a crash.
-func (b *bench) restart() {
+// restart simulates a restart of the satellite after a crash.
+func (b *fixture) restart() {
 	b.m.SetFaults(nil)
 	b.host = b.m.Process()
 }
 
-func (b *bench) scan() (provider.PoolState, map[string]provider.Observed, error) {
+func (b *fixture) scan() (provider.PoolState, map[string]provider.Observed, error) {
 	obs, err := b.h.Provider.Scan(context.Background(), b.host, []provider.Pool{b.pool})
 	if err != nil {
 		return provider.PoolState{}, nil, err
@@ -51,8 +51,8 @@ func (b *bench) scan() (provider.PoolState, map[string]provider.Observed, error)
 	return obs.Pools[b.pool.Name], obs.Devices[b.pool.Name], nil
 }
 
-// planOne plans one volume on a fresh scan.
-func (b *bench) planOne(want provider.Volume, remove bool) ([]provider.Step, error) {
+// planOne plans one volume after a new scan.
+func (b *fixture) planOne(want provider.Volume, remove bool) ([]provider.Step, error) {
 	state, devices, err := b.scan()
 	if err != nil {
 		return nil, err
@@ -67,8 +67,8 @@ func (b *bench) planOne(want provider.Volume, remove bool) ([]provider.Step, err
 	return b.h.Provider.Plan(b.pool, state, want, have)
 }
 
-// converge plans and carries out until nothing is left to do.
-func (b *bench) converge(want provider.Volume, remove bool) error {
+// converge plans and executes steps until there is nothing left to do.
+func (b *fixture) converge(want provider.Volume, remove bool) error {
 	for range maxRounds {
 		steps, err := b.planOne(want, remove)
 		if err != nil || len(steps) == 0 {
@@ -80,18 +80,18 @@ func (b *bench) converge(want provider.Volume, remove bool) error {
 			}
 		}
 	}
-	return fmt.Errorf("%s: %w", want.Name, errNoFixpoint)
+	return fmt.Errorf("%s: %w", want.Name, errNoConvergence)
 }
 
-func (b *bench) must(want provider.Volume, remove bool) {
+func (b *fixture) mustConverge(want provider.Volume, remove bool) {
 	b.t.Helper()
 	if err := b.converge(want, remove); err != nil {
 		b.t.Fatalf("converge %s (remove %v): %v", want.Name, remove, err)
 	}
 }
 
-// find gives the observed device, nil for none.
-func (b *bench) find(name string) *provider.Observed {
+// find returns the observed device, or nil if there is none.
+func (b *fixture) find(name string) *provider.Observed {
 	b.t.Helper()
 	_, devices, err := b.scan()
 	if err != nil {
@@ -103,13 +103,13 @@ func (b *bench) find(name string) *provider.Observed {
 	return nil
 }
 
-// wantReady checks that a volume is there as it was wanted.
-func (b *bench) wantReady(want provider.Volume) *provider.Observed {
+// wantReady checks that a volume exists in the desired state.
+func (b *fixture) wantReady(want provider.Volume) *provider.Observed {
 	b.t.Helper()
 	d := b.find(want.Name)
 	switch {
 	case d == nil:
-		b.t.Fatalf("%s is not there", want.Name)
+		b.t.Fatalf("%s does not exist", want.Name)
 	case d.UUID != want.UUID:
 		b.t.Fatalf("%s has UUID %q, want %q", want.Name, d.UUID, want.UUID)
 	case d.SizeKiB < want.SizeKiB:
@@ -120,22 +120,22 @@ func (b *bench) wantReady(want provider.Volume) *provider.Observed {
 	return d
 }
 
-func (b *bench) wantUndisturbed() {
+func (b *fixture) wantUndisturbed() {
 	b.t.Helper()
 	for _, d := range b.m.Disturbed() {
-		b.t.Errorf("somebody else's %s", d)
+		b.t.Errorf("a foreign object was modified: %s", d)
 	}
 }
 
-// wantFault checks that an error tells the user what to do.
-func wantFault(t *testing.T, err error) *apierror.Fault {
+// wantAPIError checks that err is an API error with a message, a cause and a correction.
+func wantAPIError(t *testing.T, err error) *apierror.Fault {
 	t.Helper()
-	f, is := apierror.As(err)
-	if !is {
-		t.Fatalf("error is no fault: %v", err)
+	f, ok := apierror.As(err)
+	if !ok {
+		t.Fatalf("got %v, want an API error", err)
 	}
 	if f.Message == "" || f.Cause == "" || f.Correction == "" {
-		t.Errorf("fault lacks message, cause or correction: %+v", f)
+		t.Errorf("the error is missing its message, cause or correction: %+v", f)
 	}
 	return f
 }

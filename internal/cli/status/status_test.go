@@ -1,0 +1,34 @@
+package status
+
+import (
+	"testing"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+)
+
+func TestSummary(t *testing.T) {
+	online := v1.NodeCounts{Total: 2, Online: 2}
+	healthy := v1.ResourceCounts{Total: 1, Healthy: 1}
+	warning, critical := v1.Alert{Severity: v1.AlertWarning}, v1.Alert{Severity: v1.AlertCritical}
+	for want, status := range map[string]v1.ClusterStatus{
+		"Health: OK · Resources: 1/1 healthy · Nodes: 2/2 online · No alerts": {
+			Resources: healthy, Nodes: online,
+		},
+		"Health: UNKNOWN · Resources: 0/1 healthy, 1 pending · Nodes: 1/2 online · No alerts": {
+			Resources: v1.ResourceCounts{Total: 1, Pending: 1}, Nodes: v1.NodeCounts{Total: 2, Online: 1, Pending: 1},
+		},
+		"Health: WARNING · Resources: 0/1 healthy, 1 degraded · Nodes: 2/2 online · No alerts": {
+			Resources: v1.ResourceCounts{Total: 1, Degraded: 1}, Nodes: online,
+		},
+		"Health: WARNING · Resources: 1/1 healthy · Nodes: 2/2 online · Alerts: 1": {
+			Resources: healthy, Nodes: online, Alerts: []v1.Alert{warning},
+		},
+		"Health: CRITICAL · Resources: 1/1 healthy · Nodes: 2/2 online · Alerts: 2": {
+			Resources: healthy, Nodes: online, Alerts: []v1.Alert{critical, warning},
+		},
+	} {
+		if got := summary(status); got != want {
+			t.Errorf("summary(%+v) = %q, want %q", status, got, want)
+		}
+	}
+}
