@@ -15,14 +15,14 @@ linters:
     - wastedassign
   settings:
     errcheck:
-      # A fault is amended in place; that it is returned is for chaining.
+      # These methods modify the error in place and return it only for chaining.
       exclude-functions:
-        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Fault).Because
-        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Fault).Fix
-        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Fault).Detail
-        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Fault).Ref
-        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Fault).Wrap
-        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Fault).WithStatus
+        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Error).Because
+        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Error).Fix
+        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Error).Detail
+        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Error).Ref
+        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Error).Wrap
+        - (*github.com/holdfast-storage/holdfast/internal/platform/apierror.Error).WithStatus
     funlen:
       lines: 70
       statements: -1

@@ -1,5 +1,5 @@
-// Package packaging_test checks what is shipped beside the programs: that the
-// example files are understood, and the units are sound.
+// Package packaging_test checks the files that are shipped with the binaries: the example configurations must
+// load, and the systemd units must be valid.
 package packaging_test
 
 import (
@@ -8,13 +8,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// uncomment turns every example line of a file into a setting.
+// uncomment returns an example file with all of its commented-out settings enabled.
 func uncomment(t *testing.T, name string) string {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join("examples", name))
@@ -24,7 +25,7 @@ func uncomment(t *testing.T, name string) string {
 	re := regexp.MustCompile(`(?m)^# ([a-z_]+ = )`)
 	out := re.ReplaceAllString(string(data), "$1")
 	if out == string(data) {
-		t.Fatalf("%s has no example line", name)
+		t.Fatalf("%s has no commented-out setting", name)
 	}
 	return out
 }
@@ -42,10 +43,12 @@ func TestControllerExample(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, w := range c.Warnings() {
-		t.Errorf("the example sets %s, which has no effect: %s", w.Key, w.Why)
+		t.Errorf("the example sets %s, which has no effect: %s", w.Key, w.Reason)
 	}
 	d := config.DefaultController()
-	if c.HTTP != d.HTTP || c.HTTPS != d.HTTPS || c.DB != d.DB || c.Logging != d.Logging || c.Wait != d.Wait {
+	got := []any{c.HTTP, c.HTTPS, c.DB, c.Logging, c.Wait}
+	want := []any{d.HTTP, d.HTTPS, d.DB, d.Logging, d.Wait}
+	if !slices.Equal(got, want) {
 		t.Errorf("the example does not show the defaults:\n%+v\n%+v", c, d)
 	}
 }
@@ -57,13 +60,14 @@ func TestSatelliteExample(t *testing.T) {
 		t.Fatal(err)
 	}
 	d := config.DefaultSatellite()
-	if s.Type != d.Type || s.Address != d.Address || s.Port != d.Port || s.Logging != d.Logging || s.StateDir != d.StateDir ||
-		s.Workers != d.Workers || s.Protocol != d.Protocol {
+	got := []any{s.Type, s.Address, s.Port, s.Logging, s.StateDir, s.Workers, s.Protocol}
+	want := []any{d.Type, d.Address, d.Port, d.Logging, d.StateDir, d.Workers, d.Protocol}
+	if !slices.Equal(got, want) {
 		t.Errorf("the example does not show the defaults:\n%+v\n%+v", s, d)
 	}
 }
 
-// TestUnits has systemd read the units, where it is installed.
+// TestUnits verifies the units with systemd-analyze, if it is installed.
 func TestUnits(t *testing.T) {
 	tool, err := exec.LookPath("systemd-analyze")
 	if err != nil {
@@ -78,7 +82,7 @@ func TestUnits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// The programs need not be installed, and man pages not be there.
+		// The binaries and man pages may not be installed.
 		text := regexp.MustCompile(`/usr/sbin/holdfast-\w+`).ReplaceAllString(string(data), "/bin/true")
 		text = regexp.MustCompile(`(?m)^Documentation=.*\n`).ReplaceAllString(text, "")
 		copied := filepath.Join(t.TempDir(), filepath.Base(unit))
@@ -92,8 +96,8 @@ func TestUnits(t *testing.T) {
 	}
 }
 
-// TestEnabledByEitherName enables a service on a fresh installation by the name that the
-// guide has, and by its own.
+// TestEnabledByEitherName checks that a service on a fresh installation can be enabled by its LINSTOR name as
+// well as by its Holdfast name.
 func TestEnabledByEitherName(t *testing.T) {
 	if _, err := exec.LookPath("systemctl"); err != nil {
 		t.Skip("systemctl is not installed")
@@ -112,15 +116,15 @@ func TestEnabledByEitherName(t *testing.T) {
 		if out, err := exec.Command("systemctl", "--root", root, "enable", name).CombinedOutput(); err != nil {
 			t.Errorf("enable %s: %v\n%s", name, err, out)
 		}
-		own := strings.Replace(name, "linstor-", "holdfast-", 1)
-		if _, err := os.Lstat(filepath.Join(root, "etc/systemd/system/multi-user.target.wants", own)); err != nil {
-			t.Errorf("after enabling %s, %s does not start with the machine: %v", name, own, err)
+		holdfastName := strings.Replace(name, "linstor-", "holdfast-", 1)
+		if _, err := os.Lstat(filepath.Join(root, "etc/systemd/system/multi-user.target.wants", holdfastName)); err != nil {
+			t.Errorf("after enabling %s, %s does not start at boot: %v", name, holdfastName, err)
 		}
 	}
 }
 
-// TestPackageFiles looks that every file that a package shall hold is there;
-// bin/ is made by the build.
+// TestPackageFiles checks that every file listed in a package exists, except those in bin/, which the build
+// creates.
 func TestPackageFiles(t *testing.T) {
 	lists, err := filepath.Glob("nfpm/*.yaml")
 	if err != nil || len(lists) != 3 {

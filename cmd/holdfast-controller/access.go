@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// accessTo says who may use the API.
-func accessTo(c *config.Controller) (authn.Config, error) {
+// authConfig builds the API's authentication and authorization settings.
+func authConfig(c *config.Controller) (authn.Config, error) {
 	out := authn.Config{Mode: authz.Mode(c.AccessMode()), Public: c.Access.PublicRead || c.LDAP.Enabled && c.LDAP.PublicAccess,
 		Origins: c.Access.Origins, Hosts: c.Access.Hosts}
 	if host, err := os.Hostname(); err == nil {

@@ -1,5 +1,5 @@
-// Command holdfast-controller keeps the cluster's state and serves the API.
-// Subcommands show its configuration and look after its database.
+// Command holdfast-controller stores the cluster state and serves the API. Its subcommands show the
+// configuration and maintain the database.
 package main
 
 import (
@@ -28,15 +28,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
 
-const program = "holdfast-controller"
+const binaryName = "holdfast-controller"
 
-// recentLog is how much of the log is kept in memory for support reports, in bytes.
-const recentLog = 1 << 20
+// recentLogBytes is the amount of log output that is kept in memory for support reports.
+const recentLogBytes = 1 << 20
 
 func main() {
 	args := os.Args[1:]
 	if filepath.Base(os.Args[0]) == linstordb.ToolName {
-		args = likeUpstream(args)
+		args = translateLinstorArgs(args)
 	}
 	os.Exit(run(daemon.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, args))
 }
@@ -44,12 +44,12 @@ func main() {
 func run(st daemon.Streams, args []string) int {
 	c, err := admin.Load(args)
 	if err == nil {
-		args = daemon.CommandFirst(args, c.Rest, "config", "db", "member")
+		args = daemon.MoveCommandFirst(args, c.Args, "config", "db", "member")
 	}
 	if len(args) > 0 {
 		switch args[0] {
 		case "config":
-			return daemon.ShowConfig(st, program, version.Get().String(), args[1:], func(a []string) (daemon.Settings, error) { return admin.Load(a) })
+			return daemon.ShowConfig(st, binaryName, version.Get().String(), args[1:], func(a []string) (daemon.Settings, error) { return admin.Load(a) })
 		case "db":
 			return admin.DB(st, args[1:])
 		case "adopt":
@@ -58,31 +58,31 @@ func run(st daemon.Streams, args []string) int {
 			return admin.Member(st, args[1:])
 		}
 	}
-	if err == nil && len(c.Rest) > 0 {
-		err = &config.UsageError{What: fmt.Sprintf("unknown command %q", c.Rest[0])}
+	if err == nil && len(c.Args) > 0 {
+		err = &config.UsageError{Message: fmt.Sprintf("unknown command %q", c.Args[0])}
 	}
-	if code, goOn := daemon.Opening(st, program, version.Get().String(), c, err); !goOn {
+	if code, proceed := daemon.HandleStartup(st, binaryName, version.Get().String(), c, err); !proceed {
 		return code
 	}
 	level := new(slog.LevelVar)
 	level.Set(c.Logging.SlogLevel())
 	log := logging.New(os.Stderr, logging.Resolve(logging.Format(c.Logging.Format), os.Getenv("JOURNAL_STREAM"), os.Stderr), level)
-	log, recent := logging.Remember(log, recentLog)
+	log, recent := logging.WithRecent(log, recentLogBytes)
 	for _, w := range c.Warnings() {
-		log.Warn("setting", "key", w.Key, "source", w.Where, "why", w.Why)
+		log.Warn("configuration warning", "key", w.Key, "source", w.Source, "reason", w.Reason)
 	}
 	cfg, err := configure(c, log, level)
 	if err != nil {
-		return daemon.Fail(st.Err, daemon.ExitConfig, program, err)
+		return daemon.Fail(st.Err, daemon.ExitConfig, binaryName, err)
 	}
 	cfg.Recent = recent
-	log.Info("starting", "op", program, "version", version.Get().String())
-	alive := daemon.AnswersHTTP("/health")
+	log.Info("starting", "op", binaryName, "version", version.Get().String())
+	alive := daemon.HTTPProbe("/health")
 	if cfg.HTTP == "" {
-		alive = daemon.Always
+		alive = daemon.AlwaysAlive
 	}
 	return daemon.Run(log, daemon.Systemd(log, alive), func(ctx context.Context, ready func(string)) error {
-		started := server.CollectAfterStart()
+		started := server.TuneGCAfterStart()
 		cfg.Ready = func(address string) {
 			started()
 			ready(address)
@@ -98,22 +98,22 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 		GUI: c.GUI, MasterPassphrase: c.MasterPassphrase, JoinToken: c.JoinToken, Settings: c.Settings(), Version: version.Get().API(),
 	}
 	var err error
-	if cfg.Access, err = accessTo(c); err != nil {
+	if cfg.Access, err = authConfig(c); err != nil {
 		return cfg, fmt.Errorf("[access]: %w", err)
 	}
 	if !c.DB.InMemory {
-		cfg.CopyDir, cfg.Export = filepath.Dir(c.DB.Path), dbadmin.ExportOpen
-		cfg.CopyEvery, cfg.CopyKeep = c.DB.CopyEvery, c.DB.CopyKeep
-		cfg.Archives = []pitr.Archive{pitr.Directory(cfg.CopyDir)}
+		cfg.BackupDir, cfg.Export = filepath.Dir(c.DB.Path), dbadmin.ExportOpen
+		cfg.BackupInterval, cfg.BackupKeep = c.DB.BackupInterval, c.DB.BackupKeep
+		cfg.Archives = []pitr.Archive{pitr.Directory(cfg.BackupDir)}
 	}
-	if c.DB.CopyToKubernetes {
+	if c.DB.BackupToKubernetes {
 		backups, err := crd.OpenBackups()
 		if err != nil {
 			return cfg, fmt.Errorf("db.backup_to_kubernetes: %w", err)
 		}
 		cfg.Archives = append(cfg.Archives, backups)
 	}
-	cfg.TokenFile, cfg.Several = c.Access.TokenFile, c.DB.Remote() || dbconfig.MemberDir(c).Present()
+	cfg.TokenFile, cfg.HA = c.Access.TokenFile, c.DB.IsRemote() || dbconfig.MemberDir(c).Present()
 	cfg.InKubernetes = strings.HasPrefix(c.DB.URL, "k8s")
 	cfg.InPod = os.Getenv("KUBERNETES_SERVICE_HOST") != ""
 	if cfg.Open, err = dbconfig.Opener(c, log); err != nil {
@@ -123,18 +123,18 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 		if cfg.TLS, err = certs.Server(certs.Files(c.HTTPSPEM), tls.VersionTLS12, log); err != nil {
 			return cfg, fmt.Errorf("[https]: %w", err)
 		}
-		if c.HTTPSPEM.CA != "" && (cfg.Access.Mode != authz.ByCertificate || cfg.Several) {
-			// A certificate is one way in among several; other controllers show none, and
-			// say whose they have checked.
+		if c.HTTPSPEM.CA != "" && (cfg.Access.Mode != authz.ByCertificate || cfg.HA) {
+			// A client certificate is only one of several authentication methods. Other controllers present
+			// none when they forward a request; they pass on the identity that they have verified.
 			cfg.TLS.ClientAuth = tls.VerifyClientCertIfGiven
 		}
 	}
-	if at := c.OfferedHTTPS(); at != "" && cfg.Access.Mode != authz.Open {
-		cfg.OfferHTTPS = daemon.Wildcard(at)
+	if addr := c.DefaultHTTPSAddr(); addr != "" && cfg.Access.Mode != authz.Open {
+		cfg.OfferHTTPS = daemon.Wildcard(addr)
 	}
-	if c.Satellites.Given() || c.SatelliteKeystores.Own != "" {
+	if c.Satellites.IsSet() || c.SatelliteKeystores.Keystore != "" {
 		var source certs.Source = certs.Files(c.Satellites)
-		if !c.Satellites.Given() {
+		if !c.Satellites.IsSet() {
 			source = certs.Keystores(c.SatelliteKeystores)
 		}
 		if cfg.SatelliteTLS, err = certs.Client(source, log); err != nil {
@@ -144,8 +144,9 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 	return cfg, nil
 }
 
-// likeUpstream translates upstream's subcommands. Its import replaces what is there.
-func likeUpstream(args []string) []string {
+// translateLinstorArgs translates the subcommands of LINSTOR's database tool. LINSTOR's import replaces the
+// existing database, so it maps to --force.
+func translateLinstorArgs(args []string) []string {
 	for i, a := range args {
 		switch a {
 		case "export-db":

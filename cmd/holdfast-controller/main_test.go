@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/daemon"
 )
 
-// call runs the program in this process.
-func call(t *testing.T, args ...string) (code int, out, errs string) {
+// runCommand runs the command in this process.
+func runCommand(t *testing.T, args ...string) (code int, out, errOut string) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
 	code = run(daemon.Streams{In: strings.NewReader(""), Out: &stdout, Err: &stderr}, args)
@@ -28,30 +28,30 @@ func TestExitCodes(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "linstor.toml"), []byte("[http]\nprt = 1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	busy, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer taken.Close()
+	defer busy.Close()
 	tests := map[string]struct {
-		args []string
-		want int
-		says string
+		args     []string
+		want     int
+		wantText string
 	}{
-		"version":        {[]string{"-v"}, daemon.ExitOK, "holdfast-controller "},
-		"help":           {[]string{"--help"}, daemon.ExitOK, "usage: holdfast-controller"},
-		"unknown option": {[]string{"--prt=1"}, daemon.ExitUsage, "unknown option -prt"},
-		"unknown word":   {[]string{"-c", t.TempDir(), "start"}, daemon.ExitUsage, `unknown command "start"`},
-		"configuration":  {[]string{"-c", dir}, daemon.ExitConfig, "linstor.toml:2: http.prt: is not a known setting; did you mean http.port?"},
+		"version":         {[]string{"-v"}, daemon.ExitOK, "holdfast-controller "},
+		"help":            {[]string{"--help"}, daemon.ExitOK, "usage: holdfast-controller"},
+		"unknown option":  {[]string{"--prt=1"}, daemon.ExitUsage, "unknown option -prt"},
+		"unknown command": {[]string{"-c", t.TempDir(), "start"}, daemon.ExitUsage, `unknown command "start"`},
+		"configuration":   {[]string{"-c", dir}, daemon.ExitConfig, "linstor.toml:2: http.prt: is not a known setting; did you mean http.port?"},
 		"certificate": {[]string{"-c", t.TempDir(), "--set", "https.enabled=true", "--set", "https.certificate=" + dir + "/x", "--set", "https.key=" + dir + "/x"},
 			daemon.ExitConfig, dir + "/x"},
-		"port taken": {[]string{"-c", t.TempDir(), "--memory-database", "-l", filepath.Join(dir, "log"), "--rest-bind", taken.Addr().String()}, daemon.ExitNetwork, ""},
+		"port in use": {[]string{"-c", t.TempDir(), "--memory-database", "-l", filepath.Join(dir, "log"), "--rest-bind", busy.Addr().String()}, daemon.ExitNetwork, ""},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			code, out, errs := call(t, tt.args...)
-			if code != tt.want || !strings.Contains(out+errs, tt.says) {
-				t.Errorf("exit code %d, want %d with %q:\n%s%s", code, tt.want, tt.says, out, errs)
+			code, out, errOut := runCommand(t, tt.args...)
+			if code != tt.want || !strings.Contains(out+errOut, tt.wantText) {
+				t.Errorf("exit code %d, want %d with %q:\n%s%s", code, tt.want, tt.wantText, out, errOut)
 			}
 		})
 	}
@@ -63,86 +63,86 @@ func TestConfigShow(t *testing.T) {
 	if err := os.WriteFile(file, []byte("[http]\nport = 3380\n[https]\nkeystore_password = \"hush\"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	code, out, errs := call(t, "config", "show", "-c", dir)
-	if _, other, _ := call(t, "-c", dir, "config", "show"); other != out {
+	code, out, errOut := runCommand(t, "config", "show", "-c", dir)
+	if _, other, _ := runCommand(t, "-c", dir, "config", "show"); other != out {
 		t.Errorf("with the options first: %s", other)
 	}
-	if code != daemon.ExitOK || !strings.Contains(out, file+":2") || !strings.Contains(errs, "https.keystore_password: read, has no effect") {
-		t.Errorf("exit code %d:\n%s%s", code, out, errs)
+	if code != daemon.ExitOK || !strings.Contains(out, file+":2") || !strings.Contains(errOut, "https.keystore_password: has no effect") {
+		t.Errorf("exit code %d:\n%s%s", code, out, errOut)
 	}
-	if strings.Contains(out+errs, "hush") {
+	if strings.Contains(out+errOut, "hush") {
 		t.Error("the password is shown")
 	}
-	if code, out, _ = call(t, "config", "show", "--json", "-c", dir); code != daemon.ExitOK || !strings.Contains(out, `"value": 3380`) {
+	if code, out, _ = runCommand(t, "config", "show", "--json", "-c", dir); code != daemon.ExitOK || !strings.Contains(out, `"value": 3380`) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
-	if code, _, _ = call(t, "config"); code != daemon.ExitUsage {
-		t.Errorf("config without a verb gave %d", code)
+	if code, _, _ = runCommand(t, "config"); code != daemon.ExitUsage {
+		t.Errorf("config without a subcommand: exit code %d", code)
 	}
-	// Broken settings are shown too, with the code that a start would give.
+	// Invalid settings are shown too, and the exit code is the same as at startup.
 	if err := os.WriteFile(file, []byte("[http]\nport = 99999\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, errs = call(t, "config", "show", "-c", dir); code != daemon.ExitConfig || !strings.Contains(out, "99999") || !strings.Contains(errs, "out of range") {
-		t.Errorf("exit code %d:\n%s%s", code, out, errs)
+	if code, out, errOut = runCommand(t, "config", "show", "-c", dir); code != daemon.ExitConfig || !strings.Contains(out, "99999") || !strings.Contains(errOut, "out of range") {
+		t.Errorf("exit code %d:\n%s%s", code, out, errOut)
 	}
 }
 
 func TestDatabaseCommands(t *testing.T) {
 	dir := t.TempDir()
 	db, other, dump := filepath.Join(dir, "a.db"), filepath.Join(dir, "b.db"), filepath.Join(dir, "dump.json")
-	// The machine's own configuration must not matter.
-	at := func(path string) []string { return []string{"-c", dir, "--set", "db.path=" + path} }
+	// Ignore the host's own configuration.
+	dbOptions := func(path string) []string { return []string{"-c", dir, "--set", "db.path=" + path} }
 	empty := `{"format":"x"}`
 	if err := os.WriteFile(filepath.Join(dir, "wrong.json"), []byte(empty), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	steps := []struct {
-		what string
+		name string
 		args []string
 		want int
 	}{
-		{"no verb", nil, daemon.ExitUsage},
-		{"unknown verb", []string{"drop"}, daemon.ExitUsage},
-		{"check of nothing", append([]string{"check"}, at(db)...), daemon.ExitCritical},
-		{"import of something else", append(append([]string{"import"}, at(db)...), filepath.Join(dir, "wrong.json")), daemon.ExitCritical},
-		{"import without a file", append([]string{"import"}, at(db)...), daemon.ExitUsage},
+		{"no subcommand", nil, daemon.ExitUsage},
+		{"unknown subcommand", []string{"drop"}, daemon.ExitUsage},
+		{"check of a missing database", append([]string{"check"}, dbOptions(db)...), daemon.ExitCritical},
+		{"import of an unknown format", append(append([]string{"import"}, dbOptions(db)...), filepath.Join(dir, "wrong.json")), daemon.ExitCritical},
+		{"import without a file", append([]string{"import"}, dbOptions(db)...), daemon.ExitUsage},
 	}
 	for _, s := range steps {
-		if code, out, errs := call(t, append([]string{"db"}, s.args...)...); code != s.want {
-			t.Errorf("%s: exit code %d, want %d:\n%s%s", s.what, code, s.want, out, errs)
+		if code, out, errOut := runCommand(t, append([]string{"db"}, s.args...)...); code != s.want {
+			t.Errorf("%s: exit code %d, want %d:\n%s%s", s.name, code, s.want, out, errOut)
 		}
 	}
-	made, err := sqlite.Open(t.Context(), db, slog.New(slog.DiscardHandler))
+	created, err := sqlite.Open(t.Context(), db, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := made.Close(); err != nil {
+	if err := created.Close(); err != nil {
 		t.Fatal(err)
 	}
 	steps = []struct {
-		what string
+		name string
 		args []string
 		want int
 	}{
-		{"check", append([]string{"check", "--json"}, at(db)...), daemon.ExitOK},
-		{"repair", append([]string{"repair"}, at(db)...), daemon.ExitOK},
-		{"export", append(append([]string{"export"}, at(db)...), dump), daemon.ExitOK},
-		{"export does not overwrite", append(append([]string{"export"}, at(db)...), dump), daemon.ExitCritical},
-		{"import", append(append([]string{"import"}, at(other)...), dump), daemon.ExitOK},
+		{"check", append([]string{"check", "--json"}, dbOptions(db)...), daemon.ExitOK},
+		{"repair", append([]string{"repair"}, dbOptions(db)...), daemon.ExitOK},
+		{"export", append(append([]string{"export"}, dbOptions(db)...), dump), daemon.ExitOK},
+		{"export does not overwrite", append(append([]string{"export"}, dbOptions(db)...), dump), daemon.ExitCritical},
+		{"import", append(append([]string{"import"}, dbOptions(other)...), dump), daemon.ExitOK},
 	}
 	for _, s := range steps {
-		if code, out, errs := call(t, append([]string{"db"}, s.args...)...); code != s.want {
-			t.Errorf("%s: exit code %d, want %d:\n%s%s", s.what, code, s.want, out, errs)
+		if code, out, errOut := runCommand(t, append([]string{"db"}, s.args...)...); code != s.want {
+			t.Errorf("%s: exit code %d, want %d:\n%s%s", s.name, code, s.want, out, errOut)
 		}
 	}
 	if info, err := os.Stat(dump); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("the export can be read by others: %v, %v", info, err)
+		t.Errorf("the export is readable by other users: %v, %v", info, err)
 	}
 }
 
-// noteInJournal writes into a database what every change of a controller writes.
-func noteInJournal(t *testing.T, path string) {
+// writeJournalEntry writes a journal entry to a database, as the controller does for every change.
+func writeJournalEntry(t *testing.T, path string) {
 	t.Helper()
 	d, err := sqlite.Open(t.Context(), path, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -164,27 +164,27 @@ func noteInJournal(t *testing.T, path string) {
 	}
 }
 
-// TestTakeOver: a database that LINSTOR has exported is shown first and then put in place, and
-// the nodes get no orders by it until somebody agrees.
-func TestTakeOver(t *testing.T) {
+// TestAdoptLinstorExport inspects a LINSTOR database export, imports it and exports it back. After the
+// import, the controller stays in safe mode until the user confirms.
+func TestAdoptLinstorExport(t *testing.T) {
 	dir := t.TempDir()
-	linstor := filepath.Join("..", "..", "internal", "adopt", "testdata", "linstor-1.33.3.json")
-	at := func(verb string) []string {
+	linstor := filepath.Join("..", "..", "internal", "controller", "adopt", "testdata", "linstor-1.33.3.json")
+	dbArgs := func(verb string) []string {
 		return []string{"db", verb, "-c", dir, "--set", "db.path=" + filepath.Join(dir, "a.db"), linstor}
 	}
 	const found = "7 nodes, 17 storage pools, 7 resource groups, 19 resource definitions, 38 resources"
-	if code, out, errs := call(t, "adopt", "inspect", linstor); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "note: resource 'doomed' on node 'Delta'") {
-		t.Errorf("look: exit code %d\n%s%s", code, out, errs)
+	if code, out, errOut := runCommand(t, "adopt", "inspect", linstor); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "note: resource 'doomed' on node 'Delta'") {
+		t.Errorf("inspect: exit code %d\n%s%s", code, out, errOut)
 	}
-	if code, out, errs := call(t, at("import")...); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "will give the nodes no orders yet") {
-		t.Errorf("import: exit code %d\n%s%s", code, out, errs)
+	if code, out, errOut := runCommand(t, dbArgs("import")...); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "will give the nodes no orders yet") {
+		t.Errorf("import: exit code %d\n%s%s", code, out, errOut)
 	}
-	noteInJournal(t, filepath.Join(dir, "a.db"))
-	back := filepath.Join(dir, "back.json")
-	if code, out, errs := call(t, append(at("export-linstor"), back)...); code != daemon.ExitOK || !strings.Contains(out, "7 nodes, 17 storage pools, 19 resource definitions, 38 resources") {
-		t.Errorf("export-linstor: exit code %d\n%s%s", code, out, errs)
+	writeJournalEntry(t, filepath.Join(dir, "a.db"))
+	exported := filepath.Join(dir, "back.json")
+	if code, out, errOut := runCommand(t, append(dbArgs("export-linstor"), exported)...); code != daemon.ExitOK || !strings.Contains(out, "7 nodes, 17 storage pools, 19 resource definitions, 38 resources") {
+		t.Errorf("export-linstor: exit code %d\n%s%s", code, out, errOut)
 	}
-	if code, out, errs := call(t, "adopt", "inspect", back); code != daemon.ExitOK || !strings.Contains(out, found) {
-		t.Errorf("look at what was given back: exit code %d\n%s%s", code, out, errs)
+	if code, out, errOut := runCommand(t, "adopt", "inspect", exported); code != daemon.ExitOK || !strings.Contains(out, found) {
+		t.Errorf("inspect of the LINSTOR export: exit code %d\n%s%s", code, out, errOut)
 	}
 }

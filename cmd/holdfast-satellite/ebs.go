@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider/ebs/ec2"
 )
 
-// cloudVolumes works on this machine's volumes at EC2; the storage provider for them calls it.
-func cloudVolumes(st daemon.Streams, args []string) int {
+// runEBSHelper manages this host's EBS volumes. The EBS storage provider runs it as a subprocess.
+func runEBSHelper(st daemon.Streams, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	m, err := ec2.LocalMachine()
@@ -18,7 +18,7 @@ func cloudVolumes(st daemon.Streams, args []string) int {
 		err = ec2.Command(ctx, m, args, st.In, st.Out)
 	}
 	if err != nil {
-		return daemon.Fail(st.Err, 1, program, err)
+		return daemon.Fail(st.Err, 1, binaryName, err)
 	}
 	return daemon.ExitOK
 }

@@ -1,5 +1,5 @@
-// Command holdfast-satellite makes and watches the volumes of the node it runs
-// on, as the controller asks it to.
+// Command holdfast-satellite creates and monitors the volumes of the local node, as instructed by the
+// controller.
 package main
 
 import (
@@ -23,76 +23,83 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/server"
 )
 
-const program = "holdfast-satellite"
+const binaryName = "holdfast-satellite"
 
 func main() {
 	os.Exit(run(daemon.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, os.Args[1:]))
 }
 
+// runStandalone runs the subcommands that parse their own arguments. It reports whether args named one.
+func runStandalone(st daemon.Streams, args []string) (code int, ok bool) {
+	if len(args) == 0 {
+		return 0, false
+	}
+	switch command, rest := args[0], args[1:]; {
+	case command == oshost.GuardCommand && len(rest) == 0:
+		return helperExitCode(st, oshost.RunGuard(st.In, oshost.New())), true
+	case command == oshost.FreezeCommand:
+		return helperExitCode(st, oshost.RunFreeze(rest, st.In, st.Out)), true
+	case command == reactorCommand:
+		return runReactor(st, rest), true
+	case command == dockerCommand:
+		return runDockerDriver(st, rest), true
+	case command == ec2.Name:
+		return runEBSHelper(st, rest), true
+	case command == shadowCommand:
+		return runShadow(st, rest), true
+	case command == spdkrpc.Name:
+		return runSPDKHelper(st, rest), true
+	case command == specialCommand && len(rest) == 1:
+		return runSpecial(st, rest[0]), true
+	}
+	return 0, false
+}
+
+// helperExitCode prints the error of a helper process, if any, and returns its exit code.
+func helperExitCode(st daemon.Streams, err error) int {
+	if err != nil {
+		return daemon.Fail(st.Err, 1, binaryName, err)
+	}
+	return daemon.ExitOK
+}
+
 func run(st daemon.Streams, args []string) int {
-	if len(args) == 1 && args[0] == oshost.GuardCommand {
-		if err := oshost.RunGuard(st.In, oshost.New()); err != nil {
-			return daemon.Fail(st.Err, 1, program, err)
-		}
-		return 0
-	}
-	if len(args) > 0 && args[0] == oshost.FreezeCommand {
-		if err := oshost.RunFreeze(args[1:], st.In, st.Out); err != nil {
-			return daemon.Fail(st.Err, 1, program, err)
-		}
-		return 0
-	}
-	if len(args) > 0 && args[0] == reactorCommand {
-		return reactor(st, args[1:])
-	}
-	if len(args) > 0 && args[0] == dockerCommand {
-		return dockerVolume(st, args[1:])
-	}
-	if len(args) > 0 && args[0] == ec2.Name {
-		return cloudVolumes(st, args[1:])
-	}
-	if len(args) > 0 && args[0] == shadowCommand {
-		return shadow(st, args[1:])
-	}
-	if len(args) > 0 && args[0] == spdkrpc.Name {
-		return spdkVolumes(st, args[1:])
-	}
-	if len(args) == 2 && args[0] == specialCommand {
-		return special(st, args[1])
+	if code, ok := runStandalone(st, args); ok {
+		return code
 	}
 	build := version.Get().String()
 	s, err := load(args)
 	if err == nil {
-		args = daemon.CommandFirst(args, s.Rest, "config")
+		args = daemon.MoveCommandFirst(args, s.Args, "config")
 	}
 	if len(args) > 0 && args[0] == "config" {
-		return daemon.ShowConfig(st, program, build, args[1:], func(a []string) (daemon.Settings, error) { return load(a) })
+		return daemon.ShowConfig(st, binaryName, build, args[1:], func(a []string) (daemon.Settings, error) { return load(a) })
 	}
-	if verb, others, ok := memberCommand(args, s.Rest); ok {
-		return membership(st, build, verb, others)
+	if verb, verbArgs, ok := findMembershipCommand(args, s.Args); ok {
+		return runMembership(st, build, verb, verbArgs)
 	}
-	if err == nil && len(s.Rest) > 0 {
-		err = &config.UsageError{What: fmt.Sprintf("unknown command %q", s.Rest[0])}
+	if err == nil && len(s.Args) > 0 {
+		err = &config.UsageError{Message: fmt.Sprintf("unknown command %q", s.Args[0])}
 	}
-	if code, goOn := daemon.Opening(st, program, build, s, err); !goOn {
+	if code, proceed := daemon.HandleStartup(st, binaryName, build, s, err); !proceed {
 		return code
 	}
 	level := new(slog.LevelVar)
 	level.Set(s.Logging.SlogLevel())
 	log := logging.New(os.Stderr, logging.Resolve(logging.Format(s.Logging.Format), os.Getenv("JOURNAL_STREAM"), os.Stderr), level)
 	for _, w := range s.Warnings() {
-		log.Warn("setting", "key", w.Key, "source", w.Where, "why", w.Why)
+		log.Warn("configuration warning", "key", w.Key, "source", w.Source, "reason", w.Reason)
 	}
 	cfg, err := configure(s, log)
 	cfg.Level = level
 	if err != nil {
-		return daemon.Fail(st.Err, daemon.ExitConfig, program, err)
+		return daemon.Fail(st.Err, daemon.ExitConfig, binaryName, err)
 	}
-	log.Info("starting", "op", program, "version", build)
-	alive := daemon.AnswersHTTP("/")
+	log.Info("starting", "op", binaryName, "version", build)
+	alive := daemon.HTTPProbe("/")
 	if cfg.UserTLS != nil {
-		// Only a controller's certificate would get an answer.
-		alive = daemon.Always
+		// The server responds only to clients with a controller certificate.
+		alive = daemon.AlwaysAlive
 	}
 	return daemon.Run(log, daemon.Systemd(log, alive), func(ctx context.Context, ready func(string)) error {
 		cfg.Ready = ready
@@ -106,22 +113,22 @@ func load(args []string) (*config.Satellite, error) {
 
 func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
 	cfg := server.Config{Listen: daemon.Wildcard(s.Addr()), Node: s.Node, StateDir: s.StateDir, Workers: s.Workers, Plain: s.Plain, ClaimTime: s.ClaimTime, Cluster: s.Cluster,
-		Handlers: s.Handlers, FileFolders: s.FileFolders,
+		Handlers: s.Handlers, ExtFileDirs: s.ExtFileDirs,
 		Log: log, Version: version.Get().Number, Host: logged.Host(oshost.New(), log), Disks: oshost.New(), Guard: oshost.Guard,
 		Freezer: oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen")}}
 	if !s.SSL() {
 		return cfg, nil
 	}
-	oldest := uint16(tls.VersionTLS12)
+	minVersion := uint16(tls.VersionTLS12)
 	if strings.EqualFold(s.Protocol, "TLSv1.3") {
-		oldest = tls.VersionTLS13
+		minVersion = tls.VersionTLS13
 	}
 	var err error
 	var source certs.Source = certs.Files(s.PEM)
-	if !s.PEM.Given() {
+	if !s.PEM.IsSet() {
 		source = certs.Keystores(s.Keystores)
 	}
-	if cfg.UserTLS, err = certs.Server(source, oldest, log); err != nil {
+	if cfg.UserTLS, err = certs.Server(source, minVersion, log); err != nil {
 		return cfg, fmt.Errorf("[netcom]: %w", err)
 	}
 	return cfg, nil

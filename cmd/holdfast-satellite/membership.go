@@ -14,15 +14,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/identity"
 )
 
-const memberUsage = `write one of
-  status [--json]    to which cluster this satellite belongs, and its fingerprint
-  join [TOKEN]       join the cluster that has printed the token (default: read it from standard input)
-  leave [--force]    leave the cluster; with --force also with volumes, which stay where they are
-The options of the daemon, such as -c DIR, come right after the command.`
+const membershipUsage = `usage:
+  status [--json]   show this satellite's fingerprint and cluster
+  join [TOKEN]      join the cluster that issued the token (default: read the token from standard input)
+  leave [--force]   leave the cluster; --force leaves even if the node has volumes, which are kept
+Daemon options such as -c DIR go directly after the command.`
 
-// memberCommand finds a command about the satellite's cluster, whether options come before
-// it or after it.
-func memberCommand(args, rest []string) (verb string, others []string, ok bool) {
+// findMembershipCommand finds a cluster membership command in the arguments, before or after the options.
+func findMembershipCommand(args, rest []string) (verb string, verbArgs []string, ok bool) {
 	verbs := []string{"status", "join", "leave"}
 	if len(args) > 0 && slices.Contains(verbs, args[0]) {
 		return args[0], args[1:], true
@@ -33,20 +32,20 @@ func memberCommand(args, rest []string) (verb string, others []string, ok bool) 
 	return "", nil, false
 }
 
-// membership runs a command about the satellite's cluster. It works on the state folder, which
-// a running satellite reads again by itself.
-func membership(st daemon.Streams, build, verb string, args []string) int {
-	args, asJSON := daemon.TakeSwitch(args, "--json")
-	args, force := daemon.TakeSwitch(args, "--force")
+// runMembership runs a cluster membership command. It operates on the state directory, which a running
+// satellite rereads automatically.
+func runMembership(st daemon.Streams, build, verb string, args []string) int {
+	args, asJSON := daemon.CutFlag(args, "--json")
+	args, force := daemon.CutFlag(args, "--force")
 	s, err := load(args)
-	if code, goOn := daemon.Opening(st, program, build, s, err); !goOn {
+	if code, proceed := daemon.HandleStartup(st, binaryName, build, s, err); !proceed {
 		return code
 	}
 	switch {
-	case len(s.Rest) > 1, len(s.Rest) == 1 && verb != "join":
-		err = &config.UsageError{What: memberUsage}
+	case len(s.Args) > 1, len(s.Args) == 1 && verb != "join":
+		err = &config.UsageError{Message: membershipUsage}
 	case verb == "status":
-		err = status(st.Out, s, asJSON)
+		err = printStatus(st.Out, s, asJSON)
 	case verb == "join":
 		err = join(st, s)
 	case verb == "leave":
@@ -56,13 +55,13 @@ func membership(st daemon.Streams, build, verb string, args []string) int {
 		return daemon.ExitOK
 	}
 	if _, usage := errors.AsType[*config.UsageError](err); usage {
-		return daemon.Fail(st.Err, daemon.ExitUsage, program, err)
+		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName, err)
 	}
-	return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
+	return daemon.Fail(st.Err, daemon.ExitCritical, binaryName, err)
 }
 
-func status(out io.Writer, s *config.Satellite, asJSON bool) error {
-	st, err := identity.Look(s.StateDir)
+func printStatus(out io.Writer, s *config.Satellite, asJSON bool) error {
+	st, err := identity.ReadStatus(s.StateDir)
 	if err != nil {
 		return err
 	}
@@ -74,13 +73,13 @@ func status(out io.Writer, s *config.Satellite, asJSON bool) error {
 	line := func(name, value string) { fmt.Fprintf(out, "%-10s %s\n", name, value) }
 	switch {
 	case st.Identity == "":
-		line("Identity:", "none yet; the satellite makes it at its first start")
+		line("Identity:", "none yet (generated when the satellite first starts)")
 	default:
 		line("Identity:", st.Identity)
 	}
 	switch {
 	case s.Plain:
-		line("Cluster:", "any (netcom.plain is set: whoever reaches the port commands this node's disks)")
+		line("Cluster:", "any (netcom.plain is set: any client that can reach the port controls this node's disks)")
 	case st.Cluster != "":
 		line("Cluster:", st.Cluster+", since "+st.Since.Local().Format("2006-01-02 15:04"))
 	case st.Invited != "":
@@ -94,8 +93,8 @@ func status(out io.Writer, s *config.Satellite, asJSON bool) error {
 
 func join(st daemon.Streams, s *config.Satellite) error {
 	token := ""
-	if len(s.Rest) == 1 {
-		token = s.Rest[0]
+	if len(s.Args) == 1 {
+		token = s.Args[0]
 	} else {
 		line, err := bufio.NewReader(st.In).ReadString('\n')
 		if err != nil && !errors.Is(err, io.EOF) {
@@ -107,7 +106,7 @@ func join(st daemon.Streams, s *config.Satellite) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(st.Out, "This satellite joins the cluster %s as soon as its controller greets it.\n", cluster)
+	fmt.Fprintf(st.Out, "This satellite will join cluster %s when the controller connects.\n", cluster)
 	return nil
 }
 
@@ -115,6 +114,6 @@ func leave(out io.Writer, s *config.Satellite, force bool) error {
 	if err := identity.Leave(s.StateDir, force); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "This satellite belongs to no cluster any more. Delete the node there, or its controller takes it back.")
+	fmt.Fprintln(out, "This satellite has left its cluster. Delete the node from that cluster, or its controller will claim it again.")
 	return nil
 }

@@ -12,22 +12,22 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/promoter/ctl"
 )
 
-// reactorCommand is about the services that follow their data.
+// reactorCommand is the subcommand that manages highly available services.
 const reactorCommand = "reactor"
 
-// reactor runs a command about the services of this node.
-func reactor(st daemon.Streams, args []string) int {
+// runReactor runs a command that manages the promoter services on this node.
+func runReactor(st daemon.Streams, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	err := ctl.Run(ctx, ctl.Machine{Host: oshost.New(), Sleep: sleep, Edit: oshost.Edit, Out: st.Out, Err: st.Err}, args)
+	err := ctl.Run(ctx, ctl.Env{Host: oshost.New(), Sleep: sleep, Edit: oshost.Edit, Out: st.Out, Err: st.Err}, args)
 	usage, isUsage := errors.AsType[*ctl.UsageError](err)
 	switch {
 	case err == nil:
 		return daemon.ExitOK
 	case isUsage:
-		return daemon.Fail(st.Err, daemon.ExitUsage, program, usage)
+		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName, usage)
 	}
-	return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
+	return daemon.Fail(st.Err, daemon.ExitCritical, binaryName, err)
 }
 
 func sleep(ctx context.Context, d time.Duration) {

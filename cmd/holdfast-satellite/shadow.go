@@ -12,22 +12,22 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/server"
 )
 
-// shadowCommand is what 'holdfast adopt' runs on a node: it reads a PlanRequest and prints a
-// PlanResponse with the differences between the request and this machine.
+// shadowCommand is the subcommand that 'holdfast adopt' runs on a node. It reads a PlanRequest and prints a
+// PlanResponse with the differences between the requested state and the node.
 const shadowCommand = "shadow"
 
-func shadow(st daemon.Streams, args []string) int {
+func runShadow(st daemon.Streams, args []string) int {
 	s, err := load(args)
-	if code, goOn := daemon.Opening(st, program, version.Get().String(), s, err); !goOn {
+	if code, proceed := daemon.HandleStartup(st, binaryName, version.Get().String(), s, err); !proceed {
 		return code
 	}
 	var request wire.PlanRequest
 	if err := json.NewDecoder(st.In).Decode(&request); err != nil {
-		return daemon.Fail(st.Err, daemon.ExitUsage, program, fmt.Errorf("read what the node shall have, which 'holdfast adopt shadow' sends: %w", err))
+		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName, fmt.Errorf("read the desired state sent by 'holdfast adopt shadow': %w", err))
 	}
 	steps := server.Differences(context.Background(), oshost.New(), s.Handlers, request.Set)
 	if err := json.NewEncoder(st.Out).Encode(wire.PlanResponse{Steps: steps}); err != nil {
-		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
+		return daemon.Fail(st.Err, daemon.ExitCritical, binaryName, err)
 	}
 	return daemon.ExitOK
 }

@@ -14,15 +14,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/server"
 )
 
-// specialCommand is how the controller starts the satellite of a special node.
+// specialCommand is the subcommand with which the controller starts the satellite of a special node.
 const specialCommand = "special-satellite"
 
-// special serves the socket that it gets as file 3, until the controller closes the standard input.
-func special(st daemon.Streams, node string) int {
+// runSpecial serves on the socket inherited as file descriptor 3 until the controller closes standard input.
+func runSpecial(st daemon.Streams, node string) int {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	go func() {
-		_, _ = io.Copy(io.Discard, st.In) // an error ends it too
+		_, _ = io.Copy(io.Discard, st.In) // a read error also stops the satellite
 		stop()
 	}()
 	l, err := net.FileListener(os.NewFile(3, "link"))
@@ -31,15 +31,15 @@ func special(st daemon.Streams, node string) int {
 		err = server.RunSpecial(ctx, l, node, version.Get().Number, log.With("node", node))
 	}
 	if err != nil {
-		return daemon.Fail(st.Err, 1, program, err)
+		return daemon.Fail(st.Err, 1, binaryName, err)
 	}
 	return daemon.ExitOK
 }
 
-// spdkVolumes works on the volumes of an SPDK target; the storage provider for them calls it.
-func spdkVolumes(st daemon.Streams, args []string) int {
+// runSPDKHelper manages the volumes of an SPDK target. The SPDK storage provider runs it as a subprocess.
+func runSPDKHelper(st daemon.Streams, args []string) int {
 	if err := spdkrpc.Command(context.Background(), args, st.In, st.Out); err != nil {
-		return daemon.Fail(st.Err, 1, program, err)
+		return daemon.Fail(st.Err, 1, binaryName, err)
 	}
 	return daemon.ExitOK
 }

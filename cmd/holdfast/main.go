@@ -1,5 +1,5 @@
-// Command holdfast is the command line client. Called by the name linstor it does
-// the same; only the name in its texts changes.
+// Command holdfast is the command-line client. When it is invoked as linstor, only the name in its output
+// changes.
 package main
 
 import (
@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/all"
 )
 
-// version is set by the build.
+// version is set by the linker.
 var version = "dev"
 
 func main() { os.Exit(all.Main(version)) }

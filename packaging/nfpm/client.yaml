@@ -8,15 +8,15 @@ maintainer: Holdfast maintainers <maintainers@holdfast-storage.invalid>
 homepage: https://github.com/holdfast-storage/holdfast
 license: Apache-2.0
 description: |
-  Command line client of the Holdfast storage cluster
-  Also answers to the names linstor and linstor-gateway.
+  Command-line client of the Holdfast storage cluster
+  Can also be invoked as linstor and linstor-gateway.
 conflicts: [linstor-client, linstor-gateway]
 provides: [linstor-client, linstor-gateway]
-# Not for rpm, where an update of the whole system would exchange the programs.
+# "replaces" is omitted for rpm, where a system update would replace LINSTOR automatically.
 overrides:
   deb:
     replaces: [linstor-client, linstor-gateway]
-# Modes are given, because those of a checkout depend on its user.
+# File modes are explicit, because the modes in a checkout depend on the user's umask.
 contents:
   - src: bin/holdfast
     dst: /usr/bin/holdfast
@@ -49,5 +49,5 @@ contents:
     dst: /usr/share/doc/holdfast-client/copyright
     file_info: {mode: 0644}
 rpm:
-  # The same on every machine, so that the same commit gives the same package.
+  # A fixed build host makes the package reproducible.
   buildhost: holdfast

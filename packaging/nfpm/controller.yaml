@@ -9,20 +9,20 @@ homepage: https://github.com/holdfast-storage/holdfast
 license: Apache-2.0
 description: |
   Controller of the Holdfast storage cluster
-  Keeps the state of the cluster and serves its REST API.
+  Stores the cluster state and serves the REST API.
 conflicts: [linstor-controller]
 provides: [linstor-controller]
-# Not for rpm, where an update of the whole system would exchange the programs.
+# "replaces" is omitted for rpm, where a system update would replace LINSTOR automatically.
 overrides:
   deb:
     replaces: [linstor-controller]
 recommends: [holdfast-client]
-# Modes are given, because those of a checkout depend on its user.
+# File modes are explicit, because the modes in a checkout depend on the user's umask.
 contents:
   - src: bin/holdfast-controller
     dst: /usr/sbin/holdfast-controller
     file_info: {mode: 0755}
-  # Upstream's program for exports of the database.
+  # LINSTOR's tool for database exports.
   - src: /usr/sbin/holdfast-controller
     dst: /usr/share/linstor-server/bin/linstor-database
     type: symlink
@@ -49,5 +49,5 @@ scripts:
   preremove: packaging/scripts/controller-preremove.sh
   postremove: packaging/scripts/controller-postremove.sh
 rpm:
-  # The same on every machine, so that the same commit gives the same package.
+  # A fixed build host makes the package reproducible.
   buildhost: holdfast

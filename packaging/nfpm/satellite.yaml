@@ -9,11 +9,11 @@ homepage: https://github.com/holdfast-storage/holdfast
 license: Apache-2.0
 description: |
   Satellite of the Holdfast storage cluster
-  Makes and watches the volumes of the node it runs on.
+  Creates and monitors the volumes of the local node.
 conflicts: [linstor-satellite]
 provides: [linstor-satellite]
 overrides:
-  # Replaces is not for rpm, where an update of the whole system would exchange the programs.
+  # "replaces" is omitted for rpm, where a system update would replace LINSTOR automatically.
   deb:
     replaces: [linstor-satellite]
     depends: [util-linux, lvm2, udev, kmod]
@@ -23,7 +23,7 @@ overrides:
     depends: [util-linux, lvm2, /usr/bin/udevadm, kmod]
     recommends: [drbd-utils, cryptsetup, device-mapper-persistent-data, e2fsprogs, xfsprogs]
     suggests: [zfs, nvme-cli, bcache-tools]
-# Modes are given, because those of a checkout depend on its user.
+# File modes are explicit, because the modes in a checkout depend on the user's umask.
 contents:
   - src: bin/holdfast-satellite
     dst: /usr/sbin/holdfast-satellite
@@ -51,5 +51,5 @@ scripts:
   preremove: packaging/scripts/satellite-preremove.sh
   postremove: packaging/scripts/satellite-postremove.sh
 rpm:
-  # The same on every machine, so that the same commit gives the same package.
+  # A fixed build host makes the package reproducible.
   buildhost: holdfast

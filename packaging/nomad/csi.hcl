@@ -1,4 +1,4 @@
-# The CSI driver on every host. The nodes of the cluster have to bear the names of their hosts.
+# Runs the CSI driver on every host. The cluster's node names must match the host names.
 job "linstor-csi" {
   datacenters = ["dc1"]
   type        = "system"

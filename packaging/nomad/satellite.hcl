@@ -1,5 +1,5 @@
-# A satellite on every host. The agents need privileged containers (plugin "docker" { config {
-# allow_privileged = true } }), DRBD's module on the host, and
+# Runs a satellite on every host. The Nomad agents require privileged containers (plugin "docker" {
+# config { allow_privileged = true } }), the DRBD kernel module on the host, and:
 #   host_volume "dev"     { path = "/dev" }
 #   host_volume "udev"    { path = "/run/udev" }
 #   host_volume "linstor" { path = "/var/lib/linstor.d" }

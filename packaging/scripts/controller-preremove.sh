@@ -1,10 +1,10 @@
 #!/bin/sh
-# $1 is "remove" (deb) or 0 (rpm) where this is no upgrade.
+# $1 is "remove" (deb) or 0 (rpm) if the package is being removed rather than upgraded.
 set -e
 if { [ "$1" = remove ] || [ "$1" = 0 ]; } && command -v systemctl >/dev/null; then
 	if [ -d /run/systemd/system ]; then
 		systemctl stop linstor-controller.service holdfast-controller.service || true
 	fi
-	# Works without a running systemd too, as in an image that is being made.
+	# This also works if systemd is not running, such as during an image build.
 	systemctl disable linstor-controller.service holdfast-controller.service || true
 fi

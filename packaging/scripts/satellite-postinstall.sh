@@ -1,7 +1,7 @@
 #!/bin/sh
-# Upgrades go over to the new program; a first installation starts nothing.
+# An upgrade restarts running services. A first installation starts nothing.
 set -e
-# An existing file is left alone, whoever it is from. It may come to hold secrets.
+# Never overwrite an existing file. The mode is restrictive because secrets may be added later.
 example=/usr/share/doc/holdfast-satellite/examples/linstor_satellite.toml
 if [ ! -e /etc/linstor/linstor_satellite.toml ] && [ -e "$example" ]; then
 	install -m 640 "$example" /etc/linstor/linstor_satellite.toml

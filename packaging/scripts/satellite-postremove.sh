@@ -1,6 +1,6 @@
 #!/bin/sh
-# State, logs and settings stay, also with dpkg --purge: they are the cluster's,
-# not the package's.
+# State, logs and settings are kept even with dpkg --purge. They belong to the cluster,
+# not to the package.
 set -e
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload || true

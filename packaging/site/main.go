@@ -1,4 +1,4 @@
-// Command site makes pages of the documents, to be read in a browser without a network:
+// Command site renders the documentation as HTML pages for offline reading:
 //
 //	site README DOCS OUT
 package main
@@ -20,17 +20,17 @@ import (
 	"github.com/yuin/goldmark/parser"
 )
 
-// page is one document.
+// page is one rendered document.
 type page struct {
-	// Path is relative to the site, with / between folders; Section is the folder's title.
+	// Path is the slash-separated path within the site. Section is the title of the page's directory.
 	Path, Title, Section string
 	Body                 template.HTML
-	// Root leads from the page to the site's top.
+	// Root is the relative path from the page to the root of the site.
 	Root string
 	All  []*page
 }
 
-// sections are the folders in the order of the menu.
+// sections returns the menu title of each documentation directory.
 func sections() map[string]string {
 	return map[string]string{".": "Reference", "howto": "How to", "design": "Explanation", "adr": "Decisions"}
 }
@@ -52,9 +52,9 @@ func build(readme, docs, out string) error {
 	if err != nil {
 		return err
 	}
-	// The first page lies among the documents, and not above them.
+	// The README is rendered into the same directory as the documents, so its links lose the docs/ prefix.
 	first.Body = template.HTML(strings.ReplaceAll(string(first.Body), `href="docs/`, `href="`)) //nolint:gosec // our own document
-	pages, err := read(md, docs)
+	pages, err := renderAll(md, docs)
 	if err != nil {
 		return err
 	}
@@ -81,11 +81,11 @@ func write(path string, data []byte) error {
 	return errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, data, 0o644))
 }
 
-// toPages turns links to other documents into links to their pages. Those that lead out of the
-// documents are left as text by the reader's browser, which has no network.
-var toPages = regexp.MustCompile(`(href="[^":]*)\.md([#"])`)
+// markdownLink matches relative links to other documents, which are rewritten to point to their pages.
+// External links are left unchanged.
+var markdownLink = regexp.MustCompile(`(href="[^":]*)\.md([#"])`)
 
-// render makes a page of one document.
+// render converts one document to a page.
 func render(md goldmark.Markdown, path, name, section string) (*page, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -97,11 +97,11 @@ func render(md goldmark.Markdown, path, name, section string) (*page, error) {
 	}
 	title, _, _ := strings.Cut(strings.TrimPrefix(string(text), "# "), "\n")
 	return &page{Path: name, Title: title, Section: section, Root: strings.Repeat("../", strings.Count(name, "/")),
-		Body: template.HTML(toPages.ReplaceAllString(html.String(), "$1.html$2"))}, nil //nolint:gosec // our own documents
+		Body: template.HTML(markdownLink.ReplaceAllString(html.String(), "$1.html$2"))}, nil //nolint:gosec // our own documents
 }
 
-// read renders all documents below a folder, in the order of the menu.
-func read(md goldmark.Markdown, docs string) ([]*page, error) {
+// renderAll renders all documents under a directory, in menu order.
+func renderAll(md goldmark.Markdown, docs string) ([]*page, error) {
 	var out []*page
 	err := filepath.WalkDir(docs, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || filepath.Ext(path) != ".md" {

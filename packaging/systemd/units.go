@@ -1,4 +1,4 @@
-// Package systemd has the units of the daemons, for installing them without a package.
+// Package systemd embeds the daemons' units, so that they can be installed without a package.
 package systemd
 
 import "embed"

@@ -18,7 +18,7 @@ import (
 // forgotten there, nor one stay that is gone.
 func TestEveryCallSaysWhoMayMakeIt(t *testing.T) {
 	run(t, 0, func(e *env) {
-		calls := e.Controller().Calls()
+		calls := e.Controller().Endpoints()
 		known := authz.Routes()
 		for _, c := range calls {
 			if !slices.Contains(known, c) {
@@ -46,7 +46,7 @@ func guarded(t *testing.T, test func(e *env, as func(token, method, path, body s
 
 func TestWithoutATokenNothingIsToldOrChanged(t *testing.T) {
 	guarded(t, func(e *env, as func(token, method, path, body string) reply, root string) {
-		for _, call := range e.Controller().Calls() {
+		for _, call := range e.Controller().Endpoints() {
 			method, path, _ := strings.Cut(call, " ")
 			want := http.StatusUnauthorized
 			if authz.IsPublic(call) {

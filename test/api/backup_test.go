@@ -59,7 +59,7 @@ func TestRemotes(t *testing.T) {
 		}
 		e.Bucket.Fail(func(op, _ string) error {
 			if op == "Put" {
-				return shippingtest.ErrCut
+				return shippingtest.ErrConnectionLost
 			}
 			return nil
 		})

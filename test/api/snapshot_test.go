@@ -26,7 +26,7 @@ func (e *env) keep(definition, name string, nodes ...string) {
 			}
 			rs = append(rs, r)
 		}
-		snapshotting.Ask(tx, d, name, rs)
+		snapshotting.Request(tx, d, name, rs)
 		return nil
 	})
 	if err != nil {

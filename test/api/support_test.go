@@ -127,7 +127,7 @@ func TestServicesOfNodes(t *testing.T) {
 	const file = "/etc/drbd-reactor.d/web.toml"
 	run(t, 2, func(e *env) {
 		m := e.Node("n1").Machine
-		simhost.NewServices(m, simhost.NewWhereabouts())
+		simhost.NewServices(m, simhost.NewServiceTracker())
 		m.MakeDir("/etc/drbd-reactor.d")
 		if err := m.WriteFile(t.Context(), hostio.File{Path: file, Data: []byte("[[promoter]]\n[promoter.resources.web]\nstart = [\"web.service\"]\n")}); err != nil {
 			t.Fatal(err)

@@ -97,7 +97,7 @@ func (b *bench) spawns(l load) medians {
 	for range b.runs {
 		c, done := hundred(100)
 		for i := range 100 {
-			c.Node(nodeName(i)).Machine.KeepNoRecord()
+			c.Node(nodeName(i)).Machine.DisableRecording()
 		}
 		// What earlier clusters have left behind is not this load's to collect.
 		runtime.GC()

@@ -16,7 +16,7 @@ func TestActivateIsWaitedFor(t *testing.T) {
 			t.Fatalf("it is still there: %v", got)
 		}
 		c.Must("POST", "/v1/resource-definitions/data/resources/n2/activate", nil)
-		if got := c.Node("n2").DRBD.Look("data", 0); got.Disk != up {
+		if got := c.Node("n2").DRBD.Inspect("data", 0); got.Disk != up {
 			t.Errorf("after the call it is %+v", got)
 		}
 	})

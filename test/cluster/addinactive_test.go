@@ -30,7 +30,7 @@ func TestVolumeAddedWhileInactive(t *testing.T) {
 		}
 		time.Sleep(10 * time.Minute) // simulated time
 		for node, want := range map[string]string{"n1": up, "n2": up, "n3": "Diskless"} {
-			if got := c.Node(node).DRBD.Look("data", 1).Disk; got != want {
+			if got := c.Node(node).DRBD.Inspect("data", 1).Disk; got != want {
 				t.Errorf("the new volume's disk on %s is %q, want %q", node, got, want)
 			}
 		}

@@ -24,7 +24,7 @@ func TestVolumeAddedInUse(t *testing.T) {
 				VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
 		}
 		add("")
-		if got := n3.DRBD.Look("data", 1).Disk; got != "Diskless" {
+		if got := n3.DRBD.Inspect("data", 1).Disk; got != "Diskless" {
 			t.Errorf("when the call has ended, the new volume's disk on n3 is %q", got)
 		}
 		// The user's node is the first to know.
@@ -37,7 +37,7 @@ func TestVolumeAddedInUse(t *testing.T) {
 		}
 		time.Sleep(time.Minute) // simulated time
 		for node, want := range map[string]string{"n1": up, "n2": up, "n3": "Diskless"} {
-			if got := c.Node(node).DRBD.Look("data", 2).Disk; got != want {
+			if got := c.Node(node).DRBD.Inspect("data", 2).Disk; got != want {
 				t.Errorf("the new volume's disk on %s is %q, want %q", node, got, want)
 			}
 		}
@@ -66,13 +66,13 @@ func TestVolumeAddedWherePoolIsFull(t *testing.T) {
 			t.Errorf("the full pool is not reported: %d %s", status, body)
 		}
 		time.Sleep(time.Minute) // simulated time
-		if got := n2.DRBD.Look("data", 1); got.Path != "" {
+		if got := n2.DRBD.Inspect("data", 1); got.Path != "" {
 			t.Errorf("a volume without data is shown to users: %+v", got)
 		}
 		n2.Machine.Fill("/pool", 32<<30)
 		time.Sleep(20 * time.Minute) // simulated time
 		for _, node := range []string{"n1", "n2"} {
-			if got := c.Node(node).DRBD.Look("data", 1).Disk; got != up {
+			if got := c.Node(node).DRBD.Inspect("data", 1).Disk; got != up {
 				t.Errorf("the new volume's disk on %s is %q", node, got)
 			}
 		}
@@ -97,13 +97,13 @@ func TestVolumeAddedWhereDiskHasFailed(t *testing.T) {
 			VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
 		n2.Start(c.log)
 		time.Sleep(time.Minute) // simulated time
-		if got := n2.DRBD.Look("data", 1).Disk; got != up {
+		if got := n2.DRBD.Inspect("data", 1).Disk; got != up {
 			t.Errorf("the new volume's disk on n2 is %q", got)
 		}
 		c.Must("PUT", "/v1/resource-definitions/data/resources/n1", v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
 		time.Sleep(time.Minute) // simulated time
 		for _, n := range []*Node{n1, n2} {
-			if got := n.DRBD.Look("data", 1).Disk; got != up {
+			if got := n.DRBD.Inspect("data", 1).Disk; got != up {
 				t.Errorf("with all disks, that of the new volume on %s is %q", n.Name, got)
 			}
 		}

@@ -137,7 +137,7 @@ func TestServiceThatRunsNowhereRaisesAlert(t *testing.T) {
 		node := c.active(2 * time.Minute)
 		expectAlerts(t, c.Cluster)
 		for _, s := range c.services {
-			s.Refuse("web.service", true)
+			s.FailStart("web.service", true)
 		}
 		c.services[node].Kill("web.service")
 		if now := c.active(time.Minute + time.Second); now != "" {
@@ -145,7 +145,7 @@ func TestServiceThatRunsNowhereRaisesAlert(t *testing.T) {
 		}
 		expectAlerts(t, c.Cluster, "runs on no node")
 		for _, s := range c.services {
-			s.Refuse("web.service", false)
+			s.FailStart("web.service", false)
 		}
 		c.active(2 * time.Minute)
 		expectAlerts(t, c.Cluster)

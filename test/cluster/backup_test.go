@@ -135,7 +135,7 @@ func TestBackupSurvivesRestarts(t *testing.T) {
 		defer c.Close()
 		broken := true
 		c.Bucket.Fail(func(op, _ string) error {
-			if broken && op == "Finish" {
+			if broken && op == "CompleteUpload" {
 				return errCut
 			}
 			return nil

@@ -54,7 +54,7 @@ func (b *backupChaos) run() {
 	chance := b.pick(4)
 	b.c.Bucket.Fail(func(string, string) error {
 		if b.pick(10) < chance {
-			return shippingtest.ErrCut
+			return shippingtest.ErrConnectionLost
 		}
 		return nil
 	})

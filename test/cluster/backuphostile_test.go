@@ -13,7 +13,7 @@ import (
 )
 
 // forge puts a changed description of a backup into the bucket, under an id.
-func forge(t *testing.T, c *Cluster, of v1.Backup, id string, change func(*backupmanifest.Meta)) {
+func forge(t *testing.T, c *Cluster, of v1.Backup, id string, change func(*backupmanifest.Manifest)) {
 	t.Helper()
 	m, err := backupmanifest.Parse(c.Bucket.Object(of.S3.MetaName))
 	if err != nil {
@@ -38,23 +38,23 @@ func TestBackupForgedDescriptions(t *testing.T) {
 			t.Error("DRBD's secret is in the bucket")
 		}
 		for name, forged := range map[string]struct {
-			change func(*backupmanifest.Meta)
+			change func(*backupmanifest.Manifest)
 			want   string
 		}{
-			"nodata": {func(m *backupmanifest.Meta) { m.Volumes = nil }, "names no object"},
-			"cut":    {func(m *backupmanifest.Meta) { m.Holdfast.Parts[good.Vlms[0].S3.Key][0].Bytes++ }, "were written"},
-			"huge": {func(m *backupmanifest.Meta) {
+			"nodata": {func(m *backupmanifest.Manifest) { m.Volumes = nil }, "names no object"},
+			"cut":    {func(m *backupmanifest.Manifest) { m.Holdfast.Parts[good.Vlms[0].S3.Key][0].Bytes++ }, "were written"},
+			"huge": {func(m *backupmanifest.Manifest) {
 				m.Definition.Volumes["0"] = backupmanifest.VolumeDefinition{SizeKiB: 1 << 62}
 			}, "too large"},
-			"empty": {func(m *backupmanifest.Meta) { m.Definition.Volumes["0"] = backupmanifest.VolumeDefinition{} }, "no size"},
-			"layer": {func(m *backupmanifest.Meta) { m.Layers.Kind = "evil" }, "not valid"},
-			"slots": {func(m *backupmanifest.Meta) { m.Layers.PeerSlots = 1000 }, "not valid"},
+			"empty": {func(m *backupmanifest.Manifest) { m.Definition.Volumes["0"] = backupmanifest.VolumeDefinition{} }, "no size"},
+			"layer": {func(m *backupmanifest.Manifest) { m.Layers.Kind = "evil" }, "not valid"},
+			"slots": {func(m *backupmanifest.Manifest) { m.Layers.PeerSlots = 1000 }, "not valid"},
 		} {
 			forge(t, c, good, name+"_back_20260101_000000", forged.change)
 			backupRefused(t, c, "POST", backups+"/restore", v1.BackupRestore{SrcRscName: name, TargetRscName: "bb", NodeName: "n1", DownloadOnly: true}, forged.want)
 		}
 		const odd = "odd_back_20260101_000000^../--x"
-		forge(t, c, good, odd, func(m *backupmanifest.Meta) {
+		forge(t, c, good, odd, func(m *backupmanifest.Manifest) {
 			m.Definition.Props["files/etc/x"] = "True"
 			m.Definition.Volumes["0"].Props["FileSystem/Type"] = "../sh"
 		})

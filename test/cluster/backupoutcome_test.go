@@ -18,7 +18,7 @@ func TestCompleteBackupIsNeverWiped(t *testing.T) {
 		defer c.Close()
 		c.Bucket.Fail(func(op, key string) error {
 			if op == "Delete" && strings.Contains(key, ".claim-") {
-				return fmt.Errorf("no response: %w", shipping.ErrLasting)
+				return fmt.Errorf("no response: %w", shipping.ErrPermanent)
 			}
 			return nil
 		})

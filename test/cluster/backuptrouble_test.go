@@ -27,7 +27,7 @@ func backupNeeds(c *Cluster) (why string) {
 func stallUploads(c *Cluster) {
 	c.Bucket.Fail(func(op, _ string) error {
 		if op == "PutPart" {
-			return shippingtest.ErrCut
+			return shippingtest.ErrConnectionLost
 		}
 		return nil
 	})
@@ -84,7 +84,7 @@ func TestBackupNameOfOtherCluster(t *testing.T) {
 		c := withRemote(t)
 		defer c.Close()
 		for _, rival := range []string{".claim-theirs", ".meta"} {
-			c.Bucket.Fail(func(string, string) error { return shippingtest.ErrCut })
+			c.Bucket.Fail(func(string, string) error { return shippingtest.ErrConnectionLost })
 			snap := c.Must("POST", backups, v1.BackupCreate{RscName: "aa"})[0].ObjRefs["Snapshot"]
 			c.Bucket.Set("aa_"+snap+rival, []byte("theirs"))
 			c.Bucket.Set("aa_00000_"+snap, []byte("theirs"))
@@ -183,7 +183,7 @@ func TestBackupOnNewCluster(t *testing.T) {
 func withhold(c *Cluster, b v1.Backup) {
 	c.Bucket.Fail(func(op, key string) error {
 		if op == "Open" && key == b.Vlms[0].S3.Key {
-			return shippingtest.ErrCut
+			return shippingtest.ErrConnectionLost
 		}
 		return nil
 	})

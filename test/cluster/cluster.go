@@ -74,7 +74,7 @@ type Cluster struct {
 	Dir string
 	// Export writes a database for such a copy.
 	Export func(ctx context.Context, db store.Store, epoch uint64, w io.Writer) error
-	// FileFolders are those that external files may be written to on new nodes.
+	// ExtFileDirs are those that external files may be written to on new nodes.
 	FileFolders []string
 	// Network joins the machines that are added from then on, and gives them DRBD and
 	// dm-crypt; nil leaves them without.
@@ -200,7 +200,7 @@ func (n *Node) Start(log *slog.Logger) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { ag.Run(ctx) })
-	svc := satserver.NewService(satserver.Config{Log: log, Level: new(slog.LevelVar), Version: "test", Host: host, Node: n.Name, StateDir: "/var/lib", FileFolders: n.cluster.FileFolders}, ag, nil)
+	svc := satserver.NewService(satserver.Config{Log: log, Level: new(slog.LevelVar), Version: "test", Host: host, Node: n.Name, StateDir: "/var/lib", ExtFileDirs: n.cluster.FileFolders}, ag, nil)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.peer, n.agent, n.process = &direct{Peer: svc, ctx: ctx}, ag, process

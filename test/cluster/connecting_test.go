@@ -65,7 +65,7 @@ func TestSpawnWaitsForSatellitesAfterALapsedLease(t *testing.T) {
 		c.UseStore(func() store.Store { return unleased{c.Disk().Open(), &away} })
 		fill(c, 3)
 		away.Store(true)
-		for c.Controller().Engine().Leading() == nil {
+		for c.Controller().Engine().CanInstruct() == nil {
 			time.Sleep(10 * time.Millisecond) // simulated time
 		}
 		for _, n := range c.nodes {
@@ -78,7 +78,7 @@ func TestSpawnWaitsForSatellitesAfterALapsedLease(t *testing.T) {
 		}
 		time.Sleep(time.Minute) // simulated time
 		away.Store(false)
-		for c.Controller().Engine().Leading() != nil {
+		for c.Controller().Engine().CanInstruct() != nil {
 			time.Sleep(10 * time.Millisecond) // simulated time
 		}
 		c.Must("POST", "/v1/resource-groups/three/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})

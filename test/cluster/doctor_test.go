@@ -76,7 +76,7 @@ func healed(t *testing.T, c *Cluster) {
 // orders are the replicas that still have an order to connect again.
 func orders(c *Cluster) (out []string) {
 	for r := range c.World().Resources.Under("data") {
-		if len(r.DRBD.Reconnect)+len(r.DRBD.Discard) > 0 || r.DRBD.RejoinOrdered != nil {
+		if len(r.DRBD.Reconnect)+len(r.DRBD.Discard) > 0 || r.DRBD.RepairRequested != nil {
 			out = append(out, r.Node)
 		}
 	}
@@ -192,7 +192,7 @@ func TestOrdersLapse(t *testing.T) {
 		if got := c.Node("n1").Machine.Mark(drbdDevice, simhost.MarkData); got != "mine, later" {
 			t.Errorf("n1 has %q: it gave up its data long after the order lapsed", got)
 		}
-		if r, _ := c.World().Resources.Get("data", "n1"); len(r.DRBD.Retract) > 0 {
+		if r, _ := c.World().Resources.Get("data", "n1"); len(r.DRBD.RetractDiscard) > 0 {
 			t.Errorf("nobody has noted that the order was taken back: %+v", r.DRBD)
 		}
 	})
@@ -295,7 +295,7 @@ func TestAllOutdated(t *testing.T) {
 		}
 		c.Network.Heal("n1", "n2")
 		for _, n := range []string{"n1", "n2"} {
-			if got := c.Node(n).DRBD.Look("data", 0).Disk; got != "Outdated" {
+			if got := c.Node(n).DRBD.Inspect("data", 0).Disk; got != "Outdated" {
 				t.Fatalf("%s is %q", n, got)
 			}
 		}

@@ -43,7 +43,7 @@ func TestFileSystemOfReplicas(t *testing.T) {
 			return mkfsWatch{h, func(device string) {
 				mu.Lock()
 				defer mu.Unlock()
-				made = append(made, device+" is "+n.DRBD.Look("data", 0).Disk)
+				made = append(made, device+" is "+n.DRBD.Inspect("data", 0).Disk)
 			}}
 		}
 		fill(c, 3)

@@ -64,7 +64,7 @@ func withFullPool(t *testing.T, health, mode string) *Cluster {
 
 func logicalVolumes(t *testing.T, c *Cluster, node string) string {
 	t.Helper()
-	r, err := hostio.Must(t.Context(), c.Node(node).Machine.Process(), hostio.Command("lvs", "--config",
+	r, err := hostio.RunChecked(t.Context(), c.Node(node).Machine.Process(), hostio.Command("lvs", "--config",
 		`devices { filter=["r|^/dev/drbd.*|"] }`, "--reportformat", "json",
 		"--units", "b", "--nosuffix", "-o", "lv_name", "vg"))
 	if err != nil {

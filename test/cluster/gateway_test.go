@@ -21,9 +21,9 @@ const diskTarget = "iqn.2026-01.com.example:disk1"
 func gatewayCluster(t *testing.T) *tended {
 	t.Helper()
 	c := &tended{Cluster: New(t, testLog(t)), t: t, services: map[string]*simhost.Services{}, stops: map[string]func(){}}
-	c.FileFolders = []string{promoter.Folder}
+	c.FileFolders = []string{promoter.DefaultConfigDir}
 	fill(c.Cluster, 3)
-	where := simhost.NewWhereabouts()
+	where := simhost.NewServiceTracker()
 	for _, n := range []string{"n1", "n2", "n3"} {
 		c.services[n] = simhost.NewServices(c.Node(n).Machine, where)
 		c.tend(n)
@@ -212,7 +212,7 @@ func TestTargetIsGuarded(t *testing.T) {
 		c.mustTarget("POST", "iscsi", body)
 		c.mustTarget("POST", "iscsi", body)
 		for _, s := range c.services {
-			s.Refuse("lu1_disk1", true)
+			s.FailStart("lu1_disk1", true)
 			s.Kill("lu1_disk1")
 		}
 		time.Sleep(2 * time.Minute) // simulated time

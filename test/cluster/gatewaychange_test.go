@@ -132,7 +132,7 @@ func TestTargetTakenOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := gatewayCluster(t)
 		defer c.end()
-		const call, file = "iscsi/" + diskTarget, gatewayconf.Folder + "linstor-gateway-iscsi-disk1.toml"
+		const call, file = "iscsi/" + diskTarget, gatewayconf.Dir + "linstor-gateway-iscsi-disk1.toml"
 		put := func(name, text string) {
 			c.Must("PUT", "/v1/files/"+url.PathEscape(name), v1.ExternalFile{Content: base64.StdEncoding.EncodeToString([]byte(text))})
 			time.Sleep(5 * time.Second) // simulated time
@@ -154,7 +154,7 @@ func TestTargetTakenOver(t *testing.T) {
 			t.Errorf("handing back has stopped %v", got)
 		}
 		put(file, strings.ReplaceAll(text, gatewayconf.SerialOf(diskTarget, 1), "0ldser1a1"))
-		put(gatewayconf.Folder+"linstor-gateway-iscsi-broken.toml", "[[promoter")
+		put(gatewayconf.Dir+"linstor-gateway-iscsi-broken.toml", "[[promoter")
 		if _, _, list := c.target("GET", "iscsi", ""); !strings.Contains(list, diskTarget) || !strings.Contains(list, "iscsi-broken.toml") {
 			t.Errorf("the list is %s", list)
 		}

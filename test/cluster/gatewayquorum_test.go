@@ -86,7 +86,7 @@ func TestClientsSeeNoErrorWhenQuorumIsLost(t *testing.T) {
 				if len(c.services[peers[0]].Running())+len(c.services[peers[1]].Running()) == 0 {
 					t.Error("no other node serves the target")
 				}
-				if twice := c.services[node].Twice(); len(twice) > 0 {
+				if twice := c.services[node].Duplicates(); len(twice) > 0 {
 					t.Errorf("services ran twice: %v", twice)
 				}
 			})

@@ -45,7 +45,7 @@ func TestDiskIsKeptOverARestart(t *testing.T) {
 		if got := n2.LUKS.Mappings(); len(got) != 1 {
 			t.Errorf("the containers are %v", got)
 		}
-		if got := n2.DRBD.Look("web", 0).Disk; got != up {
+		if got := n2.DRBD.Inspect("web", 0).Disk; got != up {
 			t.Errorf("the disk is %q: nobody knows whether the other node has the data", got)
 		}
 		c.Network.HealAll()
@@ -186,7 +186,7 @@ func TestDiskTakenBackUnseen(t *testing.T) {
 		n3.Machine.SetFaults(nil)
 		time.Sleep(10 * time.Minute) // simulated time
 		awaitDisks(t, c, "data", want)
-		if got := n3.DRBD.Look("data", 1).Disk; got != up {
+		if got := n3.DRBD.Inspect("data", 1).Disk; got != up {
 			st, _ := c.World().ResourceStatus.Get("data", "n3")
 			t.Errorf("the disk of the new volume is %q: %+v", got, st.Problem)
 		}

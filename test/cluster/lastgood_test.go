@@ -116,7 +116,7 @@ func TestGoodCopyLostWhileOlderOneIsAway(t *testing.T) {
 			t.Errorf("the doctor says %+v", found.Findings)
 		}
 		reads(t, c, "old", "n2", "n3")
-		if r, _ := c.World().Resources.Get("data", "n2"); r.DRBD.Restart || r.DRBD.RejoinOrdered != nil {
+		if r, _ := c.World().Resources.Get("data", "n2"); r.DRBD.Restart || r.DRBD.RepairRequested != nil {
 			t.Errorf("the order stands: %+v", r.DRBD)
 		}
 	})

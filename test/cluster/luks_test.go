@@ -65,7 +65,7 @@ func TestEncryptedVolume(t *testing.T) {
 		time.Sleep(30 * time.Second) // simulated time
 		awaitSize(t, n.Machine, luksOfWeb, false)
 		st, ok := c.World().ResourceStatus.Get("web", "n1")
-		if !ok || st.Progress != model.ProgressWorking || !strings.Contains(st.Doing, "enter-passphrase") {
+		if !ok || st.Progress != model.ProgressWorking || !strings.Contains(st.Activity, "enter-passphrase") {
 			t.Errorf("status of a locked volume: %+v", st)
 		}
 		c.Must("PATCH", path, "hush")

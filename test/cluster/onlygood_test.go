@@ -58,12 +58,12 @@ func TestCopyBesideAnUnusedDiskCounts(t *testing.T) {
 		c.Must("POST", "/v1/resource-definitions/data/volume-definitions?wait=5s", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
 		c.Must("PUT", "/v1/resource-definitions/data/resources/n1?wait=5s", v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
 		time.Sleep(time.Minute) // simulated time
-		if st, ok := c.World().ResourceStatus.Get("data", "n1"); !ok || !strings.Contains(st.Doing, "stays unused") {
+		if st, ok := c.World().ResourceStatus.Get("data", "n1"); !ok || !strings.Contains(st.Activity, "stays unused") {
 			t.Fatalf("the disk is used: %+v", st)
 		}
 		c.Must("DELETE", "/v1/resource-definitions/data/resources/n2", nil)
 		awaitDisks(t, c, "data", map[string]string{"n1": up})
-		if got := c.Node("n1").DRBD.Look("data", 0).Data; got != "word" {
+		if got := c.Node("n1").DRBD.Inspect("data", 0).Data; got != "word" {
 			t.Errorf("the mended disk has %q", got)
 		}
 	})

@@ -28,7 +28,7 @@ func writtenPair(t *testing.T) (c *Cluster, peerID int) {
 
 func runOn(t *testing.T, c *Cluster, node, command string) string {
 	t.Helper()
-	r, err := hostio.Must(t.Context(), c.Node(node).Machine.Process(), hostio.Command(strings.Fields(command)...))
+	r, err := hostio.RunChecked(t.Context(), c.Node(node).Machine.Process(), hostio.Command(strings.Fields(command)...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func assertInSync(t *testing.T, c *Cluster) {
 	t.Helper()
 	for _, n := range []string{"n1", "n2"} {
 		state := runOn(t, c, n, "drbdsetup events2 --now --statistics")
-		if got := c.Node(n).DRBD.Look("data", 0).Data; got != "good" || !strings.Contains(state, "out-of-sync:0 ") {
+		if got := c.Node(n).DRBD.Inspect("data", 0).Data; got != "good" || !strings.Contains(state, "out-of-sync:0 ") {
 			t.Errorf("%s has %q and the state %s", n, got, state)
 		}
 	}
@@ -85,7 +85,7 @@ func TestDifferencesAreLeftToTheUser(t *testing.T) {
 				c.Node("n1").DRBD.MarkStale("data", 0, peer)
 			}
 			time.Sleep(7 * time.Hour) // simulated time
-			a, b := c.Node("n1").DRBD.Look("data", 0), c.Node("n2").DRBD.Look("data", 0)
+			a, b := c.Node("n1").DRBD.Inspect("data", 0), c.Node("n2").DRBD.Inspect("data", 0)
 			if a.Data != "bad" || b.Data != "good" {
 				t.Fatalf("a replica was overwritten: %+v, %+v", a, b)
 			}

@@ -30,7 +30,7 @@ const webFile = `[[promoter]]
 start = ["ocf:heartbeat:Filesystem fs device=` + drbdDevice + ` directory=/srv", "web.service", "ocf:heartbeat:IPaddr2 ip ip=10.0.0.99"]
 `
 
-const webPath = promoter.Folder + "/web.toml"
+const webPath = promoter.DefaultConfigDir + "/web.toml"
 
 func tendedCluster(t *testing.T, file string) *tended {
 	t.Helper()
@@ -39,10 +39,10 @@ func tendedCluster(t *testing.T, file string) *tended {
 		"DrbdOptions/Resource/auto-promote": "no", "DrbdOptions/Resource/quorum": "majority", "DrbdOptions/Resource/on-no-quorum": "io-error"}})
 	spawn(c.Cluster, "three", "data")
 	awaitDisks(t, c.Cluster, "data", map[string]string{"n1": up, "n2": up, "n3": up})
-	where := simhost.NewWhereabouts()
+	where := simhost.NewServiceTracker()
 	for _, n := range []string{"n1", "n2", "n3"} {
 		m := c.Node(n).Machine
-		m.MakeDir(promoter.Folder)
+		m.MakeDir(promoter.DefaultConfigDir)
 		c.services[n] = simhost.NewServices(m, where)
 		c.write(n, file)
 		c.tend(n)
@@ -65,7 +65,7 @@ func (c *tended) tendOn(node string, host hostio.Host) {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		promoter.Run(ctx, promoter.Config{Host: host, Log: slog.New(slog.DiscardHandler),
-			Node: func(context.Context) string { return node }, Held: func(string) bool { return true }})
+			Node: func(context.Context) string { return node }, IsManaged: func(string) bool { return true }})
 	})
 	c.stops[node] = func() { cancel(); wg.Wait() }
 }
@@ -90,7 +90,7 @@ func (c *tended) active(wait time.Duration) string {
 			c.t.Errorf("%s runs only %v", n, got)
 		}
 	}
-	if twice := c.services["n1"].Twice(); len(twice) > 0 {
+	if twice := c.services["n1"].Duplicates(); len(twice) > 0 {
 		c.t.Errorf("services ran twice: %v", twice)
 	}
 	return out
@@ -135,12 +135,12 @@ func TestServicesFollowTheirData(t *testing.T) {
 		time.Sleep(time.Minute) // simulated time
 
 		c.services[third].Kill("web.service")
-		c.services[third].Refuse("web.service", true)
+		c.services[third].FailStart("web.service", true)
 		fourth := c.active(40 * time.Second)
 		if fourth == "" || fourth == third {
 			t.Fatalf("after a service has died on %s they run on %q", third, fourth)
 		}
-		c.services[third].Refuse("web.service", false)
+		c.services[third].FailStart("web.service", false)
 
 		evicted := promoter.EvictedFile("data")
 		if err := c.Node(fourth).Machine.WriteFile(t.Context(), hostio.File{Path: evicted}); err != nil {
@@ -204,7 +204,7 @@ func TestChangedAndRemovedFiles(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if now := c.active(time.Minute); now != "" || c.Node(node).DRBD.Look("data", 0).Primary {
+		if now := c.active(time.Minute); now != "" || c.Node(node).DRBD.Inspect("data", 0).Primary {
 			t.Errorf("without a file the services run on %q", now)
 		}
 	})
@@ -234,7 +234,7 @@ func TestReactorsStopIsNotUndone(t *testing.T) {
 		c := tendedCluster(t, "")
 		defer c.end()
 		must := func(argv ...string) {
-			if _, err := hostio.Must(t.Context(), c.Node("n1").Machine.Observer(), hostio.Command(argv...)); err != nil {
+			if _, err := hostio.RunChecked(t.Context(), c.Node("n1").Machine.Observer(), hostio.Command(argv...)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -258,7 +258,7 @@ func TestReactorsStopIsNotUndone(t *testing.T) {
 // reactor runs a command of a node's user.
 func (c *tended) reactor(node string, words ...string) (string, error) {
 	var out strings.Builder
-	err := ctl.Run(c.t.Context(), ctl.Machine{Host: c.Node(node).Machine.Observer(), Out: &out, Err: &out,
+	err := ctl.Run(c.t.Context(), ctl.Env{Host: c.Node(node).Machine.Observer(), Out: &out, Err: &out,
 		Sleep: func(_ context.Context, d time.Duration) { time.Sleep(d) }}, words) // simulated time
 	return out.String(), err
 }
@@ -319,7 +319,7 @@ func TestEditAndStartUntil(t *testing.T) {
 		c.active(time.Minute)
 		host := c.Node("n1").Machine.Observer()
 		edit := func(text string) error {
-			return ctl.Run(t.Context(), ctl.Machine{Host: host, Edit: func(ctx context.Context, file string) error {
+			return ctl.Run(t.Context(), ctl.Env{Host: host, Edit: func(ctx context.Context, file string) error {
 				return host.WriteFile(ctx, hostio.File{Path: file, Data: []byte(text)})
 			}}, []string{"edit", "web"})
 		}

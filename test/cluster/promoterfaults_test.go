@@ -33,7 +33,7 @@ func TestWhatHappensWithoutASatellite(t *testing.T) {
 			unmount := hostio.Cmd{Argv: []string{"/usr/lib/ocf/resource.d/heartbeat/Filesystem", "stop"},
 				Env: []string{"OCF_RESOURCE_INSTANCE=fs_data", "OCF_RESKEY_device=" + drbdDevice}}
 			for _, command := range []hostio.Cmd{unmount, hostio.Command("drbdsetup", "secondary", "data")} {
-				if _, err := hostio.Must(c.t.Context(), c.Node(node).Machine, command); err != nil {
+				if _, err := hostio.RunChecked(c.t.Context(), c.Node(node).Machine, command); err != nil {
 					c.t.Fatal(err)
 				}
 			}
@@ -108,7 +108,7 @@ func TestAddressThatStaysFencesTheNode(t *testing.T) {
 		var fenced atomic.Bool
 		node := c.afflict(func(_ context.Context, command string) bool {
 			if command == "systemctl reboot" {
-				fenced.Store(len(c.services["n1"].Twice()) == 0)
+				fenced.Store(len(c.services["n1"].Duplicates()) == 0)
 				return true
 			}
 			return strings.HasSuffix(command, "IPaddr2 stop")

@@ -22,7 +22,7 @@ func TestPutOffDeletionEndsWithTheDefinition(t *testing.T) {
 		put(t, c, "n1", "newest")
 		c.Call("DELETE", "/v1/resource-definitions/data/resources/n1?wait=5s", nil)
 		time.Sleep(time.Minute) // simulated time
-		if r, ok := c.World().Resources.Get("data", "n1"); !ok || !membership.Stays(r) {
+		if r, ok := c.World().Resources.Get("data", "n1"); !ok || !membership.IsDeletionDeferred(r) {
 			t.Fatal("the deletion of the only good copy does not wait")
 		}
 		c.Call("DELETE", "/v1/resource-definitions/data?wait=5s", nil)
@@ -66,7 +66,7 @@ func TestPutOffDeletionOutlivesARestart(t *testing.T) {
 				}
 				c.Node("n1").Start(c.log)
 				time.Sleep(time.Minute) // simulated time
-				if got := c.Node("n1").DRBD.Look("data", 0).Data; got != "newest" {
+				if got := c.Node("n1").DRBD.Inspect("data", 0).Data; got != "newest" {
 					t.Fatalf("the only good copy has %q", got)
 				}
 				c.Network.HealAll()
@@ -113,7 +113,7 @@ func TestCopyThatWroteAloneOutlivesItsDeletion(t *testing.T) {
 				}
 				c.Node("n1").Start(c.log)
 				time.Sleep(time.Minute) // simulated time
-				if got := c.Node("n1").DRBD.Look("data", 0).Data; got != "newest" {
+				if got := c.Node("n1").DRBD.Inspect("data", 0).Data; got != "newest" {
 					t.Fatalf("the copy with the newest data has %q", got)
 				}
 				c.Network.HealAll()

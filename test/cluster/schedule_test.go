@@ -91,7 +91,7 @@ func TestFiftyDueAtOnce(t *testing.T) {
 			time.Sleep(time.Minute)
 			on := map[string]int{}
 			for tr := range c.World().Transfers.All {
-				if tr.Phase == model.TransferMoving {
+				if tr.Phase == model.TransferRunning {
 					on[tr.Node]++
 					most = max(most, on[tr.Node])
 				}
@@ -123,9 +123,9 @@ func TestScheduledRetry(t *testing.T) {
 		good := len(backupsOf(c, "aa"))
 		broken, tries := true, 0
 		c.Bucket.Fail(func(op, key string) error {
-			if broken && op == "Begin" && strings.HasPrefix(key, "aa") {
+			if broken && op == "CreateUpload" && strings.HasPrefix(key, "aa") {
 				tries++
-				return lasting{shippingtest.ErrCut}
+				return lasting{shippingtest.ErrConnectionLost}
 			}
 			return nil
 		})
@@ -148,4 +148,4 @@ func TestScheduledRetry(t *testing.T) {
 // lasting is an error that trying again does not mend.
 type lasting struct{ error }
 
-func (lasting) Is(target error) bool { return target == shipping.ErrLasting }
+func (lasting) Is(target error) bool { return target == shipping.ErrPermanent }

@@ -43,7 +43,7 @@ func TestReplacementsWhileNodeIsOffline(t *testing.T) {
 		}
 		time.Sleep(time.Minute) // simulated time
 		for _, name := range names {
-			if got := c.Node("n4").DRBD.Look(name, 0); got.Disk != up || got.Data != "data of "+name {
+			if got := c.Node("n4").DRBD.Inspect(name, 0); got.Disk != up || got.Data != "data of "+name {
 				t.Errorf("the replacement of %s is %+v", name, got)
 			}
 		}
@@ -62,7 +62,7 @@ func TestRefusedPathIsNoSplitBrain(t *testing.T) {
 		const foreign = `resource foreign { on n1 { node-id 0; } on far { node-id 1; }
 			connection { host n1 address 10.0.0.1:9999; host far address 10.0.0.2:7000; } }`
 		up := hostio.Cmd{Argv: []string{"drbdadm", "-c", "-", "up", "foreign"}, Stdin: []byte(foreign)}
-		if _, err := hostio.Must(t.Context(), c.Node("n1").Machine.Process(), up); err != nil {
+		if _, err := hostio.RunChecked(t.Context(), c.Node("n1").Machine.Process(), up); err != nil {
 			t.Fatal(err)
 		}
 		c.Call("POST", "/v1/resource-groups/two/spawn",
@@ -145,7 +145,7 @@ func TestTransientErrorIsRetried(t *testing.T) {
 				t.Errorf("%+v", rc)
 			}
 		}
-		r, err := hostio.Must(t.Context(), c.Node("n2").Machine.Process(),
+		r, err := hostio.RunChecked(t.Context(), c.Node("n2").Machine.Process(),
 			hostio.Command("blkid", "-p", "-o", "export", drbdDevice))
 		if err != nil || !bytes.Contains(r.Stdout, []byte("TYPE=ext4")) || calls.Load() <= 4 {
 			t.Errorf("after %d calls the device has %q, %v", calls.Load(), r.Stdout, err)

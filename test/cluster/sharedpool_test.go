@@ -48,7 +48,7 @@ func sharedCluster(t *testing.T) *Cluster {
 		m := c.AddNode(name, 1<<20).Machine
 		groups[name] = simhost.NewLVM(m)
 		m.AddDisk("/dev/vdb", "lun", 1<<30)
-		if _, err := hostio.Must(t.Context(), m, hostio.Command("vgcreate", "--config", `devices { filter=["r|^/dev/drbd.*|"] }`, "--shared", "san", "/dev/vdb")); err != nil {
+		if _, err := hostio.RunChecked(t.Context(), m, hostio.Command("vgcreate", "--config", `devices { filter=["r|^/dev/drbd.*|"] }`, "--shared", "san", "/dev/vdb")); err != nil {
 			t.Fatal(err)
 		}
 		c.Register(name)

@@ -45,7 +45,7 @@ func TestSpare(t *testing.T) {
 				time.Sleep(time.Minute) // simulated time
 				got := disks(c, "data")
 				for _, node := range append(tc.spares, "n1") {
-					disk := c.Node(node).DRBD.Look("data", 0)
+					disk := c.Node(node).DRBD.Inspect("data", 0)
 					if got[node] != up || !disk.Quorum {
 						t.Errorf("%s is %s, quorum %v", node, got[node], disk.Quorum)
 					}
@@ -74,7 +74,7 @@ func TestSpareBeforeDRBDNoticesTheFailure(t *testing.T) {
 		time.Sleep(2 * time.Minute) // simulated time
 		got := disks(c, "data")
 		for _, node := range []string{"n1", "n4"} {
-			if disk := c.Node(node).DRBD.Look("data", 0); got[node] != up || !disk.Quorum {
+			if disk := c.Node(node).DRBD.Inspect("data", 0); got[node] != up || !disk.Quorum {
 				t.Fatalf("%s is %s, quorum %v", node, got[node], disk.Quorum)
 			}
 		}
@@ -97,7 +97,7 @@ func TestQuorumLostWhileAddingReplica(t *testing.T) {
 		c.Network.Isolate("n2")
 		c.Node("n2").Cut(true)
 		time.Sleep(time.Minute) // simulated time
-		if c.Node("n1").DRBD.Look("data", 0).Quorum {
+		if c.Node("n1").DRBD.Inspect("data", 0).Quorum {
 			t.Fatal("n1 has kept its quorum; remove the case from docs/known-limits.md")
 		}
 

@@ -77,7 +77,7 @@ func underLinstor(t *testing.T, p linstorPool) *Cluster {
 	t.Cleanup(c.Close)
 	must := func(m *simhost.Machine, argv ...string) string {
 		t.Helper()
-		r, err := hostio.Must(t.Context(), m, hostio.Command(argv...))
+		r, err := hostio.RunChecked(t.Context(), m, hostio.Command(argv...))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -215,7 +215,7 @@ func TestTakeOver(t *testing.T) {
 					}
 				}
 				for _, name := range []string{"n1", "n2"} {
-					if v := c.Node(name).DRBD.Look("web", 0); v.Data != "precious" || v.Primary != (name == "n1") {
+					if v := c.Node(name).DRBD.Inspect("web", 0); v.Data != "precious" || v.Primary != (name == "n1") {
 						t.Errorf("%s: %+v", name, v)
 					}
 				}
@@ -275,7 +275,7 @@ func TestTakeOverEncrypted(t *testing.T) {
 		n := c.Node("n1")
 		device := ""
 		for _, argv := range [][]string{{"truncate", fmt.Sprintf("--size=%d", (linstorNetKiB+16<<10)<<10), "/pool/web_00000.img"}, {"losetup", "--find", "--show", "/pool/web_00000.img"}} {
-			r, err := hostio.Must(t.Context(), n.Machine, hostio.Command(argv...))
+			r, err := hostio.RunChecked(t.Context(), n.Machine, hostio.Command(argv...))
 			if err != nil {
 				t.Fatal(err)
 			}

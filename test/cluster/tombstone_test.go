@@ -108,7 +108,7 @@ func TestCreatedWhileDeleted(t *testing.T) {
 			Props: map[string]string{"StorPoolName": "pool"}}})
 		c.Node("n3").Cut(false)
 		awaitDisks(t, c, "data", map[string]string{"n1": up, "n2": up, "n3": up})
-		if got := c.Node("n3").DRBD.Look("data", 0).Data; got != "after" {
+		if got := c.Node("n3").DRBD.Inspect("data", 0).Data; got != "after" {
 			t.Errorf("n3 has %q after it was created again, want what was written last", got)
 		}
 	})
@@ -125,15 +125,15 @@ func TestLateFirstReplica(t *testing.T) {
 			spawn(c, "three", "data")
 			for _, n := range []string{"n1", "n2", "n3"} {
 				if n != late {
-					await(t, "data on "+n+" is good", func() bool { return c.Node(n).DRBD.Look("data", 0).Disk == up })
+					await(t, "data on "+n+" is good", func() bool { return c.Node(n).DRBD.Inspect("data", 0).Disk == up })
 					put(t, c, n, "written on "+n)
 				}
 			}
 			c.Network.HealAll()
 			awaitDisks(t, c, "data", map[string]string{"n1": up, "n2": up, "n3": up})
-			want := c.Node("n3").DRBD.Look("data", 0).Data
+			want := c.Node("n3").DRBD.Inspect("data", 0).Data
 			for _, n := range []string{"n1", "n2"} {
-				if got := c.Node(n).DRBD.Look("data", 0).Data; got != want || !strings.HasPrefix(got, "written") {
+				if got := c.Node(n).DRBD.Inspect("data", 0).Data; got != want || !strings.HasPrefix(got, "written") {
 					t.Errorf("with %s late, %s has %q and n3 has %q", late, n, got, want)
 				}
 			}

@@ -71,7 +71,7 @@ func (v votes) cut(node string, cut bool) {
 // goesOn tells that the user can still write.
 func (v votes) goesOn(when string) {
 	v.Helper()
-	if !v.Node(v.user).DRBD.Look("data", 0).Quorum {
+	if !v.Node(v.user).DRBD.Inspect("data", 0).Quorum {
 		v.Errorf("%s: %s has no quorum, its users wait; replicas: %v", when, v.user, disks(v.Cluster, "data"))
 	}
 }
@@ -96,8 +96,8 @@ func TestDisklessReplicaThatWentHasNoVote(t *testing.T) {
 				time.Sleep(time.Minute) // simulated time
 				v.goesOn("deleted")
 				away.come(v)
-				if d, _ := v.World().Definitions.Get("data"); len(d.DRBD.Former) > 0 {
-					t.Errorf("the nodes forget for ever: %+v", d.DRBD.Former)
+				if d, _ := v.World().Definitions.Get("data"); len(d.DRBD.FormerPeers) > 0 {
+					t.Errorf("the nodes forget for ever: %+v", d.DRBD.FormerPeers)
 				}
 				v.powerOff(v.other)
 				v.goesOn("the other disk is away")

@@ -139,7 +139,7 @@ func servedCalls(t *testing.T, requests map[string]bool) (out []string) {
 		c := cluster.New(t, nil)
 		c.StartController()
 		defer c.Close()
-		for _, call := range slices.Sorted(slices.Values(c.Controller().Calls())) {
+		for _, call := range slices.Sorted(slices.Values(c.Controller().Endpoints())) {
 			method, path, _ := strings.Cut(call, " ")
 			if strings.HasPrefix(path, "/api/v2") {
 				continue // LINSTOR Gateway's

@@ -105,12 +105,12 @@ func scene(t *testing.T, file string, lines []string, first int, requests map[st
 func serve(c *cluster.Cluster, hosts []string) (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	where := simhost.NewWhereabouts()
+	where := simhost.NewServiceTracker()
 	for _, name := range hosts {
 		m := c.Node(name).Machine
 		simhost.NewServices(m, where)
 		wg.Go(func() {
-			promoter.Run(ctx, promoter.Config{Host: m.Process(), Log: slog.New(slog.DiscardHandler), Node: func(context.Context) string { return name }, Held: func(string) bool { return true }})
+			promoter.Run(ctx, promoter.Config{Host: m.Process(), Log: slog.New(slog.DiscardHandler), Node: func(context.Context) string { return name }, IsManaged: func(string) bool { return true }})
 		})
 	}
 	return func() { cancel(); wg.Wait() }
@@ -169,7 +169,7 @@ func (r *reader) on(where, words string) {
 		if where != "all" && where != name {
 			continue
 		}
-		if _, err := hostio.Must(r.t.Context(), r.Node(name).Machine, hostio.Command(append([]string{tool, "--config", lvmFilter}, strings.Fields(args)...)...)); err != nil {
+		if _, err := hostio.RunChecked(r.t.Context(), r.Node(name).Machine, hostio.Command(append([]string{tool, "--config", lvmFilter}, strings.Fields(args)...)...)); err != nil {
 			r.fail("%s: %v", name, err)
 		}
 	}

@@ -87,7 +87,7 @@ func pipeline(b *testing.B, store shipping.Store, path string) {
 	cmd := exec.CommandContext(b.Context(), "sh", "-c", `cat "$0" | zstd`, path)
 	out, err := cmd.StdoutPipe()
 	noError(b, errors.Join(err, cmd.Start()))
-	id, err := store.Begin(b.Context(), "pipeline")
+	id, err := store.CreateUpload(b.Context(), "pipeline")
 	noError(b, err)
 	var tags []string
 	for part := new(bytes.Buffer); ; part.Reset() {
@@ -99,7 +99,7 @@ func pipeline(b *testing.B, store shipping.Store, path string) {
 		noError(b, err)
 		tags = append(tags, tag)
 	}
-	noError(b, errors.Join(cmd.Wait(), store.Finish(b.Context(), "pipeline", id, tags)))
+	noError(b, errors.Join(cmd.Wait(), store.CompleteUpload(b.Context(), "pipeline", id, tags)))
 }
 
 // heapGrowth is the most bytes that were added to the heap while a function ran.

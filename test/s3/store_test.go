@@ -27,7 +27,7 @@ type image []byte
 
 func (v image) WriteAt(b []byte, at int64) (int, error) { return copy(v[at:], b), nil }
 
-func (v image) Clear(at, n int64) error { clear(v[at : at+n]); return nil }
+func (v image) ZeroRange(at, n int64) error { clear(v[at : at+n]); return nil }
 
 func random(n int) image {
 	v := make(image, n)
@@ -45,7 +45,7 @@ func TestFaults(t *testing.T) {
 	if err := shipping.Check(t.Context(), b); err != nil {
 		t.Fatal(err)
 	}
-	v, patience := random(30<<20), shipping.Patience{Tries: 6, First: 10 * time.Millisecond, Longest: 50 * time.Millisecond}
+	v, patience := random(30<<20), shipping.RetryPolicy{MaxAttempts: 6, InitialDelay: 10 * time.Millisecond, MaxDelay: 50 * time.Millisecond}
 	for name, f := range map[string]func(w http.ResponseWriter, r *http.Request) bool{
 		"refused":                     func(w http.ResponseWriter, _ *http.Request) bool { hangUp(w); return true },
 		"cut in the middle of a part": func(w http.ResponseWriter, r *http.Request) bool { cutAfter(w, r, 1<<20); return true },
@@ -71,27 +71,27 @@ func TestFaults(t *testing.T) {
 				return (part(r) || r.Method == http.MethodGet && !r.URL.Query().Has("uploads")) && count.Add(1)%3 == 1 && f(w, r)
 			})
 			defer s.setFault(nil)
-			tx := shipping.Sender{Store: b, Patience: patience}
+			tx := shipping.Sender{Store: b, Retry: patience}
 			sent, err := tx.Send(t.Context(), "volume", shipping.Source{Data: bytes.NewReader(v), Extents: []shipping.Extent{{Length: int64(len(v))}}}, shipping.Progress{})
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, rx := make(image, len(v)), shipping.Receiver{Store: b, Patience: patience}
+			got, rx := make(image, len(v)), shipping.Receiver{Store: b, Retry: patience}
 			if err := rx.Receive(t.Context(), "volume", sent.Parts, got, int64(len(got)), true); err != nil || !bytes.Equal(got, v) {
 				t.Errorf("received: %v", err)
 			}
-			if left, err := b.Unfinished(t.Context(), ""); err != nil || len(left) != 0 {
+			if left, err := b.ListUploads(t.Context(), ""); err != nil || len(left) != 0 {
 				t.Errorf("unfinished uploads: %v, %v", left, err)
 			}
 		})
 	}
 	for range 2 {
-		if _, err := b.Begin(t.Context(), "volume"); err != nil {
+		if _, err := b.CreateUpload(t.Context(), "volume"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	err = shipping.Abandon(t.Context(), b, patience, "volume")
-	if left, lerr := b.Unfinished(t.Context(), ""); err != nil || lerr != nil || len(left) != 0 {
+	err = shipping.AbortUploads(t.Context(), b, patience, "volume")
+	if left, lerr := b.ListUploads(t.Context(), ""); err != nil || lerr != nil || len(left) != 0 {
 		t.Errorf("after giving up: %v, %v, %v", left, err, lerr)
 	}
 	// A bit that has turned in the bucket is noticed, also without the parts' checksums.
@@ -104,7 +104,7 @@ func TestFaults(t *testing.T) {
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	rx := shipping.Receiver{Store: b, Patience: patience}
+	rx := shipping.Receiver{Store: b, Retry: patience}
 	if err := rx.Receive(t.Context(), "volume", nil, nil, 0, false); !errors.Is(err, shipping.ErrDamaged) {
 		t.Errorf("a damaged object: %v", err)
 	}

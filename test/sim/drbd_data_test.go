@@ -133,10 +133,10 @@ func (d *data) copies(w *model.World, def *model.Definition, vd model.VolumeDefi
 		d.mu.Lock()
 		word, leaving := d.words[vd.UUID], d.leaving[replicaKey(r.Definition, r.Node)] > 0
 		d.mu.Unlock()
-		if m == nil || leaving || !replica.Stays(w, r) || replica.MigratesTo(rs, r.Node) != nil {
+		if m == nil || leaving || !replica.WillBeDiskful(w, r) || replica.MigrationTarget(rs, r.Node) != nil {
 			continue
 		}
-		if v := m.DRBD.Look(def.Name, vd.Number); v.Disk == "UpToDate" && d.clear(def, vd, m, v) == word {
+		if v := m.DRBD.Inspect(def.Name, vd.Number); v.Disk == "UpToDate" && d.clear(def, vd, m, v) == word {
 			n++
 		}
 	}
@@ -188,7 +188,7 @@ func (d *data) write() {
 func (d *data) writeTo(def *model.Definition, vd model.VolumeDefinition, r *model.Resource) {
 	m := d.s.machines[r.Node]
 	word, given := d.word(vd.UUID)
-	v := m.DRBD.Look(def.Name, vd.Number)
+	v := m.DRBD.Inspect(def.Name, vd.Number)
 	if given || v.Path == "" || !vd.Initialized {
 		return
 	}
@@ -234,7 +234,7 @@ func (d *data) stale(def *model.Definition, vd model.VolumeDefinition, r *model.
 // takes a majority to use it. One that has yet to be told can be used on its own.
 func (s *simulation) majorityEverywhere(resource string) bool {
 	for _, r := range replica.Replicas(s.watcher.world(), resource) {
-		if replica.HasDisk(r) && !s.machines[r.Node].majority(resource) {
+		if replica.HasActiveDisk(r) && !s.machines[r.Node].majority(resource) {
 			return false
 		}
 	}
@@ -267,7 +267,7 @@ func (d *data) release() {
 // check compares what is on the disks with what was written.
 func (d *data) check(w *model.World) {
 	for def := range w.Definitions.All {
-		if def.Deleting != nil || !replica.Replicated(def) {
+		if def.Deleting != nil || !replica.IsReplicated(def) {
 			continue
 		}
 		for _, vd := range def.Volumes {
@@ -286,7 +286,7 @@ func (d *data) checkVolume(w *model.World, def *model.Definition, vd model.Volum
 			continue
 		}
 		m := d.s.machines[r.Node]
-		v := m.DRBD.Look(def.Name, vd.Number)
+		v := m.DRBD.Inspect(def.Name, vd.Number)
 		got := m.Machine.Mark(v.Path, simhost.MarkData)
 		d.s.counts.inc("copies checked", 1)
 		switch {

@@ -32,7 +32,7 @@ func (s *simulation) openReplica(w *model.World, r *model.Resource, st *model.Re
 	switch {
 	case !ok:
 		return "no definition"
-	case r.Inactive && r.DRBD.RejoinOrdered == nil:
+	case r.Inactive && r.DRBD.RepairRequested == nil:
 		return "" // what is under way goes on when it is active again
 	case r.Toggle == model.ToggleRemoveRequested && !otherGood(w, r):
 		return "" // it is the only good copy
@@ -40,11 +40,11 @@ func (s *simulation) openReplica(w *model.World, r *model.Resource, st *model.Re
 		return fmt.Sprintf("toggle %s", r.Toggle)
 	case r.Props[replica.KeyMigrateFrom] != "" && !s.givenUp(d) && (!inactiveDisk(w, d.Name) || otherGood(w, r)):
 		return "it still takes over from " + r.Props[replica.KeyMigrateFrom]
-	case len(d.DRBD.Former) > 0 && !inactiveDisk(w, d.Name) && !inactiveMetadata(w, d.Name):
-		return fmt.Sprintf("the nodes have yet to forget %v", d.DRBD.Former)
+	case len(d.DRBD.FormerPeers) > 0 && !inactiveDisk(w, d.Name) && !inactiveMetadata(w, d.Name):
+		return fmt.Sprintf("the nodes have yet to forget %v", d.DRBD.FormerPeers)
 	case d.Props[replica.KeyQuorum] == "majority" && len(st.Volumes) > 0 && !s.machines[r.Node].majority(d.Name):
 		return "it has yet to be told that a majority is needed"
-	case r.DRBD.RejoinOrdered != nil && !inactiveDisk(w, d.Name): // else the links tell
+	case r.DRBD.RepairRequested != nil && !inactiveDisk(w, d.Name): // else the links tell
 		return "it has yet to join its peers again"
 	}
 	return s.openVolumes(w, d, r, st)
@@ -74,7 +74,7 @@ func (s *simulation) openVolumes(w *model.World, d *model.Definition, r *model.R
 				return fmt.Sprintf("volume %d is %s", vd.Number, vs.DiskState)
 			}
 			// Taking down a report waits where the store has failed.
-			if now := s.machines[r.Node].DRBD.Look(d.Name, vd.Number).Disk; now != "" && now != vs.DiskState {
+			if now := s.machines[r.Node].DRBD.Inspect(d.Name, vd.Number).Disk; now != "" && now != vs.DiskState {
 				return fmt.Sprintf("volume %d is %s, and %s was reported", vd.Number, now, vs.DiskState)
 			}
 		}
@@ -166,7 +166,7 @@ func openLinks(w *model.World, r *model.Resource, st *model.ResourceStatus) stri
 // otherGood tells whether another replica says that it has all data.
 func otherGood(w *model.World, r *model.Resource) bool {
 	for _, o := range replica.Replicas(w, r.Definition) {
-		if o != r && replica.HasDisk(o) && replica.UpToDate(w, o) {
+		if o != r && replica.HasActiveDisk(o) && replica.IsUpToDate(w, o) {
 			return true
 		}
 	}
@@ -177,7 +177,7 @@ func otherGood(w *model.World, r *model.Resource) bool {
 // it, may be what the others wait for.
 func inactiveDisk(w *model.World, definition string) bool {
 	for r := range w.Resources.Under(definition) {
-		if r.Inactive && (r.Diskless == model.Diskful || replica.Removing(r)) {
+		if r.Inactive && (r.Diskless == model.Diskful || replica.IsRemovingDisk(r)) {
 			return true
 		}
 	}
@@ -187,7 +187,7 @@ func inactiveDisk(w *model.World, definition string) bool {
 // inactiveMetadata tells whether an inactive replica may have DRBD's metadata, as one that was about
 // to get a disk may. Its node forgets former peers only when it is active again.
 func inactiveMetadata(w *model.World, definition string) bool {
-	return slices.ContainsFunc(replica.Replicas(w, definition), func(r *model.Resource) bool { return r.Inactive && desired.HasMetadata(r) })
+	return slices.ContainsFunc(replica.Replicas(w, definition), func(r *model.Resource) bool { return r.Inactive && desired.HasMetadataOnNode(r) })
 }
 
 // checkReplicas checks what must hold of the replication of a settled state.
@@ -216,7 +216,7 @@ func (s *simulation) checkDRBDSize(w *model.World, d *model.Definition, r *model
 	}
 	m := s.machines[r.Node]
 	for _, vd := range d.Volumes {
-		v := m.DRBD.Look(d.Name, vd.Number)
+		v := m.DRBD.Inspect(d.Name, vd.Number)
 		// Where nobody has ever had a disk there is no device either.
 		if _, given := s.data.word(vd.UUID); given || !vd.Initialized {
 			continue
@@ -234,7 +234,7 @@ func (s *simulation) checkDRBDSize(w *model.World, d *model.Definition, r *model
 // hasDisk tells whether DRBD has a disk of a volume on any node.
 func (s *simulation) hasDisk(w *model.World, definition string, volume int) bool {
 	for _, r := range replica.Replicas(w, definition) {
-		if disk := s.machines[r.Node].DRBD.Look(definition, volume).Disk; disk != "" && disk != "Diskless" {
+		if disk := s.machines[r.Node].DRBD.Inspect(definition, volume).Disk; disk != "" && disk != "Diskless" {
 			return true
 		}
 	}
@@ -281,7 +281,7 @@ func (s *simulation) noteReplicas() {
 			s.journal.note("at the end: %s on %s: diskless %q, toggle %q, inactive %v, deleting %v, %+v, props %v, volumes %+v",
 				r.Definition, r.Node, r.Diskless, r.Toggle, r.Inactive, r.Deleting != nil, r.DRBD, r.Props, r.Volumes)
 			if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok {
-				s.journal.note("at the end: %s on %s: reported %s %q %+v, volumes %+v, %+v", r.Definition, r.Node, st.Progress, st.Doing, st.Problem, st.Volumes, st.DRBD)
+				s.journal.note("at the end: %s on %s: reported %s %q %+v, volumes %+v, %+v", r.Definition, r.Node, st.Progress, st.Activity, st.Problem, st.Volumes, st.DRBD)
 			}
 		}
 	}

@@ -216,7 +216,7 @@ func (s *simulation) giveUp() {
 		spared := false
 		for r := range s.c.World().Resources.Under(d.Name) {
 			st, ok := s.c.World().ResourceStatus.Get(r.Definition, r.Node)
-			spared = spared || ok && strings.Contains(st.Doing, "stays unused: the node has let go of it")
+			spared = spared || ok && strings.Contains(st.Activity, "stays unused: the node has let go of it")
 			if ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState == "Inconsistent" }) {
 				empty = append(empty, r.Node)
 			}

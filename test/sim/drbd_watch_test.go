@@ -42,13 +42,13 @@ func (s *simulation) checkNumbers(w *model.World) {
 func (s *simulation) checkGrowth(old, now *model.World) {
 	for d := range now.Definitions.All {
 		was, ok := old.Definitions.Get(d.Name)
-		if !ok || was.UUID != d.UUID || !replica.Replicated(d) {
+		if !ok || was.UUID != d.UUID || !replica.IsReplicated(d) {
 			continue
 		}
-		before, after := replica.Staying(old, d.Name), replica.Staying(now, d.Name)
-		if after > before && after > replica.Wanted(now, d) {
+		before, after := replica.EventualDiskfulCount(old, d.Name), replica.EventualDiskfulCount(now, d.Name)
+		if after > before && after > replica.DesiredCount(now, d) {
 			s.fail("revision %d: %s has %d replicas with disks after %d, wanted are %d, and nobody has asked for more",
-				now.Rev, d.Name, after, before, replica.Wanted(now, d))
+				now.Rev, d.Name, after, before, replica.DesiredCount(now, d))
 		}
 	}
 }

@@ -149,7 +149,7 @@ func (s *simulation) powerLoss() {
 
 func (s *simulation) failingCommands() {
 	m := s.machine()
-	rates := simhost.Rates{Fail: .04, Full: .02, Hang: .03, Half: .04, Crash: .02, Power: .01}
+	rates := simhost.Rates{Fail: .04, Full: .02, Hang: .03, UnknownOutcome: .04, Crash: .02, Power: .01}
 	s.journal.note("machine %s: commands fail at random", m.Name)
 	m.Machine.SetFaults(simhost.Seeded(s.rnd.Uint64(), rates))
 }

@@ -61,12 +61,12 @@ func (s *simulation) open(w *model.World, r *model.Resource) string {
 		return ""
 	case st.Progress == model.ProgressWorking && st.Problem == nil && s.lastCopy(w, r, st):
 		return openLinks(w, r, st)
-	case st.Progress == model.ProgressWorking && st.Problem == nil && r.DRBD != nil && r.DRBD.RejoinOrdered != nil && inactiveDisk(w, r.Definition):
+	case st.Progress == model.ProgressWorking && st.Problem == nil && r.DRBD != nil && r.DRBD.RepairRequested != nil && inactiveDisk(w, r.Definition):
 		return openLinks(w, r, st) // what it needs to join its peers may be on the inactive one
-	case st.Progress == model.ProgressWorking && st.Problem == nil && r.Deleting != nil && replica.PutOff(w, r) && inactiveDisk(w, r.Definition) && !otherGood(w, r):
+	case st.Progress == model.ProgressWorking && st.Problem == nil && r.Deleting != nil && replica.IsDeletionBlocked(w, r) && inactiveDisk(w, r.Definition) && !otherGood(w, r):
 		return "" // the others are to be activated first, to get its data
 	case st.Progress != model.ProgressReady:
-		return fmt.Sprintf("%s %s %+v", st.Progress, st.Doing, st.Problem)
+		return fmt.Sprintf("%s %s %+v", st.Progress, st.Activity, st.Problem)
 	case st.Problem != nil:
 		return fmt.Sprintf("ready, but %+v", st.Problem)
 	case r.Deleting != nil:

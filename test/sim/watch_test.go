@@ -36,7 +36,7 @@ func (w *watcher) started(c *ctrlserver.Controller) {
 	defer w.mu.Unlock()
 	now := c.Engine().World()
 	w.s.journal.note("a controller starts at revision %d, epoch %d", now.Rev, c.Engine().Epoch())
-	if bad := c.Engine().Bad(); len(bad) > 0 {
+	if bad := c.Engine().BadRecords(); len(bad) > 0 {
 		w.s.fail("stored objects cannot be read: %v", bad)
 	}
 	w.s.recount(now)
@@ -138,7 +138,7 @@ func (w *watcher) step(old, now *model.World, coarse bool) {
 			}
 		}
 		if st, ok := now.ResourceStatus.Get(r.Definition, r.Node); ok && r.Deleting == nil &&
-			st.Progress == model.ProgressGone && st.Fingerprint == desired.Resource(now, r).Fingerprint {
+			st.Progress == model.ProgressDeleted && st.Fingerprint == desired.Resource(now, r).Fingerprint {
 			w.s.fail("replica of %s on %s is reported gone, but it is wanted", r.Definition, r.Node)
 		}
 	}
@@ -189,7 +189,7 @@ func dump[T any](enc *json.Encoder, t model.Table[T]) {
 // recount compares the tallies and indexes of a world with a count from scratch.
 func (s *simulation) recount(w *model.World) {
 	count, on, in := map[string]int{}, map[string]int{}, map[string]int{}
-	tallies := map[string]model.Tally{}
+	tallies := map[string]model.Reservation{}
 	for r := range w.Resources.All {
 		n := model.Key(r.Node)
 		count[n]++
@@ -232,7 +232,7 @@ func (s *simulation) recount(w *model.World) {
 		for range w.ResourcesIn(p.Node, p.Name) {
 			n++
 		}
-		if got := w.PoolTally(p.Node, p.Name); got != tallies[k] || n != in[k] {
+		if got := w.PoolReservation(p.Node, p.Name); got != tallies[k] || n != in[k] {
 			s.fail("revision %d: pool %s/%s: tally %+v, want %+v; %d replicas, want %d", w.Rev, p.Node, p.Name, got, tallies[k], n, in[k])
 		}
 	}

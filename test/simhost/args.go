@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// options are the parsed arguments of a tool.
+// options holds the parsed arguments of a tool.
 type options struct {
 	set  map[string]string
 	rest []string
@@ -15,8 +15,8 @@ type options struct {
 
 func (o options) has(name string) bool { _, found := o.set[name]; return found }
 
-// parseArgs reads a command line by a getopt-like specification: words of the form
-// "long", "l|long" or, with a value, "l|long:". Unknown options give a usage error.
+// parseArgs parses a command line according to a getopt-like specification. Each entry has the form "long" or
+// "l|long", followed by ":" if the option takes a value. An unknown option results in a usage error.
 func parseArgs(c hostio.Cmd, spec ...string) (options, *hostio.Result) {
 	o := options{set: map[string]string{}}
 	args := c.Argv[1:]
@@ -31,12 +31,12 @@ func parseArgs(c hostio.Cmd, spec ...string) (options, *hostio.Result) {
 			continue
 		}
 		word, value, inline := strings.Cut(strings.TrimLeft(a, "-"), "=")
-		name, takes, known := specified(spec, word)
+		name, takesValue, known := lookupOption(spec, word)
 		if !known {
 			u := usage(c, "option "+a)
 			return o, &u
 		}
-		if takes && !inline {
+		if takesValue && !inline {
 			if i++; i >= len(args) {
 				u := usage(c, "option "+a+" without a value")
 				return o, &u
@@ -48,8 +48,8 @@ func parseArgs(c hostio.Cmd, spec ...string) (options, *hostio.Result) {
 	return o, nil
 }
 
-// specified finds the long name of an option, and whether it takes a value.
-func specified(spec []string, word string) (full string, takes, known bool) {
+// lookupOption returns the long name of an option and whether it takes a value.
+func lookupOption(spec []string, word string) (full string, takesValue, known bool) {
 	for _, s := range spec {
 		name, value := strings.CutSuffix(s, ":")
 		short, full, both := strings.Cut(name, "|")
@@ -63,7 +63,7 @@ func specified(spec []string, word string) (full string, takes, known bool) {
 	return "", false, false
 }
 
-// parseBytes reads a size with an optional binary suffix.
+// parseBytes parses a size with an optional binary suffix.
 func parseBytes(s string) (int64, bool) {
 	shift := 0
 	s = strings.TrimSuffix(strings.TrimSuffix(s, "iB"), "B")

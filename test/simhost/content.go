@@ -2,29 +2,29 @@ package simhost
 
 import "maps"
 
-// Marks that tools of the base system put on devices. Other families use names of
-// their own, such as "luks" or "drbd-md".
+// Marks that the base tools write to devices. Other tool families use their own names, such as "luks" or
+// "drbd-md".
 const (
-	// MarkFS holds the file system's type, MarkUUID its UUID.
+	// MarkFS holds the file system type, and MarkUUID holds its UUID.
 	MarkFS   = "fs"
 	MarkUUID = "fs-uuid"
-	// MarkPartitions holds the type of the partition table.
+	// MarkPartitions holds the partition table type.
 	MarkPartitions = "partition-table"
-	// MarkData stands for user data.
+	// MarkData represents user data.
 	MarkData = "data"
 )
 
-// Content is what is written on a device, as named marks: a signature, metadata,
-// or a word of user data. A loop device has the content of its file.
+// Content models the data on a device as a set of named values called marks. A mark represents a signature,
+// metadata or a piece of user data. A loop device shares the content of its backing file.
 type Content struct {
 	marks  map[string]string
 	writes int
-	// via leads to where the content really is: that of a device which shows
-	// another one's, such as an opened LUKS container. Then marks is unused.
+	// via redirects all accesses for a device that is stacked on another device, such as an open LUKS
+	// container. If it is set, marks is unused.
 	via view
 }
 
-// view is content that is kept elsewhere.
+// view is content that is stored on another device.
 type view interface {
 	get(mark string) string
 	set(mark, value string)
@@ -34,7 +34,7 @@ type view interface {
 
 func newContent() *Content { return &Content{marks: map[string]string{}} }
 
-// Get reads a mark; empty for none.
+// Get returns the value of a mark, or "" if it is not set.
 func (c *Content) Get(mark string) string {
 	if c.via != nil {
 		return c.via.get(mark)
@@ -42,7 +42,7 @@ func (c *Content) Get(mark string) string {
 	return c.marks[mark]
 }
 
-// Set writes a mark; an empty value removes it.
+// Set writes a mark. An empty value removes it.
 func (c *Content) Set(mark, value string) {
 	c.writes++
 	if c.via != nil {
@@ -66,7 +66,7 @@ func (c *Content) Wipe() {
 	clear(c.marks)
 }
 
-// all is a copy of the marks.
+// all returns a copy of all marks.
 func (c *Content) all() map[string]string {
 	if c.via != nil {
 		return c.via.all()
@@ -74,7 +74,7 @@ func (c *Content) all() map[string]string {
 	return maps.Clone(c.marks)
 }
 
-// clone is an independent copy, as a snapshot takes it.
+// clone returns an independent copy, for example for a snapshot.
 func (c *Content) clone() *Content {
 	return &Content{marks: c.all(), writes: c.writes}
 }

@@ -8,29 +8,29 @@ import (
 	"syscall"
 )
 
-// userHolder is who holds a device that a test opened or mounted.
+// userHolder is the holder name for a device that a test has opened or mounted.
 const userHolder = "user"
 
-// Device is a block device of the machine. Tool families make them with
-// addDevice; a test makes disks with AddDisk.
+// Device is a simulated block device. Tool families create devices with addDevice, and tests create disks
+// with AddDisk.
 type Device struct {
-	// Path is the name in /dev by which commands know it.
+	// Path is the path of the device in /dev.
 	Path string
-	// KName is the kernel's name where it is not the base of Path: dm-0.
+	// KName is the kernel name, such as dm-0, if it differs from the base name of Path.
 	KName     string
 	SizeBytes int64
-	// Type as lsblk shows it: disk, loop, lvm, crypt …
+	// Type is the device type that lsblk shows, such as disk, loop, lvm or crypt.
 	Type        string
 	Serial      string
 	Model       string
 	SectorBytes int
 	Rotational  bool
 	ReadOnly    bool
-	// Parents are the devices beneath.
+	// Parents lists the underlying devices.
 	Parents []string
-	// Content is what is written on it; nil becomes empty.
+	// Content is the data on the device. addDevice replaces nil with empty content.
 	Content *Content
-	// Aliases are further paths, such as /dev/disk/by-id links.
+	// Aliases lists additional paths, such as /dev/disk/by-id links.
 	Aliases []string
 
 	holders map[string]bool
@@ -38,14 +38,14 @@ type Device struct {
 	gate    gate
 }
 
-// gate is asked when a user opens a device, where not everybody may at any time.
+// gate controls opening a device that cannot always be opened, such as a DRBD device.
 type gate interface {
-	// enter opens the device, for writing or for good; leave closes it again.
+	// enter opens the device, and leave closes it.
 	enter() error
 	leave()
 }
 
-// use opens a device for one write of a user.
+// use opens the device for a single write by a user.
 func (d *Device) use(write func()) error {
 	if d.gate != nil {
 		if err := d.gate.enter(); err != nil {
@@ -57,8 +57,8 @@ func (d *Device) use(write func()) error {
 	return nil
 }
 
-// take opens a device until it is released.
-func (d *Device) take() error {
+// hold keeps the device open until it is released.
+func (d *Device) hold() error {
 	if d.gate != nil && !d.holders[userHolder] {
 		if err := d.gate.enter(); err != nil {
 			return fmt.Errorf("open %s: %w", d.Path, err)
@@ -79,7 +79,7 @@ func (d *Device) size() int64 { return d.SizeBytes }
 
 func (d *Device) content() *Content { return d.Content }
 
-// addDevice makes a device known, as udev would.
+// addDevice registers a device, as udev would.
 func (m *Machine) addDevice(d *Device) *Device {
 	if d.Content == nil {
 		d.Content = newContent()
@@ -93,21 +93,21 @@ func (m *Machine) addDevice(d *Device) *Device {
 		m.aliases[a] = d.Path
 	}
 	for _, p := range d.Parents {
-		if parent := m.lookDevice(p); parent != nil {
+		if parent := m.findDevice(p); parent != nil {
 			parent.holders[d.kname()] = true
 		}
 	}
 	return d
 }
 
-// removeDevice takes a device away again.
+// removeDevice unregisters a device.
 func (m *Machine) removeDevice(p string) {
 	d := m.devices[p]
 	if d == nil {
 		return
 	}
 	for _, up := range d.Parents {
-		if parent := m.lookDevice(up); parent != nil {
+		if parent := m.findDevice(up); parent != nil {
 			delete(parent.holders, d.kname())
 		}
 	}
@@ -117,18 +117,18 @@ func (m *Machine) removeDevice(p string) {
 	delete(m.devices, p)
 }
 
-// lookDevice finds a device by its path or an alias; nil for none.
-func (m *Machine) lookDevice(p string) *Device {
+// findDevice returns the device with the given path or alias, or nil.
+func (m *Machine) findDevice(p string) *Device {
 	if d := m.devices[p]; d != nil {
 		return d
 	}
 	return m.devices[m.aliases[p]]
 }
 
-// open tells whether anything holds the device.
-func (d *Device) open() bool { return len(d.holders) > 0 }
+// isOpen reports whether the device has any holder.
+func (d *Device) isOpen() bool { return len(d.holders) > 0 }
 
-// deviceList lists all devices by path.
+// deviceList returns all devices sorted by path.
 func (m *Machine) deviceList() []*Device {
 	out := make([]*Device, 0, len(m.devices))
 	for _, p := range slices.Sorted(maps.Keys(m.devices)) {
@@ -145,40 +145,40 @@ func (m *Machine) AddDisk(p, serial string, sizeBytes int64) {
 	})
 }
 
-// DeviceSize is the size of a device in bytes, −1 where there is none.
+// DeviceSize returns the size of a device in bytes, or -1 if it does not exist.
 func (m *Machine) DeviceSize(p string) (size int64) {
 	m.do(func() {
 		size = -1
-		if d := m.lookDevice(p); d != nil {
+		if d := m.findDevice(p); d != nil {
 			size = d.size()
 		}
 	})
 	return size
 }
 
-// Mark reads a mark from a device; empty for none.
+// Mark returns the value of a mark on a device, or "" if it is not set.
 func (m *Machine) Mark(device, mark string) (value string) {
 	m.do(func() {
-		if d := m.lookDevice(device); d != nil {
+		if d := m.findDevice(device); d != nil {
 			value = d.content().Get(mark)
 		}
 	})
 	return value
 }
 
-// SetMark writes a mark onto a device, as a user of the device would.
+// SetMark writes a mark to a device, as a user of the device would.
 func (m *Machine) SetMark(device, mark, value string) error {
 	return m.withDevice(device, func(d *Device) error {
 		return d.use(func() { d.content().Set(mark, value) })
 	})
 }
 
-// Hold opens a device as a user would, until Release.
+// Hold opens a device as a user would and keeps it open until Release.
 func (m *Machine) Hold(device string) error {
-	return m.withDevice(device, (*Device).take)
+	return m.withDevice(device, (*Device).hold)
 }
 
-// Release ends Hold and Mount.
+// Release undoes Hold and Mount.
 func (m *Machine) Release(device string) error {
 	return m.withDevice(device, func(d *Device) error {
 		held := d.holders[userHolder]
@@ -187,7 +187,7 @@ func (m *Machine) Release(device string) error {
 		if held && d.gate != nil {
 			d.gate.leave()
 		}
-		if d.loop != nil && d.loop.autoclear && !d.open() {
+		if d.loop != nil && d.loop.autoclear && !d.isOpen() {
 			m.dropLoop(d.loop)
 		}
 		return nil
@@ -197,7 +197,7 @@ func (m *Machine) Release(device string) error {
 // Mount mounts a device, which also holds it.
 func (m *Machine) Mount(device, dir string) error {
 	return m.withDevice(device, func(d *Device) error {
-		if err := d.take(); err != nil {
+		if err := d.hold(); err != nil {
 			return err
 		}
 		m.mounts[d.Path] = dir
@@ -205,7 +205,7 @@ func (m *Machine) Mount(device, dir string) error {
 	})
 }
 
-// HoldAs lets a device of the kernel, such as drbd1000, hold another.
+// HoldAs makes a kernel device, such as drbd1000, a holder of another device.
 func (m *Machine) HoldAs(device, holder string) error {
 	return m.withDevice(device, func(d *Device) error {
 		d.holders[holder] = true
@@ -215,7 +215,7 @@ func (m *Machine) HoldAs(device, holder string) error {
 
 func (m *Machine) withDevice(device string, f func(d *Device) error) (err error) {
 	m.do(func() {
-		d := m.lookDevice(device)
+		d := m.findDevice(device)
 		if d == nil {
 			err = fmt.Errorf("open %s: %w", device, syscall.ENXIO)
 			return

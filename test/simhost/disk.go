@@ -11,12 +11,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// markBytes is how much of a device the text of its marks may take.
+// markBytes is the maximum size of a device's encoded marks.
 const markBytes = 64 << 10
 
 var _ hostio.Disks = (*Process)(nil)
 
-// disk shows the marks of a device as bytes: as JSON at its beginning, followed by zeroes.
+// disk presents the marks of a device as bytes: a JSON object at the start, followed by zeros.
 type disk struct {
 	p       *Process
 	path    string
@@ -30,7 +30,7 @@ type disk struct {
 func (p *Process) OpenDisk(ctx context.Context, path string, write bool) (hostio.Disk, error) {
 	d := &disk{p: p, path: path, head: make([]byte, markBytes)}
 	err := p.operate(ctx, Point{Op: OpRead, Path: path}, func() error {
-		if dev := p.m.lookDevice(path); dev != nil {
+		if dev := p.m.findDevice(path); dev != nil {
 			d.content, d.size = dev.content(), dev.size()
 		} else if node := p.m.files.at(path); node != nil && node.kind == 'f' {
 			d.content, d.size = node.content, node.size
@@ -54,10 +54,10 @@ func (p *Process) OpenDisk(ctx context.Context, path string, write bool) (hostio
 
 // OpenDisk opens a device or an image as the machine's own process.
 func (m *Machine) OpenDisk(ctx context.Context, path string, write bool) (hostio.Disk, error) {
-	return m.own().OpenDisk(ctx, path, write)
+	return m.ownProcess().OpenDisk(ctx, path, write)
 }
 
-// OpenOutput implements run.Disks.
+// OpenOutput implements hostio.Disks.
 func (p *Process) OpenOutput(ctx context.Context, c hostio.Cmd) (io.ReadCloser, error) {
 	r, err := p.Run(ctx, c)
 	if err != nil {
@@ -71,7 +71,7 @@ func (p *Process) OpenOutput(ctx context.Context, c hostio.Cmd) (io.ReadCloser, 
 
 // OpenOutput runs the command as the machine's own process.
 func (m *Machine) OpenOutput(ctx context.Context, c hostio.Cmd) (io.ReadCloser, error) {
-	return m.own().OpenOutput(ctx, c)
+	return m.ownProcess().OpenOutput(ctx, c)
 }
 
 func (d *disk) Size() int64 { return d.size }
@@ -110,12 +110,12 @@ func (d *disk) WriteAt(b []byte, off int64) (int, error) {
 	return len(b), nil
 }
 
-func (d *disk) Filled(yield func(offset, length int64) bool) error {
+func (d *disk) DataRanges(yield func(offset, length int64) bool) error {
 	yield(0, min(d.size, markBytes))
 	return nil
 }
 
-func (d *disk) Clear(off, length int64) error {
+func (d *disk) ZeroRange(off, length int64) error {
 	if off < markBytes {
 		clear(d.head[off:min(off+length, markBytes)])
 		d.written = true
@@ -123,7 +123,7 @@ func (d *disk) Clear(off, length int64) error {
 	return d.alive()
 }
 
-// Sync puts the marks on the device.
+// Sync decodes the written bytes and stores the marks on the device.
 func (d *disk) Sync() error {
 	return d.p.operate(context.Background(), Point{Op: OpWrite, Path: d.path}, func() error {
 		if !d.written {
@@ -136,7 +136,7 @@ func (d *disk) Sync() error {
 		marks := map[string]string{}
 		if len(text) > 0 {
 			if err := json.Unmarshal(text, &marks); err != nil {
-				return fmt.Errorf("sim: what was written to %s are no marks: %w", d.path, err)
+				return fmt.Errorf("sim: the data written to %s is not a valid set of marks: %w", d.path, err)
 			}
 		}
 		d.content.Wipe()

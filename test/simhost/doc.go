@@ -1,23 +1,19 @@
-// Package simhost is a simulated machine: a run.Host in memory that models the tools
-// providers and layers use, with faults a test can aim. Providers, layers and
-// whole clusters are tested on it, deterministically and at a fraction of the
-// cost of real devices.
+// Package simhost simulates a Linux host. A Machine is an in-memory hostio.Host that models the tools that
+// providers and layers use, and supports targeted fault injection. Providers, layers and entire clusters are
+// tested on it, deterministically and much faster than on real devices.
 //
-// Invariant: the machine's state outlives the process. A crash of the process
-// (satellite) ends every Process made before it; a power loss also takes what is
-// volatile on a real machine: loop devices, mounts, whatever a tool family
-// registered with OnPowerLoss, and the newest file changes nobody synced.
+// The state of a Machine outlives its processes. A crash (of the satellite) terminates every existing
+// Process. A power loss also discards the state that is volatile on a real host: loop devices, mounts,
+// anything that a tool family registered with OnPowerLoss, and the latest unsynced file changes.
 //
-// Locking: the exported methods of Machine take its lock and are for tests. Tools
-// and Faults run while the lock is held and must use the unexported ones only. The
-// machines of a Network share one lock, so a tool may reach into all of them, and a
-// fault must not call any.
+// The exported methods of Machine acquire its lock and are meant for tests. Tools and Faults run with the
+// lock held and must use only unexported methods. The machines of a Network share one lock, so a tool may
+// access all of them, and a fault must not call any of them.
 //
-// A tool family lives in one file (tool_<family>.go), keeps its state in a struct
-// of its own, and registers its tools with Machine.Register; block devices go
-// through addDevice, removeDevice and lookDevice, and every change of state calls
-// changed, so that commands are recorded as changing or probing.
+// Each tool family has its own file (tool_<family>.go), keeps its state in its own struct, and registers its
+// tools with Machine.Register. It manages block devices through addDevice, removeDevice and findDevice. It
+// calls changed on every state change, so that each command is recorded as either modifying or read-only.
 //
-// It must not guess: a tool that is called with an option it does not model exits
-// with a usage error, so that a wrong command line cannot pass unnoticed.
+// The simulation never guesses: a tool that is called with an option that it does not model exits with a
+// usage error, so that a wrong command line cannot go unnoticed.
 package simhost

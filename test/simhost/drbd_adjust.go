@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// adjustSteps are the calls that make the kernel follow the configuration.
+// adjustSteps returns the commands that bring the kernel state in line with the configuration.
 func (d *DRBD) adjustSteps(conf *drbdConf, skipDisk bool) (steps []admStep) {
 	add := func(do func() *hostio.Result, format string, args ...any) {
 		steps = append(steps, admStep{fmt.Sprintf(format, args...), do})
@@ -56,7 +56,7 @@ func (d *DRBD) adjustSteps(conf *drbdConf, skipDisk bool) (steps []admStep) {
 	return steps
 }
 
-// attachSteps attach the disks of some volumes that are there.
+// attachSteps returns the commands that attach the disks of the chosen existing volumes.
 func (d *DRBD) attachSteps(conf *drbdConf, chosen func(nr int) bool) (steps []admStep) {
 	host, r := conf.hosts[d.m.name], d.res[conf.name]
 	for _, nr := range slices.Sorted(maps.Keys(host.vols)) {
@@ -76,7 +76,7 @@ func (d *DRBD) attachSteps(conf *drbdConf, chosen func(nr int) bool) (steps []ad
 	return steps
 }
 
-// linkSteps bring the peers in order, and tell which to connect at the end.
+// linkSteps adds the commands that adjust the peers, and returns the node IDs to connect afterwards.
 func (d *DRBD) linkSteps(conf *drbdConf, r *drbdRes, add func(func() *hostio.Result, string, ...any)) (connects []int) {
 	want := map[int]*drbdLink{}
 	for _, conn := range conf.conns {
@@ -124,13 +124,14 @@ func (d *DRBD) linkSteps(conf *drbdConf, r *drbdRes, add func(func() *hostio.Res
 	return connects
 }
 
-// linkOf is a connection section seen from this host; nil if it is not its own.
+// linkOf returns a connection section from the perspective of this host, or nil if it does not involve this
+// host.
 func (d *DRBD) linkOf(conf *drbdConf, conn drbdConn, r *drbdRes) *drbdLink {
 	l := &drbdLink{res: r, state: linkStandAlone, opts: conn.net, established: -1, vols: map[int]*drbdPeer{}}
 	for _, p := range conn.paths {
 		for name, addr := range p {
-			local, mine := p[d.m.name]
-			if !mine || name == d.m.name || conf.hosts[name] == nil {
+			local, isLocal := p[d.m.name]
+			if !isLocal || name == d.m.name || conf.hosts[name] == nil {
 				continue
 			}
 			l.name, l.peerID = name, conf.hosts[name].nodeID
@@ -150,7 +151,9 @@ func (r *drbdRes) newPeer(l *drbdLink) *hostio.Result {
 	r.links[l.peerID] = l
 	r.d.m.changed()
 	for _, v := range r.sortedVols() {
-		if p := l.vols[v.nr]; v.md != nil && p != nil && p.bitmap && !v.md.slot(l.peerID) {
+		p := l.vols[v.nr]
+		needsSlot := v.md != nil && p != nil && p.bitmap
+		if needsSlot && !v.md.allocSlot(l.peerID) {
 			delete(r.links, l.peerID)
 			f := fail(10, "%s: Failure: (173) Not enough bitmap slots in the meta-data.", r.name)
 			return &f
@@ -159,14 +162,15 @@ func (r *drbdRes) newPeer(l *drbdLink) *hostio.Result {
 	return nil
 }
 
-// peerVolume follows a peer that has got a disk, or lost it.
+// peerVolume applies the change of a peer volume between diskful and diskless.
 func (r *drbdRes) peerVolume(l *drbdLink, nr int, p *drbdPeer) *hostio.Result {
-	if v := r.vols[nr]; v != nil && v.md != nil && p.bitmap && !v.md.slot(l.peerID) {
+	v := r.vols[nr]
+	if v.hasDisk() && p.bitmap && !v.md.allocSlot(l.peerID) {
 		f := fail(10, "%s: Failure: (173) Not enough bitmap slots in the meta-data.", r.name)
 		return &f
 	}
 	if old := l.vols[nr]; old != nil {
-		if v := r.vols[nr]; v != nil && v.md != nil && old.bitmap && !p.bitmap {
+		if v.hasDisk() && old.bitmap && !p.bitmap {
 			delete(v.md.Seen, l.peerID)
 		}
 		old.bitmap = p.bitmap
@@ -200,7 +204,7 @@ func (d *DRBD) newMinor(r *drbdRes, nr int, cv *drbdConfVol) *hostio.Result {
 }
 
 func (d *DRBD) delMinor(v *drbdVol) *hostio.Result {
-	if v.dev.open() {
+	if v.dev.isOpen() {
 		f := v.res.stateError(-12, "Device is held open by someone")
 		return &f
 	}
@@ -216,7 +220,7 @@ func (d *DRBD) delMinor(v *drbdVol) *hostio.Result {
 	return nil
 }
 
-// diskSteps attach and detach.
+// diskSteps adds the commands that attach, detach or reconfigure the disk of a volume.
 func (d *DRBD) diskSteps(r *drbdRes, nr int, cv *drbdConfVol, add func(func() *hostio.Result, string, ...any)) {
 	v := r.vols[nr]
 	attached := v != nil && v.md != nil
@@ -241,7 +245,7 @@ func (d *DRBD) diskSteps(r *drbdRes, nr int, cv *drbdConfVol, add func(func() *h
 		md, index = cv.meta, "flex-external"
 	}
 	add(func() *hostio.Result {
-		if dev := d.m.lookDevice(md); dev == nil {
+		if dev := d.m.findDevice(md); dev == nil {
 			f := fail(20, "open(%s) failed: No such file or directory", md)
 			return &f
 		} else if readMD(dev) == nil {

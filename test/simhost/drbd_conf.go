@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// drbdConf is a resource as a resource file tells it.
+// drbdConf is a resource as defined in a resource file.
 type drbdConf struct {
 	name    string
 	file    string
@@ -22,7 +22,7 @@ type drbdConf struct {
 	tree    []stmt
 }
 
-// drbdHost is an on section.
+// drbdHost is an "on" section.
 type drbdHost struct {
 	nodeID int
 	vols   map[int]*drbdConfVol
@@ -30,27 +30,27 @@ type drbdHost struct {
 
 type drbdConfVol struct {
 	minor int
-	// disk is empty for none.
+	// disk is empty for a diskless volume.
 	disk string
 	meta string
 	opts map[string]string
 }
 
-// drbdConn is a connection section; each path gives both hosts' addresses.
+// drbdConn is a "connection" section. Each path maps both host names to their addresses.
 type drbdConn struct {
 	net   map[string]string
 	disk  map[string]string
 	paths []map[string]string
 }
 
-// stmt is a statement of a resource file: words with a block, or ended by ;.
+// stmt is a statement of a resource file: words followed by either a block or a semicolon.
 type stmt struct {
-	words []string
-	block []stmt
-	open  bool
+	words    []string
+	block    []stmt
+	hasBlock bool
 }
 
-// confTokens splits a resource file; quoted text keeps a leading quote as its mark.
+// confTokens splits a resource file into tokens. A quoted token keeps its leading quote as a marker.
 func confTokens(text string) ([]string, error) {
 	var out []string
 	for i := 0; i < len(text); {
@@ -74,7 +74,7 @@ func confTokens(text string) ([]string, error) {
 				b.WriteByte(text[i])
 			}
 			if i >= len(text) {
-				return nil, fmt.Errorf("a quoted text without its end")
+				return nil, fmt.Errorf("unterminated quoted string")
 			}
 			i++
 			out = append(out, b.String())
@@ -89,7 +89,7 @@ func confTokens(text string) ([]string, error) {
 	return out, nil
 }
 
-// confStmts reads statements up to the end of their block.
+// confStmts parses statements up to the end of their block.
 func confStmts(tokens []string, top bool) (out []stmt, rest []string, err error) {
 	var words []string
 	for len(tokens) > 0 {
@@ -99,14 +99,14 @@ func confStmts(tokens []string, top bool) (out []stmt, rest []string, err error)
 		case ";":
 			out, words = append(out, stmt{words: words}), nil
 		case "{":
-			s := stmt{words: words, open: true}
+			s := stmt{words: words, hasBlock: true}
 			if s.block, tokens, err = confStmts(tokens, false); err != nil {
 				return nil, nil, err
 			}
 			out, words = append(out, s), nil
 		case "}":
 			if top || len(words) > 0 {
-				return nil, nil, fmt.Errorf("a } too many, or a ; too few")
+				return nil, nil, fmt.Errorf("unexpected } or missing ;")
 			}
 			return out, tokens, nil
 		default:
@@ -114,12 +114,12 @@ func confStmts(tokens []string, top bool) (out []stmt, rest []string, err error)
 		}
 	}
 	if !top || len(words) > 0 {
-		return nil, nil, fmt.Errorf("it ends in the middle of a section")
+		return nil, nil, fmt.Errorf("unexpected end of file inside a section")
 	}
 	return out, nil, nil
 }
 
-// parseRes reads the resources of one file.
+// parseRes parses the resources of one file.
 func parseRes(file string, data []byte) (out []*drbdConf, err error) {
 	tokens, err := confTokens(string(data))
 	if err != nil {
@@ -130,7 +130,7 @@ func parseRes(file string, data []byte) (out []*drbdConf, err error) {
 		return nil, err
 	}
 	for _, s := range stmts {
-		if len(s.words) != 2 || s.words[0] != "resource" || !s.open {
+		if len(s.words) != 2 || s.words[0] != "resource" || !s.hasBlock {
 			return nil, fmt.Errorf("expected a resource, found %q", s.words)
 		}
 		c := &drbdConf{name: s.words[1], file: file, options: map[string]string{}, net: map[string]string{}, disk: map[string]string{}, hosts: map[string]*drbdHost{}, tree: []stmt{s}}
@@ -145,7 +145,7 @@ func parseRes(file string, data []byte) (out []*drbdConf, err error) {
 	return out, nil
 }
 
-// inherit lets volumes have the disk options of the resource that they do not set.
+// inherit applies the resource's disk options to the volumes that do not override them.
 func (c *drbdConf) inherit() {
 	for _, h := range c.hosts {
 		for _, v := range h.vols {
@@ -176,7 +176,7 @@ func (c *drbdConf) section(s stmt) error {
 
 func pairs(block []stmt, to map[string]string) error {
 	for _, s := range block {
-		if s.open || len(s.words) != 2 {
+		if s.hasBlock || len(s.words) != 2 {
 			return fmt.Errorf("want an option and a value, found %q", s.words)
 		}
 		to[s.words[0]] = s.words[1]
@@ -190,17 +190,17 @@ func (c *drbdConf) host(s stmt) (err error) {
 		switch {
 		case len(sub.words) == 2 && sub.words[0] == "node-id":
 			h.nodeID, err = strconv.Atoi(sub.words[1])
-		case len(sub.words) == 2 && sub.words[0] == "volume" && sub.open:
+		case len(sub.words) == 2 && sub.words[0] == "volume" && sub.hasBlock:
 			err = h.volume(sub)
 		default:
-			err = fmt.Errorf("unknown in a host section: %q", sub.words)
+			err = fmt.Errorf("unknown statement in a host section: %q", sub.words)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	if len(s.words) != 2 || h.nodeID < 0 || h.nodeID > 31 {
-		return fmt.Errorf("host %q without a good node-id", s.words)
+		return fmt.Errorf("host %q has no valid node-id", s.words)
 	}
 	c.hosts[s.words[1]] = h
 	return nil
@@ -212,7 +212,7 @@ func (h *drbdHost) volume(s stmt) error {
 	for _, sub := range s.block {
 		last := sub.words[len(sub.words)-1]
 		switch {
-		case sub.words[0] == "disk" && sub.open:
+		case sub.words[0] == "disk" && sub.hasBlock:
 			err = pairs(sub.block, v.opts)
 		case sub.words[0] == "disk":
 			if v.disk = last; last == "none" {
@@ -224,7 +224,7 @@ func (h *drbdHost) volume(s stmt) error {
 			v.minor, err = strconv.Atoi(last)
 		case sub.words[0] == "tiebreaker":
 		default:
-			err = fmt.Errorf("unknown in a volume: %q", sub.words)
+			err = fmt.Errorf("unknown statement in a volume: %q", sub.words)
 		}
 	}
 	if err == nil && v.minor < 0 {
@@ -245,7 +245,7 @@ func (c *drbdConf) connection(s stmt) error {
 		case "disk":
 			err = pairs(sub.block, conn.disk)
 		case "volume":
-			// Settings of one volume on the connection; the model has none.
+			// Per-volume connection settings are not modeled.
 		case "host":
 			err = hostAddress(sub, plain)
 		case "path":
@@ -257,7 +257,7 @@ func (c *drbdConf) connection(s stmt) error {
 			}
 			conn.paths = append(conn.paths, p)
 		default:
-			err = fmt.Errorf("unknown in a connection: %q", sub.words)
+			err = fmt.Errorf("unknown statement in a connection: %q", sub.words)
 		}
 		if err != nil {
 			return err
@@ -275,7 +275,7 @@ func (c *drbdConf) connection(s stmt) error {
 	return nil
 }
 
-// hostAddress reads: host NAME address [FAMILY] ADDRESS:PORT [via …].
+// hostAddress parses "host NAME address [FAMILY] ADDRESS:PORT [via ...]".
 func hostAddress(s stmt, to map[string]string) error {
 	w := s.words
 	if len(w) < 4 || w[0] != "host" || w[2] != "address" {
@@ -291,10 +291,10 @@ func hostAddress(s stmt, to map[string]string) error {
 	return nil
 }
 
-// drbdDir is where the resource files are that drbdadm includes.
+// drbdDir is the directory of the resource files that drbdadm includes.
 const drbdDir = "/var/lib/linstor.d/"
 
-// config reads the configuration: all of it, or the one file after -c.
+// config parses all resource files, or only the file that was given with -c.
 func (d *DRBD) config(only string, stdin []byte) (map[string]*drbdConf, *hostio.Result) {
 	files := []string{only}
 	if only == "" {

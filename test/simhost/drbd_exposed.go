@@ -5,31 +5,35 @@ import (
 	"slices"
 )
 
-// A volume remembers in the kernel which generation of the data its users have seen,
-// also while it has no disk, and takes data of no other one: a primary node without a
-// disk must not read older data than it has written. Nothing but the volume's end
-// makes the kernel forget it: neither a change of role nor the loss of all peers.
+// The kernel remembers which data generation a volume has exposed to its users, even while the volume is
+// diskless, and accepts data of no other generation: a diskless Primary must not read data that is older than
+// the data it has written. The kernel forgets the exposed UUID only when the volume is removed, not on a role
+// change or when all peers are lost.
 
-// expose notes the generation that users see from now on.
+// expose records the generation that is exposed to users from now on.
 func (v *drbdVol) expose(u uint64) {
 	if u != drbdJustCreated {
 		v.exposed = u &^ 1
 	}
 }
 
-// current is the generation of a disk.
+// current returns the current UUID of the disk, without the role bit.
 func (v *drbdVol) current() uint64 { return v.md.Current &^ 1 }
 
-// doubts tells whether this node, without a disk, does not trust a peer that calls its
-// disk up to date, as that has data of another generation than users have seen here. A
-// peer that was trusted once is followed as long as it stays up to date.
-func (l *drbdLink) doubts(nr int, w *drbdVol) bool {
+// distrusts reports whether this diskless node distrusts a peer's UpToDate disk because its generation
+// differs from the exposed generation. A peer that was trusted once remains trusted as long as it stays
+// UpToDate.
+func (l *drbdLink) distrusts(nr int, w *drbdVol) bool {
 	v, p := l.res.vols[nr], l.vols[nr]
-	return v != nil && p != nil && v.md == nil && v.exposed != 0 && !p.trusted && w.md != nil && w.current() != v.exposed
+	if v == nil || p == nil || p.trusted {
+		return false
+	}
+	exposedDiskless := v.md == nil && v.exposed != 0
+	return exposedDiskless && w.md != nil && w.current() != v.exposed
 }
 
-// follow notes which data all users see, and which peers can be trusted on.
-func (n *Network) follow() {
+// updateExposed updates the exposed generation of every volume and the trust in every peer.
+func (n *Network) updateExposed() {
 	for _, l := range n.links() {
 		for nr, p := range l.vols {
 			l.learn(nr, p)
@@ -38,13 +42,13 @@ func (n *Network) follow() {
 	for _, d := range n.sorted() {
 		for _, r := range d.sorted() {
 			for _, v := range r.sortedVols() {
-				v.look()
+				v.updateExposed()
 			}
 		}
 	}
 }
 
-// learn notes a peer's generations as it tells them.
+// learn records the generations that a peer reports.
 func (l *drbdLink) learn(nr int, p *drbdPeer) {
 	other := l.peer()
 	if other == nil || other.vols[nr] == nil || other.vols[nr].md == nil {
@@ -60,8 +64,8 @@ func (l *drbdLink) learn(nr int, p *drbdPeer) {
 	}
 }
 
-// look takes over the generation of the data that users of a volume can read.
-func (v *drbdVol) look() {
+// updateExposed sets the exposed generation to that of the data that users of the volume can read.
+func (v *drbdVol) updateExposed() {
 	if v.md != nil && v.disk == diskUpToDate {
 		v.expose(v.md.Current)
 		return
@@ -71,133 +75,141 @@ func (v *drbdVol) look() {
 	}
 }
 
-// meeting is what comes of a node without a disk that meets data of another generation.
-type meeting int
+// exposedMatch is the result of comparing a diskless node's exposed generation with a peer's disk.
+type exposedMatch int
 
 const (
-	meetsWell    meeting = iota
-	meetsOlder           // the peer's data is known to be older: it is not used
-	meetsNewer           // the peer's data is newer
-	meetsForeign         // nobody knows: no connection
+	exposedOK     exposedMatch = iota
+	peerOlder                  // the peer's data is known to be older and is not used
+	peerNewer                  // the peer's data is newer
+	peerUnrelated              // the relation is unknown, so the nodes do not connect
 )
 
-// meet says what this node makes of a disk that its peer calls up to date.
-func (l *drbdLink) meet(nr int, w *drbdVol) meeting {
+// compareExposed compares the exposed generation with a disk that the peer reports as UpToDate.
+func (l *drbdLink) compareExposed(nr int, w *drbdVol) exposedMatch {
 	v := l.res.vols[nr]
-	if v == nil || w == nil || w.md == nil || w.disk != diskUpToDate || !l.doubts(nr, w) {
-		return meetsWell
+	if v == nil || !w.hasDiskIn(diskUpToDate) || !l.distrusts(nr, w) {
+		return exposedOK
 	}
 	if slices.Contains(w.md.History, v.exposed) {
-		return meetsNewer
+		return peerNewer
 	}
 	for _, u := range w.md.Bitmap {
 		if u&^1 == v.exposed {
-			return meetsNewer
+			return peerNewer
 		}
 	}
 	for _, third := range l.res.links {
 		if p := third.vols[nr]; third != l && p != nil && slices.Contains(p.bitmaps, w.current()) {
-			return meetsOlder
+			return peerOlder
 		}
 	}
-	return meetsForeign
+	return peerUnrelated
 }
 
-// meets tells whether two nodes may connect by what the users of both have seen, and
-// else whether to try it again.
-func (l *drbdLink) meets(o *drbdLink) (join, again bool) {
-	if join, again = l.exposure(o); !join {
-		return join, again
+// checkExposedBothWays applies checkExposed to both ends of a connection.
+func (l *drbdLink) checkExposedBothWays(o *drbdLink) (connect, retry bool) {
+	if connect, retry = l.checkExposed(o); !connect {
+		return connect, retry
 	}
-	return o.exposure(l)
+	return o.checkExposed(l)
 }
 
-// exposure joins what users have seen on this node with the disks of a peer that it is
-// about to connect to: whether they may connect, and else whether to try it again.
-func (l *drbdLink) exposure(o *drbdLink) (join, again bool) {
+// checkExposed compares this node's exposed generations with the disks of a peer that it is about to connect
+// to. It reports whether the nodes may connect and, if not, whether they should retry.
+func (l *drbdLink) checkExposed(o *drbdLink) (connect, retry bool) {
 	for _, v := range l.res.sortedVols() {
 		w := o.res.vols[v.nr]
-		switch m := l.meet(v.nr, w); {
-		case m == meetsForeign:
+		switch m := l.compareExposed(v.nr, w); {
+		case m == peerUnrelated:
 			return false, false
-		case m == meetsNewer && l.res.role() == rolePrimary:
+		case m == peerNewer && l.res.role() == rolePrimary:
 			return false, true
-		case m == meetsNewer:
-			v.moveOn(w.md.Current)
-		case m == meetsOlder:
+		case m == peerNewer:
+			v.advanceExposed(w.md.Current)
+		case m == peerOlder:
 			l.vols[v.nr].older = true
 		}
 	}
 	return true, false
 }
 
-// moveOn takes over newer data than users have seen here, and says so to the peers: one that
-// had the same as this node until now learns from it that its data is old.
-func (v *drbdVol) moveOn(u uint64) {
-	was := v.exposed
+// advanceExposed exposes a newer generation and notifies the peers. A peer that had the previously exposed
+// generation learns that its data is outdated.
+func (v *drbdVol) advanceExposed(u uint64) {
+	previous := v.exposed
 	v.expose(u)
 	for _, l := range v.res.links {
 		p := l.peer()
 		if p == nil || p.vols[v.nr] == nil {
 			continue
 		}
-		if w := p.vols[v.nr]; w.md != nil && w.disk == diskUpToDate && w.current() == was && p.role() != rolePrimary && !w.knows(v.exposed) {
+		w := p.vols[v.nr]
+		hadExposedData := w.hasDiskIn(diskUpToDate) && w.current() == previous
+		if hadExposedData && p.role() != rolePrimary && !w.hasAncestor(v.exposed) {
 			w.setDisk(diskOutdated)
 		}
 	}
 }
 
-// knows tells whether a generation is in the past of a disk.
-func (v *drbdVol) knows(u uint64) bool {
+// hasAncestor reports whether u is an earlier generation of the disk.
+func (v *drbdVol) hasAncestor(u uint64) bool {
 	same := func(o uint64) bool { return o&^1 == u }
 	return slices.ContainsFunc(slices.Collect(maps.Values(v.md.Bitmap)), same) || slices.ContainsFunc(v.md.History, same)
 }
 
-// meetPrimary changes a disk that meets a primary node without one: it is up to date
-// if it has what that node's users see, and cannot be if it has not.
-func (l *drbdLink) meetPrimary(nr int) {
-	w, v := l.res.vols[nr], l.seesDiskless(nr)
+// syncWithDisklessPrimary updates the state of a disk that connects to a diskless Primary. The disk is
+// UpToDate if it has the generation that the Primary exposes, and cannot be UpToDate otherwise.
+func (l *drbdLink) syncWithDisklessPrimary(nr int) {
+	w, v := l.res.vols[nr], l.disklessPrimary(nr)
 	switch {
-	case v == nil || w == nil || w.md == nil || w.stalled:
+	case v == nil || !w.hasDisk() || w.stalled:
 	case w.current() != v.exposed && (w.disk == diskUpToDate || w.disk == diskConsistent):
 		w.setDisk(diskConsistent)
-	case w.current() == v.exposed && (w.disk == diskConsistent || w.disk == diskOutdated) && w.res.alone(nr):
+	case w.current() == v.exposed && w.hasDiskIn(diskConsistent, diskOutdated) && w.res.noActiveResync(nr):
 		w.setDisk(diskUpToDate)
 	}
 }
 
-// seesDiskless is the volume of a peer that is primary and has no disk; nil for none.
-func (l *drbdLink) seesDiskless(nr int) *drbdVol {
-	if p := l.peer(); p != nil && p.role() == rolePrimary && p.vols[nr] != nil && p.vols[nr].md == nil {
+// disklessPrimary returns the peer's volume if the peer is a diskless Primary, and nil otherwise.
+func (l *drbdLink) disklessPrimary(nr int) *drbdVol {
+	p := l.peer()
+	if p == nil || p.role() != rolePrimary {
+		return nil
+	}
+	if p.vols[nr] != nil && p.vols[nr].md == nil {
 		return p.vols[nr]
 	}
 	return nil
 }
 
-// mismatch tells whether a primary node without a disk shows its users another
-// generation than this disk has.
+// mismatch reports whether a connected diskless Primary exposes a different generation than this disk has.
 func (v *drbdVol) mismatch() bool {
 	for _, l := range v.res.links {
-		if p := l.seesDiskless(v.nr); p != nil && v.md != nil && p.exposed != v.current() {
+		if p := l.disklessPrimary(v.nr); p != nil && v.md != nil && p.exposed != v.current() {
 			return true
 		}
 	}
 	return false
 }
 
-// keptBack tells whether a disk is no more than consistent because of a mismatch. It
-// stays so until a connection is lost, also when that node becomes secondary.
-func (v *drbdVol) keptBack() bool {
-	return v.disk == diskConsistent && (v.held || v.mismatch())
+// stuckConsistent reports whether a disk is only Consistent because of a mismatch. It stays in that state
+// until a connection is lost, even if the Primary becomes Secondary.
+func (v *drbdVol) stuckConsistent() bool {
+	return v.disk == diskConsistent && (v.stuck || v.mismatch())
 }
 
-// replicates tells whether a peer gets what is written here.
+// replicates reports whether the peer receives this node's writes.
 func (l *drbdLink) replicates(nr int, w *drbdVol) bool {
-	return w.md != nil && l.vols[nr].repl != replOff && w.disk != diskOutdated && !w.keptBack() && !l.doubts(nr, w)
+	if w.md == nil || l.vols[nr].repl == replOff {
+		return false
+	}
+	return w.disk != diskOutdated && !w.stuckConsistent() && !l.distrusts(nr, w)
 }
 
-// lostData tells whether the users of this primary node have seen other data than a
-// disk has that is about to be attached, and no peer has theirs.
+// lostData reports whether this Primary has exposed a different generation than that of the disk about to be
+// attached, and no peer has the exposed data.
 func (v *drbdVol) lostData(d *drbdMD) bool {
-	return v.res.role() == rolePrimary && v.exposed != 0 && v.exposed != d.Current&^1 && v.peerUpToDate() == nil
+	differs := v.exposed != 0 && v.exposed != d.Current&^1
+	return v.res.role() == rolePrimary && differs && v.peerUpToDate() == nil
 }

@@ -1,6 +1,6 @@
 package simhost
 
-// disksIn tells which volumes have a disk in a state.
+// disksIn reports for each volume whether it has a disk in the given state.
 func (r *drbdRes) disksIn(state string) map[int]bool {
 	out := map[int]bool{}
 	for nr, v := range r.vols {
@@ -9,10 +9,10 @@ func (r *drbdRes) disksIn(state string) map[int]bool {
 	return out
 }
 
-// newGeneration begins a generation of its own: all peers have what was there before.
+// newGeneration starts a new data generation, assuming that all peers have the previous generation.
 func (v *drbdVol) newGeneration() {
 	old := v.md.Current
-	v.md.remember(old)
+	v.md.pushHistory(old)
 	for id := range v.md.Slots {
 		if v.md.Bitmap[id] == 0 {
 			v.md.Bitmap[id] = old
@@ -21,12 +21,11 @@ func (v *drbdVol) newGeneration() {
 	v.md.Current = v.res.d.net.newUUID()
 }
 
-// forced is what a peer makes of a node that has become primary by force. DRBD 9.3.3
-// begins a resync with one that has an outdated disk too, and does not tell it: they stand
-// still until they connect anew.
-func (l *drbdLink) forced(o *drbdLink, nr int, outdated bool) {
+// afterForcedPromotion updates a connection after this node was promoted by force. If the peer's disk is also
+// Outdated, DRBD 9.3.3 starts a resync without notifying the peer, and both are blocked until they reconnect.
+func (l *drbdLink) afterForcedPromotion(o *drbdLink, nr int, outdated bool) {
 	w := o.res.vols[nr]
-	if outdated && l.vols[nr] != nil && w != nil && w.md != nil && w.disk == diskOutdated {
+	if outdated && l.vols[nr] != nil && w.hasDiskIn(diskOutdated) {
 		l.vols[nr].repl = replBitmapSource
 		return
 	}

@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// markDRBD is the mark of DRBD's metadata; it holds a drbdMD.
+// markDRBD is the mark for DRBD's metadata. Its value is a JSON-encoded drbdMD.
 const markDRBD = "drbd-md"
 
-// drbdJustCreated is the current identifier of unused metadata.
+// drbdJustCreated is the current UUID of unused metadata.
 const drbdJustCreated = 4
 
-// noPeer stands, among out-of-sync marks, for those bitmaps that belong to no peer
-// yet: what is written from the first day on.
+// noPeer is the key in drbdMD.Dirty for the bitmaps that are not assigned to a peer yet. They track all
+// writes since day 0.
 const noPeer = -1
 
 // drbdMD is DRBD's metadata on a device.
@@ -28,42 +28,43 @@ type drbdMD struct {
 	Current     uint64
 	Device      uint64
 	History     []uint64
-	// Bitmap has the bitmap identifiers by node id, Slots the indices of bitmaps.
+	// Bitmap maps node IDs to bitmap UUIDs, and Slots maps them to bitmap indexes.
 	Bitmap map[int]uint64
 	Slots  map[int]int
-	// Dirty has the marks that are out of sync by node id, Full those to which all is.
+	// Dirty holds the out-of-sync marks by node ID. Full is set for peers that need a full sync.
 	Dirty map[int]map[string]bool
 	Full  map[int]bool
-	// Seen are peers that were once connected with a disk, Exists those without one.
+	// Seen holds the peers that were ever connected with a disk, and Exists the peers that were connected
+	// without a disk.
 	Seen, Exists                                           map[int]bool
 	Consistent, UpToDate, Primary, CrashedPrimary, Unclean bool
 	// AgreedKiB is the size that the peers agreed on.
 	AgreedKiB int64
-	// DeviceBytes is the size of the device when internal metadata was put at its end.
+	// DeviceBytes is the size that the device had when the internal metadata was placed at its end.
 	DeviceBytes int64
-	// FormerEndKiB is where internal metadata ended before it was moved to the end of a grown
-	// device. What it has left there is different on every node; it is no data until the volume
-	// grows over it. DiffersAtKiB is where it has become data without a resync; 0 for nowhere.
+	// FormerEndKiB is where the internal metadata ended before it was moved to the end of a grown device. The
+	// old metadata differs on every node, and becomes data when the volume grows over it. DiffersAtKiB is the
+	// offset at which this happened without a resync, or 0.
 	FormerEndKiB int64 `json:",omitempty"`
 	DiffersAtKiB int64 `json:",omitempty"`
 }
 
-// moveTo notes that internal metadata is at the end of a device that has grown.
+// moveTo records that the internal metadata has moved to the end of a grown device.
 func (d *drbdMD) moveTo(deviceBytes int64) {
 	if d.DeviceBytes != deviceBytes {
 		d.FormerEndKiB, d.DeviceBytes = d.DeviceBytes>>10, deviceBytes
 	}
 }
 
-// drbdMetaKiB is the size of metadata for a device or data of so many KiB.
+// metaKiB returns the size of the metadata for a device or data area of dataKiB.
 func (d *drbdMD) metaKiB(dataKiB int64) int64 {
-	up := func(n, to int64) int64 { return (n + to - 1) / to * to }
+	roundUp := func(n, to int64) int64 { return (n + to - 1) / to * to }
 	bits := (dataKiB<<10 + d.BlockBytes - 1) / d.BlockBytes
-	bitmap := up(up((bits+7)/8, 8)*int64(d.MaxPeers), 4096) >> 10
-	return up(bitmap+up(int64(d.ALStripes*d.ALStripeKiB), 4)+4, 4)
+	bitmap := roundUp(roundUp((bits+7)/8, 8)*int64(d.MaxPeers), 4096) >> 10
+	return roundUp(bitmap+roundUp(int64(d.ALStripes*d.ALStripeKiB), 4)+4, 4)
 }
 
-// netKiB is the room for data on a device of so many bytes.
+// netKiB returns the usable size of a device of deviceBytes.
 func (d *drbdMD) netKiB(deviceBytes int64, internal bool) int64 {
 	gross := deviceBytes >> 10 &^ 3
 	if !internal {
@@ -86,7 +87,7 @@ func readMD(d *Device) *drbdMD {
 	return md
 }
 
-// writeMD writes metadata if it differs from what is there.
+// writeMD writes the metadata if it has changed, and reports whether it did.
 func writeMD(d *Device, md *drbdMD) bool {
 	text, err := json.Marshal(md)
 	if err != nil {
@@ -99,16 +100,16 @@ func writeMD(d *Device, md *drbdMD) bool {
 	return true
 }
 
-// shown is the current identifier with the bit for the role.
-func (d *drbdMD) shown() uint64 {
+// currentWithRole returns the current UUID including the role bit.
+func (d *drbdMD) currentWithRole() uint64 {
 	if d.Primary {
 		return d.Current | 1
 	}
 	return d.Current
 }
 
-// remember puts an identifier into the history.
-func (d *drbdMD) remember(u uint64) {
+// pushHistory adds a UUID to the history.
+func (d *drbdMD) pushHistory(u uint64) {
 	if u == 0 || u == drbdJustCreated || slices.Contains(d.History, u) {
 		return
 	}
@@ -116,8 +117,8 @@ func (d *drbdMD) remember(u uint64) {
 	d.History = d.History[:min(len(d.History), 32)]
 }
 
-// slot gives a peer a bitmap; false where none is free.
-func (d *drbdMD) slot(id int) bool {
+// allocSlot assigns a bitmap slot to a peer unless it has one. It returns false if no slot is free.
+func (d *drbdMD) allocSlot(id int) bool {
 	if _, has := d.Slots[id]; has {
 		return true
 	}
@@ -140,22 +141,22 @@ func (d *drbdMD) slot(id int) bool {
 	return false
 }
 
-// hear takes over from a peer's metadata which nodes there are, as the kernel does with
-// each exchange of identifiers: whoever has not forgotten one that has gone brings it back.
-func (d *drbdMD) hear(peer *drbdMD, me int) {
+// learnNodes copies the set of known nodes from a peer's metadata, as the kernel does in every UUID exchange.
+// A peer that has not forgotten a removed node therefore reintroduces it.
+func (d *drbdMD) learnNodes(peer *drbdMD, self int) {
 	known := maps.Clone(peer.Exists)
 	for id := range peer.Slots {
 		known[id] = true
 	}
 	for id := range known {
-		if _, has := d.Slots[id]; known[id] && !has && id != me {
+		if _, has := d.Slots[id]; known[id] && !has && id != self {
 			d.Exists[id] = true
 		}
 	}
 }
 
-// peerFlags is what the metadata notes of a peer: that it had a disk, that it was there, and
-// that it has a bitmap.
+// peerFlags returns the metadata flags for a peer: whether it had a disk, whether it exists, and whether it
+// has a bitmap.
 func (d *drbdMD) peerFlags(id int) (w uint32) {
 	_, slot := d.Slots[id]
 	for _, f := range []struct {
@@ -169,7 +170,7 @@ func (d *drbdMD) peerFlags(id int) (w uint32) {
 	return w
 }
 
-// forget frees a peer's bitmap and all that is noted of it.
+// forget frees a peer's bitmap slot and removes all information about the peer.
 func (d *drbdMD) forget(id int) {
 	delete(d.Slots, id)
 	delete(d.Dirty, id)
@@ -179,7 +180,7 @@ func (d *drbdMD) forget(id int) {
 	delete(d.Bitmap, id)
 }
 
-// dirty notes a write that a peer did not get.
+// dirty records a write that a peer has missed.
 func (d *drbdMD) dirty(id int, mark string) {
 	if d.Dirty[id] == nil {
 		d.Dirty[id] = map[string]bool{}
@@ -187,20 +188,20 @@ func (d *drbdMD) dirty(id int, mark string) {
 	d.Dirty[id][mark] = true
 }
 
-// clean notes that a peer has all.
+// clean records that a peer is in sync.
 func (d *drbdMD) clean(id int) {
-	d.remember(d.Bitmap[id])
+	d.pushHistory(d.Bitmap[id])
 	d.Bitmap[id] = 0
 	d.Dirty[id] = map[string]bool{}
 	delete(d.Full, id)
 }
 
-// verdict is what two nodes make of their identifiers.
-type verdict int
+// syncDecision is the result of comparing the UUIDs of two nodes.
+type syncDecision int
 
-// Verdicts, as seen from the first node.
+// Sync decisions, from the perspective of the first node.
 const (
-	inSync verdict = iota
+	inSync syncDecision = iota
 	sourceBitmap
 	sourceFull
 	targetBitmap
@@ -209,18 +210,20 @@ const (
 	unrelated
 )
 
-// missedEnd tells whether node b got the data of node a, which has the same, from a third
-// one, and a has not heard of it: then b may lack what a has noted since.
+// missedEnd reports whether node b has received node a's generation from a third node without a knowing about
+// it. Node b may then be missing writes that a has tracked in its bitmap since.
 func missedEnd(x, y *drbdMD, a, b int) bool {
-	noted := x.Bitmap[b] &^ 1
-	return noted != 0 && noted != x.Current&^1 && y.Bitmap[a] == 0 && (x.Full[b] || len(x.Dirty[b]) > 0)
+	bitmapUUID := x.Bitmap[b] &^ 1
+	tracking := bitmapUUID != 0 && bitmapUUID != x.Current&^1
+	outOfSync := x.Full[b] || len(x.Dirty[b]) > 0
+	return tracking && y.Bitmap[a] == 0 && outOfSync
 }
 
 // compareMD compares the data of node a with that of node b.
-func compareMD(x, y *drbdMD, a, b int) verdict {
+func compareMD(x, y *drbdMD, a, b int) syncDecision {
 	xs, ys := x.Current&^1, y.Current&^1
 	xb, yb := x.Bitmap[b]&^1, y.Bitmap[a]&^1
-	older := func(u uint64, in *drbdMD) bool {
+	isAncestor := func(u uint64, in *drbdMD) bool {
 		if slices.Contains(in.History, u) {
 			return true
 		}
@@ -248,30 +251,30 @@ func compareMD(x, y *drbdMD, a, b int) verdict {
 		return sourceBitmap
 	case yb == xs:
 		return targetBitmap
-	case older(ys, x):
+	case isAncestor(ys, x):
 		return sourceFull
-	case older(xs, y):
+	case isAncestor(xs, y):
 		return targetFull
-	case xb != 0 && (xb == yb || older(xb, y)) || yb != 0 && older(yb, x):
+	case xb != 0 && (xb == yb || isAncestor(xb, y)), yb != 0 && isAncestor(yb, x):
 		return splitBrain
 	}
 	return unrelated
 }
 
-// giLine is the line of get-gi towards a peer.
+// giLine returns the output line of get-gi for a peer.
 func (d *drbdMD) giLine(id int, connected bool) string {
 	history := append(slices.Clone(d.History), 0, 0)
 	bit := map[bool]string{false: "0", true: "1"}
 	flags := []bool{d.Consistent, d.UpToDate, d.Primary, d.CrashedPrimary, !d.Unclean, false, false, connected, false, false, false, d.Seen[id]}
 	var line strings.Builder
-	fmt.Fprintf(&line, "%016X:%016X:%016X:%016X", d.shown(), d.Bitmap[id], history[0], history[1])
+	fmt.Fprintf(&line, "%016X:%016X:%016X:%016X", d.currentWithRole(), d.Bitmap[id], history[0], history[1])
 	for _, f := range flags {
 		line.WriteString(":" + bit[f])
 	}
 	return line.String()
 }
 
-// flagWord is the flags of dump-md.
+// flagWord returns the flags field of dump-md.
 func (d *drbdMD) flagWord() (w uint32) {
 	for _, f := range []struct {
 		on  bool
@@ -284,7 +287,7 @@ func (d *drbdMD) flagWord() (w uint32) {
 	return w
 }
 
-// dump is the output of dump-md for a device that is now so large.
+// dump returns the output of dump-md for dev at its current size.
 func (d *drbdMD) dump(argv string, dev *Device, internal bool) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# DRBD meta data dump\n# %s\n# sim> %s\n#\n\nversion \"v09\";\n\n", simStamp, argv)
@@ -303,7 +306,7 @@ func (d *drbdMD) dump(argv string, dev *Device, internal bool) string {
 		al := int64(d.ALStripes*d.ALStripeKiB) << 10
 		fmt.Fprintf(&b, "# md_offset %d\n# al_offset %d\n# bm_offset %d\n\n", end-4096, end-4096-al, end-kib<<10)
 	}
-	fmt.Fprintf(&b, "node-id %d;\ncurrent-uuid 0x%016X;\nflags 0x%08x;\n", d.NodeID, d.shown(), d.flagWord())
+	fmt.Fprintf(&b, "node-id %d;\ncurrent-uuid 0x%016X;\nflags 0x%08x;\n", d.NodeID, d.currentWithRole(), d.flagWord())
 	for id := range 32 {
 		index, has := d.Slots[id]
 		if !has {
@@ -324,5 +327,5 @@ func (d *drbdMD) dump(argv string, dev *Device, internal bool) string {
 	return b.String()
 }
 
-// simStamp is the time in all output: the model has no clock.
+// simStamp is the timestamp in all output, because the model has no clock.
 const simStamp = "2026-01-01 00:00:00 +0000 [1767225600]"

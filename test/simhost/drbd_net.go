@@ -9,30 +9,29 @@ import (
 	"sync"
 )
 
-// Network joins machines, so that DRBD's resources on them find each other. From
-// joining on, all its machines share one lock; join before they are used.
+// Network connects machines so that their DRBD resources can reach each other. All machines of a network
+// share one lock, so a machine must join before it is used.
 //
-// Whatever a command, a write or a cut changes takes effect at once on all nodes:
-// connections come up and go down, and resyncs run to their end, unless HoldResync
-// keeps them for the test to finish.
+// The effects of a command, a write or a network cut reach all nodes immediately: connections come up or go
+// down, and resyncs run to completion unless HoldResync pauses them.
 type Network struct {
-	mu    sync.Mutex
-	nodes map[string]*DRBD
-	cut   map[[2]string]bool
-	dead  map[string]bool
-	hold  bool
-	uuids uint64
+	mu        sync.Mutex
+	nodes     map[string]*DRBD
+	cut       map[[2]string]bool
+	deadAddrs map[string]bool
+	hold      bool
+	uuids     uint64
 }
 
-// NewNetwork makes a network without machines.
+// NewNetwork returns a network without machines.
 func NewNetwork() *Network {
-	return &Network{nodes: map[string]*DRBD{}, cut: map[[2]string]bool{}, dead: map[string]bool{}}
+	return &Network{nodes: map[string]*DRBD{}, cut: map[[2]string]bool{}, deadAddrs: map[string]bool{}}
 }
 
-// pair is the name of a connection between two machines, whatever their order.
+// pair returns the order-independent key for the connection between two machines.
 func pair(a, b string) [2]string { return [2]string{min(a, b), max(a, b)} }
 
-// change runs f with the lock held and lets the nodes settle.
+// change runs f with the lock held and then lets the nodes settle.
 func (n *Network) change(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -40,13 +39,13 @@ func (n *Network) change(f func()) {
 	n.settle()
 }
 
-// Cut parts two machines; Heal joins them again.
+// Cut breaks the connection between two machines until Heal is called.
 func (n *Network) Cut(a, b string) { n.change(func() { n.cut[pair(a, b)] = true }) }
 
-// Heal ends Cut.
+// Heal undoes Cut.
 func (n *Network) Heal(a, b string) { n.change(func() { delete(n.cut, pair(a, b)) }) }
 
-// Isolate parts a machine from all others.
+// Isolate cuts a machine off from all other machines.
 func (n *Network) Isolate(name string) {
 	n.change(func() {
 		for other := range n.nodes {
@@ -57,18 +56,17 @@ func (n *Network) Isolate(name string) {
 	})
 }
 
-// HealAll ends every cut.
-func (n *Network) HealAll() { n.change(func() { clear(n.cut); clear(n.dead) }) }
+// HealAll undoes all cuts.
+func (n *Network) HealAll() { n.change(func() { clear(n.cut); clear(n.deadAddrs) }) }
 
-// CutAddress makes an address, such as ipv4:10.0.0.1:7000, unreachable, as where one
-// of several networks fails.
-func (n *Network) CutAddress(addr string) { n.change(func() { n.dead[addr] = true }) }
+// CutAddress makes one address, such as ipv4:10.0.0.1:7000, unreachable. It simulates the failure of one of
+// several networks.
+func (n *Network) CutAddress(addr string) { n.change(func() { n.deadAddrs[addr] = true }) }
 
-// HoldResync keeps resyncs from running until FinishResync, or lets them run again.
+// HoldResync controls whether resyncs are paused until FinishResync is called.
 func (n *Network) HoldResync(hold bool) { n.change(func() { n.hold = hold }) }
 
-// FinishResync runs all resyncs under way to their end, and those that they have
-// kept waiting.
+// FinishResync completes all running resyncs and the resyncs that were waiting for them.
 func (n *Network) FinishResync() {
 	n.change(func() {
 		hold := n.hold
@@ -78,14 +76,14 @@ func (n *Network) FinishResync() {
 	})
 }
 
-// newUUID is an identifier that was not there before.
+// newUUID returns a new unique generation UUID.
 func (n *Network) newUUID() uint64 {
 	n.uuids++
 	sum := sha256.Sum256(fmt.Appendf(nil, "generation %d", n.uuids))
 	return binary.BigEndian.Uint64(sum[:]) &^ 1
 }
 
-// sorted are all nodes with power, by name.
+// sorted returns all nodes sorted by name.
 func (n *Network) sorted() (out []*DRBD) {
 	for _, name := range slices.Sorted(maps.Keys(n.nodes)) {
 		out = append(out, n.nodes[name])
@@ -93,7 +91,7 @@ func (n *Network) sorted() (out []*DRBD) {
 	return out
 }
 
-// links are all connections, in a fixed order.
+// links returns all connections in a deterministic order.
 func (n *Network) links() (out []*drbdLink) {
 	for _, d := range n.sorted() {
 		for _, r := range d.sorted() {
@@ -103,26 +101,26 @@ func (n *Network) links() (out []*drbdLink) {
 	return out
 }
 
-// settle lets everything happen that follows from the present state.
+// settle applies state transitions until the network reaches a fixed point.
 func (n *Network) settle() {
 	for range 1000 {
-		moved := false
-		n.follow()
+		changed := false
+		n.updateExposed()
 		for _, l := range n.links() {
-			moved = l.checkPeer() || moved
+			changed = l.checkPeer() || changed
 		}
 		for _, l := range n.links() {
-			moved = l.tryConnect() || moved
+			changed = l.tryConnect() || changed
 		}
 		for _, l := range n.links() {
-			moved = l.progress() || moved
+			changed = l.progress() || changed
 		}
 		for _, d := range n.sorted() {
 			for _, r := range d.sorted() {
-				moved = r.refresh() || moved
+				changed = r.refresh() || changed
 			}
 		}
-		if !moved {
+		if !changed {
 			n.finish()
 			return
 		}
@@ -130,7 +128,7 @@ func (n *Network) settle() {
 	panic("sim: DRBD does not settle")
 }
 
-// finish writes metadata and notes events.
+// finish writes the metadata and emits the events of all nodes.
 func (n *Network) finish() {
 	for _, d := range n.sorted() {
 		for _, r := range d.sorted() {
@@ -138,11 +136,11 @@ func (n *Network) finish() {
 				v.save()
 			}
 		}
-		d.noteEvents()
+		d.emitEvents()
 	}
 }
 
-// checkPeer drops a connection whose other end is gone.
+// checkPeer drops a connection whose other end has disappeared. It reports whether it did.
 func (l *drbdLink) checkPeer() bool {
 	if l.state != linkConnected {
 		return false
@@ -157,58 +155,62 @@ func (l *drbdLink) checkPeer() bool {
 	return true
 }
 
-// lose ends a connection, and with it what runs over it.
+// lose closes a connection and stops its replication.
 func (l *drbdLink) lose(state string) {
 	l.state, l.established = state, -1
 	for _, p := range l.vols {
 		p.repl, p.older = replOff, false
 	}
 	for _, v := range l.res.sortedVols() {
-		v.held = false
+		v.stuck = false
 	}
 	l.res.unstall()
 }
 
-// path is the first path that is configured on both ends and reachable; −1 for none.
+// path returns the index of the first reachable path that is configured on both ends, or -1.
 func (l *drbdLink) path(o *drbdLink) int {
 	n := l.res.d.net
 	if n.cut[pair(l.res.d.m.name, o.res.d.m.name)] {
 		return -1
 	}
 	for i, p := range l.paths {
-		if slices.Contains(o.paths, drbdPath{p.remote, p.local}) && !n.dead[p.local] && !n.dead[p.remote] {
+		if slices.Contains(o.paths, drbdPath{p.remote, p.local}) && !n.deadAddrs[p.local] && !n.deadAddrs[p.remote] {
 			return i
 		}
 	}
 	return -1
 }
 
-// tryConnect brings a connection up where both ends want it.
+// tryConnect establishes a connection if both ends are Connecting. It reports whether the state changed.
 func (l *drbdLink) tryConnect() bool {
 	o := l.other()
-	if l.state != linkConnecting || o == nil || o.state != linkConnecting || l.path(o) < 0 {
+	bothConnecting := l.state == linkConnecting && o != nil && o.state == linkConnecting
+	if !bothConnecting || l.path(o) < 0 {
 		return false
 	}
 	a, b := l.res, o.res
 	same := func(key string) bool { return l.opts[key] == o.opts[key] }
 	twoPrimaries := a.role() == rolePrimary && b.role() == rolePrimary && l.opts["allow-two-primaries"] != "yes"
-	if !same("shared-secret") || !same("cram-hmac-alg") || o.peerID != a.nodeID || l.peerID != b.nodeID || twoPrimaries || !l.agree(o) {
+	authenticated := same("shared-secret") && same("cram-hmac-alg")
+	idsMatch := o.peerID == a.nodeID && l.peerID == b.nodeID
+	allowed := authenticated && idsMatch && !twoPrimaries
+	if !allowed || !l.compatible(o) {
 		l.lose(linkStandAlone)
 		o.lose(linkStandAlone)
 		return true
 	}
-	if join, again := l.meets(o); !join {
-		if !again {
+	if connect, retry := l.checkExposedBothWays(o); !connect {
+		if !retry {
 			l.lose(linkStandAlone)
 			o.lose(linkStandAlone)
 		}
-		return !again
+		return !retry
 	}
 	l.state, o.state = linkConnected, linkConnected
 	l.established, o.established = l.path(o), o.path(l)
 	for nr := range l.vols {
-		l.meetPrimary(nr)
-		o.meetPrimary(nr)
+		l.syncWithDisklessPrimary(nr)
+		o.syncWithDisklessPrimary(nr)
 		l.negotiate(o, nr)
 	}
 	l.discard, o.discard = false, false
@@ -218,11 +220,11 @@ func (l *drbdLink) tryConnect() bool {
 	return true
 }
 
-// agree tells whether the volumes of two nodes can be joined at all.
-func (l *drbdLink) agree(o *drbdLink) bool {
+// compatible reports whether the volumes of two nodes can be connected at all.
+func (l *drbdLink) compatible(o *drbdLink) bool {
 	for nr, v := range l.res.vols {
 		w := o.res.vols[nr]
-		if l.surprised(o, nr) || o.surprised(l, nr) {
+		if l.hasUnexpectedDisk(o, nr) || o.hasUnexpectedDisk(l, nr) {
 			return false
 		}
 		if w == nil || v.md == nil || w.md == nil {
@@ -231,22 +233,22 @@ func (l *drbdLink) agree(o *drbdLink) bool {
 		if c := compareMD(v.md, w.md, l.res.nodeID, o.res.nodeID); (c == splitBrain || c == unrelated) && l.discard == o.discard {
 			return false
 		}
-		if !v.fit(w) {
+		if !v.agreeOnSize(w) {
 			return false
 		}
 	}
 	return true
 }
 
-// surprised tells whether the peer presents a disk that it is not configured to have:
-// the kernel then refuses the connection, as it has no bitmap for it.
-func (l *drbdLink) surprised(o *drbdLink, nr int) bool {
+// hasUnexpectedDisk reports whether the peer has a disk although it is configured as diskless. The kernel
+// then refuses the connection, because it has no bitmap for the peer.
+func (l *drbdLink) hasUnexpectedDisk(o *drbdLink, nr int) bool {
 	p, w := l.vols[nr], o.res.vols[nr]
-	return p != nil && !p.bitmap && w != nil && w.md != nil
+	return p != nil && !p.bitmap && w.hasDisk()
 }
 
-// fit brings two volumes to one size; false where one cannot be so.
-func (v *drbdVol) fit(w *drbdVol) bool {
+// agreeOnSize gives two volumes the same size. It returns false if that is impossible.
+func (v *drbdVol) agreeOnSize(w *drbdVol) bool {
 	small, large := v, w
 	if small.sizeKiB > large.sizeKiB {
 		small, large = large, small
@@ -255,7 +257,7 @@ func (v *drbdVol) fit(w *drbdVol) bool {
 	case small.sizeKiB == large.sizeKiB:
 	case len(large.md.Seen) == 0 && large.res.role() != rolePrimary:
 		large.setSize(small.sizeKiB)
-	case small.room() >= large.sizeKiB:
+	case small.maxSizeKiB() >= large.sizeKiB:
 		small.setSize(large.sizeKiB)
 	default:
 		return false
@@ -264,28 +266,30 @@ func (v *drbdVol) fit(w *drbdVol) bool {
 	return true
 }
 
-// negotiate compares data after the connection came up, and starts a resync.
+// negotiate compares the data after a connection has come up and starts a resync if necessary.
 func (l *drbdLink) negotiate(o *drbdLink, nr int) {
 	v, w := l.res.vols[nr], o.res.vols[nr]
 	p, q := l.vols[nr], o.vols[nr]
-	if v == nil || w == nil || p == nil || q == nil {
+	volumesExist := v != nil && w != nil
+	if !volumesExist || p == nil || q == nil {
 		return
 	}
 	p.repl, q.repl = replEstablished, replEstablished
 	p.client, q.client = w.client, v.client
-	for _, side := range []struct{ here, there *drbdVol }{{v, w}, {w, v}} {
-		if side.here.md != nil && side.there.md == nil {
-			side.here.md.Exists[side.there.res.nodeID] = true
+	for _, side := range []struct{ local, remote *drbdVol }{{v, w}, {w, v}} {
+		if side.local.md != nil && side.remote.md == nil {
+			side.local.md.Exists[side.remote.res.nodeID] = true
 		}
 	}
-	if v.md == nil || w.md == nil || v.stalled || w.stalled {
+	stalled := v.stalled || w.stalled
+	if v.md == nil || w.md == nil || stalled {
 		return
 	}
 	v.md.Seen[o.res.nodeID], w.md.Seen[l.res.nodeID] = true, true
 	l.exchange(o, nr)
 	switch c := compareMD(v.md, w.md, l.res.nodeID, o.res.nodeID); c {
 	case inSync:
-		l.equal(o, nr)
+		l.connectSameGeneration(o, nr)
 	case sourceBitmap, sourceFull:
 		l.startSync(o, nr, c == sourceFull)
 	case targetBitmap, targetFull:
@@ -299,17 +303,17 @@ func (l *drbdLink) negotiate(o *drbdLink, nr int) {
 	}
 }
 
-// exchange lets two disks tell each other which peers they know of.
+// exchange makes two disks exchange the sets of nodes that they know.
 func (l *drbdLink) exchange(o *drbdLink, nr int) {
 	v, w := l.res.vols[nr], o.res.vols[nr]
 	if v.md != nil && w.md != nil {
-		v.md.hear(w.md, l.res.nodeID)
-		w.md.hear(v.md, o.res.nodeID)
+		v.md.learnNodes(w.md, l.res.nodeID)
+		w.md.learnNodes(v.md, o.res.nodeID)
 	}
 }
 
-// equal joins two volumes of the same generation.
-func (l *drbdLink) equal(o *drbdLink, nr int) {
+// connectSameGeneration connects two volumes that have the same generation.
+func (l *drbdLink) connectSameGeneration(o *drbdLink, nr int) {
 	v, w := l.res.vols[nr], o.res.vols[nr]
 	switch {
 	case v.disk == diskInconsistent && w.disk == diskInconsistent:
@@ -321,7 +325,7 @@ func (l *drbdLink) equal(o *drbdLink, nr int) {
 		if v.disk != w.disk && v.disk != diskUpToDate && w.disk != diskUpToDate {
 			return
 		}
-		if v.keptBack() || w.keptBack() {
+		if v.stuckConsistent() || w.stuckConsistent() {
 			return
 		}
 		if v.disk == diskConsistent || v.disk != w.disk {
@@ -333,11 +337,11 @@ func (l *drbdLink) equal(o *drbdLink, nr int) {
 	}
 }
 
-// startSync makes l's node the source of a resync of o's node.
+// startSync starts a resync from l's node to o's node.
 func (l *drbdLink) startSync(o *drbdLink, nr int, full bool) {
 	v, w := l.res.vols[nr], o.res.vols[nr]
-	if !v.gives() {
-		return // nothing to give; negotiated again when it has
+	if !v.canBeSource() {
+		return // negotiated again once the disk can be a source
 	}
 	if v.disk == diskConsistent {
 		v.setDisk(diskUpToDate)
@@ -358,40 +362,45 @@ func (l *drbdLink) startSync(o *drbdLink, nr int, full bool) {
 	}
 }
 
-// gives tells whether a disk can be the source of a resync. Outdated data is that too, where
-// it is newer than the peer's or the peer has none; it stays outdated where it gets to.
-func (v *drbdVol) gives() bool {
-	return v.disk == diskUpToDate || v.disk == diskOutdated || v.disk == diskConsistent && !v.keptBack()
+// canBeSource reports whether a disk can be the source of a resync. An Outdated disk can, if it is newer than
+// the peer's or the peer has no data. The target then becomes Outdated too.
+func (v *drbdVol) canBeSource() bool {
+	if v.disk == diskConsistent {
+		return !v.stuckConsistent()
+	}
+	return v.disk == diskUpToDate || v.disk == diskOutdated
 }
 
-// progress finishes a resync of which l is the target, and wakes what waited.
+// progress finishes a resync whose target is l's node and resumes waiting resyncs. It reports whether the
+// state changed.
 func (l *drbdLink) progress() bool {
 	o := l.other()
 	if l.state != linkConnected || o == nil {
 		return false
 	}
-	moved := false
+	changed := false
 	for nr, p := range l.vols {
 		v, w := l.res.vols[nr], o.res.vols[nr]
-		if v == nil || w == nil || v.md == nil || w.md == nil {
+		if !v.hasDisk() || !w.hasDisk() {
 			continue
 		}
+		onlyOneUpToDate := (v.disk == diskUpToDate) != (w.disk == diskUpToDate)
 		switch {
-		case p.repl == pausedTarget && l.res.alone(nr):
-			// The one that it has waited for has ended without its goal.
-			moved = l.resume(o, nr) || moved
+		case p.repl == pausedTarget && l.res.noActiveResync(nr):
+			// The resync that this one was waiting for has been aborted.
+			changed = l.resume(o, nr) || changed
 		case p.repl == replSyncTarget && (!l.res.d.net.hold || o.outOfSyncKiB(nr) == 0):
 			l.finishSync(o, nr)
-			moved = true
-		case p.repl == replEstablished && o.vols[nr].repl != replBitmapSource && (v.disk != w.disk) && (v.disk == diskUpToDate || w.disk == diskUpToDate):
+			changed = true
+		case p.repl == replEstablished && o.vols[nr].repl != replBitmapSource && onlyOneUpToDate:
 			l.negotiate(o, nr)
-			moved = moved || p.repl != replEstablished || v.disk == w.disk
+			changed = changed || p.repl != replEstablished || v.disk == w.disk
 		}
 	}
-	return moved
+	return changed
 }
 
-// resume goes on with a resync that has waited for another one.
+// resume continues a resync that was waiting for another resync.
 func (l *drbdLink) resume(o *drbdLink, nr int) bool {
 	if p := l.vols[nr]; p == nil || p.repl != pausedTarget {
 		return false
@@ -401,8 +410,8 @@ func (l *drbdLink) resume(o *drbdLink, nr int) bool {
 	return l.vols[nr].repl != pausedTarget
 }
 
-// alone tells whether a volume is the target of no resync that is under way.
-func (r *drbdRes) alone(nr int) bool {
+// noActiveResync reports whether the volume is not the target of any running resync.
+func (r *drbdRes) noActiveResync(nr int) bool {
 	for _, l := range r.links {
 		if p := l.vols[nr]; p != nil && p.repl == replSyncTarget {
 			return false
@@ -411,17 +420,17 @@ func (r *drbdRes) alone(nr int) bool {
 	return true
 }
 
-// finishSync copies what is out of sync from o's node to l's.
+// finishSync copies the out-of-sync data from o's node to l's node.
 func (l *drbdLink) finishSync(o *drbdLink, nr int) {
 	v, w := l.res.vols[nr], o.res.vols[nr]
-	me, src := l.res.nodeID, o.res.nodeID
+	self, src := l.res.nodeID, o.res.nodeID
 	from, to := w.lowerContent(), v.lowerContent()
-	marks := maps.Clone(w.md.Dirty[me])
+	marks := maps.Clone(w.md.Dirty[self])
 	if marks == nil {
 		marks = map[string]bool{}
 	}
 	maps.Copy(marks, v.md.Dirty[src])
-	if w.md.Full[me] || v.md.Full[src] {
+	if w.md.Full[self] || v.md.Full[src] {
 		for mark := range from.all() {
 			marks[mark] = true
 		}
@@ -434,10 +443,10 @@ func (l *drbdLink) finishSync(o *drbdLink, nr int) {
 			to.Set(mark, from.Get(mark))
 		}
 	}
-	v.md.remember(v.md.Current)
+	v.md.pushHistory(v.md.Current)
 	v.md.Current = w.md.Current
 	for _, u := range slices.Backward(w.md.History) {
-		v.md.remember(u)
+		v.md.pushHistory(u)
 	}
 	for id := range v.md.Slots {
 		if id == src {
@@ -450,25 +459,28 @@ func (l *drbdLink) finishSync(o *drbdLink, nr int) {
 		v.md.Full[id] = w.md.Full[id]
 	}
 	v.md.clean(src)
-	w.md.clean(me)
+	w.md.clean(self)
 	v.setDisk(w.disk)
 	l.exchange(o, nr)
-	// It has ended before others go on that have waited for it.
+	// This resync must be finished before the waiting resyncs resume.
 	l.vols[nr].repl, o.vols[nr].repl = replEstablished, replEstablished
 	for _, other := range l.res.links {
-		if q := other.other(); other != l && q != nil && q.vols[nr] != nil && !other.resume(q, nr) {
-			other.offer(q, nr)
+		q := other.other()
+		isThirdNode := other != l && q != nil && q.vols[nr] != nil
+		if isThirdNode && !other.resume(q, nr) {
+			other.offerResync(q, nr)
 		}
 	}
-	l.res.tellSynced(nr, l.res.nodeID)
-	o.res.tellSynced(nr, l.res.nodeID)
+	l.res.announceSynced(nr, l.res.nodeID)
+	o.res.announceSynced(nr, l.res.nodeID)
 }
 
-// offer compares data with a third node once more, after a resync has changed it here: the
-// kernel offers all its peers a resync when it has become up to date by one.
-func (l *drbdLink) offer(o *drbdLink, nr int) {
+// offerResync compares the data with a third node again after a resync has changed the local disk. The kernel
+// offers a resync to all its peers when a resync has made it UpToDate.
+func (l *drbdLink) offerResync(o *drbdLink, nr int) {
 	v, w := l.res.vols[nr], o.res.vols[nr]
-	if l.state != linkConnected || l.vols[nr] == nil || l.vols[nr].repl != replEstablished || v.md == nil || w.md == nil {
+	established := l.state == linkConnected && l.vols[nr] != nil && l.vols[nr].repl == replEstablished
+	if !established || v.md == nil || w.md == nil {
 		return
 	}
 	switch compareMD(v.md, w.md, l.res.nodeID, o.res.nodeID) {
@@ -477,16 +489,18 @@ func (l *drbdLink) offer(o *drbdLink, nr int) {
 	}
 }
 
-// tellSynced lets the nodes that this one is connected to hear that a third one has the
-// data now, so that they need no bitmap for it any more.
-func (r *drbdRes) tellSynced(nr, id int) {
+// announceSynced notifies the connected nodes that node id is now in sync, so that they can clear their
+// bitmap for it.
+func (r *drbdRes) announceSynced(nr, id int) {
 	v := r.vols[nr]
 	for _, l := range r.links {
 		p := l.peer()
-		if p == nil || p.nodeID == id || p.vols[nr] == nil || p.vols[nr].md == nil {
+		if p == nil || p.nodeID == id || !p.vols[nr].hasDisk() {
 			continue
 		}
-		if w := p.vols[nr]; w.md.Current&^1 == v.md.Current&^1 && w.md.Bitmap[id] != 0 && (r.nodeID == id || v.md.Bitmap[id] == 0) {
+		w := p.vols[nr]
+		knownInSync := r.nodeID == id || v.md.Bitmap[id] == 0
+		if w.current() == v.current() && w.md.Bitmap[id] != 0 && knownInSync {
 			w.md.clean(id)
 			w.save()
 		}

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// addPaths adds paths to a connection. A connection whose path is refused is left StandAlone, as
+// addPaths adds paths to a connection. If a path is refused, the connection is left StandAlone, because
 // drbdadm disconnects it before it replaces the last path.
 func (l *drbdLink) addPaths(paths ...drbdPath) *hostio.Result {
 	defer l.res.d.m.changed()
@@ -21,8 +21,8 @@ func (l *drbdLink) addPaths(paths ...drbdPath) *hostio.Result {
 	return nil
 }
 
-// pathConflict is the kernel's reason to refuse a path: resources share neither a local nor a
-// remote endpoint.
+// pathConflict returns the kernel's reason for refusing a path, or "". Resources can share neither a local
+// nor a remote endpoint.
 func (r *drbdRes) pathConflict(p drbdPath) string {
 	for _, other := range r.d.sorted() {
 		if other == r {

@@ -7,8 +7,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A node that is added later gets what was written since the first day, if it began
-// with the same identifiers.
+// TestDRBDLaterNode checks that a node that is added later with the day-0 UUID receives only the data written
+// since day 0.
 func TestDRBDLaterNode(t *testing.T) {
 	lab := newDRBDLab(t, 3, 2)
 	lab.setup(true)
@@ -16,22 +16,22 @@ func TestDRBDLaterNode(t *testing.T) {
 	if err := lab.m[0].SetMark(lowerDev, "old", "garbage"); err != nil {
 		t.Fatal(err)
 	}
-	lab.put(0, "one")
+	lab.writeData(0, "one")
 	lab.disks = 3
-	exits(t, 0, lvmDo(t, lab.m[2], "lvcreate", "--yes", "--name", "web_00000", "--size", "262144k", "vg"))
+	wantExit(t, 0, runLVM(t, lab.m[2], "lvcreate", "--yes", "--name", "web_00000", "--size", "262144k", "vg"))
 	for _, argv := range [][]string{{"create-md", "7"}, {"set-gi", day0 + "::::1:1"}} {
-		must(t, lab.m[2], append([]string{"drbdmeta", "--force", "--node-id", "2", "1000", "v09", lowerDev, "internal"}, argv...)...)
+		mustRun(t, lab.m[2], append([]string{"drbdmeta", "--force", "--node-id", "2", "1000", "v09", lowerDev, "internal"}, argv...)...)
 	}
 	lab.adjust()
-	lab.want(bothUp+" Connected:Established:UpToDate", bothUp+" Connected:Established:UpToDate", bothUp+" Connected:Established:UpToDate")
-	lab.lower("one", "one", "one")
+	lab.wantStates(bothUp+" Connected:Established:UpToDate", bothUp+" Connected:Established:UpToDate", bothUp+" Connected:Established:UpToDate")
+	lab.wantOnDisk("one", "one", "one")
 	if got := lab.m[2].Mark(lowerDev, "old"); got != "" {
-		t.Errorf("copied what was not written through DRBD: %q", got)
+		t.Errorf("the resync copied data that was not written through DRBD: %q", got)
 	}
 }
 
-// With quorum, whatever happens, no write that was accepted is lost, and no two nodes
-// go separate ways.
+// TestDRBDNeverLosesAcceptedWrites checks that with quorum, no sequence of failures loses an accepted write
+// or causes a split brain.
 func TestDRBDNeverLosesAcceptedWrites(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		lab := newDRBDLab(t, 3, 3)
@@ -42,8 +42,8 @@ func TestDRBDNeverLosesAcceptedWrites(t *testing.T) {
 		node := rapid.IntRange(0, 2)
 		up := func(i int) {
 			lab.m[i].Restart()
-			lvmDo(t, lab.m[i], "lvchange", "--activate", "y", "vg/web_00000")
-			must(t, lab.m[i], "drbdadm", "adjust", "web")
+			runLVM(t, lab.m[i], "lvchange", "--activate", "y", "vg/web_00000")
+			mustRun(t, lab.m[i], "drbdadm", "adjust", "web")
 		}
 		for step := range rapid.IntRange(1, 25).Draw(rt, "steps") {
 			i, j := node.Draw(rt, "node"), node.Draw(rt, "other")
@@ -64,7 +64,7 @@ func TestDRBDNeverLosesAcceptedWrites(t *testing.T) {
 				lab.net.Isolate(a)
 			case "down":
 				if lab.state(i) != "down" {
-					must(t, lab.m[i], "drbdsetup", "down", "web")
+					mustRun(t, lab.m[i], "drbdsetup", "down", "web")
 				}
 			case "power":
 				lab.m[i].PowerLoss(0)
@@ -82,11 +82,11 @@ func TestDRBDNeverLosesAcceptedWrites(t *testing.T) {
 		}
 		for i := range lab.m {
 			if got, want := lab.state(i), bothUp+" Connected:Established:UpToDate"; got != want {
-				rt.Fatalf("n%d in the end: %s", i+1, got)
+				rt.Fatalf("final state of n%d: %s", i+1, got)
 			}
 			for mark, value := range accepted {
 				if got := lab.m[i].Mark(lowerDev, mark); got != value {
-					rt.Fatalf("n%d has %s = %q, accepted was %q", i+1, mark, got, value)
+					rt.Fatalf("n%d has %s = %q, want the accepted write %q", i+1, mark, got, value)
 				}
 			}
 		}

@@ -5,12 +5,12 @@ import (
 	"strconv"
 )
 
-func (r *drbdRes) quorumMatters() bool {
+func (r *drbdRes) quorumEnabled() bool {
 	return r.options["quorum"] != "" && r.options["quorum"] != "off"
 }
 
 func (r *drbdRes) suspendedQuorum() bool {
-	if r.role() != rolePrimary || !r.quorumMatters() || r.options["on-no-quorum"] == "io-error" {
+	if r.role() != rolePrimary || !r.quorumEnabled() || r.options["on-no-quorum"] == "io-error" {
 		return false
 	}
 	for _, v := range r.vols {
@@ -31,12 +31,12 @@ func (d *DRBD) WriteError(resource string) (err error) {
 	return err
 }
 
-// hasQuorum counts votes as the kernel does: those of disks, and where exactly half of
-// them are there and were enough before, those of diskless nodes. A connected peer that
-// is to have a disk is there, whatever has become of that disk. A node without a disk
-// follows a peer that has the data and quorum.
+// hasQuorum counts votes as the kernel does. Diskful nodes vote. If exactly half of them are present and the
+// volume had quorum before, the diskless nodes break the tie. A connected peer that is configured with a disk
+// counts as present regardless of its disk state. A diskless node has quorum if a peer has both the data and
+// quorum.
 func (v *drbdVol) hasQuorum() bool {
-	if !v.res.quorumMatters() {
+	if !v.res.quorumEnabled() {
 		return true
 	}
 	n := v.votes()
@@ -44,28 +44,29 @@ func (v *drbdVol) hasQuorum() bool {
 	case "all":
 		return n.quorate || n.present == n.voters
 	case "majority":
-		half := n.voters > 0 && n.voters%2 == 0 && n.present == n.voters/2 && n.disklessHere > n.diskless/2
-		return n.quorate || n.present > n.voters/2 || half && v.quorum
+		tied := n.voters > 0 && n.voters%2 == 0 && n.present == n.voters/2
+		keptByTiebreaker := tied && n.disklessPresent > n.diskless/2 && v.quorum
+		return n.quorate || n.present > n.voters/2 || keptByTiebreaker
 	default:
-		least, err := strconv.Atoi(q)
-		return err == nil && (n.quorate || n.present >= least)
+		required, err := strconv.Atoi(q)
+		return err == nil && (n.quorate || n.present >= required)
 	}
 }
 
-// votes are what decides about quorum.
+// votes holds the counts that determine quorum.
 type votes struct {
-	voters, present        int
-	diskless, disklessHere int
-	quorate                bool
+	voters, present           int
+	diskless, disklessPresent int
+	quorate                   bool
 }
 
 func (v *drbdVol) votes() (n votes) {
-	bare := v.md == nil
+	selfDiskless := v.md == nil
 	switch {
-	case !bare:
+	case !selfDiskless:
 		n.voters, n.present = 1, 1
 	case v.client:
-		n.diskless, n.disklessHere = 1, 1
+		n.diskless, n.disklessPresent = 1, 1
 	default:
 		n.voters = 1
 	}
@@ -75,46 +76,48 @@ func (v *drbdVol) votes() (n votes) {
 			continue
 		}
 		disk := l.peerDisk(v.nr)
-		if !bare && !p.bitmap && disk == diskUnknown && !v.md.Exists[l.peerID] {
-			continue // A node without a disk counts once it was there.
+		absentDiskless := !p.bitmap && disk == diskUnknown
+		if !selfDiskless && absentDiskless && !v.md.Exists[l.peerID] {
+			continue // A diskless node counts only after it has connected once.
 		}
-		n.peer(p.bitmap, bare, disk)
-		if bare && disk == diskUpToDate && l.peer().vols[v.nr].quorum {
+		n.addPeer(p.bitmap, selfDiskless, disk)
+		if selfDiskless && disk == diskUpToDate && l.peer().vols[v.nr].quorum {
 			n.quorate = true
 		}
 	}
-	if !bare {
-		n.unlinked(v)
+	if !selfDiskless {
+		n.addUnconfigured(v)
 	}
 	return n
 }
 
-// unlinked adds the votes of peers that the configuration leaves out: those that the
-// metadata knows of count until they are forgotten.
-func (n *votes) unlinked(v *drbdVol) {
+// addUnconfigured adds the votes of peers that are not in the configuration. Peers that are in the metadata
+// count until they are forgotten.
+func (n *votes) addUnconfigured(v *drbdVol) {
 	known := maps.Clone(v.md.Exists)
 	for id := range v.md.Slots {
 		known[id] = true
 	}
 	for id := range known {
 		if l := v.res.links[id]; id != v.res.nodeID && (l == nil || l.vols[v.nr] == nil) {
-			n.peer(v.md.Seen[id], false, diskUnknown)
+			n.addPeer(v.md.Seen[id], false, diskUnknown)
 		}
 	}
 }
 
-// peer adds the vote of a peer that is to have a disk, or not.
-func (n *votes) peer(diskful, bare bool, disk string) {
-	here := disk != diskUnknown
+// addPeer adds the vote of one peer. diskful is whether the peer is configured with a disk.
+func (n *votes) addPeer(diskful, selfDiskless bool, disk string) {
+	connected := disk != diskUnknown
+	bothDiskless := connected && selfDiskless && disk == diskDiskless
 	switch {
-	case !diskful || here && bare && disk == diskDiskless:
+	case !diskful || bothDiskless:
 		n.diskless++
-		if here {
-			n.disklessHere++
+		if connected {
+			n.disklessPresent++
 		}
 	default:
 		n.voters++
-		if here {
+		if connected {
 			n.present++
 		}
 	}

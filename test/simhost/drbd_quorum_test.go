@@ -8,26 +8,27 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// With a tiebreaker, the side that has it goes on, and the other may not write.
+// TestDRBDQuorum checks that the partition with the tiebreaker keeps quorum and the other partition cannot
+// write.
 func TestDRBDQuorum(t *testing.T) {
 	lab := newDRBDLab(t, 3, 2)
 	lab.options = "quorum majority; on-no-quorum io-error;"
 	lab.setup(true)
 	lab.adjust()
-	lab.put(0, "one")
+	lab.writeData(0, "one")
 	lab.net.Isolate("n2")
-	lab.put(0, "two")
+	lab.writeData(0, "two")
 	if err := lab.m[1].SetMark(drbdDev, MarkData, "lost"); err == nil {
 		t.Error("a write without quorum was accepted")
 	}
-	res := do(t, lab.m[1], "drbdadm", "primary", "web")
-	if exits(t, 17, res); !strings.Contains(string(res.Stderr), "No quorum") {
+	res := runCmd(t, lab.m[1], "drbdadm", "primary", "web")
+	if wantExit(t, 17, res); !strings.Contains(string(res.Stderr), "No quorum") {
 		t.Errorf("primary without quorum: %s", res.Stderr)
 	}
 	lab.net.HealAll()
-	lab.lower("two", "two")
+	lab.wantOnDisk("two", "two")
 
-	// Writes on a node that loses its quorum while it is primary are held.
+	// With suspend-io, writes on a Primary that loses quorum are suspended.
 	lab.options = "quorum majority; on-no-quorum suspend-io;"
 	lab.adjust()
 	if err := lab.m[0].Hold(drbdDev); err != nil {
@@ -37,31 +38,31 @@ func TestDRBDQuorum(t *testing.T) {
 	if err := lab.m[0].SetMark(drbdDev, MarkData, "held"); !errors.Is(err, ErrSuspended) {
 		t.Errorf("a write without quorum: %v", err)
 	}
-	if got := must(t, lab.m[0], "drbdsetup", "status", "web", "--json"); !strings.Contains(got, `"suspended-quorum": true`) {
+	if got := mustRun(t, lab.m[0], "drbdsetup", "status", "web", "--json"); !strings.Contains(got, `"suspended-quorum": true`) {
 		t.Errorf("status: %s", got)
 	}
 }
 
-// A peer that the configuration leaves out has its vote as long as the metadata has a place
-// for it, also after a restart.
-func TestDRBDPeerLeftOutHasAVote(t *testing.T) {
+// TestDRBDUnconfiguredPeerHasVote checks that a peer that is missing from the configuration keeps its vote as
+// long as it has a slot in the metadata, even after a restart.
+func TestDRBDUnconfiguredPeerHasVote(t *testing.T) {
 	lab := newDRBDLab(t, 2, 2)
 	lab.options = "quorum majority; on-no-quorum io-error;"
 	lab.setup(true)
 	lab.adjust()
 	lab.net.Isolate("n2")
-	alone, _, _ := strings.Cut(lab.file(1, lab.secret), "    connection {")
-	if err := lab.m[1].WriteFile(bg, hostio.File{Path: drbdDir + "web.res", Data: []byte(alone + "}\n")}); err != nil {
+	withoutPeers, _, _ := strings.Cut(lab.file(1, lab.secret), "    connection {")
+	if err := lab.m[1].WriteFile(bg, hostio.File{Path: drbdDir + "web.res", Data: []byte(withoutPeers + "}\n")}); err != nil {
 		t.Fatal(err)
 	}
-	must(t, lab.m[1], "drbdadm", "adjust", "web")
-	lab.want("UpToDate Secondary Connecting:Off:DUnknown", "UpToDate Secondary")
+	mustRun(t, lab.m[1], "drbdadm", "adjust", "web")
+	lab.wantStates("UpToDate Secondary Connecting:Off:DUnknown", "UpToDate Secondary")
 	if err := lab.m[1].SetMark(drbdDev, MarkData, "lost"); err == nil {
 		t.Error("a write without quorum was accepted")
 	}
-	must(t, lab.m[1], "drbdsetup", "down", "web")
-	must(t, lab.m[1], "drbdadm", "adjust", "web")
-	exits(t, 17, do(t, lab.m[1], "drbdadm", "primary", "web"))
-	must(t, lab.m[1], "drbdsetup", "forget-peer", "web", "0")
-	must(t, lab.m[1], "drbdadm", "primary", "web")
+	mustRun(t, lab.m[1], "drbdsetup", "down", "web")
+	mustRun(t, lab.m[1], "drbdadm", "adjust", "web")
+	wantExit(t, 17, runCmd(t, lab.m[1], "drbdadm", "primary", "web"))
+	mustRun(t, lab.m[1], "drbdsetup", "forget-peer", "web", "0")
+	mustRun(t, lab.m[1], "drbdadm", "primary", "web")
 }

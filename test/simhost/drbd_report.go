@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// object is a JSON object of a report.
+// object is a JSON object in the output of drbdsetup.
 type object = map[string]any
 
 // report models status --json, show --json and events2 --now.
@@ -29,7 +29,7 @@ func (d *DRBD) report(c hostio.Cmd, o options) hostio.Result {
 	switch o.rest[0] {
 	case "events2":
 		if !o.has("now") {
-			return usage(c, "following; use --now, or Events of the model")
+			return usage(c, "following events; use --now or DRBD.Events")
 		}
 		return d.eventsNow(o, all, res)
 	case "status":
@@ -70,13 +70,13 @@ func (r *drbdRes) status() object {
 			"peer-role": l.peerRole(), "ap-in-flight": 0, "rs-in-flight": 0, "peer_devices": peers})
 	}
 	quorum := r.suspendedQuorum()
-	return object{"name": r.name, "node-id": r.nodeID, "role": r.role(), "suspended": quorum || r.user, "suspended-user": r.user,
+	return object{"name": r.name, "node-id": r.nodeID, "role": r.role(), "suspended": quorum || r.userSuspended, "suspended-user": r.userSuspended,
 		"suspended-no-data": false, "suspended-fencing": false, "suspended-quorum": quorum,
 		"force-io-failures": r.failIO,
 		"write-ordering":    ordering, "devices": devices, "connections": conns}
 }
 
-// syncing tells whether a replication state is one of a resync.
+// syncing reports whether a replication state belongs to a resync.
 func syncing(repl string) bool { return strings.Contains(repl, "Sync") }
 
 func (l *drbdLink) status(nr int) object {
@@ -104,7 +104,7 @@ func suspendedBy(p *drbdPeer) string {
 	return "no"
 }
 
-// typed are options as show --json writes them.
+// typed converts options to the types that show --json uses.
 func typed(opts map[string]string) object {
 	out := object{}
 	for k, v := range opts {
@@ -151,25 +151,25 @@ func (r *drbdRes) show() object {
 	return object{"resource": r.name, "options": typed(r.options), "_this_host": object{"node-id": r.nodeID, "volumes": vols}, "connections": conns}
 }
 
-func yes(b bool) string {
+func yesNo(b bool) string {
 	if b {
 		return "yes"
 	}
 	return "no"
 }
 
-// line is one object as events2 prints it: what names it, what tells its state, and
-// what only --statistics shows.
+// line is one line of events2 output: the object type, its key, its state, and the fields that only
+// --statistics shows.
 type line struct{ object, key, state, stats string }
 
 func (n line) String() string {
 	return strings.Join(strings.Fields(n.object+" "+n.key+" "+n.state+" "+n.stats), " ")
 }
 
-// lines are all objects of a resource.
+// lines returns the events2 lines for all objects of a resource.
 func (r *drbdRes) lines() (out []line) {
 	suspended := []string{}
-	if r.user {
+	if r.userSuspended {
 		suspended = append(suspended, "user")
 	}
 	if r.suspendedQuorum() {
@@ -178,7 +178,7 @@ func (r *drbdRes) lines() (out []line) {
 	if len(suspended) == 0 {
 		suspended = []string{"no"}
 	}
-	_, why := r.mayPromote(false)
+	_, problem := r.mayPromote(false)
 	name := "name:" + r.name
 	ordering := "none"
 	for _, v := range r.vols {
@@ -187,17 +187,17 @@ func (r *drbdRes) lines() (out []line) {
 		}
 	}
 	score := r.score()
-	promotable := score > 0 && why == "" && r.role() == roleSecondary
+	promotable := score > 0 && problem == "" && r.role() == roleSecondary
 	out = append(out, line{"resource", name, fmt.Sprintf("role:%s suspended:%s force-io-failures:%s",
-		r.role(), strings.Join(suspended, ","), yes(r.failIO)),
-		fmt.Sprintf("write-ordering:%s may_promote:%s promotion_score:%d", ordering, yes(promotable), score)})
+		r.role(), strings.Join(suspended, ","), yesNo(r.failIO)),
+		fmt.Sprintf("write-ordering:%s may_promote:%s promotion_score:%d", ordering, yesNo(promotable), score)})
 	for _, v := range r.sortedVols() {
 		lower := v.lower
 		if lower == "" {
 			lower = "none"
 		}
 		out = append(out, line{"device", fmt.Sprintf("%s volume:%d minor:%d", name, v.nr, v.minor),
-			fmt.Sprintf("backing_dev:%s disk:%s client:%s quorum:%s", lower, v.disk, yes(v.client), yes(v.quorum)),
+			fmt.Sprintf("backing_dev:%s disk:%s client:%s quorum:%s", lower, v.disk, yesNo(v.client), yesNo(v.quorum)),
 			fmt.Sprintf("size:%d read:0 written:0 al-writes:0 bm-writes:0 upper-pending:0 lower-pending:0 al-suspended:no blocked:no", v.sizeKiB)})
 	}
 	for _, l := range r.sortedLinks() {
@@ -205,7 +205,7 @@ func (r *drbdRes) lines() (out []line) {
 		out = append(out, line{"connection", conn, fmt.Sprintf("connection:%s role:%s", l.state, l.peerRole()), "congested:no ap-in-flight:0 rs-in-flight:0"})
 		for _, nr := range slices.Sorted(maps.Keys(l.vols)) {
 			p := l.vols[nr]
-			state := fmt.Sprintf("replication:%s peer-disk:%s peer-client:%s resync-suspended:%s", p.repl, l.peerDisk(nr), yes(p.client), suspendedBy(p))
+			state := fmt.Sprintf("replication:%s peer-disk:%s peer-client:%s resync-suspended:%s", p.repl, l.peerDisk(nr), yesNo(p.client), suspendedBy(p))
 			if syncing(p.repl) {
 				state += " done:0.00"
 			}
@@ -213,17 +213,17 @@ func (r *drbdRes) lines() (out []line) {
 				fmt.Sprintf("received:0 sent:0 out-of-sync:%d pending:0 unacked:0", l.outOfSyncKiB(nr))})
 		}
 		for i, p := range l.paths {
-			out = append(out, line{"path", fmt.Sprintf("%s local:%s peer:%s", conn, p.local, p.remote), "established:" + yes(i == l.established), ""})
+			out = append(out, line{"path", fmt.Sprintf("%s local:%s peer:%s", conn, p.local, p.remote), "established:" + yesNo(i == l.established), ""})
 		}
 	}
 	return out
 }
 
-// score tells how good a place for a primary this is; 0 for none.
+// score returns the promotion score of the resource, or 0 if it cannot be promoted.
 func (r *drbdRes) score() int {
 	best := 0
 	for _, v := range r.sortedVols() {
-		if v.source() == nil || r.quorumMatters() && !v.quorum {
+		if v.source() == nil || r.quorumEnabled() && !v.quorum {
 			return 0
 		}
 		n := 0
@@ -263,15 +263,15 @@ func (d *DRBD) eventsNow(o options, all []*drbdRes, res hostio.Result) hostio.Re
 	return res
 }
 
-// Events are the lines that events2 --full --statistics would have printed since
-// the last call, without timestamps: create, change and destroy.
+// Events returns the create, change and destroy lines that events2 --full --statistics would have printed
+// since the last call, without timestamps.
 func (d *DRBD) Events() (out []string) {
 	d.m.do(func() { out, d.events = d.events, nil })
 	return out
 }
 
-// noteEvents compares what is with what was told last.
-func (d *DRBD) noteEvents() {
+// emitEvents emits an event for each difference between the current and the last reported state.
+func (d *DRBD) emitEvents() {
 	now := map[string]string{}
 	var order []string
 	for _, r := range d.sorted() {
@@ -281,32 +281,32 @@ func (d *DRBD) noteEvents() {
 			order = append(order, k)
 		}
 	}
-	gone := []string{}
-	for k := range d.shown {
-		if _, still := now[k]; !still {
-			gone = append(gone, k)
+	destroyed := []string{}
+	for k := range d.reported {
+		if _, exists := now[k]; !exists {
+			destroyed = append(destroyed, k)
 		}
 	}
-	// What is below goes first: paths, peer devices, devices, connections, resources.
+	// Destroy children first: paths, peer devices, devices, connections, resources.
 	rank := func(k string) int {
 		return slices.Index([]string{"path", "peer-device", "device", "connection", "resource"}, strings.SplitN(k, " ", 2)[0])
 	}
-	slices.SortFunc(gone, func(a, b string) int {
+	slices.SortFunc(destroyed, func(a, b string) int {
 		if c := rank(a) - rank(b); c != 0 {
 			return c
 		}
 		return strings.Compare(a, b)
 	})
-	for _, k := range gone {
-		d.tell("destroy " + k)
+	for _, k := range destroyed {
+		d.emit("destroy " + k)
 	}
 	for _, k := range order {
-		switch old, known := d.shown[k]; {
+		switch old, known := d.reported[k]; {
 		case !known:
-			d.tell("create " + now[k])
+			d.emit("create " + now[k])
 		case old != now[k]:
-			d.tell("change " + now[k])
+			d.emit("change " + now[k])
 		}
 	}
-	d.shown = now
+	d.reported = now
 }

@@ -7,17 +7,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// stateError answers as drbdsetup does where a state cannot be had.
-func (r *drbdRes) stateError(code int, why string) hostio.Result {
+// stateError returns drbdsetup's output for a failed state change.
+func (r *drbdRes) stateError(code int, reason string) hostio.Result {
 	exit := 17
 	if code == -12 {
 		exit = 11
 	}
-	return fail(exit, "%s: State change failed: (%d) %s", r.name, code, why)
+	return fail(exit, "%s: State change failed: (%d) %s", r.name, code, reason)
 }
 
-// mayPromote says what is against becoming primary; no text for nothing.
-func (r *drbdRes) mayPromote(force bool) (code int, why string) {
+// mayPromote returns the reason why the node cannot become Primary, or an empty reason if it can.
+func (r *drbdRes) mayPromote(force bool) (code int, reason string) {
 	if r.failIO {
 		return -12, "Device is held open by someone"
 	}
@@ -27,13 +27,14 @@ func (r *drbdRes) mayPromote(force bool) (code int, why string) {
 		}
 	}
 	for _, v := range r.sortedVols() {
-		if r.quorumMatters() && !v.quorum && !force {
+		if r.quorumEnabled() && !v.quorum && !force {
 			return -27, "No quorum"
 		}
-		if (v.source() == nil || v.keptBack() && v.peerUpToDate() == nil) && (!force || v.md == nil) {
+		noData := v.source() == nil || v.stuckConsistent() && v.peerUpToDate() == nil
+		if noData && (!force || v.md == nil) {
 			return -2, "Need access to UpToDate data"
 		}
-		if v.md != nil && v.disk == diskOutdated && v.peerUpToDate() == nil && !force {
+		if v.hasDiskIn(diskOutdated) && v.peerUpToDate() == nil && !force {
 			return -7, "Refusing to be Primary while peer is not outdated"
 		}
 	}
@@ -58,8 +59,8 @@ func (v *drbdVol) peerUpToDate() *drbdLink {
 	return nil
 }
 
-// become makes the node primary; force takes data as it is.
-func (r *drbdRes) become(force bool) {
+// promote makes the node Primary. With force, the local data is declared UpToDate.
+func (r *drbdRes) promote(force bool) {
 	for _, v := range r.sortedVols() {
 		switch {
 		case v.md == nil || v.disk == diskUpToDate || v.peerUpToDate() != nil:
@@ -70,7 +71,7 @@ func (r *drbdRes) become(force bool) {
 			v.setDisk(diskUpToDate)
 		case force:
 			old := v.md.Current
-			v.md.remember(old)
+			v.md.pushHistory(old)
 			v.md.Current = r.d.net.newUUID()
 			for id := range v.md.Slots {
 				v.md.Bitmap[id], v.md.Full[id] = old, true
@@ -81,71 +82,69 @@ func (r *drbdRes) become(force bool) {
 	for _, l := range r.links {
 		l.discard = false
 	}
-	r.promo, r.auto = true, false
-	r.weaken()
+	r.promoted, r.autoPromoted = true, false
+	r.outdateWeakPeers()
 	r.d.m.changed()
 }
 
-// demote makes the node secondary.
+// demote makes the node Secondary.
 func (r *drbdRes) demote(force bool) hostio.Result {
 	for _, v := range r.sortedVols() {
-		if v.dev.open() && !force {
+		if v.dev.isOpen() && !force {
 			return r.stateError(-12, "Device is held open by someone")
 		}
 	}
 	if r.role() == rolePrimary {
-		r.promo, r.auto, r.failIO = false, false, r.opens > 0
+		r.promoted, r.autoPromoted, r.failIO = false, false, r.opens > 0
 		r.d.m.changed()
 	}
 	return ok("")
 }
 
-// refresh follows what the peers have become; true if that changed something.
-func (r *drbdRes) refresh() (moved bool) {
+// refresh updates the state that depends on the peers and reports whether it changed.
+func (r *drbdRes) refresh() (changed bool) {
 	for _, v := range r.sortedVols() {
 		if q := v.hasQuorum(); q != v.quorum {
-			v.quorum, moved = q, true
+			v.quorum, changed = q, true
 		}
-		if v.md != nil && v.disk == diskConsistent && !v.missesPeer(v.md) && !v.keptBack() {
+		if v.hasDiskIn(diskConsistent) && !v.missesPeer(v.md) && !v.stuckConsistent() {
 			v.setDisk(diskUpToDate)
-			moved = true
+			changed = true
 		}
 		for _, l := range r.sortedLinks() {
 			p := l.peer()
-			if v.md != nil || p == nil || p.vols[v.nr] == nil || p.vols[v.nr].md == nil {
+			if v.md != nil || p == nil || !p.vols[v.nr].hasDisk() {
 				continue
 			}
 			if size := p.vols[v.nr].sizeKiB; v.sizeKiB != size {
 				v.setSize(size)
-				moved = true
+				changed = true
 			}
 			break
 		}
 	}
-	return moved
+	return changed
 }
 
-// Attaching.
-
-// attach takes a lower device.
+// attach attaches a backing device.
 func (v *drbdVol) attach(lower, meta string, opts map[string]string) *hostio.Result {
 	m := v.res.d.m
-	refuse := func(why string) *hostio.Result {
-		r := fail(10, "%d: Failure: %s", v.minor, why)
+	refuse := func(reason string) *hostio.Result {
+		r := fail(10, "%d: Failure: %s", v.minor, reason)
 		return &r
 	}
-	dev := m.lookDevice(lower)
+	dev := m.findDevice(lower)
 	if dev == nil {
 		return refuse("(104) Can not open backing device.")
 	}
 	md := dev
 	if meta != "internal" {
-		md = m.lookDevice(meta)
+		md = m.findDevice(meta)
 	}
 	if md == nil {
 		return refuse("(105) Can not open meta device.")
 	}
-	if dev.open() || md.open() {
+	if dev.isOpen() || md.isOpen() {
 		return refuse("(104) Can not open backing device.")
 	}
 	d := readMD(md)
@@ -156,29 +155,29 @@ func (v *drbdVol) attach(lower, meta string, opts map[string]string) *hostio.Res
 		return refuse("(168) The node-id in the meta-data does not match.")
 	}
 	for _, l := range v.res.sortedLinks() {
-		if l.vols[v.nr].bitmap && !d.slot(l.peerID) {
+		if l.vols[v.nr].bitmap && !d.allocSlot(l.peerID) {
 			return refuse("(173) Not enough bitmap slots in the meta-data.")
 		}
 	}
 	if v.lostData(d) {
 		return refuse("(150) Can only attach to the data we lost last (see kernel log).")
 	}
-	room := d.netKiB(dev.size(), meta == "internal")
+	maxKiB := d.netKiB(dev.size(), meta == "internal")
 	if want := sizeOption(opts); want > 0 {
-		if want > room {
+		if want > maxKiB {
 			return refuse("(111) Low.dev. smaller than requested DRBD-dev. size.")
 		}
-		room = want
+		maxKiB = want
 	}
-	if d.AgreedKiB > room {
+	if d.AgreedKiB > maxKiB {
 		return refuse("(111) Low.dev. smaller than requested DRBD-dev. size.")
 	}
-	v.take(dev, md, d, lower, meta, opts, room)
+	v.finishAttach(dev, md, d, lower, meta, opts, maxKiB)
 	return nil
 }
 
-// take makes a device that was found good the volume's disk.
-func (v *drbdVol) take(dev, mdDev *Device, d *drbdMD, lower, meta string, opts map[string]string, room int64) {
+// finishAttach makes a validated device the volume's disk.
+func (v *drbdVol) finishAttach(dev, mdDev *Device, d *drbdMD, lower, meta string, opts map[string]string, maxKiB int64) {
 	d.NodeID = v.res.nodeID
 	if d.Device == 0 {
 		d.Device = v.res.d.net.newUUID()
@@ -189,29 +188,29 @@ func (v *drbdVol) take(dev, mdDev *Device, d *drbdMD, lower, meta string, opts m
 	dev.holders[v.dev.kname()], mdDev.holders[v.dev.kname()] = true, true
 	v.dev.Parents = []string{dev.Path}
 	switch {
-	case d.AgreedKiB == 0 && v.sizeKiB > 0 && v.sizeKiB <= room: // the size of the peers
+	case d.AgreedKiB == 0 && v.sizeKiB > 0 && v.sizeKiB <= maxKiB: // keep the size of the peers
 	case d.AgreedKiB == 0:
-		v.setSize(room)
+		v.setSize(maxKiB)
 	default:
 		v.setSize(d.AgreedKiB)
 	}
 	d.AgreedKiB = v.sizeKiB
-	if v.stallNow() {
+	if v.maybeStall() {
 		return
 	}
 	v.setDisk(v.diskOf(d))
 	v.res.d.m.changed()
-	v.join()
+	v.negotiateWithPeers()
 }
 
-// join compares the data of a volume with that of all connected peers.
-func (v *drbdVol) join() {
+// negotiateWithPeers compares the data of a volume with that of all connected peers.
+func (v *drbdVol) negotiateWithPeers() {
 	for _, l := range v.res.sortedLinks() {
 		o := l.other()
 		if l.state != linkConnected || o == nil {
 			continue
 		}
-		if !l.agree(o) {
+		if !l.compatible(o) {
 			l.lose(linkStandAlone)
 			o.lose(linkStandAlone)
 			continue
@@ -220,7 +219,7 @@ func (v *drbdVol) join() {
 	}
 }
 
-// diskOf is the state of a disk as its metadata alone tells it.
+// diskOf returns the initial disk state for the given metadata.
 func (v *drbdVol) diskOf(d *drbdMD) string {
 	switch {
 	case !d.Consistent || d.Current == drbdJustCreated:
@@ -229,19 +228,21 @@ func (v *drbdVol) diskOf(d *drbdMD) string {
 		return diskOutdated
 	}
 	if v.mismatch() || v.missesPeer(d) {
-		return diskConsistent // a peer may know better
+		return diskConsistent // a peer may have newer data
 	}
 	return diskUpToDate
 }
 
-// missesPeer tells whether a peer is away that shall have a disk, and had one, and that
-// is waited for. One that is there without its disk can tell nothing better. Without
-// fencing the kernel waits for nobody: it calls data up to date that was so when it was
-// last in use, however old it is.
+// missesPeer reports whether the disk has to wait for an unreachable peer that is configured with a disk and
+// once had one. A connected peer without its disk cannot have newer data. Without fencing, the kernel waits
+// for no peer: data that was UpToDate when it was last used is UpToDate again, however old it is.
 func (v *drbdVol) missesPeer(d *drbdMD) bool {
 	for id := range d.Seen {
 		l := v.res.links[id]
-		if _, slot := d.Slots[id]; !slot || l == nil || !l.fences() || l.vols[v.nr] == nil || !l.vols[v.nr].bitmap {
+		if _, slot := d.Slots[id]; !slot || l == nil || !l.hasFencing() {
+			continue
+		}
+		if l.vols[v.nr] == nil || !l.vols[v.nr].bitmap {
 			continue
 		}
 		if l.peerDisk(v.nr) == diskUnknown {
@@ -251,14 +252,15 @@ func (v *drbdVol) missesPeer(d *drbdMD) bool {
 	return false
 }
 
-// fences tells whether data is kept back that a peer might have newer.
-func (l *drbdLink) fences() bool {
+// hasFencing reports whether a fencing policy is set, under which data is not used while a peer might have
+// newer data.
+func (l *drbdLink) hasFencing() bool {
 	policy := l.opts["fencing"]
 	return policy != "" && policy != "dont-care"
 }
 
-// outdateForPrimary notes, when a node goes that sees a primary, that the data is
-// going to be old.
+// outdateForPrimary outdates the local disks when the node disconnects from a Primary, because they will miss
+// its writes.
 func (r *drbdRes) outdateForPrimary(l *drbdLink) {
 	if l.peerRole() != rolePrimary {
 		return
@@ -270,35 +272,35 @@ func (r *drbdRes) outdateForPrimary(l *drbdLink) {
 	}
 }
 
-// needs tells whether a node is primary and has data of a volume from another one alone.
-func (r *drbdRes) needs(other *drbdRes) bool {
+// dependsOn reports whether r is Primary and other is its only source of data for a volume.
+func (r *drbdRes) dependsOn(other *drbdRes) bool {
 	if r.role() != rolePrimary {
 		return false
 	}
 	for _, v := range r.sortedVols() {
-		if v.md != nil && v.disk == diskUpToDate || v.source() == nil || v.source().res != other {
+		if v.hasDiskIn(diskUpToDate) || v.source() == nil || v.source().res != other {
 			continue
 		}
-		alone := true
+		onlySource := true
 		for _, l := range r.sortedLinks() {
-			alone = alone && (l.peer() == other || l.peerDisk(v.nr) != diskUpToDate)
+			onlySource = onlySource && (l.peer() == other || l.peerDisk(v.nr) != diskUpToDate)
 		}
-		if alone {
+		if onlySource {
 			return true
 		}
 	}
 	return false
 }
 
-// part ends a connection on command, which a node refuses that would lose its data by it.
-func (l *drbdLink) part() *hostio.Result {
+// gracefulDisconnect closes a connection on request. A node refuses this if it would lose access to its data.
+func (l *drbdLink) gracefulDisconnect() *hostio.Result {
 	if l.state == linkStandAlone {
 		return nil
 	}
-	if p := l.peer(); p != nil && p.needs(l.res) {
+	if p := l.peer(); p != nil && p.dependsOn(l.res) {
 		refused := fail(11, "%s: State change failed: (-10) State change was refused by peer node", l.res.name)
 		return &refused
-	} else if p != nil && l.res.needs(p) {
+	} else if p != nil && l.res.dependsOn(p) {
 		refused := l.res.stateError(-2, "Need access to UpToDate data")
 		return &refused
 	}
@@ -308,16 +310,16 @@ func (l *drbdLink) part() *hostio.Result {
 	return nil
 }
 
-// down takes a resource out of the kernel.
+// down removes a resource from the kernel.
 func (d *DRBD) down(r *drbdRes) hostio.Result {
 	for _, v := range r.sortedVols() {
-		if v.dev.open() {
+		if v.dev.isOpen() {
 			return r.stateError(-12, "Device is held open by someone")
 		}
 	}
-	r.promo, r.auto = false, false
+	r.promoted, r.autoPromoted = false, false
 	for _, l := range r.sortedLinks() {
-		if refused := l.part(); refused != nil {
+		if refused := l.gracefulDisconnect(); refused != nil {
 			return *refused
 		}
 		delete(r.links, l.peerID)
@@ -333,12 +335,12 @@ func (d *DRBD) down(r *drbdRes) hostio.Result {
 	return ok("")
 }
 
-// resize lets a volume use what the lower devices of all nodes have.
+// resize grows a volume to the size that the backing devices of all nodes allow, or sets it to want KiB.
 func (v *drbdVol) resize(want int64, assumeClean bool) hostio.Result {
 	if v.md == nil && v.peerUpToDate() == nil {
 		return fail(10, "%d: Failure: (138) Device does not have a disk-config", v.minor)
 	}
-	room := int64(-1)
+	maxKiB := int64(-1)
 	all := []*drbdVol{v}
 	for _, l := range v.res.sortedLinks() {
 		p := l.vols[v.nr]
@@ -349,44 +351,45 @@ func (v *drbdVol) resize(want int64, assumeClean bool) hostio.Result {
 		switch {
 		case p.repl != replEstablished && p.repl != replOff:
 			return fail(10, "%d: Failure: (130) Resize not allowed during resync.", v.minor)
-		case p.bitmap && (peer == nil || peer.vols[v.nr] == nil || peer.vols[v.nr].md == nil):
-			room = v.sizeKiB // nobody knows how large that one is
+		case p.bitmap && (peer == nil || !peer.vols[v.nr].hasDisk()):
+			maxKiB = v.sizeKiB // the size of that peer's disk is unknown
 		case peer != nil && peer.vols[v.nr] != nil:
 			all = append(all, peer.vols[v.nr])
 		}
 	}
 	for _, w := range all {
 		if w.md != nil {
-			if n := w.room(); room < 0 || n < room {
-				room = n
+			if n := w.maxSizeKiB(); maxKiB < 0 || n < maxKiB {
+				maxKiB = n
 			}
 		}
 	}
 	if want > 0 {
-		room = min(room, want)
+		maxKiB = min(maxKiB, want)
 	}
-	if room == v.sizeKiB {
-		return ok("") // all nodes agree that there is nothing to do: metadata stays where it is
+	if maxKiB == v.sizeKiB {
+		return ok("") // no size change, so the metadata is not moved
 	}
-	if room < v.sizeKiB && want == 0 {
+	if maxKiB < v.sizeKiB && want == 0 {
 		return fail(10, "%d: Failure: (111) Low.dev. smaller than requested DRBD-dev. size.", v.minor)
 	}
 	before := v.sizeKiB
-	grown := room - before
+	grown := maxKiB - before
 	for _, w := range all {
 		if w.md != nil {
-			if dev := w.res.d.m.lookDevice(w.lower); w.meta == "internal" {
+			if dev := w.res.d.m.findDevice(w.lower); w.meta == "internal" {
 				w.md.moveTo(dev.size())
 			}
+			coversOldMetadata := grown > 0 && before < w.md.FormerEndKiB
 			switch {
-			case grown < 0 && room <= w.md.DiffersAtKiB:
+			case grown < 0 && maxKiB <= w.md.DiffersAtKiB:
 				w.md.DiffersAtKiB = 0
-			case grown > 0 && assumeClean && before < w.md.FormerEndKiB && w.md.DiffersAtKiB == 0:
+			case coversOldMetadata && assumeClean && w.md.DiffersAtKiB == 0:
 				w.md.DiffersAtKiB = before
 			}
-			w.md.AgreedKiB = room
+			w.md.AgreedKiB = maxKiB
 		}
-		w.setSize(room)
+		w.setSize(maxKiB)
 	}
 	if grown > 0 {
 		v.res.d.m.changed()
@@ -397,7 +400,7 @@ func (v *drbdVol) resize(want int64, assumeClean bool) hostio.Result {
 	return ok("")
 }
 
-// syncGrown resyncs the new part, from the node that has grown it.
+// syncGrown resyncs the new area from the node that performed the resize.
 func (v *drbdVol) syncGrown(all []*drbdVol) {
 	if v.md == nil {
 		return
@@ -411,7 +414,7 @@ func (v *drbdVol) syncGrown(all []*drbdVol) {
 	}
 }
 
-// sizeOption is the size of a disk section in KiB; 0 for none.
+// sizeOption returns the size option of a disk section in KiB, or 0 if it is not set.
 func sizeOption(opts map[string]string) int64 {
 	s := strings.ToLower(opts["size"])
 	if s == "" {

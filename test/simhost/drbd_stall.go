@@ -2,19 +2,20 @@ package simhost
 
 import "github.com/holdfast-storage/holdfast/internal/shared/hostio"
 
-// diskNegotiating is a disk that waits for the peers' answers.
+// diskNegotiating is the state of a disk that waits for the responses of its peers.
 const diskNegotiating = "Negotiating"
 
-// StallAttach makes the next disk that is attached while a peer with a disk is
-// connected miss that peer's answer, as the real DRBD does when it comes too early: the
-// disk stays Negotiating until a connection is lost.
+// StallAttach makes the next attach that happens while a diskful peer is connected miss that peer's response,
+// as real DRBD does if the response arrives too early. The disk stays Negotiating until a connection is lost.
 func (d *DRBD) StallAttach() { d.net.change(func() { d.stall = true }) }
 
-// stallNow lets the attaching of a disk stall.
-func (v *drbdVol) stallNow() bool {
+// maybeStall stalls the attach if StallAttach was called, and reports whether it did.
+func (v *drbdVol) maybeStall() bool {
 	d := v.res.d
 	for _, l := range v.res.sortedLinks() {
-		if disk := l.peerDisk(v.nr); d.stall && l.state == linkConnected && disk != diskUnknown && disk != diskDiskless {
+		disk := l.peerDisk(v.nr)
+		peerHasDisk := disk != diskUnknown && disk != diskDiskless
+		if d.stall && l.state == linkConnected && peerHasDisk {
 			d.stall, v.stalled, v.disk = false, true, diskNegotiating
 			d.m.changed()
 			return true
@@ -23,7 +24,7 @@ func (v *drbdVol) stallNow() bool {
 	return false
 }
 
-// unstall goes on after a connection was lost.
+// unstall continues stalled attaches after a connection was lost.
 func (r *drbdRes) unstall() {
 	for _, v := range r.sortedVols() {
 		if !v.stalled {
@@ -32,16 +33,17 @@ func (r *drbdRes) unstall() {
 		v.stalled = false
 		if v.md != nil {
 			v.setDisk(v.diskOf(v.md))
-			v.join()
+			v.negotiateWithPeers()
 		}
 	}
 }
 
 // BlockStateChanges makes ordinary disconnects on this node fail while its disk is stalled. DRBD 9.3.3
-// does that if another node has begun a cluster-wide state change, which the stalled node cannot answer.
+// behaves like this if another node has started a cluster-wide state change to which the stalled node cannot
+// respond.
 func (d *DRBD) BlockStateChanges() { d.net.change(func() { d.blocked = true }) }
 
-// disconnect ends a connection. A forced disconnect is a local state change, which no peer can refuse.
+// disconnect closes a connection. A forced disconnect is a local state change, which no peer can refuse.
 func (l *drbdLink) disconnect(force bool) *hostio.Result {
 	if force && l.state != linkStandAlone {
 		l.lose(linkStandAlone)
@@ -54,5 +56,5 @@ func (l *drbdLink) disconnect(force bool) *hostio.Result {
 			return &refused
 		}
 	}
-	return l.part()
+	return l.gracefulDisconnect()
 }

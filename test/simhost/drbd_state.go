@@ -8,10 +8,10 @@ import (
 	"syscall"
 )
 
-// ErrSuspended is a write that would wait, because DRBD holds I/O.
+// ErrSuspended is returned for a write that would block because DRBD has suspended I/O.
 var ErrSuspended = errors.New("sim: I/O is suspended")
 
-// States of DRBD.
+// DRBD states.
 const (
 	linkConnected    = "Connected"
 	linkConnecting   = "Connecting"
@@ -37,21 +37,21 @@ const (
 	diskUnknown   = "DUnknown"
 )
 
-// DRBD is the DRBD of a machine: the resources in its kernel.
+// DRBD models the DRBD kernel module and tools of one machine.
 //
-// Modelled: configuration by resource files, internal and external metadata,
-// generation identifiers, connections, resync with what is really out of sync,
-// quorum with tiebreakers, roles with auto-promote, sizes. Not modelled: time,
-// fencing, proxies, stacking, protocols other than C, and that nodes with different
-// volumes may fail to connect.
+// The model covers configuration through resource files, internal and external metadata, generation
+// identifiers, connections, resync of the data that is out of sync, quorum with tiebreakers, roles with
+// auto-promote, and sizes. It does not cover time, fencing, proxies, stacking, protocols other than C, or
+// connection failures between nodes that have different volumes.
 type DRBD struct {
 	m   *Machine
 	net *Network
 	res map[string]*drbdRes
-	// events are the lines that events2 would have printed, shown their last state.
-	events []string
-	shown  map[string]string
-	// stall makes the next attaching stall.
+	// events holds the lines that events2 would have printed. reported holds the last reported line of each
+	// object.
+	events   []string
+	reported map[string]string
+	// stall makes the next attach stall.
 	stall bool
 	// blocked makes cluster-wide state changes fail during a stall.
 	blocked bool
@@ -62,17 +62,17 @@ type DRBD struct {
 
 // drbdRes is a resource in the kernel.
 type drbdRes struct {
-	d       *DRBD
-	name    string
-	nodeID  int
-	options map[string]string
-	promo   bool // made primary by command
-	auto    bool // made primary by being opened
-	opens   int
-	user    bool // I/O was suspended by command
-	failIO  bool // demoted by force: I/O fails until the last opener closes its device
-	vols    map[int]*drbdVol
-	links   map[int]*drbdLink
+	d             *DRBD
+	name          string
+	nodeID        int
+	options       map[string]string
+	promoted      bool // promoted explicitly
+	autoPromoted  bool // promoted by opening the device
+	opens         int
+	userSuspended bool // I/O was suspended explicitly
+	failIO        bool // demoted by force: I/O fails until the last opener closes its device
+	vols          map[int]*drbdVol
+	links         map[int]*drbdLink
 }
 
 // drbdVol is a volume in the kernel.
@@ -83,14 +83,14 @@ type drbdVol struct {
 	disk    string
 	client  bool
 	lower   string
-	meta    string // internal, or the path of a device
+	meta    string // "internal" or a device path
 	opts    map[string]string
 	sizeKiB int64
 	quorum  bool
 	stalled bool    // see StallAttach
-	exposed uint64  // the generation that users have seen; 0 for none
-	held    bool    // see keptBack
-	md      *drbdMD // nil while there is no disk
+	exposed uint64  // generation exposed to users; 0 if none
+	stuck   bool    // see stuckConsistent
+	md      *drbdMD // nil while the volume is diskless
 	dev     *Device
 }
 
@@ -102,7 +102,7 @@ type drbdLink struct {
 	state       string
 	opts        map[string]string
 	paths       []drbdPath
-	established int // index of the path in use; −1 for none
+	established int // index of the path in use, or -1
 	discard     bool
 	vols        map[int]*drbdPeer
 }
@@ -114,15 +114,15 @@ type drbdPeer struct {
 	repl   string
 	client bool
 	bitmap bool
-	// trusted is that the peer's disk was taken as up to date, older that it was not
-	// when it came. bitmaps are what it has told, also after it has gone.
+	// trusted is set if the peer's disk was accepted as UpToDate, and older if it was found to be older at
+	// connect time. bitmaps holds the bitmap UUIDs that the peer reported, and is kept after it disconnects.
 	trusted bool
 	older   bool
 	bitmaps []uint64
 }
 
-// errWrongMedium is Linux's EMEDIUMTYPE, what opening a device without usable data
-// gives; the simulation also runs where the number has no name.
+// errWrongMedium is Linux's EMEDIUMTYPE, which is returned when a device without usable data is opened. It is
+// a number because the simulation also runs on systems that do not define the name.
 const errWrongMedium = syscall.Errno(124)
 
 func (d *DRBD) sorted() (out []*drbdRes) {
@@ -147,13 +147,13 @@ func (r *drbdRes) sortedLinks() (out []*drbdLink) {
 }
 
 func (r *drbdRes) role() string {
-	if r.promo || r.auto {
+	if r.promoted || r.autoPromoted {
 		return rolePrimary
 	}
 	return roleSecondary
 }
 
-// other is the peer's end of a connection; nil where there is none.
+// other returns the peer's end of the connection, or nil if it does not exist.
 func (l *drbdLink) other() *drbdLink {
 	d := l.res.d.net.nodes[l.name]
 	if d == nil || d.m.off || d.res[l.res.name] == nil {
@@ -167,7 +167,7 @@ func (l *drbdLink) other() *drbdLink {
 	return nil
 }
 
-// peer is the peer's resource while it is connected.
+// peer returns the peer's resource while it is connected, and nil otherwise.
 func (l *drbdLink) peer() *drbdRes {
 	if l.state != linkConnected {
 		return nil
@@ -178,13 +178,13 @@ func (l *drbdLink) peer() *drbdRes {
 	return nil
 }
 
-// peerDisk is the state of the peer's disk, as this node takes it.
+// peerDisk returns the state of the peer's disk as this node sees it.
 func (l *drbdLink) peerDisk(nr int) string {
 	p := l.peer()
 	switch {
 	case p == nil || p.vols[nr] == nil:
 		return diskUnknown
-	case p.vols[nr].disk == diskUpToDate && l.doubts(nr, p.vols[nr]):
+	case p.vols[nr].disk == diskUpToDate && l.distrusts(nr, p.vols[nr]):
 		if l.vols[nr].older {
 			return diskOutdated
 		}
@@ -200,7 +200,7 @@ func (l *drbdLink) peerRole() string {
 	return unknown
 }
 
-// outOfSyncKiB is what the peer lacks, or what it has and we lack.
+// outOfSyncKiB returns the amount of data that is out of sync with the peer, in either direction.
 func (l *drbdLink) outOfSyncKiB(nr int) int64 {
 	count := func(v *drbdVol, id int) int64 {
 		switch {
@@ -218,16 +218,22 @@ func (l *drbdLink) outOfSyncKiB(nr int) int64 {
 	return n
 }
 
-// Disks.
+// hasDisk reports whether the volume exists and has a disk attached. v may be nil.
+func (v *drbdVol) hasDisk() bool { return v != nil && v.md != nil }
+
+// hasDiskIn reports whether the volume has a disk in one of the given states. v may be nil.
+func (v *drbdVol) hasDiskIn(states ...string) bool {
+	return v.hasDisk() && slices.Contains(states, v.disk)
+}
 
 func (v *drbdVol) metaDevice() *Device {
 	if v.meta == "internal" {
-		return v.res.d.m.lookDevice(v.lower)
+		return v.res.d.m.findDevice(v.lower)
 	}
-	return v.res.d.m.lookDevice(v.meta)
+	return v.res.d.m.findDevice(v.meta)
 }
 
-// save writes metadata through to its device.
+// save writes the in-memory metadata to its device.
 func (v *drbdVol) save() {
 	if v.md == nil {
 		return
@@ -238,9 +244,9 @@ func (v *drbdVol) save() {
 	}
 }
 
-// room is how large the lower device lets the volume be.
-func (v *drbdVol) room() int64 {
-	dev := v.res.d.m.lookDevice(v.lower)
+// maxSizeKiB returns the largest size that the backing device allows.
+func (v *drbdVol) maxSizeKiB() int64 {
+	dev := v.res.d.m.findDevice(v.lower)
 	if dev == nil || v.md == nil {
 		return 0
 	}
@@ -258,25 +264,25 @@ func (v *drbdVol) setSize(kib int64) {
 
 func (v *drbdVol) setDisk(state string) {
 	v.disk = state
-	v.held = state == diskConsistent && (v.held || v.mismatch())
+	v.stuck = state == diskConsistent && (v.stuck || v.mismatch())
 	if v.md != nil {
 		v.md.Consistent = state != diskInconsistent
 		v.md.UpToDate = state == diskUpToDate || state == diskConsistent
 	}
 }
 
-// detach lets go of the lower device.
+// detach releases the backing device.
 func (v *drbdVol) detach() {
 	if v.md != nil {
 		v.md.Unclean = false
 		v.save()
 	}
 	for _, p := range []string{v.lower, v.meta} {
-		if dev := v.res.d.m.lookDevice(p); dev != nil {
+		if dev := v.res.d.m.findDevice(p); dev != nil {
 			delete(dev.holders, v.dev.kname())
 		}
 	}
-	v.stalled, v.held = false, false
+	v.stalled, v.stuck = false, false
 	v.md, v.disk, v.lower, v.dev.Parents = nil, diskDiskless, "", nil
 	for _, l := range v.res.links {
 		if p := l.vols[v.nr]; p != nil && p.repl != replOff {
@@ -289,17 +295,15 @@ func (v *drbdVol) detach() {
 	v.res.d.m.changed()
 }
 
-// lowerContent is the content of the lower device.
+// lowerContent returns the content of the backing device.
 func (v *drbdVol) lowerContent() *Content {
-	if dev := v.res.d.m.lookDevice(v.lower); dev != nil {
+	if dev := v.res.d.m.findDevice(v.lower); dev != nil {
 		return dev.content()
 	}
 	return newContent()
 }
 
-// Data.
-
-// source is the volume from which reads are served; nil for none.
+// source returns the volume that serves reads, or nil if there is none.
 func (v *drbdVol) source() *drbdVol {
 	if v.md != nil && v.disk != diskInconsistent {
 		return v
@@ -312,8 +316,8 @@ func (v *drbdVol) source() *drbdVol {
 	return nil
 }
 
-// reached are all volumes that a write gets to, by node id.
-func (v *drbdVol) reached() map[int]*drbdVol {
+// writeTargets returns the volumes that a write reaches, by node ID.
+func (v *drbdVol) writeTargets() map[int]*drbdVol {
 	out := map[int]*drbdVol{}
 	if v.md != nil {
 		out[v.res.nodeID] = v
@@ -326,7 +330,7 @@ func (v *drbdVol) reached() map[int]*drbdVol {
 	return out
 }
 
-// cluster are this resource and all that it is connected to, through others too.
+// cluster returns this resource and all resources that are directly or indirectly connected to it.
 func (r *drbdRes) cluster() []*drbdRes {
 	out := []*drbdRes{r}
 	for i := 0; i < len(out); i++ {
@@ -339,7 +343,7 @@ func (r *drbdRes) cluster() []*drbdRes {
 	return out
 }
 
-// outdateOthers marks disks that a write did not get to, but whose nodes hear of it.
+// outdateOthers outdates the disks that a write did not reach but whose nodes are indirectly connected.
 func (v *drbdVol) outdateOthers(reached map[int]*drbdVol) {
 	for _, r := range v.res.cluster() {
 		if w := r.vols[v.nr]; w != nil && w.disk == diskUpToDate && reached[r.nodeID] == nil {
@@ -348,8 +352,8 @@ func (v *drbdVol) outdateOthers(reached map[int]*drbdVol) {
 	}
 }
 
-// generation starts a new one if a peer is going to miss writes from now on.
-func (v *drbdVol) generation(reached map[int]*drbdVol) {
+// rotateUUID starts a new generation if a peer is about to miss writes for the first time.
+func (v *drbdVol) rotateUUID(reached map[int]*drbdVol) {
 	missing := map[int]bool{}
 	for _, w := range reached {
 		for id := range w.md.Slots {
@@ -371,7 +375,7 @@ func (v *drbdVol) generation(reached map[int]*drbdVol) {
 				w.md.Bitmap[id] = w.md.Current
 			}
 		}
-		w.md.remember(w.md.Current)
+		w.md.pushHistory(w.md.Current)
 		w.md.Current = fresh
 	}
 }
@@ -402,10 +406,10 @@ func (v *drbdVol) wipe() {
 
 func (v *drbdVol) set(mark, value string) {
 	if mark == markDRBD {
-		return // metadata is out of reach from above
+		return // the metadata cannot be written through the DRBD device
 	}
-	reached := v.reached()
-	v.generation(reached)
+	reached := v.writeTargets()
+	v.rotateUUID(reached)
 	v.outdateOthers(reached)
 	for _, w := range reached {
 		w.lowerContent().Set(mark, value)
@@ -416,10 +420,10 @@ func (v *drbdVol) set(mark, value string) {
 			}
 		}
 	}
-	v.res.d.net.follow()
+	v.res.d.net.updateExposed()
 }
 
-// enter opens the device; with auto-promote that makes the node primary.
+// enter opens the device. With auto-promote, this makes the node Primary.
 func (v *drbdVol) enter() error {
 	r := v.res
 	if r.role() != rolePrimary {
@@ -429,12 +433,12 @@ func (v *drbdVol) enter() error {
 		if _, msg := r.mayPromote(false); msg != "" {
 			return fmt.Errorf("%w (%s)", errWrongMedium, msg)
 		}
-		r.become(false)
-		r.promo, r.auto = false, true
+		r.promote(false)
+		r.promoted, r.autoPromoted = false, true
 	}
 	if err := v.writable(); err != nil {
 		if r.opens == 0 {
-			r.auto = false
+			r.autoPromoted = false
 		}
 		return err
 	}
@@ -447,9 +451,9 @@ func (v *drbdVol) writable() error {
 	switch {
 	case v.res.failIO:
 		return fmt.Errorf("%w (forced demotion)", syscall.EIO)
-	case v.res.user || v.res.suspendedQuorum():
+	case v.res.userSuspended || v.res.suspendedQuorum():
 		return ErrSuspended
-	case v.res.quorumMatters() && !v.quorum:
+	case v.res.quorumEnabled() && !v.quorum:
 		return fmt.Errorf("%w (no quorum)", syscall.EIO)
 	case v.source() == nil:
 		return fmt.Errorf("%w (no data)", syscall.EIO)
@@ -459,7 +463,7 @@ func (v *drbdVol) writable() error {
 
 func (v *drbdVol) leave() {
 	if v.res.opens = max(v.res.opens-1, 0); v.res.opens == 0 {
-		v.res.auto, v.res.failIO = false, false
+		v.res.autoPromoted, v.res.failIO = false, false
 	}
 	v.res.d.net.settle()
 }

@@ -35,16 +35,16 @@ func (l *drbdLink) verifyCommand(c hostio.Cmd, o options) hostio.Result {
 	return ok("")
 }
 
-// verify marks what differs on both nodes. Like DRBD, it never clears a mark.
+// verify marks the differences as out of sync on both nodes. Like DRBD, it never clears a mark.
 func (l *drbdLink) verify(o *drbdLink, nr int) {
 	l.logf(nr, "Starting Online Verify from sector 0")
-	here, there := l.res.vols[nr].lowerContent(), o.res.vols[nr].lowerContent()
+	local, remote := l.res.vols[nr].lowerContent(), o.res.vols[nr].lowerContent()
 	marks := map[string]string{}
-	maps.Copy(marks, here.all())
-	maps.Copy(marks, there.all())
+	maps.Copy(marks, local.all())
+	maps.Copy(marks, remote.all())
 	for _, end := range []*drbdLink{l, o} {
 		for _, mark := range slices.Sorted(maps.Keys(marks)) {
-			if mark != markDRBD && here.Get(mark) != there.Get(mark) {
+			if mark != markDRBD && local.Get(mark) != remote.Get(mark) {
 				end.res.vols[nr].md.dirty(end.peerID, mark)
 				end.logf(nr, "Out of sync: start=0, size=8 (sectors)")
 			}
@@ -53,8 +53,8 @@ func (l *drbdLink) verify(o *drbdLink, nr int) {
 	}
 }
 
-// MarkStale marks the user data of a volume out of sync with a peer although it is equal, as DRBD 9.3.3
-// may after a paused resync.
+// MarkStale marks the user data of a volume as out of sync with a peer although it is identical, as DRBD
+// 9.3.3 may do after a paused resync.
 func (d *DRBD) MarkStale(resource string, volume, peerID int) {
 	d.net.change(func() { d.res[resource].vols[volume].md.dirty(peerID, MarkData) })
 }

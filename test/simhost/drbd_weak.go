@@ -1,11 +1,11 @@
 package simhost
 
-// A node that has a primary node in its cluster, but no connection to one, does not get
-// what is written there. The kernel calls it weak and outdates its disk as soon as the
-// two-phase commit of a change tells it of that primary node: when it or two others connect, when
-// it loses a connection, and when another node becomes primary. Nobody needs to write first.
+// A node that is only indirectly connected to a Primary does not receive its writes. The kernel calls such a
+// node weak, and outdates its disk as soon as a two-phase commit reveals the Primary: when this node or two
+// other nodes connect, when it loses a connection, and when another node becomes Primary. No write is needed
+// for this.
 
-// outdateWeak outdates the disk of a node that hears of a primary node through others alone.
+// outdateWeak outdates the disks of a node that is only indirectly connected to a Primary.
 func (r *drbdRes) outdateWeak() {
 	if r.role() == rolePrimary || r.seesPrimary() {
 		return
@@ -18,8 +18,8 @@ func (r *drbdRes) outdateWeak() {
 	}
 }
 
-// weaken outdates the disks of all nodes that hear of this primary one through others.
-func (r *drbdRes) weaken() {
+// outdateWeakPeers outdates the disks of all nodes that are only indirectly connected to this Primary.
+func (r *drbdRes) outdateWeakPeers() {
 	for _, w := range r.cluster() {
 		if w != r {
 			w.outdateWeak()
@@ -27,7 +27,7 @@ func (r *drbdRes) weaken() {
 	}
 }
 
-// seesPrimary tells whether a node is connected to a primary one.
+// seesPrimary reports whether the node is directly connected to a Primary.
 func (r *drbdRes) seesPrimary() bool {
 	for _, l := range r.links {
 		if l.peerRole() == rolePrimary {
@@ -37,7 +37,7 @@ func (r *drbdRes) seesPrimary() bool {
 	return false
 }
 
-// outdate outdates the disks of a node that would be usable.
+// outdate outdates all usable disks of the node.
 func (r *drbdRes) outdate() {
 	for _, v := range r.sortedVols() {
 		if v.md != nil && (v.disk == diskUpToDate || v.disk == diskConsistent) {

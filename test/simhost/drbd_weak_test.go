@@ -5,15 +5,15 @@ import (
 	"testing"
 )
 
-// A node that comes back with old data and hears of a primary node through a third one
-// alone cannot be used, also where that third one has no disk any more and nobody has
+// TestDRBDWeakNodeIsOutdated checks that a node that returns with old data is unusable if it is only
+// indirectly connected to a Primary. This holds even if the node in between is diskless and nothing has been
 // written since.
 func TestDRBDWeakNodeIsOutdated(t *testing.T) {
 	lab := newDRBDLab(t, 3, 3)
 	lab.setup(true)
 	lab.adjust()
 	lab.net.Isolate("n1")
-	lab.put(1, "new")
+	lab.writeData(1, "new")
 	if err := lab.m[1].Hold(drbdDev); err != nil {
 		t.Fatal(err)
 	}
@@ -23,14 +23,14 @@ func TestDRBDWeakNodeIsOutdated(t *testing.T) {
 		t.Errorf("n1 is %q", got)
 	}
 	if err := lab.m[0].SetMark(drbdDev, MarkData, "other"); err == nil {
-		t.Error("n1 can be written with old data")
+		t.Error("n1 accepts a write although it has old data")
 	}
 	lab.net.HealAll()
-	lab.lower("new", "new")
+	lab.wantOnDisk("new", "new")
 }
 
-// The loss of the connection to a primary node makes a node weak as well, and meeting
-// it again with the same data makes that good.
+// TestDRBDLostPrimaryOutdates checks that losing the direct connection to a Primary outdates a node, and that
+// reconnecting with the same data makes it UpToDate again.
 func TestDRBDLostPrimaryOutdates(t *testing.T) {
 	lab := newDRBDLab(t, 3, 3)
 	lab.setup(true)
@@ -49,7 +49,8 @@ func TestDRBDLostPrimaryOutdates(t *testing.T) {
 	}
 }
 
-// A node is weak, too, once two others connect through which it hears of a primary one.
+// TestDRBDWeakOnceOthersConnect checks that a node also becomes Outdated when two other nodes connect and
+// thereby link it indirectly to a Primary.
 func TestDRBDWeakOnceOthersConnect(t *testing.T) {
 	lab := newDRBDLab(t, 3, 3)
 	lab.setup(true)
@@ -57,9 +58,9 @@ func TestDRBDWeakOnceOthersConnect(t *testing.T) {
 	lab.d[2].FailDisk("web", 0)
 	lab.net.Cut("n1", "n2")
 	lab.net.Cut("n2", "n3")
-	lab.put(1, "new")
+	lab.writeData(1, "new")
 	if err := lab.m[1].Hold(drbdDev); err != nil {
-		t.Fatal("n2 alone has no quorum:", err)
+		t.Fatal("cannot open the device on the isolated node n2:", err)
 	}
 	lab.net.Heal("n2", "n3")
 	if got := lab.state(0); !strings.HasPrefix(got, "Outdated ") {

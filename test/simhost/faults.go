@@ -9,22 +9,22 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Errors that faults give; all of them leave the outcome unknown.
+// Errors that injected faults cause. All of them leave the outcome of the operation unknown.
 var (
-	// ErrCrashed is what a killed process gets from every call.
+	// ErrCrashed is returned by every call of a killed process.
 	ErrCrashed = errors.New("sim: the process has crashed")
-	// ErrPowerLoss is what a process gets while its machine has no power.
+	// ErrPowerLoss is returned while the machine has no power.
 	ErrPowerLoss = errors.New("sim: the machine has lost power")
-	// ErrHung is a command that was given up; it matches context.DeadlineExceeded.
-	ErrHung = fmt.Errorf("sim: gave up on a command without progress: %w", context.DeadlineExceeded)
-	// ErrUnknown is a command whose end nobody saw.
+	// ErrHung is returned for a command that timed out. It matches context.DeadlineExceeded.
+	ErrHung = fmt.Errorf("sim: command timed out without progress: %w", context.DeadlineExceeded)
+	// ErrUnknown is returned for a command whose result was lost.
 	ErrUnknown = errors.New("sim: the command's outcome is unknown")
 )
 
-// Op is a kind of operation of a Host.
+// Op is a kind of hostio.Host operation.
 type Op string
 
-// Operations of a Host.
+// Host operations.
 const (
 	OpRun    Op = "run"
 	OpRead   Op = "read"
@@ -33,114 +33,114 @@ const (
 	OpGlob   Op = "glob"
 )
 
-// Point is a moment at which something may go wrong: before or after one
-// operation.
+// Point is a point at which a fault can be injected: before or after one operation.
 type Point struct {
-	// Seq counts operations of the machine from 1.
+	// Seq numbers the machine's operations, starting at 1.
 	Seq  int
 	Op   Op
 	Cmd  hostio.Cmd
 	Path string
-	// After tells the moment after the operation from the one before.
+	// After is set for the point after the operation.
 	After bool
-	// Changing tells, after the operation, whether it has changed the machine.
+	// Changing is set after an operation that modified the machine.
 	Changing bool
-	// Err is, after the operation, its error.
+	// Err is the error of the operation. It is set only after the operation.
 	Err error
 }
 
-// Kind is what goes wrong.
+// Kind is the type of a fault.
 type Kind int
 
-// Kinds of faults. Those marked (b) only make sense before an operation.
+// Kinds of faults. Fail and Full take effect only before an operation.
 const (
-	// None is no fault.
+	// None injects no fault.
 	None Kind = iota
-	// Fail (b) lets a command exit with Fault.Exit, and a file operation fail.
+	// Fail makes a command exit with Fault.Exit, or makes a file operation fail.
 	Fail
-	// Hang gives ErrHung, with the change made (after) or not (before).
+	// Hang returns ErrHung. The operation has taken effect if the fault is injected after it.
 	Hang
-	// Half gives ErrUnknown, with the change made (after) or not (before).
-	Half
+	// UnknownOutcome returns ErrUnknown. The operation has taken effect if the fault is injected after it.
+	UnknownOutcome
 	// Crash kills every process.
 	Crash
-	// Power takes the machine's power, and Fault.Lost unsynced changes with it.
+	// Power cuts the machine's power and discards Fault.Lost unsynced changes.
 	Power
-	// Full (b) lets the operation find every file system full.
+	// Full makes every file system appear full during the operation.
 	Full
 )
 
-// Fault is one thing that goes wrong.
+// Fault is a fault to inject.
 type Fault struct {
 	Kind   Kind
 	Exit   int
 	Stderr string
-	// Lost is how many unsynced changes a power loss takes; −1 for all.
+	// Lost is the number of unsynced changes that a power loss discards; -1 discards all.
 	Lost int
 }
 
-// Faults decides what goes wrong. It is asked before and after each operation
-// with the machine's lock held, so it must not call the machine.
+// Faults decides which faults to inject. It is called before and after each operation with the machine's lock
+// held, so it must not call the machine.
 type Faults interface {
 	At(p Point) Fault
 }
 
-// NoFaults is a machine on which all is well.
+// NoFaults injects no faults.
 type NoFaults struct{}
 
-// At gives no fault.
+// At implements Faults.
 func (NoFaults) At(Point) Fault { return Fault{} }
 
-// FaultFunc is a function as Faults.
+// FaultFunc adapts a function to the Faults interface.
 type FaultFunc func(p Point) Fault
 
-// At asks the function.
+// At calls f.
 func (f FaultFunc) At(p Point) Fault { return f(p) }
 
-// AfterChange strikes once, right after the nth changing operation from now on,
-// counted from 1; 0 strikes before the first operation.
+// AfterChange injects f once, right after the nth modifying operation from now, counting from 1. If n is 0,
+// it injects f before the first operation.
 func AfterChange(n int, f Fault) Faults {
-	seen, struck := 0, false
+	seen, injected := 0, false
 	return FaultFunc(func(p Point) Fault {
 		if p.After && p.Changing {
 			seen++
 		}
-		if struck || seen < n || (n > 0 && !p.After) {
+		due := seen >= n && (n <= 0 || p.After)
+		if injected || !due {
 			return Fault{}
 		}
-		struck = true
+		injected = true
 		return f
 	})
 }
 
-// Rates are the chances (0 to 1) of each kind of fault per operation.
+// Rates holds the probability (0 to 1) of each kind of fault per operation.
 type Rates struct {
-	Fail, Hang, Half, Crash, Power, Full float64
+	Fail, Hang, UnknownOutcome, Crash, Power, Full float64
 }
 
-// Seeded strikes at random, the same way for the same seed and operations.
+// Seeded injects random faults. The same seed and operations yield the same faults.
 func Seeded(seed uint64, r Rates) Faults {
 	rnd := rand.New(rand.NewPCG(seed, seed^0x9e3779b97f4a7c15))
 	return FaultFunc(func(p Point) Fault {
-		x := rnd.Float64() * 2 // asked twice per operation
+		x := rnd.Float64() * 2 // At is called twice per operation
 		lost := rnd.IntN(4) - 1
 		for _, c := range []struct {
-			rate  float64
-			fault Fault
-			once  bool // only before an operation, so its chance is not halved
+			rate       float64
+			fault      Fault
+			beforeOnly bool // only injected before an operation, so its rate is doubled
 		}{
 			{r.Fail, Fault{Kind: Fail, Exit: 5, Stderr: "simulated failure"}, true},
 			{r.Full, Fault{Kind: Full}, true},
 			{r.Hang, Fault{Kind: Hang}, false},
-			{r.Half, Fault{Kind: Half}, false},
+			{r.UnknownOutcome, Fault{Kind: UnknownOutcome}, false},
 			{r.Crash, Fault{Kind: Crash}, false},
 			{r.Power, Fault{Kind: Power, Lost: lost}, false},
 		} {
 			rate := c.rate
-			if c.once {
+			if c.beforeOnly {
 				rate *= 2
 			}
-			if c.once && p.After {
+			if c.beforeOnly && p.After {
 				continue
 			}
 			if x < rate {
@@ -157,8 +157,8 @@ type exitFault struct{ result hostio.Result }
 
 func (e *exitFault) Error() string { return "sim: simulated exit" }
 
-// strike lets a fault happen; done tells that the operation ends here.
-func (m *Machine) strike(f Fault, p Point) (done bool, err error) {
+// inject applies a fault. done is true if the operation ends here.
+func (m *Machine) inject(f Fault, p Point) (done bool, err error) {
 	switch f.Kind {
 	case None, Full:
 		return false, nil
@@ -172,11 +172,11 @@ func (m *Machine) strike(f Fault, p Point) (done bool, err error) {
 		return true, &exitFault{result: fail(max(f.Exit, 1), "%s", f.Stderr)}
 	case Hang:
 		return true, ErrHung
-	case Half:
+	case UnknownOutcome:
 		return true, ErrUnknown
 	case Crash:
 		m.gen++
-		m.ringAll()
+		m.wakeFollowers()
 		return true, ErrCrashed
 	case Power:
 		m.powerOff(f.Lost)

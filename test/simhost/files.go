@@ -51,7 +51,7 @@ func (m *Machine) writeFile(f hostio.File) error {
 	}
 	node.data, node.size = bytes.Clone(f.Data), int64(len(f.Data))
 	m.files.unlink(f.Path)
-	if err := m.files.enter(f.Path, node); err != nil {
+	if err := m.files.link(f.Path, node); err != nil {
 		return pathErr("create", f.Path, err)
 	}
 	m.changed()

@@ -15,7 +15,7 @@ import (
 
 func TestFiles(t *testing.T) {
 	m := NewMachine("n1")
-	write(t, m, "/tmp/a", "one")
+	mustWrite(t, m, "/tmp/a", "one")
 	err := m.WriteFile(bg, hostio.File{Path: "/tmp/a", Data: []byte("two"), Exclusive: true})
 	if !errors.Is(err, fs.ErrExist) {
 		t.Errorf("exclusive write: %v", err)
@@ -47,7 +47,7 @@ func TestGlob(t *testing.T) {
 	m.MakeDir("/srv/p1")
 	m.MakeDir("/srv/p2")
 	for _, p := range []string{"/srv/p1/.b.x", "/srv/p1/a.x", "/srv/p2/c.x", "/srv/p2/d"} {
-		write(t, m, p, "")
+		mustWrite(t, m, p, "")
 	}
 	for pattern, want := range map[string][]string{
 		"/srv/p1/*.x": {"/srv/p1/.b.x", "/srv/p1/a.x"},
@@ -61,23 +61,23 @@ func TestGlob(t *testing.T) {
 		}
 	}
 	if _, err := m.Glob(bg, "["); err == nil {
-		t.Error("a bad pattern is no error")
+		t.Error("Glob accepted an invalid pattern")
 	}
 }
 
 func TestSpaceIsCounted(t *testing.T) {
 	m := NewMachine("n1")
 	m.MountFS("/srv", FileSystem{Type: "ext4", CapacityBytes: 1 << 20})
-	write(t, m, "/srv/a", "x")
+	mustWrite(t, m, "/srv/a", "x")
 	if free := m.FreeBytes("/srv"); free != 1<<20-4096 {
 		t.Errorf("free = %d", free)
 	}
-	must(t, m, "truncate", "--size=10M", "/srv/a") // sparse: costs nothing
-	must(t, m, "fallocate", "--length=512K", "/srv/a")
+	mustRun(t, m, "truncate", "--size=10M", "/srv/a") // sparse, so it uses no space
+	mustRun(t, m, "fallocate", "--length=512K", "/srv/a")
 	if free := m.FreeBytes("/srv"); free != 512<<10 {
 		t.Errorf("free after fallocate = %d", free)
 	}
-	if res := do(t, m, "fallocate", "--offset=512K", "--length=600K", "/srv/a"); !strings.Contains(string(res.Stderr), "No space left") {
+	if res := runCmd(t, m, "fallocate", "--offset=512K", "--length=600K", "/srv/a"); !strings.Contains(string(res.Stderr), "No space left") {
 		t.Errorf("fallocate on a full file system: %+v", res)
 	}
 	if err := m.HardLink("/srv/a", "/srv/b"); err != nil {
@@ -85,15 +85,16 @@ func TestSpaceIsCounted(t *testing.T) {
 	}
 	m.Unlink("/srv/a")
 	if free := m.FreeBytes("/srv"); free != 0 {
-		t.Errorf("free with a name left = %d", free)
+		t.Errorf("free with one link remaining = %d", free)
 	}
 	m.Unlink("/srv/b")
 	if free := m.FreeBytes("/srv"); free != 1<<20 {
-		t.Errorf("free after the last name is gone = %d", free)
+		t.Errorf("free after removing the last link = %d", free)
 	}
 }
 
-// TestSpaceNeverLeaks lets anything happen to files and counts afterwards.
+// TestSpaceNeverLeaks runs random file operations and checks that all space is free after the files are
+// removed.
 func TestSpaceNeverLeaks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := NewMachine("n1")
@@ -137,20 +138,20 @@ func TestSpaceNeverLeaks(t *testing.T) {
 			m.Unlink(fmt.Sprintf("/srv/%d", i))
 		}
 		if free := m.FreeBytes("/srv"); free != 1<<20 {
-			t.Fatalf("free = %d when all files are gone", free)
+			t.Fatalf("free = %d after removing all files", free)
 		}
 	})
 }
 
-func TestPowerLossTakesTheNewestUnsyncedChanges(t *testing.T) {
+func TestPowerLossDiscardsLatestUnsyncedChanges(t *testing.T) {
 	size := func(m *Machine, p string) int64 { f, _ := m.File(p); return f.SizeBytes }
 	for lost, want := range map[int][2]int64{0: {8192, 8192}, 1: {8192, 4096}, 2: {4096, 4096}, -1: {0, 0}} {
 		m := NewMachine("n1")
-		write(t, m, "/tmp/a", "")
-		write(t, m, "/tmp/b", "")
+		mustWrite(t, m, "/tmp/a", "")
+		mustWrite(t, m, "/tmp/b", "")
 		for _, s := range []string{"4096", "8192"} {
-			must(t, m, "truncate", "--size="+s, "/tmp/a")
-			must(t, m, "truncate", "--size="+s, "/tmp/b")
+			mustRun(t, m, "truncate", "--size="+s, "/tmp/a")
+			mustRun(t, m, "truncate", "--size="+s, "/tmp/b")
 		}
 		m.PowerLoss(lost)
 		m.Restart()
@@ -159,12 +160,12 @@ func TestPowerLossTakesTheNewestUnsyncedChanges(t *testing.T) {
 		}
 	}
 	m := NewMachine("n1")
-	write(t, m, "/tmp/a", "")
-	must(t, m, "truncate", "--size=4096", "/tmp/a")
-	must(t, m, "sync", "/tmp/a")
+	mustWrite(t, m, "/tmp/a", "")
+	mustRun(t, m, "truncate", "--size=4096", "/tmp/a")
+	mustRun(t, m, "sync", "/tmp/a")
 	m.PowerLoss(-1)
 	if size(m, "/tmp/a") != 4096 {
-		t.Error("a synced change is lost")
+		t.Error("a synced change was lost")
 	}
 }
 
@@ -178,15 +179,15 @@ func TestGuard(t *testing.T) {
 		t.Fatal(err)
 	}
 	if m.DeviceSize(dev) != 4096 {
-		t.Errorf("part of a file has %d bytes", m.DeviceSize(dev))
+		t.Errorf("the partial loop device has %d bytes, want 4096", m.DeviceSize(dev))
 	}
-	must(t, m, "truncate", "--size=>4096", "/tmp/foreign")
+	mustRun(t, m, "truncate", "--size=>4096", "/tmp/foreign")
 	if d := m.Disturbed(); len(d) != 0 {
-		t.Errorf("disturbed by nothing: %v", d)
+		t.Errorf("Disturbed() = %v after a no-op, want none", d)
 	}
-	must(t, m, "mkfs.ext4", "-q", dev)
-	must(t, m, "losetup", "--detach", dev)
+	mustRun(t, m, "mkfs.ext4", "-q", dev)
+	mustRun(t, m, "losetup", "--detach", dev)
 	if d := m.Disturbed(); len(d) != 2 {
-		t.Errorf("a formatted file and a detached device give %v", d)
+		t.Errorf("Disturbed() = %v, want the formatted file and the detached device", d)
 	}
 }

@@ -9,38 +9,38 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// plant is something on the machine that is none of Holdfast's business.
-type plant struct {
-	what  string
-	state func() string // read with the lock held
-	was   string
-	// volatile things are gone after a power loss and guarded no longer.
+// foreignObject is an object on the machine that Holdfast does not own and must not modify.
+type foreignObject struct {
+	name    string
+	state   func() string // called with the lock held
+	initial string
+	// volatile is set if the object disappears in a power loss, which ends the check.
 	volatile bool
 }
 
-// guard remembers what something foreign looks like now. Tool families call it,
-// with the lock held, from their own plant helpers.
-func (m *Machine) guard(what string, state func() string) {
-	m.plants = append(m.plants, plant{what: what, state: state, was: state()})
+// guard records the current state of a foreign object. Tool families call it from their Plant helpers with
+// the lock held.
+func (m *Machine) guard(name string, state func() string) {
+	m.foreign = append(m.foreign, foreignObject{name: name, state: state, initial: state()})
 }
 
-// guardVolatile is guard for what does not outlive a power loss.
-func (m *Machine) guardVolatile(what string, state func() string) {
-	m.plants = append(m.plants, plant{what: what, state: state, was: state(), volatile: true})
+// guardVolatile is like guard for an object that does not survive a power loss.
+func (m *Machine) guardVolatile(name string, state func() string) {
+	m.foreign = append(m.foreign, foreignObject{name: name, state: state, initial: state(), volatile: true})
 }
 
-// Guard remembers what something looks like now, so that Disturbed tells when it
-// was changed. state runs with the machine's lock held.
-func (m *Machine) Guard(what string, state func() string) {
-	m.do(func() { m.guard(what, state) })
+// Guard records the current state of an object, so that Disturbed reports any change to it. state runs with
+// the machine's lock held.
+func (m *Machine) Guard(name string, state func() string) {
+	m.do(func() { m.guard(name, state) })
 }
 
-// Disturbed says which foreign objects are no longer what they were.
+// Disturbed describes the guarded foreign objects that have been modified.
 func (m *Machine) Disturbed() (out []string) {
 	m.do(func() {
-		for _, p := range m.plants {
-			if now := p.state(); now != p.was {
-				out = append(out, fmt.Sprintf("%s: was %q, is %q", p.what, p.was, now))
+		for _, p := range m.foreign {
+			if now := p.state(); now != p.initial {
+				out = append(out, fmt.Sprintf("%s: was %q, is %q", p.name, p.initial, now))
 			}
 		}
 	})
@@ -55,7 +55,7 @@ func (n *inode) fingerprint() string {
 	return fmt.Sprintf("inode %d size %d alloc %d links %d data %q writes %d", n.ino, n.size, n.alloc, n.nlink, n.data, n.content.writes)
 }
 
-// PlantFile puts somebody else's file in place and guards it. kind is f, d or l.
+// PlantFile creates a foreign file and guards it. kind is 'f' (file), 'd' (directory) or 'l' (symbolic link).
 func (m *Machine) PlantFile(p string, kind byte, sizeBytes int64) (err error) {
 	m.do(func() {
 		if kind == 'd' {
@@ -67,7 +67,7 @@ func (m *Machine) PlantFile(p string, kind byte, sizeBytes int64) (err error) {
 			if err = m.files.setAlloc(node, sizeBytes); err != nil {
 				return
 			}
-			if err = m.files.enter(p, node); err != nil {
+			if err = m.files.link(p, node); err != nil {
 				err = pathErr("plant", p, err)
 				return
 			}
@@ -77,7 +77,7 @@ func (m *Machine) PlantFile(p string, kind byte, sizeBytes int64) (err error) {
 	return err
 }
 
-// PlantData puts somebody else's small file in place and guards it.
+// PlantData creates a small foreign file with the given contents and guards it.
 func (m *Machine) PlantData(p string, data []byte) (err error) {
 	m.do(func() {
 		if err = m.writeFile(hostio.File{Path: p, Data: data}); err == nil {
@@ -87,8 +87,8 @@ func (m *Machine) PlantData(p string, data []byte) (err error) {
 	return err
 }
 
-// PlantLoop attaches a file to a loop device as somebody else would, and guards
-// the attachment. An offset makes it a part of the file.
+// PlantLoop attaches a file to a foreign loop device and guards the attachment. With an offset, the device
+// covers only part of the file.
 func (m *Machine) PlantLoop(p string, offset int64) (device string, err error) {
 	m.do(func() {
 		node := m.files.at(p)
@@ -111,15 +111,15 @@ func (m *Machine) PlantLoop(p string, offset int64) (device string, err error) {
 	return device, err
 }
 
-// Files changed behind the program's back.
+// The following methods modify files without going through the code under test.
 
-// MakeDir makes a directory with its parents.
+// MakeDir creates a directory and its parents.
 func (m *Machine) MakeDir(p string) { m.do(func() { m.files.mkdirAll(p) }) }
 
-// RemoveDir removes a directory with all that is in it.
+// RemoveDir removes a directory and its contents.
 func (m *Machine) RemoveDir(p string) { m.do(func() { m.files.rmdir(path.Clean(p)) }) }
 
-// MountFS mounts a file system on a directory, which is made.
+// MountFS creates a directory and mounts a file system on it.
 func (m *Machine) MountFS(dir string, f FileSystem) { m.do(func() { m.files.mount(dir, f) }) }
 
 // Unlink removes a file as a careless user would.
@@ -133,10 +133,10 @@ func (m *Machine) ResizeFile(p string, sizeBytes int64) (err error) {
 	})
 }
 
-// HardLink gives a file one more name.
+// HardLink creates a hard link to a file.
 func (m *Machine) HardLink(from, to string) error {
 	return m.withFile(from, func(n *inode) error {
-		if err := m.files.enter(to, n); err != nil {
+		if err := m.files.link(to, n); err != nil {
 			return err
 		}
 		n.nlink++
@@ -144,7 +144,7 @@ func (m *Machine) HardLink(from, to string) error {
 	})
 }
 
-// Fill takes space of a file system until so many bytes are free.
+// Fill uses up space in a file system until only freeBytes are left.
 func (m *Machine) Fill(dir string, freeBytes int64) {
 	m.do(func() {
 		f := m.files.fsOf(dir)
@@ -152,7 +152,7 @@ func (m *Machine) Fill(dir string, freeBytes int64) {
 	})
 }
 
-// FileInfo is what a test sees of a file.
+// FileInfo describes a simulated file.
 type FileInfo struct {
 	SizeBytes  int64
 	AllocBytes int64
@@ -160,7 +160,7 @@ type FileInfo struct {
 	Directory  bool
 }
 
-// File looks at a file; ok tells whether it is there.
+// File returns information about a file and reports whether it exists.
 func (m *Machine) File(p string) (info FileInfo, ok bool) {
 	err := m.withFile(p, func(n *inode) error {
 		info = FileInfo{SizeBytes: n.size, AllocBytes: n.alloc, Links: n.nlink, Directory: n.kind == 'd'}
@@ -169,7 +169,7 @@ func (m *Machine) File(p string) (info FileInfo, ok bool) {
 	return info, err == nil
 }
 
-// FreeBytes is the free space of the file system a path is on.
+// FreeBytes returns the free space of the file system that contains dir.
 func (m *Machine) FreeBytes(dir string) (free int64) {
 	m.do(func() { free = m.files.fsOf(dir).free() })
 	return free
@@ -187,5 +187,5 @@ func (m *Machine) withFile(p string, f func(n *inode) error) (err error) {
 	return err
 }
 
-// errNoFile is the error for a path at which nothing is.
+// errNoFile is the error for a path that does not exist.
 const errNoFile = syscall.ENOENT

@@ -9,11 +9,11 @@ import (
 	"strings"
 )
 
-// sysBlock is where the kernel shows block devices.
+// sysBlock is the sysfs directory of block devices.
 const sysBlock = "/sys/class/block/"
 
-// kernelFile gives the files of /sys and /proc that the model knows:
-// /sys/class/block/NAME/size and stat (writes only), /proc/self/mountinfo and the host name.
+// kernelFile returns the modeled files in /sys and /proc: /sys/class/block/NAME/size and stat (write counts
+// only), /proc/self/mountinfo and the host name.
 func (m *Machine) kernelFile(p string) ([]byte, bool) {
 	if p == "/proc/self/mountinfo" {
 		return m.mountinfo(), true
@@ -34,7 +34,7 @@ func (m *Machine) kernelFile(p string) ([]byte, bool) {
 	if attr != "size" {
 		return nil, false
 	}
-	// Nearly all devices have the same name everywhere, and there may be thousands.
+	// Fast path: there may be thousands of devices, and nearly all have the same name in /dev and in sysfs.
 	if d, ok := m.devices["/dev/"+name]; ok && d.kname() == name {
 		return append(strconv.AppendInt(nil, d.size()/512, 10), '\n'), true
 	}
@@ -46,8 +46,8 @@ func (m *Machine) kernelFile(p string) ([]byte, bool) {
 	return nil, false
 }
 
-// kernelPaths lists what Glob finds below /sys/class/block: sizes and holders, of the
-// depth that a pattern has.
+// kernelPaths returns the paths below /sys/class/block (devices, sizes or holders) that have the same depth
+// as pattern.
 func (m *Machine) kernelPaths(pattern string) []string {
 	var out []string
 	depth := strings.Count(pattern[len(sysBlock):], "/")
@@ -84,7 +84,7 @@ func (m *Machine) mountinfo() []byte {
 }
 
 func (m *Machine) fsTypeOf(dev string) string {
-	if d := m.lookDevice(dev); d != nil {
+	if d := m.findDevice(dev); d != nil {
 		if t := d.content().Get(MarkFS); t != "" {
 			return t
 		}

@@ -21,7 +21,7 @@ type loop struct {
 
 func (l *loop) name() string { return l.dev.Path }
 
-// backing is what the kernel shows as the backing file.
+// backing returns the backing file name as the kernel reports it.
 func (m *Machine) backing(l *loop) string {
 	if l.node.nlink == 0 || m.files.at(l.path) != l.node {
 		return l.path + " (deleted)"
@@ -52,7 +52,7 @@ func (m *Machine) attachLoop(p string, node *inode) *loop {
 	return l
 }
 
-// dropLoop detaches a loop device for good.
+// dropLoop detaches a loop device immediately.
 func (m *Machine) dropLoop(l *loop) {
 	delete(m.loops, l.number)
 	m.removeDevice(l.name())
@@ -70,8 +70,8 @@ func (m *Machine) loopList() []*loop {
 	return out
 }
 
-// WriteThrough lets a user of a loop device write so many bytes in all, which
-// allocates them in the file; it fails when the file system is full.
+// WriteThrough writes data to a device. For a loop device, it makes sure that the given total number of bytes
+// is allocated in the backing file, and fails if the file system is full.
 func (m *Machine) WriteThrough(device string, bytes int64, data string) error {
 	return m.withDevice(device, func(d *Device) error {
 		if d.loop != nil {

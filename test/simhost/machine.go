@@ -12,10 +12,10 @@ import (
 // Tool models one command. It runs with the machine's lock held.
 type Tool func(m *Machine, c hostio.Cmd) hostio.Result
 
-// Machine is a simulated machine. As a run.Host it acts as its own first
-// process; see Process for more than one.
+// Machine is a simulated host. When it is used as a hostio.Host, it acts as its own default process. See
+// Process for additional processes.
 type Machine struct {
-	mu      *sync.Mutex // that of the network, once the machine has joined one
+	mu      *sync.Mutex // shared with the network after joining one
 	name    string
 	tools   map[string]Tool
 	files   *tree
@@ -23,31 +23,30 @@ type Machine struct {
 	aliases map[string]string
 	loops   map[int]*loop
 	mounts  map[string]string // device path → mount point
-	dm      int               // the next number of the device mapper
+	dm      int               // next device-mapper number
 
-	faults  Faults
-	full    bool // a Full fault is in effect for the operation under way
-	records []Record
-	silent  bool // keeps no records
-	seq     int
-	touched bool
+	faults      Faults
+	full        bool // a Full fault is in effect for the current operation
+	records     []Record
+	noRecording bool // commands are not recorded
+	seq         int
+	touched     bool
 
 	self      Process
 	gen       int
 	off       bool
 	powerLoss []func()
-	plants    []plant
-	// follows are the tools that can be followed, followers those who do.
+	foreign   []foreignObject
+	// follows holds the tools that can be streamed, and followers the active streams.
 	follows   map[string]Follow
 	followers []*follower
-	// zeroed is told which KiB of a device were overwritten with zeroes; nil for nobody.
-	zeroed func(d *Device, fromKiB, toKiB int64)
+	// onZeroed, if not nil, is called with the range of a device that was overwritten with zeros.
+	onZeroed func(d *Device, fromKiB, toKiB int64)
 }
 
 var _ hostio.Host = (*Machine)(nil)
 
-// NewMachine makes a machine with a root file system (ext4, 64 GiB, no reflinks)
-// and the tools of the base system.
+// NewMachine returns a machine with a root file system (ext4, 64 GiB, no reflinks) and the base tools.
 func NewMachine(name string) *Machine {
 	m := &Machine{
 		mu:      &sync.Mutex{},
@@ -74,31 +73,31 @@ func NewMachine(name string) *Machine {
 	return m
 }
 
-// Name is the machine's name.
+// Name returns the machine's host name.
 func (m *Machine) Name() string { return m.name }
 
-// Register installs a tool, replacing one of the same name.
+// Register installs a tool, replacing any tool with the same name.
 func (m *Machine) Register(name string, t Tool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.tools[name] = t
 }
 
-// Uninstall removes a tool, as on a machine that lacks the package.
+// Uninstall removes a tool, as if its package were not installed.
 func (m *Machine) Uninstall(name string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.tools, name)
 }
 
-// Tools lists the installed tools, sorted.
+// Tools returns the sorted names of the installed tools.
 func (m *Machine) Tools() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Sorted(maps.Keys(m.tools))
 }
 
-// SetFaults sets what goes wrong from now on; nil means nothing.
+// SetFaults sets the faults to inject from now on; nil disables fault injection.
 func (m *Machine) SetFaults(f Faults) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -108,32 +107,31 @@ func (m *Machine) SetFaults(f Faults) {
 	m.faults = f
 }
 
-// OnPowerLoss registers what a tool family loses when the power goes. The hook
-// runs with the lock held.
+// OnPowerLoss registers a hook that discards a tool family's volatile state on power loss. The hook runs with
+// the lock held.
 func (m *Machine) OnPowerLoss(hook func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.powerLoss = append(m.powerLoss, hook)
 }
 
-// do runs f with the machine's lock held: the way for a tool family's exported
-// test helpers to reach the unexported state.
+// do runs f with the machine's lock held. Exported test helpers use it to access unexported state.
 func (m *Machine) do(f func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f()
 }
 
-// changed notes that the operation under way has changed the machine.
+// changed records that the current operation has modified the machine.
 func (m *Machine) changed() { m.touched = true }
 
-// nextDM names a new device of the device mapper.
+// nextDM returns the kernel name for a new device-mapper device.
 func (m *Machine) nextDM() string {
 	m.dm++
 	return fmt.Sprintf("dm-%d", m.dm-1)
 }
 
-// Answers of tools.
+// Helpers that build the results of tools.
 
 func ok(format string, args ...any) hostio.Result {
 	if len(args) == 0 {
@@ -146,7 +144,7 @@ func fail(code int, format string, args ...any) hostio.Result {
 	return hostio.Result{ExitCode: code, Stderr: fmt.Appendf(nil, format+"\n", args...)}
 }
 
-// usage is the answer to a command line that the tool's model does not know.
-func usage(c hostio.Cmd, what string) hostio.Result {
-	return fail(64, "%s: sim: not modelled: %s (in: %s)", c.Argv[0], what, c)
+// usage returns the result for a command line that the tool's model does not support.
+func usage(c hostio.Cmd, unsupported string) hostio.Result {
+	return fail(64, "%s: sim: not modeled: %s (in: %s)", c.Argv[0], unsupported, c)
 }

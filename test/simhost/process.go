@@ -10,18 +10,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Process is one run of a program on the machine. After a crash all its calls
-// fail with ErrCrashed, so a program that was killed cannot act any more.
+// Process is a process on the machine. After a crash, all its calls fail with ErrCrashed, so code that was
+// killed can no longer have any effect.
 type Process struct {
 	m   *Machine
 	gen int
-	// quiet looks at the machine from outside: no fault strikes it.
-	quiet bool
+	// observer is set for a process that inspects the machine from outside and is exempt from faults.
+	observer bool
 }
 
 var _ hostio.Host = (*Process)(nil)
 
-// Process starts a new process; a machine without power is booted.
+// Process starts a new process, and boots the machine if it has no power.
 func (m *Machine) Process() *Process {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -29,9 +29,9 @@ func (m *Machine) Process() *Process {
 	return &Process{m: m, gen: m.gen}
 }
 
-// Observer is a way for a test to look at the machine with the same tools, whatever
-// state it is in, without being struck by faults or counted.
-func (m *Machine) Observer() *Process { return &Process{m: m, quiet: true} }
+// Observer returns a process with which a test can run the machine's tools in any state. Its operations are
+// neither subject to faults nor counted.
+func (m *Machine) Observer() *Process { return &Process{m: m, observer: true} }
 
 // Restart makes the machine itself usable as a Host again after a crash or a
 // power loss.
@@ -47,11 +47,11 @@ func (m *Machine) Crash() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.gen++
-	m.ringAll()
+	m.wakeFollowers()
 }
 
-// PowerLoss takes the power away; lost is how many of the newest changes to files
-// that nobody synced are gone, −1 for all.
+// PowerLoss cuts the power. lost is the number of the latest unsynced file changes that are discarded; -1
+// discards all.
 func (m *Machine) PowerLoss(lost int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -61,12 +61,12 @@ func (m *Machine) PowerLoss(lost int) {
 func (m *Machine) powerOff(lost int) {
 	m.gen++
 	m.off = true
-	m.ringAll()
+	m.wakeFollowers()
 	for _, l := range m.loops {
 		m.dropLoop(l)
 	}
 	clear(m.mounts)
-	m.plants = slices.DeleteFunc(m.plants, func(p plant) bool { return p.volatile })
+	m.foreign = slices.DeleteFunc(m.foreign, func(p foreignObject) bool { return p.volatile })
 	for _, d := range m.devices {
 		clear(d.holders)
 	}
@@ -76,7 +76,7 @@ func (m *Machine) powerOff(lost int) {
 	}
 }
 
-// Alive tells whether the process still runs.
+// Alive reports whether the process is still running.
 func (p *Process) Alive() (alive bool) {
 	p.m.do(func() { alive = p.alive() == nil })
 	return alive
@@ -84,7 +84,7 @@ func (p *Process) Alive() (alive bool) {
 
 func (p *Process) alive() error {
 	switch {
-	case p.quiet:
+	case p.observer:
 		return nil
 	case p.m.off:
 		return ErrPowerLoss
@@ -94,12 +94,12 @@ func (p *Process) alive() error {
 	return nil
 }
 
-// operate wraps one operation with the faults before and after it.
+// operate runs one operation and injects the faults before and after it.
 func (p *Process) operate(ctx context.Context, pt Point, do func() error) error {
 	m := p.m
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if p.quiet {
+	if p.observer {
 		return do()
 	}
 	if err := p.alive(); err != nil {
@@ -111,7 +111,7 @@ func (p *Process) operate(ctx context.Context, pt Point, do func() error) error 
 	m.seq++
 	pt.Seq, m.touched = m.seq, false
 	before := m.faults.At(pt)
-	if done, err := m.strike(before, pt); done {
+	if done, err := m.inject(before, pt); done {
 		return err
 	}
 	m.full = before.Kind == Full
@@ -119,7 +119,7 @@ func (p *Process) operate(ctx context.Context, pt Point, do func() error) error 
 	err := do()
 	m.full, m.files.full = false, false
 	pt.After, pt.Changing, pt.Err = true, m.touched, err
-	if done, ferr := m.strike(m.faults.At(pt), pt); done {
+	if done, ferr := m.inject(m.faults.At(pt), pt); done {
 		return ferr
 	}
 	return err
@@ -168,7 +168,7 @@ func (p *Process) Remove(ctx context.Context, path string) error {
 	return p.operate(ctx, Point{Op: OpRemove, Path: path}, func() error { return p.m.removeFile(path) })
 }
 
-// Glob lists matching paths.
+// Glob returns the matching paths.
 func (p *Process) Glob(ctx context.Context, pattern string) ([]string, error) {
 	var out []string
 	err := p.operate(ctx, Point{Op: OpGlob, Path: pattern}, func() (err error) {
@@ -178,32 +178,34 @@ func (p *Process) Glob(ctx context.Context, pattern string) ([]string, error) {
 	return out, err
 }
 
-// The machine as a Host.
+// The following methods implement hostio.Host for the machine's own process.
 
 // Run runs one command as the machine's own process.
 func (m *Machine) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
-	return m.own().Run(ctx, c)
+	return m.ownProcess().Run(ctx, c)
 }
 
 // ReadFile reads a file as the machine's own process.
 func (m *Machine) ReadFile(ctx context.Context, path string) ([]byte, error) {
-	return m.own().ReadFile(ctx, path)
+	return m.ownProcess().ReadFile(ctx, path)
 }
 
 // WriteFile writes a file as the machine's own process.
 func (m *Machine) WriteFile(ctx context.Context, f hostio.File) error {
-	return m.own().WriteFile(ctx, f)
+	return m.ownProcess().WriteFile(ctx, f)
 }
 
 // Remove removes a file as the machine's own process.
-func (m *Machine) Remove(ctx context.Context, path string) error { return m.own().Remove(ctx, path) }
-
-// Glob lists matching paths as the machine's own process.
-func (m *Machine) Glob(ctx context.Context, pattern string) ([]string, error) {
-	return m.own().Glob(ctx, pattern)
+func (m *Machine) Remove(ctx context.Context, path string) error {
+	return m.ownProcess().Remove(ctx, path)
 }
 
-func (m *Machine) own() *Process {
+// Glob returns the matching paths as the machine's own process.
+func (m *Machine) Glob(ctx context.Context, pattern string) ([]string, error) {
+	return m.ownProcess().Glob(ctx, pattern)
+}
+
+func (m *Machine) ownProcess() *Process {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.self

@@ -16,7 +16,7 @@ import (
 
 var bg = context.Background()
 
-func do(t *testing.T, h hostio.Host, argv ...string) hostio.Result {
+func runCmd(t *testing.T, h hostio.Host, argv ...string) hostio.Result {
 	t.Helper()
 	res, err := h.Run(bg, hostio.Command(argv...))
 	if err != nil {
@@ -25,32 +25,32 @@ func do(t *testing.T, h hostio.Host, argv ...string) hostio.Result {
 	return res
 }
 
-func must(t *testing.T, h hostio.Host, argv ...string) string {
+func mustRun(t *testing.T, h hostio.Host, argv ...string) string {
 	t.Helper()
-	res := do(t, h, argv...)
+	res := runCmd(t, h, argv...)
 	if res.ExitCode != 0 {
 		t.Fatalf("%v: exit %d: %s", argv, res.ExitCode, res.Stderr)
 	}
 	return string(res.Stdout)
 }
 
-func write(t *testing.T, h hostio.Host, path, data string) {
+func mustWrite(t *testing.T, h hostio.Host, path, data string) {
 	t.Helper()
 	if err := h.WriteFile(bg, hostio.File{Path: path, Data: []byte(data)}); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestAProcessThatCrashedIsDeadForGood(t *testing.T) {
+func TestCrashedProcessStaysDead(t *testing.T) {
 	m := NewMachine("n1")
 	old := m.Process()
-	write(t, old, "/tmp/a", "kept")
+	mustWrite(t, old, "/tmp/a", "kept")
 	m.Crash()
 	if _, err := old.ReadFile(bg, "/tmp/a"); !errors.Is(err, ErrCrashed) {
 		t.Errorf("old process: %v", err)
 	}
-	now := m.Process()
-	if data, err := now.ReadFile(bg, "/tmp/a"); err != nil || string(data) != "kept" {
+	restarted := m.Process()
+	if data, err := restarted.ReadFile(bg, "/tmp/a"); err != nil || string(data) != "kept" {
 		t.Errorf("new process: %q, %v", data, err)
 	}
 	if err := old.WriteFile(bg, hostio.File{Path: "/tmp/a"}); !errors.Is(err, ErrCrashed) {
@@ -72,18 +72,18 @@ func TestFaultKinds(t *testing.T) {
 		err     error
 		changed bool
 	}{
-		"hang before":   {Fault{Kind: Hang}, true, context.DeadlineExceeded, false},
-		"hang after":    {Fault{Kind: Hang}, false, context.DeadlineExceeded, true},
-		"half":          {Fault{Kind: Half}, false, ErrUnknown, true},
-		"crash before":  {Fault{Kind: Crash}, true, ErrCrashed, false},
-		"crash after":   {Fault{Kind: Crash}, false, ErrCrashed, true},
-		"power before":  {Fault{Kind: Power}, true, ErrPowerLoss, false},
-		"power after":   {Fault{Kind: Power}, false, ErrPowerLoss, true},
-		"power, undone": {Fault{Kind: Power, Lost: -1}, false, ErrPowerLoss, false},
+		"hang before":                    {Fault{Kind: Hang}, true, context.DeadlineExceeded, false},
+		"hang after":                     {Fault{Kind: Hang}, false, context.DeadlineExceeded, true},
+		"unknown outcome":                {Fault{Kind: UnknownOutcome}, false, ErrUnknown, true},
+		"crash before":                   {Fault{Kind: Crash}, true, ErrCrashed, false},
+		"crash after":                    {Fault{Kind: Crash}, false, ErrCrashed, true},
+		"power before":                   {Fault{Kind: Power}, true, ErrPowerLoss, false},
+		"power after":                    {Fault{Kind: Power}, false, ErrPowerLoss, true},
+		"power loss discards the change": {Fault{Kind: Power, Lost: -1}, false, ErrPowerLoss, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := NewMachine("n1")
-			write(t, m, "/tmp/a", "")
+			mustWrite(t, m, "/tmp/a", "")
 			m.SetFaults(FaultFunc(func(p Point) Fault {
 				if p.After == c.before {
 					return Fault{}
@@ -103,23 +103,23 @@ func TestFaultKinds(t *testing.T) {
 
 func TestFailAndFull(t *testing.T) {
 	m := NewMachine("n1")
-	write(t, m, "/tmp/a", "")
+	mustWrite(t, m, "/tmp/a", "")
 	m.SetFaults(FaultFunc(func(p Point) Fault { return Fault{Kind: Fail, Exit: 5, Stderr: "no"} }))
-	if res := do(t, m, "truncate", "--size=4096", "/tmp/a"); res.ExitCode != 5 || string(res.Stderr) != "no\n" {
+	if res := runCmd(t, m, "truncate", "--size=4096", "/tmp/a"); res.ExitCode != 5 || string(res.Stderr) != "no\n" {
 		t.Errorf("result = %+v", res)
 	}
 	if err := m.WriteFile(bg, hostio.File{Path: "/tmp/b"}); err == nil {
-		t.Error("a file operation does not fail")
+		t.Error("WriteFile succeeded despite the fault")
 	}
 	m.SetFaults(FaultFunc(func(p Point) Fault { return Fault{Kind: Full} }))
 	if err := m.WriteFile(bg, hostio.File{Path: "/tmp/b", Data: []byte("x")}); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("write to a full file system: %v", err)
 	}
-	if res := do(t, m, "fallocate", "--length=4096", "/tmp/a"); res.ExitCode == 0 {
-		t.Error("fallocate works on a full file system")
+	if res := runCmd(t, m, "fallocate", "--length=4096", "/tmp/a"); res.ExitCode == 0 {
+		t.Error("fallocate succeeded on a full file system")
 	}
 	m.SetFaults(nil)
-	must(t, m, "fallocate", "--length=4096", "/tmp/a")
+	mustRun(t, m, "fallocate", "--length=4096", "/tmp/a")
 }
 
 func TestAfterChangeCountsChanges(t *testing.T) {
@@ -140,15 +140,15 @@ func TestAfterChangeCountsChanges(t *testing.T) {
 		m.Restart()
 		files, err := m.Glob(bg, "/tmp/*")
 		if err != nil || len(files) != min(n, 3) && n < 3 {
-			t.Errorf("crash after %d changes leaves %v (%d writes were answered), %v", n, files, done, err)
+			t.Errorf("crash after %d changes leaves %v (%d writes were acknowledged), %v", n, files, done, err)
 		}
 	}
 }
 
-func TestSeededRepeats(t *testing.T) {
-	life := func(seed uint64) (out []string) {
+func TestSeededIsDeterministic(t *testing.T) {
+	results := func(seed uint64) (out []string) {
 		m := NewMachine("n1")
-		m.SetFaults(Seeded(seed, Rates{Fail: .1, Hang: .1, Half: .1, Crash: .1, Power: .1, Full: .1}))
+		m.SetFaults(Seeded(seed, Rates{Fail: .1, Hang: .1, UnknownOutcome: .1, Crash: .1, Power: .1, Full: .1}))
 		for i := range 60 {
 			err := m.WriteFile(bg, hostio.File{Path: fmt.Sprintf("/tmp/%d", i), Data: []byte("x")})
 			out = append(out, fmt.Sprint(err))
@@ -156,26 +156,26 @@ func TestSeededRepeats(t *testing.T) {
 		}
 		return out
 	}
-	if d := cmp.Diff(life(1), life(1)); d != "" {
-		t.Errorf("the same seed gives another life: %s", d)
+	if d := cmp.Diff(results(1), results(1)); d != "" {
+		t.Errorf("the same seed produced different faults: %s", d)
 	}
-	if cmp.Equal(life(1), life(2)) {
-		t.Error("two seeds give the same life")
+	if cmp.Equal(results(1), results(2)) {
+		t.Error("different seeds produced the same faults")
 	}
 	kinds := map[string]bool{}
-	for _, e := range life(3) {
+	for _, e := range results(3) {
 		kinds[e] = true
 	}
 	if len(kinds) < 5 {
-		t.Errorf("only these things happened: %v", kinds)
+		t.Errorf("too few kinds of results: %v", kinds)
 	}
 }
 
 func TestCommandsAreRecorded(t *testing.T) {
 	m := NewMachine("n1")
-	must(t, m, "truncate", "--size=8192", "/tmp/a")
-	must(t, m, "truncate", "--size=8192", "/tmp/a")
-	do(t, m, "stat", "--format=%s", "/tmp/b")
+	mustRun(t, m, "truncate", "--size=8192", "/tmp/a")
+	mustRun(t, m, "truncate", "--size=8192", "/tmp/a")
+	runCmd(t, m, "stat", "--format=%s", "/tmp/b")
 	want := []Record{
 		{Argv: []string{"truncate", "--size=8192", "/tmp/a"}, Changing: true},
 		{Argv: []string{"truncate", "--size=8192", "/tmp/a"}},
@@ -189,11 +189,11 @@ func TestCommandsAreRecorded(t *testing.T) {
 	}
 	m.ForgetCommands()
 	if len(m.Commands()) != 0 {
-		t.Error("not forgotten")
+		t.Error("ForgetCommands did not clear the records")
 	}
 }
 
-func TestUnknownCommandLinesDoNotPass(t *testing.T) {
+func TestUnknownCommandLinesFail(t *testing.T) {
 	m := NewMachine("n1")
 	if _, err := m.Run(bg, hostio.Command("nosuchtool")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("unknown tool: %v", err)
@@ -203,20 +203,20 @@ func TestUnknownCommandLinesDoNotPass(t *testing.T) {
 		{"lsblk"}, {"blkid", "/dev/sda"}, {"find", "/tmp", "-delete"}, {"losetup", "--list", "--json", "--output", "NOSUCH"},
 	} {
 		if argv[0] == "losetup" && len(argv) > 2 {
-			write(t, m, "/tmp/img", "x")
-			must(t, m, "losetup", "--find", "--show", "/tmp/img")
+			mustWrite(t, m, "/tmp/img", "x")
+			mustRun(t, m, "losetup", "--find", "--show", "/tmp/img")
 		}
-		if res := do(t, m, argv...); res.ExitCode != 64 {
+		if res := runCmd(t, m, argv...); res.ExitCode != 64 {
 			t.Errorf("%v: exit %d, want 64", argv, res.ExitCode)
 		}
 	}
 	m.Uninstall("df")
 	if _, err := m.Run(bg, hostio.Command("df")); err == nil {
-		t.Error("a tool that was uninstalled runs")
+		t.Error("an uninstalled tool still runs")
 	}
 }
 
-func TestAnEndedContextStopsEverything(t *testing.T) {
+func TestRunWithCanceledContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(bg)
 	cancel()
 	if _, err := NewMachine("n1").Run(ctx, hostio.Command("sync")); !errors.Is(err, context.Canceled) {
@@ -249,7 +249,7 @@ func TestConcurrentUse(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if got := must(t, m, "losetup", "--list", "--json", "--output", "NAME"); got != "{\n   \"loopdevices\": [\n   ]\n}\n" {
+	if got := mustRun(t, m, "losetup", "--list", "--json", "--output", "NAME"); got != "{\n   \"loopdevices\": [\n   ]\n}\n" {
 		t.Errorf("loop devices left: %s", got)
 	}
 }

@@ -6,44 +6,43 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Record is one command that was run.
+// Record is a command that was run.
 type Record struct {
 	Argv []string
-	// Changing tells whether it changed the machine; a probe, or a change that
-	// found nothing to do, did not.
+	// Changing is set if the command modified the machine. It is not set for read-only commands or for
+	// commands that had nothing to do.
 	Changing bool
 	ExitCode int
 }
 
-// String is the command line.
+// String returns the command line.
 func (r Record) String() string { return hostio.Command(r.Argv...).String() }
 
-// KeepNoRecord stops the record of commands, which grows with every command, where
-// nobody reads it.
-func (m *Machine) KeepNoRecord() { m.do(func() { m.silent = true }) }
+// DisableRecording stops recording commands, which saves memory in tests that do not read the records.
+func (m *Machine) DisableRecording() { m.do(func() { m.noRecording = true }) }
 
 func (m *Machine) record(c hostio.Cmd, res hostio.Result) {
-	if m.silent {
+	if m.noRecording {
 		return
 	}
 	m.records = append(m.records, Record{Argv: slices.Clone(c.Argv), Changing: m.touched, ExitCode: res.ExitCode})
 }
 
-// Commands lists every command that ran to its end since the last ForgetCommands.
+// Commands returns all commands that have run to completion since the last ForgetCommands.
 func (m *Machine) Commands() []Record {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Clone(m.records)
 }
 
-// ForgetCommands empties the record.
+// ForgetCommands clears the recorded commands.
 func (m *Machine) ForgetCommands() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.records = nil
 }
 
-// Changes are the recorded commands that changed the machine.
+// Changes returns the recorded commands that modified the machine.
 func (m *Machine) Changes() []Record {
 	return slices.DeleteFunc(m.Commands(), func(r Record) bool { return !r.Changing })
 }

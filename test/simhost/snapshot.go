@@ -1,6 +1,6 @@
 package simhost
 
-// FileMark reads what a file holds under a mark, attached or not.
+// FileMark returns the value of a mark in a file, whether or not the file is attached.
 func (m *Machine) FileMark(p, mark string) (value string) {
 	m.do(func() {
 		if node := m.files.at(p); node != nil && node.content != nil {
@@ -10,7 +10,7 @@ func (m *Machine) FileMark(p, mark string) (value string) {
 	return value
 }
 
-// VolumeMark reads what an active or inactive volume holds under a mark.
+// VolumeMark returns the value of a mark on a logical volume, whether or not it is active.
 func (l *LVM) VolumeMark(vg, name, mark string) (value string) {
 	l.m.do(func() {
 		if g := l.vgs[vg]; g != nil && g.lvs[name] != nil {
@@ -20,7 +20,7 @@ func (l *LVM) VolumeMark(vg, name, mark string) (value string) {
 	return value
 }
 
-// SnapshotMark reads what a snapshot holds under a mark.
+// SnapshotMark returns the value of a mark in a snapshot.
 func (z *ZFS) SnapshotMark(snapshot, mark string) (value string) {
 	z.m.do(func() {
 		if s := z.sets[snapshot]; s != nil && s.content != nil {

@@ -10,29 +10,29 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Follow models a command that does not end: it answers the lines that it begins
-// with, and gets further ones by publish. It runs with the machine's lock held.
+// Follow models a long-running command. It returns the initial output lines; later lines are added with
+// follower.publish. It runs with the machine's lock held.
 type Follow func(m *Machine, c hostio.Cmd, f *follower) ([]string, error)
 
-// follower is one command that is being followed.
+// follower is the output stream of one long-running command.
 type follower struct {
 	lines []string
-	// wake holds one token while there may be something to do. It is a channel, so
-	// that whoever waits in a synctest bubble is seen to be idle.
+	// wake holds a token while there may be work. It is a channel so that a waiting goroutine counts as idle
+	// in a synctest bubble.
 	wake chan struct{}
 }
 
-func (f *follower) ring() {
+func (f *follower) notify() {
 	select {
 	case f.wake <- struct{}{}:
 	default:
 	}
 }
 
-// publish hands a line to a follower.
+// publish appends a line to the stream.
 func (f *follower) publish(line string) {
 	f.lines = append(f.lines, line)
-	f.ring()
+	f.notify()
 }
 
 var (
@@ -40,8 +40,8 @@ var (
 	_ hostio.Streamer = (*Machine)(nil)
 )
 
-// Stream follows a command until the context or the process ends. Faults do not
-// strike it, and it is not recorded: it is not known when a watcher listens.
+// Stream follows a command until ctx is done or the process ends. It is neither subject to faults nor
+// recorded, because the time at which a watcher starts is not deterministic.
 func (p *Process) Stream(ctx context.Context, c hostio.Cmd, line func(string)) error {
 	m, f := p.m, &follower{wake: make(chan struct{}, 1)}
 	var lines []string
@@ -83,20 +83,20 @@ func (p *Process) Stream(ctx context.Context, c hostio.Cmd, line func(string)) e
 
 // Stream follows a command as the machine's own process.
 func (m *Machine) Stream(ctx context.Context, c hostio.Cmd, line func(string)) error {
-	return m.own().Stream(ctx, c, line)
+	return m.ownProcess().Stream(ctx, c, line)
 }
 
-// ringAll lets every follower look whether its process is still alive.
-func (m *Machine) ringAll() {
+// wakeFollowers makes every follower check whether its process is still alive.
+func (m *Machine) wakeFollowers() {
 	for _, f := range m.followers {
-		f.ring()
+		f.notify()
 	}
 }
 
 // followEvents models drbdsetup events2 [--statistics] [--full] without --now.
 func (d *DRBD) followEvents(_ *Machine, c hostio.Cmd, _ *follower) ([]string, error) {
 	o, bad := parseArgs(c, "statistics", "full")
-	if bad != nil || len(o.rest) != 1 || o.rest[0] != "events2" || !o.has("statistics") {
+	if bad != nil || !slices.Equal(o.rest, []string{"events2"}) || !o.has("statistics") {
 		return nil, errors.New("drbdsetup: sim: only events2 --statistics can be followed")
 	}
 	var out []string
@@ -108,8 +108,8 @@ func (d *DRBD) followEvents(_ *Machine, c hostio.Cmd, _ *follower) ([]string, er
 	return append(out, "exists -"), nil
 }
 
-// tell hands an event to whoever asks for it later, and to the followers.
-func (d *DRBD) tell(line string) {
+// emit queues an event for Events and publishes it to the followers.
+func (d *DRBD) emit(line string) {
 	d.events = append(d.events, line)
 	for _, f := range d.m.followers {
 		f.publish(line)

@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Events are handed over as they come, until the process or its machine is gone.
+// TestStreamOfDRBDEvents checks that events are delivered as they occur, until the context is canceled, the
+// process crashes or the power fails.
 func TestStreamOfDRBDEvents(t *testing.T) {
 	for name, end := range map[string]struct {
 		do   func(m *Machine, cancel func())
@@ -36,7 +37,7 @@ func TestStreamOfDRBDEvents(t *testing.T) {
 				}()
 				synctest.Wait()
 				if n := len(got); n < 4 || got[n-1] != "exists -" {
-					t.Fatalf("at the beginning: %q", got)
+					t.Fatalf("initial events: %q", got)
 				}
 				lab.d[0].Events()
 				got = nil
@@ -59,14 +60,14 @@ func TestStreamOfDRBDEvents(t *testing.T) {
 	}
 }
 
-func TestStreamRefuses(t *testing.T) {
+func TestStreamRejectsUnsupportedCommands(t *testing.T) {
 	m := newDRBDLab(t, 1, 1).m[0]
 	for _, argv := range [][]string{{"drbdsetup", "status"}, {"drbdsetup", "events2"}, {"drbdsetup", "events2", "--statistics", "--guess"}} {
 		if err := m.Stream(bg, hostio.Command(argv...), func(string) {}); err == nil {
-			t.Errorf("%q was followed", argv)
+			t.Errorf("Stream(%q) succeeded, want an error", argv)
 		}
 	}
 	if err := m.Stream(bg, hostio.Command("udevadm", "monitor"), func(string) {}); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("a tool that is not there: %v", err)
+		t.Errorf("Stream of a missing tool: %v", err)
 	}
 }

@@ -12,31 +12,31 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// bcacheDir is where the kernel shows cache sets; markBcache is a superblock, such as
-// "cache 6ba7b811-…" or "data 6ba7b811-… writeback".
+// bcacheDir is the sysfs directory of cache sets. markBcache is the mark for a superblock, with a value such
+// as "cache UUID" or "data UUID writeback".
 const (
 	bcacheDir  = "/sys/fs/bcache"
 	markBcache = "bcache-super"
 )
 
-// Bcache is the kernel's bcache of a machine.
+// Bcache models the bcache kernel module of a machine.
 //
-// Modelled: superblocks, registering in any order, what is dirty and survives on the
-// cache, writing back (a block per look), sizes that are taken over at a start only.
-// Not modelled: reads that are cached, errors, sets with several devices.
+// The model covers superblocks, registration in any order, dirty data that persists on the cache, writeback
+// (one block per poll), and sizes that are read only at start. It does not cover cached reads, errors or sets
+// with several devices.
 type Bcache struct {
 	m *Machine
-	// Udev registers devices by itself as soon as they have a superblock.
+	// Udev registers devices automatically as soon as they have a superblock.
 	Udev bool
-	// caches are the devices of the registered sets, slow the registered devices, by
-	// the set's UUID.
-	caches map[string]*Device
-	slow   map[string]*bcached
-	// before are the tools for all that is not bcache's.
-	before map[string]Tool
+	// caches holds the cache devices of the registered sets, and backing holds the registered backing
+	// devices. Both are keyed by the UUID of the set.
+	caches  map[string]*Device
+	backing map[string]*bcached
+	// fallback holds the previously registered tools, which handle all commands unrelated to bcache.
+	fallback map[string]Tool
 }
 
-// bcached is a registered slow device.
+// bcached is a registered backing device.
 type bcached struct {
 	b       *Bcache
 	uuid    string
@@ -46,19 +46,18 @@ type bcached struct {
 	percent string
 }
 
-// NewBcache installs bcache on a machine, with make-bcache and what works on the
-// kernel's files.
+// NewBcache installs bcache on a machine, including make-bcache and the tools that access its sysfs files.
 func NewBcache(m *Machine) *Bcache {
-	b := &Bcache{m: m, caches: map[string]*Device{}, slow: map[string]*bcached{}, before: map[string]Tool{}}
+	b := &Bcache{m: m, caches: map[string]*Device{}, backing: map[string]*bcached{}, fallback: map[string]Tool{}}
 	for name, t := range map[string]func(c hostio.Cmd) hostio.Result{
 		"make-bcache": b.makeBcache, "modprobe": b.modprobe, "tee": b.tee, "grep": b.grep, "dd": b.dd,
 	} {
-		b.before[name] = m.tools[name]
+		b.fallback[name] = m.tools[name]
 		m.Register(name, func(_ *Machine, c hostio.Cmd) hostio.Result { return t(c) })
 	}
 	m.OnPowerLoss(func() {
-		for set := range b.slow {
-			b.stopSlow(set)
+		for set := range b.backing {
+			b.stopBacking(set)
 		}
 		for set := range b.caches {
 			b.stopSet(set)
@@ -68,21 +67,21 @@ func NewBcache(m *Machine) *Bcache {
 	return b
 }
 
-func (b *Bcache) other(c hostio.Cmd) hostio.Result {
-	if t := b.before[c.Argv[0]]; t != nil {
+func (b *Bcache) runFallback(c hostio.Cmd) hostio.Result {
+	if t := b.fallback[c.Argv[0]]; t != nil {
 		return t(b.m, c)
 	}
 	return usage(c, "anything but bcache")
 }
 
-// put makes a file of the kernel.
+// put creates a sysfs file.
 func (b *Bcache) put(p, value string) {
 	t := b.m.files
 	t.mkdirAll(path.Dir(p))
 	t.unlink(p)
 	node := t.newNode(p, 'f')
 	node.data, node.size = []byte(value+"\n"), int64(len(value)+1)
-	_ = t.enter(p, node)
+	_ = t.link(p, node)
 }
 
 func (b *Bcache) modprobe(c hostio.Cmd) hostio.Result {
@@ -94,7 +93,7 @@ func (b *Bcache) modprobe(c hostio.Cmd) hostio.Result {
 		b.m.changed()
 		return ok("")
 	}
-	return b.other(c)
+	return b.runFallback(c)
 }
 
 func (b *Bcache) makeBcache(c hostio.Cmd) hostio.Result {
@@ -106,11 +105,11 @@ func (b *Bcache) makeBcache(c hostio.Cmd) hostio.Result {
 	if o.has("help") || len(o.rest) != 1 {
 		return hostio.Result{ExitCode: 1, Stdout: []byte("Usage: make-bcache [options] device\n\t    --cset-uuid\t\tUUID for the cache set\n")}
 	}
-	d := b.m.lookDevice(o.rest[0])
+	d := b.m.findDevice(o.rest[0])
 	switch {
 	case d == nil:
 		return fail(1, "Can't open dev %s: No such file or directory", o.rest[0])
-	case d.open():
+	case d.isOpen():
 		return fail(1, "Can't open dev %s: Device or resource busy", o.rest[0])
 	case d.content().Get(markBcache) != "":
 		return fail(1, "Already a bcache device on %s, overwrite with --wipe-bcache", o.rest[0])
@@ -134,11 +133,11 @@ func (b *Bcache) makeBcache(c hostio.Cmd) hostio.Result {
 	return ok("Set UUID:\t\t%s\n", o.set["cset-uuid"])
 }
 
-// register does what a write to register_quiet does.
+// register models a write to register_quiet.
 func (b *Bcache) register(d *Device) bool {
 	f := strings.Fields(d.content().Get(markBcache))
 	switch {
-	case d.open():
+	case d.isOpen():
 		return true
 	case len(f) < 2:
 		return false
@@ -150,31 +149,31 @@ func (b *Bcache) register(d *Device) bool {
 		if len(f) > 2 {
 			mode = f[2]
 		}
-		b.slow[f[1]] = &bcached{b: b, uuid: f[1], lower: d, mode: mode, percent: "10"}
+		b.backing[f[1]] = &bcached{b: b, uuid: f[1], lower: d, mode: mode, percent: "10"}
 	}
 	d.holders["bcache"] = true
-	if s := b.slow[f[1]]; s != nil && b.caches[f[1]] != nil && s.top == nil {
+	if s := b.backing[f[1]]; s != nil && b.caches[f[1]] != nil && s.top == nil {
 		s.start()
 	}
 	b.m.changed()
 	return true
 }
 
-// superKiB is what a superblock takes in front of the data.
+// superKiB is the space that the superblock uses before the data.
 const superKiB = 8
 
 func (s *bcached) start() {
 	n := 0
-	for s.b.m.lookDevice(fmt.Sprintf("/dev/bcache%d", n)) != nil {
+	for s.b.m.findDevice(fmt.Sprintf("/dev/bcache%d", n)) != nil {
 		n++
 	}
 	s.top = s.b.m.addDevice(&Device{Path: fmt.Sprintf("/dev/bcache%d", n), SizeBytes: s.lower.SizeBytes - superKiB<<10, Type: "disk",
 		Parents: []string{s.lower.Path}, Content: &Content{via: s}})
-	s.show()
+	s.updateSysfs()
 }
 
-// show writes the files of the kernel anew.
-func (s *bcached) show() {
+// updateSysfs rewrites the device's sysfs files.
+func (s *bcached) updateSysfs() {
 	state := "clean"
 	if len(s.dirty()) > 0 {
 		state = "dirty"
@@ -194,19 +193,19 @@ func (s *bcached) show() {
 	}
 }
 
-func (b *Bcache) stopSlow(set string) {
-	s := b.slow[set]
+func (b *Bcache) stopBacking(set string) {
+	s := b.backing[set]
 	if s.top != nil {
 		b.m.removeDevice(s.top.Path)
 	}
 	delete(s.lower.holders, "bcache")
-	delete(b.slow, set)
+	delete(b.backing, set)
 	b.m.files.rmdir(path.Join(bcacheDir, set, "bdev0"))
 }
 
 func (b *Bcache) stopSet(set string) {
-	if b.slow[set] != nil {
-		b.stopSlow(set)
+	if b.backing[set] != nil {
+		b.stopBacking(set)
 	}
 	delete(b.caches[set].holders, "bcache")
 	delete(b.caches, set)
@@ -215,28 +214,28 @@ func (b *Bcache) stopSet(set string) {
 
 func (b *Bcache) tee(c hostio.Cmd) hostio.Result {
 	p, value := c.Argv[1], strings.TrimSpace(string(c.Stdin))
-	rel, is := strings.CutPrefix(p, bcacheDir+"/")
-	if !is {
-		return b.other(c)
+	rel, isBcache := strings.CutPrefix(p, bcacheDir+"/")
+	if !isBcache {
+		return b.runFallback(c)
 	}
 	if b.m.files.at(p) == nil {
 		return fail(1, "tee: %s: No such file or directory", p)
 	}
 	if rel == "register_quiet" {
-		if d := b.m.lookDevice(value); d == nil || !b.register(d) {
+		if d := b.m.findDevice(value); d == nil || !b.register(d) {
 			return fail(1, "tee: %s: Invalid argument", p)
 		}
 		return ok("%s\n", value)
 	}
 	set, _, _ := strings.Cut(rel, "/")
-	s := b.slow[set]
+	s := b.backing[set]
 	switch path.Base(rel) {
 	case "stop":
 		switch {
-		case s != nil && s.top != nil && s.top.open():
-			return ok("1\n") // it happens once nobody uses it any more
+		case s != nil && s.top != nil && s.top.isOpen():
+			return ok("1\n") // the stop is deferred until the device is closed
 		case strings.Contains(rel, "/bdev0/"):
-			b.stopSlow(set)
+			b.stopBacking(set)
 		default:
 			b.stopSet(set)
 		}
@@ -244,10 +243,10 @@ func (b *Bcache) tee(c hostio.Cmd) hostio.Result {
 		s.mode = value
 		super := strings.Fields(s.lower.content().Get(markBcache))
 		s.lower.content().Set(markBcache, strings.Join(append(super[:2], value), " "))
-		s.show()
+		s.updateSysfs()
 	case "writeback_percent":
 		s.percent = value
-		s.show()
+		s.updateSysfs()
 	case "writeback_delay", "writeback_running":
 	default:
 		return usage(c, "the file")
@@ -256,15 +255,14 @@ func (b *Bcache) tee(c hostio.Cmd) hostio.Result {
 	return ok("%s\n", value)
 }
 
-// grep models -H "" FILE… for the kernel's files; a look is a moment in which a block
-// is written back.
+// grep models grep -H "" FILE... for the sysfs files. Each call also writes back one block.
 func (b *Bcache) grep(c hostio.Cmd) hostio.Result {
 	if len(c.Argv) < 4 || !strings.HasPrefix(c.Argv[3], bcacheDir) {
-		return b.other(c)
+		return b.runFallback(c)
 	}
-	for _, s := range b.slow {
+	for _, s := range b.backing {
 		if s.top != nil {
-			s.show()
+			s.updateSysfs()
 		}
 	}
 	var res hostio.Result
@@ -277,7 +275,7 @@ func (b *Bcache) grep(c hostio.Cmd) hostio.Result {
 			res.Stdout = fmt.Appendf(res.Stdout, "%s:%s", f, l)
 		}
 	}
-	for _, s := range b.slow {
+	for _, s := range b.backing {
 		if s.top != nil && s.mode != "writeback" {
 			s.writeBack()
 		}
@@ -289,16 +287,16 @@ func (b *Bcache) grep(c hostio.Cmd) hostio.Result {
 func (b *Bcache) dd(c hostio.Cmd) hostio.Result {
 	clear := slices.Contains(c.Argv, "seek=1")
 	if !clear && !slices.Contains(c.Argv, "skip=1") {
-		return b.other(c)
+		return b.runFallback(c)
 	}
-	at := map[bool]string{true: "of=", false: "if="}[clear]
-	i := slices.IndexFunc(c.Argv, func(a string) bool { return strings.HasPrefix(a, at) })
-	d := b.m.lookDevice(strings.TrimPrefix(c.Argv[i], at))
+	operand := map[bool]string{true: "of=", false: "if="}[clear]
+	i := slices.IndexFunc(c.Argv, func(a string) bool { return strings.HasPrefix(a, operand) })
+	d := b.m.findDevice(strings.TrimPrefix(c.Argv[i], operand))
 	switch {
 	case d == nil:
-		return fail(1, "dd: failed to open '%s': No such file or directory", strings.TrimPrefix(c.Argv[i], at))
+		return fail(1, "dd: failed to open '%s': No such file or directory", strings.TrimPrefix(c.Argv[i], operand))
 	case d.content().Get(markCacheSuper) != "":
-		return b.other(c)
+		return b.runFallback(c)
 	case clear:
 		d.content().Set(markBcache, "")
 		b.m.changed()
@@ -313,7 +311,7 @@ func (b *Bcache) dd(c hostio.Cmd) hostio.Result {
 	return hostio.Result{Stdout: head}
 }
 
-// cache is the content of the fast device; nothing where it is not there.
+// cache returns the content of the cache device, or empty content if the device is missing.
 func (s *bcached) cache() *Content {
 	if d := s.b.caches[s.uuid]; d != nil {
 		return d.content()

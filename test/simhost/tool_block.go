@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// blockTools are the tools that look at any block device, and wipefs.
+// blockTools returns the tools that inspect block devices, and wipefs.
 func blockTools() map[string]Tool {
 	return map[string]Tool{"blockdev": blockdev, "blkid": blkid, "lsblk": lsblk, "wipefs": wipefs}
 }
@@ -20,7 +20,7 @@ func blockdev(m *Machine, c hostio.Cmd) hostio.Result {
 	}
 	var res hostio.Result
 	for _, p := range o.rest {
-		d := m.lookDevice(p)
+		d := m.findDevice(p)
 		if d == nil {
 			return fail(1, "blockdev: cannot open %s: No such file or directory", p)
 		}
@@ -34,7 +34,7 @@ func blockdev(m *Machine, c hostio.Cmd) hostio.Result {
 	return res
 }
 
-// fsType is the signature that blkid and lsblk show first.
+// fsType returns the signature that blkid and lsblk report for a device.
 func fsType(d *Device) string {
 	for _, s := range []struct{ mark, shown string }{
 		{markBcache, "bcache"}, {"drbd-md", "drbd"}, {"luks", "crypto_LUKS"}, {"lvm", "LVM2_member"}, {"zfs", "zfs_member"},
@@ -46,7 +46,7 @@ func fsType(d *Device) string {
 	return d.content().Get(MarkFS)
 }
 
-// blkid models blkid [-p] -o export DEVICE; 2 is its code for no signature.
+// blkid models blkid [-p] -o export DEVICE. Exit code 2 means that there is no signature.
 func blkid(m *Machine, c hostio.Cmd) hostio.Result {
 	o, bad := parseArgs(c, "p|probe", "o|output:", "c|cache-file:")
 	if bad != nil {
@@ -55,7 +55,7 @@ func blkid(m *Machine, c hostio.Cmd) hostio.Result {
 	if len(o.rest) != 1 || o.set["output"] != "export" {
 		return usage(c, "anything but -o export DEVICE")
 	}
-	d := m.lookDevice(o.rest[0])
+	d := m.findDevice(o.rest[0])
 	if d == nil || fsType(d) == "" {
 		return hostio.Result{ExitCode: 2}
 	}
@@ -70,11 +70,11 @@ func wipefs(m *Machine, c hostio.Cmd) hostio.Result {
 	if !o.has("all") || len(o.rest) != 1 {
 		return usage(c, "anything but --all DEVICE")
 	}
-	d := m.lookDevice(o.rest[0])
+	d := m.findDevice(o.rest[0])
 	switch {
 	case d == nil:
 		return fail(1, "wipefs: error: %s: probing initialization failed: No such file or directory", o.rest[0])
-	case d.open() && !o.has("force"):
+	case d.isOpen() && !o.has("force"):
 		return fail(1, "wipefs: error: %s: probing initialization failed: Device or resource busy", o.rest[0])
 	}
 	if fsType(d) != "" {
@@ -91,8 +91,8 @@ func wipefs(m *Machine, c hostio.Cmd) hostio.Result {
 	return ok("")
 }
 
-// lsblk models lsblk --json --bytes --list --output COLUMNS [DEVICE…]: a flat list.
-// Without --list it is the same where devices have no children.
+// lsblk models lsblk --json --bytes --list --output COLUMNS [DEVICE...], which prints a flat list. Without
+// --list, the real output is the same as long as no device has children.
 func lsblk(m *Machine, c hostio.Cmd) hostio.Result {
 	o, bad := parseArgs(c, "J|json", "b|bytes", "l|list", "d|nodeps", "p|paths", "a|all", "o|output:")
 	if bad != nil {
@@ -105,7 +105,7 @@ func lsblk(m *Machine, c hostio.Cmd) hostio.Result {
 	if len(o.rest) > 0 {
 		devices = devices[:0]
 		for _, p := range o.rest {
-			d := m.lookDevice(p)
+			d := m.findDevice(p)
 			if d == nil {
 				return fail(32, "lsblk: %s: not a block device", p)
 			}
@@ -136,7 +136,7 @@ func (m *Machine) lsblkRow(d *Device, cols []string) (map[string]any, bool) {
 	}
 	parent := ""
 	if len(d.Parents) > 0 {
-		if p := m.lookDevice(d.Parents[0]); p != nil {
+		if p := m.findDevice(d.Parents[0]); p != nil {
 			parent = p.kname()
 		}
 	}

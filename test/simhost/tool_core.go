@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// coreTools are the tools of coreutils and fallocate.
+// coreTools returns the coreutils commands and fallocate.
 func coreTools() map[string]Tool {
 	return map[string]Tool{
 		"truncate": truncate, "fallocate": fallocate, "sync": syncFile, "df": df,
@@ -34,7 +34,7 @@ func truncate(m *Machine, c hostio.Cmd) hostio.Result {
 		return ok("")
 	case node == nil:
 		node = m.files.newNode(o.rest[0], 'f')
-		if m.files.enter(o.rest[0], node) != nil {
+		if m.files.link(o.rest[0], node) != nil {
 			return fail(1, "truncate: cannot open '%s' for writing: No such file or directory", o.rest[0])
 		}
 		m.changed()
@@ -51,7 +51,7 @@ func truncate(m *Machine, c hostio.Cmd) hostio.Result {
 	return ok("")
 }
 
-// resize changes a file's size, not durably.
+// resize changes the size of a file without syncing it.
 func (m *Machine) resize(node *inode, size int64) {
 	old := node.size
 	node.size = size
@@ -79,7 +79,7 @@ func fallocate(m *Machine, c hostio.Cmd) hostio.Result {
 	end := offset + length
 	oldAlloc := node.alloc
 	if err := m.files.setAlloc(node, max(node.alloc, end)); err != nil {
-		// As on ext4, what was allocated up to here stays.
+		// As on ext4, the blocks allocated so far remain allocated.
 		if !m.files.full {
 			_ = m.files.setAlloc(node, node.alloc+node.fs.free()/blockBytes*blockBytes)
 			m.resize(node, max(node.size, node.alloc))
@@ -110,7 +110,7 @@ func syncFile(m *Machine, c hostio.Cmd) hostio.Result {
 		if node == nil {
 			return fail(1, "sync: error opening '%s': No such file or directory", p)
 		}
-		if m.files.synced(node) {
+		if m.files.sync(node) {
 			m.changed()
 		}
 	}
@@ -149,14 +149,14 @@ func df(m *Machine, c hostio.Cmd) hostio.Result {
 	return res
 }
 
-// cp models only cp --reflink=always or --sparse=always onto a file that exists or not.
+// cp models only cp --reflink=always and cp --sparse=always. The destination file may or may not exist.
 func cp(m *Machine, c hostio.Cmd) hostio.Result {
 	o, bad := parseArgs(c, "reflink:", "sparse:", "T|no-target-directory")
 	if bad != nil {
 		return *bad
 	}
-	whole := o.set["sparse"] == "always"
-	if (o.set["reflink"] == "always") == whole || !o.has("no-target-directory") || len(o.rest) != 2 {
+	fullCopy := o.set["sparse"] == "always"
+	if (o.set["reflink"] == "always") == fullCopy || !o.has("no-target-directory") || len(o.rest) != 2 {
 		return usage(c, "anything but --reflink=always or --sparse=always, and --no-target-directory SOURCE DEST")
 	}
 	src, dst := m.files.at(o.rest[0]), m.files.at(o.rest[1])
@@ -165,21 +165,21 @@ func cp(m *Machine, c hostio.Cmd) hostio.Result {
 		return fail(1, "cp: cannot stat '%s': No such file or directory", o.rest[0])
 	case dst == nil:
 		dst = m.files.newNode(o.rest[1], 'f')
-		if m.files.enter(o.rest[1], dst) != nil {
+		if m.files.link(o.rest[1], dst) != nil {
 			return fail(1, "cp: cannot create regular file '%s': No such file or directory", o.rest[1])
 		}
 		m.changed()
 	case dst.kind == 'd':
 		return fail(1, "cp: cannot overwrite directory '%s' with non-directory", o.rest[1])
 	}
-	if !whole && (!src.fs.Reflink || src.fs != dst.fs) {
+	if !fullCopy && (!src.fs.Reflink || src.fs != dst.fs) {
 		return fail(1, "cp: failed to clone '%s' from '%s': Operation not supported", o.rest[1], o.rest[0])
 	}
 	old := *dst
 	dst.fs.used -= dst.charged
 	dst.size, dst.alloc, dst.charged = src.size, src.alloc, 0
 	dst.data, dst.content = slices.Clone(src.data), src.content.clone()
-	if whole {
+	if fullCopy {
 		dst.alloc = 0
 		if m.files.setAlloc(dst, src.alloc) != nil {
 			return fail(1, "cp: error writing '%s': No space left on device", o.rest[1])
@@ -207,7 +207,7 @@ func mv(m *Machine, c hostio.Cmd) hostio.Result {
 		return fail(1, "mv: cannot overwrite directory '%s' with non-directory", to)
 	}
 	m.files.unlink(to)
-	if m.files.enter(to, node) != nil {
+	if m.files.link(to, node) != nil {
 		return fail(1, "mv: cannot move '%s' to '%s': No such file or directory", from, to)
 	}
 	node.nlink++

@@ -15,13 +15,13 @@ import (
 
 // Exit codes of cryptsetup.
 const (
-	cryptBad      = 1 // wrong parameters, and all that has no code of its own
+	cryptBad      = 1 // invalid parameters, or any error without its own code
 	cryptNoKey    = 2
 	cryptNoDevice = 4
 	cryptBusy     = 5
 )
 
-// cryptCall is one call of cryptsetup, without its action.
+// cryptCall is one invocation of cryptsetup. args excludes the action.
 type cryptCall struct {
 	cmd  hostio.Cmd
 	o    options
@@ -29,7 +29,7 @@ type cryptCall struct {
 	in   []byte
 }
 
-// cryptActions are the actions, with the options that each takes.
+// cryptActions returns the supported actions and the options that each accepts.
 func (l *LUKS) cryptActions() map[string]struct {
 	do   func(c *cryptCall) hostio.Result
 	args int
@@ -77,7 +77,7 @@ func (l *LUKS) cryptsetup(c hostio.Cmd) hostio.Result {
 			return *bad
 		}
 		if len(o.rest) == 0 || o.rest[0] != w {
-			return usage(c, "an option before the action that takes its name")
+			return usage(c, "an option value that equals the name of an action")
 		}
 		if len(o.rest) != a.args+1 && !o.has("test-passphrase") || len(o.rest) < 2 {
 			return usage(c, "this number of arguments")
@@ -87,8 +87,8 @@ func (l *LUKS) cryptsetup(c hostio.Cmd) hostio.Result {
 	return usage(c, "the action")
 }
 
-// passphrase reads the next one from standard input: all of it as a key file, else
-// one line.
+// passphrase reads the next passphrase from standard input: the entire input if it is used as a key file, and
+// one line otherwise.
 func (c *cryptCall) passphrase() ([]byte, *hostio.Result) {
 	file, isFile := c.o.set["key-file"]
 	if isFile && file != "-" {
@@ -109,9 +109,9 @@ func (c *cryptCall) passphrase() ([]byte, *hostio.Result) {
 	return pass, nil
 }
 
-// luksDevice finds the first argument as a device with a header.
+// luksDevice returns the device that the first argument names, and its LUKS header.
 func (l *LUKS) luksDevice(c *cryptCall) (*Device, luksHeader, *hostio.Result) {
-	d := l.m.lookDevice(c.args[0])
+	d := l.m.findDevice(c.args[0])
 	if d == nil {
 		r := fail(cryptNoDevice, "Device %s does not exist or access denied.", c.args[0])
 		return nil, luksHeader{}, &r
@@ -125,11 +125,11 @@ func (l *LUKS) luksDevice(c *cryptCall) (*Device, luksHeader, *hostio.Result) {
 }
 
 func (l *LUKS) format(c *cryptCall) hostio.Result {
-	d := l.m.lookDevice(c.args[0])
+	d := l.m.findDevice(c.args[0])
 	switch {
 	case d == nil:
 		return fail(cryptNoDevice, "Device %s does not exist or access denied.", c.args[0])
-	case d.open():
+	case d.isOpen():
 		return fail(cryptBusy, "Device %s is in use. Cannot proceed with format operation.", c.args[0])
 	}
 	pass, bad := c.passphrase()
@@ -137,7 +137,7 @@ func (l *LUKS) format(c *cryptCall) hostio.Result {
 		return *bad
 	}
 	h := l.newHeader(d)
-	if !h.take(c.o) {
+	if !h.applyOptions(c.o) {
 		return fail(cryptBad, "Unsupported LUKS parameters.")
 	}
 	if d.size() <= h.OffsetBytes {
@@ -149,21 +149,21 @@ func (l *LUKS) format(c *cryptCall) hostio.Result {
 	return ok("")
 }
 
-// take reads the options of luksFormat.
-func (h *luksHeader) take(o options) bool {
+// applyOptions applies the options of luksFormat and reports whether they are valid.
+func (h *luksHeader) applyOptions(o options) bool {
 	for name, to := range map[string]*string{"uuid": &h.UUID, "label": &h.Label, "cipher": &h.Cipher, "pbkdf": &h.PBKDF} {
 		if v, given := o.set[name]; given {
 			*to = v
 		}
 	}
-	good := true
+	allValid := true
 	number := func(name string) int64 {
 		v, given := o.set[name]
 		if !given {
 			return 0
 		}
 		n, valid := parseBytes(v)
-		good = good && valid
+		allValid = allValid && valid
 		return n
 	}
 	switch t := strings.ToLower(o.set["type"]); t {
@@ -191,7 +191,7 @@ func (h *luksHeader) take(o options) bool {
 	if n := number("key-size"); n > 0 {
 		h.KeyBits = int(n)
 	}
-	return good
+	return allValid
 }
 
 func (l *LUKS) openContainer(c *cryptCall) hostio.Result {
@@ -201,10 +201,10 @@ func (l *LUKS) openContainer(c *cryptCall) hostio.Result {
 	}
 	test := c.o.has("test-passphrase")
 	if !test {
-		if l.m.lookDevice("/dev/mapper/"+c.args[1]) != nil {
+		if l.m.findDevice("/dev/mapper/"+c.args[1]) != nil {
 			return fail(cryptBusy, "Device %s already exists.", c.args[1])
 		}
-		if d.open() {
+		if d.isOpen() {
 			return fail(cryptBusy, "Cannot use device %s which is in use (already mapped or mounted).", c.args[0])
 		}
 	}
@@ -223,7 +223,7 @@ func (l *LUKS) openContainer(c *cryptCall) hostio.Result {
 	return ok("")
 }
 
-// opened finds an open container by its name, or by its path below /dev/mapper.
+// opened returns the open container with the given name or /dev/mapper path.
 func (l *LUKS) opened(name string) *mapping { return l.open[strings.TrimPrefix(name, "/dev/mapper/")] }
 
 func (l *LUKS) closeContainer(c *cryptCall) hostio.Result {
@@ -231,7 +231,7 @@ func (l *LUKS) closeContainer(c *cryptCall) hostio.Result {
 	switch {
 	case p == nil:
 		return fail(cryptNoDevice, "Device %s is not active.", c.args[0])
-	case p.dev.open():
+	case p.dev.isOpen():
 		return fail(cryptBusy, "Device %s is still in use.", c.args[0])
 	}
 	l.drop(p.name)
@@ -243,7 +243,7 @@ func (l *LUKS) resize(c *cryptCall) hostio.Result {
 	if p == nil {
 		return fail(cryptNoDevice, "Device %s is not active.", c.args[0])
 	}
-	lower := l.m.lookDevice(p.lower)
+	lower := l.m.findDevice(p.lower)
 	if lower == nil {
 		return fail(cryptNoDevice, "Device %s does not exist or access denied.", p.lower)
 	}
@@ -256,8 +256,8 @@ func (l *LUKS) resize(c *cryptCall) hostio.Result {
 			return fail(cryptNoKey, "No key available with this passphrase.")
 		}
 	}
-	room := lower.size() - p.header.OffsetBytes
-	want := room
+	maxBytes := lower.size() - p.header.OffsetBytes
+	want := maxBytes
 	for name, unit := range map[string]int64{"size": 512, "device-size": 1} {
 		if v, given := c.o.set[name]; given {
 			n, valid := parseBytes(v)
@@ -267,7 +267,7 @@ func (l *LUKS) resize(c *cryptCall) hostio.Result {
 			want = n * unit
 		}
 	}
-	if want > room || want <= 0 {
+	if want > maxBytes || want <= 0 {
 		return fail(cryptBad, "Device %s is too small.", p.lower)
 	}
 	if want != p.dev.SizeBytes {
@@ -277,7 +277,7 @@ func (l *LUKS) resize(c *cryptCall) hostio.Result {
 	return ok("")
 }
 
-// refresh changes the flags of an open container; those that are not given are off.
+// refresh changes the flags of an open container. Flags that are not given are cleared.
 func (l *LUKS) refresh(c *cryptCall) hostio.Result {
 	p := l.opened(c.args[0])
 	if p == nil {
@@ -287,7 +287,7 @@ func (l *LUKS) refresh(c *cryptCall) hostio.Result {
 	if bad != nil {
 		return *bad
 	}
-	lower := l.m.lookDevice(p.lower)
+	lower := l.m.findDevice(p.lower)
 	if lower == nil {
 		return fail(cryptNoDevice, "Device %s does not exist or access denied.", p.lower)
 	}
@@ -301,8 +301,8 @@ func (l *LUKS) refresh(c *cryptCall) hostio.Result {
 	return ok("")
 }
 
-// removeKey takes the key slot of a passphrase away, the last one too, as the real
-// one does in batch mode.
+// removeKey removes the key slot of a passphrase. Like the real tool in batch mode, it also removes the last
+// slot.
 func (l *LUKS) removeKey(c *cryptCall) hostio.Result {
 	d, h, bad := l.luksDevice(c)
 	if bad != nil {
@@ -353,7 +353,7 @@ func (l *LUKS) changeKey(c *cryptCall) hostio.Result {
 	return ok("")
 }
 
-// erase takes all key slots away, open or not.
+// erase removes all key slots, even if the container is open.
 func (l *LUKS) erase(c *cryptCall) hostio.Result {
 	d, h, bad := l.luksDevice(c)
 	if bad != nil {
@@ -372,7 +372,7 @@ func (l *LUKS) isLuks(c *cryptCall) hostio.Result {
 	d, h, bad := l.luksDevice(c)
 	if d == nil && bad != nil {
 		if bad.ExitCode == cryptBad {
-			return hostio.Result{ExitCode: cryptBad} // says so by its code only
+			return hostio.Result{ExitCode: cryptBad} // no message, only the exit code
 		}
 		return *bad
 	}
@@ -403,7 +403,7 @@ func (l *LUKS) status(c *cryptCall) hostio.Result {
 		return hostio.Result{ExitCode: cryptNoDevice, Stdout: fmt.Appendf(nil, "/dev/mapper/%s is inactive.\n", name)}
 	}
 	use, mode, key := "", "read/write", "dm-crypt"
-	if p.dev.open() {
+	if p.dev.isOpen() {
 		use = " and is in use"
 	}
 	if p.readOnly {
@@ -413,7 +413,7 @@ func (l *LUKS) status(c *cryptCall) hostio.Result {
 		key = "keyring"
 	}
 	lower := "(null)"
-	if d := l.m.lookDevice(p.lower); d != nil {
+	if d := l.m.findDevice(p.lower); d != nil {
 		lower = dmPath(d)
 	}
 	return ok("/dev/mapper/%s is active%s.\n  type:    %s\n  cipher:  %s\n  keysize: %d bits\n  key location: %s\n  device:  %s\n"+

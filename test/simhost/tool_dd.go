@@ -7,8 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// dd models reading and zeroing the first 4 KiB of a device, and zeroing a range of it that
-// is given in bytes.
+// dd models reading and zeroing the first 4 KiB of a device, and zeroing a byte range of it.
 func dd(m *Machine, c hostio.Cmd) hostio.Result {
 	o := map[string]string{}
 	for _, a := range c.Argv[1:] {
@@ -19,7 +18,7 @@ func dd(m *Machine, c hostio.Cmd) hostio.Result {
 	if p == "/dev/zero" {
 		p = o["of"]
 	}
-	d := m.lookDevice(p)
+	d := m.findDevice(p)
 	switch {
 	case d == nil:
 		return fail(1, "dd: failed to open '%s': No such file or directory", p)
@@ -37,8 +36,8 @@ func dd(m *Machine, c hostio.Cmd) hostio.Result {
 	return ok("")
 }
 
-// flock runs a command under the lock of a file, which it makes. Commands on a simulated
-// machine never overlap.
+// flock runs a command under a file lock and creates the lock file. It does not need to lock anything,
+// because commands on a simulated machine never overlap.
 func flock(m *Machine, c hostio.Cmd) hostio.Result {
 	if len(c.Argv) < 3 || m.tools[c.Argv[2]] == nil {
 		return usage(c, "a lock without a command")
@@ -55,27 +54,29 @@ func flock(m *Machine, c hostio.Cmd) hostio.Result {
 func zeroRange(m *Machine, d *Device, c hostio.Cmd, o map[string]string) hostio.Result {
 	from, err1 := strconv.ParseInt(o["seek"], 10, 64)
 	count, err2 := strconv.ParseInt(o["count"], 10, 64)
-	if err1 != nil || err2 != nil || !strings.Contains(o["oflag"], "seek_bytes") || !strings.Contains(o["iflag"], "count_bytes") || !strings.Contains(o["conv"], "notrunc") {
+	inBytes := strings.Contains(o["oflag"], "seek_bytes") && strings.Contains(o["iflag"], "count_bytes")
+	flagsValid := inBytes && strings.Contains(o["conv"], "notrunc")
+	if err1 != nil || err2 != nil || !flagsValid {
 		return usage(c, "the range")
 	}
-	if m.zeroed != nil {
-		m.zeroed(d, from>>10, (from+count)>>10)
+	if m.onZeroed != nil {
+		m.onZeroed(d, from>>10, (from+count)>>10)
 	}
 	m.changed()
 	return ok("")
 }
 
-// unwrittenKiB at a volume's end hold no data: a volume is larger by that much, for a moment and
-// unknown to its users, while its metadata is moved.
+// unwrittenKiB is the amount at the end of a volume that holds no data. While its metadata is moved, a volume
+// is temporarily larger by this amount without its users knowing.
 const unwrittenKiB = 4
 
-// zeroes is what becomes of DRBD's volumes where a range of a device below is zeroed: what
-// was the metadata of a smaller device goes, and so do data and metadata that are in it.
-func (d *DRBD) zeroes(dev *Device, fromKiB, toKiB int64) {
+// onZeroed applies the zeroing of a range of a backing device to the DRBD volume on it. It clears the old
+// metadata from before a resize, and destroys any data or current metadata in the range.
+func (d *DRBD) onZeroed(dev *Device, fromKiB, toKiB int64) {
 	md, attached := readMD(dev), false
 	for _, r := range d.res {
 		for _, v := range r.vols {
-			if v.md != nil && d.m.lookDevice(v.lower) == dev {
+			if v.md != nil && d.m.findDevice(v.lower) == dev {
 				md, attached = v.md, true
 			}
 		}

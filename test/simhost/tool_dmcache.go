@@ -11,26 +11,26 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Marks of the caches: the superblock on the device that has it, and what was
-// written and is not on the slow device yet.
+// markCacheSuper is the mark for a cache superblock. Marks with dirtyPrefix hold writes that have not reached
+// the origin device yet.
 const (
 	markCacheSuper = "cache-super"
 	dirtyPrefix    = "dirty:"
 )
 
-// Caches are the targets writecache and cache of the device mapper.
+// Caches models the device-mapper targets writecache and cache.
 //
-// Modelled: the superblock, what is dirty and survives on the fast device, writing
-// back (a block per look with the policy cleaner), growing, and devices in use. Not
-// modelled: reads that are cached, errors of devices, features, a full cache.
+// The model covers the superblock, dirty data that persists on the fast device, writeback (one block per poll
+// with the cleaner policy), growing, and devices in use. It does not cover cached reads, device errors,
+// features or a full cache.
 type Caches struct {
 	m *Machine
-	// before is the tool for all other devices.
-	before Tool
-	devs   map[string]*cached
+	// fallback is the previously registered dmsetup, which handles all other devices.
+	fallback Tool
+	devs     map[string]*cached
 }
 
-// cached is one running device.
+// cached is an active cache device.
 type cached struct {
 	c         *Caches
 	name      string
@@ -47,9 +47,9 @@ type cacheTable struct {
 	words   []string
 }
 
-// NewCaches installs the targets on a machine, with dd and modprobe.
+// NewCaches installs the cache targets on a machine, together with dd and modprobe.
 func NewCaches(m *Machine) *Caches {
-	c := &Caches{m: m, devs: map[string]*cached{}, before: m.tools["dmsetup"]}
+	c := &Caches{m: m, devs: map[string]*cached{}, fallback: m.tools["dmsetup"]}
 	m.Register("dmsetup", func(_ *Machine, cmd hostio.Cmd) hostio.Result { return c.dmsetup(cmd) })
 	m.Register("dd", dd)
 	m.Register("modprobe", func(*Machine, hostio.Cmd) hostio.Result { return ok("") })
@@ -61,16 +61,18 @@ func NewCaches(m *Machine) *Caches {
 	return c
 }
 
+func isCacheTarget(target string) bool { return target == "writecache" || target == "cache" }
+
 func parseCacheTable(text string) (cacheTable, bool) {
 	f := strings.Fields(text)
-	if len(f) < 6 || f[0] != "0" || f[2] != "writecache" && f[2] != "cache" {
+	if len(f) < 6 || f[0] != "0" || !isCacheTarget(f[2]) {
 		return cacheTable{}, false
 	}
 	n, err := strconv.ParseInt(f[1], 10, 64)
 	return cacheTable{sectors: n, target: f[2], words: f[3:]}, err == nil
 }
 
-// origin and fast are the devices below; fast is the one with the superblock.
+// devices returns the underlying devices. fast is the device that holds the superblock.
 func (t cacheTable) devices() (origin, fast string, all []string) {
 	if t.target == "writecache" {
 		return t.words[1], t.words[2], t.words[1:3]
@@ -78,7 +80,7 @@ func (t cacheTable) devices() (origin, fast string, all []string) {
 	return t.words[2], t.words[0], t.words[:3]
 }
 
-// policyAt is where the policy's name is in the table of a cache.
+// policyAt returns the index of the policy name in the table of a cache target.
 func (t cacheTable) policyAt() int {
 	n, _ := strconv.Atoi(t.words[4])
 	return 5 + n
@@ -93,20 +95,20 @@ func (c *cached) content(fast bool) *Content {
 	if fast {
 		origin = cache
 	}
-	if d := c.c.look(origin); d != nil {
+	if d := c.c.find(origin); d != nil {
 		return d.content()
 	}
 	return newContent()
 }
 
-// look finds a device by path or by number.
-func (c *Caches) look(name string) *Device {
+// find returns the device with the given path or major:minor number.
+func (c *Caches) find(name string) *Device {
 	for _, d := range c.m.deviceList() {
 		if strings.HasPrefix(d.kname(), "dm-") && dmNumber(d) == name {
 			return d
 		}
 	}
-	return c.m.lookDevice(name)
+	return c.m.findDevice(name)
 }
 
 func (c *cached) get(mark string) string {
@@ -151,7 +153,7 @@ func (c *cached) dirty() []string {
 	return out
 }
 
-// writeBack moves up to n marks to the slow device.
+// writeBack moves up to n marks to the origin device.
 func (c *cached) writeBack(n int) {
 	for _, m := range c.dirty()[:min(n, len(c.dirty()))] {
 		c.content(false).Set(strings.TrimPrefix(m, dirtyPrefix), c.content(true).Get(m))
@@ -176,21 +178,22 @@ func (c *Caches) dmsetup(cmd hostio.Cmd) hostio.Result {
 	case len(o.rest) > 1 && c.devs[o.rest[1]] != nil:
 		return c.change(cmd, o, c.devs[o.rest[1]])
 	case len(o.rest) > 1:
-		if c.before != nil {
-			return c.before(c.m, cmd)
+		if c.fallback != nil {
+			return c.fallback(c.m, cmd)
 		}
 		return fail(1, "Device %s not found\nCommand failed.", o.rest[1])
-	case c.before != nil && c.foreign(o):
-		return c.before(c.m, cmd)
+	case c.fallback != nil && c.isForFallback(o):
+		return c.fallback(c.m, cmd)
 	}
 	return c.list(cmd, o)
 }
 
-// foreign tells whether a list is what others ask, such as the layer of LUKS.
-func (c *Caches) foreign(o options) bool {
+// isForFallback reports whether a list command is about other targets, such as those of the LUKS layer.
+func (c *Caches) isForFallback(o options) bool {
 	target := o.set["target"]
-	return target != "" && target != "writecache" && target != "cache" ||
-		o.rest[0] == "info" && o.set["options"] != "name,uuid,open,suspended"
+	otherTarget := target != "" && !isCacheTarget(target)
+	otherColumns := o.rest[0] == "info" && o.set["options"] != "name,uuid,open,suspended"
+	return otherTarget || otherColumns
 }
 
 func (c *Caches) list(cmd hostio.Cmd, o options) hostio.Result {
@@ -212,8 +215,8 @@ func (c *Caches) list(cmd hostio.Cmd, o options) hostio.Result {
 			return usage(cmd, "the command")
 		}
 	}
-	if c.before != nil && o.rest[0] == "info" {
-		others := c.others(cmd)
+	if c.fallback != nil && o.rest[0] == "info" {
+		others := c.listOthers(cmd)
 		if others.ExitCode != 0 {
 			return others
 		}
@@ -225,9 +228,9 @@ func (c *Caches) list(cmd hostio.Cmd, o options) hostio.Result {
 	return res
 }
 
-// others asks the former tool; it sees the devices of the targets here as well.
-func (c *Caches) others(cmd hostio.Cmd) hostio.Result {
-	res := c.before(c.m, cmd)
+// listOthers runs the fallback tool and removes the cache devices from its output.
+func (c *Caches) listOthers(cmd hostio.Cmd) hostio.Result {
+	res := c.fallback(c.m, cmd)
 	var keep []byte
 	for l := range strings.Lines(string(res.Stdout)) {
 		name, _, _ := strings.Cut(l, "|")
@@ -246,7 +249,7 @@ func (d *cached) status() string {
 	}
 	at := d.table.policyAt()
 	if d.table.words[at] == "cleaner" {
-		// A look is a moment in which a block is written back.
+		// Each poll writes back one block.
 		defer d.writeBack(1)
 	}
 	return fmt.Sprintf("8 30/3072 %s 2/20 1 2 3 4 0 2 %d 1 %s 2 migration_threshold 2048 %s 0 rw -", d.table.words[3], n, d.table.words[5], d.table.words[at])
@@ -263,18 +266,18 @@ func (c *Caches) create(cmd hostio.Cmd, o options) hostio.Result {
 	}
 	_, fast, all := t.devices()
 	for _, p := range all {
-		d := c.look(p)
+		d := c.find(p)
 		if d == nil {
 			return fail(1, "device-mapper: reload ioctl on %s  failed: No such device or address\nCommand failed.", name)
 		}
-		if d.open() {
+		if d.isOpen() {
 			return fail(1, "device-mapper: reload ioctl on %s  failed: Device or resource busy\nCommand failed.", name)
 		}
 	}
-	switch super := c.look(fast).content(); super.Get(markCacheSuper) {
+	switch super := c.find(fast).content(); super.Get(markCacheSuper) {
 	case t.target:
 	case "":
-		if fsType(c.look(fast)) != "" {
+		if fsType(c.find(fast)) != "" {
 			return fail(1, "device-mapper: reload ioctl on %s  failed: Invalid argument\nCommand failed.", name)
 		}
 		super.Wipe()
@@ -310,7 +313,7 @@ func (c *Caches) change(cmd hostio.Cmd, o options, d *cached) hostio.Result {
 		}
 		d.writeBack(1 << 20)
 	case "remove":
-		if d.dev.open() {
+		if d.dev.isOpen() {
 			return fail(1, "device-mapper: remove ioctl on %s  failed: Device or resource busy\nCommand failed.", d.name)
 		}
 		c.drop(d.name)
@@ -326,7 +329,7 @@ func (c *Caches) drop(name string) {
 	delete(c.devs, name)
 }
 
-// headOf is what the first 4 KiB of a device look like.
+// headOf returns the first 4 KiB of a device.
 func headOf(d *Device) []byte {
 	b := make([]byte, 4096)
 	switch d.content().Get(markCacheSuper) {

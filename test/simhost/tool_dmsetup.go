@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// dmMajor is the major number of the device mapper here.
+// dmMajor is the simulated major number of the device mapper.
 const dmMajor = 253
 
 // dmsetup models ls, table, info and remove.
@@ -24,9 +24,9 @@ func (l *LUKS) dmsetup(c hostio.Cmd) hostio.Result {
 		return ok("Library version:   1.02.185 (2022-05-18)\nDriver version:    4.47.0\n")
 	}
 	var found []*Device
-	any := false
+	hasDevices := false
 	for _, d := range l.m.deviceList() {
-		any = any || strings.HasPrefix(d.kname(), "dm-")
+		hasDevices = hasDevices || strings.HasPrefix(d.kname(), "dm-")
 		if strings.HasPrefix(d.kname(), "dm-") && (o.set["target"] == "" || o.set["target"] == dmTarget(d)) {
 			found = append(found, d)
 		}
@@ -39,8 +39,8 @@ func (l *LUKS) dmsetup(c hostio.Cmd) hostio.Result {
 		}
 	}
 	var res hostio.Result
-	if !any {
-		return ok("No devices found\n") // with others than those asked for it is silent
+	if !hasDevices {
+		return ok("No devices found\n") // not printed if only devices of other targets exist
 	}
 	for _, d := range found {
 		var text string
@@ -69,8 +69,8 @@ func (l *LUKS) dmsetup(c hostio.Cmd) hostio.Result {
 func (l *LUKS) dmRemove(c hostio.Cmd, d *Device, named bool) hostio.Result {
 	switch {
 	case !named || d.Type != "crypt":
-		return usage(c, "removal of this")
-	case d.open():
+		return usage(c, "removal of this device")
+	case d.isOpen():
 		return fail(1, "device-mapper: remove ioctl on %s  failed: Device or resource busy\nCommand failed.", dmNameOf(d))
 	}
 	l.drop(dmNameOf(d))
@@ -90,11 +90,11 @@ func dmTarget(d *Device) string {
 	return "linear"
 }
 
-// dmTable is the table of a device; keys in the keyring are shown by name.
+// dmTable returns the table of a device. A key in the keyring is shown by its name.
 func (l *LUKS) dmTable(d *Device) string {
 	below := "7:0"
 	if len(d.Parents) > 0 {
-		if p := l.m.lookDevice(d.Parents[0]); p != nil && strings.HasPrefix(p.kname(), "dm-") {
+		if p := l.m.findDevice(d.Parents[0]); p != nil && strings.HasPrefix(p.kname(), "dm-") {
 			below = dmNumber(p)
 		}
 	}

@@ -10,16 +10,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// NewDRBD installs the tools of drbd-utils on a machine and joins it to a network.
-// The machine's name is its host name in resource files. Install it before the
-// machine is used: from then on it shares the network's lock.
+// NewDRBD installs drbd-utils on a machine and joins the machine to a network. The machine's name is its host
+// name in resource files. Call NewDRBD before the machine is used, because it replaces the machine's lock
+// with the network's lock.
 func NewDRBD(m *Machine, net *Network) *DRBD {
-	d := &DRBD{m: m, net: net, res: map[string]*drbdRes{}, shown: map[string]string{}}
+	d := &DRBD{m: m, net: net, res: map[string]*drbdRes{}, reported: map[string]string{}}
 	m.mu = &net.mu
 	for name, t := range map[string]func(c hostio.Cmd) hostio.Result{"drbdadm": d.drbdadm, "drbdsetup": d.drbdsetup, "drbdmeta": d.drbdmeta} {
 		m.Register(name, func(_ *Machine, c hostio.Cmd) hostio.Result {
 			res := t(c)
-			if !looks(c) {
+			if !isReadOnly(c) {
 				net.settle()
 			}
 			return res
@@ -32,7 +32,7 @@ func NewDRBD(m *Machine, net *Network) *DRBD {
 	m.Register("flock", flock)
 	m.Register("dmesg", func(*Machine, hostio.Cmd) hostio.Result { return ok("%s", d.log) })
 	m.do(func() {
-		m.zeroed = d.zeroes
+		m.onZeroed = d.onZeroed
 		m.files.mkdirAll("/etc/drbd.d")
 		net.nodes[m.name] = d
 		m.follows["drbdsetup"] = d.followEvents
@@ -40,8 +40,9 @@ func NewDRBD(m *Machine, net *Network) *DRBD {
 	return d
 }
 
-// looks tells whether a command changes nothing, so that nothing follows from it.
-func looks(c hostio.Cmd) bool {
+// isReadOnly reports whether a command changes nothing, so that the network does not have to settle
+// afterwards.
+func isReadOnly(c hostio.Cmd) bool {
 	words := slices.DeleteFunc(slices.Clone(c.Argv[1:]), func(w string) bool { return strings.HasPrefix(w, "-") })
 	if at := map[string]int{"drbdmeta": 4}[c.Argv[0]]; at < len(words) {
 		return slices.Contains([]string{"status", "show", "events2", "get-gi", "show-gi", "dump", "dump-md", "sh-nop"}, words[at])
@@ -49,7 +50,7 @@ func looks(c hostio.Cmd) bool {
 	return slices.Contains(c.Argv, "--version")
 }
 
-// powerLoss empties the kernel. Metadata stays as it was last written.
+// powerLoss discards the kernel state. The metadata stays as it was last written.
 func (d *DRBD) powerLoss() {
 	for _, r := range d.sorted() {
 		for _, v := range r.sortedVols() {
@@ -57,25 +58,25 @@ func (d *DRBD) powerLoss() {
 		}
 	}
 	clear(d.res)
-	clear(d.shown)
+	clear(d.reported)
 	d.events, d.log = nil, nil
 	d.net.settle()
 }
 
-// FailDisk lets the lower device of a volume fail, upon which DRBD detaches it. The
-// state Failed shows in the events alone.
+// FailDisk makes the backing device of a volume fail, so that DRBD detaches it. The state Failed appears only
+// in the events.
 func (d *DRBD) FailDisk(resource string, volume int) {
 	d.net.change(func() {
 		if r := d.res[resource]; r != nil && r.vols[volume] != nil && r.vols[volume].md != nil {
 			v := r.vols[volume]
-			d.tell(fmt.Sprintf("change device name:%s volume:%d minor:%d backing_dev:%s disk:%s client:no quorum:%s",
-				r.name, v.nr, v.minor, v.lower, diskFailed, yes(v.quorum)))
+			d.emit(fmt.Sprintf("change device name:%s volume:%d minor:%d backing_dev:%s disk:%s client:no quorum:%s",
+				r.name, v.nr, v.minor, v.lower, diskFailed, yesNo(v.quorum)))
 			v.detach()
 		}
 	})
 }
 
-// admStep is one call of another tool that drbdadm makes.
+// admStep is one command that drbdadm runs.
 type admStep struct {
 	argv string
 	do   func() *hostio.Result
@@ -102,12 +103,12 @@ func (d *DRBD) drbdadm(c hostio.Cmd) hostio.Result {
 	if len(o.rest) != 2 {
 		return usage(c, "anything but a command and a resource")
 	}
-	name, volume, one := strings.Cut(o.rest[1], "/")
+	name, volume, singleVolume := strings.Cut(o.rest[1], "/")
 	conf := confs[name]
 	if conf == nil || conf.hosts[d.m.name] == nil {
 		return fail(1, "'%s' not defined in your config (for this host).", name)
 	}
-	steps, known := d.admSteps(o, conf, func(nr int) bool { return !one || volume == strconv.Itoa(nr) })
+	steps, known := d.admSteps(o, conf, func(nr int) bool { return !singleVolume || volume == strconv.Itoa(nr) })
 	if o.rest[0] == "dump" {
 		var b strings.Builder
 		fmt.Fprintf(&b, "# resource %s on %s: not ignored, not stacked\n# defined at %s:1\n", name, d.m.name, conf.file)
@@ -120,13 +121,13 @@ func (d *DRBD) drbdadm(c hostio.Cmd) hostio.Result {
 	return runSteps(steps, o.has("dry-run"))
 }
 
-// backendOptions are between -- and the command, and meant for the tool below; here
-// they are options as all others.
+// backendOptions removes the "--" that introduces options for the backend tool, so that they are parsed like
+// all other options.
 func backendOptions(argv []string) []string {
 	return slices.DeleteFunc(slices.Clone(argv), func(w string) bool { return w == "--" })
 }
 
-// runSteps makes the calls, or says which. A failed one does not keep back the rest.
+// runSteps runs the steps, or prints them in a dry run. A failed step does not stop the remaining steps.
 func runSteps(steps []admStep, dry bool) hostio.Result {
 	var res hostio.Result
 	for _, s := range steps {
@@ -153,7 +154,7 @@ func runSteps(steps []admStep, dry bool) hostio.Result {
 
 func dumpStmts(b *strings.Builder, list []stmt, indent string) {
 	for _, s := range list {
-		if !s.open {
+		if !s.hasBlock {
 			fmt.Fprintf(b, "%s%s;\n", indent, strings.Join(s.words, " "))
 			continue
 		}
@@ -163,7 +164,7 @@ func dumpStmts(b *strings.Builder, list []stmt, indent string) {
 	}
 }
 
-// admSteps are the calls for a command.
+// admSteps returns the steps for a drbdadm command.
 func (d *DRBD) admSteps(o options, conf *drbdConf, chosen func(nr int) bool) (steps []admStep, known bool) {
 	name, host := conf.name, conf.hosts[d.m.name]
 	setup := func(words ...string) {
@@ -234,11 +235,11 @@ func (d *DRBD) createStep(o options, conf *drbdConf, v *drbdConfVol) admStep {
 	}}
 }
 
-// peers are the node ids of the peers that a host has connections to.
+// peers returns the node IDs of the peers to which a host has connections.
 func (c *drbdConf) peers(host string) (out []int) {
 	for _, conn := range c.conns {
 		for name := range conn.paths[0] {
-			if _, mine := conn.paths[0][host]; mine && name != host && c.hosts[name] != nil {
+			if _, involvesHost := conn.paths[0][host]; involvesHost && name != host && c.hosts[name] != nil {
 				out = append(out, c.hosts[name].nodeID)
 			}
 		}
@@ -247,7 +248,7 @@ func (c *drbdConf) peers(host string) (out []int) {
 	return out
 }
 
-// optionWords are options as they are given to drbdsetup.
+// optionWords formats options as drbdsetup arguments.
 func optionWords(opts map[string]string) string {
 	var b strings.Builder
 	for _, k := range slices.Sorted(maps.Keys(opts)) {

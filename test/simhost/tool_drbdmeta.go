@@ -3,36 +3,38 @@ package simhost
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// drbdmeta reads and writes metadata on devices.
+// drbdmeta models the tool that reads and writes metadata on devices.
 func (d *DRBD) drbdmeta(c hostio.Cmd) hostio.Result {
 	o, bad := parseArgs(c, "force", "node-id:", "al-stripes:", "al-stripe-size-kB:", "peer-max-bio-size:")
 	if bad != nil {
 		bad.ExitCode = 20
 		return *bad
 	}
-	if len(o.rest) < 5 || o.rest[1] != "v09" || o.rest[3] != "internal" && o.rest[3] != "flex-external" {
+	if len(o.rest) < 5 || o.rest[1] != "v09" || !slices.Contains([]string{"internal", "flex-external"}, o.rest[3]) {
 		return usage(c, "anything but MINOR v09 DEVICE internal|flex-external COMMAND")
 	}
-	dev := d.m.lookDevice(o.rest[2])
+	dev := d.m.findDevice(o.rest[2])
 	if dev == nil {
 		return fail(20, "open(%s) failed: No such file or directory", o.rest[2])
 	}
 	md, internal, command := readMD(dev), o.rest[3] == "internal", o.rest[4]
 	id, err := strconv.Atoi(o.set["node-id"])
-	if byPeer := strings.HasSuffix(command, "-gi") || command == "forget-peer"; byPeer && (err != nil || id < 0 || id > 31) {
+	validID := err == nil && id >= 0 && id <= 31
+	if byPeer := strings.HasSuffix(command, "-gi") || command == "forget-peer"; byPeer && !validID {
 		return fail(10, "The %s command requires the --node-id option", command)
 	}
-	reads := map[string]bool{"dump-md": true, "get-gi": true, "show-gi": true}[command]
+	readOnly := map[string]bool{"dump-md": true, "get-gi": true, "show-gi": true}[command]
 	switch v := d.minorOf(o.rest[0]); {
-	case v != nil && v.md != nil && !reads:
+	case v != nil && v.md != nil && !readOnly:
 		return fail(20, "Device '%s' is configured!", o.rest[0])
-	case dev.open() && !reads:
+	case dev.isOpen() && !readOnly:
 		return fail(20, "open(%s) failed: Device or resource busy", o.rest[2])
 	case command == "create-md":
 		return d.createMD(c, o, dev, md, internal)
@@ -77,7 +79,7 @@ func (d *DRBD) dumpMD(c hostio.Cmd, dev *Device, md *drbdMD, internal bool) host
 	if md.Unclean {
 		res.Stderr = []byte("Found meta data is \"unclean\", please apply-al first\n")
 	}
-	if dev.open() {
+	if dev.isOpen() {
 		res.Stdout = fmt.Appendf(res.Stdout, "# Output might be stale, since minor %s is attached\n", c.Argv[1])
 	}
 	return res
@@ -95,14 +97,16 @@ func (d *DRBD) createMD(c hostio.Cmd, o options, dev *Device, old *drbdMD, inter
 		return usage(c, "create-md without the number of peers")
 	}
 	md.MaxPeers, _ = strconv.Atoi(o.rest[5])
+	validPeers := md.MaxPeers >= 1 && md.MaxPeers <= 31
+	hasOtherSignature := old == nil && fsType(dev) != ""
 	switch {
-	case md.MaxPeers < 1 || md.MaxPeers > 31 || md.ALStripes < 1 || md.ALStripeKiB < 4:
+	case !validPeers || md.ALStripes < 1 || md.ALStripeKiB < 4:
 		return fail(20, "invalid layout of the meta data")
 	case internal && md.netKiB(dev.size(), true) < 4:
 		return fail(20, "Device size too small for internal meta data")
 	case old != nil && !o.has("force"):
 		return fail(1, "Do you really want to overwrite the existing meta-data?\nOperation canceled.")
-	case old == nil && internal && fsType(dev) != "" && !fileSystemFits(dev, md.netKiB(dev.size(), true)*1024):
+	case internal && hasOtherSignature && !fileSystemFits(dev, md.netKiB(dev.size(), true)*1024):
 		return fail(40, "Found %s filesystem\n\nDevice size would be truncated, which\nwould corrupt data and result in\n"+
 			"'access beyond end of device' errors.\nOperation refused.\n", fsType(dev))
 	}
@@ -111,7 +115,7 @@ func (d *DRBD) createMD(c hostio.Cmd, o options, dev *Device, old *drbdMD, inter
 	return ok("initializing activity log\nWriting meta data...\nNew drbd meta data block successfully created.\n")
 }
 
-// setGI reads identifiers and flags between colons; what is empty stays as it was.
+// setGI applies colon-separated UUIDs and flags. Empty fields are left unchanged.
 func (d *DRBD) setGI(c hostio.Cmd, o options, dev *Device, md *drbdMD, id int) hostio.Result {
 	if len(o.rest) != 6 {
 		return usage(c, "set-gi without identifiers")
@@ -131,7 +135,7 @@ func (d *DRBD) setGI(c hostio.Cmd, o options, dev *Device, md *drbdMD, id int) h
 		case i == 1:
 			md.Bitmap[id] = u
 		case i < 4:
-			md.remember(u)
+			md.pushHistory(u)
 		case i == 4:
 			md.Consistent = u == 1
 		case i == 5:

@@ -33,7 +33,7 @@ func (d *DRBD) drbdsetup(c hostio.Cmd) hostio.Result {
 	return usage(c, "the command")
 }
 
-// plainFlags takes the value yes from flags, and drops those that are no.
+// plainFlags converts --flag=yes to --flag and drops --flag=no.
 func plainFlags(argv []string) (out []string) {
 	for _, a := range argv {
 		name, value, _ := strings.Cut(a, "=")
@@ -67,25 +67,25 @@ func (d *DRBD) roleCommand(c hostio.Cmd, o options) hostio.Result {
 	case "secondary":
 		return r.demote(o.has("force"))
 	}
-	if r.promo {
+	if r.promoted {
 		return ok("")
 	}
-	if code, why := r.mayPromote(o.has("force")); why != "" {
-		return r.stateError(code, why)
+	if code, reason := r.mayPromote(o.has("force")); reason != "" {
+		return r.stateError(code, reason)
 	}
 	outdated := r.disksIn(diskOutdated)
-	r.become(o.has("force"))
+	r.promote(o.has("force"))
 	for _, l := range r.sortedLinks() {
 		if p := l.other(); l.state == linkConnected && p != nil && o.has("force") {
 			for nr := range l.vols {
-				l.forced(p, nr, outdated[nr])
+				l.afterForcedPromotion(p, nr, outdated[nr])
 			}
 		}
 	}
 	return ok("")
 }
 
-// resourceOptions changes some options of a resource, until it is adjusted.
+// resourceOptions overrides options of a resource until the next adjust.
 func (d *DRBD) resourceOptions(c hostio.Cmd, o options) hostio.Result {
 	if len(o.rest) != 2 {
 		return usage(c, "anything but one resource")
@@ -101,7 +101,7 @@ func (d *DRBD) resourceOptions(c hostio.Cmd, o options) hostio.Result {
 	return ok("")
 }
 
-// minorOf finds a volume by its minor number.
+// minorOf returns the volume with the given minor number, or nil.
 func (d *DRBD) minorOf(word string) *drbdVol {
 	n, err := strconv.Atoi(word)
 	for _, r := range d.sorted() {
@@ -130,8 +130,8 @@ func (d *DRBD) minorCommand(c hostio.Cmd, o options) hostio.Result {
 	case "new-current-uuid":
 		return v.newCurrent(o.has("clear-bitmap"), o.has("force-resync"))
 	case "suspend-io", "resume-io":
-		if on := o.rest[0] == "suspend-io"; v.res.user != on {
-			v.res.user = on
+		if on := o.rest[0] == "suspend-io"; v.res.userSuspended != on {
+			v.res.userSuspended = on
 			d.m.changed()
 		}
 	case "invalidate":
@@ -162,33 +162,35 @@ func (d *DRBD) detachCommand(v *drbdVol, o options) hostio.Result {
 	return ok("")
 }
 
-// neededByPrimary tells whether a connected primary node has no other up to date data: the
-// kernel asks all nodes before it detaches.
+// neededByPrimary reports whether a connected Primary has no other UpToDate data. The kernel asks all nodes
+// before it detaches a disk.
 func (v *drbdVol) neededByPrimary() bool {
 	for _, l := range v.res.sortedLinks() {
 		p := l.peer()
-		if p == nil || p.role() != rolePrimary || p.vols[v.nr] == nil || v.disk != diskUpToDate || p.vols[v.nr].disk == diskUpToDate {
+		if p == nil || p.role() != rolePrimary || p.vols[v.nr] == nil {
 			continue
 		}
-		others := false
-		for _, k := range p.links {
-			others = others || k.peer() != v.res && k.peerDisk(v.nr) == diskUpToDate
+		if v.disk != diskUpToDate || p.vols[v.nr].disk == diskUpToDate {
+			continue
 		}
-		if !others {
+		hasOtherSource := false
+		for _, k := range p.links {
+			hasOtherSource = hasOtherSource || k.peer() != v.res && k.peerDisk(v.nr) == diskUpToDate
+		}
+		if !hasOtherSource {
 			return true
 		}
 	}
 	return false
 }
 
-// newCurrent starts a generation; with clear, fresh disks become up to date without
-// a resync.
+// newCurrent models new-current-uuid. With clear, new disks become UpToDate without a resync.
 func (v *drbdVol) newCurrent(clear, resync bool) hostio.Result {
 	if v.md == nil {
 		return fail(10, "%d: Failure: (138) Device does not have a disk-config", v.minor)
 	}
 	fresh := v.res.d.net.newUUID()
-	all := v.reached()
+	all := v.writeTargets()
 	for _, w := range all {
 		switch {
 		case w != v && resync:
@@ -201,7 +203,7 @@ func (v *drbdVol) newCurrent(clear, resync bool) hostio.Result {
 		if w != v && resync {
 			continue
 		}
-		w.md.remember(w.md.Current)
+		w.md.pushHistory(w.md.Current)
 		for id := range w.md.Slots {
 			switch {
 			case clear && all[id] != nil:
@@ -219,7 +221,7 @@ func (v *drbdVol) newCurrent(clear, resync bool) hostio.Result {
 	return ok("")
 }
 
-// invalidate throws the local data away and gets it from a peer.
+// invalidate discards the local data and resyncs it from a peer.
 func (v *drbdVol) invalidate(o options) hostio.Result {
 	l := v.peerUpToDate()
 	if id, err := strconv.Atoi(o.set["sync-from-peer-node-id"]); err == nil {
@@ -254,7 +256,7 @@ func (d *DRBD) peerCommand(c hostio.Cmd, o options) hostio.Result {
 	}
 	switch o.rest[0] {
 	case "connect":
-		// The word outlasts a connection that is cut off, and one that is made without it.
+		// The discard flag survives a dropped connection, and also a later connect command without the flag.
 		if l.discard = l.discard || o.has("discard-my-data"); l.state == linkStandAlone {
 			l.state = linkConnecting
 			d.m.changed()

@@ -8,14 +8,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// EBS is Amazon's block storage as one machine sees it, and the command by which satellites use it.
+// EBS models Amazon EBS as seen from one machine, and the command through which satellites use it.
 //
-// Modelled: volumes that outlive the machine, their names and identities. Not modelled: several
-// machines, and how long the service takes.
+// The model covers volumes that outlive the machine, with their names and UUIDs. It does not cover multiple
+// machines or the latency of the service.
 type EBS struct {
 	m       *Machine
 	volumes []*ebsVolume
-	made    int
+	lastID  int
 }
 
 type ebsVolume struct {
@@ -29,19 +29,19 @@ type ebsVolume struct {
 	data *Content
 }
 
-// NewEBS gives a machine the service, and installs the command.
+// NewEBS connects a machine to the service and installs the command.
 func NewEBS(m *Machine) *EBS {
 	e := &EBS{m: m}
 	m.Register("holdfast-satellite", e.command)
 	m.OnPowerLoss(func() {
 		for _, v := range e.volumes {
-			e.detach(v) // the machine may come back as another one
+			e.detach(v) // the node may come back as a different instance
 		}
 	})
 	return e
 }
 
-// Plant makes a volume that Holdfast has not made. Somebody may have given it an identity.
+// Plant creates a foreign volume, optionally with a UUID, and guards it.
 func (e *EBS) Plant(pool, name, uuid string, gib int64) {
 	e.m.do(func() {
 		v := e.create(pool, name, uuid, gib)
@@ -50,8 +50,8 @@ func (e *EBS) Plant(pool, name, uuid string, gib int64) {
 }
 
 func (e *EBS) create(pool, name, uuid string, gib int64) *ebsVolume {
-	e.made++
-	v := &ebsVolume{ID: fmt.Sprintf("vol-%04x", e.made), Name: name, UUID: uuid, GiB: gib, pool: pool, data: newContent()}
+	e.lastID++
+	v := &ebsVolume{ID: fmt.Sprintf("vol-%04x", e.lastID), Name: name, UUID: uuid, GiB: gib, pool: pool, data: newContent()}
 	e.volumes = append(e.volumes, v)
 	e.attach(v)
 	return v
@@ -72,12 +72,12 @@ func (e *EBS) detach(v *ebsVolume) {
 }
 
 func (e *EBS) command(m *Machine, c hostio.Cmd) hostio.Result {
-	words := map[string]string{}
+	flags := map[string]string{}
 	if len(c.Argv) < 3 || c.Argv[1] != "ebs" {
 		return usage(c, "anything but ebs")
 	}
 	for i := 3; i+1 < len(c.Argv); i += 2 {
-		words[c.Argv[i]] = c.Argv[i+1]
+		flags[c.Argv[i]] = c.Argv[i+1]
 	}
 	if c.Argv[2] == "version" {
 		return ok("EC2 i-0123456789abcdef0\n")
@@ -86,24 +86,24 @@ func (e *EBS) command(m *Machine, c hostio.Cmd) hostio.Result {
 		return fail(1, "read from the standard input how the service is reached: EOF")
 	}
 	if c.Argv[2] == "list" {
-		return e.list(words["--pool"])
+		return e.list(flags["--pool"])
 	}
-	pool, name, uuid := words["--pool"], words["--name"], words["--uuid"]
-	gib, _ := strconv.ParseInt(words["--gib"], 10, 64) // checked by who needs it
-	at := -1
+	pool, name, uuid := flags["--pool"], flags["--name"], flags["--uuid"]
+	gib, _ := strconv.ParseInt(flags["--gib"], 10, 64) // only create and grow use it
+	index := -1
 	for i, v := range e.volumes {
 		if v.pool == pool && v.Name == name {
-			at = i
+			index = i
 		}
 	}
-	if at < 0 {
+	if index < 0 {
 		if c.Argv[2] == "create" {
 			e.create(pool, name, uuid, gib)
 			m.changed()
 		}
 		return ok("")
 	}
-	v := e.volumes[at]
+	v := e.volumes[index]
 	if c.Argv[2] == "mark" && v.UUID == "" {
 		v.UUID = uuid
 		m.changed()
@@ -112,25 +112,25 @@ func (e *EBS) command(m *Machine, c hostio.Cmd) hostio.Result {
 	if v.UUID != uuid {
 		return fail(1, "the volume %s has the name %s/%s and another identity", v.ID, pool, name)
 	}
-	return e.change(c.Argv[2], at, gib)
+	return e.change(c.Argv[2], index, gib)
 }
 
-func (e *EBS) change(verb string, at int, gib int64) hostio.Result {
-	v := e.volumes[at]
+func (e *EBS) change(verb string, index int, gib int64) hostio.Result {
+	v := e.volumes[index]
 	switch verb {
 	case "create", "attach":
 		e.attach(v)
 	case "grow":
 		v.GiB = max(v.GiB, gib)
-		if d := e.m.lookDevice(v.Path); d != nil {
+		if d := e.m.findDevice(v.Path); d != nil {
 			d.SizeBytes = v.GiB << 30
 		}
 	case "delete":
-		if d := e.m.lookDevice(v.Path); d != nil && d.open() {
+		if d := e.m.findDevice(v.Path); d != nil && d.isOpen() {
 			return fail(1, "something uses %s", v.Path)
 		}
 		e.detach(v)
-		e.volumes = append(e.volumes[:at:at], e.volumes[at+1:]...)
+		e.volumes = append(e.volumes[:index:index], e.volumes[index+1:]...)
 	}
 	e.m.changed()
 	return ok("")
@@ -143,8 +143,8 @@ func (e *EBS) list(pool string) hostio.Result {
 			continue
 		}
 		shown := *v
-		d := e.m.lookDevice(v.Path)
-		shown.Open = d != nil && d.open()
+		d := e.m.findDevice(v.Path)
+		shown.Open = d != nil && d.isOpen()
 		out = append(out, shown)
 	}
 	data, err := json.Marshal(out)

@@ -11,16 +11,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// findTools is find, as far as a listing of directories needs it.
+// findTools returns find, with the options that are needed to list directories.
 func findTools() map[string]Tool { return map[string]Tool{"find": find} }
 
-// findQuery is find [-H] DIR… [-ignore_readdir_race] -maxdepth 1 [( -type d -o
-// -name GLOB … )] -printf FORMAT.
+// findQuery is a parsed find [-H] DIR... [-ignore_readdir_race] -maxdepth 1 [( -type d -o -name GLOB ... )]
+// -printf FORMAT.
 type findQuery struct {
-	dirs   []string
-	format string
-	dirsOK bool
-	globs  []string
+	dirs      []string
+	format    string
+	matchDirs bool
+	globs     []string
 }
 
 func parseFind(c hostio.Cmd) (findQuery, bool) {
@@ -32,11 +32,11 @@ func parseFind(c hostio.Cmd) (findQuery, bool) {
 			next = args[i+1]
 		}
 		switch a := args[i]; {
-		case a == "-H" || a == "(" || a == ")" || a == "-o" || a == "-ignore_readdir_race":
+		case slices.Contains([]string{"-H", "(", ")", "-o", "-ignore_readdir_race"}, a):
 		case a == "-maxdepth" && next == "1":
 			i++
 		case a == "-type" && next == "d":
-			q.dirsOK = true
+			q.matchDirs = true
 			i++
 		case a == "-name":
 			q.globs = append(q.globs, next)
@@ -53,8 +53,9 @@ func parseFind(c hostio.Cmd) (findQuery, bool) {
 	return q, q.format != ""
 }
 
-func (q findQuery) wants(name string, n *inode) bool {
-	if q.dirsOK && n.kind == 'd' || !q.dirsOK && len(q.globs) == 0 {
+func (q findQuery) selects(name string, n *inode) bool {
+	unfiltered := !q.matchDirs && len(q.globs) == 0
+	if unfiltered || q.matchDirs && n.kind == 'd' {
 		return true
 	}
 	for _, g := range q.globs {
@@ -65,7 +66,7 @@ func (q findQuery) wants(name string, n *inode) bool {
 	return false
 }
 
-// matches is path.Match for a name; a single star, as most globs have, is matched here.
+// matches is like path.Match, with a fast path for the common case of a single star.
 func matches(glob, name string) bool {
 	before, after, star := strings.Cut(glob, "*")
 	if star && !strings.ContainsAny(before, `?[\`) && !strings.ContainsAny(after, `*?[\`) {
@@ -89,13 +90,13 @@ func find(m *Machine, c hostio.Cmd) hostio.Result {
 			res.ExitCode = 1
 			continue
 		}
-		if q.wants(path.Base(dir), n) {
+		if q.selects(path.Base(dir), n) {
 			out = findPrint(out, q.format, dir, path.Base(dir), 0, n)
 		}
 		in := m.files.dirs[path.Clean(dir)]
 		out = slices.Grow(out, 80*len(in))
 		for _, name := range slices.Sorted(maps.Keys(in)) {
-			if e := in[name]; q.wants(name, e) {
+			if e := in[name]; q.selects(name, e) {
 				out = findPrint(out, q.format, dir, name, 1, e)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// loopTools is losetup.
+// loopTools returns losetup.
 func loopTools() map[string]Tool { return map[string]Tool{"losetup": losetup} }
 
 func losetup(m *Machine, c hostio.Cmd) hostio.Result {
@@ -43,20 +43,20 @@ func losetup(m *Machine, c hostio.Cmd) hostio.Result {
 }
 
 func (m *Machine) loopAt(p string) *loop {
-	if d := m.lookDevice(p); d != nil {
+	if d := m.findDevice(p); d != nil {
 		return d.loop
 	}
 	return nil
 }
 
-// losetupDetach follows the kernel: a device in use is only marked to go with its
-// last user, and the command succeeds.
+// losetupDetach behaves like the kernel: a device in use is only marked for detaching when its last user
+// closes it, and the command succeeds.
 func (m *Machine) losetupDetach(p string) hostio.Result {
 	l := m.loopAt(p)
 	if l == nil {
 		return fail(1, "losetup: %s: detach failed: No such device or address", p)
 	}
-	if l.dev.open() {
+	if l.dev.isOpen() {
 		if !l.autoclear {
 			l.autoclear = true
 			m.changed()
@@ -67,9 +67,8 @@ func (m *Machine) losetupDetach(p string) hostio.Result {
 	return ok("")
 }
 
-// losetupAttach follows util-linux: with --nooverlap a file that is attached whole
-// already gives its device, and direct I/O that is refused leaves the device
-// attached behind an exit code of 1.
+// losetupAttach behaves like util-linux. With --nooverlap, it returns the existing device if the entire file
+// is already attached. If direct I/O is refused, it exits with code 1 but leaves the device attached.
 func (m *Machine) losetupAttach(o options) hostio.Result {
 	p := o.rest[0]
 	node := m.files.at(p)
@@ -169,18 +168,18 @@ func (m *Machine) losetupValue(b []byte, l *loop, col string) ([]byte, bool) {
 	return b, false
 }
 
-// appendJSON appends a string as JSON; names without anything odd are nearly all.
+// appendJSON appends s as a JSON string, with a fast path for names that need no escaping.
 func appendJSON(b []byte, s string) []byte {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' || c > '~' || strings.IndexByte(`"\\<>&`, c) >= 0 {
-			data, _ := json.Marshal(s) // a string cannot fail
+			data, _ := json.Marshal(s) // marshaling a string cannot fail
 			return append(b, data...)
 		}
 	}
 	return append(append(append(b, '"'), s...), '"')
 }
 
-// LoopsOf lists the loop devices on a path, deleted files' ones included.
+// LoopsOf returns the loop devices that are attached to a path, even if the file has been deleted.
 func (m *Machine) LoopsOf(p string) (out []string) {
 	m.do(func() {
 		for _, l := range m.loopList() {

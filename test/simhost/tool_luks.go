@@ -12,20 +12,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// markLUKS is the mark of a LUKS header; it holds a luksHeader.
+// markLUKS is the mark for a LUKS header. Its value is a JSON-encoded luksHeader.
 const markLUKS = "luks"
 
-// LUKS is the encryption of a machine: cryptsetup for LUKS containers, and what
-// dmsetup tells about the devices of the device mapper.
+// LUKS models cryptsetup on a machine, and the output of dmsetup for device-mapper devices.
 //
-// Modelled: key slots, the header's size, what is in use, that a container's data
-// moves with its lower device (clones included), and that LUKS2 keeps its key in
-// the kernel's keyring, so that resize wants it again. Not modelled: detached
-// headers, tokens, integrity, re-encryption.
+// The model covers key slots, the header size, devices in use, and container data that moves with the backing
+// device (including clones). LUKS2 keeps its key in the kernel keyring, so resize asks for the passphrase
+// again. The model does not cover detached headers, tokens, integrity or re-encryption.
 type LUKS struct {
 	m    *Machine
 	open map[string]*mapping
-	// formats counts, to give each container an identifier of its own.
+	// formats counts the created containers, to give each a unique UUID.
 	formats int
 }
 
@@ -40,7 +38,7 @@ type mapping struct {
 	dev      *Device
 }
 
-// luksHeader is what a LUKS header says.
+// luksHeader is the content of a LUKS header.
 type luksHeader struct {
 	Type        string // luks1 or luks2
 	UUID        string
@@ -51,10 +49,9 @@ type luksHeader struct {
 	KeyBits     int
 	PBKDF       string
 	Epoch       int
-	// Master stands for the key that the data is encrypted with; it stays when passphrases
-	// or the identifier change.
+	// Master represents the key that encrypts the data. It does not change with the passphrases or the UUID.
 	Master string
-	// Slots has a digest of the passphrase by key slot.
+	// Slots maps key slots to passphrase digests.
 	Slots map[int]string
 }
 
@@ -71,11 +68,11 @@ func NewLUKS(m *Machine) *LUKS {
 	return l
 }
 
-// PlantLUKS formats a device as somebody else would, and opens it under a name
-// where one is given. Both are guarded.
+// PlantLUKS creates a foreign container on a device, and opens it if name is not empty. Both the header and
+// the mapping are guarded.
 func (l *LUKS) PlantLUKS(device, name, passphrase string) (err error) {
 	l.m.do(func() {
-		d := l.m.lookDevice(device)
+		d := l.m.findDevice(device)
 		if d == nil {
 			err = fmt.Errorf("plant LUKS on %s: no such device", device)
 			return
@@ -84,7 +81,7 @@ func (l *LUKS) PlantLUKS(device, name, passphrase string) (err error) {
 		h.Slots[0] = passDigest([]byte(passphrase))
 		writeHeader(d, h)
 		l.m.guard("LUKS header on "+device, func() string {
-			if d := l.m.lookDevice(device); d != nil {
+			if d := l.m.findDevice(device); d != nil {
 				return d.content().Get(markLUKS)
 			}
 			return "no device"
@@ -98,10 +95,10 @@ func (l *LUKS) PlantLUKS(device, name, passphrase string) (err error) {
 	return err
 }
 
-// UnlockedBy tells whether a passphrase opens the container on a device.
+// UnlockedBy reports whether a passphrase opens the container on a device.
 func (l *LUKS) UnlockedBy(device, passphrase string) (opens bool) {
 	l.m.do(func() {
-		if d := l.m.lookDevice(device); d != nil {
+		if d := l.m.findDevice(device); d != nil {
 			h, found := readHeader(d)
 			opens = found && h.slotOf([]byte(passphrase)) >= 0
 		}
@@ -109,11 +106,10 @@ func (l *LUKS) UnlockedBy(device, passphrase string) (opens bool) {
 	return opens
 }
 
-// AddKey puts a second passphrase into the container on a device, as a change of
-// passphrase does that is cut off half way.
+// AddKey adds a second passphrase to the container on a device, as an interrupted passphrase change would.
 func (l *LUKS) AddKey(device, passphrase string) {
 	l.m.do(func() {
-		if d := l.m.lookDevice(device); d != nil {
+		if d := l.m.findDevice(device); d != nil {
 			if h, found := readHeader(d); found {
 				h.Slots[len(h.Slots)+1] = passDigest([]byte(passphrase))
 				writeHeader(d, h)
@@ -131,13 +127,13 @@ func (l *LUKS) newHeader(d *Device) luksHeader {
 		Slots: map[int]string{}}
 }
 
-// passDigest is what a key slot keeps of its passphrase.
+// passDigest returns the digest that a key slot stores for a passphrase.
 func passDigest(pass []byte) string {
 	sum := sha256.Sum256(pass)
 	return hex.EncodeToString(sum[:])
 }
 
-// slotOf is the key slot that a passphrase opens; −1 for none.
+// slotOf returns the key slot that a passphrase opens, or -1.
 func (h luksHeader) slotOf(pass []byte) int {
 	for _, n := range slices.Sorted(maps.Keys(h.Slots)) {
 		if h.Slots[n] == passDigest(pass) {
@@ -152,8 +148,8 @@ func readHeader(d *Device) (h luksHeader, found bool) {
 	return h, text != "" && json.Unmarshal([]byte(text), &h) == nil
 }
 
-// writeHeader puts a header at the beginning of a device, where other signatures
-// are. Metadata of DRBD is at the end, and stays.
+// writeHeader writes a header to the start of a device, which overwrites other signatures. DRBD's metadata is
+// at the end and is preserved.
 func writeHeader(d *Device, h luksHeader) {
 	old, found := readHeader(d)
 	if !found || old.Master != h.Master {
@@ -171,8 +167,8 @@ func writeHeader(d *Device, h luksHeader) {
 	d.content().Set(MarkUUID, h.UUID)
 }
 
-// sealed is the content of an open container. It is kept in that of the lower
-// device, under names that only the same container finds again.
+// sealed is the content of an open container. It is stored in the content of the backing device, under a
+// prefix that is specific to the container.
 type sealed struct {
 	below  *Content
 	prefix string
@@ -191,16 +187,16 @@ func (s sealed) wipe() {
 func (s sealed) all() map[string]string {
 	out := map[string]string{}
 	for mark, value := range s.below.all() {
-		if inner, mine := strings.CutPrefix(mark, s.prefix); mine {
+		if inner, hasPrefix := strings.CutPrefix(mark, s.prefix); hasPrefix {
 			out[inner] = value
 		}
 	}
 	return out
 }
 
-// activate makes the device of an open container.
+// activate creates the device of an open container.
 func (l *LUKS) activate(p *mapping) {
-	lower := l.m.lookDevice(p.lower)
+	lower := l.m.findDevice(p.lower)
 	p.dev = l.m.addDevice(&Device{Path: "/dev/mapper/" + p.name, KName: l.m.nextDM(), Type: "crypt",
 		SizeBytes: max(lower.size()-p.header.OffsetBytes, 0), SectorBytes: p.header.SectorBytes, ReadOnly: p.readOnly,
 		Parents: []string{lower.Path},
@@ -209,7 +205,7 @@ func (l *LUKS) activate(p *mapping) {
 	l.m.changed()
 }
 
-// drop takes the device of a container away.
+// drop removes the device of a container.
 func (l *LUKS) drop(name string) {
 	if p := l.open[name]; p != nil {
 		l.m.removeDevice(p.dev.Path)
@@ -218,8 +214,7 @@ func (l *LUKS) drop(name string) {
 	}
 }
 
-// dmPath is how the tools of the device mapper call a device: by its name below
-// /dev/mapper if it has one.
+// dmPath returns the path by which device-mapper tools refer to a device: its /dev/mapper name if it has one.
 func dmPath(d *Device) string {
 	for _, a := range append([]string{d.Path}, d.Aliases...) {
 		if strings.HasPrefix(a, "/dev/mapper/") {

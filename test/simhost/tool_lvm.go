@@ -11,14 +11,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// extentBytes is the extent size of every volume group here.
+// extentBytes is the extent size of all simulated volume groups.
 const extentBytes = 4 << 20
 
-// LVM is the LVM of a machine: volume groups, thin pools and volumes.
+// LVM models the volume groups, thin pools and logical volumes of a machine.
 //
-// Modelled: extents per physical volume, tags, activation, stale signatures in
-// freed extents, thin pools with data that grows with writes, thin snapshots. Not
-// modelled: RAID, thick snapshots, locking, several extent sizes.
+// The model covers extents per physical volume, tags, activation, stale signatures in freed extents, thin
+// pools whose usage grows with writes, and thin snapshots. It does not cover RAID, thick snapshots, locking
+// or other extent sizes.
 type LVM struct {
 	m   *Machine
 	vgs map[string]*volGroup
@@ -29,11 +29,11 @@ type volGroup struct {
 	tags []string
 	pvs  []*physVol
 	lvs  map[string]*logVol
-	// stale is what was last written where extents are free again.
+	// stale is the old content of the freed extents.
 	stale *Content
-	// shared groups are reported as guarded by lvmlockd.
+	// shared makes the group appear as managed by lvmlockd.
 	shared bool
-	// missing makes the group partial.
+	// missing marks the group as partial.
 	missing bool
 }
 
@@ -55,13 +55,13 @@ type logVol struct {
 	kname   string
 	content *Content
 	alloc   map[*physVol]int64
-	// origin is the volume that a thin snapshot was taken of, and shared how much of it
-	// takes no space of its own.
+	// origin is the source volume of a thin snapshot. shared is the number of writes that it shares with its
+	// origin and that use no additional space.
 	origin string
 	shared int
-	// boots tells that the boot activates the volume.
-	boots bool
-	// health is lv_health_status of a thin pool.
+	// autoActivate is set if the volume is activated at boot.
+	autoActivate bool
+	// health is the lv_health_status of a thin pool.
 	health string
 }
 
@@ -79,19 +79,18 @@ func NewLVM(m *Machine) *LVM {
 	return l
 }
 
-// powerLoss leaves volumes inactive; thin pools and what others have made come
-// back with the boot.
+// powerLoss deactivates all volumes except thin pools and foreign volumes, which are activated at boot.
 func (l *LVM) powerLoss() {
 	for _, g := range l.vgs {
 		for _, v := range g.lvs {
-			if v.segType != "thin-pool" && !v.boots {
+			if v.segType != "thin-pool" && !v.autoActivate {
 				l.deactivate(v)
 			}
 		}
 	}
 }
 
-// AddVG makes a volume group on disks of the machine.
+// AddVG creates a volume group on disks of the machine.
 func (l *LVM) AddVG(name string, disks ...string) (err error) {
 	l.m.do(func() { err = l.addVG(name, nil, disks) })
 	return err
@@ -100,7 +99,7 @@ func (l *LVM) AddVG(name string, disks ...string) (err error) {
 func (l *LVM) addVG(name string, tags, disks []string) error {
 	g := &volGroup{name: name, tags: tags, lvs: map[string]*logVol{}, stale: newContent()}
 	for _, p := range disks {
-		d := l.m.lookDevice(p)
+		d := l.m.findDevice(p)
 		if d == nil {
 			return fmt.Errorf("add volume group %s: no device %s", name, p)
 		}
@@ -111,8 +110,8 @@ func (l *LVM) addVG(name string, tags, disks []string) error {
 	return nil
 }
 
-// AddThinPool makes a thin pool that takes all free space of a group but the
-// metadata and its spare.
+// AddThinPool creates a thin pool that uses all free space of a volume group, apart from the metadata and its
+// spare.
 func (l *LVM) AddThinPool(vg, name string) (err error) {
 	l.m.do(func() { err = l.addThinPool(l.vgs[vg], name, nil) })
 	return err
@@ -130,12 +129,12 @@ func (l *LVM) addThinPool(g *volGroup, name string, tags []string) error {
 	return nil
 }
 
-// PlantLV makes an active volume of somebody else's with the given tags and guards
-// it. With a pool it is thin.
+// PlantLV creates an active foreign volume with the given tags and guards it. The volume is thin if pool is
+// not empty.
 func (l *LVM) PlantLV(vg, pool, name string, sizeBytes int64, tags ...string) (err error) {
 	l.m.do(func() {
 		g := l.vgs[vg]
-		v := &logVol{vg: g, name: name, tags: tags, size: sizeBytes, segType: "linear", content: newContent(), boots: true}
+		v := &logVol{vg: g, name: name, tags: tags, size: sizeBytes, segType: "linear", content: newContent(), autoActivate: true}
 		v.content.Set(MarkData, "foreign")
 		if pool != "" {
 			v.segType, v.pool = "thin", g.lvs[pool]
@@ -150,7 +149,7 @@ func (l *LVM) PlantLV(vg, pool, name string, sizeBytes int64, tags ...string) (e
 	return err
 }
 
-// RenameVG renames a group behind the program's back.
+// RenameVG renames a volume group without going through the code under test.
 func (l *LVM) RenameVG(from, to string) {
 	l.m.do(func() {
 		g := l.vgs[from]
@@ -160,7 +159,7 @@ func (l *LVM) RenameVG(from, to string) {
 	})
 }
 
-// FillVG takes all free extents of a group, as somebody else's volume would.
+// FillVG uses up all free extents of a volume group, as a foreign volume would.
 func (l *LVM) FillVG(vg string) {
 	l.m.do(func() {
 		for _, p := range l.vgs[vg].pvs {
@@ -169,12 +168,12 @@ func (l *LVM) FillVG(vg string) {
 	})
 }
 
-// SetHealth sets lv_health_status of a thin pool.
+// SetHealth sets the lv_health_status of a thin pool.
 func (l *LVM) SetHealth(vg, pool, health string) {
 	l.m.do(func() { l.vgs[vg].lvs[pool].health = health })
 }
 
-// SetMissing makes a volume group miss a physical volume, or have it again.
+// SetMissing sets whether a physical volume of the volume group is missing.
 func (l *LVM) SetMissing(vg string, missing bool) { l.m.do(func() { l.vgs[vg].missing = missing }) }
 
 func (v *logVol) fingerprint() string {
@@ -191,13 +190,14 @@ func (g *volGroup) free() (extents int64) {
 	return extents
 }
 
-// allocate takes extents from physical volumes in the given order.
+// allocate allocates extents from physical volumes in the given order. It reports whether there was enough
+// space.
 func (v *logVol) allocate(from []*physVol, extents int64) bool {
-	var room int64
+	var free int64
 	for _, p := range from {
-		room += p.extent - p.used
+		free += p.extent - p.used
 	}
-	if room < extents {
+	if free < extents {
 		return false
 	}
 	if v.alloc == nil {
@@ -252,9 +252,9 @@ func (l *LVM) deactivate(v *logVol) {
 	}
 }
 
-func (v *logVol) open() bool { return v.dev != nil && v.dev.open() }
+func (v *logVol) isOpen() bool { return v.dev != nil && v.dev.isOpen() }
 
-// mapped is how much of a thin volume is written.
+// mapped returns the number of bytes that are allocated to a thin volume.
 func (v *logVol) mapped() int64 {
 	if v.pool == nil {
 		return 0
@@ -262,11 +262,12 @@ func (v *logVol) mapped() int64 {
 	return min(v.size, int64(v.content.writes-v.shared)*(64<<10))
 }
 
-// fill is data_percent of a thin pool or volume.
-func (v *logVol) fill() string {
+// dataPercent returns the data_percent field of a thin pool or thin volume.
+func (v *logVol) dataPercent() string {
 	var used int64
+	thin := v.segType == "thin-pool" || v.segType == "thin"
 	switch {
-	case v.segType == "linear" || v.segType == "thin-pool" && !v.active || v.segType == "thin" && !v.active:
+	case v.segType == "linear" || thin && !v.active:
 		return ""
 	case v.segType == "thin":
 		used = v.mapped()
@@ -288,7 +289,7 @@ func (g *volGroup) sorted() []*logVol {
 	return out
 }
 
-// find looks for VG/LV and answers as lvm does where it is not there.
+// find returns the volume named VG/LV, or LVM's error output if it does not exist.
 func (l *LVM) find(name string) (*logVol, *hostio.Result) {
 	vg, lv := path.Split(name)
 	g := l.vgs[strings.TrimSuffix(vg, "/")]

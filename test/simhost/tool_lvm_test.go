@@ -30,7 +30,7 @@ func withVG(t *testing.T) *simhost.Machine {
 	return m
 }
 
-// Old signatures come back in a new volume, unless lvcreate is told to wipe them.
+// TestLVMStaleSignatures checks that old signatures reappear in a new volume unless lvcreate wipes them.
 func TestLVMStaleSignatures(t *testing.T) {
 	for wipe, want := range map[string]string{"y": "", "n": "ext4"} {
 		m := withVG(t)
@@ -46,19 +46,19 @@ func TestLVMStaleSignatures(t *testing.T) {
 	}
 }
 
-func TestLVMRefusals(t *testing.T) {
+func TestLVMErrors(t *testing.T) {
 	m := withVG(t)
 	lvmRun(t, m, "lvcreate", "--yes", "--addtag", "t", "--name", "a", "--size", "1k", "vg")
 	if size := m.DeviceSize("/dev/vg/a"); size != 4<<20 {
-		t.Errorf("size %d is not a whole extent", size)
+		t.Errorf("size %d is not rounded up to one extent", size)
 	}
 	if err := m.Mount("/dev/vg/a", "/mnt"); err != nil {
 		t.Fatal(err)
 	}
 	for _, tc := range []struct {
-		argv []string
-		exit int
-		said string
+		argv   []string
+		exit   int
+		stderr string
 	}{
 		{[]string{"lvremove", "--yes", "vg/a"}, 5, "is used by another device"},
 		{[]string{"lvchange", "-qq", "--activate", "n", "vg/a"}, 5, "in use"},
@@ -66,11 +66,11 @@ func TestLVMRefusals(t *testing.T) {
 		{[]string{"lvextend", "-qq", "--size", "4096k", "vg/a"}, 5, "matches existing size"},
 		{[]string{"lvextend", "-qq", "--size", "99999999k", "vg/a"}, 5, "Insufficient free space"},
 		{[]string{"lvcreate", "--yes", "--name", "a", "--size", "1k", "vg"}, 5, "already exists"},
-		{[]string{"lvcreate", "--yes", "--mirrors", "1", "--name", "b", "--size", "1k", "vg"}, 64, "not modelled"},
+		{[]string{"lvcreate", "--yes", "--mirrors", "1", "--name", "b", "--size", "1k", "vg"}, 64, "not modeled"},
 		{[]string{"lvremove", "--yes", "vg/none"}, 5, "Failed to find logical volume"},
 		{[]string{"vgcreate", "-qq", "other", "/dev/vdb"}, 5, "is already in volume group"},
 	} {
-		if r := lvmRun(t, m, tc.argv[0], tc.argv[1:]...); r.ExitCode != tc.exit || !strings.Contains(string(r.Stderr), tc.said) {
+		if r := lvmRun(t, m, tc.argv[0], tc.argv[1:]...); r.ExitCode != tc.exit || !strings.Contains(string(r.Stderr), tc.stderr) {
 			t.Errorf("%v: exit %d, %s", tc.argv, r.ExitCode, r.Stderr)
 		}
 	}

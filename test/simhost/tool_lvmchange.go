@@ -9,13 +9,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// sizeExtents reads a size in KiB as whole extents, rounded up as lvm does.
+// sizeExtents converts a size in KiB to extents, rounding up as LVM does.
 func sizeExtents(s string) (int64, bool) {
 	n, err := strconv.ParseInt(strings.TrimSuffix(s, "k"), 10, 64)
 	return (n<<10 + extentBytes - 1) / extentBytes, err == nil && strings.HasSuffix(s, "k") && n > 0
 }
 
-// lvcreate models thick volumes, thin volumes and thin pools that take all.
+// lvcreate models the creation of thick volumes, thin volumes, and thin pools that use all free space.
 func (l *LVM) lvcreate(c hostio.Cmd) hostio.Result {
 	o, bad := lvmArgs(c, "addtag:", "name:", "size:", "extents:", "virtualsize:", "thinpool:", "type:",
 		"wipesignatures:", "zero:", "poolmetadatasize:", "stripes:", "stripesize:", "s|snapshot", "setactivationskip:")
@@ -59,7 +59,7 @@ func tagList(o options) []string {
 
 func (l *LVM) createPool(c hostio.Cmd, g *volGroup, o options) hostio.Result {
 	if o.set["extents"] != "100%FREE" {
-		return usage(c, "a thin pool that does not take all space")
+		return usage(c, "a thin pool that does not use all free space")
 	}
 	if err := l.addThinPool(g, o.set["name"], tagList(o)); err != nil || l.m.full {
 		delete(g.lvs, o.set["name"])
@@ -89,27 +89,28 @@ func (l *LVM) createThin(c hostio.Cmd, v *logVol, o options) hostio.Result {
 	return ok("  Logical volume %q created.\n", v.name)
 }
 
-// createSnapshot models a snapshot of a thin volume, which stays inactive if it is to.
+// createSnapshot models a snapshot of a thin volume. It stays inactive unless --setactivationskip is n.
 func (l *LVM) createSnapshot(c hostio.Cmd, o options) hostio.Result {
-	if len(o.rest) != 1 || o.set["name"] == "" || !o.has("setactivationskip") || o.has("size") || o.has("extents") {
-		return usage(c, "anything but a thin snapshot of which is told whether it is activated")
+	thinSnapshot := o.has("setactivationskip") && !o.has("size") && !o.has("extents")
+	if len(o.rest) != 1 || o.set["name"] == "" || !thinSnapshot {
+		return usage(c, "anything but a thin snapshot with --setactivationskip")
 	}
-	of, missing := l.find(o.rest[0])
+	origin, missing := l.find(o.rest[0])
 	if missing != nil {
 		return *missing
 	}
 	switch {
-	case of.pool == nil:
+	case origin.pool == nil:
 		return usage(c, "a snapshot of a thick volume")
-	case of.vg.missing:
-		return fail(5, "  Cannot change VG %s while PVs are missing.\n  Cannot process volume group %s", of.vg.name, of.vg.name)
-	case of.vg.lvs[o.set["name"]] != nil:
-		return fail(5, "  Logical Volume %q already exists in volume group %q", o.set["name"], of.vg.name)
-	case l.m.full || of.pool.health != "":
-		return fail(5, "  Free space in pool %s/%s reached threshold, new thin snapshot is not created.", of.vg.name, of.pool.name)
+	case origin.vg.missing:
+		return fail(5, "  Cannot change VG %s while PVs are missing.\n  Cannot process volume group %s", origin.vg.name, origin.vg.name)
+	case origin.vg.lvs[o.set["name"]] != nil:
+		return fail(5, "  Logical Volume %q already exists in volume group %q", o.set["name"], origin.vg.name)
+	case l.m.full || origin.pool.health != "":
+		return fail(5, "  Free space in pool %s/%s reached threshold, new thin snapshot is not created.", origin.vg.name, origin.pool.name)
 	}
-	// It shares what its origin has written.
-	v := &logVol{vg: of.vg, name: o.set["name"], tags: tagList(o), segType: "thin", pool: of.pool, size: of.size, origin: of.name, content: of.content.clone()}
+	// The snapshot shares all data that was written to its origin.
+	v := &logVol{vg: origin.vg, name: o.set["name"], tags: tagList(o), segType: "thin", pool: origin.pool, size: origin.size, origin: origin.name, content: origin.content.clone()}
 	v.shared = v.content.writes
 	v.vg.lvs[v.name] = v
 	if o.set["setactivationskip"] == "n" {
@@ -151,27 +152,27 @@ func (l *LVM) createThick(c hostio.Cmd, v *logVol, o options) hostio.Result {
 }
 
 var (
-	selection = regexp.MustCompile(`^lv_tags=\{"([^"]+)"\}( && lv_role!=\{"thickorigin"\})?$`)
-	exactly   = regexp.MustCompile(`^lv_tags=(""|\["[^]]+"\]) && pool_lv="([^"]*)"$`)
+	tagSelection   = regexp.MustCompile(`^lv_tags=\{"([^"]+)"\}( && lv_role!=\{"thickorigin"\})?$`)
+	exactSelection = regexp.MustCompile(`^lv_tags=(""|\["[^]]+"\]) && pool_lv="([^"]*)"$`)
 )
 
-// selected evaluates --select, of which two forms are modelled: with one tag, and with all
-// tags and the thin pool.
+// selected evaluates --select. Two forms are modeled: a single tag, and the exact set of tags together with
+// the thin pool.
 func selected(o options, v *logVol) (hit, known bool) {
 	if !o.has("select") {
 		return true, true
 	}
-	if m := exactly.FindStringSubmatch(o.set["select"]); m != nil {
+	if m := exactSelection.FindStringSubmatch(o.set["select"]); m != nil {
 		tags, pool := strings.Split(strings.Trim(m[1], `["]`), `" && "`), ""
 		if v.pool != nil {
 			pool = v.pool.name
 		}
-		has := slices.Clone(v.tags)
+		actual := slices.Clone(v.tags)
 		slices.Sort(tags)
-		slices.Sort(has)
-		return pool == m[2] && strings.Join(tags, " ") == strings.Join(has, " "), true
+		slices.Sort(actual)
+		return pool == m[2] && strings.Join(tags, " ") == strings.Join(actual, " "), true
 	}
-	m := selection.FindStringSubmatch(o.set["select"])
+	m := tagSelection.FindStringSubmatch(o.set["select"])
 	if m == nil {
 		return false, false
 	}
@@ -196,7 +197,7 @@ func (l *LVM) lvremove(c hostio.Cmd) hostio.Result {
 		return usage(c, "the selection")
 	case !hit:
 		return ok("")
-	case v.open():
+	case v.isOpen():
 		return fail(5, "  Logical volume %s/%s is used by another device.", v.vg.name, v.name)
 	case v.active && !o.has("yes") && !o.has("force"):
 		return fail(5, "Do you really want to remove active logical volume %s/%s? [y/n]: [n]\n  Logical volume %s/%s not removed.", v.vg.name, v.name, v.vg.name, v.name)
@@ -234,12 +235,12 @@ func (l *LVM) lvchange(c hostio.Cmd) hostio.Result {
 	case o.set["activate"] == "y":
 		l.activate(v)
 	case o.set["activate"] == "n":
-		if v.open() {
+		if v.isOpen() {
 			return fail(5, "  Logical volume %s/%s in use.", v.vg.name, v.name)
 		}
 		l.deactivate(v)
 	case o.set["setactivationskip"] == "y":
-		v.boots = false
+		v.autoActivate = false
 		l.m.changed()
 	case o.has("addtag"):
 		v.tags = append(slices.Clone(v.tags), o.set["addtag"])
@@ -263,14 +264,14 @@ func (l *LVM) lvextend(c hostio.Cmd) hostio.Result {
 	if missing != nil {
 		return *missing
 	}
-	now := v.size / extentBytes
+	current := v.size / extentBytes
 	switch {
-	case n == now:
-		return fail(5, "  New size (%d extents) matches existing size (%d extents).", n, now)
-	case n < now:
-		return fail(5, "  New size given (%d extents) not larger than existing size (%d extents)", n, now)
-	case v.pool == nil && (l.m.full || !v.allocate(v.vg.pvs, n-now)):
-		return fail(5, "  Insufficient free space: %d extents needed, but only %d available", n-now, v.vg.free())
+	case n == current:
+		return fail(5, "  New size (%d extents) matches existing size (%d extents).", n, current)
+	case n < current:
+		return fail(5, "  New size given (%d extents) not larger than existing size (%d extents)", n, current)
+	case v.pool == nil && (l.m.full || !v.allocate(v.vg.pvs, n-current)):
+		return fail(5, "  Insufficient free space: %d extents needed, but only %d available", n-current, v.vg.free())
 	}
 	v.size = n * extentBytes
 	if v.dev != nil {
@@ -280,8 +281,8 @@ func (l *LVM) lvextend(c hostio.Cmd) hostio.Result {
 	return ok("  Logical volume %s/%s successfully resized.\n", v.vg.name, v.name)
 }
 
-// vgcreate models the making of a group on empty devices; with -qq lvm answers no
-// to the question whether to wipe a signature.
+// vgcreate models the creation of a volume group on empty devices. With -qq, LVM answers no when it would ask
+// whether to wipe a signature.
 func (l *LVM) vgcreate(c hostio.Cmd) hostio.Result {
 	o, bad := lvmArgs(c, "addtag:", "shared")
 	if bad != nil {
@@ -295,7 +296,7 @@ func (l *LVM) vgcreate(c hostio.Cmd) hostio.Result {
 		return fail(5, "  A volume group called %s already exists.", name)
 	}
 	for _, p := range o.rest[1:] {
-		d := l.m.lookDevice(p)
+		d := l.m.findDevice(p)
 		switch {
 		case d == nil:
 			return fail(5, "  No device found for %s.", p)
@@ -305,7 +306,7 @@ func (l *LVM) vgcreate(c hostio.Cmd) hostio.Result {
 			return fail(5, "WARNING: %s signature detected on %s at offset 1080. Wipe it? [y/n]: [n]\n  Aborted wiping of %s.\n  1 existing signature left on the device.", fsType(d), p, fsType(d))
 		case d.content().Get(MarkPartitions) != "":
 			return fail(5, "WARNING: %s signature detected on %s at offset 510. Wipe it? [y/n]: [n]\n  Aborted wiping of %s.\n  1 existing signature left on the device.", "dos", p, "dos")
-		case d.open():
+		case d.isOpen():
 			return fail(5, "  Can't open %s exclusively.  Mounted filesystem?", p)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// lvmArgs reads the arguments that every lvm command has; one that would look at
-// DRBD devices is not let through.
+// lvmArgs parses the arguments of an LVM command, including those common to all commands. It rejects a
+// command that would scan DRBD devices.
 func lvmArgs(c hostio.Cmd, spec ...string) (options, *hostio.Result) {
 	o, bad := parseArgs(c, append(spec, "config:", "qq", "y|yes")...)
 	if bad == nil && !strings.Contains(o.set["config"], `r|^/dev/drbd.*|`) {
@@ -28,14 +28,15 @@ func (l *LVM) version(c hostio.Cmd) hostio.Result {
 	return ok("  LVM version:     2.03.16(2) (2022-05-18)\n  Library version: 1.02.185 (2022-05-18)\n  Driver version:  4.47.0\n")
 }
 
-// report answers a report command for the named groups; rows gives those of one
-// group by field.
+// report runs a report command for the named volume groups. rows returns the rows of one group as maps from
+// field to value.
 func (l *LVM) report(c hostio.Cmd, kind string, rows func(g *volGroup) []map[string]string) hostio.Result {
 	o, bad := lvmArgs(c, "reportformat:", "units:", "nosuffix", "o|options:", "sort:", "select:")
 	if bad != nil {
 		return *bad
 	}
-	if o.set["reportformat"] != "json" || o.set["options"] == "" || kind != "pv" && (o.set["units"] != "b" || !o.has("nosuffix")) {
+	unitsValid := kind == "pv" || o.set["units"] == "b" && o.has("nosuffix")
+	if o.set["reportformat"] != "json" || o.set["options"] == "" || !unitsValid {
 		return usage(c, "anything but JSON with --units b --nosuffix")
 	}
 	names := o.rest
@@ -80,7 +81,7 @@ func (l *LVM) lvsTool(c hostio.Cmd) hostio.Result {
 
 func (v *logVol) row() map[string]string {
 	r := map[string]string{"lv_name": v.name, "vg_name": v.vg.name, "lv_size": fmt.Sprint(v.size), "segtype": v.segType,
-		"pool_lv": "", "origin": v.origin, "data_percent": v.fill(), "metadata_percent": "", "lv_health_status": v.health,
+		"pool_lv": "", "origin": v.origin, "data_percent": v.dataPercent(), "metadata_percent": "", "lv_health_status": v.health,
 		"lv_check_needed": "unknown", "chunk_size": "0", "lv_active": "", "lv_device_open": "", "lv_suspended": "",
 		"lv_path": "/dev/" + v.vg.name + "/" + v.name, "lv_role": "public", "lv_tags": strings.Join(v.tags, ",")}
 	kind, state, open, target := "-", "-", "-", "-"
@@ -97,7 +98,7 @@ func (v *logVol) row() map[string]string {
 	if v.active {
 		state, r["lv_active"] = "a", "active"
 	}
-	if v.open() {
+	if v.isOpen() {
 		open, r["lv_device_open"] = "o", "open"
 	}
 	health := map[string]string{"": "-", "failed": "F", "out_of_data": "D", "metadata_read_only": "M", "partial": "p"}[v.health]

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// mkfsTools make file systems: they leave a signature and nothing else.
+// mkfsTools returns the mkfs commands, which only write a signature.
 func mkfsTools() map[string]Tool {
 	return map[string]Tool{"mkfs.ext4": mkfs("ext4"), "mkfs.xfs": mkfs("xfs")}
 }
@@ -23,15 +23,15 @@ func fileSystemFits(d *Device, bytes int64) bool {
 	return err == nil && fsType(d) == d.content().Get(MarkFS) && size <= bytes
 }
 
-// mkfs takes any option, for users pass their own, and its device last.
+// mkfs accepts any option, because users pass their own. The device is the last argument.
 func mkfs(kind string) Tool {
 	return func(m *Machine, c hostio.Cmd) hostio.Result {
 		p := c.Argv[len(c.Argv)-1]
-		d := m.lookDevice(p)
+		d := m.findDevice(p)
 		switch {
 		case d == nil:
 			return fail(1, "mkfs.%s: %s: No such file or directory", kind, p)
-		case d.open():
+		case d.isOpen():
 			return fail(1, "mkfs.%s: %s is apparently in use by the system; will not make a filesystem here!", kind, p)
 		case kind == "xfs" && fsType(d) != "" && !slices.ContainsFunc(c.Argv, func(a string) bool { return strings.HasPrefix(a, "-f") }):
 			return fail(1, "mkfs.xfs: %s appears to contain an existing filesystem (%s).", p, fsType(d))

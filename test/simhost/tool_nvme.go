@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Where the kernel shows NVMe.
+// Paths of the kernel's NVMe interfaces.
 const (
 	nvmetDir       = "/sys/kernel/config/nvmet"
 	nvmeCtrlDir    = "/sys/class/nvme"
@@ -19,35 +19,35 @@ const (
 	nvmeFabricsDev = "/dev/nvme-fabrics"
 )
 
-// Fabric is the network of NVMe targets and initiators.
+// Fabric connects NVMe targets and initiators.
 //
-// Modelled: nvmet's directories, what holds a device, connections that follow their
-// target, a device per namespace that shows the target's data. Not modelled: several
-// paths, access by host names, discovery.
+// The model covers nvmet's configfs directories, device holders, connections that track the state of their
+// target, and one device per namespace that exposes the target's data. It does not cover multipath, access
+// control by host name or discovery.
 type Fabric struct {
 	net   *Network
 	nodes []*NVMe
 }
 
-// NewFabric makes a fabric on a network.
+// NewFabric returns a fabric on a network.
 func NewFabric(n *Network) *Fabric { return &Fabric{net: n} }
 
-// NVMe is the NVMe target and initiator of a machine.
+// NVMe models the NVMe target and initiator of a machine.
 type NVMe struct {
 	m      *Machine
 	fabric *Fabric
-	// conns are the connections by the number of their controller.
+	// conns holds the connections by controller number.
 	conns map[int]*nvmeConn
 }
 
 type nvmeConn struct {
 	nqn, address, service, transport string
-	// spaces are the namespaces by number, as last seen.
-	spaces map[string]string
+	// namespaces maps the IDs of the known namespaces to their device names.
+	namespaces map[string]string
 }
 
-// NewNVMe lets a machine join a fabric, and installs nvme, modprobe and what works on
-// the kernel's directories.
+// NewNVMe joins a machine to a fabric, and installs nvme, modprobe and the tools that access the kernel's
+// directories.
 func NewNVMe(m *Machine, f *Fabric) *NVMe {
 	n := &NVMe{m: m, fabric: f, conns: map[int]*nvmeConn{}}
 	m.mu = &f.net.mu
@@ -78,14 +78,14 @@ func NewNVMe(m *Machine, f *Fabric) *NVMe {
 	return n
 }
 
-// put makes a file of the kernel.
+// put creates a sysfs or configfs file.
 func (n *NVMe) put(p, value string) {
 	t := n.m.files
 	t.mkdirAll(path.Dir(p))
 	t.unlink(p)
 	node := t.newNode(p, 'f')
 	node.data, node.size = []byte(value+"\n"), int64(len(value)+1)
-	_ = t.enter(p, node)
+	_ = t.link(p, node)
 }
 
 func (n *NVMe) get(p string) string {
@@ -144,7 +144,7 @@ func (n *NVMe) tee(c hostio.Cmd) hostio.Result {
 		return fail(1, "tee: %s: No such file or directory", p)
 	}
 	dir := path.Dir(p)
-	dev := n.m.lookDevice(n.get(dir + "/device_path"))
+	dev := n.m.findDevice(n.get(dir + "/device_path"))
 	switch base := path.Base(p); {
 	case base == "enable" && value == "1" && dev == nil:
 		return fail(1, "tee: %s: No such file or directory", p)
@@ -165,7 +165,7 @@ func (n *NVMe) ln(c hostio.Cmd) hostio.Result {
 	if n.m.files.at(target) == nil {
 		return fail(1, "ln: failed to create symbolic link '%s': No such file or directory", p)
 	}
-	if err := n.m.files.enter(p, n.m.files.newNode(p, 'l')); err != nil {
+	if err := n.m.files.link(p, n.m.files.newNode(p, 'l')); err != nil {
 		return fail(1, "ln: failed to create symbolic link '%s': %v", p, err)
 	}
 	n.m.changed()
@@ -199,11 +199,11 @@ func (n *NVMe) rmdir(c hostio.Cmd) hostio.Result {
 	return ok("")
 }
 
-// grep models -r --include=… "" DIR and -H "" FILE….
+// grep models grep -r --include=GLOB "" DIR and grep -H "" FILE....
 func (n *NVMe) grep(c hostio.Cmd) hostio.Result {
 	var includes, rest []string
 	for _, a := range c.Argv[1:] {
-		if glob, is := strings.CutPrefix(a, "--include="); is {
+		if glob, isInclude := strings.CutPrefix(a, "--include="); isInclude {
 			includes = append(includes, glob)
 		} else if a != "-r" && a != "-H" {
 			rest = append(rest, a)
@@ -214,8 +214,8 @@ func (n *NVMe) grep(c hostio.Cmd) hostio.Result {
 		files = nil
 		for dir := range n.m.files.dirs {
 			for name, node := range n.m.files.dirs[dir] {
-				fits := slices.ContainsFunc(includes, func(g string) bool { hit, _ := path.Match(g, name); return hit })
-				if strings.HasPrefix(dir+"/", rest[1]+"/") && node.kind == 'f' && fits {
+				included := slices.ContainsFunc(includes, func(g string) bool { hit, _ := path.Match(g, name); return hit })
+				if strings.HasPrefix(dir+"/", rest[1]+"/") && node.kind == 'f' && included {
 					files = append(files, path.Join(dir, name))
 				}
 			}
@@ -260,7 +260,7 @@ func (n *NVMe) nvme(c hostio.Cmd) hostio.Result {
 		}
 		return ok("NQN:%s disconnected 1 controller(s)\n", o["--nqn"])
 	case "connect":
-		conn := &nvmeConn{nqn: o["--nqn"], address: o["--traddr"], service: o["--trsvcid"], transport: o["--transport"], spaces: map[string]string{}}
+		conn := &nvmeConn{nqn: o["--nqn"], address: o["--traddr"], service: o["--trsvcid"], transport: o["--transport"], namespaces: map[string]string{}}
 		if n.m.files.at(nvmeFabricsDev) == nil {
 			return fail(1, "Failed to open /dev/nvme-fabrics: No such file or directory")
 		}
@@ -278,7 +278,7 @@ func (n *NVMe) nvme(c hostio.Cmd) hostio.Result {
 	return usage(c, "the command")
 }
 
-// target finds the machine that offers a subsystem; nil for none that is reached.
+// target returns the reachable machine that exports the connection's subsystem, or nil.
 func (f *Fabric) target(from *NVMe, c *nvmeConn) *NVMe {
 	for _, n := range f.nodes {
 		if n.m.off || f.net.cut[pair(from.m.name, n.m.name)] {
@@ -295,16 +295,16 @@ func (f *Fabric) target(from *NVMe, c *nvmeConn) *NVMe {
 	return nil
 }
 
-// settle lets all connections see what their targets offer.
+// settle updates all connections to the current state of their targets.
 func (f *Fabric) settle() {
 	for _, n := range f.nodes {
 		for _, id := range slices.Sorted(maps.Keys(n.conns)) {
-			n.follow(id, f.target(n, n.conns[id]))
+			n.syncConnection(id, f.target(n, n.conns[id]))
 		}
 	}
 }
 
-func (n *NVMe) follow(id int, target *NVMe) {
+func (n *NVMe) syncConnection(id int, target *NVMe) {
 	c := n.conns[id]
 	dir := fmt.Sprintf("%s/nvme%d", nvmeCtrlDir, id)
 	n.put(dir+"/subsysnqn", c.nqn)
@@ -317,60 +317,60 @@ func (n *NVMe) follow(id int, target *NVMe) {
 	}
 	n.put(dir+"/state", "live")
 	base := nvmetDir + "/subsystems/" + c.nqn + "/namespaces"
-	for space := range c.spaces {
-		if target.get(path.Join(base, space, "enable")) != "1" {
-			n.lose(id, space)
+	for nsid := range c.namespaces {
+		if target.get(path.Join(base, nsid, "enable")) != "1" {
+			n.removeNamespace(id, nsid)
 		}
 	}
-	for _, space := range target.m.files.names(base) {
-		p := target.get(path.Join(base, space, "device_path"))
-		dev := target.m.lookDevice(p)
-		if dev == nil || target.get(path.Join(base, space, "enable")) != "1" || c.spaces[space] != "" {
+	for _, nsid := range target.m.files.names(base) {
+		p := target.get(path.Join(base, nsid, "device_path"))
+		dev := target.m.findDevice(p)
+		if dev == nil || target.get(path.Join(base, nsid, "enable")) != "1" || c.namespaces[nsid] != "" {
 			continue
 		}
-		name := fmt.Sprintf("nvme%dn%s", id, space)
-		c.spaces[space] = name
+		name := fmt.Sprintf("nvme%dn%s", id, nsid)
+		c.namespaces[nsid] = name
 		n.m.addDevice(&Device{Path: "/dev/" + name, SizeBytes: dev.SizeBytes, Type: "disk", Content: dev.content()})
 		at := fmt.Sprintf("%s/nvme-subsys%d/%s", nvmeSubsysDir, id, name)
-		n.put(at+"/nsid", space)
-		n.put(at+"/uuid", target.get(path.Join(base, space, "device_uuid")))
+		n.put(at+"/nsid", nsid)
+		n.put(at+"/uuid", target.get(path.Join(base, nsid, "device_uuid")))
 		n.put(at+"/size", strconv.FormatInt(dev.SizeBytes/512, 10))
 	}
 }
 
-// resize shows the sizes that the target's devices have now.
+// resize updates the namespace devices to the current sizes of the target's devices.
 func (n *NVMe) resize(id int) {
 	c := n.conns[id]
 	target := n.fabric.target(n, c)
-	for space, name := range c.spaces {
+	for nsid, name := range c.namespaces {
 		if target == nil {
 			return
 		}
-		dev := target.m.lookDevice(target.get(nvmetDir + "/subsystems/" + c.nqn + "/namespaces/" + space + "/device_path"))
-		if mine := n.m.lookDevice("/dev/" + name); dev != nil && mine != nil && mine.SizeBytes != dev.SizeBytes {
-			mine.SizeBytes = dev.SizeBytes
+		dev := target.m.findDevice(target.get(nvmetDir + "/subsystems/" + c.nqn + "/namespaces/" + nsid + "/device_path"))
+		if local := n.m.findDevice("/dev/" + name); dev != nil && local != nil && local.SizeBytes != dev.SizeBytes {
+			local.SizeBytes = dev.SizeBytes
 			n.put(fmt.Sprintf("%s/nvme-subsys%d/%s/size", nvmeSubsysDir, id, name), strconv.FormatInt(dev.SizeBytes/512, 10))
 		}
 	}
 }
 
-func (n *NVMe) lose(id int, space string) {
-	name := n.conns[id].spaces[space]
+func (n *NVMe) removeNamespace(id int, nsid string) {
+	name := n.conns[id].namespaces[nsid]
 	n.m.removeDevice("/dev/" + name)
 	n.m.files.rmdir(fmt.Sprintf("%s/nvme-subsys%d/%s", nvmeSubsysDir, id, name))
-	delete(n.conns[id].spaces, space)
+	delete(n.conns[id].namespaces, nsid)
 }
 
 func (n *NVMe) disconnect(id int) {
-	for space := range maps.Clone(n.conns[id].spaces) {
-		n.lose(id, space)
+	for nsid := range maps.Clone(n.conns[id].namespaces) {
+		n.removeNamespace(id, nsid)
 	}
 	n.m.files.rmdir(fmt.Sprintf("%s/nvme%d", nvmeCtrlDir, id))
 	n.m.files.rmdir(fmt.Sprintf("%s/nvme-subsys%d", nvmeSubsysDir, id))
 	delete(n.conns, id)
 }
 
-// Grow makes a device of the machine larger, as a volume manager would.
+// Grow enlarges a device of the machine, as a volume manager would.
 func (m *Machine) Grow(device string, sizeBytes int64) error {
 	return m.withDevice(device, func(d *Device) error { d.SizeBytes = sizeBytes; return nil })
 }

@@ -10,35 +10,36 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Whereabouts notes on which machines services run. The machines have to share a Network.
-type Whereabouts struct {
+// ServiceTracker records on which machine each service runs. The machines must share a Network.
+type ServiceTracker struct {
 	on map[string]*Services
-	// twice are the services that were started while another machine still ran them.
-	twice []string
+	// duplicates lists the services that were started while they were still running on another machine.
+	duplicates []string
 }
 
-// NewWhereabouts makes a note about machines whose services must run once.
-func NewWhereabouts() *Whereabouts { return &Whereabouts{on: map[string]*Services{}} }
+// NewServiceTracker returns a tracker for services that must run on only one machine at a time.
+func NewServiceTracker() *ServiceTracker { return &ServiceTracker{on: map[string]*Services{}} }
 
-// Services models systemd's units and OCF resource agents of a machine: they run or not.
+// Services models the systemd units and OCF resource agents of a machine. A service is either running or
+// stopped.
 type Services struct {
-	m     *Machine
-	where *Whereabouts
-	runs  map[string]map[string]string
-	// refuses are the services that do not start.
-	refuses map[string]bool
-	// enabled are units that systemd starts itself.
+	m       *Machine
+	tracker *ServiceTracker
+	running map[string]map[string]string
+	// failing holds the services that fail to start.
+	failing map[string]bool
+	// enabled holds the units that systemd starts itself.
 	enabled map[string]bool
-	// grown are the file systems that were told to grow, in order.
+	// grown lists the file systems that were resized, in order.
 	grown []string
 }
 
-// agentFolder is where OCF resource agents are.
-const agentFolder = "/usr/lib/ocf/resource.d/heartbeat/"
+// agentDir is the directory of the OCF resource agents.
+const agentDir = "/usr/lib/ocf/resource.d/heartbeat/"
 
-// NewServices gives a machine systemd and the usual resource agents.
-func NewServices(m *Machine, where *Whereabouts) *Services {
-	s := &Services{m: m, where: where, runs: map[string]map[string]string{}, refuses: map[string]bool{}, enabled: map[string]bool{}}
+// NewServices installs systemd and the common resource agents on a machine.
+func NewServices(m *Machine, tracker *ServiceTracker) *Services {
+	s := &Services{m: m, tracker: tracker, running: map[string]map[string]string{}, failing: map[string]bool{}, enabled: map[string]bool{}}
 	m.Register("systemctl", s.systemctl)
 	for _, tool := range []string{"resize2fs", "xfs_growfs"} {
 		m.Register(tool, func(_ *Machine, c hostio.Cmd) hostio.Result {
@@ -46,91 +47,91 @@ func NewServices(m *Machine, where *Whereabouts) *Services {
 			return ok("")
 		})
 	}
-	// The only user of the machine, with a group of that name, is root.
+	// The only user and group of the machine is root.
 	m.Register("id", func(*Machine, hostio.Cmd) hostio.Result { return ok("0\n") })
 	m.Register("getent", func(*Machine, hostio.Cmd) hostio.Result { return ok("root:x:0:\n") })
 	for _, a := range []string{"Filesystem", "IPaddr2", "portblock", "iSCSITarget", "iSCSILogicalUnit", "nfsserver", "exportfs",
 		"nvmet-subsystem", "nvmet-namespace", "nvmet-port", "ganesha-nfs"} {
-		m.Register(agentFolder+a, s.agent)
+		m.Register(agentDir+a, s.agent)
 		m.do(func() {
-			m.files.mkdirAll(agentFolder)
-			// The folder is there, and nothing else has the name.
-			_ = m.files.enter(agentFolder+a, m.files.newNode(agentFolder+a, 'f'))
+			m.files.mkdirAll(agentDir)
+			// This cannot fail: the directory exists and the name is unused.
+			_ = m.files.link(agentDir+a, m.files.newNode(agentDir+a, 'f'))
 		})
 	}
 	m.do(func() {
-		// The agents' programs are only looked for.
-		const folder = "/usr/local/sbin/"
-		m.files.mkdirAll(folder)
-		for _, program := range []string{"iptables", "exportfs", "ganesha.nfsd"} {
-			_ = m.files.enter(folder+program, m.files.newNode(folder+program, 'f'))
+		// The agents' binaries only have to exist; they are never run.
+		const dir = "/usr/local/sbin/"
+		m.files.mkdirAll(dir)
+		for _, binary := range []string{"iptables", "exportfs", "ganesha.nfsd"} {
+			_ = m.files.link(dir+binary, m.files.newNode(dir+binary, 'f'))
 		}
 	})
 	m.OnPowerLoss(func() {
-		for name := range s.runs {
-			s.end(name)
+		for name := range s.running {
+			s.stop(name)
 		}
 	})
 	return s
 }
 
-// Running lists the services that run, sorted.
+// Running returns the sorted names of the running services.
 func (s *Services) Running() (out []string) {
-	s.m.do(func() { out = slices.Sorted(maps.Keys(s.runs)) })
+	s.m.do(func() { out = slices.Sorted(maps.Keys(s.running)) })
 	return out
 }
 
-// Params are the parameters that a running agent was started with.
+// Params returns the parameters with which a running agent was started.
 func (s *Services) Params(name string) (out map[string]string) {
-	s.m.do(func() { out = maps.Clone(s.runs[name]) })
+	s.m.do(func() { out = maps.Clone(s.running[name]) })
 	return out
 }
 
-// Grown lists the devices and mount points of the file systems that were told to grow since the last call.
+// Grown returns the devices and mount points of the file systems that were resized since the last call.
 func (s *Services) Grown() (out []string) {
 	s.m.do(func() { out, s.grown = s.grown, nil })
 	return out
 }
 
-// Kill ends a service as if it had crashed.
-func (s *Services) Kill(name string) { s.m.do(func() { s.end(name) }) }
+// Kill stops a service as if it had crashed.
+func (s *Services) Kill(name string) { s.m.do(func() { s.stop(name) }) }
 
-// Refuse makes a service fail to start from now on, or no longer.
-func (s *Services) Refuse(name string, refuse bool) { s.m.do(func() { s.refuses[name] = refuse }) }
+// FailStart sets whether a service fails to start from now on.
+func (s *Services) FailStart(name string, failing bool) { s.m.do(func() { s.failing[name] = failing }) }
 
-// Enable tells that systemd runs a unit itself.
+// Enable marks a unit as enabled and running, as if systemd had started it itself.
 func (s *Services) Enable(unit string) {
-	s.m.do(func() { s.enabled[unit] = true; s.runs[unit] = map[string]string{} })
+	s.m.do(func() { s.enabled[unit] = true; s.running[unit] = map[string]string{} })
 }
 
-// Twice lists the services that have run on two machines at a time.
-func (s *Services) Twice() (out []string) {
-	s.m.do(func() { out = slices.Clone(s.where.twice) })
+// Duplicates returns the services that have run on two machines at the same time.
+func (s *Services) Duplicates() (out []string) {
+	s.m.do(func() { out = slices.Clone(s.tracker.duplicates) })
 	return out
 }
 
-func (s *Services) begin(name string, params map[string]string) hostio.Result {
-	if s.refuses[name] {
+func (s *Services) start(name string, params map[string]string) hostio.Result {
+	if s.failing[name] {
 		return fail(1, "Job for %s failed because the control process exited with error code.", name)
 	}
-	if s.runs[name] != nil {
+	if s.running[name] != nil {
 		return ok("")
 	}
-	if other := s.where.on[name]; other != nil && other != s {
-		s.where.twice = append(s.where.twice, fmt.Sprintf("%s on %s and %s", name, other.m.name, s.m.name))
+	if other := s.tracker.on[name]; other != nil && other != s {
+		s.tracker.duplicates = append(s.tracker.duplicates, fmt.Sprintf("%s on %s and %s", name, other.m.name, s.m.name))
 	}
-	s.runs[name], s.where.on[name] = params, s
+	s.running[name], s.tracker.on[name] = params, s
 	s.m.changed()
 	return ok("")
 }
 
-func (s *Services) end(name string) {
-	if s.runs[name] == nil {
+func (s *Services) stop(name string) {
+	if s.running[name] == nil {
 		return
 	}
-	delete(s.runs, name)
-	if s.where.on[name] == s {
-		delete(s.where.on, name)
+	delete(s.running, name)
+	if s.tracker.on[name] == s {
+		delete(s.tracker.on, name)
 	}
 	s.m.changed()
 }
@@ -147,12 +148,12 @@ func (s *Services) systemctl(_ *Machine, c hostio.Cmd) hostio.Result {
 		return usage(c, "anything but one unit")
 	}
 	name := o.rest[1]
-	on := s.runs[name] != nil
+	on := s.running[name] != nil
 	switch o.rest[0] {
 	case "start":
-		return s.begin(name, map[string]string{})
+		return s.start(name, map[string]string{})
 	case "stop":
-		s.end(name)
+		s.stop(name)
 		return ok("")
 	case "is-active":
 		if !on {
@@ -172,7 +173,7 @@ func (s *Services) systemctl(_ *Machine, c hostio.Cmd) hostio.Result {
 	return usage(c, "the command")
 }
 
-// agent models any resource agent. One with a device opens it, as a mount does.
+// agent models any resource agent. The Filesystem agent also opens its device, as a mount does.
 func (s *Services) agent(m *Machine, c hostio.Cmd) hostio.Result {
 	if len(c.Argv) != 2 {
 		return usage(c, "anything but one action")
@@ -190,33 +191,33 @@ func (s *Services) agent(m *Machine, c hostio.Cmd) hostio.Result {
 	if name == "" {
 		return fail(2, "ERROR: OCF_RESOURCE_INSTANCE is not set")
 	}
-	dev := m.lookDevice(params["device"])
+	dev := m.findDevice(params["device"])
 	switch c.Argv[1] {
 	case "start":
-		if path.Base(c.Argv[0]) != "Filesystem" || s.runs[name] != nil {
-			return s.begin(name, params)
+		if path.Base(c.Argv[0]) != "Filesystem" || s.running[name] != nil {
+			return s.start(name, params)
 		}
 		if dev == nil {
 			return fail(5, "ERROR: Couldn't find device [%s]. Expected /dev/??? to exist", params["device"])
 		}
-		if err := dev.take(); err != nil {
+		if err := dev.hold(); err != nil {
 			return fail(1, "ERROR: Couldn't mount device [%s]: %v", params["device"], err)
 		}
 		m.mounts[dev.Path] = params["directory"]
-		return s.begin(name, params)
+		return s.start(name, params)
 	case "stop":
-		if dev != nil && s.runs[name] != nil {
+		if dev != nil && s.running[name] != nil {
 			delete(dev.holders, userHolder)
 			delete(m.mounts, dev.Path)
 			if dev.gate != nil {
 				dev.gate.leave()
 			}
 		}
-		s.end(name)
+		s.stop(name)
 		return ok("")
 	case "monitor":
-		// An address is looked for on the machine, whoever has put it there.
-		if s.runs[name] == nil || s.runs[name]["ip"] != params["ip"] {
+		// The real agent checks whether the address exists on the host, regardless of who added it.
+		if s.running[name] == nil || s.running[name]["ip"] != params["ip"] {
 			return hostio.Result{ExitCode: 7}
 		}
 		return ok("")

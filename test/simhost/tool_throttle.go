@@ -9,10 +9,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// throttleDir is where version 1 of the control groups has its limits.
+// throttleDir is the directory of the cgroup v1 block I/O limits.
 const throttleDir = "/sys/fs/cgroup/blkio"
 
-// Throttles models the limits of control groups, version 1, and the numbers of devices.
+// Throttles models cgroup v1 block I/O limits and device numbers.
 type Throttles struct {
 	m       *Machine
 	numbers []string
@@ -20,8 +20,8 @@ type Throttles struct {
 	stat    Tool
 }
 
-// NewThrottles gives a machine control groups. Tools that write to other files of the
-// kernel are to be there before.
+// NewThrottles installs cgroups on a machine. Tool families that write to other kernel files must be
+// installed first.
 func NewThrottles(m *Machine) *Throttles {
 	t := &Throttles{m: m}
 	m.do(func() {
@@ -30,19 +30,19 @@ func NewThrottles(m *Machine) *Throttles {
 		m.files.mkdirAll(throttleDir)
 		for _, f := range []string{"read_bps", "write_bps", "read_iops", "write_iops"} {
 			p := throttleDir + "/blkio.throttle." + f + "_device"
-			_ = m.files.enter(p, m.files.newNode(p, 'f'))
+			_ = m.files.link(p, m.files.newNode(p, 'f'))
 		}
 	})
 	return t
 }
 
-// Limits are the lines of a file such as write_bps.
+// Limits returns the content of a limit file such as write_bps.
 func (t *Throttles) Limits(file string) (text string) {
 	t.m.do(func() { text = string(t.m.files.at(throttleDir + "/blkio.throttle." + file + "_device").data) })
 	return text
 }
 
-// write replaces the line about a device.
+// write models tee on a limit file, which replaces the line for one device.
 func (t *Throttles) write(m *Machine, c hostio.Cmd) hostio.Result {
 	p := c.Argv[1]
 	if path.Dir(p) != throttleDir {
@@ -71,14 +71,14 @@ func (t *Throttles) write(m *Machine, c hostio.Cmd) hostio.Result {
 	return hostio.Result{Stdout: c.Stdin}
 }
 
-// number answers the numbers of devices, which are given in the order they are asked for.
+// number models stat for device numbers, which are assigned in the order in which they are first requested.
 func (t *Throttles) number(m *Machine, c hostio.Cmd) hostio.Result {
 	if !slices.Contains(c.Argv, "--format=%t:%T") {
 		return t.stat(m, c)
 	}
 	var out strings.Builder
 	for _, p := range c.Argv[3:] {
-		d := m.lookDevice(p)
+		d := m.findDevice(p)
 		if d == nil {
 			return fail(1, "stat: cannot statx '%s': No such file or directory", p)
 		}

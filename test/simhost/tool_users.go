@@ -4,7 +4,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// account is the number of a user that every installation has, and of the user's group.
+// account returns the ID of a standard system user, which is also the ID of its group.
 func account(name string) (number int, known bool) {
 	switch name {
 	case "root":
@@ -15,12 +15,12 @@ func account(name string) (number int, known bool) {
 	return 0, false
 }
 
-// userTools answer questions about users and groups.
+// userTools returns the tools that look up users and groups.
 func userTools() map[string]Tool {
 	return map[string]Tool{"id": id, "getent": getent}
 }
 
-// id models -u and -g of one user.
+// id models id -u and id -g for one user.
 func id(_ *Machine, c hostio.Cmd) hostio.Result {
 	o, bad := parseArgs(c, "u|user", "g|group")
 	if bad != nil {
@@ -36,7 +36,7 @@ func id(_ *Machine, c hostio.Cmd) hostio.Result {
 	return ok("%d\n", number)
 }
 
-// getent models the question for one group.
+// getent models the lookup of one group.
 func getent(_ *Machine, c hostio.Cmd) hostio.Result {
 	o, bad := parseArgs(c)
 	if bad != nil {

@@ -11,12 +11,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// ZFS is the ZFS of a machine: pools, file systems, volumes and snapshots.
+// ZFS models the pools, file systems, volumes and snapshots of a machine.
 //
-// Modelled: space of thick and thin volumes, user properties that children
-// inherit, volumes that are busy with users or until udev has settled, snapshots
-// and clones that keep their origin, pool health.
-// Not modelled: RAID, quotas, compression, the space that snapshots take.
+// The model covers the space of thick and thin volumes, inherited user properties, volumes that are busy
+// while they are in use or until udev has settled, snapshots, clones that keep their origin alive, and pool
+// health. It does not cover RAID, quotas, compression or the space used by snapshots.
 type ZFS struct {
 	m     *Machine
 	pools map[string]*zpool
@@ -40,15 +39,15 @@ type zset struct {
 	origin string
 	props  map[string]string
 	dev    *Device
-	// content is what a snapshot holds.
+	// content is the data of a snapshot.
 	content *Content
-	// unsettled is a volume that udev has not looked at yet.
+	// unsettled is set for a volume that udev has not probed yet.
 	unsettled bool
-	// doomed is a snapshot that goes with the last of its clones.
-	doomed bool
+	// deferDestroy is set for a snapshot that is destroyed together with its last clone.
+	deferDestroy bool
 }
 
-// zvolBlock is the block size of volumes for which none is asked, as of ZFS 2.1.
+// zvolBlock is the default block size of volumes in ZFS 2.1.
 const zvolBlock = 8 << 10
 
 // NewZFS installs the tools of ZFS on a machine.
@@ -60,8 +59,7 @@ func NewZFS(m *Machine) *ZFS {
 	return z
 }
 
-// udevadm models udevadm settle: udev looks at every new or changed device, which
-// keeps it open meanwhile.
+// udevadm models udevadm settle. udev probes every new or changed device and keeps it open while it does so.
 func (z *ZFS) udevadm(c hostio.Cmd) hostio.Result {
 	if len(c.Argv) < 2 || c.Argv[1] != "settle" {
 		return usage(c, "subcommand")
@@ -73,14 +71,14 @@ func (z *ZFS) udevadm(c hostio.Cmd) hostio.Result {
 	if len(o.rest) > 0 {
 		return usage(c, "an argument")
 	}
-	// A link that exists does not mean that udev is done with the device.
+	// The existence of a link does not mean that udev has finished with the device.
 	for _, s := range z.sets {
 		s.unsettled = s.unsettled && o.has("exit-if-exists")
 	}
 	return ok("")
 }
 
-// AddPool makes a pool on disks of the machine.
+// AddPool creates a pool on disks of the machine.
 func (z *ZFS) AddPool(name string, disks ...string) (err error) {
 	z.m.do(func() { err = z.addPool(name, nil, disks) })
 	return err
@@ -89,7 +87,7 @@ func (z *ZFS) AddPool(name string, disks ...string) (err error) {
 func (z *ZFS) addPool(name string, props map[string]string, disks []string) error {
 	p := &zpool{name: name, health: "ONLINE"}
 	for _, path := range disks {
-		d := z.m.lookDevice(path)
+		d := z.m.findDevice(path)
 		if d == nil {
 			return fmt.Errorf("add pool %s: no device %s", name, path)
 		}
@@ -102,12 +100,12 @@ func (z *ZFS) addPool(name string, props map[string]string, disks []string) erro
 	return nil
 }
 
-// AddDataset makes a file system with user properties.
+// AddDataset creates a file system with user properties.
 func (z *ZFS) AddDataset(name string, props map[string]string) {
 	z.m.do(func() { z.sets[name] = &zset{name: name, kind: "filesystem", props: props} })
 }
 
-// PlantVolume makes a volume of somebody else's and guards it.
+// PlantVolume creates a foreign volume and guards it.
 func (z *ZFS) PlantVolume(name string, sizeBytes int64, props map[string]string) {
 	z.m.do(func() {
 		v := &zset{name: name, kind: "volume", size: sizeBytes, block: zvolBlock, thin: true, props: props}
@@ -117,13 +115,13 @@ func (z *ZFS) PlantVolume(name string, sizeBytes int64, props map[string]string)
 	})
 }
 
-// PlantDataset makes a file system of somebody else's and guards it.
+// PlantDataset creates a foreign file system and guards it.
 func (z *ZFS) PlantDataset(name string) {
 	z.AddDataset(name, nil)
 	z.m.Guard("dataset "+name, func() string { return z.sets[name].fingerprint() })
 }
 
-// Fill leaves a pool without free space.
+// Fill uses up all free space of a pool.
 func (z *ZFS) Fill(pool string) {
 	z.m.do(func() { z.pools[pool].size = z.used(pool) })
 }
@@ -149,8 +147,8 @@ func (z *ZFS) addVolume(v *zset) {
 	z.sets[v.name] = v
 }
 
-// note models zfs set with a user property, and with refreservation=none.
-func (z *ZFS) note(c hostio.Cmd) hostio.Result {
+// setProperty models zfs set for a user property and for refreservation=none.
+func (z *ZFS) setProperty(c hostio.Cmd) hostio.Result {
 	key, value, _ := strings.Cut(c.Argv[1], "=")
 	s := z.sets[c.Argv[2]]
 	switch {
@@ -171,7 +169,7 @@ func (z *ZFS) note(c hostio.Cmd) hostio.Result {
 	return ok("")
 }
 
-// rename models zfs rename of a volume, which takes its snapshots along.
+// rename models zfs rename of a volume, which also renames its snapshots.
 func (z *ZFS) rename(c hostio.Cmd) hostio.Result {
 	if len(c.Argv) != 3 {
 		return usage(c, "anything but two names")
@@ -192,19 +190,19 @@ func (z *ZFS) rename(c hostio.Cmd) hostio.Result {
 	}
 	moved := map[string]*zset{}
 	for name, s := range z.sets {
-		if of, snap, at := strings.Cut(name, "@"); name == from || at && of == from {
+		if volume, snap, isSnapshot := strings.Cut(name, "@"); name == from || isSnapshot && volume == from {
 			delete(z.sets, name)
 			s.name = to
-			if at {
+			if isSnapshot {
 				s.name += "@" + snap
 			}
 			moved[name] = s
 		}
 	}
-	for was, s := range moved {
+	for oldName, s := range moved {
 		z.sets[s.name] = s
 		for _, clone := range z.sets {
-			if clone.origin == was {
+			if clone.origin == oldName {
 				clone.origin = s.name
 			}
 		}
@@ -216,7 +214,7 @@ func (z *ZFS) rename(c hostio.Cmd) hostio.Result {
 	return ok("")
 }
 
-// charge is what a dataset takes in its pool.
+// charge returns the space that a dataset uses in its pool.
 func (s *zset) charge() int64 {
 	switch {
 	case s.kind != "volume":
@@ -227,8 +225,8 @@ func (s *zset) charge() int64 {
 	return reservation(s.size, s.block)
 }
 
-// reservation is refreservation of a thick volume: its size and, twice, the blocks
-// that index it, 128 KiB for 1024 entries, at every level.
+// reservation returns the refreservation of a thick volume: its size plus two copies of the indirect blocks
+// at every level, each with 1024 entries in 128 KiB.
 func reservation(size, block int64) int64 {
 	index := int64(7)
 	for n := (size + block - 1) / block; n > 1; {
@@ -243,7 +241,7 @@ func poolOf(name string) string {
 	return p
 }
 
-// used is the space that everything at or below a dataset takes.
+// used returns the space that a dataset and its descendants use.
 func (z *ZFS) used(name string) (n int64) {
 	for _, s := range z.sets {
 		if s.name == name || strings.HasPrefix(s.name, name+"/") {
@@ -258,7 +256,7 @@ func (z *ZFS) available(name string) int64 {
 	return max(p.size-z.used(p.name), 0)
 }
 
-// prop is a user property with what it inherits.
+// prop returns the effective value of a user property, which may be inherited.
 func (z *ZFS) prop(name, key string) string {
 	for s := z.sets[name]; s != nil; s = z.sets[parent(s.name)] {
 		if v, found := s.props[key]; found {
@@ -268,10 +266,10 @@ func (z *ZFS) prop(name, key string) string {
 	return "-"
 }
 
-// parent is what a dataset or a snapshot inherits from.
+// parent returns the dataset from which a dataset or snapshot inherits.
 func parent(name string) string {
-	if of, _, snap := strings.Cut(name, "@"); snap {
-		return of
+	if volume, _, snap := strings.Cut(name, "@"); snap {
+		return volume
 	}
 	return path.Dir(name)
 }
@@ -315,7 +313,8 @@ func (z *ZFS) list(c hostio.Cmd) hostio.Result {
 		return *bad
 	}
 	depth, err := strconv.Atoi(o.set["d"])
-	if err != nil || !o.has("H") || o.set["o"] == "" || len(o.rest) == 0 {
+	scripted := o.has("H") && o.set["o"] != ""
+	if err != nil || !scripted || len(o.rest) == 0 {
 		return usage(c, "anything but -H -d N -o FIELDS NAME…")
 	}
 	kinds := []string{"filesystem"}
@@ -332,8 +331,9 @@ func (z *ZFS) list(c hostio.Cmd) hostio.Result {
 		for _, name := range slices.Sorted(maps.Keys(z.sets)) {
 			s := z.sets[name]
 			below, under := strings.CutPrefix(name, root)
-			if !under || below != "" && below[0] != '/' && below[0] != '@' || !slices.Contains(kinds, s.kind) ||
-				strings.Count(below, "/")+strings.Count(below, "@") > depth {
+			atBoundary := below == "" || below[0] == '/' || below[0] == '@'
+			inRange := under && atBoundary && strings.Count(below, "/")+strings.Count(below, "@") <= depth
+			if !inRange || !slices.Contains(kinds, s.kind) {
 				continue
 			}
 			line, known := z.row(s, strings.Split(o.set["o"], ","))
@@ -352,8 +352,8 @@ func (z *ZFS) row(s *zset, fields []string) (string, bool) {
 	if s.kind != "snapshot" {
 		v["available"] = fmt.Sprint(z.available(s.name))
 	}
-	if of, _, snap := strings.Cut(s.name, "@"); snap && z.sets[of] != nil {
-		v["volsize"] = fmt.Sprint(z.sets[of].size)
+	if volume, _, snap := strings.Cut(s.name, "@"); snap && z.sets[volume] != nil {
+		v["volsize"] = fmt.Sprint(z.sets[volume].size)
 	}
 	if s.kind == "volume" {
 		v["volsize"], v["volblocksize"] = fmt.Sprint(s.size), fmt.Sprint(s.block)
@@ -406,8 +406,8 @@ func (z *ZFS) create(c hostio.Cmd) hostio.Result {
 	return ok("")
 }
 
-// userProps takes the options -o from a command; known is false where one of them sets anything
-// but a user property.
+// userProps extracts the -o options from a command. known is false if any of them sets something other than a
+// user property.
 func userProps(c hostio.Cmd) (rest hostio.Cmd, props map[string]string, known bool) {
 	rest, known = hostio.Cmd{}, true
 	for i := 0; i < len(c.Argv); i++ {
@@ -416,11 +416,11 @@ func userProps(c hostio.Cmd) (rest hostio.Cmd, props map[string]string, known bo
 			continue
 		}
 		i++
-		key, value, is := strings.Cut(c.Argv[i], "=")
+		key, value, hasValue := strings.Cut(c.Argv[i], "=")
 		if props == nil {
 			props = map[string]string{}
 		}
-		props[key], known = value, known && is && strings.Contains(key, ":")
+		props[key], known = value, known && hasValue && strings.Contains(key, ":")
 	}
 	return rest, props, known
 }
@@ -433,7 +433,7 @@ func (z *ZFS) set(c hostio.Cmd) hostio.Result {
 		return z.showSnapshots(c.Argv[2], true)
 	}
 	if !strings.HasPrefix(c.Argv[1], "volsize=") {
-		return z.note(c)
+		return z.setProperty(c)
 	}
 	size, err := strconv.ParseInt(strings.TrimPrefix(c.Argv[1], "volsize="), 10, 64)
 	v := z.sets[c.Argv[2]]
@@ -472,7 +472,7 @@ func (z *ZFS) destroy(c hostio.Cmd) hostio.Result {
 			return fail(1, "cannot destroy '%s': %s has children\nuse '-r' to destroy the following datasets:\n%s", name, s.kind, other)
 		}
 		if x.origin == name && o.has("d") {
-			s.doomed = true
+			s.deferDestroy = true
 			z.m.changed()
 			return ok("")
 		}
@@ -481,20 +481,20 @@ func (z *ZFS) destroy(c hostio.Cmd) hostio.Result {
 		}
 	}
 	if s.dev != nil {
-		if s.dev.open() || s.unsettled {
+		if s.dev.isOpen() || s.unsettled {
 			return fail(1, "cannot destroy '%s': dataset is busy", name)
 		}
 		z.m.removeDevice(s.dev.Path)
 	}
 	delete(z.sets, name)
-	if origin := z.sets[s.origin]; origin != nil && origin.doomed && !z.cloned(s.origin) {
+	if origin := z.sets[s.origin]; origin != nil && origin.deferDestroy && !z.cloned(s.origin) {
 		delete(z.sets, s.origin)
 	}
 	z.m.changed()
 	return ok("")
 }
 
-// cloned tells whether a volume stands on a snapshot.
+// cloned reports whether a snapshot has a clone.
 func (z *ZFS) cloned(snapshot string) bool {
 	for _, s := range z.sets {
 		if s.origin == snapshot {

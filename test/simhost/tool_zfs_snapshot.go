@@ -12,12 +12,12 @@ import (
 
 // Snapshot takes a snapshot of a volume as a user would.
 func (z *ZFS) Snapshot(volume, name string) {
-	z.m.do(func() { z.keep(volume, name, nil) })
+	z.m.do(func() { z.takeSnapshot(volume, name, nil) })
 }
 
-func (z *ZFS) keep(volume, name string, props map[string]string) {
-	of := z.sets[volume]
-	z.sets[volume+"@"+name] = &zset{name: volume + "@" + name, kind: "snapshot", props: props, content: of.dev.Content.clone()}
+func (z *ZFS) takeSnapshot(volume, name string, props map[string]string) {
+	source := z.sets[volume]
+	z.sets[volume+"@"+name] = &zset{name: volume + "@" + name, kind: "snapshot", props: props, content: source.dev.Content.clone()}
 }
 
 // snapshot models zfs snapshot -o PROPERTY=VALUE VOLUME@NAME.
@@ -30,20 +30,20 @@ func (z *ZFS) snapshot(c hostio.Cmd) hostio.Result {
 	if len(o.rest) != 1 || !isProp || !strings.Contains(key, ":") {
 		return usage(c, "anything but one snapshot with one user property")
 	}
-	volume, name, at := strings.Cut(o.rest[0], "@")
-	switch of := z.sets[volume]; {
-	case !at:
+	volume, name, hasSeparator := strings.Cut(o.rest[0], "@")
+	switch source := z.sets[volume]; {
+	case !hasSeparator:
 		return fail(2, "cannot create snapshot '%s': missing '@' delimiter in snapshot name", o.rest[0])
-	case of == nil:
+	case source == nil:
 		return fail(1, "cannot open '%s': dataset does not exist", volume)
-	case of.kind != "volume":
+	case source.kind != "volume":
 		return usage(c, "a snapshot of anything but a volume")
 	case z.sets[o.rest[0]] != nil:
 		return fail(1, "cannot create snapshot '%s': dataset already exists", o.rest[0])
 	case z.m.full:
 		return fail(1, "cannot create snapshot '%s': out of space", o.rest[0])
 	}
-	z.keep(volume, name, map[string]string{key: value})
+	z.takeSnapshot(volume, name, map[string]string{key: value})
 	z.m.changed()
 	return ok("")
 }
@@ -67,7 +67,7 @@ func (z *ZFS) clone(c hostio.Cmd) hostio.Result {
 		return usage(c, "anything but a snapshot and a new volume")
 	}
 	snap, volume := args[0], args[1]
-	of, _, _ := strings.Cut(snap, "@")
+	source, _, _ := strings.Cut(snap, "@")
 	switch s := z.sets[snap]; {
 	case s == nil || s.kind != "snapshot":
 		return fail(1, "cannot open '%s': dataset does not exist", snap)
@@ -76,7 +76,7 @@ func (z *ZFS) clone(c hostio.Cmd) hostio.Result {
 	case z.m.full:
 		return fail(1, "cannot create '%s': out of space", volume)
 	}
-	v.name, v.origin, v.size, v.block = volume, snap, z.sets[of].size, z.sets[of].block
+	v.name, v.origin, v.size, v.block = volume, snap, z.sets[source].size, z.sets[source].block
 	z.addVolume(v)
 	v.dev.Content = z.sets[snap].content.clone()
 	z.m.changed()
@@ -84,17 +84,17 @@ func (z *ZFS) clone(c hostio.Cmd) hostio.Result {
 }
 
 func (z *ZFS) renameSnapshot(s *zset, to string) hostio.Result {
-	was := s.name
+	oldName := s.name
 	switch {
-	case parent(to) != parent(was):
+	case parent(to) != parent(oldName):
 		return fail(2, "cannot rename to '%s': snapshots must be part of same dataset", to)
 	case z.sets[to] != nil:
-		return fail(1, "cannot rename '%s': dataset already exists", was)
+		return fail(1, "cannot rename '%s': dataset already exists", oldName)
 	}
-	delete(z.sets, was)
+	delete(z.sets, oldName)
 	s.name, z.sets[to] = to, s
 	for _, clone := range z.sets {
-		if clone.origin == was {
+		if clone.origin == oldName {
 			clone.origin = to
 		}
 	}
@@ -102,13 +102,13 @@ func (z *ZFS) renameSnapshot(s *zset, to string) hostio.Result {
 	return ok("")
 }
 
-// showSnapshots models the property snapdev of a volume: its snapshots have devices, or none.
+// showSnapshots models the snapdev property of a volume, which controls whether its snapshots have devices.
 func (z *ZFS) showSnapshots(volume string, show bool) hostio.Result {
 	if v := z.sets[volume]; v == nil || v.kind != "volume" {
 		return fail(1, "cannot open '%s': dataset does not exist", volume)
 	}
 	for name, s := range z.sets {
-		if of, _, at := strings.Cut(name, "@"); !at || of != volume {
+		if source, _, hasSeparator := strings.Cut(name, "@"); !hasSeparator || source != volume {
 			continue
 		}
 		if show && s.dev == nil {
@@ -123,7 +123,8 @@ func (z *ZFS) showSnapshots(volume string, show bool) hostio.Result {
 	return ok("")
 }
 
-// send models zfs send [-n -P] [-i BASE] SNAPSHOT. The stream has the marks as OpenDisk shows them.
+// send models zfs send [-n -P] [-i BASE] SNAPSHOT. The stream contains the marks in the same encoding as
+// OpenDisk.
 func (z *ZFS) send(c hostio.Cmd) hostio.Result {
 	o, bad := parseArgs(c, "n", "P", "i:")
 	if bad != nil {

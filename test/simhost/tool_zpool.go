@@ -60,8 +60,8 @@ func (z *ZFS) listPools(c hostio.Cmd) hostio.Result {
 	return res
 }
 
-// createPool models zpool create -O holdfast:… -m none NAME [LEVEL] DISK…, which
-// refuses disks with anything on them.
+// createPool models zpool create -O holdfast:KEY=VALUE -m none NAME [LEVEL] DISK..., which rejects disks that
+// are not empty.
 func (z *ZFS) createPool(c hostio.Cmd) hostio.Result {
 	o, bad := parseArgs(c, "O:", "m:")
 	if bad != nil {
@@ -79,11 +79,11 @@ func (z *ZFS) createPool(c hostio.Cmd) hostio.Result {
 		return fail(1, "cannot create '%s': pool already exists", name)
 	}
 	for _, p := range disks {
-		d := z.m.lookDevice(p)
+		d := z.m.findDevice(p)
 		switch {
 		case d == nil:
 			return fail(1, "cannot resolve path '%s'", p)
-		case d.open():
+		case d.isOpen():
 			return fail(1, "cannot open '%s': Device or resource busy\ncannot create '%s': one or more vdevs refer to the same device, or one of\nthe devices is part of an active md or lvm device", p, name)
 		case fsType(d) != "":
 			return fail(1, "invalid vdev specification\nuse '-f' to override the following errors:\n%s contains a filesystem of type '%s'", p, fsType(d))

@@ -8,14 +8,14 @@ import (
 	"syscall"
 )
 
-// blockBytes is what files are allocated in.
+// blockBytes is the allocation unit of files.
 const blockBytes = 4096
 
-// FileSystem is what a test says about a mounted file system.
+// FileSystem describes a file system that a test mounts.
 type FileSystem struct {
 	Type          string
 	CapacityBytes int64
-	// Reflink tells whether cp --reflink=always works.
+	// Reflink is set if cp --reflink=always is supported.
 	Reflink bool
 	// NoFallocate makes fallocate fail as on NFS or ZFS.
 	NoFallocate bool
@@ -40,8 +40,8 @@ type inode struct {
 	data  []byte
 	size  int64
 	alloc int64
-	// charged is the part of alloc that the file system has counted; a reflink
-	// copy has allocated blocks that cost nothing.
+	// charged is the part of alloc that counts against the file system. The blocks of a reflink copy are
+	// allocated but use no space.
 	charged int64
 	nlink   int
 	// opens counts loop devices, which keep a deleted file alive.
@@ -49,15 +49,15 @@ type inode struct {
 	content *Content
 }
 
-// tree is the machine's files. A directory is a map of its entries, so that
-// looking up and listing cost what they touch.
+// tree holds the files of a machine. Each directory is a map of its entries, so the cost of a lookup or a
+// listing does not depend on other directories.
 type tree struct {
 	dirs     map[string]map[string]*inode
 	self     map[string]*inode // the directories' own inodes
 	mounted  map[string]*fileSystem
 	nextIno  uint64
 	unsynced []unsynced
-	// full lets every file system be full for the operation under way.
+	// full makes every file system appear full during the current operation.
 	full bool
 }
 
@@ -78,7 +78,7 @@ func (t *tree) mount(dir string, f FileSystem) {
 	t.self[dir].fs = t.mounted[dir]
 }
 
-// fsOf is the file system that a path is on.
+// fsOf returns the file system that contains a path.
 func (t *tree) fsOf(p string) *fileSystem {
 	for {
 		if f, found := t.mounted[p]; found {
@@ -110,7 +110,7 @@ func (t *tree) mkdirAll(p string) {
 	t.dirs[p], t.self[p] = map[string]*inode{}, node
 }
 
-// rmdir removes a directory with all that is in it.
+// rmdir removes a directory and its contents.
 func (t *tree) rmdir(p string) {
 	for dir := range t.dirs {
 		if dir == p || strings.HasPrefix(dir, p+"/") {
@@ -124,7 +124,7 @@ func (t *tree) rmdir(p string) {
 	delete(t.dirs[path.Dir(p)], path.Base(p))
 }
 
-// at finds what is at a path, nil for nothing. Links are not followed.
+// at returns the inode at a path, or nil. It does not follow links.
 func (t *tree) at(p string) *inode {
 	p = path.Clean(p)
 	if n := t.self[p]; n != nil {
@@ -133,11 +133,11 @@ func (t *tree) at(p string) *inode {
 	return t.dirs[path.Dir(p)][path.Base(p)]
 }
 
-// names lists a directory, sorted.
+// names returns the sorted entries of a directory.
 func (t *tree) names(dir string) []string { return slices.Sorted(maps.Keys(t.dirs[dir])) }
 
-// enter puts a new name for a node into its directory.
-func (t *tree) enter(p string, node *inode) error {
+// link adds a directory entry for a node.
+func (t *tree) link(p string, node *inode) error {
 	dir, base := path.Dir(path.Clean(p)), path.Base(p)
 	if t.dirs[dir] == nil {
 		return syscall.ENOENT
@@ -149,7 +149,7 @@ func (t *tree) enter(p string, node *inode) error {
 	return nil
 }
 
-// unlink removes a name; the space is freed with the last name and opener.
+// unlink removes a directory entry. The space is freed once the file has no links and is not open.
 func (t *tree) unlink(p string) {
 	dir, base := path.Dir(path.Clean(p)), path.Base(p)
 	node := t.dirs[dir][base]
@@ -169,7 +169,7 @@ func (t *tree) release(node *inode) {
 	node.alloc, node.charged = 0, 0
 }
 
-// setAlloc makes a file take so many bytes, if there is room.
+// setAlloc sets the allocated size of a file. It fails if there is not enough free space.
 func (t *tree) setAlloc(node *inode, bytes int64) error {
 	bytes = (bytes + blockBytes - 1) / blockBytes * blockBytes
 	grow := bytes - node.alloc
@@ -182,19 +182,19 @@ func (t *tree) setAlloc(node *inode, bytes int64) error {
 	return nil
 }
 
-// notSynced notes how to undo a change of a node.
+// notSynced records how to undo an unsynced change of a node.
 func (t *tree) notSynced(node *inode, undo func()) {
 	t.unsynced = append(t.unsynced, unsynced{node, undo})
 }
 
-// synced makes all changes of a node durable.
-func (t *tree) synced(node *inode) (any bool) {
+// sync makes all changes of a node durable and reports whether there were any.
+func (t *tree) sync(node *inode) (changed bool) {
 	n := len(t.unsynced)
 	t.unsynced = slices.DeleteFunc(t.unsynced, func(u unsynced) bool { return u.node == node })
 	return len(t.unsynced) != n
 }
 
-// loseUnsynced undoes the newest n changes that nobody synced, all with −1.
+// loseUnsynced undoes the latest n unsynced changes, or all of them if n is -1.
 func (t *tree) loseUnsynced(n int) {
 	if n < 0 || n > len(t.unsynced) {
 		n = len(t.unsynced)

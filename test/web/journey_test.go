@@ -104,7 +104,7 @@ func TestJourneys(t *testing.T) {
 		s.Await("the volume has moved", func(w *model.World) bool {
 			d, _ := w.Definitions.Get("web")
 			_, still := w.Resources.Get("web", from)
-			return !still && alerts.Judge(w, d).State == alerts.StateWhole
+			return !still && alerts.HealthOf(w, d).State == alerts.StateHealthy
 		})
 	})
 	t.Run("a volume grows without any script", func(t *testing.T) {

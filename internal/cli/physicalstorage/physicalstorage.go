@@ -102,7 +102,7 @@ func createPool() *cli.Command {
 func providerNames() []string {
 	var out []string
 	for _, k := range capability.Pools(capability.OnDevices) {
-		out = append(out, k.Word)
+		out = append(out, k.CLIName)
 	}
 	return out
 }

@@ -34,7 +34,7 @@ func create() *cli.Command {
 
 func createKind(k capability.Pool) *cli.Command {
 	return &cli.Command{
-		Name: k.Word, Short: "Creates a pool of this kind, which requires " + k.Backing.Help + ".",
+		Name: k.CLIName, Short: "Creates a pool of this kind, which requires " + k.Backing.Help + ".",
 		Args: func(s *args.Spec) {
 			s.Opt("--shared-space", "name of the shared space, if other nodes access the same devices")
 			s.Flag("--external-locking", "the shared space is locked by an external lock manager")

@@ -47,7 +47,7 @@ func Adopt(st daemon.Streams, args []string) int {
 		return daemon.Fail(st.Err, daemon.ExitUsage, program, fmt.Errorf("%w\n%s", err, adoptUsage))
 	}
 	c, err := Load(nil)
-	if code, goOn := daemon.Opening(st, program, s.Version, c, err); !goOn {
+	if code, goOn := daemon.HandleStartup(st, program, s.Version, c, err); !goOn {
 		return code
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)

@@ -43,10 +43,10 @@ func DB(st daemon.Streams, args []string) int {
 	if len(args) > 0 {
 		verb, args = args[0], args[1:]
 	}
-	args, asJSON := daemon.TakeSwitch(args, "--json")
-	args, force := daemon.TakeSwitch(args, "--force")
+	args, asJSON := daemon.CutFlag(args, "--json")
+	args, force := daemon.CutFlag(args, "--force")
 	c, err := Load(args)
-	if code, goOn := daemon.Opening(st, program, version.Get().String(), c, err); !goOn {
+	if code, goOn := daemon.HandleStartup(st, program, version.Get().String(), c, err); !goOn {
 		return code
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -61,7 +61,7 @@ func DB(st daemon.Streams, args []string) int {
 		server.Displace = true
 		place = server
 	}
-	d := dbCommand{Streams: st, place: place, asJSON: asJSON, force: force, files: c.Rest}
+	d := dbCommand{Streams: st, place: place, asJSON: asJSON, force: force, files: c.Args}
 	switch verb {
 	case "check":
 		err = d.check(ctx)
@@ -80,7 +80,7 @@ func DB(st daemon.Streams, args []string) int {
 	case "export-linstor":
 		err = d.giveBack(ctx, c.MasterPassphrase)
 	default:
-		err = &config.UsageError{What: dbUsage}
+		err = &config.UsageError{Message: dbUsage}
 	}
 	var usage *config.UsageError
 	switch {
@@ -114,7 +114,7 @@ func (d dbCommand) answer(result interface{ WriteText(io.Writer) error }) error 
 
 func (d dbCommand) check(ctx context.Context) error {
 	if len(d.files) > 0 {
-		return &config.UsageError{What: dbUsage}
+		return &config.UsageError{Message: dbUsage}
 	}
 	r, err := d.place.Check(ctx)
 	if err != nil {
@@ -131,7 +131,7 @@ func (d dbCommand) check(ctx context.Context) error {
 
 func (d dbCommand) repair(ctx context.Context) error {
 	if len(d.files) > 0 {
-		return &config.UsageError{What: dbUsage}
+		return &config.UsageError{Message: dbUsage}
 	}
 	r, err := d.place.Repair(ctx)
 	if err != nil {
@@ -143,7 +143,7 @@ func (d dbCommand) repair(ctx context.Context) error {
 // export writes all that can be read; a damaged database goes as far as it can.
 func (d dbCommand) export(ctx context.Context) error {
 	if len(d.files) > 1 {
-		return &config.UsageError{What: dbUsage}
+		return &config.UsageError{Message: dbUsage}
 	}
 	var r dbadmin.Report
 	var err error
@@ -190,7 +190,7 @@ func secretFile(path string, write func(io.Writer) error) error {
 // input reads the one file of a command; "-" is standard input.
 func (d dbCommand) input() ([]byte, error) {
 	if len(d.files) != 1 {
-		return nil, &config.UsageError{What: dbUsage}
+		return nil, &config.UsageError{Message: dbUsage}
 	}
 	if d.files[0] == "-" {
 		return io.ReadAll(d.In)

@@ -17,13 +17,13 @@ import (
 // move takes the running controller from its database to the database that the settings name by now.
 func (d dbCommand) move(ctx context.Context, c *config.Controller) error {
 	if len(d.files) > 0 {
-		return &config.UsageError{What: dbUsage}
+		return &config.UsageError{Message: dbUsage}
 	}
 	if dbconfig.MemberDir(c).Present() {
 		return apierror.New(v1.FailInvalidRequest, "Nothing was moved.").Because("the controllers keep the database themselves").
 			Fix("Remove the other members, and run 'holdfast-controller member dissolve' before you change the section [db].")
 	}
-	err := order{Verb: "move", To: c.DB.Shown(), Force: d.force}.give(ctx, c, d.Out)
+	err := order{Verb: "move", To: c.DB.RedactedURL(), Force: d.force}.give(ctx, c, d.Out)
 	if errors.Is(err, errNotRunning) {
 		return apierror.New(v1.FailInvalidRequest, "Nothing was moved.").Because("%v", err).
 			Fix("Use 'db export' with the former settings, and 'db import' with the new settings.")
@@ -34,7 +34,7 @@ func (d dbCommand) move(ctx context.Context, c *config.Controller) error {
 // giveBack writes the database as one of LINSTOR's.
 func (d dbCommand) giveBack(ctx context.Context, passphrase string) error {
 	if len(d.files) != 2 {
-		return &config.UsageError{What: dbUsage}
+		return &config.UsageError{Message: dbUsage}
 	}
 	w, err := linstordb.LoadWorld(ctx, d.place, d.Out)
 	if err != nil {

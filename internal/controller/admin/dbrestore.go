@@ -16,7 +16,7 @@ import (
 // rewind puts the state of a moment in place.
 func (d dbCommand) rewind(ctx context.Context, copies string) error {
 	if len(d.files) != 1 {
-		return &config.UsageError{What: dbUsage}
+		return &config.UsageError{Message: dbUsage}
 	}
 	at, err := momentOf(d.files[0])
 	if err != nil {

@@ -36,15 +36,15 @@ func Member(st daemon.Streams, args []string) int {
 		verb, args = args[0], args[1:]
 	}
 	c, err := Load(args)
-	if code, goOn := daemon.Opening(st, program, version.Get().String(), c, err); !goOn {
+	if code, goOn := daemon.HandleStartup(st, program, version.Get().String(), c, err); !goOn {
 		return code
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	m := memberCommand{Streams: st, c: c, folder: dbconfig.MemberDir(c)}
-	switch n := len(c.Rest); {
-	case c.DB.Remote():
-		err = fmt.Errorf("the controllers share %s; each that is started with the same settings takes part", c.DB.Shown())
+	switch n := len(c.Args); {
+	case c.DB.IsRemote():
+		err = fmt.Errorf("the controllers share %s; each that is started with the same settings takes part", c.DB.RedactedURL())
 	case verb == "init" && n <= 1:
 		err = m.create(ctx)
 	case verb == "add" && (n == 1 || n == 2):
@@ -60,7 +60,7 @@ func Member(st daemon.Streams, args []string) int {
 	case verb == "dissolve" && n == 0:
 		err = m.dissolve(ctx)
 	default:
-		err = &config.UsageError{What: memberUsage}
+		err = &config.UsageError{Message: memberUsage}
 	}
 	if _, ok := errors.AsType[*config.UsageError](err); ok {
 		return daemon.Fail(st.Err, daemon.ExitUsage, program, err)
@@ -82,7 +82,7 @@ func (m memberCommand) create(ctx context.Context) error {
 	if m.folder.Present() {
 		return fmt.Errorf("this host is a member already (%s); see 'holdfast-controller member list'", m.folder)
 	}
-	address := strings.Join(m.c.Rest, "")
+	address := strings.Join(m.c.Args, "")
 	if err := (order{Verb: "init", To: address}).give(ctx, m.c, m.Out); !errors.Is(err, errNotRunning) {
 		return err
 	}
@@ -105,8 +105,8 @@ func (m memberCommand) dissolve(ctx context.Context) error {
 }
 
 func (m memberCommand) add(ctx context.Context) error {
-	name := m.c.Rest[0]
-	invitation, err := m.folder.Invite(ctx, name, m.c.Rest[len(m.c.Rest)-1])
+	name := m.c.Args[0]
+	invitation, err := m.folder.Invite(ctx, name, m.c.Args[len(m.c.Args)-1])
 	if err != nil {
 		return err
 	}
@@ -125,10 +125,10 @@ func (m memberCommand) join() error {
 }
 
 func (m memberCommand) remove(ctx context.Context) error {
-	if err := m.folder.Remove(ctx, m.c.Rest[0]); err != nil {
+	if err := m.folder.Remove(ctx, m.c.Args[0]); err != nil {
 		return err
 	}
-	fmt.Fprintf(m.Out, "The others go on without %s. Disable the controller there, and take it out of the clients' lists; then its folder %s can be removed.\n", m.c.Rest[0], m.folder)
+	fmt.Fprintf(m.Out, "The others go on without %s. Disable the controller there, and take it out of the clients' lists; then its folder %s can be removed.\n", m.c.Args[0], m.folder)
 	return nil
 }
 

@@ -70,13 +70,13 @@ func (t *tables) checkNodeIDs() error {
 // checkFields holds what becomes a name of a device or a file to the rules of the API.
 func (t *tables) checkFields() error {
 	return cmp.Or(
-		each("NODES", t.Nodes, func(r nodeRow) *apierror.Fault { return name.CheckNode(r.Name) }),
-		each("NODE_NET_INTERFACES", t.Interfaces, func(r interfaceRow) *apierror.Fault { return name.CheckAddress(r.Address) }),
-		each("STOR_POOL_DEFINITIONS", t.PoolDefinitions, func(r poolDefRow) *apierror.Fault { return name.CheckStoragePool(r.Name) }),
-		each("RESOURCE_GROUPS", t.Groups, func(r groupRow) *apierror.Fault { return name.CheckResourceGroup(r.Name) }),
-		each("FILES", t.Files, func(r externalFileRow) *apierror.Fault { return name.CheckExternalFile(r.Path) }),
-		each("LAYER_DRBD_RESOURCES", t.DRBDResources, func(r drbdRow) *apierror.Fault { return name.CheckNodeID(r.NodeID) }),
-		each("RESOURCE_DEFINITIONS", t.Definitions, func(r definitionRow) *apierror.Fault {
+		each("NODES", t.Nodes, func(r nodeRow) *apierror.Error { return name.CheckNode(r.Name) }),
+		each("NODE_NET_INTERFACES", t.Interfaces, func(r interfaceRow) *apierror.Error { return name.CheckAddress(r.Address) }),
+		each("STOR_POOL_DEFINITIONS", t.PoolDefinitions, func(r poolDefRow) *apierror.Error { return name.CheckStoragePool(r.Name) }),
+		each("RESOURCE_GROUPS", t.Groups, func(r groupRow) *apierror.Error { return name.CheckResourceGroup(r.Name) }),
+		each("FILES", t.Files, func(r externalFileRow) *apierror.Error { return name.CheckExternalFile(r.Path) }),
+		each("LAYER_DRBD_RESOURCES", t.DRBDResources, func(r drbdRow) *apierror.Error { return name.CheckNodeID(r.NodeID) }),
+		each("RESOURCE_DEFINITIONS", t.Definitions, func(r definitionRow) *apierror.Error {
 			if r.Snapshot != "" {
 				return name.CheckSnapshot(r.SnapshotName)
 			}
@@ -84,7 +84,7 @@ func (t *tables) checkFields() error {
 		}))
 }
 
-func each[T any](table string, rows []T, check func(T) *apierror.Fault) error {
+func each[T any](table string, rows []T, check func(T) *apierror.Error) error {
 	for i, r := range rows {
 		if f := check(r); f != nil {
 			return refuse("row %d of table %s: %s", i, table, strings.TrimSpace(f.Message+" "+f.Cause))

@@ -55,7 +55,7 @@ func (c *conversion) controller() error {
 func (c *conversion) accepted(class prop.Class, object string, props map[string]string) map[string]string {
 	var out map[string]string
 	for _, raw := range sortedKeys(props) {
-		key, f := prop.NormalKey(raw)
+		key, f := prop.NormalizeKey(raw)
 		value := props[raw]
 		if f == nil {
 			if p, known := prop.Find(class, key); !known || p.ReadOnly == "" {
@@ -126,7 +126,7 @@ func (c *conversion) pools() error {
 		if r.SpaceKey != r.Node+";"+r.Pool {
 			p.SharedSpace = r.Space
 		}
-		if row := capability.Of(p.Kind); !row.Has(capability.Driven) || row.Stack != nil {
+		if row := capability.Of(p.Kind); !row.Has(capability.Implemented) || row.Stack != nil {
 			c.find(object, "Holdfast cannot take over storage of kind "+r.Driver, "Move its volumes to another pool before the nodes change over.")
 		}
 		c.tx.PutPool(p)

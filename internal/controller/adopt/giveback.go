@@ -49,7 +49,7 @@ func GiveBack(w *model.World, was io.Reader, env Env, out io.Writer) ([]Finding,
 	// LINSTOR keeps targets as external files. The change is never stored.
 	tx := w.Begin(model.Env{})
 	for t := range w.Targets.All {
-		gatewayconf.HandBack(tx, t)
+		gatewayconf.Revert(tx, t)
 	}
 	g := &giving{w: tx.World, env: env, was: doc, rows: map[string][]row{}, props: map[string]map[string]string{}, index: map[string]map[string]row{}}
 	for _, name := range slices.Concat(ownTables(), dependentTables()) {

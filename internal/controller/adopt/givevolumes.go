@@ -118,7 +118,7 @@ func (g *giving) replicas() {
 		if r.Deleting != nil {
 			g.find(object, "it is being deleted; LINSTOR gets it as an ordinary one", "Delete it again there.")
 		}
-		flags := map[model.Disklessness]int{model.DRBDDiskless: resourceDiskless | resourceDRBDDiskless, model.Tiebreaker: resourceDiskless | resourceDRBDDiskless | resourceTiebreaker,
+		flags := map[model.DisklessKind]int{model.DRBDDiskless: resourceDiskless | resourceDRBDDiskless, model.Tiebreaker: resourceDiskless | resourceDRBDDiskless | resourceTiebreaker,
 			model.NVMeInitiator: resourceDiskless | resourceNVMeInitiator}[r.Diskless]
 		if r.Inactive {
 			flags |= resourceInactive

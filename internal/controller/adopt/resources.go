@@ -274,7 +274,7 @@ func (c *conversion) unfinished(r resourceRow, object, name, node string) {
 	}
 }
 
-func disklessness(flags int64) model.Disklessness {
+func disklessness(flags int64) model.DisklessKind {
 	switch {
 	case flags&resourceDiskless == 0:
 		return model.Diskful

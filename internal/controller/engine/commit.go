@@ -13,12 +13,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// maxBatch bounds how many changes share one durable commit.
+// maxBatch limits how many requests share one durable commit.
 const maxBatch = 64
 
-// gather takes the changes that are already waiting, so that they share one
-// commit: each is worked out on the result of the one before.
-func (e *Engine) gather(first *request) []*request {
+// collectBatch returns first and the requests that are already waiting, so that they share one commit. Each
+// request is evaluated on the result of the previous one.
+func (e *Engine) collectBatch(first *request) []*request {
 	batch := []*request{first}
 	for len(batch) < maxBatch {
 		select {
@@ -31,22 +31,22 @@ func (e *Engine) gather(first *request) []*request {
 	return batch
 }
 
-type worked struct {
+type evaluated struct {
 	req *request
 	tx  *model.Tx
 	out Outcome
 }
 
-// serve works out a batch, stores it and answers every request.
-func (e *Engine) serve(batch []*request) {
+// commitBatch evaluates a batch, stores it and responds to every request.
+func (e *Engine) commitBatch(batch []*request) {
 	if e.deposed.Load() {
-		answerAll(batch, deposedFault())
+		failAll(batch, deposedError())
 		return
 	}
-	done, changes := e.workOut(batch)
+	done, changes := e.evaluate(batch)
 	var err error
 	if len(changes) > 0 {
-		err = e.apply(done, changes)
+		err = e.persist(done, changes)
 	}
 	switch {
 	case err == nil:
@@ -56,35 +56,35 @@ func (e *Engine) serve(batch []*request) {
 		}
 	case len(done) == 1:
 		done[0].req.done <- result{err: err}
-	case unknownOutcome(err):
-		// What may have been stored must not be made a second time.
+	case isUnknownOutcome(err):
+		// A change that may have been stored must not be applied a second time.
 		for _, d := range done {
 			if d.tx.Durable() {
 				d.req.done <- result{err: err}
 			} else {
-				e.serve([]*request{d.req})
+				e.commitBatch([]*request{d.req})
 			}
 		}
 	default:
-		// One of them may be at fault: each gets a commit of its own.
+		// A single request may have caused the failure, so each request gets a commit of its own.
 		for _, d := range done {
-			e.serve([]*request{d.req})
+			e.commitBatch([]*request{d.req})
 		}
 	}
 }
 
-func (e *Engine) workOut(batch []*request) ([]worked, []store.Change) {
+func (e *Engine) evaluate(batch []*request) ([]evaluated, []store.Change) {
 	base := e.World()
 	w := base
-	var done []worked
-	var all merged
+	var done []evaluated
+	var all changeSet
 	for _, r := range batch {
 		if r.ctx.Err() != nil {
 			r.done <- result{err: r.ctx.Err()}
 			continue
 		}
 		tx := e.beginOn(w, r.actor)
-		if err := e.attempt(tx, r); err != nil {
+		if err := e.runRequest(tx, r); err != nil {
 			r.done <- result{err: err}
 			continue
 		}
@@ -101,49 +101,48 @@ func (e *Engine) workOut(batch []*request) ([]worked, []store.Change) {
 		out := Outcome{Base: tx.Base(), Touched: tx.Touched(), Notes: tx.Notes()}
 		w = tx.Commit(rev)
 		out.World = w
-		done = append(done, worked{req: r, tx: tx, out: out})
+		done = append(done, evaluated{req: r, tx: tx, out: out})
 	}
 	return done, all.list
 }
 
-// merged is what a batch changes, in the order in which it was first changed; the last
-// one to change a record decides.
-type merged struct {
+// changeSet holds the records that a batch changes, in the order of their first change. If several requests
+// change a record, the last one wins.
+type changeSet struct {
 	list []store.Change
-	// at is the place of each record in the list; nil while one change alone is in it.
-	at map[[2]string]int
+	// index maps each record to its position in list. It is nil until a second request adds changes.
+	index map[[2]string]int
 }
 
-func (m *merged) add(changes []model.Change) {
+func (m *changeSet) add(changes []model.Change) {
 	if len(changes) == 0 {
 		return
 	}
-	if m.list != nil && m.at == nil {
-		m.at = make(map[[2]string]int, 2*len(m.list))
+	if m.list != nil && m.index == nil {
+		m.index = make(map[[2]string]int, 2*len(m.list))
 		for i, c := range m.list {
-			m.at[[2]string{c.Kind, c.Key}] = i
+			m.index[[2]string{c.Kind, c.Key}] = i
 		}
 	}
-	m.list = slices.Grow(m.list, len(changes)+1) // the journal comes last
+	m.list = slices.Grow(m.list, len(changes)+1) // one more for the journal entry
 	for _, c := range changes {
 		k := [2]string{c.Kind, c.Key}
-		if i, seen := m.at[k]; seen {
+		if i, seen := m.index[k]; seen {
 			m.list[i].Data = c.Data
 			continue
 		}
-		if m.at != nil {
-			m.at[k] = len(m.list)
+		if m.index != nil {
+			m.index[k] = len(m.list)
 		}
 		m.list = append(m.list, store.Change(c))
 	}
 }
 
-// attempt runs the request's function and the rules; a panic in them harms only
-// this request.
-func (e *Engine) attempt(tx *model.Tx, r *request) (err error) {
+// runRequest runs the request's function and the rules. A panic in either fails only this request.
+func (e *Engine) runRequest(tx *model.Tx, r *request) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = panicFault(p)
+			err = newPanicError(p)
 		}
 	}()
 	if err := r.fn(tx); err != nil {
@@ -152,67 +151,67 @@ func (e *Engine) attempt(tx *model.Tx, r *request) (err error) {
 	return Settle(tx, e.cfg.Rules)
 }
 
-func (e *Engine) apply(done []worked, changes []store.Change) error {
+func (e *Engine) persist(done []evaluated, changes []store.Change) error {
 	ctx := context.Background()
 	base := e.World().Rev
-	note := e.entry(base+1, done, changes)
-	if len(note.Actors) > 0 {
-		data, err := json.Marshal(note)
+	entry := e.journalEntry(base+1, done, changes)
+	if len(entry.Actors) > 0 {
+		data, err := json.Marshal(entry)
 		if err != nil {
-			return fmt.Errorf("encode the journal: %w", err)
+			return fmt.Errorf("cannot encode the journal entry: %w", err)
 		}
-		changes = append(changes, store.Change{Kind: kindJournal, Key: slot(base + 1), Data: data})
+		changes = append(changes, store.Change{Kind: kindJournal, Key: journalKey(base + 1), Data: data})
 	}
 	_, err := e.cfg.Store.Apply(ctx, *e.lease.Load(), base, changes)
 	if err == nil {
-		if len(note.Actors) > 0 {
-			e.journal.put(slot(base+1), note)
+		if len(entry.Actors) > 0 {
+			e.journal.put(journalKey(base+1), entry)
 		}
 		if e.cfg.Stored != nil {
 			e.cfg.Stored(base+1, changes)
 		}
 		return nil
 	}
-	e.cfg.Log.Error("store a change", "rev", base+1, "err", err)
+	e.cfg.Log.Error("failed to store a change", "rev", base+1, "err", err)
 	if errors.Is(err, store.ErrDeposed) {
 		e.depose()
 	}
 	switch {
-	case unknownOutcome(err):
+	case isUnknownOutcome(err):
 		e.unresolved.Store(true)
 		if !e.deposed.Load() && e.reload(ctx) {
 			return apierror.New(v1.FailSQL, "The change was not made: the database did not respond in time.").
-				Because("%v", err).Fix("Repeat the command.").WithStatus(503)
+				Because("%v", err).Fix("Retry the command.").WithStatus(503)
 		}
 		return apierror.New(v1.FailSQL, "It is not known whether the change was stored.").
-			Because("%v", err).Fix("Look at the object and repeat the command if it has not changed.").Wrap(err)
+			Because("%v", err).Fix("Check the object, and retry the command if it has not changed.").Wrap(err)
 	case errors.Is(err, store.ErrDeposed):
-		return deposedFault().Wrap(err)
+		return deposedError().Wrap(err)
 	case errors.Is(err, store.ErrFull):
 		return apierror.New(v1.FailSQL, "The change was not made: there is no space left for the controller's database.").
 			Because("%v", err).
-			Fix("Free space on the file system of the database and repeat the command. Nothing was changed.").Wrap(err)
+			Fix("Free some space on the database's file system and retry the command. Nothing was changed.").Wrap(err)
 	default:
 		if f, ok := apierror.As(err); ok {
-			return f // it says itself how to go on
+			return f // it already has a correction
 		}
-		return apierror.New(v1.FailSQL, "The change was not made: the database refused it.").
+		return apierror.New(v1.FailSQL, "The change was not made: the database rejected it.").
 			Because("%v", err).Fix("See the controller's log; check the database with 'holdfast-controller db check'.").Wrap(err)
 	}
 }
 
-func unknownOutcome(err error) bool {
+func isUnknownOutcome(err error) bool {
 	return errors.Is(err, store.ErrUnknownOutcome) || errors.Is(err, store.ErrStale)
 }
 
-func answerAll(batch []*request, err error) {
+func failAll(batch []*request, err error) {
 	for _, r := range batch {
 		r.done <- result{err: err}
 	}
 }
 
-func deposedFault() *apierror.Fault {
-	return apierror.New(v1.FailUnknownError, "This controller may not change anything any more.").
+func deposedError() *apierror.Error {
+	return apierror.New(v1.FailUnknownError, "This controller is no longer the leader.").
 		Because("another controller has taken over its database").
 		Fix("Send the command to the other controller, or stop it and restart this one.").WithStatus(503)
 }

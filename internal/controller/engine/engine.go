@@ -1,10 +1,9 @@
-// Package engine is the controller's one way to change the cluster's state. Do
-// runs a pure function on a private copy, settles the rules, stores the result
-// as one durable batch and only then makes it visible; readers take World without
-// a lock.
+// Package engine is the only way for the controller to change the cluster state. [Engine.Do] runs a pure
+// function on a private copy of the state, applies the rules, stores the result as one durable batch, and
+// only then publishes it. Readers use [Engine.World] without a lock.
 //
-// Invariant: what a reader can see is stored, and a change that could not be
-// stored has left no trace. The engine knows no REST and no satellites.
+// Invariant: everything that a reader can see is stored, and a change that could not be stored has no effect.
+// The engine knows nothing about the REST API or satellites.
 package engine
 
 import (
@@ -22,59 +21,58 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Config is what an engine is made of.
+// Config holds the dependencies of an Engine.
 type Config struct {
 	Store  store.Store
 	Holder string
 	Rules  []Rule
 	Log    *slog.Logger
-	// Now, NewUUID and Secret are the sources of what a pure function cannot make.
+	// Now, NewUUID and Secret supply the time and random values to transactions, which are pure.
 	Now     func() time.Time
 	NewUUID func() string
 	Secret  func() string
-	// Random makes random bytes for keys.
+	// Random returns n random bytes for keys.
 	Random func(n int) []byte
-	// LeaseTTL is how long the lease on the database lasts unless renewed.
+	// LeaseTTL is how long the lease on the database is valid without a renewal.
 	LeaseTTL time.Duration
-	// Stored is told of every change once it is stored, in order; it must not wait. Nil is nobody.
+	// Stored, if not nil, is called for every change after it was stored, in order. It must not block.
 	Stored func(rev uint64, changes []store.Change)
 }
 
-// Outcome is what a committed change led to.
+// Outcome is the result of a committed change.
 type Outcome struct {
-	// Base is the world before the change, World the one after it.
+	// Base is the World before the change, and World the one after it.
 	Base    *model.World
 	World   *model.World
 	Touched model.Touched
-	// Notes are what rules did besides, for the caller's answer.
+	// Notes describe the additional changes that the rules made, for the API response.
 	Notes []v1.ApiCallRc
 }
 
-// Listener is told of every new world, in order, by the writer itself; it must
-// only take note and return at once.
+// Listener is called for every new World, in order, on the engine's writer goroutine. It must not block.
 type Listener func(old, now *model.World, touched model.Touched)
 
-// Engine owns the state.
+// Engine owns the cluster state and serializes all changes to it.
 type Engine struct {
 	cfg       Config
 	world     atomic.Pointer[model.World]
 	requests  chan *request
 	listeners []Listener
-	news      atomic.Pointer[chan struct{}]
+	changed   atomic.Pointer[chan struct{}]
 	lease     atomic.Pointer[store.Lease]
 	journal   journal
 	bad       atomic.Pointer[[]store.Bad]
 	deposed   atomic.Bool
-	// ended is closed when nobody takes changes any more.
-	ended chan struct{}
-	// lostLease is closed once another controller has taken over.
+	// stopped is closed when Run returns.
+	stopped chan struct{}
+	// lostLease is closed when another controller has taken over.
 	lostLease chan struct{}
-	// loaded is the epoch in which the state was loaded. In a later epoch it may be stale.
-	loaded atomic.Uint64
+	// loadedEpoch is the epoch in which the state was loaded. In a later epoch, the state may be stale.
+	loadedEpoch atomic.Uint64
 	// unresolved is set while a write with an unknown outcome has not been read back.
 	unresolved atomic.Bool
-	// unwritten is why the lease could not be renewed last; nil if it was.
-	unwritten atomic.Pointer[error]
+	// renewErr is the error of the last lease renewal, or nil if it succeeded.
+	renewErr atomic.Pointer[error]
 }
 
 type request struct {
@@ -89,15 +87,15 @@ type result struct {
 	err error
 }
 
-// Open takes the lease, loads the state and answers an engine that is ready to
-// read; Run must run for changes to be taken.
+// Open acquires the lease and loads the state. The engine can be read immediately, but accepts changes only
+// while Run is running.
 func Open(ctx context.Context, cfg Config) (*Engine, error) {
-	e := &Engine{cfg: cfg, requests: make(chan *request, 256), lostLease: make(chan struct{}), ended: make(chan struct{})}
+	e := &Engine{cfg: cfg, requests: make(chan *request, 256), lostLease: make(chan struct{}), stopped: make(chan struct{})}
 	ch := make(chan struct{})
-	e.news.Store(&ch)
+	e.changed.Store(&ch)
 	lease, err := cfg.Store.Lead(ctx, cfg.Holder, cfg.Now(), cfg.LeaseTTL)
 	if err != nil {
-		return nil, fmt.Errorf("take the lease on the database: %w", err)
+		return nil, fmt.Errorf("cannot acquire the database lease: %w", err)
 	}
 	e.lease.Store(&lease)
 	w, err := e.load(ctx)
@@ -105,25 +103,25 @@ func Open(ctx context.Context, cfg Config) (*Engine, error) {
 		return nil, err
 	}
 	e.world.Store(w)
-	e.loaded.Store(lease.Epoch)
+	e.loadedEpoch.Store(lease.Epoch)
 	return e, nil
 }
 
-// load reads the state; nobody else sees it yet.
+// load reads the state from the store without publishing it.
 func (e *Engine) load(ctx context.Context) (*model.World, error) {
 	snap, err := e.cfg.Store.Load(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("load the state: %w", err)
+		return nil, fmt.Errorf("cannot load the cluster state: %w", err)
 	}
 	loaded := model.Load(snap.Rev, func(yield func(kind, key string, data []byte) bool) {
 		for i, r := range snap.Records {
-			snap.Records[i].Data = nil // the text of a large state is as large as the state itself
+			snap.Records[i].Data = nil // release the JSON early; it is as large as the decoded state
 			switch r.Kind {
 			case kindJournal:
 				e.journal.load(r.Key, r.Data)
 				continue
 			case store.KindHeldBack:
-				snap.Bad = append(snap.Bad, store.Bad{Why: heldBack(r.Data), Lost: true})
+				snap.Bad = append(snap.Bad, store.Bad{Why: decodeSafeModeReason(r.Data), Lost: true})
 				continue
 			}
 			if !yield(r.Kind, r.Key, r.Data) {
@@ -133,20 +131,20 @@ func (e *Engine) load(ctx context.Context) (*model.World, error) {
 	})
 	bad := snap.Bad
 	for _, b := range loaded.Bad {
-		bad = append(bad, store.Bad{Kind: b.Kind, Key: b.Key, Why: b.Why})
+		bad = append(bad, store.Bad{Kind: b.Kind, Key: b.Key, Why: b.Reason})
 	}
 	e.bad.Store(&bad)
 	for _, b := range bad {
 		if b.Kind == "" {
-			// What concerns the database as a whole says itself what came of it.
-			e.cfg.Log.Error("the database was not whole", "why", b.Why)
+			// A report without a kind concerns the entire database.
+			e.cfg.Log.Error("the database is damaged or incomplete", "reason", b.Why)
 			continue
 		}
-		e.cfg.Log.Error("stored object cannot be read; it is kept aside and everything else is served",
-			"kind", b.Kind, "key", b.Key, "why", b.Why)
+		e.cfg.Log.Error("cannot read a stored record; it is quarantined and all other records are served",
+			"kind", b.Kind, "key", b.Key, "reason", b.Why)
 	}
 	if i := slices.IndexFunc(snap.Bad, func(b store.Bad) bool { return b.Lost }); i >= 0 {
-		loaded.World.LoadHeldBack(snap.Bad[i].Why)
+		loaded.World.LoadSafeMode(snap.Bad[i].Why)
 	}
 	if old := e.world.Load(); old != nil {
 		loaded.World.AdoptStatus(old)
@@ -154,19 +152,18 @@ func (e *Engine) load(ctx context.Context) (*model.World, error) {
 	return loaded.World, nil
 }
 
-// heldBack reads why nodes get no orders.
-func heldBack(data []byte) string {
-	var why string
-	if json.Unmarshal(data, &why) != nil {
-		return "orders to the nodes are held back"
+// decodeSafeModeReason decodes the stored reason for safe mode.
+func decodeSafeModeReason(data []byte) string {
+	var reason string
+	if json.Unmarshal(data, &reason) != nil {
+		return "the controller is in safe mode"
 	}
-	return why
+	return reason
 }
 
-// reload takes over what is stored where that may be another state than the one in
-// memory. Anything may have changed then, and everybody is told so.
-// If that fails, the engine stays outdated and keepLease asks again. notStored reports that the
-// unresolved write has not been applied and never will be.
+// reload replaces the state in memory by the stored state when the two may differ, and notifies the listeners
+// that anything may have changed. If it fails, the engine stays outdated and renewLease triggers another
+// attempt. notStored reports that the unresolved write was not applied and never will be.
 func (e *Engine) reload(ctx context.Context) (notStored bool) {
 	lease := e.Lease()
 	notStored, err := e.fenceUnresolved(ctx, lease)
@@ -176,11 +173,11 @@ func (e *Engine) reload(ctx context.Context) (notStored bool) {
 	}
 	w, err := e.load(ctx)
 	if err != nil {
-		e.cfg.Log.Error("load the state again", "err", err)
+		e.cfg.Log.Error("failed to reload the cluster state", "err", err)
 		return notStored
 	}
 	old := e.world.Swap(w)
-	e.loaded.Store(lease.Epoch)
+	e.loadedEpoch.Store(lease.Epoch)
 	e.unresolved.Store(false)
 	e.notify(old, w, model.Touched{All: true})
 	return notStored
@@ -189,7 +186,7 @@ func (e *Engine) reload(ctx context.Context) (notStored bool) {
 // fenceUnresolved ensures that a write with an unknown outcome cannot be applied after it was read
 // back: an empty batch takes its revision, unless the write has taken it already.
 func (e *Engine) fenceUnresolved(ctx context.Context, lease store.Lease) (notStored bool, err error) {
-	if !e.unresolved.Load() || e.loaded.Load() != lease.Epoch {
+	if !e.unresolved.Load() || e.loadedEpoch.Load() != lease.Epoch {
 		return false, nil // a new epoch fences older writes
 	}
 	rev, err := e.cfg.Store.Apply(ctx, lease, e.World().Rev, nil)
@@ -203,7 +200,7 @@ func (e *Engine) fenceUnresolved(ctx context.Context, lease store.Lease) (notSto
 }
 
 // outdated reports whether the database may differ from the state in memory.
-func (e *Engine) outdated() bool { return e.unresolved.Load() || e.loaded.Load() != e.Epoch() }
+func (e *Engine) outdated() bool { return e.unresolved.Load() || e.loadedEpoch.Load() != e.Epoch() }
 
 // Resolved returns an error while the outcome of a write has not been read back, so that the state in
 // memory may be missing a stored change.
@@ -214,33 +211,33 @@ func (e *Engine) Resolved() error {
 	return nil
 }
 
-// Bad lists what could not be read when the state was loaded.
-func (e *Engine) Bad() []store.Bad { return *e.bad.Load() }
+// BadRecords returns the records that could not be read when the state was loaded.
+func (e *Engine) BadRecords() []store.Bad { return *e.bad.Load() }
 
-// World is the present state.
+// World returns the current state.
 func (e *Engine) World() *model.World { return e.world.Load() }
 
-// Epoch is the number of this controller's reign; satellites refuse older ones.
+// Epoch returns the number of this controller's leadership term. Satellites reject controllers with an older
+// epoch.
 func (e *Engine) Epoch() uint64 { return e.lease.Load().Epoch }
 
-// Lease is the lease as it was renewed last.
+// Lease returns the lease as of its last renewal.
 func (e *Engine) Lease() store.Lease { return *e.lease.Load() }
 
-// Holder is the identity under which this controller holds the lease.
+// Holder returns the identity under which this controller holds the lease.
 func (e *Engine) Holder() string { return e.cfg.Holder }
 
-// Deposed tells whether another controller has taken over.
+// Deposed reports whether another controller has taken over.
 func (e *Engine) Deposed() bool { return e.deposed.Load() }
 
-// Lost is closed once another controller has taken over.
+// Lost returns a channel that is closed when another controller has taken over.
 func (e *Engine) Lost() <-chan struct{} { return e.lostLease }
 
-// Leading is nil while this controller leads for sure and knows all that it did;
-// satellites must be told nothing otherwise. A lease that could not be renewed in time may
-// be another's.
-func (e *Engine) Leading() error {
-	if !e.deposed.Load() && e.World().Guard().HeldBack != "" {
-		return errLost
+// CanInstruct returns nil if the controller may send instructions to satellites: it holds a valid lease and
+// is not in safe mode. An expired lease may already belong to another controller.
+func (e *Engine) CanInstruct() error {
+	if !e.deposed.Load() && e.World().ControllerStatus().SafeModeReason != "" {
+		return errSafeMode
 	}
 	return e.Current()
 }
@@ -252,83 +249,83 @@ func (e *Engine) Current() error {
 	switch {
 	case e.deposed.Load():
 		return store.ErrDeposed
-	case !e.cfg.Now().Before(lease.Until), e.loaded.Load() != lease.Epoch:
-		return ErrRanOut
+	case !e.cfg.Now().Before(lease.Until), e.loadedEpoch.Load() != lease.Epoch:
+		return ErrLeaseExpired
 	}
 	return nil
 }
 
 var (
-	// ErrRanOut is Leading's answer until the lease is taken again.
-	ErrRanOut = errors.New("the lease on the database has run out and could not be renewed")
-	errLost   = errors.New("the controller's database may have lost definitions, so that nodes get no orders and stay as they are: " +
-		"see what would change on them with 'linstor controller compare', and agree to it there; or put a newer copy of the database in place")
+	// ErrLeaseExpired is returned by Current and CanInstruct until the lease is acquired again.
+	ErrLeaseExpired = errors.New("the database lease has expired and could not be renewed")
+	errSafeMode     = errors.New("the controller is in safe mode because its database may be incomplete, so it changes nothing on the nodes: review the pending changes with 'linstor controller compare' and confirm them there, or restore a newer database backup")
 )
 
-// Ailing is nil while changes can be stored; else it says why they cannot.
-func (e *Engine) Ailing() error {
+// Writable returns nil if changes can be stored, and otherwise the reason why they cannot.
+func (e *Engine) Writable() error {
 	if err := e.Current(); err != nil {
 		return err
 	}
-	if err := e.unwritten.Load(); err != nil {
+	if err := e.renewErr.Load(); err != nil {
 		return *err
 	}
 	return nil
 }
 
-// HoldBack has nodes get no orders until somebody agrees, also after a restart.
-func (e *Engine) HoldBack(ctx context.Context, why string) error {
-	if e.World().Guard().HeldBack != "" {
+// EnterSafeMode stops all instructions to the nodes until an operator confirms the state. Safe mode persists
+// across restarts.
+func (e *Engine) EnterSafeMode(ctx context.Context, reason string) error {
+	if e.World().ControllerStatus().SafeModeReason != "" {
 		return nil
 	}
-	e.cfg.Log.Error("the nodes get no orders from now on", "why", why)
+	e.cfg.Log.Error("entering safe mode; nothing is changed on the nodes until an operator confirms", "reason", reason)
 	_, err := e.Do(ctx, "controller", func(tx *model.Tx) error {
-		tx.HoldBack(store.KindHeldBack, store.KeyHeldBack, why)
+		tx.EnterSafeMode(store.KindHeldBack, store.KeyHeldBack, reason)
 		return nil
 	})
 	return err
 }
 
-// Agree lets nodes get orders again that were held back, by the definitions as they are.
-func (e *Engine) Agree(ctx context.Context, actor string) error {
+// LeaveSafeMode accepts the current state as correct and resumes sending instructions to the nodes.
+func (e *Engine) LeaveSafeMode(ctx context.Context, actor string) error {
 	if s, ok := e.cfg.Store.(interface{ Acknowledge(context.Context) error }); ok {
 		if err := s.Acknowledge(ctx); err != nil {
-			return fmt.Errorf("note that the definitions are agreed to: %w", err)
+			return fmt.Errorf("cannot store the confirmation: %w", err)
 		}
 	}
 	_, err := e.Do(ctx, actor, func(tx *model.Tx) error {
-		tx.GoOn(store.KindHeldBack, store.KeyHeldBack)
+		tx.LeaveSafeMode(store.KindHeldBack, store.KeyHeldBack)
 		return nil
 	})
 	return err
 }
 
-// Listen adds a listener; only before Run.
+// Listen adds a listener. It must be called before Run.
 func (e *Engine) Listen(l Listener) { e.listeners = append(e.listeners, l) }
 
-// Do runs a change and answers once it is stored. An error means that nothing has
-// changed, unless MayBeStored reports otherwise.
+// Do runs fn in a transaction and returns when the change is stored. After an error nothing has changed,
+// unless MayBeStored reports otherwise.
 func (e *Engine) Do(ctx context.Context, actor string, fn func(*model.Tx) error) (Outcome, error) {
 	r := &request{ctx: ctx, actor: actor, fn: fn, done: make(chan result, 1)}
 	select {
 	case e.requests <- r:
 	case <-ctx.Done():
 		return Outcome{}, ctx.Err()
-	case <-e.ended:
-		return Outcome{}, deposedFault()
+	case <-e.stopped:
+		return Outcome{}, deposedError()
 	}
 	select {
 	case res := <-r.done:
 		return res.out, res.err
-	case <-e.ended:
+	case <-e.stopped:
 		select {
 		case res := <-r.done:
 			return res.out, res.err
 		default:
-			return Outcome{}, deposedFault() // it was never looked at
+			return Outcome{}, deposedError() // the request was never evaluated
 		}
 	case <-ctx.Done():
-		// The change may still be made; the caller has gone.
+		// The caller has stopped waiting, but the change may still be stored.
 		return Outcome{}, store.Outcome(ctx.Err(), true)
 	}
 }
@@ -337,7 +334,7 @@ func (e *Engine) Do(ctx context.Context, actor string, fn func(*model.Tx) error)
 // must then not undo the steps that led up to it.
 func MayBeStored(err error) bool { return errors.Is(err, store.ErrUnknownOutcome) }
 
-// Preview runs a change on a copy and throws the copy away. The Tx can be read.
+// Preview runs fn and the rules like Do, but stores nothing. The caller can read the result from the Tx.
 func (e *Engine) Preview(actor string, fn func(*model.Tx) error) (*model.Tx, error) {
 	tx := e.beginOn(e.World(), actor)
 	if err := fn(tx); err != nil {
@@ -350,15 +347,15 @@ func (e *Engine) beginOn(w *model.World, actor string) *model.Tx {
 	return w.Begin(model.Env{Now: e.cfg.Now(), NewUUID: e.cfg.NewUUID, Secret: e.cfg.Secret, Random: e.cfg.Random, Actor: actor})
 }
 
-// Await waits until the condition holds for some world, or the context ends.
+// Await blocks until cond is true for the current World, or until ctx is canceled.
 func (e *Engine) Await(ctx context.Context, cond func(*model.World) bool) error {
 	for {
-		news := *e.news.Load()
+		changed := *e.changed.Load()
 		if cond(e.World()) {
 			return nil
 		}
 		select {
-		case <-news:
+		case <-changed:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -371,31 +368,31 @@ func (e *Engine) publish(w *model.World, touched model.Touched) {
 
 func (e *Engine) notify(old, w *model.World, touched model.Touched) {
 	next := make(chan struct{})
-	close(*e.news.Swap(&next))
+	close(*e.changed.Swap(&next))
 	for _, l := range e.listeners {
 		l(old, w, touched)
 	}
 }
 
-// Run takes changes until the context ends, and keeps the lease.
+// Run processes changes and renews the lease until ctx is canceled.
 func (e *Engine) Run(ctx context.Context) error {
-	defer close(e.ended)
-	lapsed := make(chan struct{}, 1)
-	kept := make(chan struct{})
+	defer close(e.stopped)
+	expired := make(chan struct{}, 1)
+	renewalDone := make(chan struct{})
 	go func() {
-		defer close(kept)
-		e.keepLease(ctx, lapsed)
+		defer close(renewalDone)
+		e.renewLease(ctx, expired)
 	}()
 	for {
 		select {
 		case <-ctx.Done():
-			// A renewal that is under way would take the lease again.
-			<-kept
+			// Wait for a renewal in progress, which would otherwise reacquire the lease after it is released.
+			<-renewalDone
 			return e.resign()
-		case <-lapsed:
-			e.retake(ctx)
+		case <-expired:
+			e.reacquire(ctx)
 		case r := <-e.requests:
-			e.serve(e.gather(r))
+			e.commitBatch(e.collectBatch(r))
 		}
 	}
 }
@@ -407,7 +404,7 @@ func (e *Engine) resign() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	if err := e.cfg.Store.Resign(ctx, *e.lease.Load()); err != nil {
-		return fmt.Errorf("give the lease back: %w", err)
+		return fmt.Errorf("cannot release the database lease: %w", err)
 	}
 	return nil
 }

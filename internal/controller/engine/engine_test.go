@@ -43,8 +43,8 @@ func has(w *model.World, name string) bool {
 	return ok
 }
 
-// TestFailedChangeLeavesNoTrace: an error or a panic of one change touches neither
-// the state nor the changes beside it.
+// TestFailedChangeLeavesNoTrace checks that an error or a panic in one change affects neither the state nor
+// the other changes of its batch.
 func TestFailedChangeLeavesNoTrace(t *testing.T) {
 	e := start(t, mem.NewDisk(), "a", time.Now)
 	refused := errors.New("refused")
@@ -63,39 +63,39 @@ func TestFailedChangeLeavesNoTrace(t *testing.T) {
 				return nil
 			})
 			var p *PanicError
-			if i%3 == 0 && err != nil || i%3 == 1 && !errors.Is(err, refused) || i%3 == 2 && !errors.As(err, &p) {
-				t.Errorf("change %d answered %v", i, err)
+			if expected := []bool{err == nil, errors.Is(err, refused), errors.As(err, &p)}; !expected[i%3] {
+				t.Errorf("change %d returned %v", i, err)
 			}
 		})
 	}
 	wg.Wait()
 	for i := range 50 {
 		if got := has(e.World(), fmt.Sprintf("kv%02d", i)); got != (i%3 == 0) {
-			t.Errorf("after change %d its object exists: %v", i, got)
+			t.Errorf("after change %d: object exists = %v", i, got)
 		}
 	}
 }
 
-// TestFullDisk: what cannot be stored is refused with the way out, and nothing of
-// it is seen; the next change is taken again.
+// TestFullDisk checks that a change that cannot be stored fails with a correction and stays invisible, and
+// that the next change succeeds.
 func TestFullDisk(t *testing.T) {
 	disk := mem.NewDisk()
 	e := start(t, disk, "a", time.Now)
 	disk.Inject(mem.Fault{Err: store.ErrFull})
 	_, err := e.Do(t.Context(), "test", put("lost"))
 	if f, ok := apierror.As(err); !ok || f.Correction == "" || !errors.Is(err, store.ErrFull) {
-		t.Fatalf("a full disk answered %v", err)
+		t.Fatalf("with a full disk, got %v", err)
 	}
 	if has(e.World(), "lost") {
-		t.Error("a change that was not stored is seen")
+		t.Error("a change that was not stored is visible")
 	}
 	if _, err := e.Do(t.Context(), "test", put("kept")); err != nil || !has(e.World(), "kept") {
-		t.Errorf("the next change answered %v", err)
+		t.Errorf("the next change failed: %v", err)
 	}
 }
 
-// TestUnknownOutcome: after a write that may or may not have happened the engine
-// shows what the database really holds.
+// TestUnknownOutcome checks that after a write with an unknown outcome, the engine shows the actual content
+// of the database.
 func TestUnknownOutcome(t *testing.T) {
 	for _, written := range []bool{true, false} {
 		disk := mem.NewDisk()
@@ -105,15 +105,15 @@ func TestUnknownOutcome(t *testing.T) {
 			t.Error("an unknown outcome was reported as success")
 		}
 		if has(e.World(), "maybe") != written {
-			t.Errorf("written %v, seen %v", written, !written)
+			t.Errorf("written = %v, visible = %v", written, !written)
 		}
 		if _, err := e.Do(t.Context(), "test", put("next")); err != nil {
-			t.Errorf("the next change answered %v", err)
+			t.Errorf("the next change failed: %v", err)
 		}
 	}
 }
 
-// TestDeposed: a controller whose lease another one has taken changes nothing more.
+// TestDeposed checks that a controller makes no changes after another one has taken its lease.
 func TestDeposed(t *testing.T) {
 	disk := mem.NewDisk()
 	var mu sync.Mutex
@@ -128,17 +128,17 @@ func TestDeposed(t *testing.T) {
 	mu.Unlock()
 	second := start(t, disk, "b", now)
 	if second.Epoch() <= first.Epoch() || !has(second.World(), "before") {
-		t.Errorf("the second reigns with epoch %d after %d", second.Epoch(), first.Epoch())
+		t.Errorf("the second controller has epoch %d, the first had %d", second.Epoch(), first.Epoch())
 	}
 	if _, err := first.Do(t.Context(), "test", put("after")); err == nil || !first.Deposed() {
-		t.Errorf("the deposed controller answered %v", err)
+		t.Errorf("the deposed controller returned %v", err)
 	}
 	if _, err := second.Do(t.Context(), "test", put("own")); err != nil || has(second.World(), "after") {
-		t.Errorf("the new controller answered %v", err)
+		t.Errorf("the new controller returned %v", err)
 	}
 }
 
-// TestRestart: everything acknowledged is there again.
+// TestRestart checks that every acknowledged change is stored.
 func TestRestart(t *testing.T) {
 	disk := mem.NewDisk()
 	e := start(t, disk, "a", time.Now)
@@ -149,7 +149,7 @@ func TestRestart(t *testing.T) {
 	}
 	snap, err := disk.Open().Load(t.Context())
 	if err != nil || snap.Rev != e.World().Rev {
-		t.Fatalf("stored revision %d, seen %d: %v", snap.Rev, e.World().Rev, err)
+		t.Fatalf("stored revision %d, visible revision %d: %v", snap.Rev, e.World().Rev, err)
 	}
 	if n := len(e.Journal()); n != 20 {
 		t.Errorf("the journal has %d entries, want 20", n)

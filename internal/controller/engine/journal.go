@@ -11,28 +11,28 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// kindJournal is the stored kind of journal entries. They are a ring: a new one
-// takes the place of the one journalLength revisions ago.
+// kindJournal is the record kind of journal entries. The journal is a ring buffer: a new entry replaces the
+// entry from journalLength revisions ago.
 const (
 	kindJournal   = "journal"
 	journalLength = 1000
-	// journalChanges bounds how many changes one entry lists.
-	journalChanges = 50
+	// maxJournalChanges limits how many changes one entry lists.
+	maxJournalChanges = 50
 )
 
-// Own tells whether records of a kind are the engine's own, and no objects of the model.
-func Own(kind string) bool { return kind == kindJournal || kind == store.KindHeldBack }
+// IsInternalKind reports whether records of a kind belong to the engine rather than to the model.
+func IsInternalKind(kind string) bool { return kind == kindJournal || kind == store.KindHeldBack }
 
-// journal is who changed what, of the newest revisions. It is written in the same
-// batch as the change itself.
+// journal records who changed what in the most recent revisions. An entry is stored in the same batch as its
+// change.
 type journal struct {
 	mu      sync.Mutex
 	entries map[string]v1.JournalEntry
 }
 
-func slot(rev uint64) string { return fmt.Sprintf("%04d", rev%journalLength) }
+func journalKey(rev uint64) string { return fmt.Sprintf("%04d", rev%journalLength) }
 
-// load takes over a stored entry; one that cannot be read is only a lost note.
+// load adds a stored entry. An unreadable entry is skipped, because the journal is only informational.
 func (j *journal) load(key string, data []byte) {
 	var e v1.JournalEntry
 	if json.Unmarshal(data, &e) == nil {
@@ -49,8 +49,8 @@ func (j *journal) put(key string, e v1.JournalEntry) {
 	j.entries[key] = e
 }
 
-// entry makes the note for a batch.
-func (e *Engine) entry(rev uint64, done []worked, changes []store.Change) v1.JournalEntry {
+// journalEntry builds the journal entry for a batch.
+func (e *Engine) journalEntry(rev uint64, done []evaluated, changes []store.Change) v1.JournalEntry {
 	out := v1.JournalEntry{Revision: int64(rev), Time: e.cfg.Now().UTC()}
 	for _, d := range done {
 		if d.tx.Actor != "" && !slices.Contains(out.Actors, d.tx.Actor) {
@@ -58,18 +58,18 @@ func (e *Engine) entry(rev uint64, done []worked, changes []store.Change) v1.Jou
 		}
 	}
 	for i, c := range changes {
-		if i == journalChanges {
+		if i == maxJournalChanges {
 			out.Changes = append(out.Changes, fmt.Sprintf("… and %d more", len(changes)-i))
 			break
 		}
-		out.Changes = append(out.Changes, verb(done[0].out.Base, done[len(done)-1].out.World, c)+" "+c.Kind+" "+c.Key)
+		out.Changes = append(out.Changes, changeVerb(done[0].out.Base, done[len(done)-1].out.World, c)+" "+c.Kind+" "+c.Key)
 	}
 	return out
 }
 
-// verb says what became of an object. A deletion is noted when it is ordered, since that entry
-// names who wanted it, and again when the nodes have done it.
-func verb(before, after *model.World, c store.Change) string {
+// changeVerb classifies a change as create, modify or delete. A deletion is recorded twice: when it is
+// requested, because that entry names the user, and when the nodes have completed it.
+func changeVerb(before, after *model.World, c store.Change) string {
 	if c.Data == nil {
 		return "delete"
 	}
@@ -77,13 +77,13 @@ func verb(before, after *model.World, c store.Change) string {
 	switch {
 	case was == absent:
 		return "create"
-	case was == present && is == leaving:
+	case was == present && is == beingDeleted:
 		return "delete"
 	}
 	return "modify"
 }
 
-// Journal lists the newest revisions, newest first.
+// Journal returns the entries of the most recent revisions, newest first.
 func (e *Engine) Journal() []v1.JournalEntry {
 	e.journal.mu.Lock()
 	defer e.journal.mu.Unlock()

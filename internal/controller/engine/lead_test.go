@@ -16,21 +16,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// deaf is a database that does not hear of one controller for a while.
-type deaf struct {
+// partitionedStore is a store that one controller cannot reach while unreachable is set.
+type partitionedStore struct {
 	store.Store
-	away atomic.Bool
+	unreachable atomic.Bool
 }
 
-func (d *deaf) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
-	if d.away.Load() {
-		return store.Lease{}, errors.New("no answer")
+func (d *partitionedStore) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
+	if d.unreachable.Load() {
+		return store.Lease{}, errors.New("no response")
 	}
 	return d.Store.Lead(ctx, holder, now, ttl)
 }
 
-// lead opens an engine in a bubble of simulated time; it runs until stop.
-func lead(t *testing.T, s store.Store, holder string) (e *Engine, stop func()) {
+// startLeader opens an engine for use with simulated time, and runs it until stop is called.
+func startLeader(t *testing.T, s store.Store, holder string) (e *Engine, stop func()) {
 	t.Helper()
 	e, err := Open(t.Context(), Config{Store: s, Holder: holder, Log: slog.New(slog.DiscardHandler), Now: time.Now,
 		NewUUID: uuid.NewString, LeaseTTL: time.Minute})
@@ -43,26 +43,26 @@ func lead(t *testing.T, s store.Store, holder string) (e *Engine, stop func()) {
 	return e, func() { cancel(); <-done }
 }
 
-// TestDeposedKeepsOff: a controller that was replaced does not take the lease again
-// when the other one has died, for it would keep all others away and do nothing.
-func TestDeposedKeepsOff(t *testing.T) {
+// TestDeposedControllerDoesNotReacquire checks that a replaced controller does not take the lease again when
+// its successor dies. It would block all other controllers without doing any work.
+func TestDeposedControllerDoesNotReacquire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := mem.NewDisk()
-		old := &deaf{Store: disk.Open()}
-		a, stopA := lead(t, old, "a")
+		old := &partitionedStore{Store: disk.Open()}
+		a, stopA := startLeader(t, old, "a")
 		defer stopA()
-		old.away.Store(true)
+		old.unreachable.Store(true)
 		time.Sleep(2 * time.Minute)
-		if a.Leading() == nil {
-			t.Error("the lease has run out, and the engine says that it leads")
+		if a.CanInstruct() == nil {
+			t.Error("the engine claims to lead although its lease has expired")
 		}
 		b := disk.Open()
 		if _, err := b.Lead(t.Context(), "b", time.Now(), time.Minute); err != nil {
 			t.Fatal(err)
 		}
-		old.away.Store(false)
+		old.unreachable.Store(false)
 		time.Sleep(30 * time.Second)
-		if !a.Deposed() || a.Leading() == nil {
+		if !a.Deposed() || a.CanInstruct() == nil {
 			t.Error("the old controller has not noticed that it was replaced")
 		}
 		time.Sleep(10 * time.Minute) // b dies
@@ -72,32 +72,32 @@ func TestDeposedKeepsOff(t *testing.T) {
 	})
 }
 
-// TestLapsedLeaseLoadsAgain: who takes up the lease again after a gap looks at what
-// another controller has done in it.
-func TestLapsedLeaseLoadsAgain(t *testing.T) {
+// TestExpiredLeaseReloadsState checks that a controller that reacquires an expired lease sees the changes
+// that another controller made in the meantime.
+func TestExpiredLeaseReloadsState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := mem.NewDisk()
-		old := &deaf{Store: disk.Open()}
-		a, stopA := lead(t, old, "a")
+		old := &partitionedStore{Store: disk.Open()}
+		a, stopA := startLeader(t, old, "a")
 		defer stopA()
-		old.away.Store(true)
+		old.unreachable.Store(true)
 		time.Sleep(2 * time.Minute)
-		b, stopB := lead(t, disk.Open(), "b")
+		b, stopB := startLeader(t, disk.Open(), "b")
 		if _, err := b.Do(t.Context(), "test", put("meanwhile")); err != nil {
 			t.Fatal(err)
 		}
 		stopB()
-		old.away.Store(false)
+		old.unreachable.Store(false)
 		time.Sleep(time.Minute)
-		if a.Leading() != nil || !has(a.World(), "meanwhile") {
-			t.Errorf("leads: %v, knows what has happened: %v", a.Leading(), has(a.World(), "meanwhile"))
+		if a.CanInstruct() != nil || !has(a.World(), "meanwhile") {
+			t.Errorf("CanInstruct() = %v, sees the other controller's change: %v", a.CanInstruct(), has(a.World(), "meanwhile"))
 		}
 	})
 }
 
-// TestUnknownOutcomeIsTold: what may have been written is not made a second time,
-// and listeners hear of it.
-func TestUnknownOutcomeIsTold(t *testing.T) {
+// TestUnknownOutcomeNotifiesListeners checks that a change that may have been stored is not applied twice,
+// and that listeners are notified.
+func TestUnknownOutcomeNotifiesListeners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := mem.NewDisk()
 		e, err := Open(t.Context(), Config{Store: disk.Open(), Holder: "a", Log: slog.New(slog.DiscardHandler), Now: time.Now,
@@ -112,11 +112,11 @@ func TestUnknownOutcomeIsTold(t *testing.T) {
 			}
 		})
 		disk.Inject(mem.Fault{Err: store.ErrUnknownOutcome, Written: true})
-		answers := make(chan error, 2)
+		results := make(chan error, 2)
 		for _, n := range []string{"one", "two"} {
 			go func() {
 				_, err := e.Do(t.Context(), "test", put(n))
-				answers <- err
+				results <- err
 			}()
 		}
 		synctest.Wait() // both are waiting and share one commit
@@ -124,52 +124,53 @@ func TestUnknownOutcomeIsTold(t *testing.T) {
 		done := make(chan error, 1)
 		go func() { done <- e.Run(ctx) }()
 		for range 2 {
-			if err := <-answers; err == nil {
+			if err := <-results; err == nil {
 				t.Error("an unknown outcome was reported as success")
 			}
 		}
-		if all != 1 || !has(e.World(), "one") || !has(e.World(), "two") || e.World().Rev != 1 {
-			t.Errorf("listeners were told %d times; revision %d", all, e.World().Rev)
+		hasBoth := has(e.World(), "one") && has(e.World(), "two")
+		if all != 1 || !hasBoth || e.World().Rev != 1 {
+			t.Errorf("listeners were notified %d times; revision %d", all, e.World().Rev)
 		}
 		cancel()
 		<-done
 	})
 }
 
-// TestLostDefinitionsHoldOrdersBack: a controller that does not know all that it did changes
-// its state, but tells the nodes nothing.
-func TestLostDefinitionsHoldOrdersBack(t *testing.T) {
+// TestLostRecordsEnterSafeMode checks that a controller with an incomplete database accepts changes but sends
+// no instructions to the nodes.
+func TestLostRecordsEnterSafeMode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := mem.NewDisk()
 		disk.Spoil("node", "ALPHA", "bit rot")
-		e, stop := lead(t, disk.Open(), "a")
+		e, stop := startLeader(t, disk.Open(), "a")
 		defer stop()
-		if e.Leading() == nil || e.World().Guard().HeldBack == "" || e.Ailing() != nil {
-			t.Errorf("leads: %v, held back: %v, ails: %v", e.Leading(), e.World().Guard().HeldBack, e.Ailing())
+		if e.CanInstruct() == nil || e.World().ControllerStatus().SafeModeReason == "" || e.Writable() != nil {
+			t.Errorf("CanInstruct() = %v, safe mode reason: %q, Writable() = %v", e.CanInstruct(), e.World().ControllerStatus().SafeModeReason, e.Writable())
 		}
-		if err := e.Agree(t.Context(), "an operator"); err != nil || e.Leading() != nil {
-			t.Errorf("agreed: %v; leads: %v", err, e.Leading())
+		if err := e.LeaveSafeMode(t.Context(), "an operator"); err != nil || e.CanInstruct() != nil {
+			t.Errorf("LeaveSafeMode() = %v, CanInstruct() = %v", err, e.CanInstruct())
 		}
 	})
 }
 
-// TestAilingDatabaseIsTold: health must not wait until the lease has run out.
-func TestAilingDatabaseIsTold(t *testing.T) {
+// TestFailedRenewalIsReported checks that a database problem is reported before the lease expires.
+func TestFailedRenewalIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &deaf{Store: mem.NewDisk().Open()}
-		e, stop := lead(t, s, "a")
+		s := &partitionedStore{Store: mem.NewDisk().Open()}
+		e, stop := startLeader(t, s, "a")
 		defer stop()
-		if err := e.Ailing(); err != nil {
+		if err := e.Writable(); err != nil {
 			t.Error(err)
 		}
-		s.away.Store(true)
+		s.unreachable.Store(true)
 		time.Sleep(30 * time.Second)
-		if e.Leading() != nil || e.Ailing() == nil {
-			t.Errorf("leads: %v, ails: %v", e.Leading(), e.Ailing())
+		if e.CanInstruct() != nil || e.Writable() == nil {
+			t.Errorf("CanInstruct() = %v, Writable() = %v", e.CanInstruct(), e.Writable())
 		}
-		s.away.Store(false)
+		s.unreachable.Store(false)
 		time.Sleep(30 * time.Second)
-		if err := e.Ailing(); err != nil {
+		if err := e.Writable(); err != nil {
 			t.Error(err)
 		}
 	})

@@ -8,10 +8,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// keepLease renews the lease, also while a change waits for the database. A lease that has run
-// out is left to the writer: another controller may have come and gone meanwhile, and nothing
-// may be written on what this one remembers.
-func (e *Engine) keepLease(ctx context.Context, lapsed chan<- struct{}) {
+// renewLease renews the lease periodically, even while a change is waiting for the database. If the lease has
+// expired, it signals the writer goroutine instead: another controller may have led in the meantime, so the
+// state must be reloaded before anything is written.
+func (e *Engine) renewLease(ctx context.Context, expired chan<- struct{}) {
 	renew := time.NewTicker(e.cfg.LeaseTTL / 3)
 	defer renew.Stop()
 	for {
@@ -22,54 +22,54 @@ func (e *Engine) keepLease(ctx context.Context, lapsed chan<- struct{}) {
 		}
 		now := e.cfg.Now()
 		if now.Before(e.lease.Load().Until) {
-			e.lead(ctx, now)
+			e.requestLease(ctx, now)
 		}
 		if now.Before(e.lease.Load().Until) && !e.outdated() {
 			continue
 		}
 		select {
-		case lapsed <- struct{}{}:
+		case expired <- struct{}{}:
 		default:
 		}
 	}
 }
 
-// retake takes up a lease again that had run out.
-func (e *Engine) retake(ctx context.Context) {
+// reacquire acquires an expired lease again and reloads the state if it may be stale.
+func (e *Engine) reacquire(ctx context.Context) {
 	if now := e.cfg.Now(); !now.Before(e.lease.Load().Until) {
-		e.lead(ctx, now)
+		e.requestLease(ctx, now)
 	}
-	if e.loaded.Load() != e.Epoch() {
-		e.cfg.Log.Warn("the lease had run out and was taken again", "epoch", e.Epoch())
+	if e.loadedEpoch.Load() != e.Epoch() {
+		e.cfg.Log.Warn("reacquired the database lease after it had expired", "epoch", e.Epoch())
 	}
 	if e.outdated() && !e.deposed.Load() {
 		e.reload(ctx)
 	}
 }
 
-// lead asks for the lease.
-func (e *Engine) lead(ctx context.Context, now time.Time) {
+// requestLease acquires or renews the lease.
+func (e *Engine) requestLease(ctx context.Context, now time.Time) {
 	if e.deposed.Load() {
-		// Its state is of the past: with the lease it would only keep others away.
+		// A deposed controller has stale state. Holding the lease would only block other controllers.
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.LeaseTTL)
 	defer cancel()
 	lease, err := e.cfg.Store.Lead(ctx, e.cfg.Holder, now, e.cfg.LeaseTTL)
-	e.unwritten.Store(nil)
+	e.renewErr.Store(nil)
 	switch {
 	case err == nil:
 		e.lease.Store(&lease)
 	case errors.Is(err, store.ErrHeld), errors.Is(err, store.ErrDeposed):
 		e.depose()
-		e.cfg.Log.Error("another controller has taken over this database; this one changes nothing any more")
+		e.cfg.Log.Error("another controller has taken over the database; this controller no longer makes changes")
 	case ctx.Err() == nil || !errors.Is(ctx.Err(), context.Canceled):
-		e.unwritten.Store(&err)
-		e.cfg.Log.Error("renew the lease on the database", "err", err)
+		e.renewErr.Store(&err)
+		e.cfg.Log.Error("failed to renew the database lease", "err", err)
 	}
 }
 
-// depose notes that another controller has taken over.
+// depose records that another controller has taken over.
 func (e *Engine) depose() {
 	if e.deposed.CompareAndSwap(false, true) {
 		close(e.lostLease)

@@ -13,14 +13,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
 )
 
-// delaying holds the first write back, and fails loads on demand.
-type delaying struct {
-	deaf
+// delayingStore delays the first write until deliver is called, and fails loads on demand.
+type delayingStore struct {
+	partitionedStore
 	deliver    func()
 	unreadable atomic.Bool
 }
 
-func (d *delaying) Apply(ctx context.Context, l store.Lease, base uint64, cs []store.Change) (uint64, error) {
+func (d *delayingStore) Apply(ctx context.Context, l store.Lease, base uint64, cs []store.Change) (uint64, error) {
 	if d.deliver != nil {
 		return d.Store.Apply(ctx, l, base, cs)
 	}
@@ -28,7 +28,7 @@ func (d *delaying) Apply(ctx context.Context, l store.Lease, base uint64, cs []s
 	return 0, store.ErrUnknownOutcome
 }
 
-func (d *delaying) Load(ctx context.Context) (store.Snapshot, error) {
+func (d *delayingStore) Load(ctx context.Context) (store.Snapshot, error) {
 	if d.unreadable.Load() {
 		return store.Snapshot{}, errors.New("no response")
 	}
@@ -37,8 +37,8 @@ func (d *delaying) Load(ctx context.Context) (store.Snapshot, error) {
 
 func TestLateWriteCannotFollowTheReadBack(t *testing.T) {
 	disk := mem.NewDisk()
-	s := &delaying{deaf: deaf{Store: disk.Open()}}
-	e, stop := lead(t, s, "a")
+	s := &delayingStore{partitionedStore: partitionedStore{Store: disk.Open()}}
+	e, stop := startLeader(t, s, "a")
 	defer stop()
 	if _, err := e.Do(t.Context(), "test", put("late")); err == nil || MayBeStored(err) {
 		t.Fatalf("got %v, want a definite failure", err)
@@ -53,26 +53,26 @@ func TestLateWriteCannotFollowTheReadBack(t *testing.T) {
 func TestFailedReloadIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := mem.NewDisk()
-		s := &delaying{deaf: deaf{Store: disk.Open()}}
-		a, stopA := lead(t, s, "a")
+		s := &delayingStore{partitionedStore: partitionedStore{Store: disk.Open()}}
+		a, stopA := startLeader(t, s, "a")
 		defer stopA()
-		s.away.Store(true)
+		s.unreachable.Store(true)
 		time.Sleep(2 * time.Minute)
-		b, stopB := lead(t, disk.Open(), "b")
+		b, stopB := startLeader(t, disk.Open(), "b")
 		if _, err := b.Do(t.Context(), "test", put("meanwhile")); err != nil {
 			t.Fatal(err)
 		}
 		stopB()
 		s.unreadable.Store(true)
-		s.away.Store(false)
+		s.unreachable.Store(false)
 		time.Sleep(time.Minute)
-		if a.Leading() == nil {
+		if a.CanInstruct() == nil {
 			t.Error("the engine leads with stale state")
 		}
 		s.unreadable.Store(false)
 		time.Sleep(time.Minute)
-		if a.Leading() != nil || !has(a.World(), "meanwhile") {
-			t.Errorf("leads: %v, has reloaded: %v", a.Leading(), has(a.World(), "meanwhile"))
+		if a.CanInstruct() != nil || !has(a.World(), "meanwhile") {
+			t.Errorf("CanInstruct() = %v, has reloaded: %v", a.CanInstruct(), has(a.World(), "meanwhile"))
 		}
 	})
 }

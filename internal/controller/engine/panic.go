@@ -5,16 +5,16 @@ import (
 	"runtime/debug"
 )
 
-// PanicError is a programming error that was caught; it becomes an error report.
+// PanicError is a recovered panic. The API turns it into an error report.
 type PanicError struct {
 	Value any
 	Stack string
 }
 
-// Error shows the panic's value.
+// Error returns the value of the panic as text.
 func (p *PanicError) Error() string { return fmt.Sprintf("internal error: %v", p.Value) }
 
-func panicFault(p any) error { return &PanicError{Value: p, Stack: string(debug.Stack())} }
+func newPanicError(p any) error { return &PanicError{Value: p, Stack: string(debug.Stack())} }
 
-// Panicked wraps a recovered panic.
-func Panicked(p any) error { return panicFault(p) }
+// Panicked wraps the value of a recovered panic in a PanicError.
+func Panicked(p any) error { return newPanicError(p) }

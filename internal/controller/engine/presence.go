@@ -5,18 +5,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// presence is whether an object exists.
+// presence describes whether an object exists.
 type presence int
 
 const (
 	absent presence = iota
 	present
-	// leaving objects wait for the nodes to delete them.
-	leaving
+	// beingDeleted means that the object waits for the nodes to delete it.
+	beingDeleted
 )
 
-// presenceIn looks up the object of a change. Settings and other records that are only ever
-// written count as present.
+// presenceIn looks up the object of a change. Records that are never deleted, such as settings, count as
+// present.
 func presenceIn(w *model.World, c store.Change) presence {
 	switch c.Kind {
 	case "node":
@@ -49,7 +49,7 @@ func find[T any](t model.Table[T], key string, deleting func(*T) bool) presence 
 	case !ok:
 		return absent
 	case deleting != nil && deleting(o):
-		return leaving
+		return beingDeleted
 	}
 	return present
 }

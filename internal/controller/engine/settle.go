@@ -7,28 +7,27 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Rule brings a change to its consequences: what became unnecessary is removed, what is
-// missing is added. Rules are pure, and one that has nothing to do writes nothing.
+// Rule completes a change with its consequences: it removes objects that became unnecessary and adds missing
+// ones. A rule is pure, and writes nothing if it has nothing to do.
 type Rule struct {
-	// Name says in errors what the rule does.
+	// Name identifies the rule in error messages.
 	Name  string
 	Apply func(tx *model.Tx)
 }
 
-// maxRounds bounds how often all rules run for one change; two rounds are usual.
+// maxRounds limits how often all rules run for one change. Two rounds are typical.
 const maxRounds = 16
 
-// Settle runs the rules in turn until none of them has anything to write any more, so that
-// their order does not matter for what comes out. It fails, and names the rules, where two of
-// them undo what the other one does.
+// Settle runs the rules in turn until none of them writes anything, so that the result does not depend on
+// their order. If rules keep undoing each other's changes, it returns an error that names them.
 func Settle(tx *model.Tx, rules []Rule) error {
-	tx.Settling()
+	tx.StartRules()
 	var writers []string
 	quiet := 0 // rules that have run since the last write
 	for i := 0; quiet < len(rules); i++ {
 		if i%len(rules) == 0 {
 			if i == maxRounds*len(rules) {
-				return fmt.Errorf("the rules come to no end; these still write after %d rounds: %s", maxRounds, strings.Join(writers, ", "))
+				return fmt.Errorf("the rules do not converge; these rules still write after %d rounds: %s", maxRounds, strings.Join(writers, ", "))
 			}
 			writers = writers[:0]
 		}

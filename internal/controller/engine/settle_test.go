@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// setTo is a rule that gives a key-value store another value where it has a certain one.
+// setTo returns a rule that changes a value in a key-value store from from to to.
 func setTo(name, from, to string) Rule {
 	return Rule{Name: name, Apply: func(tx *model.Tx) {
 		if s, ok := tx.KeyValueStores.Get("s"); ok && s.Props["k"] == from {
@@ -16,8 +16,8 @@ func setTo(name, from, to string) Rule {
 	}}
 }
 
-// TestSettle: what comes out does not depend on the order of the rules, and rules that undo
-// each other's work are named.
+// TestSettle checks that the result does not depend on the order of the rules, and that the error names rules
+// that undo each other's changes.
 func TestSettle(t *testing.T) {
 	begin := func() *model.Tx {
 		tx := model.NewWorld().Begin(model.Env{})
@@ -33,6 +33,6 @@ func TestSettle(t *testing.T) {
 	}
 	err := Settle(begin(), []Rule{setTo("there", "1", "2"), setTo("idle", "5", "6"), setTo("back", "2", "1")})
 	if err == nil || !strings.Contains(err.Error(), "there, back") {
-		t.Errorf("a loop answered %v", err)
+		t.Errorf("with rules that loop, got %v", err)
 	}
 }

@@ -12,21 +12,21 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// moduleSatellite marks the reports of satellites.
+// moduleSatellite is the module name in the reports of satellites.
 const moduleSatellite = "Satellite"
 
-// Bounds of what is taken from one satellite: reports that are kept, and bytes of a text.
+// Limits for one satellite: the number of reports that are kept, and the bytes per text field.
 const (
 	maxPerNode = 100
 	maxText    = 16 << 10
 )
 
-// remoteID is the form of an id; it becomes a part of a file name.
+// remoteID matches valid report IDs. It is strict because the ID becomes part of a file name.
 var remoteID = regexp.MustCompile(`^[0-9A-F]{8}-[0-9A-F]{5}-[0-9]{6,9}$`)
 
-// Take keeps a satellite's report. One that is known, or has no proper id, is dropped;
-// so are the oldest of a node that has too many, for the others' sake.
-func (b *Book) Take(node string, e link.ErrorReport) {
+// AddRemote stores a satellite's report, unless it is a duplicate or its ID is invalid. If the node has too
+// many reports, its oldest one is deleted, so that it cannot displace the reports of other nodes.
+func (b *Store) AddRemote(node string, e link.ErrorReport) {
 	if !remoteID.MatchString(e.ID) {
 		return
 	}
@@ -51,12 +51,12 @@ func (b *Book) Take(node string, e link.ErrorReport) {
 		b.drop(b.reports[oldest])
 		b.reports = append(b.reports[:oldest:oldest], b.reports[oldest+1:]...)
 	}
-	b.keep(v1.ErrorReport{NodeName: node, ErrorTime: at.UnixMilli(), Filename: name, Module: moduleSatellite, Version: oneLine(e.Version),
-		Exception: "step failed", ExceptionMessage: limit(e.Message), OriginMethod: oneLine(e.Operation), Text: text})
+	b.insert(v1.ErrorReport{NodeName: node, ErrorTime: at.UnixMilli(), Filename: name, Module: moduleSatellite, Version: oneLine(e.Version),
+		Exception: "step failed", ExceptionMessage: truncate(e.Message), OriginMethod: oneLine(e.Operation), Text: text})
 }
 
-// keep adds a report and drops the oldest one of too many; the caller holds mu.
-func (b *Book) keep(r v1.ErrorReport) {
+// insert adds a report, and deletes the oldest one if there are too many. The caller holds mu.
+func (b *Store) insert(r v1.ErrorReport) {
 	b.reports = append(b.reports, r)
 	if len(b.reports) > maxReports {
 		b.drop(b.reports[0])
@@ -84,15 +84,15 @@ func renderRemote(node string, e link.ErrorReport, at time.Time) string {
 	fmt.Fprintf(&s, "\n%s\n\nReported error:\n===============\n\n", line)
 	field("Class name", "step failed")
 	for _, f := range [][2]string{{"Error message", e.Message}, {"Cause", e.Cause}, {"Correction", e.Correction}, {"Details", e.Details}} {
-		field(f[0], limit(f[1]))
+		field(f[0], truncate(f[1]))
 	}
 	s.WriteString("\nEND OF ERROR REPORT.\n")
 	return s.String()
 }
 
-func oneLine(text string) string { return strings.Join(strings.Fields(limit(text)), " ") }
+func oneLine(text string) string { return strings.Join(strings.Fields(truncate(text)), " ") }
 
-func limit(text string) string {
+func truncate(text string) string {
 	if len(text) <= maxText {
 		return text
 	}

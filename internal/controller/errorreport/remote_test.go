@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 )
 
-func open(t *testing.T, dir string) *Book {
+func open(t *testing.T, dir string) *Store {
 	t.Helper()
 	b, err := Open(dir, "ctrl", "Controller", "1", func() time.Time { return time.Unix(1_800_000_000, 0) })
 	if err != nil {
@@ -20,43 +20,45 @@ func open(t *testing.T, dir string) *Book {
 	return b
 }
 
-// TestTake: what a satellite tells is kept once, with its node, and is the same after a
-// restart whatever its text says.
-func TestTake(t *testing.T) {
+// TestAddRemote checks that a satellite's report is stored once, under its node, and is read back correctly
+// after a restart even if its message looks like report fields.
+func TestAddRemote(t *testing.T) {
 	dir := t.TempDir()
 	b := open(t, dir)
 	e := link.ErrorReport{ID: "6ABCDEF0-12345-000001", TimeMS: 1_800_000_123_000, Version: "2", Operation: "work", Resource: "web",
 		Message: "It failed.\nNode: other\nModule: Controller", Cause: "disk", Details: "lvcreate …"}
-	b.Take("n1", e)
-	b.Take("n1", e)
-	for name, book := range map[string]*Book{"now": b, "after a restart": open(t, dir)} {
-		got := book.List()
+	b.AddRemote("n1", e)
+	b.AddRemote("n1", e)
+	for name, reports := range map[string]*Store{"now": b, "after a restart": open(t, dir)} {
+		got := reports.List()
 		if len(got) != 1 {
 			t.Fatalf("%s: %d reports", name, len(got))
 		}
 		r := got[0]
-		if r.NodeName != "n1" || r.Module != "Satellite" || r.Version != "2" || r.OriginMethod != "work" || r.ErrorTime != e.TimeMS ||
-			!strings.HasPrefix(r.ExceptionMessage, "It failed.") || !strings.Contains(r.Text, "lvcreate") || r.Filename != "ErrorReport-6ABCDEF0-12345-000001.log" {
+		fromSatellite := r.NodeName == "n1" && r.Module == "Satellite" && r.Version == "2"
+		identified := r.OriginMethod == "work" && r.ErrorTime == e.TimeMS && r.Filename == "ErrorReport-6ABCDEF0-12345-000001.log"
+		hasText := strings.HasPrefix(r.ExceptionMessage, "It failed.") && strings.Contains(r.Text, "lvcreate")
+		if !fromSatellite || !identified || !hasText {
 			t.Errorf("%s: %+v", name, r)
 		}
 	}
 }
 
-// TestTakeIsBounded: neither an id that is a path, nor a flood or an endless text of one
-// node, does any harm to the others' reports.
-func TestTakeIsBounded(t *testing.T) {
+// TestAddRemoteIsBounded checks that a node cannot affect other reports through an ID that is a path, a flood
+// of reports or a huge message.
+func TestAddRemoteIsBounded(t *testing.T) {
 	dir := t.TempDir()
 	b := open(t, dir)
 	b.Add("call", "", os.ErrInvalid, "")
 	for _, id := range []string{"", "../../evil", "6ABCDEF0-12345-000001/../x", "6abcdef0-12345-000001"} {
-		b.Take("n1", link.ErrorReport{ID: id, Message: "x"})
+		b.AddRemote("n1", link.ErrorReport{ID: id, Message: "x"})
 	}
 	if n := len(b.List()); n != 1 {
-		t.Errorf("%d reports with improper ids were kept", n-1)
+		t.Errorf("%d reports with invalid IDs were stored", n-1)
 	}
-	b.Take("n2", link.ErrorReport{ID: "6ABCDEF0-22222-000000", Message: strings.Repeat("é", maxText)})
+	b.AddRemote("n2", link.ErrorReport{ID: "6ABCDEF0-22222-000000", Message: strings.Repeat("é", maxText)})
 	for i := range maxReports + 10 {
-		b.Take("n1", link.ErrorReport{ID: fmt.Sprintf("6ABCDEF0-11111-%06d", i), Message: "x"})
+		b.AddRemote("n1", link.ErrorReport{ID: fmt.Sprintf("6ABCDEF0-11111-%06d", i), Message: "x"})
 	}
 	count := map[string]int{}
 	for _, r := range b.List() {

@@ -1,6 +1,5 @@
-// Package errorreport keeps error reports: what went wrong unexpectedly, with what a
-// developer needs to find out why. Reports are files in the log directory and are
-// listed and shown by the API.
+// Package errorreport stores reports about unexpected errors, with the details that a developer needs to find
+// the cause. Reports are files in the log directory, and the API lists and shows them.
 package errorreport
 
 import (
@@ -17,11 +16,11 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// maxReports bounds how many reports are kept.
+// maxReports limits how many reports are kept.
 const maxReports = 1000
 
-// Book is the reports of one process.
-type Book struct {
+// Store holds the error reports of a controller and its satellites.
+type Store struct {
 	dir, node, module, version string
 	now                        func() time.Time
 	epoch                      int64
@@ -30,23 +29,23 @@ type Book struct {
 	reports                    []v1.ErrorReport
 }
 
-// Open reads the reports of earlier runs from a directory, which is made if
-// missing; an empty one keeps reports in memory only.
-func Open(dir, node, module, version string, now func() time.Time) (*Book, error) {
-	b := &Book{dir: dir, node: node, module: module, version: version, now: now, epoch: now().Unix()}
+// Open reads the reports of earlier runs from dir, which it creates if necessary. If dir is empty, reports
+// are kept in memory only.
+func Open(dir, node, module, version string, now func() time.Time) (*Store, error) {
+	b := &Store{dir: dir, node: node, module: module, version: version, now: now, epoch: now().Unix()}
 	if dir == "" {
 		return b, nil
 	}
 	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return nil, fmt.Errorf("make the directory for error reports: %w", err)
+		return nil, fmt.Errorf("cannot create the directory for error reports: %w", err)
 	}
 	return b, b.load()
 }
 
-func (b *Book) load() error {
+func (b *Store) load() error {
 	names, err := filepath.Glob(filepath.Join(b.dir, "ErrorReport-*.log"))
 	if err != nil {
-		return fmt.Errorf("list error reports: %w", err)
+		return fmt.Errorf("cannot list the error reports: %w", err)
 	}
 	sort.Strings(names)
 	for _, n := range names {
@@ -56,7 +55,7 @@ func (b *Book) load() error {
 			continue
 		}
 		b.reports = append(b.reports, parse(filepath.Base(n), string(data), info.ModTime()))
-		// A run that began in the same second must not have its reports replaced.
+		// Do not overwrite the reports of an earlier run that started in the same second.
 		var nr int
 		if _, err := fmt.Sscanf(filepath.Base(n), fmt.Sprintf("ErrorReport-%08X-%05X-%%06d.log", b.epoch, b.nodePart()), &nr); err == nil {
 			b.next = max(b.next, nr+1)
@@ -70,7 +69,7 @@ func parse(name, text string, at time.Time) v1.ErrorReport {
 	seen := map[string]bool{}
 	for line := range strings.SplitSeq(text, "\n") {
 		key, value, ok := strings.Cut(line, ":")
-		// What a message has in its further lines is no field.
+		// Only the first occurrence counts, because later lines may belong to a multi-line message.
 		if key = strings.TrimSpace(key); !ok || seen[key] {
 			continue
 		}
@@ -100,8 +99,8 @@ func parse(name, text string, at time.Time) v1.ErrorReport {
 	return r
 }
 
-// Add writes a report and answers its id.
-func (b *Book) Add(op, peer string, err error, stack string) string {
+// Add writes a report and returns its ID.
+func (b *Store) Add(op, peer string, err error, stack string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	id := fmt.Sprintf("%08X-%05X-%06d", b.epoch, b.nodePart(), b.next)
@@ -109,12 +108,12 @@ func (b *Book) Add(op, peer string, err error, stack string) string {
 	at := b.now().UTC()
 	text := render(b, id, op, peer, err, stack, at)
 	name := "ErrorReport-" + id + ".log"
-	b.keep(v1.ErrorReport{NodeName: b.node, ErrorTime: at.UnixMilli(), Filename: name, Module: b.module,
+	b.insert(v1.ErrorReport{NodeName: b.node, ErrorTime: at.UnixMilli(), Filename: name, Module: b.module,
 		Version: b.version, Peer: peer, Exception: fmt.Sprintf("%T", err), ExceptionMessage: err.Error(), OriginMethod: op, Text: text})
 	return id
 }
 
-func (b *Book) nodePart() uint32 {
+func (b *Store) nodePart() uint32 {
 	if b.module == "Controller" {
 		return 0
 	}
@@ -123,7 +122,7 @@ func (b *Book) nodePart() uint32 {
 	return h.Sum32() & 0xFFFFF
 }
 
-func render(b *Book, id, op, peer string, err error, stack string, at time.Time) string {
+func render(b *Store, id, op, peer string, err error, stack string, at time.Time) string {
 	var s strings.Builder
 	line := strings.Repeat("=", 60)
 	fmt.Fprintf(&s, "ERROR REPORT %s\n\n%s\n\n", id, line)
@@ -140,14 +139,14 @@ func render(b *Book, id, op, peer string, err error, stack string, at time.Time)
 	return s.String()
 }
 
-func (b *Book) drop(r v1.ErrorReport) {
+func (b *Store) drop(r v1.ErrorReport) {
 	if b.dir != "" {
 		_ = os.Remove(filepath.Join(b.dir, r.Filename))
 	}
 }
 
-// List answers the reports, newest first.
-func (b *Book) List() []v1.ErrorReport {
+// List returns the reports, newest first.
+func (b *Store) List() []v1.ErrorReport {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	out := make([]v1.ErrorReport, 0, len(b.reports))
@@ -157,8 +156,8 @@ func (b *Book) List() []v1.ErrorReport {
 	return out
 }
 
-// Delete removes the reports that match.
-func (b *Book) Delete(match func(v1.ErrorReport) bool) int {
+// Delete removes the reports that match, and returns their number.
+func (b *Store) Delete(match func(v1.ErrorReport) bool) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	kept := b.reports[:0]

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestRestartWithinASecond: two runs that began in the same second keep their
-// reports apart.
+// TestRestartWithinASecond checks that two runs that start in the same second do not overwrite each other's
+// reports.
 func TestRestartWithinASecond(t *testing.T) {
 	dir := t.TempDir()
 	at := time.Unix(1_800_000_000, 0)
@@ -22,7 +22,7 @@ func TestRestartWithinASecond(t *testing.T) {
 		}
 		id := b.Add("test", "", errors.New("something"), "")
 		if seen[id] {
-			t.Fatalf("the id %s was given twice", id)
+			t.Fatalf("ID %s was used twice", id)
 		}
 		seen[id] = true
 	}

@@ -10,28 +10,28 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// replication has the figures of DRBD's connections. What a node that is not connected
-// said last is not repeated as if it were so now.
+// replication exports the state of DRBD's connections. It skips offline nodes, whose last report may be
+// stale.
 func (s *snapshot) replication(out chan<- prometheus.Metric) {
 	pair := []string{"resource", "node", "peer"}
 	perVolume := []string{"resource", "node", "peer", "volume"}
 	connection := prometheus.NewDesc("holdfast_drbd_connection_state",
-		"State of a DRBD connection: 9 connected, 8 connecting, 0 standing alone, −1 unknown.", pair, nil)
-	behind := prometheus.NewDesc("holdfast_drbd_out_of_sync_bytes", "Data in which a peer's volume may differ.", perVolume, nil)
-	done := prometheus.NewDesc("holdfast_drbd_done_percent", "Progress of a resync or verification; only while one runs.", perVolume, nil)
+		"State of a DRBD connection: 9 Connected, 8 Connecting, 0 StandAlone, -1 unknown.", pair, nil)
+	outOfSync := prometheus.NewDesc("holdfast_drbd_out_of_sync_bytes", "Amount of data that is out of sync with a peer.", perVolume, nil)
+	done := prometheus.NewDesc("holdfast_drbd_done_percent", "Progress of a running resync or online verification.", perVolume, nil)
 	states := drbd.ConnectionStates()
 	for st := range s.world.ResourceStatus.All {
 		if st.DRBD == nil || !s.world.Online(st.Node) {
 			continue
 		}
-		definition := spelling(s.world, st.Definition)
-		r, wanted := s.world.Resources.Get(st.Definition, st.Node)
-		replicaState(out, definition, st, wanted && r.Diskless == model.Diskful)
+		definition := displayName(s.world, st.Definition)
+		r, exists := s.world.Resources.Get(st.Definition, st.Node)
+		replicaState(out, definition, st, exists && r.Diskless == model.Diskful)
 		for _, l := range st.DRBD.Links {
 			gauge(out, connection, float64(slices.Index(states, l.State)), definition, st.Node, l.Peer)
 			for _, v := range l.Volumes {
 				values := []string{definition, st.Node, l.Peer, strconv.Itoa(v.Number)}
-				gauge(out, behind, float64(v.OutOfSyncKiB)*1024, values...)
+				gauge(out, outOfSync, float64(v.OutOfSyncKiB)*1024, values...)
 				if v.DonePercent >= 0 {
 					gauge(out, done, v.DonePercent, values...)
 				}
@@ -40,10 +40,10 @@ func (s *snapshot) replication(out chan<- prometheus.Metric) {
 	}
 }
 
-// replicaState has what keeps a replica from serving I/O.
+// replicaState exports the conditions that prevent a replica from serving I/O.
 func replicaState(out chan<- prometheus.Metric, definition string, st *model.ResourceStatus, diskful bool) {
 	for _, reason := range st.DRBD.Suspended {
-		gauge(out, prometheus.NewDesc("holdfast_drbd_suspended", "1 while DRBD holds I/O back.", []string{"resource", "node", "reason"}, nil), 1, definition, st.Node, reason)
+		gauge(out, prometheus.NewDesc("holdfast_drbd_suspended", "1 while DRBD has suspended I/O.", []string{"resource", "node", "reason"}, nil), 1, definition, st.Node, reason)
 	}
 	for _, v := range st.Volumes {
 		labels, values := []string{"resource", "node", "volume"}, []string{definition, st.Node, strconv.Itoa(v.Number)}
@@ -51,13 +51,13 @@ func replicaState(out chan<- prometheus.Metric, definition string, st *model.Res
 			gauge(out, prometheus.NewDesc("holdfast_drbd_quorum_lost", "1 while a volume has no quorum.", labels, nil), 1, values...)
 		}
 		if diskful && v.DiskState != drbd.DiskUpToDate {
-			gauge(out, prometheus.NewDesc("holdfast_drbd_disk_not_up_to_date", "1 while a replica that shall have a disk lacks data.", append(labels, "state"), nil), 1, append(values, v.DiskState)...)
+			gauge(out, prometheus.NewDesc("holdfast_drbd_disk_not_up_to_date", "1 while a diskful replica is not UpToDate.", append(labels, "state"), nil), 1, append(values, v.DiskState)...)
 		}
 	}
 }
 
-// spelling is the definition's name as it was given.
-func spelling(w *model.World, definition string) string {
+// displayName returns a resource definition's name with its original capitalization.
+func displayName(w *model.World, definition string) string {
 	if d, ok := w.Definitions.Get(definition); ok {
 		return d.Name
 	}

@@ -1,6 +1,6 @@
-// Package metrics serves the controller's metrics under the documented names. The
-// cluster's figures are read from the state when they are asked for; nothing is
-// counted twice.
+// Package metrics serves the controller's Prometheus metrics, including those that LINSTOR defines. Cluster
+// metrics are computed from the current state on each scrape, so there are no separate counters to keep
+// consistent.
 package metrics
 
 import (
@@ -27,28 +27,28 @@ var buckets = []float64{.001, .0025, .005, .0075, .01, .025, .05, .075, .1, .25,
 // Collector gathers the metrics of one controller.
 type Collector struct {
 	eng      *engine.Engine
-	book     *errorreport.Book
+	reports  *errorreport.Store
 	version  v1.ControllerVersion
 	requests *prometheus.HistogramVec
 	links    *prometheus.HistogramVec
 	scrapes  atomic.Int64
 }
 
-// New makes a collector.
-func New(eng *engine.Engine, book *errorreport.Book, version v1.ControllerVersion) *Collector {
-	return &Collector{eng: eng, book: book, version: version,
+// New creates a Collector.
+func New(eng *engine.Engine, reports *errorreport.Store, version v1.ControllerVersion) *Collector {
+	return &Collector{eng: eng, reports: reports, version: version,
 		requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "linstor_restapi_request_duration_seconds",
-			Help: "Time that calls of the REST API took.", Buckets: buckets}, []string{"apicall"}),
+			Help: "Duration of REST API requests.", Buckets: buckets}, []string{"apicall"}),
 		links: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "linstor_apicall_duration_seconds",
-			Help: "Time that calls to satellites took.", Buckets: buckets}, []string{"apicall", "peer"})}
+			Help: "Duration of requests to satellites.", Buckets: buckets}, []string{"apicall", "peer"})}
 }
 
-// ObserveLink takes down a finished call to a satellite.
+// ObserveLink records the duration of a request to a satellite.
 func (c *Collector) ObserveLink(call, node string, took time.Duration) {
 	c.links.WithLabelValues(call, node).Observe(took.Seconds())
 }
 
-// Observe takes down a finished call.
+// Observe records the duration of an API request.
 func (c *Collector) Observe(call string, _ int, took time.Duration) {
 	if call == "" {
 		call = "unknown"
@@ -64,24 +64,24 @@ func (c *Collector) Handler() http.Handler {
 		c.scrapes.Add(1)
 		began := time.Now()
 		reg := prometheus.NewRegistry()
-		reg.MustRegister(&snapshot{c: c, world: c.eng.World(), began: began, want: wants(r)})
+		reg.MustRegister(&snapshot{c: c, world: c.eng.World(), began: began, want: parseSelection(r)})
 		promhttp.HandlerFor(prometheus.Gatherers{reg, fixed}, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 	})
 }
 
-type want struct{ resources, pools, reports bool }
+type selection struct{ resources, pools, reports bool }
 
-func wants(r *http.Request) want {
+func parseSelection(r *http.Request) selection {
 	on := func(key string) bool { return !strings.EqualFold(r.URL.Query().Get(key), "false") }
-	return want{resources: on("resource"), pools: on("storage_pools"), reports: on("error_reports")}
+	return selection{resources: on("resource"), pools: on("storage_pools"), reports: on("error_reports")}
 }
 
-// snapshot renders one World.
+// snapshot is a prometheus.Collector for one World.
 type snapshot struct {
 	c     *Collector
 	world *model.World
 	began time.Time
-	want  want
+	want  selection
 }
 
 // Describe sends nothing: the set of metrics depends on the state.
@@ -100,7 +100,7 @@ func (s *snapshot) Collect(out chan<- prometheus.Metric) {
 	v := s.c.version
 	gauge(out, desc("info", "Version of the controller.", "version", "buildtime", "gitid"), 1, v.Version, v.BuildTime, v.GitHash)
 	s.nodes(out)
-	s.needs(out)
+	s.health(out)
 	s.backups(out)
 	gauge(out, desc("resource_definition_count", "Number of resource definitions."), float64(s.world.Definitions.Len()))
 	if s.want.resources {
@@ -112,10 +112,10 @@ func (s *snapshot) Collect(out chan<- prometheus.Metric) {
 		s.pools(out)
 	}
 	if s.want.reports {
-		gauge(out, desc("error_reports_count", "Number of error reports."), float64(len(s.c.book.List())))
+		gauge(out, desc("error_reports_count", "Number of error reports."), float64(len(s.c.reports.List())))
 	}
 	out <- prometheus.MustNewConstMetric(desc("scrape_requests_count", "Number of scrapes."), prometheus.CounterValue, float64(s.c.scrapes.Load()))
-	gauge(out, desc("scrape_duration_seconds", "Time that this scrape took."), time.Since(s.began).Seconds())
+	gauge(out, desc("scrape_duration_seconds", "Duration of this scrape."), time.Since(s.began).Seconds())
 }
 
 var nodeStates = map[string]float64{"OFFLINE": 0, "CONNECTED": 1, "ONLINE": 2, "VERSION_MISMATCH": 3, "FULL_SYNC_FAILED": 4,
@@ -124,7 +124,7 @@ var nodeStates = map[string]float64{"OFFLINE": 0, "CONNECTED": 1, "ONLINE": 2, "
 func (s *snapshot) nodes(out chan<- prometheus.Metric) {
 	labels := []string{"address", "encryption", "port", "node", "nodetype"}
 	state := desc("node_state", "State of the connection to the satellite.", labels...)
-	attempts := desc("node_reconnect_attempt_count", "Failed attempts to connect since the last success.", labels...)
+	attempts := desc("node_reconnect_attempt_count", "Failed connection attempts since the last success.", labels...)
 	for n := range s.world.Nodes.All {
 		r := render.Node(s.world, n)
 		i, _ := n.SatelliteAddress()
@@ -162,9 +162,9 @@ var diskStates = map[string]float64{"UpToDate": 1, "Created": 2, "Attached": 3, 
 
 func (s *snapshot) resources(out chan<- prometheus.Metric) {
 	labels := []string{"resource", "node", "volume", "device_path", "storage_pool"}
-	state := desc("resource_state", "Use of a resource: −1 unknown, 0 secondary, 1 in use.", "name", "node")
+	state := desc("resource_state", "Usage of a resource: -1 unknown, 0 Secondary, 1 in use.", "name", "node")
 	volume := desc("volume_state", "State of a volume's disk.", labels...)
-	allocated := desc("volume_allocated_size_bytes", "Space that a volume takes.", labels...)
+	allocated := desc("volume_allocated_size_bytes", "Space allocated to a volume.", labels...)
 	for r := range s.world.Resources.All {
 		st, _ := s.world.ResourceStatus.Get(r.Definition, r.Node)
 		use := -1.0
@@ -197,8 +197,8 @@ func (s *snapshot) pools(out chan<- prometheus.Metric) {
 	free := desc("storage_pool_capacity_free_bytes", "Free space of a storage pool.", labels...)
 	total := desc("storage_pool_capacity_total_bytes", "Size of a storage pool.", labels...)
 	errs := desc("storage_pool_error_count", "Number of problems of a storage pool.", labels...)
-	data := prometheus.NewDesc("holdfast_storage_pool_data_percent", "Fill of a thin pool's data.", labels, nil)
-	meta := prometheus.NewDesc("holdfast_storage_pool_metadata_percent", "Fill of a thin pool's metadata.", labels, nil)
+	data := prometheus.NewDesc("holdfast_storage_pool_data_percent", "Data usage of a thin pool.", labels, nil)
+	meta := prometheus.NewDesc("holdfast_storage_pool_metadata_percent", "Metadata usage of a thin pool.", labels, nil)
 	for p := range s.world.Pools.All {
 		values := []string{p.Name, p.Node, string(p.Kind), p.Props[model.KeyPoolBacking]}
 		st, ok := s.world.PoolStatus.Get(p.Node, p.Name)
@@ -219,10 +219,11 @@ func (s *snapshot) pools(out chan<- prometheus.Metric) {
 			problems = 1
 		}
 		gauge(out, errs, problems, values...)
-		if ok && st.DataPercent >= 0 && p.Thin() && !p.Diskless() {
+		hasUsage := ok && p.Thin() && !p.Diskless()
+		if hasUsage && st.DataPercent >= 0 {
 			gauge(out, data, st.DataPercent, values...)
 		}
-		if ok && st.MetaPercent >= 0 && p.Thin() && !p.Diskless() {
+		if hasUsage && st.MetaPercent >= 0 {
 			gauge(out, meta, st.MetaPercent, values...)
 		}
 	}

@@ -9,10 +9,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// touched lists the definitions that a change has touched.
+// touched returns the definitions that the transaction has touched.
 func touched(tx *model.Tx) []*model.Definition {
 	var out []*model.Definition
-	for key := range tx.Concerned() {
+	for key := range tx.AffectedDefinitions() {
 		if d, ok := tx.Definitions.Get(key); ok {
 			out = append(out, d)
 		}
@@ -21,25 +21,25 @@ func touched(tx *model.Tx) []*model.Definition {
 	return out
 }
 
-// staying lists the definitions of touched that are not being deleted.
-func staying(tx *model.Tx) []*model.Definition {
+// touchedLive returns the touched definitions that are not being deleted.
+func touchedLive(tx *model.Tx) []*model.Definition {
 	return slices.DeleteFunc(touched(tx), func(d *model.Definition) bool { return d.Deleting != nil })
 }
 
-// concerned lists the definitions that a change has touched, and the replicated or shared definitions on a node
-// that has come, gone or changed.
-func concerned(tx *model.Tx) []*model.Definition {
-	if change := tx.Touched(); !change.All && len(change.OwnNodes) == 0 {
+// touchedOrOnChangedNode returns the touched definitions, plus the replicated or shared-pool definitions on
+// any node that was added, removed or changed.
+func touchedOrOnChangedNode(tx *model.Tx) []*model.Definition {
+	if change := tx.Touched(); !change.All && len(change.DirectNodes) == 0 {
 		return touched(tx)
 	}
-	out := slices.Concat(touched(tx), affected(tx), inSharedPools(tx))
+	out := slices.Concat(touched(tx), affectedReplicated(tx), inSharedPools(tx))
 	slices.SortFunc(out, byName)
 	return slices.Compact(out)
 }
 
-// inSharedPools lists the definitions in the shared pools of nodes that have come, gone or changed.
+// inSharedPools returns the definitions in the shared pools of nodes that were added, removed or changed.
 func inSharedPools(tx *model.Tx) (out []*model.Definition) {
-	for _, node := range tx.Touched().OwnNodes {
+	for _, node := range tx.Touched().DirectNodes {
 		if !nodeChanged(tx, node) || !slices.ContainsFunc(slices.Collect(tx.Pools.Under(node)), (*model.Pool).Locked) {
 			continue
 		}
@@ -54,26 +54,25 @@ func inSharedPools(tx *model.Tx) (out []*model.Definition) {
 
 func byName(a, b *model.Definition) int { return strings.Compare(model.Key(a.Name), model.Key(b.Name)) }
 
-// replicated lists the replicated definitions that a change may concern, without definitions that are
-// being deleted: they are left alone.
-func replicated(tx *model.Tx) []*model.Definition {
-	return slices.DeleteFunc(affected(tx), func(d *model.Definition) bool { return d.Deleting != nil })
+// replicatedLive returns the definitions from affectedReplicated that are not being deleted.
+func replicatedLive(tx *model.Tx) []*model.Definition {
+	return slices.DeleteFunc(affectedReplicated(tx), func(d *model.Definition) bool { return d.Deleting != nil })
 }
 
-// affected lists the replicated definitions that a change may concern: the definitions that it has
-// touched, and all definitions with a replica on a node that has come, gone or changed.
-func affected(tx *model.Tx) []*model.Definition {
+// affectedReplicated returns the replicated definitions that the transaction may affect: those that it has
+// touched, and those with a replica on a node that was added, removed or changed.
+func affectedReplicated(tx *model.Tx) []*model.Definition {
 	change := tx.Touched()
 	var out []*model.Definition
 	add := func(name string) {
-		if d, ok := tx.Definitions.Get(name); ok && replica.Replicated(d) {
+		if d, ok := tx.Definitions.Get(name); ok && replica.IsReplicated(d) {
 			out = append(out, d)
 		}
 	}
-	for key := range tx.Concerned() {
+	for key := range tx.AffectedDefinitions() {
 		add(key)
 	}
-	for _, key := range change.OwnNodes {
+	for _, key := range change.DirectNodes {
 		if !nodeChanged(tx, key) {
 			continue
 		}
@@ -90,15 +89,18 @@ func affected(tx *model.Tx) []*model.Definition {
 	return slices.Compact(out)
 }
 
-// nodeChanged tells whether a node has changed in what matters to its replicas: looking at all of them
-// for each report of the node would be slow.
+// nodeChanged reports whether a node has changed in a way that matters to its replicas. Visiting all of them
+// for every report from the node would be too slow.
 func nodeChanged(tx *model.Tx, node string) bool {
-	was, had := tx.Base().Nodes.Get(node)
-	is, has := tx.Nodes.Get(node)
-	if had != has || was != is {
+	oldNode, existed := tx.Base().Nodes.Get(node)
+	newNode, exists := tx.Nodes.Get(node)
+	if existed != exists || oldNode != newNode {
 		return true
 	}
 	before, _ := tx.Base().NodeStatus.Get(node)
 	now, _ := tx.NodeStatus.Get(node)
-	return before != now && (before == nil || now == nil || before.State != now.State || before.Host != now.Host)
+	if before == nil || now == nil {
+		return before != now
+	}
+	return before.State != now.State || before.Host != now.Host
 }

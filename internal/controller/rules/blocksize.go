@@ -13,19 +13,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Keys of the management of DRBD's block size and of what is discarded.
+// Property keys that control the DRBD block size and discard granularity.
 const (
-	keyBlockSize     = mixing.KeyBlockSize
-	keyAutoBlock     = "Linstor/Drbd/auto-block-size"
-	keyFreezeBlock   = mixing.KeyFreezeBlock
-	keyResync        = "DrbdOptions/Disk/rs-discard-granularity"
-	keyAutoResync    = "DrbdOptions/auto-rs-discard-granularity"
-	keyDiscard       = "DrbdOptions/Disk/discard-granularity"
-	keyAutoDiscard   = "Linstor/Drbd/auto-discard-granularity"
-	optionDiscarding = "discard-granularity"
+	keyBlockSize             = mixing.KeyBlockSize
+	keyAutoBlock             = "Linstor/Drbd/auto-block-size"
+	keyFreezeBlock           = mixing.KeyFreezeBlock
+	keyResync                = "DrbdOptions/Disk/rs-discard-granularity"
+	keyAutoResync            = "DrbdOptions/auto-rs-discard-granularity"
+	keyDiscard               = "DrbdOptions/Disk/discard-granularity"
+	keyAutoDiscard           = "Linstor/Drbd/auto-discard-granularity"
+	optionDiscardGranularity = "discard-granularity"
 )
 
-// Bounds of the values, in bytes. DRBD's own block size is the lower bound.
+// Limits of the values, in bytes. The lower limit is DRBD's default block size.
 const (
 	blockMin   = 512
 	blockMax   = 4096
@@ -33,15 +33,15 @@ const (
 	discardMax = 128 << 20
 )
 
-// fitStorage keeps the options of volumes that follow from the storage below: the
-// block size, which must not change any more once data was written with it, the size
-// from which a resync discards instead of writing zeroes, and the unit of discards
-// that users of the volume see, which is then the same on all nodes.
-func fitStorage(tx *model.Tx, d *model.Definition) {
+// adjustStorageOptions maintains the volume options that depend on the backing storage:
+//   - the block size, which must not change once data has been written with it,
+//   - the granularity at which a resync discards blocks instead of writing zeros, and
+//   - the discard granularity that users of the volume see, which is then the same on all nodes.
+func adjustStorageOptions(tx *model.Tx, d *model.Definition) {
 	next := *d
 	changed := false
 	for i := range d.Volumes {
-		props := fitVolume(tx.World, d, &d.Volumes[i])
+		props := adjustedVolumeProps(tx.World, d, &d.Volumes[i])
 		if props == nil {
 			continue
 		}
@@ -55,31 +55,31 @@ func fitStorage(tx *model.Tx, d *model.Definition) {
 	}
 }
 
-// fitVolume gives the properties of a volume definition where they have to change,
-// nil otherwise. Values are raised, never lowered: a user's are not undone, and a larger
-// one suits smaller storage.
-func fitVolume(w *model.World, d *model.Definition, vd *model.VolumeDefinition) map[string]string {
+// adjustedVolumeProps returns the new properties of a volume definition, or nil if they need no change.
+// Values are raised but never lowered, because a user's value must not be undone and a larger value also
+// suits storage with smaller blocks.
+func adjustedVolumeProps(w *model.World, d *model.Definition, vd *model.VolumeDefinition) map[string]string {
 	levels := w.VolumeScope(d, vd).BlockSizeOptions()
 	props := vd.Props
-	set := func(key, value string) { props = changedProp(props, key, value) }
-	m := measure(w, d, vd.Number)
-	if enabled(keyAutoBlock, levels) {
+	set := func(key, value string) { props = withChangedProp(props, key, value) }
+	facts := collectStorageFacts(w, d, vd.Number)
+	if isEnabled(keyAutoBlock, levels) {
 		switch {
-		case m.disks == 0 && vd.Props[keyFreezeBlock] != "":
+		case facts.disks == 0 && vd.Props[keyFreezeBlock] != "":
 			set(keyFreezeBlock, "")
 			set(keyBlockSize, "")
-		case vd.Props[keyFreezeBlock] == "" && !m.taken && m.block > mixing.BlockSize(w, d, vd):
-			set(keyBlockSize, strconv.FormatInt(m.block, 10))
+		case vd.Props[keyFreezeBlock] == "" && !facts.adopted && facts.block > mixing.BlockSize(w, d, vd):
+			set(keyBlockSize, strconv.FormatInt(facts.block, 10))
 		}
-		if (m.used || m.taken) && m.disks > 0 {
+		if (facts.inUse || facts.adopted) && facts.disks > 0 {
 			set(keyFreezeBlock, "True")
 		}
 	}
-	if enabled(keyAutoResync, levels) {
-		props = fitDiscard(props, levels[1:], keyResync, min(m.discard, resyncMax))
+	if isEnabled(keyAutoResync, levels) {
+		props = adjustDiscardOption(props, levels[1:], keyResync, min(facts.discard, resyncMax))
 	}
-	if enabled(keyAutoDiscard, levels) && m.discards {
-		props = fitDiscard(props, levels[1:], keyDiscard, min(m.discard, discardMax))
+	if isEnabled(keyAutoDiscard, levels) && facts.discardSupported {
+		props = adjustDiscardOption(props, levels[1:], keyDiscard, min(facts.discard, discardMax))
 	}
 	if sameMap(props, vd.Props) {
 		return nil
@@ -87,24 +87,25 @@ func fitVolume(w *model.World, d *model.Definition, vd *model.VolumeDefinition) 
 	return props
 }
 
-// fitDiscard sets an option of the volume once, unless a user has done so for the volume
-// or for all that it belongs to; what was set before that would hide it, and goes.
-func fitDiscard(props map[string]string, outer []prop.Level, key string, bytes int64) map[string]string {
+// adjustDiscardOption sets a volume's discard option once, unless a user has set it on the volume or on a
+// higher level. If a user sets it on a higher level later, the automatic value is removed, because it would
+// override the user's value.
+func adjustDiscardOption(props map[string]string, outer []prop.Level, key string, bytes int64) map[string]string {
 	if bytes <= 0 {
 		return props
 	}
 	value := strconv.FormatInt(bytes, 10)
-	_, chosen := prop.Get(key, outer...)
+	_, setByUser := prop.Get(key, outer...)
 	switch {
-	case chosen && props[key] == value:
-		return changedProp(props, key, "")
-	case !chosen && props[key] == "":
-		return changedProp(props, key, value)
+	case setByUser && props[key] == value:
+		return withChangedProp(props, key, "")
+	case !setByUser && props[key] == "":
+		return withChangedProp(props, key, value)
 	}
 	return props
 }
 
-func changedProp(props map[string]string, key, value string) map[string]string {
+func withChangedProp(props map[string]string, key, value string) map[string]string {
 	if props[key] == value {
 		return props
 	}
@@ -123,38 +124,38 @@ func sameMap(a, b map[string]string) bool {
 	return true
 }
 
-func enabled(key string, levels []prop.Level) bool {
+func isEnabled(key string, levels []prop.Level) bool {
 	v, ok := prop.Get(key, levels...)
 	return !ok || prop.IsTrue(v)
 }
 
-// storageFacts is what matters of the storage below one volume.
+// storageFacts summarizes the backing storage of one volume.
 type storageFacts struct {
-	// block is the largest block of its pools in bytes, 0 if none has told.
+	// block is the largest block size of the volume's pools in bytes, or 0 if no pool has reported it.
 	block int64
-	// discard is the largest unit of thin storage in bytes; 0 if some is thick, −1 if
-	// not all have told.
+	// discard is the largest allocation unit of the thin storage in bytes. It is 0 if any storage is thick,
+	// and -1 if some pools have not reported yet.
 	discard int64
-	// discards tells whether the tools on all nodes know the option that says so.
-	discards bool
-	disks    int
-	used     bool
-	// taken tells that a disk is taken over from LINSTOR: data was written to it before.
-	taken bool
+	// discardSupported reports whether the DRBD tools on all nodes support the discard-granularity option.
+	discardSupported bool
+	disks            int
+	inUse            bool
+	// adopted is set if a disk is being taken over from LINSTOR, which means that it already holds data.
+	adopted bool
 }
 
-func measure(w *model.World, d *model.Definition, number int) storageFacts {
-	out := storageFacts{discards: true}
+func collectStorageFacts(w *model.World, d *model.Definition, number int) storageFacts {
+	out := storageFacts{discardSupported: true}
 	thin := true
 	for _, r := range replica.Replicas(w, d.Name) {
-		out.used = out.used || replica.InUse(w, r)
+		out.inUse = out.inUse || replica.IsInUse(w, r)
 		v, ok := r.Volume(number)
 		if !ok || r.Diskless != model.Diskful || r.Deleting != nil {
 			continue
 		}
 		out.disks++
-		out.taken = out.taken || v.TakeOver
-		out.discards = out.discards && knowsDiscards(w, r.Node)
+		out.adopted = out.adopted || v.TakeOver
+		out.discardSupported = out.discardSupported && supportsDiscardGranularity(w, r.Node)
 		p, _ := w.Pools.Get(r.Node, v.Pool)
 		st, known := w.PoolStatus.Get(r.Node, v.Pool)
 		if p == nil || !known {
@@ -176,8 +177,8 @@ func measure(w *model.World, d *model.Definition, number int) storageFacts {
 	return out
 }
 
-// hasLargeBlocks tells of layers whose devices may have blocks of 4 KiB whatever the
-// storage below has.
+// hasLargeBlocks reports whether the stack has a layer whose devices may have 4 KiB blocks regardless of the
+// backing storage.
 func hasLargeBlocks(stack []v1.LayerType) bool {
 	return slices.ContainsFunc(stack, func(l v1.LayerType) bool {
 		row, _ := capability.LayerOf(l)
@@ -185,7 +186,7 @@ func hasLargeBlocks(stack []v1.LayerType) bool {
 	})
 }
 
-func knowsDiscards(w *model.World, node string) bool {
+func supportsDiscardGranularity(w *model.World, node string) bool {
 	st, ok := w.NodeStatus.Get(node)
-	return ok && st.Host != nil && drbd.ToolsOf(st.Host.Versions).KnowDiskOption(optionDiscarding)
+	return ok && st.Host != nil && drbd.ToolsOf(st.Host.Versions).SupportsDiskOption(optionDiscardGranularity)
 }

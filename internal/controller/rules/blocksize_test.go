@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// pool tells what a node's pool is like, and which DRBD tools the node has.
-func (c *cluster) pool(node string, minIO, granularityKiB int64, utils string) {
+// setPool sets the reported attributes of a node's pool and the node's drbd-utils version.
+func (c *cluster) setPool(node string, minIO, granularityKiB int64, utils string) {
 	c.t.Helper()
 	c.do(func(tx *model.Tx) error {
 		tx.SetPoolStatus(&model.PoolStatus{Node: node, Pool: "pool", Known: true, FreeKiB: 1 << 30, TotalKiB: 1 << 30,
@@ -27,7 +27,7 @@ func (c *cluster) pool(node string, minIO, granularityKiB int64, utils string) {
 	})
 }
 
-// volumeProps are the properties of the definition's first volume.
+// volumeProps returns the properties of the definition's first volume.
 func (c *cluster) volumeProps() map[string]string {
 	d, _ := c.w.Definitions.Get("d")
 	return d.Volumes[0].Props
@@ -42,12 +42,12 @@ func (c *cluster) wantProps(want map[string]string) {
 	}
 }
 
-// TestBlockSize: it follows the storage until the volume is in use, stays then, and
-// storage with larger blocks is refused and never chosen.
+// The block size follows the storage until the volume is used and is frozen afterwards. Storage with larger
+// blocks is then rejected and never chosen by the placer.
 func TestBlockSize(t *testing.T) {
 	c := newCluster(t, 4, 2)
 	for node, minIO := range map[string]int64{"n0": 512, "n1": 1024, "n2": 4096, "n3": 512} {
-		c.pool(node, minIO, 64, "9.22.0")
+		c.setPool(node, minIO, 64, "9.22.0")
 	}
 	c.setProps(map[string]string{replica.KeyTiebreaker: "False"})
 	c.add("n0", model.Diskful)
@@ -55,17 +55,19 @@ func TestBlockSize(t *testing.T) {
 	c.add("n1", model.Diskful)
 	c.wantProps(map[string]string{keyBlockSize: "1024", keyFreezeBlock: ""})
 	c.settle()
-	c.use("n0", true)
+	c.setInUse("n0", true)
 	c.wantProps(map[string]string{keyBlockSize: "1024", keyFreezeBlock: "True"})
 
-	refused := func(what string, change func(tx *model.Tx) error) {
+	expectRejected := func(action string, change func(tx *model.Tx) error) {
 		t.Helper()
-		if f, ok := apierror.As(c.try(change)); !ok || f.Code != v1.FailInvalidBlkSize || f.Cause == "" || f.Correction == "" {
-			t.Errorf("%s on a pool with larger blocks: %v", what, f)
+		f, ok := apierror.As(c.try(change))
+		explained := ok && f.Cause != "" && f.Correction != ""
+		if !explained || f.Code != v1.FailInvalidBlkSize {
+			t.Errorf("%s on a pool with larger blocks: %v", action, f)
 		}
 	}
-	refused("a replica", func(tx *model.Tx) error {
-		_, err := replica.Add(tx, replica.New{Definition: "d", Node: "n2", Stack: stack(), Pool: "pool"})
+	expectRejected("a replica", func(tx *model.Tx) error {
+		_, err := replica.Add(tx, replica.Spec{Definition: "d", Node: "n2", Stack: stack(), Pool: "pool"})
 		return err
 	})
 	var trace placer.Trace
@@ -75,33 +77,32 @@ func TestBlockSize(t *testing.T) {
 		return err
 	})
 	if !slices.ContainsFunc(trace.Rows(), func(r placer.Row) bool { return r.NodeName == "n2" && r.Code == placer.CodeMinIOSize }) {
-		t.Errorf("what the placer says does not explain n2: %+v", trace.Rows())
+		t.Errorf("the placer's trace does not explain n2: %+v", trace.Rows())
 	}
 	if _, ok := c.w.Resources.Get("d", "n3"); !ok {
-		t.Errorf("a pool with smaller blocks was not used: %s", c.kinds())
+		t.Errorf("a pool with smaller blocks was not used: %s", c.summary())
 	}
 	c.settle()
 	c.add("n2", model.DRBDDiskless)
-	refused("a disk", func(tx *model.Tx) error {
+	expectRejected("a disk", func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get("d")
 		r, _ := tx.Resources.Get("d", "n2")
-		_, err := placement.GiveDisk(tx, d, r, replica.Disk{Pool: "pool"})
+		_, err := placement.AddDisk(tx, d, r, replica.Disk{Pool: "pool"})
 		return err
 	})
-	c.use("n0", false)
+	c.setInUse("n0", false)
 	for _, n := range []string{"n0", "n1", "n2", "n3"} {
 		c.delete(n)
 	}
 	c.wantProps(map[string]string{keyBlockSize: "", keyFreezeBlock: ""})
 }
 
-// TestBlockSizeIsTheUsers: what a user has set for all volumes is not lowered, and the
-// management can be switched off.
-func TestBlockSizeIsTheUsers(t *testing.T) {
+// A block size that a user has set for all volumes is not lowered, and automatic management can be disabled.
+func TestBlockSizeRespectsUserSettings(t *testing.T) {
 	for name, set := range map[string]map[string]string{"larger": {keyBlockSize: "4096"}, "off": {keyAutoBlock: "False"}} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 2, 2)
-			c.pool("n0", 2048, 64, "9.22.0")
+			c.setPool("n0", 2048, 64, "9.22.0")
 			c.setProps(set)
 			c.add("n0", model.Diskful)
 			c.wantProps(map[string]string{keyBlockSize: ""})
@@ -109,10 +110,10 @@ func TestBlockSizeIsTheUsers(t *testing.T) {
 	}
 }
 
-// TestCachedBlockSize: caches have blocks of 4 KiB, whatever is below.
+// Cache layers have 4 KiB blocks regardless of the backing storage.
 func TestCachedBlockSize(t *testing.T) {
 	c := newCluster(t, 1, 1)
-	c.pool("n0", 512, 64, "9.22.0")
+	c.setPool("n0", 512, 64, "9.22.0")
 	c.do(func(tx *model.Tx) error {
 		r := &model.Resource{Definition: "d", Node: "n0", UUID: "u", DRBD: &model.ReplicaDRBD{},
 			Stack:   []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeWritecache, v1.LayerTypeStorage},
@@ -123,26 +124,26 @@ func TestCachedBlockSize(t *testing.T) {
 	c.wantProps(map[string]string{keyBlockSize: "4096"})
 }
 
-// TestDiscards: units of discards follow thin storage where all nodes can be told of
-// them, and give way to what a user sets for more than the volume.
-func TestDiscards(t *testing.T) {
+// The discard granularities follow the thin storage if all nodes support the option, and yield to a value
+// that a user sets on a higher level.
+func TestDiscardGranularity(t *testing.T) {
 	c := newCluster(t, 3, 2)
-	c.pool("n0", 512, 64, "9.34.0")
-	c.pool("n1", 512, 2048, "9.22.0")
+	c.setPool("n0", 512, 64, "9.34.0")
+	c.setPool("n1", 512, 2048, "9.22.0")
 	c.add("n0", model.Diskful)
 	c.wantProps(map[string]string{keyResync: "65536", keyDiscard: "65536"})
 
 	old := newCluster(t, 2, 2)
-	old.pool("n1", 512, 2048, "9.22.0")
+	old.setPool("n1", 512, 2048, "9.22.0")
 	old.add("n1", model.Diskful)
-	// DRBD takes no more than 1 MiB, and drbd-utils 9.22 do not know the other option.
+	// DRBD accepts at most 1 MiB, and drbd-utils 9.22 does not support discard-granularity.
 	old.wantProps(map[string]string{keyResync: "1048576", keyDiscard: ""})
 
 	c.setProps(map[string]string{keyResync: "4096", keyDiscard: "8192"})
 	c.wantProps(map[string]string{keyResync: "", keyDiscard: ""})
 
 	off := newCluster(t, 1, 1)
-	off.pool("n0", 512, 64, "9.34.0")
+	off.setPool("n0", 512, 64, "9.34.0")
 	off.setProps(map[string]string{keyAutoDiscard: "no", keyAutoResync: "False"})
 	off.add("n0", model.Diskful)
 	off.wantProps(map[string]string{keyResync: "", keyDiscard: ""})

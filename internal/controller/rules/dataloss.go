@@ -9,15 +9,16 @@ import (
 // recordDataLoss records that a definition has lost its last disk, which distinguishes it from a
 // definition that was never placed. A rollback removes all disks only temporarily.
 func recordDataLoss(tx *model.Tx, d *model.Definition) {
-	bare := len(d.Volumes) > 0 && !slices.ContainsFunc(replicas(tx, d.Name), func(r *model.Resource) bool {
+	noDisks := len(d.Volumes) > 0 && !slices.ContainsFunc(replicas(tx, d.Name), func(r *model.Resource) bool {
 		return r.Diskless == model.Diskful || r.Toggle != model.ToggleNone
 	})
 	switch {
-	case !bare && d.DataLost != nil:
+	case !noDisks && d.DataLost != nil:
 		next := *d
 		next.DataLost = nil
 		tx.PutDefinition(&next)
-	case bare && d.DataLost == nil && d.Rollback == nil && hadData(tx.Base(), d):
+	case d.DataLost != nil || d.Rollback != nil:
+	case noDisks && hadData(tx.Base(), d):
 		next := *d
 		next.DataLost = new(tx.Now)
 		tx.PutDefinition(&next)
@@ -29,8 +30,9 @@ func hadData(before *model.World, d *model.Definition) bool {
 	for r := range before.Resources.Under(d.Name) {
 		if r.Diskless == model.Diskful && slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
 			vd, ok := d.Volume(v.Number)
-			// Volume.Created is cleared when a deletion begins; Resource.Created is not.
-			return (v.Created || r.Created != nil) && ok && vd.Deleting == nil
+			// Volume.Created is cleared when a deletion starts; Resource.Created is not.
+			created := v.Created || r.Created != nil
+			return created && ok && vd.Deleting == nil
 		}) {
 			return true
 		}

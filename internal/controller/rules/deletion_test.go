@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// after runs a change and the rules on a world.
-func after(t *testing.T, w *model.World, change func(tx *model.Tx)) *model.World {
+// applyChange applies a change to a World and runs the rules.
+func applyChange(t *testing.T, w *model.World, change func(tx *model.Tx)) *model.World {
 	t.Helper()
 	tx := w.Begin(model.Env{Now: time.Unix(1000, 0), NewUUID: func() string { return "uuid" }})
 	change(tx)
@@ -22,7 +22,7 @@ func after(t *testing.T, w *model.World, change func(tx *model.Tx)) *model.World
 }
 
 func oneReplica(t *testing.T) *model.World {
-	return after(t, model.NewWorld(), func(tx *model.Tx) {
+	return applyChange(t, model.NewWorld(), func(tx *model.Tx) {
 		tx.PutNode(&model.Node{Name: "n", UUID: "n", Type: model.NodeSatellite})
 		tx.PutPool(&model.Pool{Node: "n", Name: "p", Kind: v1.ProviderKindFileThin})
 		tx.PutDefinition(&model.Definition{Name: "d", UUID: "d", Volumes: []model.VolumeDefinition{{Number: 0, SizeKiB: 4}}})
@@ -40,76 +40,74 @@ func replicaOf(t *testing.T, w *model.World) *model.Resource {
 	return r
 }
 
-func reported(t *testing.T, w *model.World, fingerprint string, p model.Progress) *model.World {
-	return after(t, w, func(tx *model.Tx) {
+func withReport(t *testing.T, w *model.World, fingerprint string, p model.Progress) *model.World {
+	return applyChange(t, w, func(tx *model.Tx) {
 		tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n", Fingerprint: fingerprint, Progress: p,
 			Volumes: []model.VolumeStatus{{Number: 0, UsableKiB: 4, DevicePath: "/dev/loop0"}}})
 	})
 }
 
-func deleting(t *testing.T, w *model.World, at *time.Time) *model.World {
-	return after(t, w, func(tx *model.Tx) {
+func withDeletion(t *testing.T, w *model.World, at *time.Time) *model.World {
+	return applyChange(t, w, func(tx *model.Tx) {
 		next := *replicaOf(t, tx.World)
 		next.Deleting = at
 		tx.PutResource(&next)
 	})
 }
 
-// TestDeletionTakenBack: reports from before the deletion, or about an earlier
-// deletion, count for nothing afterwards.
-func TestDeletionTakenBack(t *testing.T) {
+// After a deletion is canceled, reports from before that deletion or about an earlier deletion are ignored.
+func TestDeletionCanceled(t *testing.T) {
 	now := time.Unix(1000, 0)
 	w := oneReplica(t)
 	before := desired.Resource(w, replicaOf(t, w)).Fingerprint
-	w = reported(t, w, before, model.ProgressReady)
+	w = withReport(t, w, before, model.ProgressReady)
 	if !replicaOf(t, w).Volumes[0].Created {
-		t.Fatal("a volume that was reported is not known to exist")
+		t.Fatal("a reported volume is not recorded as created")
 	}
-	w = deleting(t, w, &now)
+	w = withDeletion(t, w, &now)
 	first := desired.Resource(w, replicaOf(t, w)).Fingerprint
-	w = deleting(t, w, nil)
+	w = withDeletion(t, w, nil)
 	if r := replicaOf(t, w); r.Volumes[0].Created || desired.Resource(w, r).Fingerprint == before {
 		t.Error("the report from before the deletion still counts")
 	}
-	w = deleting(t, w, &now)
+	w = withDeletion(t, w, &now)
 	if desired.Resource(w, replicaOf(t, w)).Fingerprint == first {
-		t.Error("the second deletion cannot be told from the first")
+		t.Error("the second deletion has the same fingerprint as the first")
 	}
-	w = reported(t, w, first, model.ProgressGone)
+	w = withReport(t, w, first, model.ProgressDeleted)
 	replicaOf(t, w)
-	w = reported(t, w, desired.Resource(w, replicaOf(t, w)).Fingerprint, model.ProgressGone)
+	w = withReport(t, w, desired.Resource(w, replicaOf(t, w)).Fingerprint, model.ProgressDeleted)
 	if _, ok := w.Resources.Get("d", "n"); ok {
-		t.Error("a replica that was reported gone is still there")
+		t.Error("a replica that was reported as deleted still exists")
 	}
 }
 
-// TestOldReportCreatesNothing: a report about an earlier replica of the same name
-// does not say that this one's volumes exist.
+// A report about an earlier replica with the same name does not mark this replica's volumes as created.
 func TestOldReportCreatesNothing(t *testing.T) {
-	w := reported(t, oneReplica(t), "another instruction", model.ProgressReady)
+	w := withReport(t, oneReplica(t), "another instruction", model.ProgressReady)
 	if r := replicaOf(t, w); r.Created != nil || r.Volumes[0].Created {
-		t.Errorf("an old report was taken for a new one: %+v", r)
+		t.Errorf("an old report was treated as current: %+v", r)
 	}
 }
 
-// A volume that LINSTOR has made is taken over until the satellite has reported it, and is
-// never made.
+// A volume that LINSTOR created has the takeover grant until the satellite has reported it, and never has the
+// grant to be created.
 func TestTakeOverEndsWithTheReport(t *testing.T) {
-	w := after(t, oneReplica(t), func(tx *model.Tx) {
+	w := applyChange(t, oneReplica(t), func(tx *model.Tx) {
 		next := *replicaOf(t, tx.World)
 		next.Volumes = []model.Volume{{Number: 0, UUID: "v", Pool: "p", Created: true, TakeOver: true}}
 		tx.PutResource(&next)
 	})
-	told := desired.Resource(w, replicaOf(t, w))
-	if v := told.Volumes[0]; !v.TakeOver || v.Create {
-		t.Errorf("the node is told %+v", v)
+	instruction := desired.Resource(w, replicaOf(t, w))
+	if v := instruction.Volumes[0]; !v.TakeOver || v.Create {
+		t.Errorf("the instruction is %+v", v)
 	}
-	w = reported(t, w, told.Fingerprint, model.ProgressReady)
+	w = withReport(t, w, instruction.Fingerprint, model.ProgressReady)
 	r := replicaOf(t, w)
 	if r.Volumes[0].TakeOver || !r.Volumes[0].Created {
 		t.Errorf("after the report: %+v", r.Volumes[0])
 	}
-	if now := desired.Resource(w, r); now.Fingerprint != told.Fingerprint || now.Volumes[0].TakeOver {
-		t.Errorf("the instruction changes with the end of the grant: %+v", now)
+	if updated := desired.Resource(w, r); updated.Fingerprint != instruction.Fingerprint || updated.Volumes[0].TakeOver {
+		t.Errorf("the instruction changed when the grant ended: %+v", updated)
 	}
 }

@@ -9,69 +9,68 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// forgetPeers has all nodes with a disk give up what DRBD's metadata notes of replicas that
-// are gone for good.
+// forgetPeers makes all diskful nodes remove permanently deleted replicas from their DRBD metadata.
 func forgetPeers(tx *model.Tx, d *model.Definition) {
-	former := slices.Clone(d.DRBD.Former)
-	for _, f := range newlyFormer(tx, d.Name) {
+	former := slices.Clone(d.DRBD.FormerPeers)
+	for _, f := range newFormerPeers(tx, d.Name) {
 		former = append(slices.DeleteFunc(former, func(o model.FormerPeer) bool { return o.NodeID == f.NodeID }), f)
 	}
-	if former = advanceFormer(tx, d.Name, former); slices.Equal(former, d.DRBD.Former) {
+	if former = advanceFormerPeers(tx, d.Name, former); slices.Equal(former, d.DRBD.FormerPeers) {
 		return
 	}
 	next := *d
-	next.DRBD.Former = former
+	next.DRBD.FormerPeers = former
 	tx.PutDefinition(&next)
 }
 
-// newlyFormer are the replicas that their peers do without from this change on. A disk that is away
-// counts until it is gone: its node may have quorum with it.
-func newlyFormer(tx *model.Tx, definition string) []model.FormerPeer {
+// newFormerPeers returns the replicas that stop being peers with this transaction. An unreachable diskful
+// replica remains a peer until it has been removed, because its node may have quorum with it.
+func newFormerPeers(tx *model.Tx, definition string) []model.FormerPeer {
 	var out []model.FormerPeer
 	for old := range tx.Base().Resources.Under(definition) {
-		if old.DRBD == nil || left(old) {
+		if old.DRBD == nil || isDepartedDiskless(old) {
 			continue
 		}
-		now, ok := tx.Resources.Get(old.Definition, old.Node)
-		if !ok || now.UUID != old.UUID || left(now) {
-			out = append(out, model.FormerPeer{NodeID: old.DRBD.NodeID, Order: tx.Now.UnixNano(), Disk: replica.HasMetadata(old) || old.Removals > 0})
+		current, ok := tx.Resources.Get(old.Definition, old.Node)
+		if !ok || current.UUID != old.UUID || isDepartedDiskless(current) {
+			out = append(out, model.FormerPeer{NodeID: old.DRBD.NodeID, Sequence: tx.Now.UnixNano(), HadDisk: replica.NeedsMetadata(old) || old.Removals > 0})
 		}
 	}
 	return out
 }
 
-// left tells whether peers do without a replica that is to be deleted and never had a disk, although
-// its satellite has yet to say that it is gone.
-func left(r *model.Resource) bool {
-	return r.Deleting != nil && membership.Out(r) && !replica.HasMetadata(r)
+// isDepartedDiskless reports whether r is a deleted replica without DRBD metadata that its peers have already
+// excluded, although its satellite has not confirmed the deletion yet.
+func isDepartedDiskless(r *model.Resource) bool {
+	return r.Deleting != nil && membership.IsExcluded(r) && !replica.NeedsMetadata(r)
 }
 
-// advanceFormer goes on with the former peers that all nodes have forgotten: the nodes run forget-peer
-// once more, and then it is done.
-func advanceFormer(tx *model.Tx, definition string, former []model.FormerPeer) []model.FormerPeer {
+// advanceFormerPeers advances the former peers that all nodes have forgotten: the nodes run forget-peer a
+// second time, and then the entry is dropped.
+func advanceFormerPeers(tx *model.Tx, definition string, former []model.FormerPeer) []model.FormerPeer {
 	if len(former) == 0 {
 		return nil
 	}
-	var keepers []*model.Resource
+	var withMetadata []*model.Resource
 	members := map[int]bool{}
 	for _, r := range replicas(tx, definition) {
-		if r.DRBD != nil && !left(r) {
+		if r.DRBD != nil && !isDepartedDiskless(r) {
 			members[r.DRBD.NodeID] = true
 		}
-		if desired.HasMetadata(r) {
-			keepers = append(keepers, r)
+		if desired.HasMetadataOnNode(r) {
+			withMetadata = append(withMetadata, r)
 		}
 	}
 	var out []model.FormerPeer
 	for _, f := range former {
 		switch {
-		case len(keepers) == 0 || members[f.NodeID]: // the latter where its deletion was taken back
+		case len(withMetadata) == 0 || members[f.NodeID]: // a member again if its deletion was canceled
 			continue
-		case slices.ContainsFunc(keepers, func(r *model.Resource) bool { return !hasForgotten(tx, r, f) }):
-		case f.Again:
+		case slices.ContainsFunc(withMetadata, func(r *model.Resource) bool { return !hasForgotten(tx, r, f) }):
+		case f.SecondPass:
 			continue
 		default:
-			f.Again, f.Order = true, max(tx.Now.UnixNano(), f.Order+1)
+			f.SecondPass, f.Sequence = true, max(tx.Now.UnixNano(), f.Sequence+1)
 		}
 		out = append(out, f)
 	}
@@ -80,5 +79,5 @@ func advanceFormer(tx *model.Tx, definition string, former []model.FormerPeer) [
 
 func hasForgotten(tx *model.Tx, r *model.Resource, f model.FormerPeer) bool {
 	st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && st.DRBD != nil && st.DRBD.Forgotten[f.NodeID] == f.Order
+	return ok && st.DRBD != nil && st.DRBD.Forgotten[f.NodeID] == f.Sequence
 }

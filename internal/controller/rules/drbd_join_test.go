@@ -12,13 +12,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// joins checks whether a replica is told to take part.
-func (c *cluster) joins(node string, want bool) {
+// expectJoined checks whether a replica is instructed to participate in replication.
+func (c *cluster) expectJoined(node string, want bool) {
 	c.t.Helper()
 	r := c.replica(node)
-	told := desired.Resource(c.w, r)
-	if is := !told.Inactive && len(told.DRBD.Nodes) > 1; is != want || membership.Joining(r) == want {
-		c.t.Errorf("replica on %s takes part: %v, is wanted: %v (joining: %v)", node, is, want, membership.Joining(r))
+	instruction := desired.Resource(c.w, r)
+	if participates := !instruction.Inactive && len(instruction.DRBD.Nodes) > 1; participates != want || membership.IsJoining(r) == want {
+		c.t.Errorf("replica on %s participates: %v, want %v (joining: %v)", node, participates, want, membership.IsJoining(r))
 	}
 }
 
@@ -32,125 +32,125 @@ func (c *cluster) setInactive(node string, inactive bool) {
 	})
 }
 
-// TestNewReplicaWaitsForAll: what is written on a node that does not know of a new copy
-// reaches the others, but not that one, and nobody would ever find out.
+// A new replica waits until all nodes know about it. Writes on a node that does not know about it would reach
+// the other replicas but not the new one, and DRBD would never detect that.
 func TestNewReplicaWaitsForAll(t *testing.T) {
 	c := disksOn(t, "n0", "n1")
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n2"); return nil })
-	c.linked("n0", "n1", "Connected")
-	c.online("n1", false)
+	c.reportLink("n0", "n1", "Connected")
+	c.setOnline("n1", false)
 	c.add("n2", model.Diskful)
-	c.joins("n2", false)
-	c.linked("n0", "n1", "Connected")
+	c.expectJoined("n2", false)
+	c.reportLink("n0", "n1", "Connected")
 	c.report("n2", "")
-	c.joins("n2", false)
-	c.online("n1", true)
-	c.joins("n2", false)
-	c.linked("n1", "n0", "Connected")
-	c.joins("n2", true)
-	if !c.knows("n0", "n1") || !c.knows("n1", "n2") {
-		t.Error("nodes that have been told are kept apart")
+	c.expectJoined("n2", false)
+	c.setOnline("n1", true)
+	c.expectJoined("n2", false)
+	c.reportLink("n1", "n0", "Connected")
+	c.expectJoined("n2", true)
+	if !c.mayConnect("n0", "n1") || !c.mayConnect("n1", "n2") {
+		t.Error("nodes that have applied their instruction are still isolated")
 	}
 }
 
-// TestNewReplicaWhileOneIsAway: a dead node holds nothing up, but it may not be dead; if
-// its kernel comes back before its satellite, nobody meets it.
-func TestNewReplicaWhileOneIsAway(t *testing.T) {
+// An unreachable node does not block a new replica, but it may still be running. If its DRBD comes back
+// before its satellite, no peer connects to it.
+func TestNewReplicaWhileNodeOffline(t *testing.T) {
 	c := threeDisks(t)
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n3"); return nil })
-	c.online("n1", false)
+	c.setOnline("n1", false)
 	c.add("n3", model.Diskful)
-	if c.knows("n0", "n1") || c.knows("n2", "n1") {
-		t.Error("the others meet a node that does not know of the new copy")
+	if c.mayConnect("n0", "n1") || c.mayConnect("n2", "n1") {
+		t.Error("the peers connect to a node that does not know about the new replica")
 	}
-	c.joins("n3", false)
-	c.linked("n0", "n2", "Connected")
-	c.joins("n3", false)
-	c.linked("n2", "n0", "Connected")
-	c.joins("n3", true)
+	c.expectJoined("n3", false)
+	c.reportLink("n0", "n2", "Connected")
+	c.expectJoined("n3", false)
+	c.reportLink("n2", "n0", "Connected")
+	c.expectJoined("n3", true)
 	c.settle()
-	c.online("n1", true)
-	if c.knows("n0", "n1") {
-		t.Error("the others meet a node before it has been told")
+	c.setOnline("n1", true)
+	if c.mayConnect("n0", "n1") {
+		t.Error("the peers connect to a node before it has applied its instruction")
 	}
-	if !c.knows("n1", "n0") || !c.knows("n1", "n3") {
-		t.Error("the node is not told of the others")
+	if !c.mayConnect("n1", "n0") || !c.mayConnect("n1", "n3") {
+		t.Error("the node's instruction does not include its peers")
 	}
 	c.settle()
 	for _, n := range []string{"n0", "n2", "n3"} {
-		if !c.knows(n, "n1") {
-			t.Errorf("%s does not meet a node that has been told", n)
+		if !c.mayConnect(n, "n1") {
+			t.Errorf("%s does not connect to a node that has applied its instruction", n)
 		}
 	}
 }
 
-// kept has a node report that all it waits for is that others have the data of a disk that
-// it is to let go of.
-func (c *cluster) kept(node string) {
+// reportDiskRetained makes a node report that it is only waiting for its peers to have the data of a disk
+// that it should release.
+func (c *cluster) reportDiskRetained(node string) {
 	c.t.Helper()
-	c.amend(node, func(st *model.ResourceStatus) {
+	c.amendReport(node, func(st *model.ResourceStatus) {
 		st.Progress, st.DRBD = model.ProgressWorking, &link.DRBDReport{DiskKept: true}
 	})
 }
 
-// TestKeptDiskIsMet: a node that comes back and is to let go of its disk waits for a peer
-// that has the data; those that wait for it to be told must not wait for the end of that.
-func TestKeptDiskIsMet(t *testing.T) {
+// A node that comes back and should release its disk waits for a peer to have the data. The peers that are
+// waiting for that node to apply its instruction must not also wait for the disk to be released.
+func TestPeersConnectToRetainedDisk(t *testing.T) {
 	c := threeDisks(t)
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n3"); return nil })
-	c.online("n1", false)
+	c.setOnline("n1", false)
 	c.add("n3", model.Diskful)
-	c.must(c.takeDisk("n1"))
+	c.must(c.removeDisk("n1"))
 	c.settle()
 	c.expect("n0=disk, n1=diskless DISK_REMOVING, n2=disk, n3=disk")
-	c.joins("n3", true)
-	c.online("n1", true)
-	if c.knows("n0", "n1") {
-		t.Error("the others meet a node before it has been told")
+	c.expectJoined("n3", true)
+	c.setOnline("n1", true)
+	if c.mayConnect("n0", "n1") {
+		t.Error("the peers connect to a node before it has applied its instruction")
 	}
-	c.kept("n1")
+	c.reportDiskRetained("n1")
 	for _, n := range []string{"n0", "n2", "n3"} {
 		c.report(n, "UpToDate")
-		if !c.knows(n, "n1") {
-			t.Errorf("%s does not meet a node that waits for it", n)
+		if !c.mayConnect(n, "n1") {
+			t.Errorf("%s does not connect to a node that is waiting for it", n)
 		}
 	}
 }
 
-// TestActivatedAlone: where nobody else is there, a copy takes part alone, and meets the
-// others one with the other.
+// If all other nodes are offline, a reactivated replica comes up alone. It connects to its peers only once
+// all interconnected peers know about it.
 func TestActivatedAlone(t *testing.T) {
 	c := threeDisks(t)
 	c.setInactive("n2", true)
 	c.report("n2", "")
 	c.settle()
-	c.linked("n0", "n1", "Connected")
-	c.linked("n1", "n0", "Connected")
-	c.online("n0", false)
-	c.online("n1", false)
+	c.reportLink("n0", "n1", "Connected")
+	c.reportLink("n1", "n0", "Connected")
+	c.setOnline("n0", false)
+	c.setOnline("n1", false)
 	c.setInactive("n2", false)
 	c.report("n2", "")
-	if r := c.replica("n2"); membership.Joining(r) || c.knows("n2", "n0") || c.knows("n2", "n1") {
-		t.Fatalf("not alone: %+v", r.DRBD)
+	if r := c.replica("n2"); membership.IsJoining(r) || c.mayConnect("n2", "n0") || c.mayConnect("n2", "n1") {
+		t.Fatalf("the replica did not come up isolated: %+v", r.DRBD)
 	}
 	c.report("n2", "UpToDate")
-	c.online("n0", true)
-	c.linked("n0", "n1", "Connected")
+	c.setOnline("n0", true)
+	c.reportLink("n0", "n1", "Connected")
 	c.report("n2", "UpToDate")
-	if !c.knows("n0", "n1") || c.knows("n2", "n0") {
-		t.Error("a copy that not all connected ones know of is met")
+	if !c.mayConnect("n0", "n1") || c.mayConnect("n2", "n0") {
+		t.Error("the replica connects although some interconnected peers do not know about it")
 	}
-	c.online("n1", true)
-	c.linked("n1", "n0", "Connected")
+	c.setOnline("n1", true)
+	c.reportLink("n1", "n0", "Connected")
 	c.settle()
-	if !c.knows("n2", "n0") || !c.knows("n2", "n1") {
-		t.Error("the copy does not meet the others although they know of it")
+	if !c.mayConnect("n2", "n0") || !c.mayConnect("n2", "n1") {
+		t.Error("the replica does not connect although its peers know about it")
 	}
 }
 
-// TestAwayIsNotUnknown: after a start of the controller nothing is known of a node whose
-// satellite has not been connected yet.
-func TestAwayIsNotUnknown(t *testing.T) {
+// After a controller restart, a node whose satellite has not finished connecting is not treated as
+// unreachable.
+func TestUnknownNodeIsNotUnreachable(t *testing.T) {
 	c := disksOn(t, "n0", "n1")
 	c.do(func(tx *model.Tx) error {
 		c.addNode(tx, "n2")
@@ -159,53 +159,53 @@ func TestAwayIsNotUnknown(t *testing.T) {
 	})
 	c.add("n2", model.Diskful)
 	c.settle()
-	c.joins("n2", false)
-	if !c.knows("n0", "n1") {
-		t.Error("a node that was not asked yet is given up")
+	c.expectJoined("n2", false)
+	if !c.mayConnect("n0", "n1") {
+		t.Error("a node in an unknown state was isolated")
 	}
 }
 
-// TestFirstReplicasDoNotWait: those that come together know of each other before there is
-// data. One that comes later may be late although nobody has reported any data yet.
+// Replicas that are created together know about each other before there is any data. A replica that is added
+// later has to wait, even if no data has been reported yet.
 func TestFirstReplicasDoNotWait(t *testing.T) {
 	c := newCluster(t, 3, 3)
 	c.setProps(map[string]string{replica.KeyTiebreaker: "False"})
 	c.addDisks("n0", "n1")
-	c.joins("n0", true)
-	c.joins("n1", true)
+	c.expectJoined("n0", true)
+	c.expectJoined("n1", true)
 	c.add("n2", model.Diskful)
-	c.joins("n2", false)
+	c.expectJoined("n2", false)
 	c.settle()
-	c.joins("n2", true)
+	c.expectJoined("n2", true)
 }
 
-// TestClientDoesNotWait: a replica without a disk has nothing that could be old.
+// A diskless replica has no data that could be stale, so it does not wait.
 func TestClientDoesNotWait(t *testing.T) {
 	c := disksOn(t, "n0", "n1")
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n2"); return nil })
 	c.add("n2", model.DRBDDiskless)
-	c.joins("n2", true)
+	c.expectJoined("n2", true)
 }
 
-// TestActivatedWaitsForAll: the others have done without it for a while.
+// A reactivated replica waits like a new one, because its peers have run without it.
 func TestActivatedWaitsForAll(t *testing.T) {
 	c := threeDisks(t)
 	c.setInactive("n2", true)
 	c.report("n2", "")
 	c.settle()
-	c.linked("n0", "n1", "Connected")
-	c.online("n1", false)
+	c.reportLink("n0", "n1", "Connected")
+	c.setOnline("n1", false)
 	c.setInactive("n2", false)
-	c.linked("n0", "n1", "Connected")
-	c.joins("n2", false)
-	c.online("n1", true)
-	c.linked("n1", "n0", "Connected")
-	c.joins("n2", true)
+	c.reportLink("n0", "n1", "Connected")
+	c.expectJoined("n2", false)
+	c.setOnline("n1", true)
+	c.reportLink("n1", "n0", "Connected")
+	c.expectJoined("n2", true)
 }
 
-// TestNewReplicaWaitsForThoseThatGo: one that is to go may be in use until it does, and
-// is told of no new peers.
-func TestNewReplicaWaitsForThoseThatGo(t *testing.T) {
+// A new replica waits for replicas that are being deleted or deactivated. They may be in use until they are
+// down, and their instructions include no new peers.
+func TestNewReplicaWaitsForLeavingReplicas(t *testing.T) {
 	for name, down := range map[string]func(c *cluster){
 		"deleted":     func(c *cluster) { c.delete("n2") },
 		"deactivated": func(c *cluster) { c.setInactive("n2", true) },
@@ -214,243 +214,241 @@ func TestNewReplicaWaitsForThoseThatGo(t *testing.T) {
 			c := threeDisks(t)
 			c.do(func(tx *model.Tx) error { c.addNode(tx, "n3"); return nil })
 			down(c)
-			c.amend("n2", func(st *model.ResourceStatus) {
+			c.amendReport("n2", func(st *model.ResourceStatus) {
 				st.Progress = model.ProgressFailed
 				st.DRBD = &link.DRBDReport{Role: "Primary"}
 			})
 			c.add("n3", model.Diskful)
 			c.report("n0", "UpToDate")
 			c.report("n1", "UpToDate")
-			c.joins("n3", false)
+			c.expectJoined("n3", false)
 			c.report("n2", "")
 			c.settle()
-			c.joins("n3", true)
+			c.expectJoined("n3", true)
 		})
 	}
 }
 
-// newCopy is a cluster with connected disks on n0 and n1, and a new copy on n2 that could come.
-func newCopy(t *testing.T) *cluster {
+// withJoiningReplica returns a cluster with connected disks on n0 and n1, and a new diskful replica that is
+// waiting to join on n2.
+func withJoiningReplica(t *testing.T) *cluster {
 	c := disksOn(t, "n0", "n1")
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n2"); return nil })
 	c.add("n2", model.Diskful)
 	c.report("n2", "")
-	c.linked("n0", "n1", "Connected")
+	c.reportLink("n0", "n1", "Connected")
 	return c
 }
 
-// TestNewReplicaWaitsWhereTellingFailed: a kernel that has not taken the new peer does not
-// know of it, whatever its satellite was told.
-func TestNewReplicaWaitsWhereTellingFailed(t *testing.T) {
-	c := newCopy(t)
-	tells := func(progress model.Progress, follows bool) {
-		c.amend("n1", func(st *model.ResourceStatus) {
-			st.Progress, st.DRBD = progress, &link.DRBDReport{Role: "Secondary", ConfigApplied: follows}
+// If DRBD has not applied the configuration with the new peer, the node does not know about that peer,
+// regardless of the satellite's instruction.
+func TestNewReplicaWaitsForAppliedConfig(t *testing.T) {
+	c := withJoiningReplica(t)
+	reportConfig := func(progress model.Progress, applied bool) {
+		c.amendReport("n1", func(st *model.ResourceStatus) {
+			st.Progress, st.DRBD = progress, &link.DRBDReport{Role: "Secondary", ConfigApplied: applied}
 		})
 	}
-	tells(model.ProgressFailed, false)
-	c.joins("n2", false)
-	tells(model.ProgressWorking, false)
-	c.joins("n2", false)
-	// Whatever else it waits for, or has failed with: it knows.
+	reportConfig(model.ProgressFailed, false)
+	c.expectJoined("n2", false)
+	reportConfig(model.ProgressWorking, false)
+	c.expectJoined("n2", false)
+	// Once the configuration is applied, other pending work or failures do not matter.
 	t.Run("works", func(t *testing.T) {
 		w := c.w
-		tells(model.ProgressWorking, true)
-		c.joins("n2", true)
+		reportConfig(model.ProgressWorking, true)
+		c.expectJoined("n2", true)
 		c.w = w
 	})
-	tells(model.ProgressFailed, true)
-	c.joins("n2", true)
+	reportConfig(model.ProgressFailed, true)
+	c.expectJoined("n2", true)
 }
 
-// TestNewReplicaWaitsForNoneThatIsDown: one that cannot come up, as its storage belongs to
-// somebody else, knows of the new peer when it does. Where others are connected with it, it
-// is up.
-func TestNewReplicaWaitsForNoneThatIsDown(t *testing.T) {
-	c := newCopy(t)
-	c.amend("n1", func(st *model.ResourceStatus) { st.Progress, st.DRBD = model.ProgressFailed, &link.DRBDReport{} })
-	c.joins("n2", false)
-	c.linked("n0", "n1", "Connecting")
-	c.joins("n2", true)
+// A replica that cannot come up, for example because its storage has a different owner, does not block a new
+// replica: it will know about the new peer when it comes up. It counts as up if its peers are connected to
+// it.
+func TestNewReplicaIgnoresReplicaThatIsDown(t *testing.T) {
+	c := withJoiningReplica(t)
+	c.amendReport("n1", func(st *model.ResourceStatus) { st.Progress, st.DRBD = model.ProgressFailed, &link.DRBDReport{} })
+	c.expectJoined("n2", false)
+	c.reportLink("n0", "n1", "Connecting")
+	c.expectJoined("n2", true)
 }
 
-// TestTiebreakerStaysUntilJoined: the third disk is no voter until it takes part.
+// The third disk does not vote until it participates, so the tiebreaker remains until then.
 func TestTiebreakerStaysUntilJoined(t *testing.T) {
 	c := newCluster(t, 4, 2)
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
 	c.settle()
 	before := c.prop(replica.KeyQuorum)
-	c.linked("n0", "n1", "Connected")
-	c.online("n1", false)
+	c.reportLink("n0", "n1", "Connected")
+	c.setOnline("n1", false)
 	c.add("n3", model.Diskful)
-	if got := c.kinds(); !strings.Contains(got, "tiebreaker") || c.prop(replica.KeyQuorum) != before {
+	if got := c.summary(); !strings.Contains(got, "tiebreaker") || c.prop(replica.KeyQuorum) != before {
 		t.Errorf("%s, quorum %s", got, c.prop(replica.KeyQuorum))
 	}
-	c.online("n1", true)
+	c.setOnline("n1", true)
 	c.settle()
-	if got := c.kinds(); strings.Contains(got, "tiebreaker") {
+	if got := c.summary(); strings.Contains(got, "tiebreaker") {
 		t.Error(got)
 	}
 }
 
-// counts tells whether a node is told to count the vote of a peer's disk.
-func (c *cluster) counts(node, peer string) bool {
+// countsDiskVote reports whether a node is instructed to count the vote of a peer's disk.
+func (c *cluster) countsDiskVote(node, peer string) bool {
 	c.t.Helper()
 	nodes := desired.Resource(c.w, c.replica(node)).DRBD.Nodes
 	return slices.ContainsFunc(nodes, func(n link.DRBDNode) bool { return n.Name == peer && !n.Diskless })
 }
 
-// quorum has a node report whether it has quorum for its copy.
-func (c *cluster) quorum(node string, has bool) {
+// reportQuorum makes a node report whether it has quorum.
+func (c *cluster) reportQuorum(node string, has bool) {
 	c.t.Helper()
-	c.amend(node, func(st *model.ResourceStatus) {
+	c.amendReport(node, func(st *model.ResourceStatus) {
 		st.Volumes = []model.VolumeStatus{{Number: 0, UsableKiB: 1024, DiskState: "UpToDate", DRBD: &link.DRBDVolumeReport{MetaReady: true, Quorum: &has}}}
 	})
 }
 
-// TestEmptyDiskWaitsForQuorum: a node with old data that sees only the one that gets a disk
-// must not have the majority by that.
+// A node with stale data must not gain a majority just by connecting to a node that is getting an empty disk.
 func TestEmptyDiskWaitsForQuorum(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
 	c.settle()
-	quorum := c.quorum
+	quorum := c.reportQuorum
 	quorum("n0", false)
 	quorum("n1", true)
-	c.must(c.giveDisk("n2", ""))
+	c.must(c.addDisk("n2", ""))
 	quorum("n0", false)
 	quorum("n1", true)
 	c.report("n2", "")
-	if got := c.kinds(); !strings.Contains(got, "DISK_ADD_REQUESTED") {
-		t.Errorf("its vote makes old data usable: %s", got)
+	if got := c.summary(); !strings.Contains(got, "DISK_ADD_REQUESTED") {
+		t.Errorf("the empty disk's vote gives quorum to stale data: %s", got)
 	}
-	if c.counts("n0", "n2") {
-		t.Error("the others are told to count its vote")
+	if c.countsDiskVote("n0", "n2") {
+		t.Error("the peers are instructed to count the empty disk's vote")
 	}
 	quorum("n0", true)
-	if !c.counts("n0", "n2") {
-		t.Error("the others are not told of the disk")
+	if !c.countsDiskVote("n0", "n2") {
+		t.Error("the disk is not announced to the peers")
 	}
 	quorum("n0", true)
 	quorum("n1", true)
-	if got := c.kinds(); !strings.Contains(got, "DISK_ADDING") {
-		t.Errorf("the disk is not made: %s", got)
+	if got := c.summary(); !strings.Contains(got, "DISK_ADDING") {
+		t.Errorf("the disk is not being created: %s", got)
 	}
 }
 
-// TestQuorumLostWhileOneJoins: those that have been told of a new disk count its vote, and
-// may never get their quorum back without it. It comes without its disk then, so that its
-// vote is there before it counts.
-func TestQuorumLostWhileOneJoins(t *testing.T) {
+// Nodes that know about a new disk count its vote and may never regain quorum without it. The replica
+// therefore joins as diskless first, so that its vote is present before it counts.
+func TestQuorumLostWhileJoining(t *testing.T) {
 	c := disksOn(t, "n0", "n1")
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n2"); return nil })
-	votes := func() bool { return c.counts("n0", "n2") }
+	votes := func() bool { return c.countsDiskVote("n0", "n2") }
 	quorum := func(has bool) {
 		for _, node := range []string{"n0", "n1"} {
-			c.linked(node, "n2", "Connected")
-			c.quorum(node, has)
+			c.reportLink(node, "n2", "Connected")
+			c.reportQuorum(node, has)
 		}
 	}
 	c.add("n2", model.Diskful)
-	c.joins("n2", false)
+	c.expectJoined("n2", false)
 	if !votes() {
-		t.Error("the others are not told of it")
+		t.Error("the disk is not announced to the peers")
 	}
 	quorum(false)
 	c.expect("n0=disk, n1=disk, n2=diskless DISK_ADD_REQUESTED")
-	c.joins("n2", true)
+	c.expectJoined("n2", true)
 	if votes() {
-		t.Error("its vote counts before it is there")
+		t.Error("the disk's vote counts before the disk is present")
 	}
 	c.report("n2", "Diskless")
 	quorum(false)
 	if votes() {
-		t.Error("its vote makes old data usable")
+		t.Error("the empty disk's vote gives quorum to stale data")
 	}
 	quorum(true)
 	if !votes() {
-		t.Error("the others are not told of its disk")
+		t.Error("the disk is not announced to the peers")
 	}
 	quorum(true)
 	c.expect("n0=disk, n1=disk, n2=diskless DISK_ADDING")
 }
 
-// TestNewReplicaJoinsNoDividedCopies: a node without a disk that meets both one with quorum and
-// one that was left without could read the old data of the latter.
-func TestNewReplicaJoinsNoDividedCopies(t *testing.T) {
+// A diskless node that connects to both a node with quorum and a node without quorum could read the stale
+// data of the latter.
+func TestNewReplicaDoesNotBridgePartitions(t *testing.T) {
 	c := disksOn(t, "n0", "n1")
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n2"); return nil })
-	c.quorum("n0", true)
-	c.quorum("n1", false)
+	c.reportQuorum("n0", true)
+	c.reportQuorum("n1", false)
 	c.add("n2", model.Diskful)
-	if c.joins("n2", false); c.counts("n0", "n2") || c.counts("n1", "n2") {
-		t.Error("the others count the vote of a disk that is not there")
+	if c.expectJoined("n2", false); c.countsDiskVote("n0", "n2") || c.countsDiskVote("n1", "n2") {
+		t.Error("the peers count the vote of a disk that is not present")
 	}
-	c.quorum("n0", false)
-	if r := c.replica("n2"); r.Toggle != model.ToggleAddRequested || membership.Announced(r) {
-		t.Errorf("it does not give its vote to those without quorum: %v", c.kinds())
+	c.reportQuorum("n0", false)
+	if r := c.replica("n2"); r.Toggle != model.ToggleAddRequested || membership.IsDiskAnnounced(r) {
+		t.Errorf("the replica does not join as diskless to give its vote to the nodes without quorum: %v", c.summary())
 	}
-	c.quorum("n0", true)
-	c.quorum("n1", true)
-	c.linked("n0", "n2", "Connected")
+	c.reportQuorum("n0", true)
+	c.reportQuorum("n1", true)
+	c.reportLink("n0", "n2", "Connected")
 	c.settle()
 	c.expect("n0=disk, n1=disk, n2=disk")
 }
 
-// diskWhileAway is a cluster whose replicas on n0 and n1 have disks, and where n2 gets one while
-// n1 is away.
-func diskWhileAway(t *testing.T) *cluster {
+// addDiskWhileOffline returns a cluster with disks on n0 and n1, in which n2 gets a disk while n1 is offline.
+func addDiskWhileOffline(t *testing.T) *cluster {
 	c := newCluster(t, 3, 2)
 	c.addDisks("n0", "n1")
 	c.settle()
-	c.online("n1", false)
-	c.tells("n0", "UpToDate", connected("n2"), away("n1"))
-	c.must(c.giveDisk("n2", ""))
+	c.setOnline("n1", false)
+	c.reportState("n0", "UpToDate", connected("n2"), disconnected("n1"))
+	c.must(c.addDisk("n2", ""))
 	return c
 }
 
-// TestEmptyDiskIsHiddenFromThoseAway: a node that comes back with old data would count the
-// vote of a disk that is not there yet, and could use that data.
-func TestEmptyDiskIsHiddenFromThoseAway(t *testing.T) {
-	c := diskWhileAway(t)
-	if !c.counts("n0", "n2") {
-		t.Error("a node that is there is not told of the disk")
+// A node that returns with stale data would count the vote of a disk that is not present yet, and could gain
+// quorum for that data.
+func TestEmptyDiskIsHiddenFromOfflineNodes(t *testing.T) {
+	c := addDiskWhileOffline(t)
+	if !c.countsDiskVote("n0", "n2") {
+		t.Error("the disk is not announced to an online node")
 	}
-	c.quorum("n1", false)
-	c.online("n1", true)
-	if c.counts("n1", "n2") {
-		t.Error("its vote makes old data usable")
+	c.reportQuorum("n1", false)
+	c.setOnline("n1", true)
+	if c.countsDiskVote("n1", "n2") {
+		t.Error("the empty disk's vote gives quorum to stale data")
 	}
-	c.tells("n0", "UpToDate", connected("n2"), connected("n1"))
+	c.reportState("n0", "UpToDate", connected("n2"), connected("n1"))
 	c.report("n2", "")
-	if got := c.kinds(); !strings.Contains(got, "DISK_ADD_REQUESTED") {
-		t.Errorf("the disk is made while a node does not expect it: %s", got)
+	if got := c.summary(); !strings.Contains(got, "DISK_ADD_REQUESTED") {
+		t.Errorf("the disk is being created although a node does not expect it: %s", got)
 	}
-	c.quorum("n1", true)
-	if !c.counts("n1", "n2") {
-		t.Error("a node that has quorum is not told of the disk")
+	c.reportQuorum("n1", true)
+	if !c.countsDiskVote("n1", "n2") {
+		t.Error("the disk is not announced to a node that has quorum")
 	}
 	c.settle()
 	c.expect("n0=disk, n1=disk, n2=disk")
 }
 
-// TestEmptyDiskComesWithoutThoseAway: nodes that stay away hold up no new copy. When they
-// come back they meet it, but not before it has heard that it is to be one.
-func TestEmptyDiskComesWithoutThoseAway(t *testing.T) {
-	c := diskWhileAway(t)
-	c.online("n2", false)
-	c.tells("n0", "UpToDate", connected("n2"), away("n1"))
-	c.quorum("n1", false)
-	c.online("n1", true)
-	if !c.counts("n1", "n2") || c.knows("n1", "n2") || !c.knows("n1", "n0") {
-		t.Error("a node that comes back meets one that has not heard of its disk")
+// Nodes that remain offline do not block a new disk. When they return, they connect to its node only after
+// that node knows about its disk.
+func TestEmptyDiskIsNotBlockedByOfflineNodes(t *testing.T) {
+	c := addDiskWhileOffline(t)
+	c.setOnline("n2", false)
+	c.reportState("n0", "UpToDate", connected("n2"), disconnected("n1"))
+	c.reportQuorum("n1", false)
+	c.setOnline("n1", true)
+	if !c.countsDiskVote("n1", "n2") || c.mayConnect("n1", "n2") || !c.mayConnect("n1", "n0") {
+		t.Error("a returning node connects to a node that does not know about its own disk")
 	}
-	c.online("n2", true)
+	c.setOnline("n2", true)
 	c.settle()
 	c.expect("n0=disk, n1=disk, n2=disk")
-	if !c.knows("n1", "n2") {
-		t.Error("they are left apart")
+	if !c.mayConnect("n1", "n2") {
+		t.Error("n1 and n2 are still isolated")
 	}
 }

@@ -17,9 +17,9 @@ const (
 	newKiB = int64(2 << 20)
 )
 
-// replicatedPair is a volume on two nodes that grows; both nodes are online.
+// replicatedPair returns a World with a volume that is being grown on two online nodes.
 func replicatedPair(t *testing.T) *model.World {
-	return after(t, model.NewWorld(), func(tx *model.Tx) {
+	return applyChange(t, model.NewWorld(), func(tx *model.Tx) {
 		tx.PutDefinition(&model.Definition{Name: "d", UUID: "d", Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
 			Props: map[string]string{"DrbdOptions/auto-add-quorum-tiebreaker": "false"},
 			Volumes: []model.VolumeDefinition{{Number: 0, UUID: "vd", SizeKiB: newKiB, Minor: 1000, Initialized: true,
@@ -34,21 +34,21 @@ func replicatedPair(t *testing.T) *model.World {
 	})
 }
 
-// sizes reports a node's devices about its present instruction, or about an older one.
-func sizes(t *testing.T, w *model.World, node string, lower, device int64, inUse, fresh bool) *model.World {
-	return after(t, w, func(tx *model.Tx) {
+// reportSizes makes a node report its device sizes, for its current instruction or for an older one.
+func reportSizes(t *testing.T, w *model.World, node string, backing, device int64, inUse, current bool) *model.World {
+	return applyChange(t, w, func(tx *model.Tx) {
 		r, _ := tx.Resources.Get("d", node)
 		fingerprint := "older"
-		if fresh {
+		if current {
 			fingerprint = desired.Resource(tx.World, r).Fingerprint
 		}
 		var grown link.GrowStep
-		if grow := desired.Resource(tx.World, r).DRBD.Volumes[0].Grow; fresh && grow != nil {
+		if grow := desired.Resource(tx.World, r).DRBD.Volumes[0].Grow; current && grow != nil {
 			grown = grow.Step
 		}
 		tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: node, Fingerprint: fingerprint, Progress: model.ProgressReady, InUse: &inUse,
 			Volumes: []model.VolumeStatus{{Number: 0, UsableKiB: device, DiskState: drbd.DiskUpToDate, DRBD: &link.DRBDVolumeReport{Grown: grown}, Layers: []model.LayerStatus{
-				{Layer: v1.LayerTypeDrbd, UsableKiB: device}, {Layer: v1.LayerTypeStorage, UsableKiB: lower}}}}})
+				{Layer: v1.LayerTypeDrbd, UsableKiB: device}, {Layer: v1.LayerTypeStorage, UsableKiB: backing}}}}})
 	})
 }
 
@@ -61,7 +61,7 @@ func resizeOf(t *testing.T, w *model.World) *model.Resize {
 	return d.Volumes[0].Resize
 }
 
-// stepOn is what a node is told to do for the change of size, with a star where it leads.
+// stepOn returns the resize step in a node's instruction, followed by a star if the node leads the step.
 func stepOn(w *model.World, node string) string {
 	r, _ := w.Resources.Get("d", node)
 	switch g := desired.Resource(w, r).DRBD.Volumes[0].Grow; {
@@ -74,17 +74,17 @@ func stepOn(w *model.World, node string) string {
 	}
 }
 
-// TestResizeSteps: a step begins only after every node has reported the one before, whatever
-// the order of the reports; what one node does for all is done where the volume is in use.
+// A resize step starts only after every node has reported the previous step, regardless of the order of the
+// reports. Steps that one node performs for all run on the node where the volume is in use.
 func TestResizeSteps(t *testing.T) {
-	large := desired.LowerKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
+	large := desired.BackingKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
 	for _, order := range [][]string{{"a", "b"}, {"b", "a"}} {
-		for _, user := range []string{"", "a", "b"} {
-			t.Run(fmt.Sprint(order, "used on ", user), func(t *testing.T) {
+		for _, primary := range []string{"", "a", "b"} {
+			t.Run(fmt.Sprint(order, "used on ", primary), func(t *testing.T) {
 				w := replicatedPair(t)
-				leader := cmp.Or(user, "a")
-				report := func(node string, lower, device int64, fresh bool) {
-					w = sizes(t, w, node, lower, device, node == user, fresh)
+				leader := cmp.Or(primary, "a")
+				report := func(node string, backing, device int64, current bool) {
+					w = reportSizes(t, w, node, backing, device, node == primary, current)
 				}
 				expect := func(step link.GrowStep, leads bool) {
 					t.Helper()
@@ -94,7 +94,7 @@ func TestResizeSteps(t *testing.T) {
 							want += "*"
 						}
 						if got := stepOn(w, n); got != want {
-							t.Fatalf("node %s is told %q, want %q", n, got, want)
+							t.Fatalf("node %s has step %q, want %q", n, got, want)
 						}
 					}
 				}
@@ -124,21 +124,21 @@ func TestResizeSteps(t *testing.T) {
 	}
 }
 
-// TestResizeAfterAnAnnouncedDisk: DRBD is not told to grow while a disk is announced, and
-// the order is taken back, for the disk waits until its peers have nothing left to do.
+// DRBD is not instructed to grow while a disk is announced, and a pending step is withdrawn, because the new
+// disk waits until its peers have no pending work.
 func TestResizeAfterAnAnnouncedDisk(t *testing.T) {
-	large := desired.LowerKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
+	large := desired.BackingKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
 	w := replicatedPair(t)
 	for range 2 {
 		for _, n := range []string{"a", "b"} {
-			w = sizes(t, w, n, large, oldKiB, false, true)
+			w = reportSizes(t, w, n, large, oldKiB, false, true)
 		}
 	}
 	if stepOn(w, "a") == "" {
-		t.Fatal("nobody is told to grow")
+		t.Fatal("no node is instructed to grow")
 	}
 	announce := func(toggle model.Toggle) {
-		w = after(t, w, func(tx *model.Tx) {
+		w = applyChange(t, w, func(tx *model.Tx) {
 			tx.PutNode(&model.Node{Name: "c", UUID: "c", Type: model.NodeSatellite})
 			tx.SetNodeStatus(&model.NodeStatus{Node: "c", State: model.ConnOnline})
 			tx.PutPool(&model.Pool{Node: "c", Name: "p", Kind: v1.ProviderKindLvmThin})
@@ -153,35 +153,35 @@ func TestResizeAfterAnAnnouncedDisk(t *testing.T) {
 	}
 	announce(model.ToggleNone)
 	for _, n := range []string{"a", "b"} {
-		w = sizes(t, w, n, large, oldKiB, false, true)
+		w = reportSizes(t, w, n, large, oldKiB, false, true)
 	}
 	if got := resizeOf(t, w); got == nil || got.Node != "a" {
 		t.Errorf("afterwards the resize is %+v", got)
 	}
 }
 
-// TestResizeAfterAllMeet: a node that has been away is not told to grow before the others
-// meet it, which they do once it has nothing left to wait for.
-func TestResizeAfterAllMeet(t *testing.T) {
-	large := desired.LowerKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
+// A node that was offline is not instructed to grow until its peers have reconnected to it, which they do
+// once it has no pending work.
+func TestResizeWaitsForIsolationToEnd(t *testing.T) {
+	large := desired.BackingKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
 	w := replicatedPair(t)
-	w = after(t, w, func(tx *model.Tx) {
+	w = applyChange(t, w, func(tx *model.Tx) {
 		r, _ := tx.Resources.Get("d", "b")
-		next, own := *r, *r.DRBD
-		own.Membership.Apart, next.DRBD = []model.Apart{{Node: "a", Why: model.ApartNewCopy}}, &own
+		next, drbdState := *r, *r.DRBD
+		drbdState.Membership.Isolated, next.DRBD = []model.Isolation{{Node: "a", Reason: model.IsolationNewReplica}}, &drbdState
 		tx.PutResource(&next)
 		tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOffline})
 	})
-	w = sizes(t, w, "b", large, oldKiB, false, true)
-	w = after(t, w, func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOnline}) })
-	w = sizes(t, w, "a", large, oldKiB, true, true)
+	w = reportSizes(t, w, "b", large, oldKiB, false, true)
+	w = applyChange(t, w, func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOnline}) })
+	w = reportSizes(t, w, "a", large, oldKiB, true, true)
 	if got := resizeOf(t, w); got == nil || got.Node != "" {
-		t.Fatalf("resize is %+v before all meet", got)
+		t.Fatalf("resize is %+v before all nodes are connected", got)
 	}
-	if r, _ := w.Resources.Get("d", "b"); len(missCopy(r)) > 0 {
-		t.Fatalf("b still keeps from %v", missCopy(r))
+	if r, _ := w.Resources.Get("d", "b"); len(isolatedForNewReplica(r)) > 0 {
+		t.Fatalf("b is still isolated from %v", isolatedForNewReplica(r))
 	}
-	w = sizes(t, w, "b", large, oldKiB, false, true)
+	w = reportSizes(t, w, "b", large, oldKiB, false, true)
 	if got := resizeOf(t, w); got == nil || got.Node != "a" {
 		t.Errorf("resize is %+v, want node a", got)
 	}

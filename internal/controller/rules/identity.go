@@ -7,14 +7,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// takeIdentities gives volumes that are taken over from LINSTOR the UUID that their devices bear
-// already, before anything is marked with a different UUID.
-func takeIdentities(tx *model.Tx, d *model.Definition) {
+// adoptIdentities gives volumes that are taken over from LINSTOR the UUID that their devices already carry,
+// before anything is tagged with a different UUID.
+func adoptIdentities(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
 		if !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.TakeOver }) {
 			continue
 		}
-		st, ok := replica.Reported(tx.World, r)
+		st, ok := replica.CurrentStatus(tx.World, r)
 		if !ok {
 			continue
 		}
@@ -32,7 +32,7 @@ func takeIdentities(tx *model.Tx, d *model.Definition) {
 	}
 }
 
-// renameSource lets snapshots of a volume know it by its new identity.
+// renameSource updates the snapshots of a volume to refer to its new UUID.
 func renameSource(tx *model.Tx, definition, from, to string) {
 	for _, s := range slices.Collect(tx.Snapshots.Under(definition)) {
 		next, changed := *s, false

@@ -8,20 +8,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// tendKeys gives encrypted volumes the keys that they lack, however they came to be, and forgets
-// former keys that no node needs any more.
-func tendKeys(tx *model.Tx) {
+// reconcileKeys assigns keys to all encrypted volumes that have none, and removes former keys that no node
+// needs anymore.
+func reconcileKeys(tx *model.Tx) {
 	if _, unlocked := tx.MasterKey(); !unlocked {
 		return
 	}
-	if _, before := tx.Base().MasterKey(); !before {
+	if _, wasUnlocked := tx.Base().MasterKey(); !wasUnlocked {
 		for _, r := range slices.Collect(tx.Resources.All) {
-			giveKeys(tx, r)
+			assignMissingKeys(tx, r)
 		}
 	}
-	for _, name := range tx.Concerned() {
+	for _, name := range tx.AffectedDefinitions() {
 		for _, r := range replicas(tx, name) {
-			giveKeys(tx, r)
+			assignMissingKeys(tx, r)
 		}
 		for _, r := range replicas(tx, name) {
 			forgetFormerKeys(tx, r)
@@ -29,28 +29,28 @@ func tendKeys(tx *model.Tx) {
 	}
 }
 
-// giveKeys leaves a replica alone whose keys cannot be made; whoever adds replicas
-// hears why.
-func giveKeys(tx *model.Tx, r *model.Resource) {
+// assignMissingKeys assigns the missing keys of a replica. It ignores errors, because the request that adds a
+// replica reports them.
+func assignMissingKeys(tx *model.Tx, r *model.Resource) {
 	d, ok := tx.Definitions.Get(r.Definition)
-	lacks := func(v model.Volume) bool { return v.Key == "" }
-	if !ok || !volumekey.Has(r) || !slices.ContainsFunc(r.Volumes, lacks) {
+	hasNoKey := func(v model.Volume) bool { return v.Key == "" }
+	if !ok || !volumekey.IsEncrypted(r) || !slices.ContainsFunc(r.Volumes, hasNoKey) {
 		return
 	}
 	next := *r
-	if err := volumekey.Give(tx, d, &next); err == nil {
+	if err := volumekey.AssignKeys(tx, d, &next); err == nil {
 		tx.PutResource(&next)
 	}
 }
 
-// forgetFormerKeys ends a change of passphrase: the node has reported ready with an
-// instruction that had both.
+// forgetFormerKeys completes a passphrase change once the node has reported ready for an instruction that
+// contained both keys.
 func forgetFormerKeys(tx *model.Tx, r *model.Resource) {
-	former := func(v model.Volume) bool { return v.FormerKey != "" }
-	if !slices.ContainsFunc(r.Volumes, former) {
+	hasFormerKey := func(v model.Volume) bool { return v.FormerKey != "" }
+	if !slices.ContainsFunc(r.Volumes, hasFormerKey) {
 		return
 	}
-	if st, ok := replica.Reported(tx.World, r); !ok || st.Progress != model.ProgressReady {
+	if st, ok := replica.CurrentStatus(tx.World, r); !ok || st.Progress != model.ProgressReady {
 		return
 	}
 	next := *r

@@ -9,51 +9,52 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// decideMembership writes down what has to be remembered of who may meet whom. No other rule
-// changes that, but for the deletion of a tiebreaker. What follows from it, and the facts of DRBD
-// that it rests on, are in package membership.
+// decideMembership updates the stored state that determines which replicas may connect to each other. No
+// other rule changes that state, except when a tiebreaker is deleted. Package membership interprets the state
+// and documents the DRBD behavior that it depends on.
 func decideMembership(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
 		if r.DRBD != nil {
-			setStaying(tx, r, mustStay(tx, d, r))
+			setDeletionDeferred(tx, r, mustDeferDeletion(tx, d, r))
 		}
 	}
 	if d.Deleting != nil {
-		return // nobody gets the data, and nobody needs a vote
+		return // neither the data nor the votes are needed anymore
 	}
-	if slices.ContainsFunc(replicas(tx, d.Name), brings) {
+	if slices.ContainsFunc(replicas(tx, d.Name), isIntroducingDisk) {
 		withholdDisks(tx, d)
-		keepFromAway(tx, d)
+		isolateUnreachable(tx, d)
 	}
 	hideDisks(tx, d)
 	advanceStages(tx, d)
-	reviewPeers(tx, d)
+	reviewIsolation(tx, d)
 }
 
-// remember stores what is new to remember of a replica's part in replication.
-func remember(tx *model.Tx, r *model.Resource, m model.Membership) {
+// storeMembership stores the membership state of a replica if it has changed.
+func storeMembership(tx *model.Tx, r *model.Resource, m model.Membership) {
 	if m.Equal(r.DRBD.Membership) {
 		return
 	}
-	next, own := *r, *r.DRBD
-	own.Membership, next.DRBD = m, &own
+	next, drbdState := *r, *r.DRBD
+	drbdState.Membership, next.DRBD = m, &drbdState
 	tx.PutResource(&next)
 }
 
-// begun tells whether a replica waits to take part as a copy.
-func begun(r *model.Resource) bool {
-	return membership.Joining(r) || r.Toggle == model.ToggleAddRequested && r.Deleting == nil
+// isPendingDiskful reports whether a replica is waiting to participate as a diskful replica, because it is
+// joining or has requested a disk.
+func isPendingDiskful(r *model.Resource) bool {
+	return membership.IsJoining(r) || r.Toggle == model.ToggleAddRequested && r.Deleting == nil
 }
 
-// brings tells whether a replica is a copy that is about to take part, or does so without having met
-// all its peers.
-func brings(r *model.Resource) bool {
+// isIntroducingDisk reports whether r is a diskful replica that is about to participate, or already
+// participates but is still isolated from some peers because of a new replica.
+func isIntroducingDisk(r *model.Resource) bool {
 	if r.DRBD == nil || r.Deleting != nil || r.Inactive {
 		return false
 	}
-	return begun(r) || replica.Adding(r) || len(missCopy(r)) > 0
+	return isPendingDiskful(r) || replica.IsAddingDisk(r) || len(isolatedForNewReplica(r)) > 0
 }
 
 func sameNode(a, b *model.Resource) bool { return model.Key(a.Node) == model.Key(b.Node) }
 
-func skipsDisk(r *model.Resource) bool { return prop.IsTrue(r.Props[replica.KeySkipDisk]) }
+func hasSkipDisk(r *model.Resource) bool { return prop.IsTrue(r.Props[replica.KeySkipDisk]) }

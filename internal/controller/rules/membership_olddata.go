@@ -8,30 +8,30 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// mayBeOld are the nodes that a replica with a failed disk must not connect to. DRBD counts
-// its vote as that of a disk with the data, but the replica cannot tell whether a node that it
-// meets again has what was written meanwhile. That is left to replicas with disks. Where there
-// is none, a node that was there when the disk failed has all data, and any other node has not.
-func mayBeOld(tx *model.Tx, r *model.Resource) []string {
-	if !skipsDisk(r) {
+// possiblyStalePeers returns the nodes to which a replica with a failed disk must not connect. DRBD counts
+// its vote as that of a disk with the data, but the replica cannot determine whether a reconnecting node has
+// the writes that happened in the meantime. Only diskful replicas can determine that. If there are none, a
+// node that was connected when the disk failed has all the data, and any other node does not.
+func possiblyStalePeers(tx *model.Tx, r *model.Resource) []string {
+	if !hasSkipDisk(r) {
 		return nil
 	}
 	w := tx.World
 	st, known := w.ResourceStatus.Get(r.Definition, r.Node)
 	if !known {
-		return miscount(r)
+		return isolatedForVotes(r)
 	}
-	if !slices.ContainsFunc(st.Volumes, idle) {
-		return nil // what is written here reaches its disks
+	if !slices.ContainsFunc(st.Volumes, isDetached) {
+		return nil // local writes still reach its disks
 	}
-	fails := failsNow(tx, r, st)
+	justFailed := diskJustFailed(tx, r, st)
 	var out []string
 	for _, o := range replica.Replicas(w, r.Definition) {
-		if sameNode(o, r) || !holdsData(o) || replica.Linked(w, r.Definition, r.Node, o.Node) {
+		if sameNode(o, r) || !holdsData(o) || replica.IsConnected(w, r.Definition, r.Node, o.Node) {
 			continue
 		}
-		has, others := proven(w, r, o)
-		if was := !fails && !slices.Contains(miscount(r), o.Node); has || !others && was {
+		current, hasOthers := isProvenCurrent(w, r, o)
+		if wasTrusted := !justFailed && !slices.Contains(isolatedForVotes(r), o.Node); current || !hasOthers && wasTrusted {
 			continue
 		}
 		out = append(out, o.Node)
@@ -39,66 +39,71 @@ func mayBeOld(tx *model.Tx, r *model.Resource) []string {
 	return out
 }
 
-// mayBeOldFor are the nodes that a diskless replica must not connect to because a replica whose
-// disk has failed does not. It would have the vote of the failed disk, and old data to read.
-func mayBeOldFor(w *model.World, r *model.Resource) []string {
+// possiblyStalePeersOfDiskless returns the nodes to which a diskless replica must not connect, because a
+// replica with a failed disk is isolated from them. The diskless replica would get the vote of the failed
+// disk and could read stale data.
+func possiblyStalePeersOfDiskless(w *model.World, r *model.Resource) []string {
 	var out []string
 	for _, o := range replica.Replicas(w, r.Definition) {
-		if !sameNode(o, r) && replica.HasDisk(o) && o.DRBD != nil && skipsDisk(o) {
-			out = append(out, miscount(o)...)
+		diskFailed := replica.HasActiveDisk(o) && o.DRBD != nil && hasSkipDisk(o)
+		if !sameNode(o, r) && diskFailed {
+			out = append(out, isolatedForVotes(o)...)
 		}
 	}
 	return slices.DeleteFunc(out, func(node string) bool { return model.Key(node) == model.Key(r.Node) })
 }
 
-// failsNow tells whether a disk is reported to have failed that was in use until now, or to
-// be left alone from now on.
-func failsNow(tx *model.Tx, r *model.Resource, st *model.ResourceStatus) bool {
-	was, known := tx.Base().Resources.Get(r.Definition, r.Node)
-	before, told := tx.Base().ResourceStatus.Get(r.Definition, r.Node)
+// diskJustFailed reports whether, in this transaction, a disk that was attached is reported as failed, or
+// SkipDisk was set for a detached disk.
+func diskJustFailed(tx *model.Tx, r *model.Resource, st *model.ResourceStatus) bool {
+	previous, known := tx.Base().Resources.Get(r.Definition, r.Node)
+	before, reported := tx.Base().ResourceStatus.Get(r.Definition, r.Node)
 	return slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
-		if !idle(v) || v.DiskState == "" {
+		if !isDetached(v) || v.DiskState == "" {
 			return false
 		}
-		if !known || !skipsDisk(was) {
+		if !known || !hasSkipDisk(previous) {
 			return true
 		}
-		if !told {
+		if !reported {
 			return false
 		}
 		old, has := before.Volume(v.Number)
-		return has && !idle(old)
+		return has && !isDetached(old)
 	})
 }
 
-// idle tells whether DRBD does not use the disk of a volume. Where it does not run there is
-// no state.
-func idle(v model.VolumeStatus) bool {
+// isDetached reports whether DRBD does not use the disk of a volume. The state is empty if DRBD is not
+// running.
+func isDetached(v model.VolumeStatus) bool {
 	return slices.Contains([]string{"", drbd.DiskFailed, drbd.DiskDiskless}, v.DiskState)
 }
 
-// holdsData tells whether a replica, active or not, has a disk with data that counts.
+// holdsData reports whether a replica, active or not, has a disk with usable data.
 func holdsData(r *model.Resource) bool {
-	return r.DRBD != nil && r.Deleting == nil && r.Diskless == model.Diskful && !skipsDisk(r)
+	usableDisk := r.Diskless == model.Diskful && !hasSkipDisk(r)
+	return r.DRBD != nil && r.Deleting == nil && usableDisk
 }
 
-// proven tells whether node o has compared its data with a copy that replica r is connected to, or
-// with all other copies. Two nodes that r has lost cannot vouch for each other; a replica that is to
-// be deleted can as long as it is there. The result 'others' tells whether there are any copies to
-// compare with.
-func proven(w *model.World, r, o *model.Resource) (has, others bool) {
-	all := true
+// isProvenCurrent reports whether o has compared its data with a diskful replica that r is connected to, or
+// with all other diskful replicas. Two nodes that r is disconnected from cannot confirm each other. A replica
+// that is marked for deletion can confirm o as long as it exists. hasOthers reports whether there are any
+// diskful replicas to compare with.
+func isProvenCurrent(w *model.World, r, o *model.Resource) (current, hasOthers bool) {
+	connectedToAll := true
 	for _, x := range replica.Replicas(w, r.Definition) {
-		if sameNode(x, r) || sameNode(x, o) || x.DRBD == nil || x.Diskless != model.Diskful || skipsDisk(x) {
+		usableDisk := x.DRBD != nil && x.Diskless == model.Diskful && !hasSkipDisk(x)
+		if sameNode(x, r) || sameNode(x, o) || !usableDisk {
 			continue
 		}
-		met := replica.Linked(w, o.Definition, o.Node, x.Node)
-		if met && replica.Linked(w, r.Definition, r.Node, x.Node) && replica.UpToDate(w, x) && replica.UpToDate(w, o) {
+		connectedToO := replica.IsConnected(w, o.Definition, o.Node, x.Node)
+		connectedToBoth := connectedToO && replica.IsConnected(w, r.Definition, r.Node, x.Node)
+		if connectedToBoth && replica.IsUpToDate(w, x) && replica.IsUpToDate(w, o) {
 			return true, true
 		}
 		if holdsData(x) {
-			others, all = true, all && met
+			hasOthers, connectedToAll = true, connectedToAll && connectedToO
 		}
 	}
-	return others && all, others
+	return hasOthers && connectedToAll, hasOthers
 }

@@ -8,136 +8,149 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// missCopy lists the peers that a replica keeps from because they have not been told of a copy.
-func missCopy(r *model.Resource) []string { return r.DRBD.Membership.From(model.ApartNewCopy) }
-
-// miscount lists the peers that a replica keeps from because one of the two would count a vote
-// without data.
-func miscount(r *model.Resource) []string { return r.DRBD.Membership.From(aboutVotes()...) }
-
-func aboutVotes() []model.ApartReason {
-	return []model.ApartReason{model.ApartLostDisk, model.ApartNewDisk, model.ApartOldData}
+// isolatedForNewReplica returns the peers from which r is isolated because they do not know about a new
+// diskful replica.
+func isolatedForNewReplica(r *model.Resource) []string {
+	return r.DRBD.Membership.IsolatedFrom(model.IsolationNewReplica)
 }
 
-// because makes records of peers for one reason.
-func because(why model.ApartReason, nodes []string) []model.Apart {
-	var out []model.Apart
+// isolatedForVotes returns the peers from which r is isolated because one of the two would count a vote that
+// is not backed by data.
+func isolatedForVotes(r *model.Resource) []string {
+	return r.DRBD.Membership.IsolatedFrom(voteReasons()...)
+}
+
+func voteReasons() []model.IsolationReason {
+	return []model.IsolationReason{model.IsolationLostDisk, model.IsolationNewDisk, model.IsolationOldData}
+}
+
+// isolations returns one isolation record per node, all with the same reason.
+func isolations(reason model.IsolationReason, nodes []string) []model.Isolation {
+	var out []model.Isolation
 	for _, n := range nodes {
-		out = append(out, model.Apart{Node: n, Why: why})
+		out = append(out, model.Isolation{Node: n, Reason: reason})
 	}
 	return out
 }
 
-// keepFromAway keeps all replicas from the nodes that cannot be told of a copy that is about to take
-// part, before it does: the new copy waits for all reachable replicas to have heard of this.
-func keepFromAway(tx *model.Tx, d *model.Definition) {
+// isolateUnreachable isolates all replicas from the nodes that cannot be notified of a new diskful replica,
+// before that replica participates. The new replica waits until all reachable replicas have applied the
+// isolation.
+func isolateUnreachable(tx *model.Tx, d *model.Definition) {
 	rs := replicas(tx, d.Name)
-	var away []string
+	var unreachable []string
 	for _, r := range rs {
-		if r.DRBD != nil && !membership.Leaves(r) && !r.Inactive && replica.Away(tx.World, r) {
-			away = append(away, r.Node)
+		active := r.DRBD != nil && !membership.IsLeaving(r) && !r.Inactive
+		if active && replica.IsUnreachable(tx.World, r) {
+			unreachable = append(unreachable, r.Node)
 		}
 	}
 	for _, r := range rs {
-		if replica.TakesPart(tx.World, r) {
-			setMissCopy(tx, r, append(missCopy(r), away...))
+		if replica.IsParticipating(tx.World, r) {
+			setIsolatedForNewReplica(tx, r, append(isolatedForNewReplica(r), unreachable...))
 		}
 	}
 }
 
-// setMissCopy stores the peers that a replica keeps from until they have been told of a copy.
-func setMissCopy(tx *model.Tx, r *model.Resource, nodes []string) {
+// setIsolatedForNewReplica stores the peers from which r is isolated until they know about a new diskful
+// replica.
+func setIsolatedForNewReplica(tx *model.Tx, r *model.Resource, nodes []string) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return model.Key(n) == model.Key(r.Node) })
-	remember(tx, r, r.DRBD.Membership.With(because(model.ApartNewCopy, nodes), model.ApartNewCopy))
+	storeMembership(tx, r, r.DRBD.Membership.WithIsolation(isolations(model.IsolationNewReplica, nodes), model.IsolationNewReplica))
 }
 
-// reviewPeers goes through the peers that each replica keeps from: it may connect to a peer that
-// has been told by now, and a replica whose disk has failed keeps from a peer that may have old
-// data. Diskless replicas come last, as they go by what is found of failed disks.
-func reviewPeers(tx *model.Tx, d *model.Definition) {
-	for _, disk := range []bool{true, false} {
+// reviewIsolation updates the isolation of each replica. A replica may connect again to a peer that has
+// applied its instruction, and a replica with a failed disk is isolated from peers that may have stale data.
+// Diskless replicas are processed last, because their isolation depends on the result for failed disks.
+func reviewIsolation(tx *model.Tx, d *model.Definition) {
+	for _, diskful := range []bool{true, false} {
 		for _, r := range replicas(tx, d.Name) {
-			if r.DRBD == nil || replica.HasDisk(r) != disk {
+			if r.DRBD == nil || replica.HasActiveDisk(r) != diskful {
 				continue
 			}
-			setMissCopy(tx, r, stillMissCopy(tx.World, r))
+			setIsolatedForNewReplica(tx, r, stillUnawareOfNewReplica(tx.World, r))
 			r, _ = tx.Resources.Get(r.Definition, r.Node)
-			remember(tx, r, r.DRBD.Membership.With(wrongVotes(tx, r), aboutVotes()...))
+			storeMembership(tx, r, r.DRBD.Membership.WithIsolation(voteIsolations(tx, r), voteReasons()...))
 		}
 	}
 }
 
-// stillMissCopy are the peers of missCopy that have not been told yet. As long as any of these peers
-// is connected to a replica, all of them stay in the list.
-func stillMissCopy(w *model.World, r *model.Resource) []string {
-	if len(missCopy(r)) == 0 || len(replica.Unsettled(w, r.Definition, r.Node)) > 0 {
-		return missCopy(r)
+// stillUnawareOfNewReplica returns the peers from isolatedForNewReplica that have not applied their
+// instruction yet. While any node that is online or connected to a replica has not applied its instruction,
+// all of the peers remain in the list.
+func stillUnawareOfNewReplica(w *model.World, r *model.Resource) []string {
+	if len(isolatedForNewReplica(r)) == 0 || len(replica.UnsettledNodes(w, r.Definition, r.Node)) > 0 {
+		return isolatedForNewReplica(r)
 	}
-	return uninformed(w, r.Definition, missCopy(r))
+	return filterUninformed(w, r.Definition, isolatedForNewReplica(r))
 }
 
-// wrongVotes are the peers that a replica must not connect to now, because one of the two would
-// count a vote without data.
-func wrongVotes(tx *model.Tx, r *model.Resource) []model.Apart {
+// voteIsolations returns the peers to which r must not connect now, because one of the two would count a vote
+// that is not backed by data.
+func voteIsolations(tx *model.Tx, r *model.Resource) []model.Isolation {
 	switch {
-	case replica.HasDisk(r) && skipsDisk(r):
-		return because(model.ApartOldData, mayBeOld(tx, r))
-	case replica.HasDisk(r):
-		return because(model.ApartNewDisk, unawareOfOwnDisk(tx.World, r))
+	case replica.HasActiveDisk(r) && hasSkipDisk(r):
+		return isolations(model.IsolationOldData, possiblyStalePeers(tx, r))
+	case replica.HasActiveDisk(r):
+		return isolations(model.IsolationNewDisk, unawareOfOwnDisk(tx.World, r))
 	}
-	old, lost := mayBeOldFor(tx.World, r), miscount(r)
-	if losesDisk(tx, r) {
-		lost = awayWithMetadata(tx, r)
+	stalePeers, lostDiskPeers := possiblyStalePeersOfDiskless(tx.World, r), isolatedForVotes(r)
+	if justLostDisk(tx, r) {
+		lostDiskPeers = disconnectedDiskful(tx, r)
 	}
-	lost = slices.DeleteFunc(uninformed(tx.World, r.Definition, lost), func(node string) bool { return slices.Contains(old, node) })
-	return append(because(model.ApartOldData, old), because(model.ApartLostDisk, lost)...)
+	lostDiskPeers = slices.DeleteFunc(filterUninformed(tx.World, r.Definition, lostDiskPeers), func(node string) bool { return slices.Contains(stalePeers, node) })
+	return append(isolations(model.IsolationOldData, stalePeers), isolations(model.IsolationLostDisk, lostDiskPeers)...)
 }
 
-// losesDisk tells whether the disk of a replica has just gone.
-func losesDisk(tx *model.Tx, r *model.Resource) bool {
-	was, ok := tx.Base().Resources.Get(r.Definition, r.Node)
-	return ok && was.UUID == r.UUID && was.Toggle == model.ToggleRemoving && r.Toggle == model.ToggleNone && r.Diskless != model.Diskful
+// justLostDisk reports whether the disk of a replica was removed in this transaction.
+func justLostDisk(tx *model.Tx, r *model.Resource) bool {
+	previous, ok := tx.Base().Resources.Get(r.Definition, r.Node)
+	wasRemoving := ok && previous.UUID == r.UUID && previous.Toggle == model.ToggleRemoving
+	return wasRemoving && r.Toggle == model.ToggleNone && r.Diskless != model.Diskful
 }
 
-// awayWithMetadata are the nodes with a disk that are not connected with a replica. DRBD counts the
-// vote of every connected peer that it takes for diskful, so a node that comes back with old data and
-// an old configuration would have a majority.
-func awayWithMetadata(tx *model.Tx, r *model.Resource) []string {
-	var away []string
+// disconnectedDiskful returns the diskful nodes that are disconnected from r. DRBD counts the vote of every
+// connected peer that it believes to be diskful, so a node that returns with stale data and an old
+// configuration would have a majority.
+func disconnectedDiskful(tx *model.Tx, r *model.Resource) []string {
+	var nodes []string
 	for _, o := range replica.Replicas(tx.World, r.Definition) {
-		if !membership.Leaves(o) && replica.HasMetadata(o) && replica.Apart(tx.World, r.Definition, r.Node, o.Node) {
-			away = append(away, o.Node)
+		if !membership.IsLeaving(o) && replica.NeedsMetadata(o) && replica.IsDisconnected(tx.World, r.Definition, r.Node, o.Node) {
+			nodes = append(nodes, o.Node)
 		}
 	}
-	return away
+	return nodes
 }
 
-// unawareOfOwnDisk are the nodes that are to get a disk and have not heard of it, which a replica
-// that was away meanwhile must not connect to. It counts the vote of that disk, and nothing keeps
-// a node that has not heard from a copy with old data.
+// unawareOfOwnDisk returns the nodes that are getting a disk but do not know it yet, and to which r must not
+// connect because it was unreachable in the meantime. r counts the vote of that disk, and nothing prevents
+// the unaware node from connecting to a replica with stale data.
 func unawareOfOwnDisk(w *model.World, r *model.Resource) []string {
 	var out []string
-	away := replica.Away(w, r)
+	unreachable := replica.IsUnreachable(w, r)
 	for _, o := range replica.Replicas(w, r.Definition) {
-		if sameNode(o, r) || !replica.Adding(o) || !away && !slices.Contains(miscount(r), o.Node) {
+		if sameNode(o, r) || !replica.IsAddingDisk(o) {
 			continue
 		}
-		if !informed(w, o.Definition, o.Node) {
+		if !unreachable && !slices.Contains(isolatedForVotes(r), o.Node) {
+			continue
+		}
+		if !isInformed(w, o.Definition, o.Node) {
 			out = append(out, o.Node)
 		}
 	}
 	return out
 }
 
-func uninformed(w *model.World, definition string, nodes []string) []string {
-	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return informed(w, definition, node) })
+func filterUninformed(w *model.World, definition string, nodes []string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return isInformed(w, definition, node) })
 }
 
-// informed tells whether a node follows its newest instruction, or need not any more.
-func informed(w *model.World, definition, node string) bool {
+// isInformed reports whether a node has applied its latest instruction or no longer needs to.
+func isInformed(w *model.World, definition, node string) bool {
 	r, ok := w.Resources.Get(definition, node)
-	if !ok || r.DRBD == nil || membership.Leaves(r) {
+	if !ok || r.DRBD == nil || membership.IsLeaving(r) {
 		return true
 	}
-	return replica.Follows(w, r) && w.Online(node)
+	return replica.HasAppliedInstruction(w, r) && w.Online(node)
 }

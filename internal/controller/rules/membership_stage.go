@@ -7,36 +7,36 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// advanceStages lets peers do without a replica that is deleted or deactivated, but not before it has
-// let go. A deleted replica is then gone altogether; if its satellite is away, the kernels of its
-// peers tell whether they still reach it. A joining replica becomes a member once all peers know of
-// it.
+// advanceStages excludes a deleted or deactivated replica from its peers, but only after it is down. For an
+// online node, a deleted replica is removed altogether at that point. For an offline node, DRBD on the peers
+// reports whether it is still connected. A joining replica becomes a member once all peers know about it.
 func advanceStages(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
 		if r.DRBD == nil {
 			continue
 		}
-		m, out := r.DRBD.Membership, membership.Out(r)
-		switch leaves := r.Deleting != nil || r.Inactive; {
-		case leaves && !out && hasLetGo(tx, r):
-			m.Stage = model.StageOut
-		case !leaves && out && !stillJoins(tx, r):
+		m, excluded := r.DRBD.Membership, membership.IsExcluded(r)
+		switch leaving := r.Deleting != nil || r.Inactive; {
+		case leaving && !excluded && isDown(tx, r):
+			m.Stage = model.StageExcluded
+		case !leaving && excluded && !mustWaitToJoin(tx, r):
 			m.Stage = model.StageMember
 		}
-		remember(tx, r, m)
+		storeMembership(tx, r, m)
 	}
 }
 
-func hasLetGo(tx *model.Tx, r *model.Resource) bool {
+func isDown(tx *model.Tx, r *model.Resource) bool {
 	if tx.Online(r.Node) {
-		st, ok := replica.Reported(tx.World, r)
-		return r.Inactive && ok && st.Progress == model.ProgressReady && st.DRBD == nil
+		st, ok := replica.CurrentStatus(tx.World, r)
+		reportedDown := ok && st.Progress == model.ProgressReady && st.DRBD == nil
+		return r.Inactive && reportedDown
 	}
-	return !membership.Stays(r) && replica.Unreached(tx.World, r)
+	return !membership.IsDeletionDeferred(r) && replica.IsConfirmedDisconnected(tx.World, r)
 }
 
-// stillJoins tells whether a replica with a disk waits for nodes to know of it. A diskless
-// replica cannot have old data, and waits for nobody.
-func stillJoins(tx *model.Tx, r *model.Resource) bool {
-	return replica.HasMetadata(r) && !joining.MayCome(tx.World, r)
+// mustWaitToJoin reports whether a diskful replica is still waiting for other nodes to know about it. A
+// diskless replica cannot have stale data and never waits.
+func mustWaitToJoin(tx *model.Tx, r *model.Resource) bool {
+	return replica.NeedsMetadata(r) && !joining.MayJoin(tx.World, r)
 }

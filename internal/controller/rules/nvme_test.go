@@ -10,10 +10,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// overNVMe has a target on node n and an initiator on node i.
+// overNVMe returns a World with a target on node n and an initiator on node i.
 func overNVMe(t *testing.T) *model.World {
 	t.Helper()
-	return after(t, oneReplica(t), func(tx *model.Tx) {
+	return applyChange(t, oneReplica(t), func(tx *model.Tx) {
 		tx.PutNode(&model.Node{Name: "i", UUID: "i", Type: model.NodeSatellite})
 		stack := []v1.LayerType{v1.LayerTypeNvme, v1.LayerTypeStorage}
 		target := *replicaOf(t, tx.World)
@@ -24,11 +24,11 @@ func overNVMe(t *testing.T) *model.World {
 	})
 }
 
-// TestTargetGoesLast: while the whole definition is being deleted, the target stays
-// as it is until its initiator has reported itself gone.
-func TestTargetGoesLast(t *testing.T) {
+// While the entire definition is being deleted, the target remains unchanged until its initiator has reported
+// its own deletion.
+func TestTargetIsDeletedLast(t *testing.T) {
 	now := time.Unix(1000, 0)
-	w := after(t, overNVMe(t), func(tx *model.Tx) {
+	w := applyChange(t, overNVMe(t), func(tx *model.Tx) {
 		for r := range tx.Resources.Under("d") {
 			next := *r
 			next.Deleting = &now
@@ -36,43 +36,42 @@ func TestTargetGoesLast(t *testing.T) {
 		}
 	})
 	target, initiator := replicaOf(t, w), mustReplica(t, w, "i")
-	told := desired.Resource(w, target)
-	if told.Delete || told.Volumes[0].Delete || told.Volumes[0].Create {
-		t.Errorf("with its initiator there the target is told %+v", told)
+	instruction := desired.Resource(w, target)
+	if instruction.Delete || instruction.Volumes[0].Delete || instruction.Volumes[0].Create {
+		t.Errorf("while the initiator exists, the target's instruction is %+v", instruction)
 	}
 	if got := desired.Initiators(w, target); len(got) != 1 || got[0] != "i" {
 		t.Errorf("initiators %q", got)
 	}
-	at := desired.Resource(w, initiator)
-	if !at.Delete {
-		t.Error("the initiator is not told to go")
+	initiatorInstruction := desired.Resource(w, initiator)
+	if !initiatorInstruction.Delete {
+		t.Error("the initiator is not instructed to delete")
 	}
-	w = after(t, w, func(tx *model.Tx) {
-		tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "i", Fingerprint: at.Fingerprint, Progress: model.ProgressGone})
+	w = applyChange(t, w, func(tx *model.Tx) {
+		tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "i", Fingerprint: initiatorInstruction.Fingerprint, Progress: model.ProgressDeleted})
 	})
 	if _, ok := w.Resources.Get("d", "i"); ok {
 		t.Fatal("the initiator is still there")
 	}
-	if last := desired.Resource(w, replicaOf(t, w)); !last.Delete || !last.Volumes[0].Delete || last.Fingerprint == told.Fingerprint {
-		t.Errorf("without an initiator the target is told %+v", last)
+	if last := desired.Resource(w, replicaOf(t, w)); !last.Delete || !last.Volumes[0].Delete || last.Fingerprint == instruction.Fingerprint {
+		t.Errorf("without an initiator, the target's instruction is %+v", last)
 	}
 }
 
-// TestDataStaysOnTheTarget: what is in an initiator's cache has to be written back as long
-// as the target and the volume stay.
+// The data in an initiator's cache must be written back if the target and the volume remain.
 func TestDataStaysOnTheTarget(t *testing.T) {
 	now := time.Unix(1000, 0)
 	for name, c := range map[string]struct {
 		parts, initiator, target, volume, want bool
 	}{
-		"the initiator goes":             {parts: true, initiator: true, want: true},
-		"no cache":                       {initiator: true},
-		"nothing goes":                   {parts: true},
-		"the target goes as well":        {parts: true, initiator: true, target: true},
-		"the volume goes":                {parts: true, volume: true},
-		"the volume and then initiators": {parts: true, initiator: true, volume: true},
+		"the initiator is deleted":                 {parts: true, initiator: true, want: true},
+		"no cache":                                 {initiator: true},
+		"nothing is deleted":                       {parts: true},
+		"the target is deleted too":                {parts: true, initiator: true, target: true},
+		"the volume is deleted":                    {parts: true, volume: true},
+		"the volume and the initiator are deleted": {parts: true, initiator: true, volume: true},
 	} {
-		w := after(t, overNVMe(t), func(tx *model.Tx) {
+		w := applyChange(t, overNVMe(t), func(tx *model.Tx) {
 			next := *mustReplica(t, tx.World, "i")
 			if c.parts {
 				next.Volumes = []model.Volume{{Number: 0, UUID: "vi", Parts: []model.VolumePart{{Suffix: ".cache", Pool: "fast"}}}}
@@ -94,12 +93,12 @@ func TestDataStaysOnTheTarget(t *testing.T) {
 				tx.PutDefinition(&def)
 			}
 		})
-		told := desired.Resource(w, mustReplica(t, w, "i")).Volumes[0]
-		if told.DataElsewhere != c.want || told.Delete != (c.initiator || c.volume) {
-			t.Errorf("%s: told %+v", name, told)
+		instruction := desired.Resource(w, mustReplica(t, w, "i")).Volumes[0]
+		if instruction.DataElsewhere != c.want || instruction.Delete != (c.initiator || c.volume) {
+			t.Errorf("%s: instruction is %+v", name, instruction)
 		}
 		if desired.Resource(w, replicaOf(t, w)).Volumes[0].DataElsewhere {
-			t.Errorf("%s: the target's data is its own", name)
+			t.Errorf("%s: DataElsewhere is set for the target", name)
 		}
 	}
 }

@@ -8,12 +8,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// TestQuorumGrows: what quorum a resource has as its replicas come, and who breaks
-// the tie.
-func TestQuorumGrows(t *testing.T) {
-	one := newCluster(t, 4, 2)
-	one.add("n0", model.Diskful)
-	if got := one.prop(replica.KeyQuorum); got != "off" {
+// The quorum option and the tiebreaker follow the number of replicas.
+func TestQuorumFollowsReplicas(t *testing.T) {
+	single := newCluster(t, 4, 2)
+	single.add("n0", model.Diskful)
+	if got := single.prop(replica.KeyQuorum); got != "off" {
 		t.Errorf("with one replica quorum is %q", got)
 	}
 	c := newCluster(t, 4, 2)
@@ -23,38 +22,37 @@ func TestQuorumGrows(t *testing.T) {
 		t.Errorf("with two replicas and a tiebreaker quorum is %q", got)
 	}
 	for _, code := range []v1.Code{v1.InfoPropSet, v1.InfoTieBreakerCreated} {
-		if !c.noted(code) {
-			t.Errorf("the caller is not told: %x in %v", uint64(code), c.notes)
+		if !c.hasNote(code) {
+			t.Errorf("note %x is missing from %v", uint64(code), c.notes)
 		}
 	}
 	c.settle()
 	c.add("n3", model.Diskful)
-	// It stays until the third disk takes part.
+	// The tiebreaker remains until the third disk participates.
 	c.expect("n0=disk, n1=disk, n2=tiebreaker, n3=disk")
 	c.settle()
 	c.expect("n0=disk, n1=disk, n3=disk")
 }
 
-// TestTwoNodes: without a third node there is a warning, and the tiebreaker comes
-// with the node.
+// Without a third node there is a warning, and the tiebreaker is created once a node is added.
 func TestTwoNodes(t *testing.T) {
 	c := newCluster(t, 2, 2)
 	c.addDisks("n0", "n1")
 	c.expect("n0=disk, n1=disk")
-	if got := c.prop(replica.KeyQuorum); got != "off" || !c.noted(v1.WarnNotEnoughNodesForTieBreaker) {
+	if got := c.prop(replica.KeyQuorum); got != "off" || !c.hasNote(v1.WarnNotEnoughNodesForTieBreaker) {
 		t.Errorf("quorum is %q, notes are %v", got, c.notes)
 	}
 	c.report("n0", "UpToDate")
 	if len(c.notes) > 0 {
-		t.Errorf("a report is no reason to warn: %v", c.notes)
+		t.Errorf("a report caused a warning: %v", c.notes)
 	}
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n2"); return nil })
 	c.do(func(tx *model.Tx) error { Retry(tx); return nil })
 	c.expect("n0=disk, n1=disk, n2=tiebreaker")
 }
 
-// TestTiebreakerTakesOver: a replica that is deleted becomes the tiebreaker if one is
-// needed, and loses its disk only when another copy is good.
+// A deleted replica becomes the tiebreaker if one is needed, and loses its disk only when another replica is
+// UpToDate.
 func TestTiebreakerTakesOver(t *testing.T) {
 	c := newCluster(t, 3, 3)
 	c.setProps(map[string]string{replica.KeyTiebreaker: "False"})
@@ -62,8 +60,8 @@ func TestTiebreakerTakesOver(t *testing.T) {
 	c.setProps(map[string]string{replica.KeyTiebreaker: "True"})
 	c.delete("n2")
 	c.expect("n0=disk, n1=disk, n2=disk DISK_REMOVE_REQUESTED")
-	if !c.noted(v1.InfoTieBreakerTakeover) {
-		t.Errorf("the caller is not told: %v", c.notes)
+	if !c.hasNote(v1.InfoTieBreakerTakeover) {
+		t.Errorf("the takeover note is missing: %v", c.notes)
 	}
 	c.report("n2", "UpToDate")
 	c.expect("n0=disk, n1=disk, n2=disk DISK_REMOVE_REQUESTED")
@@ -76,18 +74,18 @@ func TestTiebreakerTakesOver(t *testing.T) {
 	}
 }
 
-// TestTiebreakerInUse: one that is used is an ordinary replica from then on.
+// A tiebreaker that is used becomes an ordinary diskless replica permanently.
 func TestTiebreakerInUse(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.addDisks("n0", "n1")
 	c.settle()
-	c.use("n2", true)
+	c.setInUse("n2", true)
 	c.expect("n0=disk, n1=disk, n2=diskless")
-	c.use("n2", false)
+	c.setInUse("n2", false)
 	c.expect("n0=disk, n1=disk, n2=diskless")
 }
 
-// TestQuorumByUser: what a user has set stays, whatever the replicas.
+// A quorum option that the user has set is kept regardless of the replicas.
 func TestQuorumByUser(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.setProps(map[string]string{replica.KeyQuorum: "off", replica.KeyQuorumSetBy: "user"})
@@ -99,11 +97,10 @@ func TestQuorumByUser(t *testing.T) {
 	c.setProps(map[string]string{replica.KeyQuorumSetBy: ""})
 	c.expect("n0=disk, n1=disk, n2=tiebreaker")
 	c.setProps(map[string]string{replica.KeyTiebreaker: "False"})
-	c.expect("n0=disk, n1=disk, n2=tiebreaker going")
+	c.expect("n0=disk, n1=disk, n2=tiebreaker deleting")
 }
 
-// TestQuorumLeavesStorageAlone: a resource without DRBD gets no properties and no
-// further replicas.
+// A resource without DRBD gets no properties and no additional replicas.
 func TestQuorumLeavesStorageAlone(t *testing.T) {
 	w := oneReplica(t)
 	d, _ := w.Definitions.Get("d")
@@ -112,25 +109,25 @@ func TestQuorumLeavesStorageAlone(t *testing.T) {
 	}
 }
 
-// TestQuorumStaysUntilReplaced: two copies that get a third one keep their quorum until it is
-// there. Without it, one of them that is cut off would go on alone in the meantime.
+// Two diskful replicas that are getting a third keep quorum until the third is in place. Without quorum, a
+// disconnected replica could continue on its own in the meantime.
 func TestQuorumStaysUntilReplaced(t *testing.T) {
 	c := threeDisks(t)
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n3"); return nil })
-	c.linked("n0", "n1", "Connected")
-	c.online("n1", false)
+	c.reportLink("n0", "n1", "Connected")
+	c.setOnline("n1", false)
 	c.add("n3", model.Diskful)
-	c.joins("n3", false)
+	c.expectJoined("n3", false)
 	c.delete("n2")
 	c.report("n2", "")
 	c.expect("n0=disk, n1=disk, n3=disk")
 	if got := c.prop(replica.KeyQuorum); got != "majority" {
-		t.Errorf("quorum is %q while a copy is replaced", got)
+		t.Errorf("quorum is %q while a replica is being replaced", got)
 	}
 	c.delete("n3")
 	c.report("n3", "")
 	c.expect("n0=disk, n1=disk")
 	if got := c.prop(replica.KeyQuorum); got != "off" {
-		t.Errorf("quorum is %q with two copies and nobody to break the tie", got)
+		t.Errorf("quorum is %q with two diskful replicas and no tiebreaker", got)
 	}
 }

@@ -1,7 +1,7 @@
-// Package rules holds what follows from a change: what has become unnecessary is
-// removed, what was observed for the first time is written down. A rule is pure, looks only at
-// what the change has touched, and writes nothing where it has nothing to do: the engine
-// repeats the rules until that is so for all of them.
+// Package rules derives the consequences of a change: it removes objects that are no longer needed and
+// records facts that were observed for the first time. A rule is pure, examines only what the change has
+// touched, and writes nothing if it has nothing to do. The engine repeats the rules until none of them writes
+// anything.
 package rules
 
 import (
@@ -17,93 +17,94 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// All is the list of rules. They run until none of them has anything to write; their order
-// saves rounds, and decides about notes for the user, not about what comes out.
+// All returns all rules. They run until none of them has anything to write. Their order reduces the number of
+// rounds and affects the notes for the user, but not the resulting state.
 func All() []engine.Rule {
 	return slices.Concat([]engine.Rule{
-		each("skip failed disks", replicated, skipFailedDisks),
-		each("decide who may meet whom", affected, decideMembership),
-	}, phases(), []engine.Rule{
-		each("keep a tiebreaker", replicated, keepTiebreaker),
-		each("keep the quorum", replicated, keepQuorum),
-		each("choose the verify algorithm", replicated, chooseVerify),
-		each("fit options to the storage", replicated, fitStorage),
-		each("take identities over", touched, takeIdentities),
-		each("record what was created", touched, recordCreation),
-		each("remove replicas that are gone", touched, reapResources),
-		each("forget former peers", touched, forgetPeers),
-		each("forget data that is gone", staying, initialsync.Forget),
-		each("record the loss of the last disk", staying, recordDataLoss),
-		each("remove volumes that are gone", touched, reapVolumes),
-		each("remove definitions that are gone", touched, reapDefinition),
-		{Name: "remove nodes that are empty", Apply: reapNodes},
-		{Name: "make and forget keys", Apply: tendKeys},
+		forEach("skip failed disks", replicatedLive, skipFailedDisks),
+		forEach("decide membership", affectedReplicated, decideMembership),
+	}, workflowRules(), []engine.Rule{
+		forEach("reconcile the tiebreaker", replicatedLive, reconcileTiebreaker),
+		forEach("reconcile the quorum option", replicatedLive, reconcileQuorum),
+		forEach("choose the verify algorithm", replicatedLive, chooseVerifyAlg),
+		forEach("adjust options to the storage", replicatedLive, adjustStorageOptions),
+		forEach("adopt volume identities", touched, adoptIdentities),
+		forEach("record creation", touched, recordCreation),
+		forEach("remove deleted replicas", touched, reapResources),
+		forEach("forget former peers", touched, forgetPeers),
+		forEach("reset volumes without data", touchedLive, initialsync.ResetLostVolumes),
+		forEach("record the loss of the last disk", touchedLive, recordDataLoss),
+		forEach("remove deleted volumes", touched, reapVolumes),
+		forEach("remove deleted definitions", touched, reapDefinition),
+		{Name: "remove deleted nodes", Apply: reapNodes},
+		{Name: "reconcile encryption keys", Apply: reconcileKeys},
 	})
 }
 
-// phases are the rules that take the steps of changes in phases.
-func phases() []engine.Rule {
+// workflowRules returns the rules that advance the multi-phase workflows.
+func workflowRules() []engine.Rule {
 	var out []engine.Rule
-	for _, f := range flows.Flows() {
+	for _, f := range flows.Workflows() {
 		switch {
 		case f.Advance == nil:
-		case f.Online:
-			out = append(out, each(f.Name, concerned, f.Advance))
+		case f.DependsOnOnline:
+			out = append(out, forEach(f.Name, touchedOrOnChangedNode, f.Advance))
 		default:
-			out = append(out, each(f.Name, touched, f.Advance))
+			out = append(out, forEach(f.Name, touched, f.Advance))
 		}
 	}
 	return out
 }
 
-// each makes a rule of what is to be done for each definition of a selection.
-func each(name string, of func(*model.Tx) []*model.Definition, apply func(*model.Tx, *model.Definition)) engine.Rule {
+// forEach returns a rule that calls apply for each definition that selector returns.
+func forEach(name string, selector func(*model.Tx) []*model.Definition, apply func(*model.Tx, *model.Definition)) engine.Rule {
 	return engine.Rule{Name: name, Apply: func(tx *model.Tx) {
-		for _, d := range of(tx) {
+		for _, d := range selector(tx) {
 			apply(tx, d)
 		}
 	}}
 }
 
-// replicas lists the replicas of a definition; the tx may change while the caller
-// walks over the list.
+// replicas returns the replicas of a definition. The caller may modify tx while it iterates over the result.
 func replicas(tx *model.Tx, definition string) []*model.Resource {
-	// Mostly there are two or three, and most rules ask for them.
+	// A definition usually has two or three replicas, and most rules call this function.
 	return tx.Resources.AppendUnder(make([]*model.Resource, 0, 4), definition)
 }
 
-// recordCreation notes when a replica was first reported ready, and which of its
-// volumes have been seen: the grants to make them, or to take them over, end with that.
+// recordCreation records when a replica was first reported ready and which of its volumes have been seen.
+// This ends the grants to create or take over those volumes.
 func recordCreation(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
 		if r.Deleting != nil {
-			beginDeletion(tx, r)
+			recordDeletion(tx, r)
 			continue
 		}
-		if !unrecorded(r) {
+		if !isCreationUnrecorded(r) {
 			continue
 		}
-		// A report about an earlier replica of that name says nothing of the present replica.
-		if st, ok := replica.Reported(tx.World, r); ok && st.Progress == model.ProgressReady {
+		// A report about an earlier replica with the same name says nothing about the current replica.
+		if st, ok := replica.CurrentStatus(tx.World, r); ok && st.Progress == model.ProgressReady {
 			recordReady(tx, r, st)
 		}
 	}
 }
 
-// unrecorded tells whether anything about the making of a replica is still to be noted.
-func unrecorded(r *model.Resource) bool {
+// isCreationUnrecorded reports whether any part of a replica's creation has yet to be recorded.
+func isCreationUnrecorded(r *model.Resource) bool {
 	return r.Created == nil || slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return !v.Created || v.TakeOver })
 }
 
 func recordReady(tx *model.Tx, r *model.Resource, st *model.ResourceStatus) {
 	next := *r
 	changed := false
-	// Where no grant was given, what is seen is not what was granted: a diskless replica
-	// that waits for its disk shows the device of its peers.
-	granted := desired.MayMake(r)
+	// Without the grant, a reported device is not the replica's own volume: a diskless replica that is
+	// waiting for its disk reports the DRBD device that its peers serve.
+	granted := desired.MayCreateVolumes(r)
 	for i, v := range r.Volumes {
 		vs, ok := st.Volume(v.Number)
-		if !granted || v.Created && !v.TakeOver || !ok || vs.UsableKiB == 0 || !metaReady(r, &vs) {
+		recorded := v.Created && !v.TakeOver
+		exists := ok && vs.UsableKiB != 0 && isMetadataReady(r, &vs)
+		if !granted || recorded || !exists {
 			continue
 		}
 		if !changed {
@@ -120,16 +121,18 @@ func recordReady(tx *model.Tx, r *model.Resource, st *model.ResourceStatus) {
 	}
 }
 
-// metaReady tells whether DRBD's metadata is on the disk of a replica, if it needs any:
-// without it, as while its disk is skipped, it shows the device of its peers.
-func metaReady(r *model.Resource, vs *model.VolumeStatus) bool {
-	return r.DRBD == nil || membership.Diskless(r) || vs.DRBD != nil && vs.DRBD.MetaReady
+// isMetadataReady reports whether a replica's DRBD metadata is on its disk, if it needs any. Without
+// metadata, for example while its disk is skipped, the replica reports the DRBD device that its peers serve.
+func isMetadataReady(r *model.Resource, vs *model.VolumeStatus) bool {
+	if r.DRBD == nil || membership.IsDiskless(r) {
+		return true
+	}
+	return vs.DRBD != nil && vs.DRBD.MetaReady
 }
 
-// beginDeletion counts a deletion that was just ordered, and gives the replica the
-// grant to make its volumes again: nobody knows how much is gone when the deletion
-// is taken back.
-func beginDeletion(tx *model.Tx, r *model.Resource) {
+// recordDeletion counts a newly requested deletion and renews the grant to create the replica's volumes,
+// because it is unknown how much has been destroyed if the deletion is canceled.
+func recordDeletion(tx *model.Tx, r *model.Resource) {
 	deletions := 1
 	if old, ok := tx.Base().Resources.Get(r.Definition, r.Node); ok && old.UUID == r.UUID {
 		if old.Deleting != nil {
@@ -149,19 +152,19 @@ func beginDeletion(tx *model.Tx, r *model.Resource) {
 	tx.PutResource(&next)
 }
 
-// reapResources removes replicas whose satellite has reported them gone.
+// reapResources removes the replicas whose satellite has reported them as deleted.
 func reapResources(tx *model.Tx, d *model.Definition) {
 	for _, r := range replicas(tx, d.Name) {
 		if r.Deleting == nil {
 			continue
 		}
-		if st, ok := replica.Reported(tx.World, r); ok && st.Progress == model.ProgressGone {
+		if st, ok := replica.CurrentStatus(tx.World, r); ok && st.Progress == model.ProgressDeleted {
 			tx.DeleteResource(r.Definition, r.Node)
 		}
 	}
 }
 
-// reapVolumes removes volume definitions that no replica holds any more.
+// reapVolumes removes the deleted volume definitions that no replica holds anymore.
 func reapVolumes(tx *model.Tx, d *model.Definition) {
 	for _, vd := range d.Volumes {
 		if vd.Deleting != nil {
@@ -176,11 +179,11 @@ func reapVolume(tx *model.Tx, definition string, number int) {
 		if _, has := r.Volume(number); !has {
 			continue
 		}
-		st, ok := replica.Reported(tx.World, r)
+		st, ok := replica.CurrentStatus(tx.World, r)
 		if !ok {
 			return
 		}
-		if v, ok := st.Volume(number); !ok || !v.Gone {
+		if v, ok := st.Volume(number); !ok || !v.Deleted {
 			return
 		}
 	}
@@ -197,9 +200,10 @@ func reapVolume(tx *model.Tx, definition string, number int) {
 	tx.PutDefinition(&next)
 }
 
-// reapDefinition removes a definition that is being deleted and has nothing left.
+// reapDefinition removes a definition that is being deleted and has no replicas or snapshots left.
 func reapDefinition(tx *model.Tx, d *model.Definition) {
-	if d.Deleting != nil && d.Rollback == nil && len(replicas(tx, d.Name)) == 0 && !hasSnapshots(tx, d.Name) {
+	deleted := d.Deleting != nil && d.Rollback == nil
+	if deleted && len(replicas(tx, d.Name)) == 0 && !hasSnapshots(tx, d.Name) {
 		tx.DeleteDefinition(d.Name)
 	}
 }
@@ -211,7 +215,7 @@ func hasSnapshots(tx *model.Tx, definition string) bool {
 	return false
 }
 
-// reapNodes removes nodes that are being deleted and hold nothing any more.
+// reapNodes removes the nodes that are being deleted and have no replicas or snapshots left.
 func reapNodes(tx *model.Tx) {
 	for _, name := range tx.Touched().Nodes {
 		n, ok := tx.Nodes.Get(name)
@@ -223,7 +227,7 @@ func reapNodes(tx *model.Tx) {
 			empty = false
 			break
 		}
-		if empty && len(snapshotting.On(tx.World, name)) == 0 {
+		if empty && len(snapshotting.OnNode(tx.World, name)) == 0 {
 			tx.DeleteNode(name)
 		}
 	}

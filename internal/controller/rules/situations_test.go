@@ -12,110 +12,110 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// TestSituations plays the situations that docs/design/replication.md explains, in its order.
+// TestSituations runs the scenarios that docs/design/replication.md describes, in the same order.
 func TestSituations(t *testing.T) {
 	situations := []struct {
 		name string
-		play func(t *testing.T)
+		run  func(t *testing.T)
 	}{
-		{"A copy is added while a node is away", copyAddedWhileAway},
-		{"A replica gives up its disk while a node is away", diskGivenUpWhileAway},
-		{"A disk fails, and a node that was away comes back", diskFailsWhileAway},
-		{"The only good copy is deleted", onlyGoodCopyDeleted},
-		{"An empty disk is added beside a node without quorum", emptyDiskWithoutQuorum},
+		{"A replica is added while a node is offline", replicaAddedWhileOffline},
+		{"A replica becomes diskless while a node is offline", diskRemovedWhileOffline},
+		{"A disk fails and an offline node returns", diskFailsWhileOffline},
+		{"The only replica with the latest data is deleted", onlyCurrentReplicaDeleted},
+		{"An empty disk is added while a node has no quorum", emptyDiskWithoutQuorum},
 	}
 	text, err := os.ReadFile("../../../docs/design/replication.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var explained, played []string
+	var documented, tested []string
 	for line := range strings.Lines(string(text)) {
 		if name, ok := strings.CutPrefix(line, "### "); ok {
-			explained = append(explained, strings.TrimSpace(name))
+			documented = append(documented, strings.TrimSpace(name))
 		}
 	}
 	for _, s := range situations {
-		played = append(played, s.name)
-		t.Run(s.name, s.play)
+		tested = append(tested, s.name)
+		t.Run(s.name, s.run)
 	}
-	if !slices.Equal(explained, played) {
-		t.Errorf("the document explains\n%q, played are\n%q", explained, played)
+	if !slices.Equal(documented, tested) {
+		t.Errorf("the document describes\n%q, but the test runs\n%q", documented, tested)
 	}
 }
 
-// between checks the verdict about two replicas.
-func (c *cluster) between(a, b string, want membership.Reason) {
+// expectIsolation checks the isolation reason between two replicas.
+func (c *cluster) expectIsolation(a, b string, want membership.Reason) {
 	c.t.Helper()
 	ra, rb := c.replica(a), c.replica(b)
-	if got := cmp.Or(membership.Refuses(ra, rb), membership.Refuses(rb, ra)); got != want {
+	if got := cmp.Or(membership.IsolationReason(ra, rb), membership.IsolationReason(rb, ra)); got != want {
 		c.t.Errorf("%s and %s are %q, want %q", a, b, got, want)
 	}
 }
 
-func copyAddedWhileAway(t *testing.T) {
+func replicaAddedWhileOffline(t *testing.T) {
 	c := threeDisks(t)
 	c.do(func(tx *model.Tx) error { c.addNode(tx, "n3"); return nil })
-	c.online("n1", false)
+	c.setOnline("n1", false)
 	c.add("n3", model.Diskful)
-	c.between("n0", "n1", membership.NewCopy)
-	c.between("n2", "n1", membership.NewCopy)
-	c.between("n0", "n2", membership.Connected)
-	c.between("n0", "n3", membership.NotKnown)
-	c.linked("n0", "n2", "Connected")
-	c.linked("n2", "n0", "Connected")
-	c.between("n0", "n3", membership.Connected)
-	c.between("n3", "n1", membership.NewCopy)
+	c.expectIsolation("n0", "n1", membership.NewReplica)
+	c.expectIsolation("n2", "n1", membership.NewReplica)
+	c.expectIsolation("n0", "n2", membership.Connected)
+	c.expectIsolation("n0", "n3", membership.UnknownToPeers)
+	c.reportLink("n0", "n2", "Connected")
+	c.reportLink("n2", "n0", "Connected")
+	c.expectIsolation("n0", "n3", membership.Connected)
+	c.expectIsolation("n3", "n1", membership.NewReplica)
 	c.settle()
-	c.online("n1", true)
-	c.between("n0", "n1", membership.NewCopy)
+	c.setOnline("n1", true)
+	c.expectIsolation("n0", "n1", membership.NewReplica)
 	c.settle()
 	for _, n := range []string{"n0", "n2", "n3"} {
-		c.between(n, "n1", membership.Connected)
+		c.expectIsolation(n, "n1", membership.Connected)
 	}
 }
 
-func diskGivenUpWhileAway(t *testing.T) {
+func diskRemovedWhileOffline(t *testing.T) {
 	c := threeDisks(t)
-	c.online("n2", false)
-	c.must(c.takeDisk("n1"))
-	c.between("n1", "n2", membership.Connected)
-	c.linkedDropped("n1", "n2")
-	c.between("n1", "n2", membership.LostDisk)
-	c.between("n0", "n1", membership.Connected)
-	c.between("n0", "n2", membership.Connected)
-	c.online("n2", true)
-	c.between("n1", "n2", membership.LostDisk)
+	c.setOnline("n2", false)
+	c.must(c.removeDisk("n1"))
+	c.expectIsolation("n1", "n2", membership.Connected)
+	c.reportDroppedDisk("n1", "n2")
+	c.expectIsolation("n1", "n2", membership.LostDisk)
+	c.expectIsolation("n0", "n1", membership.Connected)
+	c.expectIsolation("n0", "n2", membership.Connected)
+	c.setOnline("n2", true)
+	c.expectIsolation("n1", "n2", membership.LostDisk)
 	c.report("n2", "UpToDate")
-	c.between("n1", "n2", membership.Connected)
+	c.expectIsolation("n1", "n2", membership.Connected)
 }
 
-func diskFailsWhileAway(t *testing.T) {
-	c := failedWithOneAway(t)
-	c.between("n1", "n2", membership.OldData)
-	c.between("n0", "n1", membership.Connected)
-	c.between("n0", "n2", membership.Connected)
-	c.online("n2", true)
-	c.tells("n2", "UpToDate", away("n0"), away("n1"))
-	c.between("n1", "n2", membership.OldData)
-	c.tells("n2", "UpToDate", connected("n0"), away("n1"))
-	c.between("n1", "n2", membership.Connected)
+func diskFailsWhileOffline(t *testing.T) {
+	c := failedDiskWithOfflinePeer(t)
+	c.expectIsolation("n1", "n2", membership.OldData)
+	c.expectIsolation("n0", "n1", membership.Connected)
+	c.expectIsolation("n0", "n2", membership.Connected)
+	c.setOnline("n2", true)
+	c.reportState("n2", "UpToDate", disconnected("n0"), disconnected("n1"))
+	c.expectIsolation("n1", "n2", membership.OldData)
+	c.reportState("n2", "UpToDate", connected("n0"), disconnected("n1"))
+	c.expectIsolation("n1", "n2", membership.Connected)
 }
 
-func onlyGoodCopyDeleted(t *testing.T) {
+func onlyCurrentReplicaDeleted(t *testing.T) {
 	c := threeDisks(t)
 	c.delete("n0")
-	keeps := func(links ...link.DRBDLink) {
-		c.amend("n0", func(st *model.ResourceStatus) {
+	reportRetained := func(links ...link.DRBDLink) {
+		c.amendReport("n0", func(st *model.ResourceStatus) {
 			st.Progress, st.DRBD = model.ProgressWorking, &link.DRBDReport{DiskKept: true, Links: links}
 		})
 	}
-	keeps(away("n1"), away("n2"))
-	c.between("n0", "n1", membership.Connected)
-	c.between("n0", "n2", membership.Connected)
-	keeps(away("n1"), connected("n2"))
-	c.between("n0", "n1", membership.Leaving)
-	c.between("n0", "n2", membership.Leaving)
-	c.between("n1", "n2", membership.Connected)
+	reportRetained(disconnected("n1"), disconnected("n2"))
+	c.expectIsolation("n0", "n1", membership.Connected)
+	c.expectIsolation("n0", "n2", membership.Connected)
+	reportRetained(disconnected("n1"), connected("n2"))
+	c.expectIsolation("n0", "n1", membership.Leaving)
+	c.expectIsolation("n0", "n2", membership.Leaving)
+	c.expectIsolation("n1", "n2", membership.Connected)
 }
 
 func emptyDiskWithoutQuorum(t *testing.T) {
@@ -123,17 +123,17 @@ func emptyDiskWithoutQuorum(t *testing.T) {
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
 	c.settle()
-	quorum := func(n0, n1 bool) { c.quorum("n0", n0); c.quorum("n1", n1) }
+	quorum := func(n0, n1 bool) { c.reportQuorum("n0", n0); c.reportQuorum("n1", n1) }
 	quorum(false, true)
-	c.must(c.giveDisk("n2", ""))
+	c.must(c.addDisk("n2", ""))
 	quorum(false, true)
 	c.report("n2", "")
-	c.between("n0", "n2", membership.Connected)
-	if c.counts("n0", "n2") || c.counts("n1", "n2") {
-		t.Error("a vote without data is announced to a node without quorum")
+	c.expectIsolation("n0", "n2", membership.Connected)
+	if c.countsDiskVote("n0", "n2") || c.countsDiskVote("n1", "n2") {
+		t.Error("the vote of an empty disk is announced to a node without quorum")
 	}
 	quorum(true, true)
-	if !c.counts("n0", "n2") {
+	if !c.countsDiskVote("n0", "n2") {
 		t.Error("the disk is not announced")
 	}
 	quorum(true, true)

@@ -9,32 +9,34 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// skipFailedDisks keeps DRBD away from disks that have failed: attaching them again
-// and again would only hold up what runs on the other copies. A user who has mended
-// the disk takes the property away.
+// skipFailedDisks sets the SkipDisk property for failed disks, so that DRBD does not use them. Repeatedly
+// attaching a failed disk would only stall I/O that the other replicas can serve. The user deletes the
+// property after repairing the disk.
 func skipFailedDisks(tx *model.Tx, d *model.Definition) {
 	for _, r := range replica.Replicas(tx.World, d.Name) {
-		if uses(r) && r.Props[replica.KeySkipDisk] == "" && (newlyFailed(tx, r) || stillFailed(tx, r)) {
+		candidate := usesDisk(r) && r.Props[replica.KeySkipDisk] == ""
+		if candidate && (isNewlyFailed(tx, r) || isStillFailed(tx, r)) {
 			replica.SetProp(tx, r, replica.KeySkipDisk, "True")
 			tx.Note(v1.ApiCallRc{RetCode: v1.InfoPropSet | v1.MaskResource | v1.MaskModify,
-				Message:    "Property '" + replica.KeySkipDisk + "' of resource '" + d.Name + "' on node '" + r.Node + "' is set to True.",
-				Cause:      "its disk has failed; the data is used over the network until the property is deleted",
-				Correction: "Replace or mend the disk, then delete the property, once 'resource list' shows the disk as Diskless.",
+				Message:    "Property '" + replica.KeySkipDisk + "' of resource '" + d.Name + "' on node '" + r.Node + "' was set to True.",
+				Cause:      "its disk has failed; the node accesses the data over the network until the property is deleted",
+				Correction: "Replace or repair the disk. Once 'resource list' shows the disk as Diskless, delete the property.",
 				ObjRefs:    map[string]string{"RscDfn": d.Name, "Node": r.Node}})
 		}
 	}
 }
 
-// uses tells whether a replica uses its disk, if only until that is removed; the removal
-// may also have been taken back since.
-func uses(r *model.Resource) bool {
-	changing := replica.Removing(r) || replica.Adding(r)
-	return replica.HasDisk(r) || changing && r.Deleting == nil && !r.Inactive
+// usesDisk reports whether a replica uses its disk. That includes a disk that is being removed, and a disk
+// that is being added because its removal may have been canceled.
+func usesDisk(r *model.Resource) bool {
+	changing := replica.IsRemovingDisk(r) || replica.IsAddingDisk(r)
+	active := r.Deleting == nil && !r.Inactive
+	return replica.HasActiveDisk(r) || (changing && active)
 }
 
-// newlyFailed tells whether a disk was reported failed by the newest report and not by the report
-// before: a user's word that the disk is mended must not be undone by an old report.
-func newlyFailed(tx *model.Tx, r *model.Resource) bool {
+// isNewlyFailed reports whether the latest report shows a disk as Failed and the previous report did not. An
+// old report must not set the property again after the user has deleted it.
+func isNewlyFailed(tx *model.Tx, r *model.Resource) bool {
 	st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)
 	if !ok {
 		return false
@@ -44,23 +46,23 @@ func newlyFailed(tx *model.Tx, r *model.Resource) bool {
 		return false
 	}
 	for _, v := range st.Volumes {
-		if was, _ := before.Volume(v.Number); v.DiskState == drbd.DiskFailed && was.DiskState != drbd.DiskFailed {
+		if previous, _ := before.Volume(v.Number); v.DiskState == drbd.DiskFailed && previous.DiskState != drbd.DiskFailed {
 			return true
 		}
 	}
 	return false
 }
 
-// stillFailed tells whether the property is deleted before the node has let go of the failed
-// disk, or such a node is reached again: it waits for the property to do so, and would for
-// ever. What was reported before a restart of the satellite counts no more by then.
-func stillFailed(tx *model.Tx, r *model.Resource) bool {
-	was, ok := tx.Base().Resources.Get(r.Definition, r.Node)
-	if !ok || was.UUID != r.UUID || !tx.Online(r.Node) {
+// isStillFailed reports whether a disk is still reported as Failed when the property is deleted or when the
+// node comes back online. The node detaches the failed disk only when the property is set, and would
+// otherwise wait forever. Reports from before a satellite restart have been discarded by then.
+func isStillFailed(tx *model.Tx, r *model.Resource) bool {
+	previous, ok := tx.Base().Resources.Get(r.Definition, r.Node)
+	if !ok || previous.UUID != r.UUID || !tx.Online(r.Node) {
 		return false
 	}
-	back := !tx.Base().Online(r.Node)
-	if was.Props[replica.KeySkipDisk] == "" && !back {
+	cameOnline := !tx.Base().Online(r.Node)
+	if previous.Props[replica.KeySkipDisk] == "" && !cameOnline {
 		return false
 	}
 	st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)

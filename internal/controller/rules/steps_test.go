@@ -17,28 +17,28 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// TestWaitingDiskIsNotMade: a diskless replica that waits for its disk shows the device
-// of its peers; that is not the disk, which may still be made afterwards.
-func TestWaitingDiskIsNotMade(t *testing.T) {
+// A diskless replica that is waiting for its disk reports the DRBD device that its peers serve. That must not
+// end the grant to create the disk.
+func TestWaitingDiskKeepsCreateGrant(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.add("n0", model.Diskful)
 	c.add("n1", model.DRBDDiskless)
 	c.settle()
-	c.must(c.giveDisk("n1", ""))
+	c.must(c.addDisk("n1", ""))
 	c.report("n1", "UpToDate")
 	if r := c.replica("n1"); r.Toggle != model.ToggleAddRequested || r.Volumes[0].Created {
-		t.Fatalf("while peers do not know of the disk, the replica is %+v", r)
+		t.Fatalf("before the peers know about the disk, the replica is %+v", r)
 	}
 	c.report("n0", "UpToDate")
 	r := c.replica("n1")
-	if told := desired.Resource(c.w, r); r.Toggle != model.ToggleAdding || !told.Volumes[0].Create {
-		t.Errorf("the disk may not be made: %+v, told %+v", r, told.Volumes)
+	if instruction := desired.Resource(c.w, r); r.Toggle != model.ToggleAdding || !instruction.Volumes[0].Create {
+		t.Errorf("the grant to create the disk is missing: %+v, instruction %+v", r, instruction.Volumes)
 	}
 }
 
-// TestSkippedDiskIsNotMade: while its disk is skipped a replica shows the device of its
-// peers; the metadata that was never made may be made afterwards.
-func TestSkippedDiskIsNotMade(t *testing.T) {
+// While its disk is skipped, a replica reports the DRBD device that its peers serve. That must not end the
+// grant to create the metadata.
+func TestSkippedDiskKeepsCreateGrant(t *testing.T) {
 	c := newCluster(t, 2, 2)
 	c.add("n0", model.Diskful)
 	c.settle()
@@ -48,35 +48,34 @@ func TestSkippedDiskIsNotMade(t *testing.T) {
 		replica.SetProp(tx, r, replica.KeySkipDisk, "True")
 		return nil
 	})
-	told := desired.Resource(c.w, c.replica("n1"))
+	instruction := desired.Resource(c.w, c.replica("n1"))
 	ready := func(meta bool) {
 		c.do(func(tx *model.Tx) error {
-			tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n1", Fingerprint: told.Fingerprint, Progress: model.ProgressReady,
+			tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n1", Fingerprint: instruction.Fingerprint, Progress: model.ProgressReady,
 				DRBD: &link.DRBDReport{}, Volumes: []model.VolumeStatus{{UsableKiB: 1024, DiskState: "Diskless", DRBD: &link.DRBDVolumeReport{MetaReady: meta}}}})
 			return nil
 		})
 	}
 	ready(false)
 	if !desired.Resource(c.w, c.replica("n1")).Volumes[0].Create {
-		t.Error("without metadata it counts as made")
+		t.Error("the volume counts as created although it has no metadata")
 	}
 	ready(true)
 	if desired.Resource(c.w, c.replica("n1")).Volumes[0].Create {
-		t.Error("with metadata it may still be made")
+		t.Error("the grant to create the volume remains although it has metadata")
 	}
 }
 
-// TestResizeGoesOnAfterReconnect: the last report may come before its node counts as
-// online; the growth goes on all the same.
-func TestResizeGoesOnAfterReconnect(t *testing.T) {
-	large := desired.LowerKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
+// The last report may arrive before its node counts as online. The resize must continue anyway.
+func TestResizeContinuesAfterReconnect(t *testing.T) {
+	large := desired.BackingKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
 	w := replicatedPair(t)
 	online := func(state model.ConnState) {
-		w = after(t, w, func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "b", State: state}) })
+		w = applyChange(t, w, func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "b", State: state}) })
 	}
 	online(model.ConnOffline)
 	for _, n := range []string{"a", "b"} {
-		w = sizes(t, w, n, large, oldKiB, false, true)
+		w = reportSizes(t, w, n, large, oldKiB, false, true)
 	}
 	if got := resizeOf(t, w); got == nil || got.Node != "" {
 		t.Fatalf("resize is %+v while a node is offline", got)
@@ -87,25 +86,25 @@ func TestResizeGoesOnAfterReconnect(t *testing.T) {
 	}
 }
 
-// TestNodeIDOfOneThatGoes: a replica that is added with the very change that takes
-// another one away gets another node id: peers have yet to forget the former one.
-func TestNodeIDOfOneThatGoes(t *testing.T) {
+// A replica that is added in the same transaction that removes another replica gets a different node ID,
+// because the peers have yet to forget the removed replica.
+func TestNodeIDIsNotReusedInSameTransaction(t *testing.T) {
 	c := newCluster(t, 4, 2)
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
 	c.settle()
 	c.expect("n0=disk, n1=disk, n2=tiebreaker")
-	gone := c.replica("n2").DRBD.NodeID
+	removedID := c.replica("n2").DRBD.NodeID
 	c.do(func(tx *model.Tx) error { tx.DeleteResource("d", "n2"); tx.DeleteNode("n2"); return nil })
 	c.expect("n0=disk, n1=disk, n3=tiebreaker")
-	if id := c.replica("n3").DRBD.NodeID; id == gone {
-		t.Errorf("the tiebreaker has node id %d, which the others have to forget", id)
+	if id := c.replica("n3").DRBD.NodeID; id == removedID {
+		t.Errorf("the tiebreaker has node ID %d, which the peers have yet to forget", id)
 	}
 }
 
-// TestVolumeBeginsAgain: when the last copy is deleted, the next replica begins as the
-// first one did; it would wait for data for ever otherwise.
-func TestVolumeBeginsAgain(t *testing.T) {
+// After the last diskful replica is deleted, the next replica is initialized like the first one. Otherwise it
+// would wait for data forever.
+func TestVolumeIsReinitialized(t *testing.T) {
 	c := newCluster(t, 2, 1)
 	c.add("n0", model.Diskful)
 	c.settle()
@@ -114,40 +113,40 @@ func TestVolumeBeginsAgain(t *testing.T) {
 		return d.Volumes[0].Initialized
 	}
 	if !initialized() {
-		t.Fatal("the volume has data and is not known to")
+		t.Fatal("the volume has data but is not marked as initialized")
 	}
 	c.delete("n0")
 	if !initialized() {
-		t.Fatal("the copy is still there, and the volume counts as empty")
+		t.Fatal("the volume counts as empty although its replica still exists")
 	}
 	c.report("n0", "UpToDate")
 	c.expect("")
 	if d, _ := c.w.Definitions.Get("d"); initialized() || d.Volumes[0].Props[drbdalloc.KeyWinner] != "" {
-		t.Fatalf("without any copy the volume is %+v", d.Volumes[0])
+		t.Fatalf("without any replica, the volume is %+v", d.Volumes[0])
 	}
 	c.add("n1", model.Diskful)
 	if start := desired.Resource(c.w, c.replica("n1")).DRBD.Volumes[0].Start; start == "full" {
-		t.Errorf("the new replica begins %q, but nobody has data for it", start)
+		t.Errorf("the new replica has start mode %q, but there is no sync source", start)
 	}
 }
 
-// TestNoDiskFromACopyThatGoes: while the last copy is being deleted, no disk is made that
-// would wait for its data for ever.
-func TestNoDiskFromACopyThatGoes(t *testing.T) {
-	anew := func(tx *model.Tx) error {
-		_, err := replica.Add(tx, replica.New{Definition: "d", Node: "n1", Stack: stack(), Pool: "pool"})
+// While the last diskful replica is being deleted, a new disk is rejected, because it would wait for the data
+// forever.
+func TestNoDiskWhileLastReplicaIsDeleted(t *testing.T) {
+	created := func(tx *model.Tx) error {
+		_, err := replica.Add(tx, replica.Spec{Definition: "d", Node: "n1", Stack: stack(), Pool: "pool"})
 		return err
 	}
 	toggled := func(tx *model.Tx) error {
-		if _, err := replica.Add(tx, replica.New{Definition: "d", Node: "n1", Stack: stack(), Diskless: model.DRBDDiskless}); err != nil {
+		if _, err := replica.Add(tx, replica.Spec{Definition: "d", Node: "n1", Stack: stack(), Diskless: model.DRBDDiskless}); err != nil {
 			return err
 		}
 		d, _ := tx.Definitions.Get("d")
 		r, _ := tx.Resources.Get("d", "n1")
-		_, err := replica.BeginAdd(tx, d, r, replica.Disk{Pool: "pool"})
+		_, err := replica.StartAddDisk(tx, d, r, replica.Disk{Pool: "pool"})
 		return err
 	}
-	for name, add := range map[string]func(*model.Tx) error{"anew": anew, "toggled": toggled} {
+	for name, add := range map[string]func(*model.Tx) error{"created": created, "toggled": toggled} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 3, 2)
 			c.setProps(map[string]string{replica.KeyTiebreaker: "False"})
@@ -156,42 +155,43 @@ func TestNoDiskFromACopyThatGoes(t *testing.T) {
 			c.settle()
 			c.delete("n2")
 			if err := add(c.begin()); err != nil {
-				t.Errorf("one copy stays: %v", err)
+				t.Errorf("rejected although one replica remains: %v", err)
 			}
 			c.delete("n0")
 			f, ok := apierror.As(add(c.begin()))
-			if !ok || f.Code != v1.FailInUse || !strings.Contains(f.Cause, "is being deleted") || !strings.Contains(f.Correction, "resource create n0 d") {
-				t.Errorf("nobody would have the data: %v", f)
+			inUse := ok && f.Code == v1.FailInUse
+			if !inUse || !strings.Contains(f.Cause, "is being deleted") || !strings.Contains(f.Correction, "resource create n0 d") {
+				t.Errorf("want a rejection because there is no sync source, got %v", f)
 			}
 			c.report("n0", "UpToDate")
 			c.report("n2", "UpToDate")
 			if err := add(c.begin()); err != nil {
-				t.Errorf("the volume may begin anew: %v", err)
+				t.Errorf("rejected although the volume can be reinitialized: %v", err)
 			}
 		})
 	}
 }
 
-// TestAddedVolumeHasOneWinner: of a volume that is added while no disk is in use, one
-// replica alone begins with valid data. It is known which, and that the volume has data then.
+// If a volume is added while no disk is active, exactly one replica starts with valid data. The winner is
+// recorded, and the volume is then marked as initialized.
 func TestAddedVolumeHasOneWinner(t *testing.T) {
-	change := func(c *cluster, node string, with func(r *model.Resource)) {
+	change := func(c *cluster, node string, modify func(r *model.Resource)) {
 		c.do(func(tx *model.Tx) error {
 			r, _ := tx.Resources.Get("d", node)
 			next := *r
-			with(&next)
+			modify(&next)
 			tx.PutResource(&next)
 			return nil
 		})
 	}
-	active := func(inactive bool) func(*model.Resource) { return func(r *model.Resource) { r.Inactive = inactive } }
+	setInactive := func(inactive bool) func(*model.Resource) { return func(r *model.Resource) { r.Inactive = inactive } }
 	for name, w := range map[string]struct {
 		disks         []string
 		before, after func(c *cluster, node string)
 	}{
-		"inactive": {[]string{"n0", "n1"}, func(c *cluster, n string) { change(c, n, active(true)) },
-			func(c *cluster, n string) { change(c, n, active(false)) }},
-		"about to go": {[]string{"n0"}, func(c *cluster, n string) { c.delete(n) }, func(c *cluster, n string) { c.add(n, model.Diskful) }},
+		"inactive": {[]string{"n0", "n1"}, func(c *cluster, n string) { change(c, n, setInactive(true)) },
+			func(c *cluster, n string) { change(c, n, setInactive(false)) }},
+		"being deleted": {[]string{"n0"}, func(c *cluster, n string) { c.delete(n) }, func(c *cluster, n string) { c.add(n, model.Diskful) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 3, 2)
@@ -203,7 +203,7 @@ func TestAddedVolumeHasOneWinner(t *testing.T) {
 				w.before(c, n)
 			}
 			c.do(func(tx *model.Tx) error {
-				_, err := definition.Volume(tx, "d", definition.NewVolume{SizeKiB: 1024})
+				_, err := definition.CreateVolume(tx, "d", definition.VolumeSpec{SizeKiB: 1024})
 				return err
 			})
 			for _, n := range w.disks {
@@ -216,19 +216,18 @@ func TestAddedVolumeHasOneWinner(t *testing.T) {
 				}
 			}
 			d, _ := c.w.Definitions.Get("d")
-			if named := d.Volumes[1].Props[drbdalloc.KeyWinner]; !slices.Equal(winners, []string{named}) {
-				t.Errorf("%v begin with valid data, and %q is known to", winners, named)
+			if recorded := d.Volumes[1].Props[drbdalloc.KeyWinner]; !slices.Equal(winners, []string{recorded}) {
+				t.Errorf("%v start with valid data, but the recorded winner is %q", winners, recorded)
 			}
 			c.settle()
 			if d, _ = c.w.Definitions.Get("d"); !d.Volumes[1].Initialized {
-				t.Error("the volume has data and is not known to")
+				t.Error("the volume has data but is not marked as initialized")
 			}
 		})
 	}
 }
 
-// TestDataWithoutWinner: a volume has data once a copy of it is up to date, also where
-// nobody wrote down which one began.
+// A volume is marked as initialized once any replica is UpToDate, even if no winner was recorded.
 func TestDataWithoutWinner(t *testing.T) {
 	c := newCluster(t, 1, 1)
 	c.add("n0", model.Diskful)
@@ -242,18 +241,17 @@ func TestDataWithoutWinner(t *testing.T) {
 	})
 	c.settle()
 	if d, _ := c.w.Definitions.Get("d"); !d.Volumes[0].Initialized {
-		t.Error("the volume has data and is not known to")
+		t.Error("the volume has data but is not marked as initialized")
 	}
 }
 
-// TestDiskOfEncryptedReplicaGetsKey: a disk that is added to a diskless replica is
-// encrypted like the others.
+// A disk that is added to a diskless replica is encrypted like the other disks.
 func TestDiskOfEncryptedReplicaGetsKey(t *testing.T) {
 	r := &model.Resource{Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeLuks, v1.LayerTypeStorage}, Diskless: model.DRBDDiskless}
 	for toggle, want := range map[model.Toggle]bool{model.ToggleNone: false, model.ToggleAddRequested: true, model.ToggleAdding: true, model.ToggleRemoving: false} {
 		r.Toggle = toggle
-		if got := volumekey.Has(r); got != want {
-			t.Errorf("in phase %q it needs keys: %v, want %v", toggle, got, want)
+		if got := volumekey.IsEncrypted(r); got != want {
+			t.Errorf("phase %q: IsEncrypted = %v, want %v", toggle, got, want)
 		}
 	}
 }

@@ -11,183 +11,184 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// lacked tells whether a definition had no tiebreaker before, although it needed a tiebreaker.
-func lacked(w *model.World, d *model.Definition) bool {
-	was, ok := w.Definitions.Get(d.Name)
+// wasMissingTiebreaker reports whether a definition needed a tiebreaker but had none in w.
+func wasMissingTiebreaker(w *model.World, d *model.Definition) bool {
+	previous, ok := w.Definitions.Get(d.Name)
 	if !ok {
 		return false
 	}
-	in := replica.Quorum(w, was)
+	in := replica.QuorumInput(w, previous)
 	for i := range in.Members {
 		in.Members[i].Inactive = in.Members[i].Inactive || in.Members[i].Deleting
 	}
-	withJoining(w, was, in.Members)
+	countJoiningAsActive(w, previous, in.Members)
 	return drbd.Tiebreaker(in).Action == drbd.TiebreakerCreate
 }
 
-// Retry has the rules look at all replicated definitions anew: for places for tiebreakers that
-// were not found before, and for whatever no report has led to. It is for a task that runs
-// from time to time.
+// Retry makes the rules revisit all replicated definitions, to place tiebreakers for which no node was found
+// earlier and to catch anything that no report has triggered. A periodic task calls it.
 func Retry(tx *model.Tx) {
 	for d := range tx.Definitions.All {
-		if d.Deleting == nil && replica.Replicated(d) {
+		if d.Deleting == nil && replica.IsReplicated(d) {
 			tx.Revisit(d.Name)
 		}
 	}
 }
 
-// decisions bounds how many decisions follow each other for one definition: promoting a tiebreaker,
-// removing a second tiebreaker and keeping a third is the longest way.
-const decisions = 8
+// maxDecisions limits the number of consecutive decisions for one definition. The longest sequence promotes
+// one tiebreaker, removes a second and keeps a third.
+const maxDecisions = 8
 
-// keepTiebreaker makes, moves and removes tiebreakers as quorum needs them. All decisions are
-// made at once: the rule about the quorum must not go by half of them.
-func keepTiebreaker(tx *model.Tx, d *model.Definition) {
-	// A place that was not found is not looked for with every report; Retry does.
-	search := tx.Asked(d.Name) || tx.Touched().All
-	for range decisions {
-		in := replica.Quorum(tx.World, d)
-		in.Members = eligible(tx, d, in.Members)
-		joining := withJoining(tx.World, d, in.Members)
-		got := drbd.Tiebreaker(in)
-		if joining && got.Action != drbd.TiebreakerCreate {
-			return // it is needed until the new disk takes part
+// reconcileTiebreaker creates, moves and removes tiebreakers as quorum requires. It applies all decisions at
+// once, so that the quorum rule never sees an intermediate state.
+func reconcileTiebreaker(tx *model.Tx, d *model.Definition) {
+	// If no node was found earlier, do not search again on every report. Retry searches periodically.
+	search := tx.ChangedByRequest(d.Name) || tx.Touched().All
+	for range maxDecisions {
+		in := replica.QuorumInput(tx.World, d)
+		in.Members = excludeEarlierDeletions(tx, d, in.Members)
+		hasJoining := countJoiningAsActive(tx.World, d, in.Members)
+		decision := drbd.Tiebreaker(in)
+		if hasJoining && decision.Action != drbd.TiebreakerCreate {
+			return // needed until the new disk participates
 		}
-		if got.Action == drbd.TiebreakerDelete && exchanging(tx, d) {
-			return // it is needed until the new disk is there, and again once a former disk is gone
+		if decision.Action == drbd.TiebreakerDelete && isExchangingDisks(tx, d) {
+			return // needed until the new disk exists, and again once the replaced disk is gone
 		}
-		if got.Action == drbd.TiebreakerKeep || got.Action == drbd.TiebreakerCreate && !search && lacked(tx.Base(), d) {
+		if decision.Action == drbd.TiebreakerKeep {
 			return
 		}
-		if !act(tx, d, got) {
+		if decision.Action == drbd.TiebreakerCreate && !search && wasMissingTiebreaker(tx.Base(), d) {
+			return
+		}
+		if !applyDecision(tx, d, decision) {
 			return
 		}
 	}
 }
 
-// withJoining counts the replicas that are about to take part as if they did, and tells
-// whether there are any: what they need is made before.
-func withJoining(w *model.World, d *model.Definition, members []drbd.Member) bool {
+// countJoiningAsActive marks the joining replicas in members as active and reports whether there are any, so
+// that a tiebreaker that they need is created before they join.
+func countJoiningAsActive(w *model.World, d *model.Definition, members []drbd.Member) bool {
 	found := false
 	for i := range members {
-		if r, ok := w.Resources.Get(d.Name, members[i].Node); ok && membership.Joining(r) {
+		if r, ok := w.Resources.Get(d.Name, members[i].Node); ok && membership.IsJoining(r) {
 			members[i].Inactive, found = false, true
 		}
 	}
 	return found
 }
 
-// exchanging tells whether a replica is about to get a disk, or will take the place of another
-// replica.
-func exchanging(tx *model.Tx, d *model.Definition) bool {
+// isExchangingDisks reports whether a replica is getting a disk or is the target of a migration.
+func isExchangingDisks(tx *model.Tx, d *model.Definition) bool {
 	return slices.ContainsFunc(replicas(tx, d.Name), func(r *model.Resource) bool {
-		return r.Deleting == nil && (replica.Adding(r) || r.Props[replica.KeyMigrateFrom] != "")
+		return r.Deleting == nil && (replica.IsAddingDisk(r) || r.Props[replica.KeyMigrateFrom] != "")
 	})
 }
 
-// eligible bars replicas whose deletion was ordered before this change from taking
-// over: nobody knows how much of them is still there.
-func eligible(tx *model.Tx, d *model.Definition, members []drbd.Member) []drbd.Member {
+// excludeEarlierDeletions prevents replicas that were deleted before this transaction from becoming the
+// tiebreaker, because it is unknown how much of them still exists.
+func excludeEarlierDeletions(tx *model.Tx, d *model.Definition, members []drbd.Member) []drbd.Member {
 	for i := range members {
 		m := &members[i]
 		if !m.Deleting {
 			continue
 		}
-		if was, ok := tx.Base().Resources.Get(d.Name, m.Node); !ok || was.Deleting != nil {
+		if previous, ok := tx.Base().Resources.Get(d.Name, m.Node); !ok || previous.Deleting != nil {
 			m.Inactive = true
 		}
 	}
 	return members
 }
 
-// act carries out one decision, and tells whether that changed anything.
-func act(tx *model.Tx, d *model.Definition, got drbd.TiebreakerDecision) bool {
-	if got.Action == drbd.TiebreakerCreate {
-		return createTiebreaker(tx, d, got.Why)
+// applyDecision carries out one decision and reports whether anything changed.
+func applyDecision(tx *model.Tx, d *model.Definition, decision drbd.TiebreakerDecision) bool {
+	if decision.Action == drbd.TiebreakerCreate {
+		return createTiebreaker(tx, d, decision.Reason)
 	}
-	r, ok := tx.Resources.Get(d.Name, got.Node)
+	r, ok := tx.Resources.Get(d.Name, decision.Node)
 	if !ok {
 		return false
 	}
 	next := *r
-	switch got.Action {
+	switch decision.Action {
 	case drbd.TiebreakerPromote:
 		next.Diskless = model.DRBDDiskless
 		tx.PutResource(&next)
-		note(tx, v1.InfoTieBreakerTakeover, d.Name, got.Node, got.Why, "The tiebreaker on node '"+got.Node+"' became an ordinary diskless replica.")
+		addNote(tx, v1.InfoTieBreakerTakeover, d.Name, decision.Node, decision.Reason, "The tiebreaker on node '"+decision.Node+"' became an ordinary diskless replica.")
 	case drbd.TiebreakerDelete:
 		replica.Delete(tx, r)
-		if gone, ok := tx.Resources.Get(d.Name, r.Node); ok && gone.DRBD != nil {
-			setStaying(tx, gone, mustStay(tx, d, gone))
+		if deleted, ok := tx.Resources.Get(d.Name, r.Node); ok && deleted.DRBD != nil {
+			setDeletionDeferred(tx, deleted, mustDeferDeletion(tx, d, deleted))
 		}
-		note(tx, v1.InfoTieBreakerDeleting, d.Name, got.Node, got.Why, "The tiebreaker of resource '"+d.Name+"' on node '"+got.Node+"' is being deleted.")
+		addNote(tx, v1.InfoTieBreakerDeleting, d.Name, decision.Node, decision.Reason, "The tiebreaker of resource '"+d.Name+"' on node '"+decision.Node+"' is being deleted.")
 	case drbd.TiebreakerTakeOver:
-		return takeOver(tx, d, r, got)
+		return convertToTiebreaker(tx, d, r, decision)
 	default:
 		return false
 	}
 	return true
 }
 
-// takeOver keeps a replica that was to be deleted as the tiebreaker, and tells whether that is
-// possible.
-func takeOver(tx *model.Tx, d *model.Definition, r *model.Resource, got drbd.TiebreakerDecision) bool {
+// convertToTiebreaker keeps a replica that was about to be deleted as the tiebreaker, and reports whether
+// that was possible.
+func convertToTiebreaker(tx *model.Tx, d *model.Definition, r *model.Resource, decision drbd.TiebreakerDecision) bool {
 	next := *r
 	next.Deleting = nil
-	if !got.ToDiskless && r.Toggle == model.ToggleNone {
+	if !decision.ToDiskless && r.Toggle == model.ToggleNone {
 		next.Diskless = model.Tiebreaker
 		tx.PutResource(&next)
-	} else if _, err := replica.BeginRemove(tx, &next, model.Tiebreaker); err != nil {
-		return false // without another disk there is no tie to break; the deletion stays
+	} else if _, err := replica.StartRemoveDisk(tx, &next, model.Tiebreaker); err != nil {
+		return false // without another disk there is no tie to break, so the deletion proceeds
 	}
-	note(tx, v1.InfoTieBreakerTakeover, d.Name, r.Node, got.Why, "The replica of resource '"+d.Name+"' on node '"+r.Node+"' becomes the tiebreaker.")
+	addNote(tx, v1.InfoTieBreakerTakeover, d.Name, r.Node, decision.Reason, "The replica of resource '"+d.Name+"' on node '"+r.Node+"' becomes the tiebreaker.")
 	return true
 }
 
-// lacksInTheEnd tells whether a tiebreaker is needed also when the replicas that are being replaced
-// are gone.
-func lacksInTheEnd(tx *model.Tx, d *model.Definition) bool {
+// needsTiebreakerAfterMigration reports whether a tiebreaker is still needed once the sources of all
+// migrations are gone.
+func needsTiebreakerAfterMigration(tx *model.Tx, d *model.Definition) bool {
 	leaving := map[string]bool{}
 	for _, r := range replicas(tx, d.Name) {
 		if from := r.Props[replica.KeyMigrateFrom]; from != "" {
 			leaving[model.Key(from)] = true
 		}
 	}
-	in := replica.Quorum(tx.World, d)
-	in.Members = slices.DeleteFunc(eligible(tx, d, in.Members), func(m drbd.Member) bool { return leaving[model.Key(m.Node)] })
-	withJoining(tx.World, d, in.Members)
+	in := replica.QuorumInput(tx.World, d)
+	in.Members = slices.DeleteFunc(excludeEarlierDeletions(tx, d, in.Members), func(m drbd.Member) bool { return leaving[model.Key(m.Node)] })
+	countJoiningAsActive(tx.World, d, in.Members)
 	return drbd.Tiebreaker(in).Action == drbd.TiebreakerCreate
 }
 
-func createTiebreaker(tx *model.Tx, d *model.Definition, why string) bool {
+func createTiebreaker(tx *model.Tx, d *model.Definition, reason string) bool {
 	stack := replica.Stack(tx.World, d, nil)
 	c, ok := placement.Tiebreaker(tx.World, d, stack)
 	if !ok {
-		if !lacksInTheEnd(tx, d) {
+		if !needsTiebreakerAfterMigration(tx, d) {
 			return false
 		}
 		tx.Note(v1.ApiCallRc{RetCode: v1.WarnNotEnoughNodesForTieBreaker | v1.MaskResource | v1.MaskCreate,
-			Message:    "Resource '" + d.Name + "' gets no tiebreaker.",
-			Cause:      "every other node is offline, has no DRBD, is not to be placed on, or there is none",
-			Details:    why,
-			Correction: "Add a node with a satellite and DRBD; it is then used by itself. Without a third vote the loss of one node costs quorum or risks diverging data.",
+			Message:    "No tiebreaker was created for resource '" + d.Name + "'.",
+			Cause:      "there is no other node that is online, supports DRBD and is an autoplace target",
+			Details:    reason,
+			Correction: "Add a node with a satellite and DRBD; it is then used automatically. Without a third vote, the loss of one node costs quorum or risks a split brain.",
 			ObjRefs:    map[string]string{"RscDfn": d.Name}})
 		return false
 	}
-	if _, err := replica.Add(tx, replica.New{Definition: d.Name, Node: c.Node, Pool: c.Pool, Stack: stack, Diskless: model.Tiebreaker}); err != nil {
-		// A change is not refused because its tiebreaker cannot be made, such as for want
-		// of a port on that node.
+	if _, err := replica.Add(tx, replica.Spec{Definition: d.Name, Node: c.Node, Pool: c.Pool, Stack: stack, Diskless: model.Tiebreaker}); err != nil {
+		// Do not reject the change just because its tiebreaker cannot be created, for example because the
+		// node has no free port.
 		tx.Note(v1.ApiCallRc{RetCode: v1.WarnNotEnoughNodesForTieBreaker | v1.MaskResource | v1.MaskCreate,
-			Message: "Resource '" + d.Name + "' gets no tiebreaker on node '" + c.Node + "'.", Cause: err.Error(), Details: why,
-			Correction: "Mend the cause; it is tried again by itself.",
+			Message: "No tiebreaker was created for resource '" + d.Name + "' on node '" + c.Node + "'.", Cause: err.Error(), Details: reason,
+			Correction: "Fix the cause. The creation is retried automatically.",
 			ObjRefs:    map[string]string{"RscDfn": d.Name, "Node": c.Node}})
 		return false
 	}
-	note(tx, v1.InfoTieBreakerCreated, d.Name, c.Node, why, "A tiebreaker of resource '"+d.Name+"' was created on node '"+c.Node+"'.")
+	addNote(tx, v1.InfoTieBreakerCreated, d.Name, c.Node, reason, "A tiebreaker of resource '"+d.Name+"' was created on node '"+c.Node+"'.")
 	return true
 }
 
-func note(tx *model.Tx, code v1.Code, definition, node, why, message string) {
-	tx.Note(v1.ApiCallRc{RetCode: code | v1.MaskResource | v1.MaskModify, Message: message, Cause: why,
+func addNote(tx *model.Tx, code v1.Code, definition, node, reason, message string) {
+	tx.Note(v1.ApiCallRc{RetCode: code | v1.MaskResource | v1.MaskModify, Message: message, Cause: reason,
 		ObjRefs: map[string]string{"RscDfn": definition, "Node": node}})
 }

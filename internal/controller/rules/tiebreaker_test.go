@@ -9,48 +9,48 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// TestTiebreakerOfThoseThatStay: while a third disk leaves its node, and stays for now as the
-// others have yet to get its data, the tiebreaker that they need afterwards is there already.
-func TestTiebreakerOfThoseThatStay(t *testing.T) {
+// While the deletion of a third diskful replica is deferred until its peers have its data, the tiebreaker
+// that they will need afterwards already exists.
+func TestTiebreakerForRemainingReplicas(t *testing.T) {
 	c := newCluster(t, 4, 3)
 	c.addDisks("n0", "n1", "n2")
 	c.settle()
 	c.do(func(tx *model.Tx) error {
 		n, _ := tx.Nodes.Get("n2")
-		given := *n
-		given.Evacuating = true
-		tx.PutNode(&given)
+		evacuating := *n
+		evacuating.Evacuating = true
+		tx.PutNode(&evacuating)
 		r, _ := tx.Resources.Get("d", "n2")
 		replica.Delete(tx, r)
 		return nil
 	})
-	stays := func(when string) {
+	expectTiebreaker := func(when string) {
 		t.Helper()
 		if r, ok := c.w.Resources.Get("d", "n3"); !ok || r.Diskless != model.Tiebreaker || r.Deleting != nil {
-			t.Fatalf("%s there is no tiebreaker: %s", when, c.kinds())
+			t.Fatalf("%s there is no tiebreaker: %s", when, c.summary())
 		}
 		if got := c.prop(replica.KeyQuorum); got != "majority" {
 			t.Errorf("%s quorum is %q", when, got)
 		}
 	}
-	stays("when the deletion is ordered")
+	expectTiebreaker("when the deletion is requested")
 	kept := func(kept bool) {
-		told := desired.Resource(c.w, c.replica("n2"))
+		instruction := desired.Resource(c.w, c.replica("n2"))
 		c.do(func(tx *model.Tx) error {
-			tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n2", Fingerprint: told.Fingerprint, Progress: model.ProgressWorking, DRBD: &link.DRBDReport{DiskKept: kept}})
+			tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n2", Fingerprint: instruction.Fingerprint, Progress: model.ProgressWorking, DRBD: &link.DRBDReport{DiskKept: kept}})
 			return nil
 		})
 	}
 	kept(true)
-	stays("while the disk stays")
+	expectTiebreaker("while the disk is retained")
 	kept(false)
 	c.report("n2", "")
-	stays("afterwards")
+	expectTiebreaker("afterwards")
 }
 
-// TestNeedFromAReport: the need of a tiebreaker that comes with a report is met at once, such as
-// when a node tells that its DRBD was replaced by one with a usable quorum.
-func TestNeedFromAReport(t *testing.T) {
+// If a report makes a tiebreaker necessary, it is created immediately, for example when a node reports an
+// upgrade to a DRBD version with usable quorum.
+func TestTiebreakerCreatedOnReport(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	version := func(drbd string) {
 		c.do(func(tx *model.Tx) error {

@@ -13,19 +13,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-func (c *cluster) giveDisk(node, from string) error {
+func (c *cluster) addDisk(node, from string) error {
 	return c.try(func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get("d")
 		r, _ := tx.Resources.Get("d", node)
-		_, err := replica.BeginAdd(tx, d, r, replica.Disk{Pool: "pool", By: replica.ByUser, MigrateFrom: from})
+		_, err := replica.StartAddDisk(tx, d, r, replica.Disk{Pool: "pool", By: replica.ByUser, MigrateFrom: from})
 		return err
 	})
 }
 
-func (c *cluster) takeDisk(node string) error {
+func (c *cluster) removeDisk(node string) error {
 	return c.try(func(tx *model.Tx) error {
 		r, _ := tx.Resources.Get("d", node)
-		_, err := replica.BeginRemove(tx, r, model.DRBDDiskless)
+		_, err := replica.StartRemoveDisk(tx, r, model.DRBDDiskless)
 		return err
 	})
 }
@@ -37,13 +37,13 @@ func (c *cluster) must(err error) {
 	}
 }
 
-// TestToggleToDiskful: peers know of the disk before it is made.
+// The peers know about a new disk before it is created.
 func TestToggleToDiskful(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.add("n0", model.Diskful)
 	c.add("n1", model.DRBDDiskless)
 	c.settle()
-	c.must(c.giveDisk("n1", ""))
+	c.must(c.addDisk("n1", ""))
 	c.expect("n0=disk, n1=diskless DISK_ADD_REQUESTED")
 	c.report("n1", "UpToDate")
 	c.expect("n0=disk, n1=diskless DISK_ADD_REQUESTED")
@@ -58,82 +58,81 @@ func TestToggleToDiskful(t *testing.T) {
 	}
 }
 
-// TestToggleBeforeReports: a disk that is added to a volume that may be in use, though nobody
-// has reported that yet, gets all data: DRBD has kept no bitmap for it.
+// A disk that is added to a volume that may be in use, even if that has not been reported yet, gets a full
+// sync, because DRBD has kept no bitmap for it.
 func TestToggleBeforeReports(t *testing.T) {
 	c := newCluster(t, 2, 2)
 	c.add("n0", model.Diskful)
 	c.add("n1", model.DRBDDiskless)
-	c.must(c.giveDisk("n1", ""))
+	c.must(c.addDisk("n1", ""))
 	if got := c.replica("n1").Volumes[0].Start; got != string(drbd.StartFull) {
-		t.Errorf("it begins %q", got)
+		t.Errorf("start mode is %q", got)
 	}
 }
 
-// TestToggleAbort: each direction can be taken back in each phase.
+// A toggle in either direction can be canceled in every phase.
 func TestToggleAbort(t *testing.T) {
 	c := newCluster(t, 2, 2)
 	c.add("n0", model.Diskful)
 	c.add("n1", model.DRBDDiskless)
 	c.settle()
-	c.must(c.giveDisk("n1", ""))
-	c.must(c.takeDisk("n1"))
-	// What an earlier change has left may still be there.
+	c.must(c.addDisk("n1", ""))
+	c.must(c.removeDisk("n1"))
+	// Storage from an earlier toggle may still exist.
 	c.expect("n0=disk, n1=diskless DISK_REMOVING")
 	c.settle()
 	c.expect("n0=disk, n1=diskless")
-	c.must(c.giveDisk("n1", ""))
+	c.must(c.addDisk("n1", ""))
 	c.report("n0", "UpToDate")
-	c.must(c.takeDisk("n1"))
+	c.must(c.removeDisk("n1"))
 	c.expect("n0=disk, n1=diskless DISK_REMOVING")
-	c.must(c.giveDisk("n1", ""))
-	// The peer has not stopped to expect the disk.
+	c.must(c.addDisk("n1", ""))
+	// The peer still expects the disk.
 	c.expect("n0=disk, n1=diskless DISK_ADDING")
 	c.settle()
 	c.expect("n0=disk, n1=disk")
 	c.report("n0", "Inconsistent")
-	c.must(c.takeDisk("n1"))
+	c.must(c.removeDisk("n1"))
 	c.expect("n0=disk, n1=disk DISK_REMOVE_REQUESTED")
-	c.must(c.giveDisk("n1", ""))
+	c.must(c.addDisk("n1", ""))
 	c.expect("n0=disk, n1=disk")
 }
 
-// TestToggleTakenBackAsksAnew: after the removal of a disk was ordered nobody knows how
-// much of it is gone, so a report from before says nothing of the disk that is added then.
-func TestToggleTakenBackAsksAnew(t *testing.T) {
+// Once the removal of a disk has started, it is unknown how much of the disk remains. An earlier report
+// therefore says nothing about a disk that is added afterwards.
+func TestCanceledToggleIgnoresOldReports(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.setProps(map[string]string{replica.KeyTiebreaker: "False"})
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
 	c.settle()
-	c.must(c.takeDisk("n1"))
+	c.must(c.removeDisk("n1"))
 	c.expect("n0=disk, n1=diskless DISK_REMOVING")
-	c.must(c.giveDisk("n1", ""))
+	c.must(c.addDisk("n1", ""))
 	c.expect("n0=disk, n1=diskless DISK_ADDING")
-	if told := desired.Resource(c.w, c.replica("n1")).Volumes[0]; !told.Create {
-		t.Errorf("the disk may not be made again: %+v", told)
+	if instruction := desired.Resource(c.w, c.replica("n1")).Volumes[0]; !instruction.Create {
+		t.Errorf("the grant to recreate the disk is missing: %+v", instruction)
 	}
 	c.report("n1", "Inconsistent")
 	c.expect("n0=disk, n1=disk")
-	// The same on the way to the first disk.
+	// The same applies while the first disk is being added.
 	c.add("n2", model.DRBDDiskless)
 	c.settle()
-	c.must(c.giveDisk("n2", ""))
+	c.must(c.addDisk("n2", ""))
 	c.report("n0", "UpToDate")
 	c.report("n1", "UpToDate")
 	c.expect("n0=disk, n1=disk, n2=diskless DISK_ADDING")
 	c.report("n2", "Diskless")
-	c.must(c.takeDisk("n2"))
-	c.must(c.giveDisk("n2", ""))
+	c.must(c.removeDisk("n2"))
+	c.must(c.addDisk("n2", ""))
 	c.expect("n0=disk, n1=disk, n2=diskless DISK_ADDING")
-	if told := desired.Resource(c.w, c.replica("n2")).Volumes[0]; !told.Create {
-		t.Errorf("the disk may not be made again: %+v", told)
+	if instruction := desired.Resource(c.w, c.replica("n2")).Volumes[0]; !instruction.Create {
+		t.Errorf("the grant to recreate the disk is missing: %+v", instruction)
 	}
 }
 
-// TestFormerDiskKeepsQuorum: a node that was away during a removal and its being taken
-// back may return with the old disk. Another one can lose its disk meanwhile; without
-// quorum the old data could be used.
+// A node that was offline while its disk removal was started and canceled may return with the old disk.
+// Another node can lose its disk in the meantime, and without quorum the stale data could then be used.
 func TestFormerDiskKeepsQuorum(t *testing.T) {
 	c := threeDisks(t)
 	majority := func() {
@@ -142,10 +141,10 @@ func TestFormerDiskKeepsQuorum(t *testing.T) {
 			t.Errorf("quorum is %q", got)
 		}
 	}
-	c.must(c.takeDisk("n1"))
-	c.must(c.giveDisk("n1", ""))
+	c.must(c.removeDisk("n1"))
+	c.must(c.addDisk("n1", ""))
 	c.expect("n0=disk, n1=diskless DISK_ADDING, n2=disk")
-	c.must(c.takeDisk("n2"))
+	c.must(c.removeDisk("n2"))
 	c.expect("n0=disk, n1=diskless DISK_ADDING, n2=diskless DISK_REMOVING")
 	c.report("n2", "Dropped")
 	c.expect("n0=disk, n1=diskless DISK_ADDING, n2=diskless")
@@ -154,20 +153,20 @@ func TestFormerDiskKeepsQuorum(t *testing.T) {
 	c.expect("n0=disk, n1=disk, n2=diskless")
 	majority()
 	if c.replica("n1").FormerDisk {
-		t.Error("n1 has its disk, and a former one")
+		t.Error("n1 has its disk, but FormerDisk is still set")
 	}
 }
 
-// TestToggleOfDiskThatIsNotMade: the others wait for the first disk, and its removal
-// waits for one of them, so it is made before it goes.
-func TestToggleOfDiskThatIsNotMade(t *testing.T) {
+// The peers wait for the first disk, and its removal waits for one of the peers, so the disk must be created
+// before it is removed.
+func TestToggleOfUncreatedDisk(t *testing.T) {
 	c := newCluster(t, 2, 2)
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
-	c.must(c.takeDisk("n0"))
+	c.must(c.removeDisk("n0"))
 	c.expect("n0=disk DISK_REMOVE_REQUESTED, n1=disk")
-	if told := desired.Resource(c.w, c.replica("n0")).Volumes[0]; !told.Create || told.Drop {
-		t.Errorf("the first disk may not be made: %+v", told)
+	if instruction := desired.Resource(c.w, c.replica("n0")).Volumes[0]; !instruction.Create || instruction.Drop {
+		t.Errorf("the grant to create the first disk is missing: %+v", instruction)
 	}
 	c.settle()
 	c.expect("n0=diskless, n1=disk")
@@ -178,33 +177,32 @@ func addSecondPool(tx *model.Tx, node string) {
 	tx.SetPoolStatus(&model.PoolStatus{Node: node, Pool: "second", Known: true, FreeKiB: 1 << 30, TotalKiB: 1 << 30})
 }
 
-// TestToggleStaysInItsPool: what a removal that was taken back has left is not forgotten
-// in its pool for another one.
+// After a removal is canceled, the disk cannot move to another pool, because the remains in the old pool
+// would be orphaned.
 func TestToggleStaysInItsPool(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.do(func(tx *model.Tx) error { addSecondPool(tx, "n1"); return nil })
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
 	c.settle()
-	c.must(c.takeDisk("n1"))
+	c.must(c.removeDisk("n1"))
 	err := c.try(func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get("d")
 		r, _ := tx.Resources.Get("d", "n1")
-		waiting, err := replica.BeginAdd(tx, d, r, replica.Disk{Pool: "pool"})
+		waiting, err := replica.StartAddDisk(tx, d, r, replica.Disk{Pool: "pool"})
 		if err != nil {
 			return err
 		}
-		_, err = replica.BeginAdd(tx, d, waiting, replica.Disk{Pool: "second"})
+		_, err = replica.StartAddDisk(tx, d, waiting, replica.Disk{Pool: "second"})
 		return err
 	})
 	if f, ok := apierror.As(err); !ok || f.Code != v1.FailInUse {
-		t.Errorf("the disk moves to another pool while it waits: %v", err)
+		t.Errorf("the disk moved to another pool while it was waiting: %v", err)
 	}
 }
 
-// TestHeldDiskStaysInItsPool: a copy that meets the others without its disk first may have its
-// storage already.
-func TestHeldDiskStaysInItsPool(t *testing.T) {
+// A new replica that first joins as diskless may already have its storage, so it cannot move to another pool.
+func TestWithheldDiskStaysInItsPool(t *testing.T) {
 	c := disksOn(t, "n0", "n1")
 	c.do(func(tx *model.Tx) error {
 		c.addNode(tx, "n2")
@@ -212,40 +210,40 @@ func TestHeldDiskStaysInItsPool(t *testing.T) {
 		return nil
 	})
 	c.add("n2", model.Diskful)
-	c.quorum("n0", false)
-	c.quorum("n1", false)
+	c.reportQuorum("n0", false)
+	c.reportQuorum("n1", false)
 	if r := c.replica("n2"); r.Toggle != model.ToggleAddRequested {
-		t.Fatalf("the copy does not meet the others: %v", c.kinds())
+		t.Fatalf("the replica did not join as diskless: %v", c.summary())
 	}
 	err := c.try(func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get("d")
 		r, _ := tx.Resources.Get("d", "n2")
-		_, err := replica.BeginAdd(tx, d, r, replica.Disk{Pool: "second"})
+		_, err := replica.StartAddDisk(tx, d, r, replica.Disk{Pool: "second"})
 		return err
 	})
 	if f, ok := apierror.As(err); !ok || f.Code != v1.FailInUse {
-		t.Errorf("the disk moves to another pool, and storage in the first one is forgotten: %v", err)
+		t.Errorf("the disk moved to another pool, orphaning the storage in the first pool: %v", err)
 	}
 }
 
-// TestToggleKeepsData: the only disk stays, and two do not go at once.
+// The only disk cannot be removed, and two disks cannot be removed at the same time.
 func TestToggleKeepsData(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.add("n0", model.Diskful)
 	c.settle()
-	if f, ok := apierror.As(c.takeDisk("n0")); !ok || f.Code != v1.FailInsufficientReplicaCount {
-		t.Fatalf("taking the only disk away: %v", f)
+	if f, ok := apierror.As(c.removeDisk("n0")); !ok || f.Code != v1.FailInsufficientReplicaCount {
+		t.Fatalf("removing the only disk: %v", f)
 	}
 	c.add("n1", model.Diskful)
 	c.settle()
-	c.must(c.takeDisk("n0"))
-	// Quorum counts a disk until it is gone, and so there is a tie to break.
+	c.must(c.removeDisk("n0"))
+	// Quorum counts a disk until it is gone, so a tiebreaker is needed.
 	c.expect("n0=diskless DISK_REMOVING, n1=disk, n2=tiebreaker")
 	if got := c.prop(replica.KeyQuorum); got != "majority" {
 		t.Errorf("quorum is %q", got)
 	}
-	if f, ok := apierror.As(c.takeDisk("n1")); !ok || f.Code != v1.FailInsufficientReplicaCount {
-		t.Fatalf("taking the second disk away: %v", f)
+	if f, ok := apierror.As(c.removeDisk("n1")); !ok || f.Code != v1.FailInsufficientReplicaCount {
+		t.Fatalf("removing the second disk: %v", f)
 	}
 	c.settle()
 	c.expect("n0=diskless, n1=disk")
@@ -254,7 +252,7 @@ func TestToggleKeepsData(t *testing.T) {
 	}
 }
 
-// TestMigrate: the source goes when the target has all data and the source is unused.
+// The source of a migration is deleted once the target is UpToDate and the source is unused.
 func TestMigrate(t *testing.T) {
 	c := newCluster(t, 4, 2)
 	c.setProps(map[string]string{replica.KeyTiebreaker: "False"})
@@ -262,51 +260,51 @@ func TestMigrate(t *testing.T) {
 	c.add("n1", model.Diskful)
 	c.add("n3", model.DRBDDiskless)
 	c.settle()
-	c.must(c.giveDisk("n3", "n0"))
+	c.must(c.addDisk("n3", "n0"))
 	c.report("n0", "UpToDate")
 	c.report("n1", "UpToDate")
 	c.report("n3", "Inconsistent")
 	c.expect("n0=disk, n1=disk, n3=disk")
-	c.use("n0", true)
+	c.setInUse("n0", true)
 	c.report("n3", "UpToDate")
 	c.expect("n0=disk, n1=disk, n3=disk")
-	c.use("n0", false)
-	c.expect("n0=disk going, n1=disk, n3=disk")
+	c.setInUse("n0", false)
+	c.expect("n0=disk deleting, n1=disk, n3=disk")
 	c.settle()
 	c.expect("n1=disk, n3=disk")
 	if c.replica("n3").Props[replica.KeyMigrateFrom] != "" {
-		t.Error("the migration is still noted")
+		t.Error("the MigrateFrom property is still set")
 	}
 }
 
-// TestMigrationEndsWithItsTarget: once the target is to lose its disk, the source counts as a copy that
-// stays, so that no automatism adds another copy in its place.
+// Once the target of a migration is to lose its disk, the source counts as a remaining replica again, so that
+// no automatic action adds another replica in its place.
 func TestMigrationEndsWithItsTarget(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.setProps(map[string]string{replica.KeyTiebreaker: "False"})
 	c.addDisks("n0", "n1")
 	c.add("n2", model.DRBDDiskless)
 	c.settle()
-	c.must(c.giveDisk("n2", "n0"))
+	c.must(c.addDisk("n2", "n0"))
 	c.report("n0", "UpToDate")
 	c.report("n1", "UpToDate")
 	c.report("n2", "Inconsistent")
 	c.expect("n0=disk, n1=disk, n2=disk")
-	c.must(c.takeDisk("n2"))
-	if got := replica.Staying(c.w, "d"); got != 2 {
-		t.Errorf("%d copies count as staying, want those on n0 and n1", got)
+	c.must(c.removeDisk("n2"))
+	if got := replica.EventualDiskfulCount(c.w, "d"); got != 2 {
+		t.Errorf("%d replicas count as remaining, want the replicas on n0 and n1", got)
 	}
 }
 
-// TestMigrateNothing: a resource whose last volume was deleted has nothing to wait for.
-func TestMigrateNothing(t *testing.T) {
+// The migration of a resource whose last volume was deleted has nothing to wait for.
+func TestMigrateWithoutVolumes(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.setProps(map[string]string{replica.KeyTiebreaker: "False"})
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
 	c.add("n2", model.DRBDDiskless)
 	c.settle()
-	c.must(c.giveDisk("n2", "n0"))
+	c.must(c.addDisk("n2", "n0"))
 	c.do(func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get("d")
 		next := *d
@@ -316,17 +314,17 @@ func TestMigrateNothing(t *testing.T) {
 		return nil
 	})
 	for _, n := range []string{"n0", "n1", "n2"} {
-		gone := &model.ResourceStatus{Definition: "d", Node: n, Fingerprint: desired.Resource(c.w, c.replica(n)).Fingerprint,
-			Progress: model.ProgressReady, Volumes: []model.VolumeStatus{{Gone: true}}}
-		c.do(func(tx *model.Tx) error { tx.SetResourceStatus(gone); return nil })
+		deleted := &model.ResourceStatus{Definition: "d", Node: n, Fingerprint: desired.Resource(c.w, c.replica(n)).Fingerprint,
+			Progress: model.ProgressReady, Volumes: []model.VolumeStatus{{Deleted: true}}}
+		c.do(func(tx *model.Tx) error { tx.SetResourceStatus(deleted); return nil })
 	}
 	c.settle()
 	c.expect("n1=disk, n2=disk")
 }
 
-// TestSkipDisk: a disk that fails is left alone until the user deletes the property,
-// and the report from before does not set it again. Deleting it before the node has let go of
-// the disk is too early: the node waits for the property.
+// A failed disk is skipped until the user deletes the property, and an earlier report does not set it again.
+// If the user deletes the property before the node has detached the disk, it is set again, because the node
+// is waiting for it.
 func TestSkipDisk(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.add("n0", model.Diskful)
@@ -336,56 +334,55 @@ func TestSkipDisk(t *testing.T) {
 	if c.replica("n1").Props[replica.KeySkipDisk] != "True" {
 		t.Fatal("a failed disk is not skipped")
 	}
-	mended := func() {
+	markRepaired := func() {
 		c.do(func(tx *model.Tx) error {
 			replica.SetProp(tx, c.replica("n1"), replica.KeySkipDisk, "")
 			return nil
 		})
 	}
-	mended()
+	markRepaired()
 	if c.replica("n1").Props[replica.KeySkipDisk] != "True" {
-		t.Error("nobody tells the node to let go of the disk that has failed")
+		t.Error("the node is not instructed to detach the failed disk")
 	}
 	c.report("n1", "Diskless")
-	mended()
+	markRepaired()
 	c.report("n0", "UpToDate")
 	if c.replica("n1").Props[replica.KeySkipDisk] != "" {
-		t.Error("the user's word was undone by an old report")
+		t.Error("an old report set the property again")
 	}
 }
 
-// TestSkipDiskDeletedWhileAway: a node that cannot be reached may not have let go of its
-// failed disk when the property is deleted.
-func TestSkipDiskDeletedWhileAway(t *testing.T) {
+// An unreachable node may not have detached its failed disk when the property is deleted.
+func TestSkipDiskDeletedWhileOffline(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.addDisks("n0", "n1")
 	c.settle()
 	c.report("n1", "Failed")
-	c.online("n1", false)
+	c.setOnline("n1", false)
 	c.do(func(tx *model.Tx) error {
 		replica.SetProp(tx, c.replica("n1"), replica.KeySkipDisk, "")
 		return nil
 	})
 	if c.replica("n1").Props[replica.KeySkipDisk] != "" {
-		t.Error("the user's word was undone while nothing is known")
+		t.Error("the property was set again while the node was offline")
 	}
-	c.online("n1", true)
+	c.setOnline("n1", true)
 	if c.replica("n1").Props[replica.KeySkipDisk] != "True" {
-		t.Error("nobody tells the node to let go of the disk that has failed")
+		t.Error("the node is not instructed to detach the failed disk")
 	}
 }
 
-// TestSkipDiskThatIsToGo: a disk that fails while it waits for its removal is left alone,
-// too, until the user has mended it: what is on it may be nowhere else.
-func TestSkipDiskThatIsToGo(t *testing.T) {
+// A disk that fails while its removal is pending is also skipped until the user has repaired it, because its
+// data may not exist anywhere else.
+func TestSkipDiskPendingRemoval(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
 	c.settle()
 	c.report("n0", "Outdated")
-	c.must(c.takeDisk("n1"))
+	c.must(c.removeDisk("n1"))
 	if got := c.replica("n1").Toggle; got != model.ToggleRemoveRequested {
-		t.Fatalf("the removal is %q although nobody else has the data", got)
+		t.Fatalf("the removal is in phase %q although no other replica has the data", got)
 	}
 	c.report("n1", "Failed")
 	if c.replica("n1").Props[replica.KeySkipDisk] != "True" {
@@ -393,14 +390,13 @@ func TestSkipDiskThatIsToGo(t *testing.T) {
 	}
 }
 
-// TestInactiveReplicaGetsItsDiskLater: the storage that an inactive replica shows is not
-// a disk that DRBD uses.
+// The storage that an inactive replica reports is not a disk that DRBD has attached.
 func TestInactiveReplicaGetsItsDiskLater(t *testing.T) {
 	c := newCluster(t, 3, 2)
-	inactive := func(node string, is bool) {
+	inactive := func(node string, value bool) {
 		c.do(func(tx *model.Tx) error {
 			next := *c.replica(node)
-			next.Inactive = is
+			next.Inactive = value
 			tx.PutResource(&next)
 			return nil
 		})
@@ -408,33 +404,33 @@ func TestInactiveReplicaGetsItsDiskLater(t *testing.T) {
 	c.add("n0", model.Diskful)
 	c.add("n1", model.DRBDDiskless)
 	c.settle()
-	c.must(c.giveDisk("n1", ""))
+	c.must(c.addDisk("n1", ""))
 	c.report("n0", "UpToDate")
 	c.expect("n0=disk, n1=diskless DISK_ADDING")
 	inactive("n1", true)
 	c.report("n1", "Created")
 	if got := c.replica("n1").Toggle; got != model.ToggleAdding {
-		t.Errorf("the disk counts as added while nothing uses it: %q", got)
+		t.Errorf("the disk counts as added although DRBD does not use it: %q", got)
 	}
 	inactive("n1", false)
 	c.report("n1", "Inconsistent")
 	if got := c.replica("n1"); got.Toggle != model.ToggleNone || got.Diskless != model.Diskful {
-		t.Errorf("active again, it is %q %q", got.Toggle, got.Diskless)
+		t.Errorf("after reactivation, the replica is %q %q", got.Toggle, got.Diskless)
 	}
 }
 
-// TestKeptDiskDoesNotHoldUpANewOne: a disk that waits to go until others have the data
-// must not keep those others from getting theirs.
-func TestKeptDiskDoesNotHoldUpANewOne(t *testing.T) {
+// A disk that is retained until its peers have the data must not prevent those peers from getting their
+// disks.
+func TestRetainedDiskDoesNotBlockNewDisk(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.setProps(map[string]string{replica.KeyTiebreaker: "False"})
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
 	c.add("n2", model.DRBDDiskless)
 	c.settle()
-	c.must(c.takeDisk("n0"))
-	c.online("n1", false)
-	c.must(c.giveDisk("n2", ""))
+	c.must(c.removeDisk("n0"))
+	c.setOnline("n1", false)
+	c.must(c.addDisk("n2", ""))
 	waiting := func(kept bool) {
 		c.do(func(tx *model.Tx) error {
 			tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n0", Progress: model.ProgressWorking,
@@ -447,37 +443,36 @@ func TestKeptDiskDoesNotHoldUpANewOne(t *testing.T) {
 		t.Fatalf("n0 is %q, n2 is %q", c.replica("n0").Toggle, got)
 	}
 	if waiting(true); c.replica("n2").Toggle != model.ToggleAdding {
-		t.Errorf("the new disk waits for the one that waits for it: %q", c.replica("n2").Toggle)
+		t.Errorf("the new disk waits for the disk that is waiting for it: %q", c.replica("n2").Toggle)
 	}
 }
 
-// TestCopyThatIsApart: what says that it is up to date may lack what was written while it
-// had no connection; no copy goes on its word.
-func TestCopyThatIsApart(t *testing.T) {
+// A disconnected replica that reports UpToDate may have missed writes, so its state does not allow removing
+// another disk.
+func TestRemovalWaitsForDisconnectedPeer(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.setProps(map[string]string{replica.KeyTiebreaker: "False"})
 	c.add("n0", model.Diskful)
 	c.add("n1", model.Diskful)
 	c.settle()
-	c.linked("n0", "n1", "Connecting")
-	c.must(c.takeDisk("n0"))
+	c.reportLink("n0", "n1", "Connecting")
+	c.must(c.removeDisk("n0"))
 	if got := c.replica("n0").Toggle; got != model.ToggleRemoveRequested {
-		t.Fatalf("the removal is %q while the nodes are apart", got)
+		t.Fatalf("the removal is in phase %q while the nodes are disconnected", got)
 	}
-	c.linked("n0", "n1", "Connected")
+	c.reportLink("n0", "n1", "Connected")
 	if got := c.replica("n0").Toggle; got != model.ToggleRemoving {
-		t.Errorf("the removal is %q although the other one has the data", got)
+		t.Errorf("the removal is in phase %q although the peer has the data", got)
 	}
 }
 
-// TestSkipDiskThatIsBeingAdded: a disk that fails before it counts as added is left alone,
-// too; a user who has mended it says so.
+// A disk that fails before it counts as added is also skipped until the user has repaired it.
 func TestSkipDiskThatIsBeingAdded(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	c.add("n0", model.Diskful)
 	c.add("n1", model.DRBDDiskless)
 	c.settle()
-	c.must(c.giveDisk("n1", ""))
+	c.must(c.addDisk("n1", ""))
 	c.report("n0", "UpToDate")
 	c.expect("n0=disk, n1=diskless DISK_ADDING")
 	c.report("n1", "Failed")
@@ -486,16 +481,16 @@ func TestSkipDiskThatIsBeingAdded(t *testing.T) {
 	}
 }
 
-// TestInactiveRemovalHoldsNobodyUp: a disk that is being taken from a replica that was
-// deactivated meanwhile goes when that is active again; others do not wait for it.
-func TestInactiveRemovalHoldsNobodyUp(t *testing.T) {
+// The disk removal of a replica that was deactivated in the meantime resumes on reactivation. Other removals
+// do not wait for it.
+func TestInactiveRemovalDoesNotBlockOthers(t *testing.T) {
 	c := threeDisks(t)
-	c.must(c.takeDisk("n0"))
-	c.must(c.takeDisk("n1"))
+	c.must(c.removeDisk("n0"))
+	c.must(c.removeDisk("n1"))
 	c.expect("n0=diskless DISK_REMOVING, n1=disk DISK_REMOVE_REQUESTED, n2=disk")
 	c.setInactive("n0", true)
 	c.report("n2", "UpToDate")
 	if got := c.replica("n1").Toggle; got != model.ToggleRemoving {
-		t.Errorf("the disk of n1 is %s: %s", got, c.kinds())
+		t.Errorf("the disk of n1 is %s: %s", got, c.summary())
 	}
 }

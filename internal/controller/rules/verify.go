@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Keys of the choice of DRBD's verify algorithm.
+// Property keys that control the choice of the DRBD verify algorithm.
 const (
 	keyVerifyAlg     = "DrbdOptions/auto-verify-alg"
 	keyVerifyOff     = "DrbdOptions/auto-verify-algo-disable"
@@ -17,9 +17,9 @@ const (
 	keyVerifyUser    = "DrbdOptions/auto-verify-algo-allowed-user-list"
 )
 
-// chooseVerify keeps the hash algorithm by which the replicas of a definition can be compared: the
-// first allowed algorithm that the kernels of all its nodes have.
-func chooseVerify(tx *model.Tx, d *model.Definition) {
+// chooseVerifyAlg maintains the hash algorithm for online verification of a definition: the first allowed
+// algorithm that the kernels of all its nodes support.
+func chooseVerifyAlg(tx *model.Tx, d *model.Definition) {
 	alg, known := verifyAlg(tx.World, d)
 	if !known || d.Props[keyVerifyAlg] == alg {
 		return
@@ -29,8 +29,8 @@ func chooseVerify(tx *model.Tx, d *model.Definition) {
 	tx.PutDefinition(&next)
 }
 
-// verifyAlg finds the algorithm; empty for none. It is not known as long as a node has
-// not told what its kernel has.
+// verifyAlg returns the algorithm, or "" if there is none. It returns false while any node has not reported
+// its supported algorithms.
 func verifyAlg(w *model.World, d *model.Definition) (string, bool) {
 	if v, ok := w.Prop(d, keyVerifyOff); ok && prop.IsTrue(v) {
 		return "", true

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// cluster is a world of nodes with DRBD and one replicated definition, on which
-// changes are made and satellites simulated.
+// cluster is a World with DRBD nodes and one replicated definition. Tests apply changes to it and simulate
+// the satellites' reports.
 type cluster struct {
 	t     testing.TB
 	w     *model.World
@@ -63,7 +63,7 @@ func setOnline(tx *model.Tx, name string, online bool) {
 	tx.SetNodeStatus(st)
 }
 
-// do makes a change, runs the rules and checks that they are idempotent.
+// do applies a change, runs the rules and checks that they are idempotent.
 func (c *cluster) do(change func(tx *model.Tx) error) {
 	c.t.Helper()
 	if err := c.try(change); err != nil {
@@ -82,12 +82,12 @@ func (c *cluster) try(change func(tx *model.Tx) error) error {
 	}
 	c.notes = tx.Notes()
 	c.w = tx.Commit(c.w.Rev + 1)
-	c.settled()
+	c.checkIdempotent()
 	return nil
 }
 
-// settled checks that nothing is left to do for the rules if they are asked again.
-func (c *cluster) settled() {
+// checkIdempotent checks that the rules write nothing when they run again.
+func (c *cluster) checkIdempotent() {
 	c.t.Helper()
 	tx := c.begin()
 	for _, st := range slices.Collect(tx.ResourceStatus.All) {
@@ -98,7 +98,7 @@ func (c *cluster) settled() {
 	}
 	changes, _ := tx.Changes()
 	for _, change := range changes {
-		c.t.Errorf("asked again, the rules write %s %s: %s", change.Kind, change.Key, change.Data)
+		c.t.Errorf("on a second run, the rules write %s %s: %s", change.Kind, change.Key, change.Data)
 	}
 }
 
@@ -107,19 +107,20 @@ func (c *cluster) begin() *model.Tx {
 		Secret: func() string { return "secret" }})
 }
 
-func (c *cluster) add(node string, kind model.Disklessness) {
+func (c *cluster) add(node string, kind model.DisklessKind) {
 	c.t.Helper()
 	if err := c.tryAdd(node, kind); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-// addDisks gives nodes a disk in one step: all of them know of each other from the start.
+// addDisks adds diskful replicas in one transaction, so that all of them know about each other from the
+// start.
 func (c *cluster) addDisks(nodes ...string) {
 	c.t.Helper()
 	c.do(func(tx *model.Tx) error {
 		for _, n := range nodes {
-			if _, err := replica.Add(tx, replica.New{Definition: "d", Node: n, Stack: stack(), Pool: "pool"}); err != nil {
+			if _, err := replica.Add(tx, replica.Spec{Definition: "d", Node: n, Stack: stack(), Pool: "pool"}); err != nil {
 				return err
 			}
 		}
@@ -127,10 +128,10 @@ func (c *cluster) addDisks(nodes ...string) {
 	})
 }
 
-func (c *cluster) tryAdd(node string, kind model.Disklessness) error {
+func (c *cluster) tryAdd(node string, kind model.DisklessKind) error {
 	c.t.Helper()
 	return c.try(func(tx *model.Tx) error {
-		in := replica.New{Definition: "d", Node: node, Stack: stack(), Diskless: kind}
+		in := replica.Spec{Definition: "d", Node: node, Stack: stack(), Diskless: kind}
 		if kind == model.Diskful {
 			in.Pool = "pool"
 		}
@@ -139,13 +140,13 @@ func (c *cluster) tryAdd(node string, kind model.Disklessness) error {
 	})
 }
 
-// threeDisks is a cluster of three nodes that have a disk each, and no tiebreakers.
+// threeDisks returns a cluster of three diskful nodes without tiebreakers.
 func threeDisks(t testing.TB) *cluster {
 	t.Helper()
 	return disksOn(t, "n0", "n1", "n2")
 }
 
-// disksOn is a cluster of nodes that all have a disk.
+// disksOn returns a cluster in which all of the given nodes are diskful.
 func disksOn(t testing.TB, nodes ...string) *cluster {
 	t.Helper()
 	c := newCluster(t, len(nodes), len(nodes))
@@ -161,13 +162,13 @@ func (c *cluster) replica(node string) *model.Resource {
 	c.t.Helper()
 	r, ok := c.w.Resources.Get("d", node)
 	if !ok {
-		c.t.Fatalf("there is no replica on %s: %s", node, c.kinds())
+		c.t.Fatalf("there is no replica on %s: %s", node, c.summary())
 	}
 	return r
 }
 
-// report lets a node's satellite do what it was told and say so; disk is the state of
-// a disk that it has.
+// report simulates a satellite that applies its instruction and reports the result. disk is the state of its
+// disk, if it has one.
 func (c *cluster) report(node, disk string) {
 	c.t.Helper()
 	r, ok := c.w.Resources.Get("d", node)
@@ -177,24 +178,24 @@ func (c *cluster) report(node, disk string) {
 	if st, ok := c.w.NodeStatus.Get(node); !ok || st.State != model.ConnOnline {
 		return
 	}
-	told := desired.Resource(c.w, r)
+	instruction := desired.Resource(c.w, r)
 	no := false
-	st := &model.ResourceStatus{Definition: "d", Node: node, Fingerprint: told.Fingerprint, Progress: model.ProgressReady, InUse: &no, DRBD: &link.DRBDReport{}}
-	if told.DRBD != nil {
-		st.DRBD.Forgotten = told.DRBD.Forget
+	st := &model.ResourceStatus{Definition: "d", Node: node, Fingerprint: instruction.Fingerprint, Progress: model.ProgressReady, InUse: &no, DRBD: &link.DRBDReport{}}
+	if instruction.DRBD != nil {
+		st.DRBD.Forgotten = instruction.DRBD.Forget
 	}
 	if old, ok := c.w.ResourceStatus.Get("d", node); ok && old.InUse != nil {
 		st.InUse, st.InUseSince = old.InUse, old.InUseSince
 	}
-	if told.Delete {
-		st.Progress = model.ProgressGone
+	if instruction.Delete {
+		st.Progress = model.ProgressDeleted
 	}
-	if told.Delete || told.Inactive {
+	if instruction.Delete || instruction.Inactive {
 		st.DRBD = nil
 	}
-	for _, v := range told.Volumes {
+	for _, v := range instruction.Volumes {
 		vs := model.VolumeStatus{Number: v.Number, UsableKiB: v.SizeKiB, DiskState: disk, DRBD: &link.DRBDVolumeReport{MetaReady: true}}
-		if told.Diskless {
+		if instruction.Diskless {
 			vs.DiskState = "Diskless"
 			vs.Dropped = v.Drop
 		}
@@ -203,40 +204,40 @@ func (c *cluster) report(node, disk string) {
 	c.do(func(tx *model.Tx) error { tx.SetResourceStatus(st); return nil })
 }
 
-// settle lets all satellites report until nothing changes any more.
+// settle lets all satellites report until nothing changes anymore.
 func (c *cluster) settle() {
 	c.t.Helper()
 	for range 12 {
-		before := c.told()
+		before := c.instructionDigest()
 		for r := range c.w.Resources.Under("d") {
 			c.report(r.Node, "UpToDate")
 		}
-		if c.told() == before {
+		if c.instructionDigest() == before {
 			return
 		}
 	}
-	c.t.Fatalf("no end: %s", c.kinds())
+	c.t.Fatalf("the cluster does not settle: %s", c.summary())
 }
 
-// told is what is told to all satellites, in short.
-func (c *cluster) told() string {
-	out := c.kinds()
+// instructionDigest returns a summary of the instructions of all satellites.
+func (c *cluster) instructionDigest() string {
+	out := c.summary()
 	for r := range c.w.Resources.Under("d") {
 		out += " " + desired.Resource(c.w, r).Fingerprint
 	}
 	return out
 }
 
-func (c *cluster) use(node string, in bool) {
+func (c *cluster) setInUse(node string, inUse bool) {
 	c.t.Helper()
 	c.do(func(tx *model.Tx) error {
 		st, ok := tx.ResourceStatus.Get("d", node)
 		if !ok {
-			return fmt.Errorf("no status of %s", node)
+			return fmt.Errorf("no status for %s", node)
 		}
 		next := *st
-		next.InUse, next.InUseSince = &in, nil
-		if in {
+		next.InUse, next.InUseSince = &inUse, nil
+		if inUse {
 			since := c.now
 			next.InUseSince = &since
 		}
@@ -245,8 +246,8 @@ func (c *cluster) use(node string, in bool) {
 	})
 }
 
-// kinds shows the replicas in short.
-func (c *cluster) kinds() string {
+// summary returns a short description of the replicas.
+func (c *cluster) summary() string {
 	var out []string
 	for r := range c.w.Resources.Under("d") {
 		kind := "disk"
@@ -260,7 +261,7 @@ func (c *cluster) kinds() string {
 			kind += " " + string(r.Toggle)
 		}
 		if r.Deleting != nil {
-			kind += " going"
+			kind += " deleting"
 		}
 		if r.Inactive {
 			kind += " inactive"
@@ -273,7 +274,7 @@ func (c *cluster) kinds() string {
 
 func (c *cluster) expect(want string) {
 	c.t.Helper()
-	if got := c.kinds(); got != want {
+	if got := c.summary(); got != want {
 		c.t.Fatalf("replicas are\n  %s, want\n  %s", got, want)
 	}
 }
@@ -283,7 +284,7 @@ func (c *cluster) prop(key string) string {
 	return d.Props[key]
 }
 
-func (c *cluster) noted(code v1.Code) bool {
+func (c *cluster) hasNote(code v1.Code) bool {
 	return slices.ContainsFunc(c.notes, func(rc v1.ApiCallRc) bool {
 		return rc.RetCode&(v1.MaskBitsType|v1.MaskBitsCode) == code
 	})

@@ -10,44 +10,44 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// comparing bounds how long one satellite may take to say what it would do.
-const comparing = 20 * time.Second
+// compareTimeout limits how long a satellite may take to plan its changes.
+const compareTimeout = 20 * time.Second
 
-// Compared is what a satellite would do if it got its orders.
-type Compared struct {
+// Comparison holds the steps that a satellite would execute if it received its instructions.
+type Comparison struct {
 	Node  string
 	Steps []wire.PlanStep
-	// Err is why the satellite could not be asked.
+	// Err is set if the satellite could not be queried.
 	Err error
 }
 
-// standBack has all nodes get no orders once one of them knows a newer controller: this one's
-// definitions are an old copy then. Each start of it would bring its epoch nearer to the newer
-// one's, until the nodes obeyed.
-func (m *Manager) standBack(ctx context.Context, node string) {
-	why := "satellite '" + node + "' has obeyed a newer controller of this cluster, so these definitions are an old copy; " +
-		"if they are to count, 'holdfast-controller db export' and then 'db import --force' make them the newest"
-	if err := m.cfg.Engine.HoldBack(ctx, why); err != nil && ctx.Err() == nil {
-		m.cfg.Log.Error("note that the definitions are an old copy", "err", err)
+// enterSafeMode is called when a satellite has seen a newer controller, which means that this controller's
+// database is stale. Without safe mode, every restart would raise this controller's epoch until the nodes
+// accepted its stale instructions.
+func (m *Manager) enterSafeMode(ctx context.Context, node string) {
+	reason := "satellite '" + node + "' has been managed by a newer controller of this cluster, so this database is stale; " +
+		"to use it anyway, run 'holdfast-controller db export' and then 'db import --force'"
+	if err := m.cfg.Engine.EnterSafeMode(ctx, reason); err != nil && ctx.Err() == nil {
+		m.cfg.Log.Error("failed to enter safe mode", "err", err)
 	}
 }
 
-// Compare asks every satellite what it would do if it were told what its node shall have.
-// Nothing is changed, so it may be asked while nodes get no orders.
-func (m *Manager) Compare(ctx context.Context) []Compared {
+// Compare asks every satellite which steps it would execute for the current desired state. It changes
+// nothing, so it also works in safe mode.
+func (m *Manager) Compare(ctx context.Context) []Comparison {
 	w := m.cfg.Engine.World()
 	var nodes []*model.Node
 	for n := range w.Nodes.All {
-		if wanted(n) {
+		if needsSession(n) {
 			nodes = append(nodes, n)
 		}
 	}
-	out := make([]Compared, len(nodes))
+	out := make([]Comparison, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
 		wg.Go(func() {
 			steps, err := m.compare(ctx, w, n)
-			out[i] = Compared{Node: n.Name, Steps: steps, Err: err}
+			out[i] = Comparison{Node: n.Name, Steps: steps, Err: err}
 		})
 	}
 	wg.Wait()
@@ -55,7 +55,7 @@ func (m *Manager) Compare(ctx context.Context) []Compared {
 }
 
 func (m *Manager) compare(ctx context.Context, w *model.World, n *model.Node) ([]wire.PlanStep, error) {
-	ctx, cancel := context.WithTimeout(ctx, comparing)
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	peer, err := m.cfg.Dial(n)
 	if err != nil {

@@ -17,36 +17,36 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// handshake bounds how long a satellite may take until its connection can be used.
-const handshake = 10 * time.Second
+// handshakeTimeout limits how long it may take to establish an authenticated connection.
+const handshakeTimeout = 10 * time.Second
 
-// warnPlain is shown with a node whose satellite answers without TLS.
-const warnPlain = "The link to the satellite is not encrypted: whoever reaches its port commands the node's disks. " +
-	"Upgrade the satellite, or remove netcom.plain from its settings."
+// plaintextWarning is shown for a node whose satellite does not use TLS.
+const plaintextWarning = "The connection to the satellite is not encrypted: anyone who can reach its port controls the node's disks. Upgrade the satellite, or remove netcom.plain from its configuration."
 
-// Dialer connects to satellites over the network, each only as the machine that the node
-// is known to be. A machine that belongs to no cluster yet becomes a member on the way.
+// Dialer connects to satellites over the network. It verifies that each satellite has the key that is pinned
+// for its node, and claims satellites that do not belong to a cluster yet.
 type Dialer struct {
 	Engine *engine.Engine
-	// UserTLS is an outer layer with the user's own certificates, for interfaces of type SSL.
+	// UserTLS is an outer TLS layer with the user's certificates, for interfaces of type SSL.
 	UserTLS *tls.Config
-	// Special starts the satellite of a special node, which ends when the peer is closed.
+	// Special starts the satellite process of a special node. Closing the peer stops the process.
 	Special func(node string) (link.Peer, error)
-	// JoinToken asks new machines for a token.
+	// JoinToken requires new satellites to present a join token.
 	JoinToken bool
 	Now       func() time.Time
 	Log       *slog.Logger
 
 	mu sync.Mutex
-	// own is what this controller shows, made at a time for an epoch by an authority.
-	own       *tls.Certificate
-	made      time.Time
+	// cert is this controller's client certificate. It was issued at issuedAt for epoch by authority, which
+	// was decoded from stored.
+	cert      *tls.Certificate
+	issuedAt  time.Time
 	epoch     uint64
 	stored    *model.Authority
 	authority pki.Authority
 }
 
-// Dial makes a peer; it connects with the first call.
+// Dial returns a peer for a node. The connection is established with the first request.
 func (d *Dialer) Dial(n *model.Node) (link.Peer, error) {
 	if n.Type.Special() && d.Special != nil {
 		return d.Special(n.Name)
@@ -61,7 +61,7 @@ func (d *Dialer) Dial(n *model.Node) (link.Peer, error) {
 	address := net.JoinHostPort(i.Address, strconv.Itoa(i.Port))
 	var p *httpPeer
 	p = newPeer(address, func(ctx context.Context) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, handshake)
+		ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 		defer cancel()
 		return d.connect(ctx, n, i, address, p)
 	})
@@ -69,20 +69,20 @@ func (d *Dialer) Dial(n *model.Node) (link.Peer, error) {
 	return p, nil
 }
 
-// connect answers a connection that may be used for everything.
+// connect returns a connection to a satellite whose identity has been verified.
 func (d *Dialer) connect(ctx context.Context, n *model.Node, i model.NetInterface, address string, p *httpPeer) (net.Conn, error) {
 	if p.plain.Load() {
-		return d.plain(ctx, n, i, address, p)
+		return d.dialPlain(ctx, n, i, address, p)
 	}
-	for again := false; ; again = true {
-		c, err := d.secure(ctx, i, address)
+	for retried := false; ; retried = true {
+		c, err := d.dialTLS(ctx, i, address)
 		if header, ok := errors.AsType[tls.RecordHeaderError](err); ok && header.Conn != nil {
-			return d.plain(ctx, n, i, address, p)
+			return d.dialPlain(ctx, n, i, address, p)
 		}
 		if err != nil {
 			return nil, err
 		}
-		usable, err := d.meet(ctx, n, address, c, again)
+		usable, err := d.authenticate(ctx, n, address, c, retried)
 		if usable && err == nil {
 			return c, nil
 		}
@@ -93,7 +93,7 @@ func (d *Dialer) connect(ctx context.Context, n *model.Node, i model.NetInterfac
 	}
 }
 
-// open connects to a satellite's port, through the user's own TLS where the interface has it.
+// open connects to a satellite's port, through the user's TLS layer if the interface is of type SSL.
 func (d *Dialer) open(ctx context.Context, i model.NetInterface, address string) (net.Conn, error) {
 	c, err := (&net.Dialer{Timeout: 5 * time.Second, KeepAlive: 5 * time.Second}).DialContext(ctx, "tcp", address)
 	if err != nil || i.Encryption != "SSL" {
@@ -103,13 +103,13 @@ func (d *Dialer) open(ctx context.Context, i model.NetInterface, address string)
 	cfg.ServerName = i.Address
 	outer := tls.Client(c, cfg)
 	if err := outer.HandshakeContext(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("the satellite's own certificate (type SSL): %w", err), c.Close())
+		return nil, errors.Join(fmt.Errorf("TLS handshake with the satellite failed (interface of type SSL): %w", err), c.Close())
 	}
 	return outer, nil
 }
 
-// secure connects with the cluster's own TLS. Whom it has reached is not looked at yet.
-func (d *Dialer) secure(ctx context.Context, i model.NetInterface, address string) (*tls.Conn, error) {
+// dialTLS connects with the cluster's TLS. It does not verify the satellite's identity.
+func (d *Dialer) dialTLS(ctx context.Context, i model.NetInterface, address string) (*tls.Conn, error) {
 	_, own, err := d.identity()
 	if err != nil {
 		return nil, err
@@ -118,7 +118,7 @@ func (d *Dialer) secure(ctx context.Context, i model.NetInterface, address strin
 	if err != nil {
 		return nil, err
 	}
-	// Names and dates say nothing here: meet compares the machine's key.
+	// Host names and validity dates are irrelevant here, because authenticate compares the satellite's key.
 	t := tls.Client(c, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, Certificates: []tls.Certificate{*own}})
 	if err := t.HandshakeContext(ctx); err != nil {
 		c.Close()
@@ -127,53 +127,53 @@ func (d *Dialer) secure(ctx context.Context, i model.NetInterface, address strin
 	return t, nil
 }
 
-// plain connects without TLS, as satellites of the version before and those with
-// netcom.plain want it. A machine that has had TLS once is not taken at its word.
-func (d *Dialer) plain(ctx context.Context, n *model.Node, i model.NetInterface, address string, p *httpPeer) (net.Conn, error) {
-	now, err := d.present(n)
+// dialPlain connects without TLS, for satellites of the previous version and for those with netcom.plain. It
+// rejects a node that has used TLS before, because that would be a downgrade attack.
+func (d *Dialer) dialPlain(ctx context.Context, n *model.Node, i model.NetInterface, address string, p *httpPeer) (net.Conn, error) {
+	now, err := d.currentNode(n)
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case now.Identity != "":
-		return nil, refuse(model.ConnAuthError, stranger("what answers at %s has no TLS, but the node %s has it", address, n.Name).
-			Fix("If the satellite was told to do without (netcom.plain), use 'node adopt --force %s'.", n.Name))
+		return nil, refuse(model.ConnAuthError, wrongSatellite("the satellite at %s offers no TLS, but node %s has used TLS before", address, n.Name).
+			Fix("If TLS was disabled on purpose (netcom.plain), run 'node adopt --force %s'.", n.Name))
 	case d.JoinToken:
-		return nil, refuse(model.ConnAuthError, stranger("what answers at %s has no TLS, and this cluster asks for join tokens", address).
-			Fix("Upgrade the satellite, or remove netcom.plain from its settings."))
+		return nil, refuse(model.ConnAuthError, wrongSatellite("the satellite at %s offers no TLS, but this cluster requires join tokens", address).
+			Fix("Upgrade the satellite, or remove netcom.plain from its configuration."))
 	}
 	if !p.plain.Swap(true) && !p.outer {
-		d.Log.Warn("a satellite answers without TLS; whoever reaches its port commands its disks", "node", n.Name, "op", address)
+		d.Log.Warn("satellite does not use TLS; anyone who can reach its port controls its disks", "node", n.Name, "op", address)
 	}
 	return d.open(ctx, i, address)
 }
 
-// tokenTime is how long a join token can be used.
-const tokenTime = time.Hour
+// joinTokenTTL is how long a join token is valid.
+const joinTokenTTL = time.Hour
 
-// Invite makes a token by which a machine joins as the node.
-func (d *Dialer) Invite(node string) (string, error) {
+// NewJoinToken returns a token with which a satellite can join the cluster as the given node.
+func (d *Dialer) NewJoinToken(node string) (string, error) {
 	n, ok := d.Engine.World().Nodes.Get(node)
 	if !ok {
-		return "", fmt.Errorf("the node '%s' has been deleted", node)
+		return "", fmt.Errorf("node '%s' has been deleted", node)
 	}
 	a, _, err := d.identity()
 	if err != nil {
 		return "", err
 	}
-	return a.Invite(n.UUID, d.Now().Add(tokenTime))
+	return a.NewJoinToken(n.UUID, d.Now().Add(joinTokenTTL))
 }
 
-// present is the node as it is now: what a session knows of it may be older.
-func (d *Dialer) present(n *model.Node) (*model.Node, error) {
+// currentNode returns the current version of n, because a session's copy may be outdated.
+func (d *Dialer) currentNode(n *model.Node) (*model.Node, error) {
 	if now, ok := d.Engine.World().Nodes.Get(n.Name); ok && now.UUID == n.UUID {
 		return now, nil
 	}
-	return nil, fmt.Errorf("the node '%s' has been deleted", n.Name)
+	return nil, fmt.Errorf("node '%s' has been deleted", n.Name)
 }
 
-// identity is the cluster's authority, and the certificate that this controller shows. It
-// is made anew in a new epoch, and long before it expires.
+// identity returns the cluster's CA and this controller's certificate. The certificate is reissued for each
+// new epoch, and long before it expires.
 func (d *Dialer) identity() (pki.Authority, *tls.Certificate, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -186,18 +186,17 @@ func (d *Dialer) identity() (pki.Authority, *tls.Certificate, error) {
 		if err != nil {
 			return a, nil, err
 		}
-		d.stored, d.authority, d.own = stored, a, nil
+		d.stored, d.authority, d.cert = stored, a, nil
 	}
 	now, epoch := d.Now(), d.Engine.Epoch()
-	if d.own == nil || d.epoch != epoch || now.Sub(d.made).Abs() > 24*time.Hour {
-		own, err := d.authority.Controller(now, epoch)
+	if d.cert == nil || d.epoch != epoch || now.Sub(d.issuedAt).Abs() > 24*time.Hour {
+		own, err := d.authority.IssueController(now, epoch)
 		if err != nil {
 			return d.authority, nil, err
 		}
-		d.own, d.made, d.epoch = own, now, epoch
+		d.cert, d.issuedAt, d.epoch = own, now, epoch
 	}
-	return d.authority, d.own, nil
+	return d.authority, d.cert, nil
 }
 
-var errNoAuthority = errors.New("the cluster's certificate authority is missing from the database, so no satellite would obey; " +
-	"import the newest backup that has it")
+var errNoAuthority = errors.New("the cluster's certificate authority is missing from the database, so no satellite would accept this controller; import the newest backup that contains it")

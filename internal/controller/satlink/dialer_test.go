@@ -25,23 +25,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// machine answers at a port and counts what it is told.
-type machine struct {
+// fakeSatellite listens on a port and counts the Hello requests that it receives.
+type fakeSatellite struct {
 	link.Peer
 	dir  string
 	addr netip.AddrPort
-	// outer is the user's own TLS, for a connection of type SSL.
-	outer *tls.Config
-	heard atomic.Int32
+	// outer is the user's TLS layer, for an interface of type SSL.
+	outer  *tls.Config
+	hellos atomic.Int32
 }
 
-func (m *machine) Hello(context.Context, wire.Hello) (wire.Welcome, error) {
-	m.heard.Add(1)
+func (m *fakeSatellite) Hello(context.Context, wire.Hello) (wire.Welcome, error) {
+	m.hellos.Add(1)
 	return wire.Welcome{Version: wire.Version}, nil
 }
 
-// start serves the machine, with TLS or as satellites did before there was any.
-func (m *machine) start(t *testing.T, plain bool) *machine {
+// start serves the satellite, with TLS unless plain is set.
+func (m *fakeSatellite) start(t *testing.T, plain bool) *fakeSatellite {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -57,7 +57,7 @@ func (m *machine) start(t *testing.T, plain bool) *machine {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l, handler = tls.NewListener(l, own.TLS()), ctrllink.Guarded(own, m)
+		l, handler = tls.NewListener(l, own.TLS()), ctrllink.AuthenticatedHandler(own, m)
 	}
 	srv := &http.Server{Handler: handler, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}
 	done := make(chan struct{})
@@ -66,15 +66,17 @@ func (m *machine) start(t *testing.T, plain bool) *machine {
 	return m
 }
 
-func newMachine(t *testing.T) *machine { return (&machine{dir: t.TempDir()}).start(t, false) }
+func newFakeSatellite(t *testing.T) *fakeSatellite {
+	return (&fakeSatellite{dir: t.TempDir()}).start(t, false)
+}
 
-// base is a controller's state with a dialer.
-type base struct {
+// fixture is a controller engine with a dialer.
+type fixture struct {
 	t *testing.T
 	*Dialer
 }
 
-func newBase(t *testing.T) base {
+func newFixture(t *testing.T) fixture {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	e, err := engine.Open(t.Context(), engine.Config{Store: mem.NewDisk().Open(), Holder: "a", Log: log, Now: time.Now,
@@ -94,20 +96,20 @@ func newBase(t *testing.T) base {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := base{t, &Dialer{Engine: e, Now: time.Now, Log: log}}
+	b := fixture{t, &Dialer{Engine: e, Now: time.Now, Log: log}}
 	b.do(func(tx *model.Tx) { tx.SetAuthority(&model.Authority{Certificate: certificate, Key: key}) })
 	return b
 }
 
-func (b base) do(f func(tx *model.Tx)) {
+func (b fixture) do(f func(tx *model.Tx)) {
 	b.t.Helper()
 	if _, err := b.Engine.Do(b.t.Context(), "test", func(tx *model.Tx) error { f(tx); return nil }); err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-// at says where a node's satellite is.
-func (b base) at(name string, m *machine) {
+// setAddress points a node at a satellite.
+func (b fixture) setAddress(name string, m *fakeSatellite) {
 	b.t.Helper()
 	b.do(func(tx *model.Tx) {
 		next := model.Node{Name: name, UUID: name, Type: model.NodeSatellite, Active: "default"}
@@ -122,7 +124,7 @@ func (b base) at(name string, m *machine) {
 	})
 }
 
-func (b base) greet(name string) (wire.Welcome, error) {
+func (b fixture) hello(name string) (wire.Welcome, error) {
 	b.t.Helper()
 	n, _ := b.Engine.World().Nodes.Get(name)
 	p, err := b.Dial(n)
@@ -133,118 +135,118 @@ func (b base) greet(name string) (wire.Welcome, error) {
 	return p.Hello(b.t.Context(), wire.Hello{Fence: wire.Fence{Epoch: b.Engine.Epoch()}})
 }
 
-func refused(err error, state model.ConnState, says string) bool {
+func isRejection(err error, state model.ConnState, want string) bool {
 	var r *link.Refused
-	return errors.As(err, &r) && r.State == string(state) && strings.Contains(r.Error(), says)
+	return errors.As(err, &r) && r.State == string(state) && strings.Contains(r.Error(), want)
 }
 
-// TestAnotherMachineGetsNothing: whoever can change a node's address, or its traffic, must not
-// be told the node's instructions, which have passphrases.
-func TestAnotherMachineGetsNothing(t *testing.T) {
-	b, bravo, impostor := newBase(t), newMachine(t), newMachine(t)
-	b.at("bravo", bravo)
-	if _, err := b.greet("bravo"); err != nil || bravo.heard.Load() != 1 {
+// TestImpostorReceivesNothing checks that an attacker who can change a node's address or intercept its
+// traffic does not receive the node's instructions, which contain passphrases.
+func TestImpostorReceivesNothing(t *testing.T) {
+	b, bravo, impostor := newFixture(t), newFakeSatellite(t), newFakeSatellite(t)
+	b.setAddress("bravo", bravo)
+	if _, err := b.hello("bravo"); err != nil || bravo.hellos.Load() != 1 {
 		t.Fatalf("the node was not claimed: %v", err)
 	}
-	b.at("bravo", impostor)
-	if _, err := b.greet("bravo"); !refused(err, model.ConnAuthError, "another machine") {
-		t.Errorf("another machine at the node's address got %v", err)
+	b.setAddress("bravo", impostor)
+	if _, err := b.hello("bravo"); !isRejection(err, model.ConnAuthError, "different identity") {
+		t.Errorf("with another satellite at the node's address, got %v", err)
 	}
-	b.at("bravo", impostor.start(t, true))
-	if _, err := b.greet("bravo"); !refused(err, model.ConnAuthError, "no TLS") {
-		t.Errorf("a machine without TLS at the node's address got %v", err)
+	b.setAddress("bravo", impostor.start(t, true))
+	if _, err := b.hello("bravo"); !isRejection(err, model.ConnAuthError, "no TLS") {
+		t.Errorf("with a satellite without TLS at the node's address, got %v", err)
 	}
-	// One that has certificates of a cluster of its own.
-	other := newBase(t)
-	other.at("x", impostor.start(t, false))
-	if _, err := other.greet("x"); err != nil {
+	// The impostor now has certificates of another cluster.
+	other := newFixture(t)
+	other.setAddress("x", impostor.start(t, false))
+	if _, err := other.hello("x"); err != nil {
 		t.Fatal(err)
 	}
-	heard := impostor.heard.Load()
-	b.at("fresh", impostor)
-	if _, err := b.greet("fresh"); !refused(err, model.ConnOtherController, "another cluster") {
-		t.Errorf("a machine of another cluster got %v", err)
+	heard := impostor.hellos.Load()
+	b.setAddress("fresh", impostor)
+	if _, err := b.hello("fresh"); !isRejection(err, model.ConnOtherController, "another cluster") {
+		t.Errorf("with a satellite of another cluster, got %v", err)
 	}
-	if impostor.heard.Load() != heard {
-		t.Error("the impostor was told something")
+	if impostor.hellos.Load() != heard {
+		t.Error("the impostor received a request")
 	}
-	b.at("bravo", bravo.start(t, false))
-	if _, err := b.greet("bravo"); err != nil {
-		t.Errorf("the node itself is refused after a restart: %v", err)
+	b.setAddress("bravo", bravo.start(t, false))
+	if _, err := b.hello("bravo"); err != nil {
+		t.Errorf("the real satellite is rejected after a restart: %v", err)
 	}
 }
 
-func TestOneMachineIsOneNode(t *testing.T) {
-	b, m := newBase(t), newMachine(t)
-	b.at("alpha", m)
-	b.at("bravo", m)
-	if _, err := b.greet("alpha"); err != nil {
+func TestSatelliteCannotBeTwoNodes(t *testing.T) {
+	b, m := newFixture(t), newFakeSatellite(t)
+	b.setAddress("alpha", m)
+	b.setAddress("bravo", m)
+	if _, err := b.hello("alpha"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.greet("bravo"); !refused(err, model.ConnAuthError, "'alpha'") {
-		t.Errorf("the second node of one machine got %v", err)
+	if _, err := b.hello("bravo"); !isRejection(err, model.ConnAuthError, "'alpha'") {
+		t.Errorf("with a second node for the same satellite, got %v", err)
 	}
 }
 
-// TestASatelliteWithoutTLS is one of the version before: it works, with a warning, and has
-// TLS for good once it is upgraded.
-func TestASatelliteWithoutTLS(t *testing.T) {
-	b := newBase(t)
-	m := (&machine{dir: t.TempDir()}).start(t, true)
-	b.at("old", m)
-	if w, err := b.greet("old"); err != nil || len(w.Warnings) != 1 {
+// TestSatelliteWithoutTLS checks that a satellite of the previous version works, with a warning, and that TLS
+// is required once it has been upgraded.
+func TestSatelliteWithoutTLS(t *testing.T) {
+	b := newFixture(t)
+	m := (&fakeSatellite{dir: t.TempDir()}).start(t, true)
+	b.setAddress("old", m)
+	if w, err := b.hello("old"); err != nil || len(w.Warnings) != 1 {
 		t.Fatalf("a satellite without TLS: %v, warnings %q", err, w.Warnings)
 	}
-	b.at("old", m.start(t, false))
-	if w, err := b.greet("old"); err != nil || len(w.Warnings) != 0 {
+	b.setAddress("old", m.start(t, false))
+	if w, err := b.hello("old"); err != nil || len(w.Warnings) != 0 {
 		t.Fatalf("after the upgrade: %v, warnings %q", err, w.Warnings)
 	}
-	b.at("old", m.start(t, true))
-	if _, err := b.greet("old"); !refused(err, model.ConnAuthError, "no TLS") {
-		t.Errorf("back without TLS it got %v", err)
+	b.setAddress("old", m.start(t, true))
+	if _, err := b.hello("old"); !isRejection(err, model.ConnAuthError, "no TLS") {
+		t.Errorf("after a downgrade to plaintext, got %v", err)
 	}
 }
 
-// TestTheUsersOwnTLS goes around the cluster's: it says nothing about roles. Satellites of the
-// version before have it alone.
-func TestTheUsersOwnTLS(t *testing.T) {
+// TestUserTLS checks the user's TLS layer, which wraps the cluster's TLS and does not authenticate roles.
+// Satellites of the previous version use only the user's layer.
+func TestUserTLS(t *testing.T) {
 	key, err := pki.NewKey()
 	if err != nil {
 		t.Fatal(err)
 	}
-	der, err := pki.Candidate(key, nil, time.Now())
+	der, err := pki.CandidateCertificate(key, nil, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := newBase(t)
+	b := newFixture(t)
 	b.UserTLS = &tls.Config{InsecureSkipVerify: true}
-	m := &machine{dir: t.TempDir(), outer: &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}}
-	for _, before := range []bool{true, false} {
-		b.at("bravo", m.start(t, before))
-		if w, err := b.greet("bravo"); err != nil || len(w.Warnings) != 0 {
-			t.Errorf("of the version before %v: %v, warnings %q", before, err, w.Warnings)
+	m := &fakeSatellite{dir: t.TempDir(), outer: &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}}
+	for _, previousVersion := range []bool{true, false} {
+		b.setAddress("bravo", m.start(t, previousVersion))
+		if w, err := b.hello("bravo"); err != nil || len(w.Warnings) != 0 {
+			t.Errorf("previous version = %v: %v, warnings %q", previousVersion, err, w.Warnings)
 		}
 	}
 	if n, _ := b.Engine.World().Nodes.Get("bravo"); n.Identity == "" {
-		t.Error("behind the user's TLS the machine is not known by its key")
+		t.Error("the satellite's key was not pinned behind the user's TLS layer")
 	}
 }
 
-func TestJoinTokensAreAskedFor(t *testing.T) {
-	b, m := newBase(t), newMachine(t)
+func TestJoinTokenIsRequired(t *testing.T) {
+	b, m := newFixture(t), newFakeSatellite(t)
 	b.JoinToken = true
-	b.at("bravo", m)
-	if _, err := b.greet("bravo"); !refused(err, model.ConnAuthError, "join token") {
-		t.Fatalf("a machine without a token got %v", err)
+	b.setAddress("bravo", m)
+	if _, err := b.hello("bravo"); !isRejection(err, model.ConnAuthError, "join token") {
+		t.Fatalf("with a satellite without a token, got %v", err)
 	}
-	token, err := b.Invite("bravo")
+	token, err := b.NewJoinToken("bravo")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := identity.Join(m.dir, token); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.greet("bravo"); err != nil {
-		t.Errorf("the invited machine is refused: %v", err)
+	if _, err := b.hello("bravo"); err != nil {
+		t.Errorf("the satellite with a token is rejected: %v", err)
 	}
 }

@@ -10,25 +10,25 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// sendFull hands over everything that the node shall have.
+// sendFull sends the node's complete desired state.
 func (s *session) sendFull(ctx context.Context, peer link.Peer, fence wire.Fence) error {
-	s.takeMarks()
-	if err := s.m.cfg.Engine.Leading(); err != nil {
+	s.takeDirty()
+	if err := s.m.cfg.Engine.CanInstruct(); err != nil {
 		return err
 	}
 	w := s.m.cfg.Engine.World()
-	s.sent, s.sentPools = map[string]told{}, map[string]wire.Pool{}
+	s.sent, s.sentPools = map[string]sentInstruction{}, map[string]wire.Pool{}
 	set := desired.Node(w, s.node.Name, fence)
 	set.Base, set.Number = s.number, s.number+1
 	for _, d := range set.Pools {
 		s.sentPools[d.Name] = d
 	}
 	for _, d := range set.Resources {
-		s.sent[model.Key(d.Name)] = told{d.Name, d.Fingerprint}
+		s.sent[model.Key(d.Name)] = sentInstruction{d.Name, d.Fingerprint}
 	}
 	began := s.m.cfg.Now()
 	done, err := peer.Apply(ctx, set)
-	s.m.timed("Apply", s.node.Name, began)
+	s.m.recordDuration("Apply", s.node.Name, began)
 	if err != nil {
 		return err
 	}
@@ -36,8 +36,8 @@ func (s *session) sendFull(ctx context.Context, peer link.Peer, fence wire.Fence
 	return nil
 }
 
-// takeMarks answers what was marked since the last time.
-func (s *session) takeMarks() (resources map[string]bool, pools, all bool) {
+// takeDirty returns and clears everything that was marked as changed.
+func (s *session) takeDirty() (resources map[string]bool, pools, all bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	resources, pools, all = s.resources, s.pools, s.all
@@ -45,10 +45,10 @@ func (s *session) takeMarks() (resources map[string]bool, pools, all bool) {
 	return resources, pools, all
 }
 
-// sendChanges tells the satellite what differs from what it was told last.
+// sendChanges sends the instructions that differ from those that were sent last.
 func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fence) error {
-	marked, pools, all := s.takeMarks()
-	if err := s.m.cfg.Engine.Leading(); err != nil {
+	marked, pools, all := s.takeDirty()
+	if err := s.m.cfg.Engine.CanInstruct(); err != nil {
 		return err
 	}
 	w := s.m.cfg.Engine.World()
@@ -67,17 +67,17 @@ func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fe
 	if pools {
 		s.poolChanges(w, &set)
 	}
-	sent := map[string]told{}
-	for key, again := range marked {
-		s.resourceChange(w, key, again, &set, sent)
+	sent := map[string]sentInstruction{}
+	for key, resend := range marked {
+		s.resourceChange(w, key, resend, &set, sent)
 	}
 	if len(set.Pools)+len(set.Resources)+len(set.ForgetPools)+len(set.ForgetResources) == 0 {
 		return nil
 	}
-	// A satellite that holds another set by now is greeted again, to learn which.
+	// If the satellite has a different set by now, Apply fails and the session restarts with a full set.
 	began := s.m.cfg.Now()
 	done, err := peer.Apply(ctx, set)
-	s.m.timed("Apply", s.node.Name, began)
+	s.m.recordDuration("Apply", s.node.Name, began)
 	if err != nil {
 		return err
 	}
@@ -92,25 +92,25 @@ func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fe
 	return nil
 }
 
-func (s *session) resourceChange(w *model.World, key string, again bool, set *wire.Set, sent map[string]told) {
+func (s *session) resourceChange(w *model.World, key string, resend bool, set *wire.Set, sent map[string]sentInstruction) {
 	d, ok := desired.Instruction(w, key, s.node.Name)
 	if !ok {
 		if was, known := s.sent[key]; known {
 			set.ForgetResources = append(set.ForgetResources, was.name)
-			sent[key] = told{}
+			sent[key] = sentInstruction{}
 		}
 		return
 	}
 	was := s.sent[key]
-	if was.fingerprint == d.Fingerprint && !again {
+	if was.fingerprint == d.Fingerprint && !resend {
 		return
 	}
 	if was.name != "" && was.name != d.Name {
-		// Made anew in another spelling, which is another name on the node.
+		// The resource was recreated with different capitalization, which is a different name on the node.
 		set.ForgetResources = append(set.ForgetResources, was.name)
 	}
 	set.Resources = append(set.Resources, d)
-	sent[key] = told{d.Name, d.Fingerprint}
+	sent[key] = sentInstruction{d.Name, d.Fingerprint}
 }
 
 func (s *session) poolChanges(w *model.World, set *wire.Set) {

@@ -13,10 +13,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// told is what a satellite was told of a resource last.
-type told struct{ name, fingerprint string }
+// sentInstruction identifies the last instruction that was sent for a resource.
+type sentInstruction struct{ name, fingerprint string }
 
-// session is the connection to one satellite, made again whenever it breaks.
+// session is the connection to one satellite. It reconnects whenever the connection breaks.
 type session struct {
 	m    *Manager
 	node *model.Node
@@ -24,21 +24,21 @@ type session struct {
 
 	mu   sync.Mutex
 	peer link.Peer
-	// resources have changed; one with true is told again even if nothing has.
+	// resources holds the resources that may have changed. True forces a resend even without a change.
 	resources map[string]bool
 	pools     bool
 	all       bool
-	news      chan struct{}
+	dirty     chan struct{}
 
-	// Only the session's own goroutine uses what follows.
-	sent      map[string]told
+	// The remaining fields are used only by the session's goroutine.
+	sent      map[string]sentInstruction
 	sentPools map[string]wire.Pool
 	number    uint64
 	attempts  int
 }
 
 func newSession(m *Manager, n *model.Node) *session {
-	return &session{m: m, node: n, resources: map[string]bool{}, news: make(chan struct{}, 1), stop: func() {}}
+	return &session{m: m, node: n, resources: map[string]bool{}, dirty: make(chan struct{}, 1), stop: func() {}}
 }
 
 func (s *session) markResource(name string) {
@@ -48,15 +48,15 @@ func (s *session) markResource(name string) {
 	s.wake()
 }
 
-// mark notes a resource. One that is to be told again stays so.
+// mark adds a resource to the set without clearing a pending resend.
 func mark(resources map[string]bool, key string) {
 	if _, marked := resources[key]; !marked {
 		resources[key] = false
 	}
 }
 
-// repeatResource tells the satellite again what it was told of a resource.
-func (s *session) repeatResource(name string) {
+// resendResource sends a resource's instruction again, even if it has not changed.
+func (s *session) resendResource(name string) {
 	s.mu.Lock()
 	s.resources[model.Key(name)] = true
 	s.mu.Unlock()
@@ -79,14 +79,15 @@ func (s *session) markAll() {
 
 func (s *session) wake() {
 	select {
-	case s.news <- struct{}{}:
+	case s.dirty <- struct{}{}:
 	default:
 	}
 }
 
-// moved tells whether the satellite has to be reached in another way now.
-func (s *session) moved(n *model.Node) bool {
-	if n.UUID != s.node.UUID || n.Adopted != nil && (s.node.Adopted == nil || !n.Adopted.Equal(*s.node.Adopted)) {
+// needsReconnect reports whether the node was recreated or readopted, or its address has changed.
+func (s *session) needsReconnect(n *model.Node) bool {
+	readopted := n.Adopted != nil && (s.node.Adopted == nil || !n.Adopted.Equal(*s.node.Adopted))
+	if n.UUID != s.node.UUID || readopted {
 		return true
 	}
 	a, _ := s.node.SatelliteAddress()
@@ -100,7 +101,7 @@ func (s *session) online() (link.Peer, bool) {
 	return s.peer, s.peer != nil
 }
 
-// pause waits and tells whether to go on.
+// pause sleeps for wait, and returns false if ctx is canceled.
 func pause(ctx context.Context, wait time.Duration) bool {
 	if wait <= 0 {
 		return ctx.Err() == nil
@@ -120,52 +121,52 @@ func (s *session) run(ctx context.Context) {
 			return
 		}
 		began := s.m.cfg.Now()
-		err := s.once(ctx)
+		err := s.runOnce(ctx)
 		s.mu.Lock()
 		s.peer = nil
 		s.mu.Unlock()
 		if ctx.Err() != nil {
 			return
 		}
-		s.setState(ctx, stateOf(s.blame(err)), nil)
+		s.setState(ctx, stateOf(s.addLeaseError(err)), nil)
 		if r, ok := errors.AsType[*link.Refused](err); ok && r.Superseded {
-			s.m.standBack(ctx, s.node.Name)
+			s.m.enterSafeMode(ctx, s.node.Name)
 		}
 		s.attempts++
-		if s.m.cfg.Now().Sub(began) > reconnectMax {
+		if s.m.cfg.Now().Sub(began) > maxReconnectDelay {
 			wait = 0
 		}
-		wait = min(max(wait*2, 500*time.Millisecond), reconnectMax)
+		wait = min(max(wait*2, 500*time.Millisecond), maxReconnectDelay)
 	}
 }
 
-// blame names the lease as the cause where it has run out: a controller that stood still finds
-// every satellite silent.
-func (s *session) blame(err error) error {
-	if lease := s.m.cfg.Engine.Leading(); errors.Is(lease, engine.ErrRanOut) && !errors.Is(err, lease) {
+// addLeaseError adds an expired lease to the causes of err: to a controller that was stalled, every satellite
+// appears unresponsive.
+func (s *session) addLeaseError(err error) error {
+	if lease := s.m.cfg.Engine.CanInstruct(); errors.Is(lease, engine.ErrLeaseExpired) && !errors.Is(err, lease) {
 		return fmt.Errorf("%w, and %w", err, lease)
 	}
 	return err
 }
 
-// situation is the state of a connection, why it is so, and what can be done.
-type situation struct {
-	state    model.ConnState
-	why, fix string
+// connStatus is the state of a connection, with its reason and a correction.
+type connStatus struct {
+	state       model.ConnState
+	reason, fix string
 }
 
-func stateOf(err error) situation {
+func stateOf(err error) connStatus {
 	var r *link.Refused
 	if errors.As(err, &r) && r.State != "" {
-		return situation{model.ConnState(r.State), r.Error(), r.Problem.Correction}
+		return connStatus{model.ConnState(r.State), r.Error(), r.Problem.Correction}
 	}
-	return situation{model.ConnOffline, err.Error(), ""}
+	return connStatus{model.ConnOffline, err.Error(), ""}
 }
 
-// once connects, hands over everything and then follows the changes; it answers
-// why the session ended.
-func (s *session) once(ctx context.Context) error {
-	if err := s.m.cfg.Engine.Leading(); err != nil {
+// runOnce connects, sends the complete desired state and then all changes. It returns the error that ended
+// the session.
+func (s *session) runOnce(ctx context.Context) error {
+	if err := s.m.cfg.Engine.CanInstruct(); err != nil {
 		return err
 	}
 	peer, err := s.m.cfg.Dial(s.node)
@@ -177,23 +178,23 @@ func (s *session) once(ctx context.Context) error {
 	began := s.m.cfg.Now()
 	welcome, err := peer.Hello(ctx, wire.Hello{Fence: fence, Version: wire.Version, MinVersion: wire.MinVersion,
 		Program: s.m.cfg.Program, Node: s.node.Name, NodeUUID: s.node.UUID})
-	s.m.timed("Hello", s.node.Name, began)
+	s.m.recordDuration("Hello", s.node.Name, began)
 	if err != nil {
 		return err
 	}
 	host := hostInfo(welcome)
-	s.setState(ctx, situation{state: model.ConnConnected, why: "the satellite is being told what its node shall have"}, host)
+	s.setState(ctx, connStatus{state: model.ConnConnected, reason: "the satellite is receiving its desired state"}, host)
 	s.number = welcome.SetNumber
 	if err := s.sendFull(ctx, peer, fence); err != nil {
-		return fmt.Errorf("hand over what the node shall have: %w", err)
+		return fmt.Errorf("cannot send the desired state: %w", err)
 	}
 	s.mu.Lock()
 	s.peer = peer
 	s.mu.Unlock()
-	return s.follow(ctx, peer, fence, host)
+	return s.stream(ctx, peer, fence, host)
 }
 
-func (s *session) follow(ctx context.Context, peer link.Peer, fence wire.Fence, host *model.HostInfo) error {
+func (s *session) stream(ctx context.Context, peer link.Peer, fence wire.Fence, host *model.HostInfo) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -202,40 +203,40 @@ func (s *session) follow(ctx context.Context, peer link.Peer, fence wire.Fence, 
 	var once sync.Once
 	wg.Go(func() {
 		err := peer.Watch(ctx, fence, func(rep wire.Report) {
-			s.take(ctx, rep)
+			s.applyReport(ctx, rep)
 			once.Do(func() { close(first) })
 		})
-		cancel(fmt.Errorf("reports: %w", err))
+		cancel(fmt.Errorf("report stream: %w", err))
 	})
-	wg.Go(func() { cancel(s.pings(ctx, peer, fence)) })
+	wg.Go(func() { cancel(s.pingLoop(ctx, peer, fence)) })
 	select {
 	case <-first:
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 	s.attempts = 0
-	s.setState(ctx, situation{state: model.ConnOnline}, host)
+	s.setState(ctx, connStatus{state: model.ConnOnline}, host)
 	for {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-s.news:
+		case <-s.dirty:
 			if err := s.sendChanges(ctx, peer, fence); err != nil {
-				return fmt.Errorf("tell the satellite of a change: %w", err)
+				return fmt.Errorf("cannot send a change to the satellite: %w", err)
 			}
 		}
 	}
 }
 
-func (s *session) pings(ctx context.Context, peer link.Peer, fence wire.Fence) error {
-	t := time.NewTicker(pingEvery)
+func (s *session) pingLoop(ctx context.Context, peer link.Peer, fence wire.Fence) error {
+	t := time.NewTicker(pingInterval)
 	defer t.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-t.C:
-			if err := s.m.cfg.Engine.Leading(); err != nil {
+			if err := s.m.cfg.Engine.CanInstruct(); err != nil {
 				return err
 			}
 			if err := peer.Ping(ctx, fence); err != nil {

@@ -21,52 +21,53 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// readersOf tells the pages who may look and change nothing.
-func readersOf(entrance *authn.Door) func(*http.Request) bool {
+// readOnlyCheck returns a function that tells the web UI whether a request comes from a user with the reader
+// role.
+func readOnlyCheck(auth *authn.Door) func(*http.Request) bool {
 	return func(r *http.Request) bool {
-		who, err := entrance.Enter(r)
-		return err == nil && who.Role == authz.Reader
+		user, err := auth.Enter(r)
+		return err == nil && user.Role == authz.Reader
 	}
 }
 
-// auditTo gives what writes the audit log; without a directory there is none.
-func auditTo(cfg Config) (func(v1.AuditEntry), error) {
+// openAuditLog returns the function that writes audit entries, or nil if there is no log directory.
+func openAuditLog(cfg Config) (func(v1.AuditEntry), error) {
 	if cfg.LogDir == "" {
 		return nil, nil
 	}
-	known, err := audit.Open(cfg.LogDir, audit.FileName)
+	authenticated, err := audit.Open(cfg.LogDir, audit.FileName)
 	if err != nil {
 		return nil, err
 	}
-	strangers, err := audit.Open(cfg.LogDir, audit.StrangersName)
+	unauthenticated, err := audit.Open(cfg.LogDir, audit.StrangersName)
 	if err != nil {
-		return nil, errors.Join(err, known.Close())
+		return nil, errors.Join(err, authenticated.Close())
 	}
 	return func(e v1.AuditEntry) {
-		l := known
+		l := authenticated
 		if e.Status == http.StatusUnauthorized {
-			l = strangers
+			l = unauthenticated
 		}
 		if err := l.Write(e); err != nil {
-			cfg.Log.Error("a change is missing in the audit log", "op", e.Method+" "+e.Path, "who", e.User, "from", e.Address, "err", err)
+			cfg.Log.Error("failed to write an audit entry", "op", e.Method+" "+e.Path, "user", e.User, "address", e.Address, "err", err)
 		}
 	}, nil
 }
 
-// noteOpen has the state say that everybody is let in, so that people are warned wherever they
-// look.
-func (c *Controller) noteOpen(ctx context.Context) {
+// recordAccessMode records whether authentication is disabled, so that the CLI, the web UI and the metrics
+// can warn about it.
+func (c *Controller) recordAccessMode(ctx context.Context) {
 	_, err := c.eng.Do(ctx, "start", func(tx *model.Tx) error {
-		tx.SetOpen(c.cfg.Access.Mode == authz.Open)
+		tx.SetUnauthenticated(c.cfg.Access.Mode == authz.Open)
 		return nil
 	})
 	if err != nil && ctx.Err() == nil {
-		c.cfg.Log.Error("note who is let in", "err", err)
+		c.cfg.Log.Error("failed to record the access mode", "err", err)
 	}
 }
 
-// prepareToken writes a token for root of this host where there is none; drop takes it back.
-// rootToken says what went wrong, as it tries again.
+// prepareToken writes the root token file if it does not exist, and returns a function that removes it again.
+// It ignores errors, because ensureRootToken retries and logs them.
 func prepareToken(path string) (drop func()) {
 	if path == "" || writeToken(path, authz.Token(entropy.Bytes(authz.TokenBytes))) != nil {
 		return func() {}
@@ -74,10 +75,10 @@ func prepareToken(path string) (drop func()) {
 	return func() { _ = os.Remove(path) }
 }
 
-// rootToken makes sure that root of this host can use the API: with the token in a file
-// that only root can read and that clients look for. A controller that cannot write it
-// serves all the same: somebody else may have a token.
-func (c *Controller) rootToken(ctx context.Context) {
+// ensureRootToken gives root on this host access to the API, through a token in a file that only root can
+// read and that clients look for. The controller keeps serving if this fails, because other users may have
+// tokens.
+func (c *Controller) ensureRootToken(ctx context.Context) {
 	path := c.cfg.TokenFile
 	if path == "" {
 		return
@@ -91,11 +92,12 @@ func (c *Controller) rootToken(ctx context.Context) {
 		err = c.register(ctx, path, text)
 	}
 	if err != nil {
-		c.cfg.Log.Error("root of this host has no token for the API", "file", path, "err", err)
+		c.cfg.Log.Error("cannot set up the API token for root on this host", "file", path, "err", err)
 	}
 }
 
-// readToken reads the token of root; one that others can read as well proves nothing.
+// readToken reads the root token. It rejects a file that other users can access, because such a token does
+// not identify root.
 func readToken(path string) (string, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -103,10 +105,10 @@ func readToken(path string) (string, error) {
 	}
 	forbidden := os.FileMode(0o077)
 	if owner, ok := info.Sys().(*syscall.Stat_t); ok && owner.Uid == 0 && os.Geteuid() != 0 {
-		forbidden = 0o037 // root hands a secret to an unprivileged container by its group
+		forbidden = 0o037 // root passes a secret to an unprivileged container through the group
 	}
 	if info.Mode().Perm()&forbidden != 0 {
-		return "", fmt.Errorf("others than its owner can use %s; make it private with 'chmod 600' and start the controller again", path)
+		return "", fmt.Errorf("%s is accessible to other users; run 'chmod 600' on it and restart the controller", path)
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -114,12 +116,12 @@ func readToken(path string) (string, error) {
 	}
 	text := client.ParseToken(data)
 	if len(text) < authz.TokenBytes {
-		return "", fmt.Errorf("%s holds no token; remove it and start the controller again", path)
+		return "", fmt.Errorf("%s contains no token; remove it and restart the controller", path)
 	}
 	return text, nil
 }
 
-// writeToken puts the file in place as a whole, and never over another one.
+// writeToken creates the token file atomically. It never replaces an existing file.
 func writeToken(path, text string) error {
 	data, err := json.Marshal(map[string]string{"token": text})
 	if err != nil {
@@ -127,40 +129,40 @@ func writeToken(path, text string) error {
 	}
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make the folder for the token: %w", err)
+		return fmt.Errorf("cannot create the directory for the token: %w", err)
 	}
-	f, err := os.CreateTemp(dir, ".auth-*") // is private from the start
+	f, err := os.CreateTemp(dir, ".auth-*") // created with mode 0600
 	if err != nil {
-		return fmt.Errorf("make the token's file: %w", err)
+		return fmt.Errorf("cannot create the token file: %w", err)
 	}
 	defer os.Remove(f.Name())
 	_, err = f.Write(append(data, '\n'))
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("write the token's file: %w", err)
+		return fmt.Errorf("cannot write the token file: %w", err)
 	}
 	if err := os.Link(f.Name(), path); err != nil {
-		return fmt.Errorf("put the token's file in place: %w", err)
+		return fmt.Errorf("cannot install the token file: %w", err)
 	}
 	return nil
 }
 
-// register lets the token in: that of a new file, or of a host whose database is new.
+// register adds the token to the database if it is unknown, which happens if the file or the database is new.
 func (c *Controller) register(ctx context.Context, path, text string) error {
 	host, err := os.Hostname()
 	if err != nil {
-		return fmt.Errorf("find this host's name: %w", err)
+		return fmt.Errorf("cannot determine the host name: %w", err)
 	}
 	if err := c.registerRoot(ctx, host, authz.HashToken(text)); err != nil {
-		return fmt.Errorf("%w; remove %s and start the controller again for a new one", err, path)
+		return fmt.Errorf("%w; remove %s and restart the controller to get a new token", err, path)
 	}
 	return nil
 }
 
-// registerRoot lets in root of a host that a controller runs on.
+// registerRoot adds the root token of a controller's host to the database.
 func (c *Controller) registerRoot(ctx context.Context, host, hash string) error {
 	if t, ok := c.eng.World().TokenOf(hash); ok {
 		if !t.Valid(time.Now()) {
-			return errors.New("the token was revoked or switched off")
+			return errors.New("the token was revoked or disabled")
 		}
 		return nil
 	}

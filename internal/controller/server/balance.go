@@ -8,33 +8,33 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// balance looks after the place counts from time to time.
+// balance periodically adjusts the number of replicas to the place count of their resource group.
 func (c *Controller) balance(ctx context.Context) {
 	for c.pause(ctx, placement.BalanceInterval) {
-		var done []placement.Balanced
+		var done []placement.BalanceAction
 		_, err := c.eng.Do(ctx, "balance", func(tx *model.Tx) error {
 			done = placement.Balance(tx)
 			return nil
 		})
 		if err != nil && ctx.Err() == nil {
-			c.cfg.Log.Error("balance the place counts", "err", err)
+			c.cfg.Log.Error("failed to balance resources", "err", err)
 		}
 		for _, d := range done {
-			c.cfg.Log.Info("balanced", "res", d.Definition, "why", d.Done)
+			c.cfg.Log.Info("balanced a resource", "res", d.Definition, "reason", d.Message)
 		}
 	}
 }
 
-// pause waits for a time that a property sets, and that counts at once when it changes. It
-// is false when the context ends.
-func (c *Controller) pause(ctx context.Context, span func(*model.World) time.Duration) bool {
+// pause sleeps for an interval that a property defines. A change of the property takes effect immediately. It
+// returns false if ctx is canceled.
+func (c *Controller) pause(ctx context.Context, interval func(*model.World) time.Duration) bool {
 	began := time.Now()
 	for {
-		now := span(c.eng.World())
-		wait, cancel := context.WithDeadline(ctx, began.Add(now))
-		changed := c.eng.Await(wait, func(w *model.World) bool { return span(w) != now })
+		current := interval(c.eng.World())
+		wait, cancel := context.WithDeadline(ctx, began.Add(current))
+		err := c.eng.Await(wait, func(w *model.World) bool { return interval(w) != current })
 		cancel()
-		if changed != nil {
+		if err != nil {
 			return ctx.Err() == nil
 		}
 	}

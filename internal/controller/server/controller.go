@@ -1,22 +1,18 @@
-// Package server assembles and runs the controller: state, rules, link and
-// API. It is the only place where they meet.
+// Package server assembles and runs the controller: the engine and its rules, the link to the satellites, the
+// API and the background workers. It also implements high availability, in which one controller leads and
+// standbys forward requests to it.
 package server
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/tls"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"runtime/debug"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -25,14 +21,7 @@ import (
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/all"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
-	"github.com/holdfast-storage/holdfast/internal/controller/api/webui"
 	"github.com/holdfast-storage/holdfast/internal/controller/engine"
-	"github.com/holdfast-storage/holdfast/internal/controller/errorreport"
-	"github.com/holdfast-storage/holdfast/internal/controller/metrics"
-	"github.com/holdfast-storage/holdfast/internal/controller/rules"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/backuprunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/filerunner"
 	"github.com/holdfast-storage/holdfast/internal/controller/runner/gatewayrunner"
@@ -40,22 +29,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
-	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
 	"github.com/holdfast-storage/holdfast/internal/platform/httplimit"
 	"github.com/holdfast-storage/holdfast/internal/platform/logging"
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
-	"github.com/holdfast-storage/holdfast/internal/shared/shipping/s3"
 )
 
-// How long a controller that was killed keeps the next one waiting, where the database is not
-// on this host. Where others stand by it matters more than what a slow database costs.
+// The lease TTL determines how long a killed controller blocks its successor if the database is on another
+// host. With standbys, fast failover matters more than tolerating a slow database.
 const (
-	leaseTTL        = 15 * time.Second
-	leaseTTLSeveral = 3 * time.Second
-	// An API server may pause for seconds, and each renewal is a write to its etcd. DRBD takes
-	// longer than this to notice a dead node.
+	leaseTTL   = 15 * time.Second
+	leaseTTLHA = 3 * time.Second
+	// A Kubernetes API server may pause for seconds, and each renewal is a write to its etcd. This is still
+	// less than DRBD needs to detect a dead node.
 	leaseTTLKubernetes = 9 * time.Second
 )
 
@@ -63,127 +50,120 @@ func (cfg Config) leaseTTL() time.Duration {
 	if cfg.InKubernetes {
 		return leaseTTLKubernetes
 	}
-	if cfg.Several {
-		return leaseTTLSeveral
+	if cfg.HA {
+		return leaseTTLHA
 	}
 	return leaseTTL
 }
 
-// idle is how long a connection may wait for its next call.
-const idle = 5 * time.Minute
+// idleTimeout is how long an HTTP connection may stay idle between requests.
+const idleTimeout = 5 * time.Minute
 
-// Config is what a controller needs to know.
+// Config configures a controller.
 type Config struct {
-	// HTTP and HTTPS are listen addresses; empty is off.
+	// HTTP and HTTPS are the listen addresses. An empty address disables the listener.
 	HTTP  string
 	HTTPS string
 	TLS   *tls.Config
-	// Gateway is a second address for HTTP, where clients of LINSTOR Gateway look; empty is off.
+	// Gateway is a second HTTP address, for clients of LINSTOR Gateway. Empty disables it.
 	Gateway string
-	// OfferHTTPS is where HTTPS is offered with a certificate of this host's own; empty offers
-	// none. It does not matter if that fails.
+	// OfferHTTPS is the address for HTTPS with a self-signed certificate. Empty disables it. A failure to
+	// listen there is not fatal.
 	OfferHTTPS string
-	// Ports keeps these addresses open beyond the end of Run; it may be nil.
+	// Ports, if not nil, keeps the listening sockets open after Run returns.
 	Ports *Ports
-	// Resumed tells that calls have been waiting at the ports; satellites are asked before these are answered.
+	// Resumed reports that requests have been queuing on the sockets during a restart. The controller
+	// contacts the satellites before it serves them.
 	Resumed bool
-	// Open opens the store, once the addresses are known to be free.
+	// Open opens the store. It is called after the listen addresses were bound.
 	Open func(context.Context) (store.Store, error)
-	// Several lets other controllers use the store too, where it can be shared.
-	Several bool
-	// InKubernetes tells that the store is the API server of Kubernetes.
+	// HA allows other controllers to use the same store, if the store supports that.
+	HA bool
+	// InKubernetes reports that the store is the Kubernetes API server.
 	InKubernetes bool
 	// InPod reports that Kubernetes supervises this controller and replaces it under another name.
 	InPod bool
-	// LogDir is where error reports are kept; empty keeps them in memory.
+	// LogDir is the directory for error reports and the audit log. If empty, reports are kept in memory.
 	LogDir string
-	// CopyDir is where copies of the database go; empty makes none.
-	CopyDir string
+	// BackupDir is the directory for database backups and the change log. Empty disables them.
+	BackupDir string
 	// Archives receive the automatic backups of the database.
 	Archives []pitr.Archive
-	// CopyEvery is the time between two copies that the controller makes by itself, and CopyKeep
-	// how many of them stay; 0 makes none.
-	CopyEvery time.Duration
-	CopyKeep  int
-	// Export writes all that an open store holds, secrets included; nil where nobody may ask.
+	// BackupInterval is the time between automatic database backups; 0 disables them. BackupKeep is the
+	// number of backups to retain.
+	BackupInterval time.Duration
+	BackupKeep     int
+	// Export writes the entire content of an open store, including secrets. Nil disables exports.
 	Export func(ctx context.Context, db store.Store, epoch uint64, w io.Writer) error
-	// Wait is how long a call waits for satellites.
+	// Wait is how long a request waits for the satellites.
 	Wait time.Duration
 	Log  *slog.Logger
-	// Recent has the newest lines of Log; nil for none.
+	// Recent, if not nil, holds the most recent lines of Log.
 	Recent *logging.Recent
 	Level  *slog.LevelVar
-	// MasterPassphrase is entered at the start, or set where none is; empty leaves
-	// encrypted volumes locked until somebody enters it.
+	// MasterPassphrase is entered at startup, or set if the cluster has none. If it is empty, encrypted
+	// volumes stay locked until a user enters the passphrase.
 	MasterPassphrase string
-	// Access says who may use the API; zero takes tokens only.
+	// Access configures authentication. The zero value accepts only tokens.
 	Access authn.Config
-	// TokenFile is where root of this host has its token; empty makes none.
+	// TokenFile is the file with the token for root on this host. If empty, no token is created.
 	TokenFile string
-	// SatelliteTLS has the user's own certificates, for satellite connections of type SSL.
+	// SatelliteTLS holds the user's certificates for satellite connections of type SSL.
 	SatelliteTLS *tls.Config
-	// GUI is the folder of LINBIT's GUI, served below /ui/ while it is there; empty serves none.
+	// GUI is the directory of LINBIT's GUI, which is served at /ui/ if it exists. Empty disables it.
 	GUI string
-	// JoinToken asks new satellites for a join token.
+	// JoinToken requires new satellites to present a join token.
 	JoinToken bool
 	Settings  v1.ControllerConfig
 	Version   v1.ControllerVersion
-	// Ready is called with the HTTP address once the API answers.
+	// Ready is called with the HTTP address when the API starts serving.
 	Ready func(addr string)
-	// Special starts the satellite of a special node; see ctrl.Dialer.
+	// Special starts the satellite of a special node; see satlink.Dialer.
 	Special func(node string) (link.Peer, error)
 	// Dial replaces the network, for tests.
 	Dial func(*model.Node) (link.Peer, error)
-	// Remote opens a place for backups; nil means S3.
+	// Remote opens a backup store. Nil means S3.
 	Remote func(wire.Remote) (shipping.Store, error)
-	// Clusters replaces the network on the way to other clusters, for tests.
+	// Clusters replaces the network transport to other clusters, for tests.
 	Clusters http.RoundTripper
 }
 
-// Controller is a controller that is put together but does not run yet.
+// Controller is an assembled controller. Run starts it.
 type Controller struct {
-	cfg     Config
-	db      store.Store
-	eng     *engine.Engine
-	links   *satlink.Manager
-	taker   *snapshotrunner.Taker
-	targets *gatewayrunner.Keeper
-	files   *filerunner.Keeper
-	backups *backuprunner.Shipper
-	// diary has what is changed in the database; nil where no copies are made.
-	diary   *pitr.Diary
-	api     http.Handler
-	calls   []string
-	cluster string
-	// listeners are served by Run; there are none where a test calls API itself.
+	cfg       Config
+	db        store.Store
+	eng       *engine.Engine
+	links     *satlink.Manager
+	snapshots *snapshotrunner.Taker
+	targets   *gatewayrunner.Keeper
+	files     *filerunner.Keeper
+	backups   *backuprunner.Shipper
+	// changeLog records the changes to the database. It is nil if automatic backups are disabled.
+	changeLog *pitr.Diary
+	api       http.Handler
+	endpoints []string
+	cluster   string
+	// listeners are served by Run. There are none if a test uses API directly.
 	listeners map[net.Listener]*tls.Config
-	offer     *offer
+	offer     *autoHTTPS
 }
 
-// exporter is nil where the database is not to be copied.
-func exporter(cfg Config, db store.Store, eng *engine.Engine) rest.Exporter {
-	if cfg.Export == nil {
-		return nil
-	}
-	return func(ctx context.Context, w io.Writer) error { return cfg.Export(ctx, db, eng.Epoch(), w) }
-}
-
-// Run runs a controller until the context ends.
+// Run runs a controller until ctx is canceled.
 func Run(ctx context.Context, cfg Config) error {
-	// Clients come as soon as there is a port, and look for the token then.
+	// Clients look for the token as soon as the port is open, so it is written first.
 	dropToken := prepareToken(cfg.TokenFile)
-	// A port that is taken is found out before the database is touched.
+	// Listen first, so that a port conflict is detected before the database is touched.
 	listeners, err := listen(cfg)
 	if err != nil {
 		dropToken()
 		return err
 	}
-	offer := offerHTTPS(cfg)
+	offer := listenAutoHTTPS(cfg)
 	db, err := cfg.Open(ctx)
 	if err != nil {
 		return errors.Join(err, closeAll(listeners), offer.close())
 	}
-	if shared, ok := db.(store.Shared); ok && cfg.Several {
+	if shared, ok := db.(store.Shared); ok && cfg.HA {
 		return errors.Join(runMember(ctx, cfg, shared, listeners, offer), db.Close())
 	}
 	c, err := assemble(ctx, cfg, db, uuid.NewString())
@@ -191,7 +171,7 @@ func Run(ctx context.Context, cfg Config) error {
 		return errors.Join(err, db.Close(), closeAll(listeners), offer.close())
 	}
 	c.listeners, c.offer = listeners, offer
-	go debug.FreeOSMemory() // the records as they were stored are not needed any more
+	go debug.FreeOSMemory() // the raw records are no longer needed
 	return c.Run(ctx)
 }
 
@@ -202,7 +182,7 @@ func closeAll(listeners map[net.Listener]*tls.Config) (err error) {
 	return err
 }
 
-// New opens the state and puts the parts together.
+// New opens the store and assembles a controller without listeners.
 func New(ctx context.Context, cfg Config) (*Controller, error) {
 	db, err := cfg.Open(ctx)
 	if err != nil {
@@ -215,140 +195,14 @@ func New(ctx context.Context, cfg Config) (*Controller, error) {
 	return c, nil
 }
 
-// assemble takes the lease under the name holder and puts the parts together.
-func assemble(ctx context.Context, cfg Config, db store.Store, holder string) (*Controller, error) {
-	diary := diaryOf(cfg)
-	eng, err := openEngine(ctx, cfg, db, holder, diary)
-	if err != nil {
-		return nil, err
-	}
-	host, _ := os.Hostname()
-	book, err := errorreport.Open(cfg.LogDir, host, "Controller", cfg.Version.Version, time.Now)
-	if err != nil {
-		return nil, err
-	}
-	reportBad(book, eng.Bad())
-	network := &satlink.Dialer{Engine: eng, Special: cfg.Special, UserTLS: cfg.SatelliteTLS, JoinToken: cfg.JoinToken, Now: time.Now, Log: cfg.Log}
-	dial := cfg.Dial
-	if dial == nil {
-		dial = network.Dial
-	}
-	id := clusterID(eng)
-	collector := metrics.New(eng, book, cfg.Version)
-	links := satlink.New(satlink.Config{Engine: eng, Dial: dial, Log: cfg.Log, Now: time.Now,
-		Cluster: id, Controller: holder, Program: cfg.Version.Version, Observe: collector.ObserveLink, Failed: book.Take})
-	entrance, err := authn.New(cfg.Access, eng.World, time.Now)
-	if err != nil {
-		return nil, err
-	}
-	note, err := auditTo(cfg)
-	if err != nil {
-		return nil, err
-	}
-	targets := gatewayrunner.New(gatewayrunner.Config{Engine: eng, Peer: links.Peer, Fence: links.Fence, Log: cfg.Log})
-	files := filerunner.New(filerunner.Config{Engine: eng, Peer: links.Peer, Fence: links.Fence, Log: cfg.Log})
-	taker := snapshotrunner.New(snapshotrunner.Config{Engine: eng, Peer: links.Peer, Fence: links.Fence, Log: cfg.Log})
-	if cfg.Remote == nil {
-		cfg.Remote = func(r wire.Remote) (shipping.Store, error) { return s3.New(r) }
-	}
-	backups := backuprunner.New(backuprunner.Config{Engine: eng, Peer: links.Peer, Fence: links.Fence, Snapshots: taker, Open: cfg.Remote, Cluster: clusters{cfg.Clusters}.open, Log: cfg.Log})
-	api := rest.New(rest.Config{Engine: eng, Door: entrance, Audit: note, Satellites: links, Routes: all.Routes(), Reports: book, Log: cfg.Log, Now: time.Now,
-		Version: cfg.Version, Settings: cfg.Settings, SetLogLevel: func(l v1.LogLevel) { setLevel(cfg.Level, l) }, LogLevel: levelOf(cfg.Level),
-		Invite: network.Invite, Compare: links.Compare, JoinToken: cfg.JoinToken, Wait: cfg.Wait, Snapshots: taker, Reach: reachWith(cfg.Remote), Meet: clusters{cfg.Clusters}.meet, Catalogue: backups.Catalogue,
-		Files: files, Export: exporter(cfg, db, eng),
-		CopyDir: cfg.CopyDir, LogDir: cfg.LogDir, RecentLog: recent(cfg.Recent), Targets: targets, TargetRoutes: gateway.Routes(), Metrics: collector.Handler(), Observe: collector.Observe})
-	site, err := webui.New(webui.Config{GUI: guiIn(cfg.GUI), State: eng, API: api, Progress: backups.Progress, Passwords: cfg.Access.Directory != nil, Reader: readersOf(entrance), Version: cfg.Version, Log: cfg.Log, Now: time.Now})
-	if err != nil {
-		return nil, err
-	}
-	eng.Listen(site.Notice)
-	return &Controller{cfg: cfg, db: db, eng: eng, links: links, api: site, taker: taker, targets: targets, files: files, backups: backups, diary: diary, calls: api.Calls(), cluster: id}, nil
-}
-
-// guiIn opens the folder of LINBIT's GUI, which may be installed later.
-func guiIn(folder string) fs.FS {
-	if folder == "" {
-		return nil
-	}
-	return os.DirFS(folder)
-}
-
-// reportBad makes an error report of what could not be read from the database.
-func reportBad(book *errorreport.Book, bad []store.Bad) {
-	if len(bad) == 0 {
-		return
-	}
-	var lines []string
-	for _, b := range bad {
-		// What concerns the database as a whole has no name.
-		lines = append(lines, strings.TrimPrefix(strings.TrimSpace(b.Kind+" "+b.Key)+": "+b.Why, ": "))
-	}
-	book.Add("open the database", "", fmt.Errorf("the database was not whole; what can be read is served, the rest is kept aside "+
-		"(see 'holdfast-controller db check'): %s", lines[0]), strings.Join(lines, "\n"))
-}
-
-// API is the controller's HTTP handler; it answers while Run runs.
+// API returns the controller's HTTP handler, which works while Run is running.
 func (c *Controller) API() http.Handler { return c.api }
 
-// Calls lists the routes of the API, such as "GET /v1/nodes".
-func (c *Controller) Calls() []string { return c.calls }
+// Endpoints lists the endpoints of the API, such as "GET /v1/nodes".
+func (c *Controller) Endpoints() []string { return c.endpoints }
 
-// Engine is the controller's state.
+// Engine returns the engine, which holds the cluster state.
 func (c *Controller) Engine() *engine.Engine { return c.eng }
-
-// diaryOf is where changes of the database are written down; nil where it is not copied either.
-func diaryOf(cfg Config) *pitr.Diary {
-	if cfg.CopyDir == "" || cfg.CopyEvery <= 0 || cfg.Export == nil {
-		return nil
-	}
-	return &pitr.Diary{Dir: cfg.CopyDir, Log: cfg.Log}
-}
-
-func openEngine(ctx context.Context, cfg Config, db store.Store, holder string, diary *pitr.Diary) (*engine.Engine, error) {
-	ecfg := engine.Config{Store: db, Holder: holder, Rules: rules.All(), Log: cfg.Log, Now: time.Now,
-		NewUUID: uuid.NewString, Secret: secret, Random: entropy.Bytes, LeaseTTL: cfg.leaseTTL()}
-	if diary != nil {
-		ecfg.Stored = func(rev uint64, changes []store.Change) { diary.Note(rev, time.Now(), changes) }
-	}
-	for {
-		eng, err := engine.Open(ctx, ecfg)
-		if !errors.Is(err, store.ErrHeld) {
-			return eng, err
-		}
-		if freed, ferr := resignDead(ctx, db); freed || ferr != nil {
-			if ferr != nil {
-				return nil, ferr
-			}
-			continue
-		}
-		// A controller that was killed on another host leaves a lease that runs out.
-		cfg.Log.Warn("another controller holds the database; waiting for its lease to run out", "err", err)
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(leaseTTL / 3):
-		}
-	}
-}
-
-// resignDead gives back the lease of a controller that was killed on this host, if
-// the store can tell.
-func resignDead(ctx context.Context, db store.Store) (bool, error) {
-	if s, ok := db.(interface {
-		ResignDead(context.Context) (bool, error)
-	}); ok {
-		return s.ResignDead(ctx)
-	}
-	return false, nil
-}
-
-// secret makes a DRBD shared secret: 15 random bytes, 20 characters.
-func secret() string {
-	var b [15]byte
-	// crypto/rand never fails on Linux.
-	_, _ = rand.Read(b[:])
-	return base64.StdEncoding.EncodeToString(b[:])
-}
 
 func listen(cfg Config) (map[net.Listener]*tls.Config, error) {
 	out := map[net.Listener]*tls.Config{}
@@ -358,7 +212,7 @@ func listen(cfg Config) (map[net.Listener]*tls.Config, error) {
 		}
 		l, err := cfg.Ports.listen(addr)
 		if err != nil {
-			return fmt.Errorf("listen on %s: %w", addr, err)
+			return fmt.Errorf("cannot listen on %s: %w", addr, err)
 		}
 		out[l] = t
 		return nil
@@ -376,55 +230,54 @@ func listen(cfg Config) (map[net.Listener]*tls.Config, error) {
 	return out, nil
 }
 
-// Run serves until the context ends, and closes the database.
+// Run serves until ctx is canceled, and then closes the database.
 func (c *Controller) Run(ctx context.Context) error {
 	defer c.db.Close()
 	return c.lead(ctx, func(ctx context.Context, g *errgroup.Group) {
 		if c.cfg.Resumed {
-			meet(ctx, c.eng)
+			awaitSatellites(ctx, c.eng)
 		}
 		for l, t := range c.listeners {
-			serve(ctx, g, c.cfg, l, t, c.offer.beside(c.entrance(t != nil)), c.endStreams)
+			serve(ctx, g, c.cfg, l, t, c.offer.redirectPythonClient(c.handler(t != nil)), c.endStreams)
 		}
 		c.offer.serve(ctx, g, c.cfg, c.api, c.endStreams)
 	})
 }
 
-// lead does the controller's work until the context ends or another controller takes over.
-// begin is called once the API can answer.
-func (c *Controller) lead(ctx context.Context, begin func(context.Context, *errgroup.Group)) error {
-	// Requests that are being served may still change the state while the API stops.
+// lead runs the engine and the background workers until ctx is canceled or another controller takes over. It
+// calls startServing as soon as the API can be used.
+func (c *Controller) lead(ctx context.Context, startServing func(context.Context, *errgroup.Group)) error {
+	// The engine outlives ctx, because requests in flight may still change the state during shutdown.
 	engCtx, stopEngine := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopEngine()
 	g, gctx := errgroup.WithContext(ctx)
 	done := make(chan error, 1)
 	go func() { done <- c.eng.Run(engCtx) }()
-	if err := initialise(gctx, c.eng, c.cluster); err != nil {
+	if err := initialize(gctx, c.eng, c.cluster); err != nil {
 		stopEngine()
 		return errors.Join(err, <-done)
 	}
-	if err := c.taker.Recover(gctx); err != nil {
-		c.cfg.Log.Error("give up the snapshots that were being taken when the controller ended", "err", err)
+	if err := c.snapshots.Recover(gctx); err != nil {
+		c.cfg.Log.Error("failed to abort the snapshots that a controller restart interrupted", "err", err)
 	}
 	c.backups.Recover(gctx)
-	c.noteOpen(gctx)
-	c.rootToken(gctx)
+	c.recordAccessMode(gctx)
+	c.ensureRootToken(gctx)
 	c.unlock(gctx)
 	g.Go(func() error { c.links.Run(gctx); return nil })
-	if c.diary != nil {
-		// Until the engine has ended, changes come.
-		g.Go(func() error { c.diary.Run(gctx); return nil })
+	if c.changeLog != nil {
+		g.Go(func() error { c.changeLog.Run(gctx); return nil })
 	}
-	for _, work := range []func(context.Context){c.balance, c.targets.Run, c.files.Run, c.taker.Run, c.backups.Run, c.doctor, c.tend} {
+	for _, work := range []func(context.Context){c.balance, c.targets.Run, c.files.Run, c.snapshots.Run, c.backups.Run, c.doctor, c.housekeeping} {
 		g.Go(func() error {
-			// By definitions that may be too old, nothing is done that nobody has asked for.
-			if c.eng.Await(gctx, func(w *model.World) bool { return w.Guard().HeldBack == "" }) == nil {
+			// Background workers do not start while the database may be stale (safe mode).
+			if c.eng.Await(gctx, func(w *model.World) bool { return w.ControllerStatus().SafeModeReason == "" }) == nil {
 				work(gctx)
 			}
 			return nil
 		})
 	}
-	begin(gctx, g)
+	startServing(gctx, g)
 	w := c.eng.World()
 	cluster := ""
 	if a := w.Authority(); a != nil {
@@ -436,24 +289,24 @@ func (c *Controller) lead(ctx context.Context, begin func(context.Context, *errg
 	return errors.Join(err, <-done)
 }
 
-// entrance is the API as a listener shows it.
-func (c *Controller) entrance(secure bool) http.Handler {
+// handler returns the API handler for a listener. Plain HTTP redirects if HTTPS is enabled.
+func (c *Controller) handler(secure bool) http.Handler {
 	if port := c.securePort(); !secure && port != "" {
-		return c.toHTTPS(port)
+		return c.redirectToHTTPS(port)
 	}
 	return c.api
 }
 
-// endStreams ends the streams of events, which would keep a server from stopping.
+// endStreams closes the event streams, which would otherwise block a server's shutdown.
 func (c *Controller) endStreams() {
 	if e, ok := c.api.(interface{ EndStreams() }); ok {
 		e.EndStreams()
 	}
 }
 
-// serve answers on one listener until the context ends.
+// serve serves one listener until ctx is canceled.
 func serve(ctx context.Context, g *errgroup.Group, cfg Config, l net.Listener, t *tls.Config, handler http.Handler, endStreams func()) {
-	srv := httplimit.Server(handler, idle, cfg.Log)
+	srv := httplimit.Server(handler, idleTimeout, cfg.Log)
 	srv.TLSConfig = t
 	limited := httplimit.Limit(l, cfg.Log)
 	g.Go(func() error {
@@ -466,7 +319,7 @@ func serve(ctx context.Context, g *errgroup.Group, cfg Config, l net.Listener, t
 		if errors.Is(err, http.ErrServerClosed) {
 			return nil
 		}
-		return fmt.Errorf("serve the API: %w", err)
+		return fmt.Errorf("cannot serve the API: %w", err)
 	})
 	srv.RegisterOnShutdown(endStreams)
 	g.Go(func() error {

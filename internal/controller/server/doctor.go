@@ -9,91 +9,91 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Times of the doctor: how often it looks, and how long it waits before it tries once
-// more to heal a resource; the wait doubles with each try up to the limit.
+// Timing of automatic repairs. The delay between two repairs of a resource starts at minRepairDelay and
+// doubles up to maxRepairDelay.
 const (
-	doctorEvery = 10 * time.Second
-	healAgain   = 20 * time.Second
-	healLimit   = time.Hour
+	doctorInterval = 10 * time.Second
+	minRepairDelay = 20 * time.Second
+	maxRepairDelay = time.Hour
 )
 
-// attempt remembers what was tried for a resource.
-type attempt struct {
+// repairBackoff holds the time of the next repair of a resource, and the current delay.
+type repairBackoff struct {
 	next time.Time
 	wait time.Duration
 }
 
-// doctor joins nodes again that DRBD has cut off from each other, where nothing can
-// get lost, and takes back orders that have come to nothing.
+// doctor periodically reconnects replicas that DRBD has disconnected, if that cannot lose data, and cancels
+// reconnect requests that have expired.
 func (c *Controller) doctor(ctx context.Context) {
-	tried := map[string]attempt{}
-	tick := time.NewTicker(doctorEvery)
+	backoffs := map[string]repairBackoff{}
+	tick := time.NewTicker(doctorInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case now := <-tick.C:
-			c.lapseRejoins(ctx, now)
-			c.heal(ctx, now, tried)
+			c.expireRejoins(ctx, now)
+			c.repairAll(ctx, now, backoffs)
 		}
 	}
 }
 
-func (c *Controller) lapseRejoins(ctx context.Context, now time.Time) {
-	late := repair.Lapsed(c.eng.World(), now)
-	if len(late) == 0 {
+func (c *Controller) expireRejoins(ctx context.Context, now time.Time) {
+	expired := repair.ExpiredRequests(c.eng.World(), now)
+	if len(expired) == 0 {
 		return
 	}
 	_, err := c.eng.Do(ctx, "doctor", func(tx *model.Tx) error {
-		for _, r := range late {
-			repair.Lapse(tx, r.Definition, r.Node)
+		for _, r := range expired {
+			repair.ExpireRequest(tx, r.Definition, r.Node)
 		}
 		return nil
 	})
 	if err != nil && ctx.Err() == nil {
-		c.cfg.Log.Error("take back orders to connect again", "err", err)
+		c.cfg.Log.Error("failed to cancel expired reconnect requests", "err", err)
 	}
 }
 
-func (c *Controller) heal(ctx context.Context, now time.Time, tried map[string]attempt) {
+func (c *Controller) repairAll(ctx context.Context, now time.Time, backoffs map[string]repairBackoff) {
 	w := c.eng.World()
-	ailing := map[string]bool{}
-	for _, d := range repair.Ailing(w) {
-		ailing[d.Name] = true
-		t, again := tried[d.Name]
-		if again && now.Before(t.next) {
+	unhealthy := map[string]bool{}
+	for _, d := range repair.AutoHealCandidates(w) {
+		unhealthy[d.Name] = true
+		t, retried := backoffs[d.Name]
+		if retried && now.Before(t.next) {
 			continue
 		}
-		found := repair.Promising(rest.Diagnose(ctx, c.links, w, d))
+		found := repair.WithoutIneffective(rest.Diagnose(ctx, c.links, w, d))
 		if ctx.Err() != nil {
 			return
 		}
-		t.next = now.Add(max(t.wait, healAgain))
+		t.next = now.Add(max(t.wait, minRepairDelay))
 		if len(found.SafeActions) == 0 {
-			tried[d.Name] = t
+			backoffs[d.Name] = t
 			continue
 		}
-		t.wait = min(max(2*t.wait, healAgain), healLimit)
+		t.wait = min(max(2*t.wait, minRepairDelay), maxRepairDelay)
 		t.next = now.Add(t.wait)
-		tried[d.Name] = t
+		backoffs[d.Name] = t
 		if _, err := c.eng.Do(ctx, "doctor", func(tx *model.Tx) error {
 			repair.Heal(tx, d, found)
 			return nil
 		}); err != nil {
 			if ctx.Err() == nil {
-				c.cfg.Log.Error("order what heals a resource", "res", d.Name, "err", err)
+				c.cfg.Log.Error("failed to start an automatic repair", "res", d.Name, "err", err)
 			}
 			continue
 		}
 		for _, a := range found.SafeActions {
-			c.cfg.Log.Info("the doctor heals", "action", a.Kind, "res", d.Name, "node", a.Node, "peer", a.Peer, "why", a.Reason)
+			c.cfg.Log.Info("starting an automatic repair", "action", a.Kind, "res", d.Name, "node", a.Node, "peer", a.Peer, "reason", a.Reason)
 		}
 	}
-	for name, t := range tried {
-		// A resource that was whole for as long as the wait begins anew.
-		if !ailing[name] && now.After(t.next.Add(t.wait)) {
-			delete(tried, name)
+	for name, t := range backoffs {
+		// Reset the backoff of a resource that has been healthy for the length of its delay.
+		if !unhealthy[name] && now.After(t.next.Add(t.wait)) {
+			delete(backoffs, name)
 		}
 	}
 }

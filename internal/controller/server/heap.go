@@ -8,48 +8,46 @@ import (
 )
 
 const (
-	// growthPercent is how far a large heap may grow before it is collected: the state of
-	// a large cluster is tens of megabytes, and collecting it often would slow every call.
+	// growthPercent is how much a large heap may grow before a garbage collection. The state of a large
+	// cluster takes tens of megabytes, and collecting it often would slow down every request.
 	growthPercent = 300
-	// heapFloorBytes is how large any heap may become before it is collected. What a small
-	// cluster leaves behind in a burst of calls fits into it; the runtime collects an idle
-	// heap by itself and returns the memory.
+	// heapFloorBytes is the size that any heap may reach before a collection. It covers the garbage from a
+	// burst of requests in a small cluster. The runtime collects an idle heap automatically and returns the
+	// memory.
 	heapFloorBytes = 192 << 20
-	// Beyond heapCeilingBytes a heap grows by leastPercent alone: lists of all objects would
-	// take gigabytes before they are collected.
+	// Above heapCeilingBytes, the heap grows by only minGrowthPercent. Otherwise, responses that list all
+	// objects would accumulate gigabytes before a collection.
 	heapCeilingBytes = 288 << 20
-	leastPercent     = 9
-	// loadingPercent is the growth while the state is loaded.
+	minGrowthPercent = 9
+	// loadingPercent is the growth while the state is being loaded.
 	loadingPercent = 80
 )
 
-// CollectSeldom lets the heap grow before it is collected, for memory is cheaper here than
-// the tail of latency that the collector makes. It looks at the heap after each collection,
-// and holds for the whole process.
-func CollectSeldom() {
+// TuneGC lets the heap grow between garbage collections, because memory costs less here than the tail latency
+// that the collector causes. It adjusts the setting after each collection, for the entire process.
+func TuneGC() {
 	debug.SetGCPercent(heapPercent(liveBytes()))
-	afterCollection(CollectSeldom)
+	afterCollection(TuneGC)
 }
 
-// CollectAfterStart is CollectSeldom for a process that has yet to load its state. Most of what
-// loading allocates stays, so that collecting meanwhile costs time and gains little. The process
-// calls started once it answers.
-func CollectAfterStart() (started func()) {
+// TuneGCAfterStart is TuneGC for a process that has not loaded its state yet. Most allocations during loading
+// are permanent, so collecting them costs time and frees little. The caller calls started when it begins to
+// serve.
+func TuneGCAfterStart() (started func()) {
 	debug.SetGCPercent(loadingPercent)
-	return sync.OnceFunc(CollectSeldom)
+	return sync.OnceFunc(TuneGC)
 }
 
-// heapPercent is the growth in percent that takes a heap of live bytes to the floor, or
-// further where it is large.
+// heapPercent returns the GC percentage for a heap with the given number of live bytes.
 func heapPercent(live uint64) int {
-	// The runtime takes any smaller heap for one of that size.
+	// The runtime treats any smaller heap as if it had this size.
 	const smallest = 4 << 20
 	live = max(live, smallest)
-	growth := min(growthPercent, max(leastPercent, int(100*heapCeilingBytes/live)-100))
+	growth := min(growthPercent, max(minGrowthPercent, int(100*heapCeilingBytes/live)-100))
 	return max(growth, int(100*heapFloorBytes/live)-100)
 }
 
-// liveBytes is what the last collection has left.
+// liveBytes returns the size of the heap after the last collection.
 func liveBytes() uint64 {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(s)
@@ -59,9 +57,9 @@ func liveBytes() uint64 {
 	return s[0].Value.Uint64()
 }
 
-// collected is garbage from the start: its finalizer runs once the next collection is through.
-type collected struct{ then func() }
+// gcSentinel is unreachable from the start, so its finalizer runs after the next collection.
+type gcSentinel struct{ then func() }
 
 func afterCollection(then func()) {
-	runtime.SetFinalizer(&collected{then}, func(c *collected) { c.then() })
+	runtime.SetFinalizer(&gcSentinel{then}, func(c *gcSentinel) { c.then() })
 }

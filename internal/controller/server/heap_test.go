@@ -2,8 +2,8 @@ package server
 
 import "testing"
 
-// TestHeapPercent: a small heap grows to the floor, a large one by its own measure, and
-// nothing that is read makes the collector stop or run all the time.
+// TestHeapPercent checks that a small heap may grow to the floor and a large heap in proportion to its size,
+// and that no size disables the collector or makes it run constantly.
 func TestHeapPercent(t *testing.T) {
 	for live, want := range map[uint64]int{
 		0:         47 * 100,
@@ -15,8 +15,8 @@ func TestHeapPercent(t *testing.T) {
 		64 << 20:  growthPercent,
 		128 << 20: 125,
 		192 << 20: 50,
-		1 << 40:   leastPercent,
-		1<<64 - 1: leastPercent,
+		1 << 40:   minGrowthPercent,
+		1<<64 - 1: minGrowthPercent,
 	} {
 		if got := heapPercent(live); got != want {
 			t.Errorf("a heap of %d bytes may grow by %d %%, want %d %%", live, got, want)

@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	// heartbeatEvery is how often a standby contacts the leader.
-	heartbeatEvery = time.Second
+	// heartbeatInterval is how often a standby contacts the leader.
+	heartbeatInterval = time.Second
 	// heartbeatTimeout is how long heartbeats may fail before a controller counts as unreachable.
 	heartbeatTimeout = 10 * time.Second
-	// queryStandby names the sender of a heartbeat.
+	// queryStandby is the query parameter that names the sender of a heartbeat.
 	queryStandby = "standby"
 )
 
-// memberStore is a database that the controllers hold themselves, and that therefore knows all of them.
+// memberStore is the embedded database, which knows all controllers because they are its members.
 type memberStore interface {
 	Members() (self string, all []string)
 }
@@ -38,14 +38,14 @@ func (m *member) name() string {
 		return self
 	}
 	name, _ := os.Hostname()
-	// Controllers on one host differ by their addresses.
+	// Controllers on the same host are distinguished by their listen addresses.
 	if host, _, _ := net.SplitHostPort(m.cfg.HTTP); host != "" && !net.ParseIP(host).IsUnspecified() {
 		name += "/" + m.cfg.HTTP
 	}
 	return name
 }
 
-// pause waits for a duration or a wake-up, and reports whether the context is still alive.
+// pause waits for d or a wake-up, and returns false if ctx is canceled.
 func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
 	select {
 	case <-ctx.Done():
@@ -58,21 +58,21 @@ func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
 // sendHeartbeats lets the leader know that this standby could take over.
 func (m *member) sendHeartbeats(ctx context.Context) {
 	for {
-		news, now := m.changed(), time.Now()
+		leaderChanged, now := m.changed(), time.Now()
 		n := m.leader.Load()
 		if n != nil && within(m.leaseSeen.Load(), now, m.cfg.leaseTTL()) && m.heartbeat(ctx, n) == nil {
 			m.leaderSeen.Store(&now)
 		}
-		if !pause(ctx, heartbeatEvery, news) {
+		if !pause(ctx, heartbeatInterval, leaderChanged) {
 			return
 		}
 	}
 }
 
-func (m *member) heartbeat(ctx context.Context, n *notice) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*probing)
+func (m *member) heartbeat(ctx context.Context, n *announcement) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*probeTimeout)
 	defer cancel()
-	base, way, err := m.find(ctx, n)
+	base, way, err := m.findLeader(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -86,8 +86,8 @@ func within(at *time.Time, now time.Time, d time.Duration) bool { return at != n
 // standbyHealth returns nil while this standby can forward requests to a leader.
 func (m *member) standbyHealth(now time.Time) error {
 	switch {
-	case m.lapsed():
-		return engine.ErrRanOut
+	case m.leaseExpired():
+		return engine.ErrLeaseExpired
 	case !within(m.leaseSeen.Load(), now, m.cfg.leaseTTL()):
 		return errors.New("there is no leader, or this controller cannot reach its database")
 	case m.leader.Load() == nil:
@@ -104,7 +104,7 @@ type heartbeats struct {
 	last map[string]time.Time
 }
 
-func (h *heartbeats) note(name string, at time.Time) {
+func (h *heartbeats) record(name string, at time.Time) {
 	if name == "" {
 		return
 	}
@@ -124,22 +124,22 @@ func (h *heartbeats) alive(now time.Time) []string {
 	return slices.Collect(maps.Keys(h.last))
 }
 
-// watchControllers keeps the alerts about controllers up to date while this one leads.
+// watchControllers updates the alerts about controllers while this controller leads.
 func (m *member) watchControllers(ctx context.Context, eng *engine.Engine) {
-	// A controller gets one timeout to report to a new leader, after joining, or after a lapse of the lease.
+	// A controller gets one timeout to report to a new leader, after joining, or after the lease has expired.
 	expected := map[string]time.Time{}
-	for pause(ctx, heartbeatEvery, nil) {
+	for pause(ctx, heartbeatInterval, nil) {
 		if eng.Current() != nil {
 			clear(expected)
 			continue
 		}
 		now := time.Now()
 		alive := append(m.heartbeats.alive(now), m.name())
-		var seen model.Controllers
-		if err := m.unannounced.Load(); err != nil {
-			seen.Unannounced = (*err).Error()
+		var seen model.HAStatus
+		if err := m.announceErr.Load(); err != nil {
+			seen.AnnounceError = (*err).Error()
 		}
-		_, seen.Members = m.db.(memberStore)
+		_, seen.EmbeddedDB = m.db.(memberStore)
 		for _, name := range m.knownControllers(ctx, eng, alive) {
 			if _, ok := expected[name]; !ok {
 				expected[name] = now
@@ -148,8 +148,8 @@ func (m *member) watchControllers(ctx context.Context, eng *engine.Engine) {
 				seen.Unreachable = append(seen.Unreachable, name)
 			}
 		}
-		if !seen.Equal(eng.World().Guard().Controllers) {
-			m.record(ctx, eng, func(tx *model.Tx) { tx.SetControllers(seen) })
+		if !seen.Equal(eng.World().ControllerStatus().HA) {
+			m.record(ctx, eng, func(tx *model.Tx) { tx.SetHAStatus(seen) })
 		}
 	}
 }

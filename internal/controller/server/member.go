@@ -21,47 +21,47 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// lookEvery is how often a controller that stands by looks for the leader.
-const lookEvery = 250 * time.Millisecond
+// leaderPollInterval is how often a standby checks who holds the lease.
+const leaderPollInterval = 250 * time.Millisecond
 
-// errReplaced ends the reign of a controller whose lease another one has.
+// errReplaced stops a leader whose lease another controller has taken.
 var errReplaced = errors.New("another controller has taken over")
 
-// member is one of several controllers on one database. The one that has the lease leads; the
-// others pass calls on to it and take its place when it is gone. The listeners stay open all
-// the time.
+// member is one controller of a highly available cluster. The controller that holds the lease is the leader.
+// The others are standbys: they forward requests to it and take over if it fails. The listeners stay open
+// when the role changes.
 type member struct {
 	cfg Config
 	db  store.Shared
-	// listeners are those of the API; secure tells that one has TLS, to which the others lead.
+	// listeners are the API's listeners. secure reports that one of them uses TLS; the others redirect to it.
 	listeners map[net.Listener]*tls.Config
 	secure    bool
-	offer     *offer
+	offer     *autoHTTPS
 	// leading is this process's controller while it leads.
 	leading atomic.Pointer[Controller]
-	// leader is how to reach the one that leads, as far as it is known.
-	leader atomic.Pointer[notice]
-	found  atomic.Pointer[found]
-	// own is what this controller has announced while it leads.
-	own atomic.Pointer[notice]
+	// leader is the current leader's announcement, or nil if it is unknown.
+	leader atomic.Pointer[announcement]
+	route  atomic.Pointer[leaderRoute]
+	// announced is this controller's announcement while it leads.
+	announced atomic.Pointer[announcement]
 
-	// unannounced is why this leader could not announce itself last; nil if it could.
-	unannounced atomic.Pointer[error]
-	// leaseSeen is when this standby last read a live lease, leaderSeen when the leader last responded.
+	// announceErr is the error of this leader's last announcement, or nil if it succeeded.
+	announceErr atomic.Pointer[error]
+	// leaseSeen is when this standby last read a valid lease, and leaderSeen when the leader last responded.
 	leaseSeen, leaderSeen atomic.Pointer[time.Time]
 	heartbeats            heartbeats
 
 	intake rest.Intake
-	// served is closed when the listeners have ended.
+	// served is closed when all listeners have stopped.
 	served chan struct{}
 
 	mu sync.Mutex
-	// news is closed when leading or leader changes.
-	news chan struct{}
+	// leaderChanged is closed and replaced when leading or leader changes.
+	leaderChanged chan struct{}
 }
 
-func runMember(ctx context.Context, cfg Config, db store.Shared, listeners map[net.Listener]*tls.Config, offer *offer) error {
-	m := &member{cfg: cfg, db: db, listeners: listeners, offer: offer, news: make(chan struct{}), served: make(chan struct{}), intake: rest.NewIntake()}
+func runMember(ctx context.Context, cfg Config, db store.Shared, listeners map[net.Listener]*tls.Config, offer *autoHTTPS) error {
+	m := &member{cfg: cfg, db: db, listeners: listeners, offer: offer, leaderChanged: make(chan struct{}), served: make(chan struct{}), intake: rest.NewIntake()}
 	for _, t := range listeners {
 		m.secure = m.secure || t != nil
 	}
@@ -69,15 +69,15 @@ func runMember(ctx context.Context, cfg Config, db store.Shared, listeners map[n
 	defer stop()
 	g, gctx := errgroup.WithContext(ctx)
 	for l, t := range listeners {
-		serve(gctx, g, cfg, l, t, offer.beside(m.entrance(t != nil)), m.endStreams)
+		serve(gctx, g, cfg, l, t, offer.redirectPythonClient(m.handler(t != nil)), m.endStreams)
 	}
-	offer.serve(gctx, g, cfg, m.entrance(true), m.endStreams)
+	offer.serve(gctx, g, cfg, m.handler(true), m.endStreams)
 	var failed error
 	go func() {
 		failed = g.Wait()
 		close(m.served)
 	}()
-	go m.introduceSoon(gctx)
+	go m.registerWithLeader(gctx)
 	go m.sendHeartbeats(gctx)
 	err := m.run(gctx)
 	stop()
@@ -85,13 +85,13 @@ func runMember(ctx context.Context, cfg Config, db store.Shared, listeners map[n
 	return errors.Join(err, failed)
 }
 
-// run stands by, leads, and stands by again, until the context ends.
+// run alternates between the standby and leader roles until ctx is canceled.
 func (m *member) run(ctx context.Context) error {
 	process := ctx
 	for {
 		holder := uuid.NewString()
 		if err := m.standBy(ctx, holder); err != nil {
-			return nil // the context has ended
+			return nil // ctx was canceled
 		}
 		c, err := assemble(ctx, m.cfg, m.db, holder)
 		if errors.Is(err, store.ErrHeld) {
@@ -102,14 +102,14 @@ func (m *member) run(ctx context.Context) error {
 		}
 		c.listeners = m.listeners
 		err = c.lead(ctx, func(ctx context.Context, g *errgroup.Group) {
-			g.Go(func() error { return replaced(ctx, c.eng) })
+			g.Go(func() error { return awaitReplacement(ctx, c.eng) })
 			g.Go(func() error { m.untilServed(ctx, process); return nil })
 			g.Go(func() error { m.announce(ctx, c.eng); return nil })
 			g.Go(func() error { m.watchControllers(ctx, c.eng); return nil })
-			meet(ctx, c.eng)
-			m.tell(c, nil)
+			awaitSatellites(ctx, c.eng)
+			m.setLeader(c, nil)
 		})
-		m.tell(nil, nil)
+		m.setLeader(nil, nil)
 		c.endStreams()
 		if ctx.Err() != nil {
 			return err
@@ -117,17 +117,17 @@ func (m *member) run(ctx context.Context) error {
 		if !errors.Is(err, errReplaced) {
 			return err
 		}
-		m.cfg.Log.Warn("another controller leads now; this one stands by")
+		m.cfg.Log.Warn("another controller is now the leader; this controller is a standby")
 	}
 }
 
-// meeting bounds how long a new leader waits for its satellites before it answers.
-const meeting = time.Second
+// satelliteWaitTimeout limits how long a new leader waits for its satellites before it serves requests.
+const satelliteWaitTimeout = time.Second
 
-// meet waits until the satellites have been asked once: without their answers volumes would
-// find no place, and nodes would count as offline.
-func meet(ctx context.Context, eng *engine.Engine) {
-	ctx, cancel := context.WithTimeout(ctx, meeting)
+// awaitSatellites waits until every satellite has been contacted once. Until then, nodes would appear offline
+// and placement would fail.
+func awaitSatellites(ctx context.Context, eng *engine.Engine) {
+	ctx, cancel := context.WithTimeout(ctx, satelliteWaitTimeout)
 	defer cancel()
 	_ = eng.Await(ctx, func(w *model.World) bool {
 		for n := range w.Nodes.All {
@@ -140,17 +140,16 @@ func meet(ctx context.Context, eng *engine.Engine) {
 	})
 }
 
-// untilServed keeps the engine running for the calls that are still being served when this
-// process ends.
-func (m *member) untilServed(reign, process context.Context) {
-	<-reign.Done()
+// untilServed keeps the engine running during shutdown until the requests in flight have finished.
+func (m *member) untilServed(term, process context.Context) {
+	<-term.Done()
 	if process.Err() != nil {
 		<-m.served
 	}
 }
 
-// replaced waits until another controller has the lease.
-func replaced(ctx context.Context, eng *engine.Engine) error {
+// awaitReplacement returns errReplaced when another controller has taken the lease.
+func awaitReplacement(ctx context.Context, eng *engine.Engine) error {
 	select {
 	case <-ctx.Done():
 		return nil
@@ -159,7 +158,7 @@ func replaced(ctx context.Context, eng *engine.Engine) error {
 	}
 }
 
-// standBy watches the leader until this controller has the lease.
+// standBy watches the leader until this controller has acquired the lease.
 func (m *member) standBy(ctx context.Context, holder string) error {
 	var watch store.Watch
 	ttl := m.cfg.leaseTTL()
@@ -170,86 +169,86 @@ func (m *member) standBy(ctx context.Context, holder string) error {
 		switch {
 		case err != nil:
 			if !failing && ctx.Err() == nil {
-				m.cfg.Log.Error("look who leads", "err", err)
+				m.cfg.Log.Error("failed to read the current leader", "err", err)
 			}
 		case watch.Gone(lease, now, ttl):
 			if lease.Until.After(now) {
-				now = lease.Until // its clock is ahead of ours
+				now = lease.Until // the previous leader's clock is ahead of ours
 			}
 			if _, err = m.db.Lead(ctx, holder, now, ttl); err == nil {
-				m.cfg.Log.Info("this controller leads now")
+				m.cfg.Log.Info("this controller is now the leader")
 				return nil
 			}
 			if !errors.Is(err, store.ErrHeld) {
-				m.cfg.Log.Error("take the lease on the database", "err", err)
+				m.cfg.Log.Error("failed to acquire the database lease", "err", err)
 			}
 		default:
 			if first {
-				m.cfg.Log.Info("another controller leads; this one stands by and passes calls on", "leader", lease.Holder)
+				m.cfg.Log.Info("another controller is the leader; this controller is a standby and forwards requests", "leader", lease.Holder)
 			}
 			m.leaseSeen.Store(&now)
-			m.learn(lease, text)
+			m.learnLeader(lease, text)
 		}
 		failing = err != nil
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(lookEvery * (ttl / leaseTTLSeveral)):
+		case <-time.After(leaderPollInterval * (ttl / leaseTTLHA)):
 		}
 	}
 }
 
-// learn takes over how to reach the leader.
-func (m *member) learn(lease store.Lease, text []byte) {
-	n, err := parseNotice(text)
+// learnLeader stores the leader's announcement.
+func (m *member) learnLeader(lease store.Lease, text []byte) {
+	n, err := parseAnnouncement(text)
 	if err != nil {
-		m.cfg.Log.Error("what the leader has announced cannot be read", "leader", lease.Holder, "err", err)
+		m.cfg.Log.Error("cannot parse the leader's announcement", "leader", lease.Holder, "err", err)
 		return
 	}
 	if old := m.leader.Load(); !n.equal(old) {
-		m.tell(nil, n)
+		m.setLeader(nil, n)
 	}
 }
 
-// introduceSoon lets root of this host in as soon as there is a leader that can be told.
-func (m *member) introduceSoon(ctx context.Context) {
+// registerWithLeader registers this host's root token as soon as a leader is reachable.
+func (m *member) registerWithLeader(ctx context.Context) {
 	for {
-		news := m.changed()
+		leaderChanged := m.changed()
 		if m.leading.Load() != nil {
-			return // it has done so itself
+			return // a leader registers its own token
 		}
 		if n := m.leader.Load(); n != nil {
-			err := m.introduce(ctx, n)
+			err := m.sendRootToken(ctx, n)
 			if err == nil {
 				return
 			}
 			if ctx.Err() == nil {
-				m.cfg.Log.Warn("root of this host is not known to the leading controller yet", "err", err)
+				m.cfg.Log.Warn("the leader has not accepted this host's root token yet", "err", err)
 			}
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-news:
-		case <-time.After(announceEvery):
+		case <-leaderChanged:
+		case <-time.After(announceInterval):
 		}
 	}
 }
 
-// tell lets the calls that wait know who leads.
-func (m *member) tell(c *Controller, leader *notice) {
+// setLeader records who leads and wakes up the requests that wait for a leader.
+func (m *member) setLeader(c *Controller, leader *announcement) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.leading.Store(c)
 	m.leader.Store(leader)
-	close(m.news)
-	m.news = make(chan struct{})
+	close(m.leaderChanged)
+	m.leaderChanged = make(chan struct{})
 }
 
 func (m *member) changed() <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.news
+	return m.leaderChanged
 }
 
 func (m *member) endStreams() {
@@ -258,43 +257,44 @@ func (m *member) endStreams() {
 	}
 }
 
-// announce keeps the others informed of how to reach this controller, whose addresses and
-// certificate may change.
+// announce publishes how to reach this controller, and does so again whenever its addresses or its
+// certificate change.
 func (m *member) announce(ctx context.Context, eng *engine.Engine) {
 	key := entropy.Bytes(32)
-	var told uint64 // in which epoch
+	var announcedEpoch uint64 // epoch of the last announcement
 	for {
 		lease := eng.Lease()
-		own, err := m.ownNotice()
+		own, err := m.ownAnnouncement()
 		if err == nil {
 			own.Key = key
 		}
-		if err == nil && (lease.Epoch != told || !own.equal(m.own.Load())) {
-			m.own.Store(own) // before anybody can call
+		if err == nil && (lease.Epoch != announcedEpoch || !own.equal(m.announced.Load())) {
+			m.announced.Store(own) // before any standby can use it
 			if err = m.db.Announce(ctx, lease, own.encode()); err == nil {
-				told = lease.Epoch
+				announcedEpoch = lease.Epoch
 			}
 		}
 		if err == nil {
-			m.unannounced.Store(nil)
+			m.announceErr.Store(nil)
 		} else if ctx.Err() == nil {
-			told = 0
-			m.unannounced.Store(&err)
-			m.cfg.Log.Error("tell the other controllers how to reach this one", "err", err)
+			announcedEpoch = 0
+			m.announceErr.Store(&err)
+			m.cfg.Log.Error("failed to announce this controller's address to the standbys", "err", err)
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(announceEvery):
+		case <-time.After(announceInterval):
 		}
 	}
 }
 
-// announceEvery is how often the leader looks whether it is reached otherwise.
-const announceEvery = 2 * time.Second
+// announceInterval is how often the leader checks whether its announcement is still current.
+const announceInterval = 2 * time.Second
 
-// standingBy answers what is asked of this very process.
-func (m *member) standingBy(w http.ResponseWriter, r *http.Request) (answered bool) {
+// serveLocal serves the endpoints that describe this standby rather than the cluster, and reports whether it
+// has handled the request.
+func (m *member) serveLocal(w http.ResponseWriter, r *http.Request) (handled bool) {
 	switch r.URL.Path {
 	case "/health":
 		if err := m.standbyHealth(time.Now()); err != nil {
@@ -303,11 +303,11 @@ func (m *member) standingBy(w http.ResponseWriter, r *http.Request) (answered bo
 		}
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		if r.URL.Query().Has("verbose") {
-			fmt.Fprintln(w, "This controller stands by: another one leads.")
+			fmt.Fprintln(w, "This controller is a standby.")
 		}
 		return true
 	case "/metrics":
-		// The cluster's are those of the leader; they would count double.
+		// Only the leader exports the cluster's metrics, so that they are not counted twice.
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 		return true
 	}

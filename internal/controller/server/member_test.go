@@ -24,7 +24,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// flakyStore is a shared database that can be cut off, or can refuse announcements.
+// flakyStore is a shared database that can be made unreachable (cut) or reject announcements (mute).
 type flakyStore struct {
 	store.Store
 	cut, mute atomic.Bool
@@ -59,24 +59,24 @@ func (s *flakyStore) Advance(context.Context, store.Lease, uint64, uint64) (stor
 
 // runTestMember runs a member in simulated time until the test ends.
 func runTestMember(t *testing.T, db store.Shared) *member {
-	cfg := Config{Several: true, Log: slog.New(slog.DiscardHandler), Access: authn.Config{Mode: authz.Open}}
-	m := &member{cfg: cfg, db: db, news: make(chan struct{}), served: make(chan struct{}), intake: rest.NewIntake()}
+	cfg := Config{HA: true, Log: slog.New(slog.DiscardHandler), Access: authn.Config{Mode: authz.Open}}
+	m := &member{cfg: cfg, db: db, leaderChanged: make(chan struct{}), served: make(chan struct{}), intake: rest.NewIntake()}
 	close(m.served)
 	var g errgroup.Group
 	g.Go(func() error { return m.run(t.Context()) })
 	t.Cleanup(func() { _ = g.Wait() })
-	time.Sleep(leaseTTLSeveral)
+	time.Sleep(leaseTTLHA)
 	return m
 }
 
 func statusOf(m *member, path string) int {
 	w := httptest.NewRecorder()
-	m.entrance(false).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://127.0.0.1"+path, nil))
+	m.handler(false).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://127.0.0.1"+path, nil))
 	return w.Code
 }
 
 func controllerAlerts(m *member) (text string) {
-	for _, n := range alerts.Status(m.leads().eng.World()).Alerts {
+	for _, n := range alerts.Status(m.activeLeader().eng.World()).Alerts {
 		if n.Kind == v1.AlertController {
 			text += n.Message + n.Cause
 		}
@@ -90,11 +90,11 @@ func TestLeaderWithoutLeaseServesNothing(t *testing.T) {
 		m := runTestMember(t, db)
 		for _, want := range []int{http.StatusOK, http.StatusServiceUnavailable, http.StatusOK} {
 			db.cut.Store(want != http.StatusOK)
-			time.Sleep(leaseTTLSeveral)
+			time.Sleep(leaseTTLHA)
 			began := time.Now()
 			for _, path := range []string{"/v1/nodes", "/health"} {
 				if got := statusOf(m, path); got != want || time.Since(began) > 0 {
-					t.Errorf("%s: %d after %s, want %d at once", path, got, time.Since(began), want)
+					t.Errorf("%s: got %d after %s, want %d immediately", path, got, time.Since(began), want)
 				}
 			}
 		}
@@ -109,10 +109,10 @@ func TestStreamEndsWithTheLease(t *testing.T) {
 		go func() { status.Store(int64(statusOf(m, "/v1/events/nodes"))) }()
 		time.Sleep(time.Minute)
 		if status.Load() != 0 {
-			t.Fatalf("the stream has ended early with %d", status.Load())
+			t.Fatalf("the stream ended early with status %d", status.Load())
 		}
 		db.cut.Store(true)
-		time.Sleep(2 * leaseTTLSeveral)
+		time.Sleep(2 * leaseTTLHA)
 		if status.Load() == 0 {
 			t.Error("the stream is still open")
 		}
@@ -138,7 +138,7 @@ func TestFailedAnnouncementIsAnAlert(t *testing.T) {
 			t.Errorf("alerts: %q", text)
 		}
 		db.mute.Store(false)
-		time.Sleep(2 * announceEvery)
+		time.Sleep(2 * announceInterval)
 		if text := controllerAlerts(m); text != "" {
 			t.Errorf("alerts after the announcement: %q", text)
 		}
@@ -148,7 +148,7 @@ func TestFailedAnnouncementIsAnAlert(t *testing.T) {
 func TestSilentStandbyIsAnAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := runTestMember(t, &flakyStore{Store: mem.New()})
-		m.heartbeats.note("bravo", time.Now())
+		m.heartbeats.record("bravo", time.Now())
 		time.Sleep(heartbeatTimeout / 2)
 		if text := controllerAlerts(m); text != "" {
 			t.Errorf("alerts with a live standby: %q", text)
@@ -157,11 +157,11 @@ func TestSilentStandbyIsAnAlert(t *testing.T) {
 		if text := controllerAlerts(m); !strings.Contains(text, "bravo is unreachable") {
 			t.Errorf("alerts: %q", text)
 		}
-		// The correction of the alert.
+		// Apply the correction that the alert suggests.
 		w, body := httptest.NewRecorder(), strings.NewReader(`{"delete_props":["bravo"]}`)
 		r := httptest.NewRequest(http.MethodPut, "http://127.0.0.1/v1/key-value-store/"+model.ControllerRegistry, body)
-		m.entrance(false).ServeHTTP(w, r)
-		time.Sleep(2 * heartbeatEvery)
+		m.handler(false).ServeHTTP(w, r)
+		time.Sleep(2 * heartbeatInterval)
 		if text := controllerAlerts(m); text != "" {
 			t.Errorf("alerts after the removal (%s): %q", w.Body, text)
 		}

@@ -6,8 +6,8 @@ import (
 	"os"
 )
 
-// Ports keeps listening sockets open from one Run to the next, so that clients wait in between and
-// are not refused. A nil Ports keeps nothing.
+// Ports keeps listening sockets open between two calls of Run, so that clients wait during a restart instead
+// of being refused. A nil Ports keeps nothing open.
 type Ports struct{ open map[string]*os.File }
 
 func (p *Ports) listen(addr string) (net.Listener, error) {
@@ -20,8 +20,8 @@ func (p *Ports) listen(addr string) (net.Listener, error) {
 	}
 	kept, err := l.(*net.TCPListener).File()
 	if err != nil {
-		_ = l.Close() // nobody has used it
-		return nil, fmt.Errorf("keep the socket: %w", err)
+		_ = l.Close() // it has not been used yet
+		return nil, fmt.Errorf("cannot duplicate the socket: %w", err)
 	}
 	if p.open == nil {
 		p.open = map[string]*os.File{}
@@ -30,7 +30,7 @@ func (p *Ports) listen(addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// Close gives the ports back.
+// Close closes the sockets.
 func (p *Ports) Close() {
 	for _, f := range p.open {
 		_ = f.Close() // nothing was written

@@ -7,21 +7,21 @@ import (
 	"strings"
 )
 
-// toHTTPS sends the clients of plain HTTP on to HTTPS, as they know it from LINSTOR. What
-// monitoring asks for is still answered.
-func (c *Controller) toHTTPS(port string) http.Handler {
+// redirectToHTTPS redirects plain HTTP to HTTPS, as LINSTOR does. The monitoring endpoints are still served
+// over HTTP.
+func (c *Controller) redirectToHTTPS(port string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		metrics := r.URL.Path == "/metrics" && strings.EqualFold(c.eng.World().Props()["REST/disable-http-metrics"], "true")
-		if r.URL.Path == "/health" || strings.HasPrefix(r.URL.Path, "/metrics") && !metrics {
+		metricsDisabled := r.URL.Path == "/metrics" && strings.EqualFold(c.eng.World().Props()["REST/disable-http-metrics"], "true")
+		if r.URL.Path == "/health" || strings.HasPrefix(r.URL.Path, "/metrics") && !metricsDisabled {
 			c.api.ServeHTTP(w, r)
 			return
 		}
-		sendTo(w, r, port)
+		redirect(w, r, port)
 	})
 }
 
-// sendTo answers with where the same is served by HTTPS.
-func sendTo(w http.ResponseWriter, r *http.Request, port string) {
+// redirect responds with the HTTPS URL of the request.
+func redirect(w http.ResponseWriter, r *http.Request, port string) {
 	host, _, err := net.SplitHostPort(r.Host)
 	if err != nil {
 		host = strings.Trim(r.Host, "[]")
@@ -32,7 +32,7 @@ func sendTo(w http.ResponseWriter, r *http.Request, port string) {
 	w.WriteHeader(http.StatusFound)
 }
 
-// securePort is the port of HTTPS, empty where it is off.
+// securePort returns the HTTPS port, or "" if HTTPS is disabled.
 func (c *Controller) securePort() string { return securePort(c.listeners) }
 
 func securePort(listeners map[net.Listener]*tls.Config) string {

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// reachWith makes the check that a remote can be used.
-func reachWith(open func(wire.Remote) (shipping.Store, error)) func(context.Context, wire.Remote) error {
+// remoteCheck returns a function that checks whether a backup remote is reachable and writable.
+func remoteCheck(open func(wire.Remote) (shipping.Store, error)) func(context.Context, wire.Remote) error {
 	return func(ctx context.Context, r wire.Remote) error {
 		store, err := open(r)
 		if err != nil {

@@ -12,29 +12,29 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// Create makes a new file that only its owner can read, and fills it. It is complete or not there,
-// and replaces nothing.
+// Create creates a file that only its owner can read and writes it by calling fill. The file appears only
+// when it is complete, and an existing file is never replaced.
 func Create(path string, fill func(io.Writer) error) error {
 	if _, err := os.Lstat(path); err == nil {
-		return taken(path)
+		return alreadyExists(path)
 	}
-	// Nobody takes half a copy for one: it gets its name once it is complete.
+	// Write under a temporary name, so that a partial file cannot be mistaken for a complete one.
 	part := path + ".part"
 	f, err := os.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
-		return apierror.New(v1.FailUnknownError, "The file %s cannot be written.", path).Because("%v", err).
-			Fix("Let the controller write to this folder, and free space there.").Wrap(err)
+		return apierror.New(v1.FailUnknownError, "Cannot write the file %s.", path).Because("%v", err).
+			Fix("Make sure that the controller can write to the directory and that there is free space.").Wrap(err)
 	}
 	err = errors.Join(fill(f), f.Sync(), f.Close())
 	if err == nil {
-		// Unlike renaming, a link replaces nothing.
+		// Unlike a rename, a link never replaces an existing file.
 		err = os.Link(part, path)
 	}
-	if removed := os.Remove(part); err == nil {
-		err = errors.Join(removed, SyncDir(filepath.Dir(path)))
+	if removeErr := os.Remove(part); err == nil {
+		err = errors.Join(removeErr, SyncDir(filepath.Dir(path)))
 	}
 	if errors.Is(err, fs.ErrExist) {
-		return taken(path)
+		return alreadyExists(path)
 	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
@@ -42,6 +42,6 @@ func Create(path string, fill func(io.Writer) error) error {
 	return nil
 }
 
-func taken(path string) error {
-	return apierror.New(v1.FailInvalidRequest, "The file %s is there already.", path).Because("nothing is overwritten").Fix("Give another name.")
+func alreadyExists(path string) error {
+	return apierror.New(v1.FailInvalidRequest, "The file %s already exists.", path).Because("existing files are never overwritten").Fix("Specify a different name.")
 }

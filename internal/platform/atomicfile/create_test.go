@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 )
 
-func TestCreateReplacesNothing(t *testing.T) {
+func TestCreateDoesNotOverwrite(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.json")
 	write := func(text string) error {
 		return atomicfile.Create(path, func(w io.Writer) error { _, err := io.WriteString(w, text); return err })
@@ -18,7 +18,7 @@ func TestCreateReplacesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := write("second"); err == nil {
-		t.Error("the second is taken")
+		t.Error("the second Create succeeded, want an error")
 	}
 	if data, err := os.ReadFile(path); err != nil || string(data) != "first" {
 		t.Errorf("%q, %v", data, err)

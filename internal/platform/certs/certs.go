@@ -1,8 +1,8 @@
-// Package certs makes TLS configurations from PEM files or keystores and follows the files
-// when they change, so that a renewed certificate needs no restart.
+// Package certs builds TLS configurations from PEM files or Java keystores. It reloads the files when they
+// change, so that renewing a certificate does not require a restart.
 //
-// Invariant: a pair that cannot be read never replaces one that works; the old
-// one stays and the log says why. Private keys never reach a log or an error.
+// Invariants: a key pair that cannot be loaded never replaces a working one; the error is logged instead.
+// Private keys never appear in logs or errors.
 package certs
 
 import (
@@ -16,82 +16,82 @@ import (
 	"time"
 )
 
-// Files are the PEM files of one end.
+// Files names the PEM files of a TLS endpoint.
 type Files struct {
 	Certificate string
 	Key         string
-	// CA are the authorities that the other end's certificate must come from.
+	// CA contains the certificate authorities that are trusted to sign the peer's certificate.
 	CA string
 }
 
-// Source is where one end has its certificates: Files or Keystores.
+// Source supplies the certificates of a TLS endpoint. It is implemented by Files and Keystores.
 type Source interface {
 	load() (loaded, error)
-	// paths are the files that are looked at for changes.
+	// paths returns the files to check for changes.
 	paths() [3]string
 }
 
 func (f Files) paths() [3]string { return [3]string{f.Certificate, f.Key, f.CA} }
 
-// Server makes the configuration of a listener. With a CA, clients must have a
-// certificate of it.
-func Server(f Source, oldest uint16, log *slog.Logger) (*tls.Config, error) {
-	w, err := watch(f, log)
+// Server returns the TLS configuration for a listener. If the source has a CA, clients must present a
+// certificate signed by it.
+func Server(f Source, minVersion uint16, log *slog.Logger) (*tls.Config, error) {
+	w, err := newWatcher(f, log)
 	if err != nil {
 		return nil, err
 	}
-	base := &tls.Config{MinVersion: max(oldest, tls.VersionTLS12), NextProtos: []string{"h2", "http/1.1"}}
-	base.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return w.now().pair, nil }
-	if w.now().pool != nil {
+	base := &tls.Config{MinVersion: max(minVersion, tls.VersionTLS12), NextProtos: []string{"h2", "http/1.1"}}
+	base.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return w.current().pair, nil }
+	if w.current().pool != nil {
 		base.ClientAuth = tls.RequireAndVerifyClientCert
-		base.ClientCAs = w.now().pool
-		// Tickets of the inner configurations would not be shared, and a resumed
-		// session is not checked against a changed CA.
+		base.ClientCAs = w.current().pool
+		// The per-connection configurations would not share session tickets, and a resumed session is not
+		// verified against a changed CA.
 		base.SessionTicketsDisabled = true
 		base.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
 			c := base.Clone()
 			c.GetConfigForClient = nil
-			c.ClientCAs = w.now().pool
+			c.ClientCAs = w.current().pool
 			return c, nil
 		}
 	}
 	return base, nil
 }
 
-// Client makes the configuration of a caller that shows a certificate. The other end's must
-// come from the trusted authorities; which name it bears is of no matter, as with Java's
-// keystores, for hosts are known by their keys.
+// Client returns the TLS configuration for a client that presents a certificate. The server's certificate
+// must be signed by a trusted CA. As with Java keystores, its host name is not verified, because hosts are
+// identified by their keys.
 func Client(f Source, log *slog.Logger) (*tls.Config, error) {
-	w, err := watch(f, log)
+	w, err := newWatcher(f, log)
 	if err != nil {
 		return nil, err
 	}
-	if w.now().pool == nil {
-		return nil, errors.New("no authorities are given that the other end's certificate must come from")
+	if w.current().pool == nil {
+		return nil, errors.New("no certificate authority is configured to verify the server's certificate")
 	}
 	return &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyConnection: w.verify,
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return w.now().pair, nil }}, nil
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return w.current().pair, nil }}, nil
 }
 
-// verify checks a server's certificate against the authorities.
+// verify checks the server's certificate against the trusted CAs.
 func (w *watcher) verify(s tls.ConnectionState) error {
-	o := x509.VerifyOptions{Roots: w.now().pool, Intermediates: x509.NewCertPool()}
+	o := x509.VerifyOptions{Roots: w.current().pool, Intermediates: x509.NewCertPool()}
 	for _, c := range s.PeerCertificates[1:] {
 		o.Intermediates.AddCert(c)
 	}
 	if _, err := s.PeerCertificates[0].Verify(o); err != nil {
-		return fmt.Errorf("the certificate of the other end: %w", err)
+		return fmt.Errorf("verify the server's certificate: %w", err)
 	}
 	return nil
 }
 
-// loaded is what the files held when they were last good.
+// loaded is the parsed content of a Source.
 type loaded struct {
 	pair *tls.Certificate
 	pool *x509.CertPool
 }
 
-// stamp tells whether a file was changed.
+// stamp holds the file attributes that are compared to detect a change.
 type stamp struct {
 	mtime time.Time
 	size  int64
@@ -101,41 +101,42 @@ type watcher struct {
 	files Source
 	log   *slog.Logger
 
-	mu     sync.Mutex
-	good   loaded
-	stamps [3]stamp
+	mu        sync.Mutex
+	lastValid loaded
+	stamps    [3]stamp
 }
 
-func watch(f Source, log *slog.Logger) (*watcher, error) {
+func newWatcher(f Source, log *slog.Logger) (*watcher, error) {
 	w := &watcher{files: f, log: log, stamps: stampsOf(f)}
 	var err error
-	w.good, err = f.load()
+	w.lastValid, err = f.load()
 	return w, err
 }
 
-// now is the newest good content; the files are looked at on every handshake.
-func (w *watcher) now() loaded {
+// current returns the most recent valid certificates. It is called for every handshake and reloads the files
+// if they have changed.
+func (w *watcher) current() loaded {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := stampsOf(w.files)
 	if s == w.stamps {
-		return w.good
+		return w.lastValid
 	}
-	// Also after a failure: the same broken files are reported once.
+	// Update the stamps even if loading fails, so that the same invalid files are reported only once.
 	w.stamps = s
 	fresh, err := w.files.load()
 	if err != nil {
-		w.log.Error("changed certificate files cannot be used; the old certificate stays", "err", err)
-		return w.good
+		w.log.Error("cannot load the changed certificate files; keeping the old certificate", "err", err)
+		return w.lastValid
 	}
-	w.good = fresh
-	w.log.Info("certificate files were read again", "op", w.files.paths()[0])
-	return w.good
+	w.lastValid = fresh
+	w.log.Info("reloaded certificate files", "op", w.files.paths()[0])
+	return w.lastValid
 }
 
 func stampsOf(f Source) (s [3]stamp) {
 	for i, path := range f.paths() {
-		// A missing file is a zero stamp; load says what is wrong.
+		// A missing file has a zero stamp; load reports the error.
 		if info, err := os.Stat(path); err == nil {
 			s[i] = stamp{info.ModTime(), info.Size()}
 		}
@@ -158,7 +159,7 @@ func (f Files) load() (loaded, error) {
 	}
 	l.pool = x509.NewCertPool()
 	if !l.pool.AppendCertsFromPEM(pem) {
-		return loaded{}, fmt.Errorf("%s holds no certificate in PEM form", f.CA)
+		return loaded{}, fmt.Errorf("%s contains no PEM certificate", f.CA)
 	}
 	return l, nil
 }

@@ -23,12 +23,12 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-type authority struct {
+type testCA struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
 
-func newAuthority(t *testing.T, name string) authority {
+func newTestCA(t *testing.T, name string) testCA {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -44,12 +44,12 @@ func newAuthority(t *testing.T, name string) authority {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return authority{cert, key}
+	return testCA{cert, key}
 }
 
-// issue writes a pair and the authority's certificate to a directory. Each call
-// sets another modification time, as real renewals do.
-func (a authority) issue(t *testing.T, dir, name string, serial int64) Files {
+// issue writes a key pair and the CA certificate to dir. Each call sets a different modification time, as a
+// real renewal does.
+func (a testCA) issue(t *testing.T, dir, name string, serial int64) Files {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -69,12 +69,12 @@ func (a authority) issue(t *testing.T, dir, name string, serial int64) Files {
 	f := Files{filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"), filepath.Join(dir, name+"-ca.crt")}
 	for path, block := range map[string]*pem.Block{f.Certificate: {Type: "CERTIFICATE", Bytes: der},
 		f.Key: {Type: "PRIVATE KEY", Bytes: keyDER}, f.CA: {Type: "CERTIFICATE", Bytes: a.cert.Raw}} {
-		put(t, path, pem.EncodeToMemory(block), serial)
+		writeFile(t, path, pem.EncodeToMemory(block), serial)
 	}
 	return f
 }
 
-func put(t *testing.T, path string, data []byte, tick int64) {
+func writeFile(t *testing.T, path string, data []byte, tick int64) {
 	t.Helper()
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
@@ -85,7 +85,7 @@ func put(t *testing.T, path string, data []byte, tick int64) {
 	}
 }
 
-// serve accepts connections and answers each with one byte.
+// serve accepts connections and writes one byte to each.
 func serve(t *testing.T, cfg *tls.Config) string {
 	t.Helper()
 	l, err := tls.Listen("tcp", "127.0.0.1:0", cfg)
@@ -108,24 +108,24 @@ func serve(t *testing.T, cfg *tls.Config) string {
 	return l.Addr().String()
 }
 
-// call gives the serial number of the server's certificate.
-func call(addr string, cfg *tls.Config) (int64, error) {
+// connect connects to addr and returns the serial number of the server's certificate.
+func connect(addr string, cfg *tls.Config) (int64, error) {
 	c, err := tls.Dial("tcp", addr, cfg)
 	if err != nil {
 		return 0, err
 	}
 	defer c.Close()
-	// With TLS 1.3 a refused client learns it when it reads.
+	// With TLS 1.3, a client notices that it was rejected only when it reads.
 	if _, err := io.ReadFull(c, make([]byte, 1)); err != nil {
 		return 0, err
 	}
 	return c.ConnectionState().PeerCertificates[0].SerialNumber.Int64(), nil
 }
 
-func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
+func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 func TestRenewedCertificateIsServed(t *testing.T) {
-	dir, ca := t.TempDir(), newAuthority(t, "ca")
+	dir, ca := t.TempDir(), newTestCA(t, "ca")
 	files := ca.issue(t, dir, "server", 10)
 	var log bytes.Buffer
 	server, err := Server(Files{Certificate: files.Certificate, Key: files.Key}, 0, slog.New(slog.NewTextHandler(&log, nil)))
@@ -137,7 +137,7 @@ func TestRenewedCertificateIsServed(t *testing.T) {
 	roots.AddCert(ca.cert)
 	expect := func(want int64) {
 		t.Helper()
-		got, err := call(addr, &tls.Config{RootCAs: roots})
+		got, err := connect(addr, &tls.Config{RootCAs: roots})
 		if err != nil || got != want {
 			t.Fatalf("served certificate %d, %v; want %d", got, err, want)
 		}
@@ -146,83 +146,83 @@ func TestRenewedCertificateIsServed(t *testing.T) {
 	ca.issue(t, dir, "server", 11)
 	expect(11)
 	// A half-written renewal must not take the service down.
-	put(t, files.Key, []byte("half"), 12)
+	writeFile(t, files.Key, []byte("half"), 12)
 	expect(11)
 	expect(11)
 	ca.issue(t, dir, "server", 13)
 	expect(13)
-	if n := strings.Count(log.String(), "the old certificate stays"); n != 1 {
-		t.Errorf("the broken files were reported %d times, want once:\n%s", n, log.String())
+	if n := strings.Count(log.String(), "keeping the old certificate"); n != 1 {
+		t.Errorf("the invalid files were reported %d times, want once:\n%s", n, log.String())
 	}
 }
 
 func TestMutualCertificates(t *testing.T) {
-	dir, ca, other := t.TempDir(), newAuthority(t, "ca"), newAuthority(t, "other")
-	server, err := Server(ca.issue(t, dir, "server", 1), tls.VersionTLS12, quiet())
+	dir, ca, other := t.TempDir(), newTestCA(t, "ca"), newTestCA(t, "other")
+	server, err := Server(ca.issue(t, dir, "server", 1), tls.VersionTLS12, discardLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
 	addr := serve(t, server)
-	good, err := Client(ca.issue(t, dir, "client", 2), quiet())
+	good, err := Client(ca.issue(t, dir, "client", 2), discardLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := call(addr, good); err != nil {
-		t.Errorf("a client with a certificate of the CA was refused: %v", err)
+	if _, err := connect(addr, good); err != nil {
+		t.Errorf("a client with a certificate from the CA was rejected: %v", err)
 	}
-	stranger := other.issue(t, dir, "stranger", 3)
-	put(t, stranger.CA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.cert.Raw}), 4)
-	bad, err := Client(stranger, quiet())
+	untrusted := other.issue(t, dir, "stranger", 3)
+	writeFile(t, untrusted.CA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.cert.Raw}), 4)
+	bad, err := Client(untrusted, discardLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := call(addr, bad); err == nil {
-		t.Error("a client with a certificate of another CA got in")
+	if _, err := connect(addr, bad); err == nil {
+		t.Error("a client with a certificate from another CA was accepted")
 	}
-	if _, err := call(addr, &tls.Config{RootCAs: good.RootCAs}); err == nil {
-		t.Error("a client without a certificate got in")
+	if _, err := connect(addr, &tls.Config{RootCAs: good.RootCAs}); err == nil {
+		t.Error("a client without a certificate was accepted")
 	}
-	if _, err := call(addr, &tls.Config{RootCAs: good.RootCAs, MaxVersion: tls.VersionTLS11}); err == nil {
+	if _, err := connect(addr, &tls.Config{RootCAs: good.RootCAs, MaxVersion: tls.VersionTLS11}); err == nil {
 		t.Error("an outdated TLS version was accepted")
 	}
-	// The CA follows its file too.
-	put(t, filepath.Join(dir, "server-ca.crt"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: other.cert.Raw}), 5)
-	if _, err := call(addr, bad); err != nil {
-		t.Errorf("the new CA's client was refused: %v", err)
+	// The CA file is reloaded too.
+	writeFile(t, filepath.Join(dir, "server-ca.crt"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: other.cert.Raw}), 5)
+	if _, err := connect(addr, bad); err != nil {
+		t.Errorf("the client of the new CA was rejected: %v", err)
 	}
-	if _, err := call(addr, good); err == nil {
-		t.Error("the old CA's client got in")
+	if _, err := connect(addr, good); err == nil {
+		t.Error("the client of the old CA was accepted")
 	}
 }
 
-func TestBrokenFilesAreRefused(t *testing.T) {
-	dir, ca := t.TempDir(), newAuthority(t, "ca")
+func TestInvalidFilesAreRejected(t *testing.T) {
+	dir, ca := t.TempDir(), newTestCA(t, "ca")
 	f := ca.issue(t, dir, "a", 1)
 	wrongKey := Files{Certificate: f.Certificate, Key: ca.issue(t, dir, "b", 2).Key}
 	noPEM := filepath.Join(dir, "none.crt")
-	put(t, noPEM, []byte("hello"), 1)
+	writeFile(t, noPEM, []byte("hello"), 1)
 	for name, files := range map[string]Files{
-		"missing": {Certificate: filepath.Join(dir, "x"), Key: f.Key}, "key of another": wrongKey,
+		"missing": {Certificate: filepath.Join(dir, "x"), Key: f.Key}, "mismatched key": wrongKey,
 		"empty CA": {f.Certificate, f.Key, noPEM}, "missing CA": {f.Certificate, f.Key, filepath.Join(dir, "x")},
 	} {
-		if _, err := Server(files, 0, quiet()); err == nil || !strings.Contains(err.Error(), dir) {
+		if _, err := Server(files, 0, discardLogger()); err == nil || !strings.Contains(err.Error(), dir) {
 			t.Errorf("%s: %v, want an error that names the file", name, err)
 		}
 	}
 }
 
-// TestKeystores: existing set-ups have their certificates in files of Java's, each with the
-// other end's self-signed certificate as trusted, and a name that is no address.
+// TestKeystores covers existing installations. They use Java keystores, each side trusts the other's
+// self-signed certificate, and the certificate's name is not the host's address.
 func TestKeystores(t *testing.T) {
 	password := []byte("hush-hush")
-	for name, write := range map[string]func(t *testing.T, own authority, other *x509.Certificate, dir string){
-		"JKS": func(t *testing.T, own authority, other *x509.Certificate, dir string) {
-			key, err := x509.MarshalPKCS8PrivateKey(own.key)
+	for name, write := range map[string]func(t *testing.T, self testCA, other *x509.Certificate, dir string){
+		"JKS": func(t *testing.T, self testCA, other *x509.Certificate, dir string) {
+			key, err := x509.MarshalPKCS8PrivateKey(self.key)
 			if err != nil {
 				t.Fatal(err)
 			}
 			stores := map[string]keystore.KeyStore{"own.jks": keystore.New(), "trusted.jks": keystore.New()}
-			chain := []keystore.Certificate{{Type: "X509", Content: own.cert.Raw}}
+			chain := []keystore.Certificate{{Type: "X509", Content: self.cert.Raw}}
 			if err := stores["own.jks"].SetPrivateKeyEntry("linstor", keystore.PrivateKeyEntry{PrivateKey: key, CertificateChain: chain}, password); err != nil {
 				t.Fatal(err)
 			}
@@ -235,11 +235,11 @@ func TestKeystores(t *testing.T) {
 				if err := s.Store(&out, password); err != nil {
 					t.Fatal(err)
 				}
-				put(t, filepath.Join(dir, file), out.Bytes(), 1)
+				writeFile(t, filepath.Join(dir, file), out.Bytes(), 1)
 			}
 		},
-		"PKCS #12": func(t *testing.T, own authority, other *x509.Certificate, dir string) {
-			pair, err := pkcs12.Modern.Encode(own.key, own.cert, nil, string(password))
+		"PKCS #12": func(t *testing.T, self testCA, other *x509.Certificate, dir string) {
+			pair, err := pkcs12.Modern.Encode(self.key, self.cert, nil, string(password))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -247,35 +247,35 @@ func TestKeystores(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			put(t, filepath.Join(dir, "own.jks"), pair, 1)
-			put(t, filepath.Join(dir, "trusted.jks"), trusted, 1)
+			writeFile(t, filepath.Join(dir, "own.jks"), pair, 1)
+			writeFile(t, filepath.Join(dir, "trusted.jks"), trusted, 1)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			controller, satellite, stranger := newAuthority(t, "controller"), newAuthority(t, "satellite"), newAuthority(t, "stranger")
-			at := func(own authority, other *x509.Certificate) Keystores {
+			controller, satellite, untrusted := newTestCA(t, "controller"), newTestCA(t, "satellite"), newTestCA(t, "stranger")
+			newKeystores := func(self testCA, other *x509.Certificate) Keystores {
 				dir := t.TempDir()
-				write(t, own, other, dir)
-				return Keystores{Own: filepath.Join(dir, "own.jks"), OwnPassword: string(password), Trusted: filepath.Join(dir, "trusted.jks"),
-					TrustedPassword: string(password)}
+				write(t, self, other, dir)
+				return Keystores{Keystore: filepath.Join(dir, "own.jks"), KeystorePassword: string(password), Truststore: filepath.Join(dir, "trusted.jks"),
+					TruststorePassword: string(password)}
 			}
-			server, err := Server(at(satellite, controller.cert), 0, quiet())
+			server, err := Server(newKeystores(satellite, controller.cert), 0, discardLogger())
 			if err != nil {
 				t.Fatal(err)
 			}
 			addr := serve(t, server)
-			for who, own := range map[string]authority{"the controller": controller, "a stranger": stranger} {
-				client, err := Client(at(own, satellite.cert), quiet())
+			for clientName, self := range map[string]testCA{"the controller": controller, "an untrusted client": untrusted} {
+				client, err := Client(newKeystores(self, satellite.cert), discardLogger())
 				if err != nil {
 					t.Fatal(err)
 				}
-				if _, err := call(addr, client); (err == nil) != (who == "the controller") {
-					t.Errorf("%s: %v", who, err)
+				if _, err := connect(addr, client); (err == nil) != (clientName == "the controller") {
+					t.Errorf("%s: %v", clientName, err)
 				}
 			}
-			wrong := at(satellite, controller.cert)
-			wrong.OwnPassword = "no"
-			if _, err := Server(wrong, 0, quiet()); err == nil || !strings.Contains(err.Error(), wrong.Own) {
+			wrong := newKeystores(satellite, controller.cert)
+			wrong.KeystorePassword = "no"
+			if _, err := Server(wrong, 0, discardLogger()); err == nil || !strings.Contains(err.Error(), wrong.Keystore) {
 				t.Errorf("with a wrong password: %v, want an error that names the file", err)
 			}
 		})

@@ -11,11 +11,10 @@ import (
 	"github.com/youmark/pkcs8"
 )
 
-// Database makes the configuration for connections to a database server, whose certificate
-// must bear the name that it is called by. All files are optional: without CA the system's
-// authorities count, without Certificate none is shown. The key may be encrypted, in the
-// form of PKCS #8. The own certificate is read for every connection, so that a renewed one
-// needs no restart.
+// Database returns the TLS configuration for connections to a database server, whose certificate must match
+// its host name. All files are optional: without CA the system roots are used, and without Certificate no
+// client certificate is presented. The key may be an encrypted PKCS #8 key. The client certificate is read
+// for every connection, so that renewing it does not require a restart.
 func Database(f Files, keyPassword string) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if f.CA != "" {
@@ -25,20 +24,20 @@ func Database(f Files, keyPassword string) (*tls.Config, error) {
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("%s holds no certificate in PEM form", f.CA)
+			return nil, fmt.Errorf("%s contains no PEM certificate", f.CA)
 		}
 	}
 	if f.Certificate == "" {
 		return c, nil
 	}
-	if _, err := pairWithPassword(f, keyPassword); err != nil {
+	if _, err := loadKeyPair(f, keyPassword); err != nil {
 		return nil, err
 	}
-	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return pairWithPassword(f, keyPassword) }
+	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return loadKeyPair(f, keyPassword) }
 	return c, nil
 }
 
-func pairWithPassword(f Files, password string) (*tls.Certificate, error) {
+func loadKeyPair(f Files, password string) (*tls.Certificate, error) {
 	certificate, err1 := os.ReadFile(f.Certificate)
 	key, err2 := os.ReadFile(f.Key)
 	if err := errors.Join(err1, err2); err != nil {
@@ -46,12 +45,12 @@ func pairWithPassword(f Files, password string) (*tls.Certificate, error) {
 	}
 	block, _ := pem.Decode(key)
 	if block == nil {
-		return nil, fmt.Errorf("%s holds no key in PEM form", f.Key)
+		return nil, fmt.Errorf("%s contains no PEM key", f.Key)
 	}
 	if block.Type == "ENCRYPTED PRIVATE KEY" {
 		plain, err := pkcs8.ParsePKCS8PrivateKey(block.Bytes, []byte(password))
 		if err != nil {
-			return nil, fmt.Errorf("%s cannot be decrypted; is the password right?", f.Key)
+			return nil, fmt.Errorf("cannot decrypt %s; check the password", f.Key)
 		}
 		der, err := x509.MarshalPKCS8PrivateKey(plain)
 		if err != nil {

@@ -12,28 +12,27 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-// Keystores are the files of one end as Java programs keep them, in JKS or PKCS #12.
+// Keystores names the Java keystore and truststore of a TLS endpoint, in JKS or PKCS #12 format.
 type Keystores struct {
-	// Own has the certificate with its key, Trusted the certificates that the other end's
-	// must be or come from.
-	Own         string
-	OwnPassword string
-	// KeyPassword is that of the key alone; empty where it is the file's.
-	KeyPassword     string
-	Trusted         string
-	TrustedPassword string
+	// Keystore contains the certificate and its key. Truststore contains the peer's certificate or its CA.
+	Keystore         string
+	KeystorePassword string
+	// KeyPassword is the password of the private key. If it is empty, KeystorePassword is used.
+	KeyPassword        string
+	Truststore         string
+	TruststorePassword string
 }
 
-func (k Keystores) paths() [3]string { return [3]string{k.Own, k.Trusted} }
+func (k Keystores) paths() [3]string { return [3]string{k.Keystore, k.Truststore} }
 
 func (k Keystores) load() (loaded, error) {
-	pair, err := readFile(k.Own, func(data []byte) (*tls.Certificate, error) { return k.pair(data) })
-	if err != nil || k.Trusted == "" {
+	pair, err := readFile(k.Keystore, func(data []byte) (*tls.Certificate, error) { return k.parseKeyPair(data) })
+	if err != nil || k.Truststore == "" {
 		return loaded{pair: pair}, err
 	}
-	trusted, err := readFile(k.Trusted, func(data []byte) ([]*x509.Certificate, error) { return trustedIn(data, k.TrustedPassword) })
+	trusted, err := readFile(k.Truststore, func(data []byte) ([]*x509.Certificate, error) { return parseTruststore(data, k.TruststorePassword) })
 	if err == nil && len(trusted) == 0 {
-		err = fmt.Errorf("%s holds no trusted certificate", k.Trusted)
+		err = fmt.Errorf("%s contains no trusted certificate", k.Truststore)
 	}
 	if err != nil {
 		return loaded{}, err
@@ -48,8 +47,8 @@ func (k Keystores) load() (loaded, error) {
 func readFile[T any](path string, parse func([]byte) (T, error)) (T, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		var none T
-		return none, fmt.Errorf("read keystore: %w", err)
+		var zero T
+		return zero, fmt.Errorf("read keystore: %w", err)
 	}
 	out, err := parse(data)
 	if err != nil {
@@ -58,23 +57,24 @@ func readFile[T any](path string, parse func([]byte) (T, error)) (T, error) {
 	return out, nil
 }
 
-// isJKS tells Java's own format from PKCS #12: the name of a file does not.
+// isJKS reports whether data is in JKS rather than PKCS #12 format. The file name is not a reliable
+// indication.
 func isJKS(data []byte) bool { return bytes.HasPrefix(data, []byte{0xfe, 0xed, 0xfe, 0xed}) }
 
-func (k Keystores) pair(data []byte) (*tls.Certificate, error) {
+func (k Keystores) parseKeyPair(data []byte) (*tls.Certificate, error) {
 	if !isJKS(data) {
-		key, own, chain, err := pkcs12.DecodeChain(data, k.OwnPassword)
+		key, leaf, chain, err := pkcs12.DecodeChain(data, k.KeystorePassword)
 		if err != nil {
 			return nil, err
 		}
-		out := &tls.Certificate{PrivateKey: key, Certificate: [][]byte{own.Raw}}
+		out := &tls.Certificate{PrivateKey: key, Certificate: [][]byte{leaf.Raw}}
 		for _, c := range chain {
 			out.Certificate = append(out.Certificate, c.Raw)
 		}
 		return out, nil
 	}
 	store := keystore.New()
-	if err := store.Load(bytes.NewReader(data), []byte(k.OwnPassword)); err != nil {
+	if err := store.Load(bytes.NewReader(data), []byte(k.KeystorePassword)); err != nil {
 		return nil, err
 	}
 	for _, alias := range store.Aliases() {
@@ -83,7 +83,7 @@ func (k Keystores) pair(data []byte) (*tls.Certificate, error) {
 		}
 		password := k.KeyPassword
 		if password == "" {
-			password = k.OwnPassword
+			password = k.KeystorePassword
 		}
 		e, err := store.GetPrivateKeyEntry(alias, []byte(password))
 		if err != nil {
@@ -99,10 +99,10 @@ func (k Keystores) pair(data []byte) (*tls.Certificate, error) {
 		}
 		return out, nil
 	}
-	return nil, errors.New("it holds no private key")
+	return nil, errors.New("no private key found")
 }
 
-func trustedIn(data []byte, password string) ([]*x509.Certificate, error) {
+func parseTruststore(data []byte, password string) ([]*x509.Certificate, error) {
 	if !isJKS(data) {
 		return pkcs12.DecodeTrustStore(data, password)
 	}

@@ -5,18 +5,18 @@ import (
 	"strings"
 )
 
-// Access says who may use the API.
+// Access configures authentication and authorization for the API.
 type Access struct {
-	// Mode is token, certificate or open; see AccessMode for what holds where it is empty.
+	// Mode is token, certificate or open. If it is empty, AccessMode derives the mode from other settings.
 	Mode string
-	// PublicRead lets everybody read what is no secret.
+	// PublicRead allows unauthenticated clients to read everything except secrets.
 	PublicRead bool
-	// TokenFile is where root of this host has its token.
+	// TokenFile is the file that stores the API token of this host's root user.
 	TokenFile string
-	// Origins are those of foreign web pages that may use the API, Hosts the names by which
-	// browsers may call the controller.
+	// Origins are the origins of other websites that may use the API. Hosts are the host names under which
+	// browsers may access the controller.
 	Origins, Hosts []string
-	// Roles are those of people with a certificate or in the directory, as NAME=ROLE.
+	// Roles assigns roles to certificate and LDAP users. Each entry has the form NAME=ROLE.
 	Roles []string
 }
 
@@ -44,9 +44,9 @@ func (c *Controller) accessFields() []*field {
 	}
 }
 
-// AccessMode is what callers have to show: what access.mode says, or else what the rest of
-// the file has always meant. A file that was written for LINSTOR lets everybody in, as its
-// clients are used to.
+// AccessMode returns the authentication mode: access.mode if it is set, otherwise the mode that the other
+// settings imply. A configuration written for LINSTOR disables authentication, which is what LINSTOR clients
+// expect.
 func (c *Controller) AccessMode() string {
 	switch {
 	case c.Access.Mode != "":
@@ -55,65 +55,65 @@ func (c *Controller) AccessMode() string {
 		return accessToken
 	case c.HTTPS.Enabled && c.HTTPSPEM.CA != "":
 		return accessCertificate
-	case c.isUpstreams():
+	case c.isLinstorConfig():
 		return accessOpen
 	}
 	return accessToken
 }
 
-// OfferedHTTPS is where HTTPS is offered although nobody has set it up: beside plain HTTP, on
-// the same address. It is empty where the settings say anything about it.
-func (c *Controller) OfferedHTTPS() string {
+// DefaultHTTPSAddr returns the address on which HTTPS is served in addition to HTTP if HTTPS is not
+// configured. By default it has the same IP address as HTTP. The result is empty if https.enabled is set or
+// HTTP is disabled.
+func (c *Controller) DefaultHTTPSAddr() string {
 	if c.HTTPS.Enabled || c.isSet("https.enabled") || !c.HTTP.Enabled {
 		return ""
 	}
-	at := c.HTTPS
-	at.Enabled = true
+	https := c.HTTPS
+	https.Enabled = true
 	if !c.isSet("https.listen_addr") {
-		at.Address = c.HTTP.Address
+		https.Address = c.HTTP.Address
 	}
-	return at.Addr()
+	return https.Addr()
 }
 
-// isUpstreams tells whether the settings were written for LINSTOR: its packages and images
-// always name the database in a way that nobody would for Holdfast. They know no section [access].
-func (c *Controller) isUpstreams() bool {
+// isLinstorConfig reports whether the configuration was written for LINSTOR. LINSTOR's packages and images
+// always configure the database connection, which is unusual for Holdfast, and they have no [access] section.
+func (c *Controller) isLinstorConfig() bool {
 	if slices.ContainsFunc(c.fields, func(f *field) bool { return strings.HasPrefix(f.key, "access.") && f.source != fromDefault }) {
 		return false
 	}
 	return c.isSet("db.connection_url") || c.isSet("db.user") || c.isSet("db.password")
 }
 
-// crossAccess checks the settings of access that depend on others.
-func (c *Controller) crossAccess() (problems Problems) {
+// validateAccess checks the access settings that depend on other settings.
+func (c *Controller) validateAccess() (problems Problems) {
 	if c.AccessMode() == accessCertificate && (!c.HTTPS.Enabled || c.HTTPSPEM.CA == "") {
-		problems = append(problems, c.problem("access.mode", "client certificates need HTTPS and the authority that they come from",
-			"set https.enabled, https.certificate, https.key and https.ca, or use the mode token"))
+		problems = append(problems, c.problem("access.mode", "client certificates require HTTPS and a certificate authority",
+			`set https.enabled, https.certificate, https.key and https.ca, or use mode "token"`))
 	}
 	if !c.LDAP.Enabled {
 		return problems
 	}
 	if !strings.HasPrefix(c.LDAP.URI, "ldap://") && !strings.HasPrefix(c.LDAP.URI, "ldaps://") {
-		problems = append(problems, c.problem("ldap.uri", "is no address of a directory", `write "ldaps://HOST", or "ldap://HOST" within a trusted network`))
+		problems = append(problems, c.problem("ldap.uri", "is not an LDAP URI", `use "ldaps://HOST", or "ldap://HOST" within a trusted network`))
 	}
 	if !strings.Contains(c.LDAP.DN, "{user}") {
-		problems = append(problems, c.problem("ldap.dn", "does not say where the user's name belongs", `write it with {user}, such as "uid={user},ou=people,dc=example,dc=com"`))
+		problems = append(problems, c.problem("ldap.dn", "has no placeholder for the user name", `include {user}, as in "uid={user},ou=people,dc=example,dc=com"`))
 	}
 	if c.LDAP.SearchFilter != "" && c.LDAP.SearchBase == "" {
-		problems = append(problems, c.problem("ldap.search_base", "is needed for ldap.search_filter", "name the part of the directory to search"))
+		problems = append(problems, c.problem("ldap.search_base", "is required by ldap.search_filter", "specify the base DN for the search"))
 	}
 	return problems
 }
 
-// accessWarnings say what everybody on the network can do.
+// accessWarnings returns a warning if authentication is disabled.
 func (c *Controller) accessWarnings() []Warning {
 	if c.AccessMode() != accessOpen {
 		return nil
 	}
-	where := c.find("access.mode").source
+	source := c.find("access.mode").source
 	if c.Access.Mode == "" {
-		where = c.find("db.connection_url").source
+		source = c.find("db.connection_url").source
 	}
-	return []Warning{{Where: where, Key: "access.mode", Why: "everybody who reaches the API's port can read and change everything; " +
-		`'mode = "token"' in the section [access] asks for a token`}}
+	return []Warning{{Source: source, Key: "access.mode", Reason: `authentication is disabled, so any client that can reach the API can read and change everything; set 'mode = "token"' in the [access] section to require a token`}}
 }

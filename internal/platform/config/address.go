@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// splitBind reads what upstream takes as a bind address: an address, or an
-// address with a port. An IPv6 address with a port needs brackets.
+// splitBind parses a bind address as LINSTOR does: an address with an optional port. An IPv6 address with a
+// port requires brackets.
 func splitBind(v string) (host, port string, err error) {
 	if _, err := netip.ParseAddr(v); err == nil {
 		return v, "", nil
@@ -23,15 +23,15 @@ func splitBind(v string) (host, port string, err error) {
 	}
 	host, port, err = net.SplitHostPort(v)
 	if err != nil {
-		return "", "", fmt.Errorf("%q is not an address; write ADDRESS, ADDRESS:PORT or [IPV6]:PORT", v)
+		return "", "", fmt.Errorf("%q is not an address; use ADDRESS, ADDRESS:PORT or [IPV6]:PORT", v)
 	}
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
-		return "", "", fmt.Errorf("%q has no valid port; write ADDRESS:PORT with a port from 1 to 65535", v)
+		return "", "", fmt.Errorf("%q has no valid port; use ADDRESS:PORT with a port from 1 to 65535", v)
 	}
 	return host, port, nil
 }
 
-// bindTo sends a bind address to the keys of address and port.
+// bindTo returns a function that maps a bind address to an address key and a port key.
 func bindTo(addrKey, portKey string) func(string) (map[string]string, error) {
 	return func(v string) (map[string]string, error) {
 		host, port, err := splitBind(v)
@@ -46,14 +46,14 @@ func bindTo(addrKey, portKey string) func(string) (map[string]string, error) {
 			out[portKey] = port
 		}
 		if len(out) == 0 {
-			return nil, errors.New("is empty; write ADDRESS or ADDRESS:PORT")
+			return nil, errors.New("is empty; use ADDRESS or ADDRESS:PORT")
 		}
 		return out, nil
 	}
 }
 
-// isAddress checks an address to listen on.
-func isAddress(p *string) func() (string, string) {
+// checkAddress returns a check for a listen address.
+func checkAddress(p *string) func() (string, string) {
 	return func() (string, string) {
 		if _, err := netip.ParseAddr(strings.Trim(*p, "[]")); err == nil || *p == "localhost" {
 			return "", ""
@@ -62,7 +62,7 @@ func isAddress(p *string) func() (string, string) {
 	}
 }
 
-// join makes a listen address.
-func join(host string, port int) string {
+// joinHostPort builds a listen address.
+func joinHostPort(host string, port int) string {
 	return net.JoinHostPort(strings.Trim(host, "[]"), strconv.Itoa(port))
 }

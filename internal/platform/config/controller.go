@@ -10,56 +10,56 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// controllerFile is the controller's file in the configuration directory.
+// controllerFile is the name of the controller's configuration file.
 const controllerFile = "linstor.toml"
 
-// Listen is an address that the API is served on.
+// Listen is an address on which the API is served.
 type Listen struct {
 	Enabled bool
 	Address string
 	Port    int
 }
 
-// Addr is the address to listen on; empty if it is off.
+// Addr returns the address to listen on, or "" if the listener is disabled.
 func (l Listen) Addr() string {
 	if !l.Enabled {
 		return ""
 	}
-	return join(l.Address, l.Port)
+	return joinHostPort(l.Address, l.Port)
 }
 
-// Controller are the controller's settings.
+// Controller holds the controller's settings.
 type Controller struct {
 	settings
 	HTTP     Listen
 	HTTPS    Listen
 	HTTPSPEM Certificates
-	// Gateway is a further HTTP address, where clients of LINSTOR Gateway look.
+	// Gateway is an additional HTTP address for clients of LINSTOR Gateway.
 	Gateway Listen
-	// GUI is the folder of LINBIT's GUI, which is served below /ui/ if it is there.
+	// GUI is the directory of LINBIT's GUI. If it exists, it is served under /ui/.
 	GUI string
-	// Satellites is for satellite connections of type SSL.
+	// Satellites holds the certificates for satellite connections of type SSL.
 	Satellites Certificates
-	// SatelliteKeystores are used for them where there is no PEM file.
+	// SatelliteKeystores is used for those connections if no PEM files are configured.
 	SatelliteKeystores Keystores
-	// JoinToken asks new satellites for a token that 'node create' prints.
+	// JoinToken requires new satellites to present the token that 'node create' prints.
 	JoinToken bool
 	DB        Database
 	Logging   Logging
 	Access    Access
 	LDAP      LDAP
-	// MasterPassphrase unlocks the cluster's secrets at the start.
+	// MasterPassphrase unlocks the cluster's secrets at startup.
 	MasterPassphrase string
-	// Wait is how long a call waits for satellites.
+	// Wait is how long an API request waits for satellites.
 	Wait time.Duration
-	// Rest are the words of the command line that are no options.
-	Rest []string
+	// Args holds the command-line arguments that are not options.
+	Args []string
 
 	accessLogPath string
 	accessLogMode string
 }
 
-// LDAP is the directory that users sign in at.
+// LDAP configures the LDAP server that authenticates users.
 type LDAP struct {
 	Enabled      bool
 	PublicAccess bool
@@ -68,13 +68,13 @@ type LDAP struct {
 	SearchFilter string
 }
 
-// DefaultController are the settings of a controller that nobody configured.
+// DefaultController returns the controller's default settings.
 func DefaultController() *Controller {
 	c := &Controller{
 		HTTP:          Listen{Enabled: true, Address: "::", Port: 3370},
 		HTTPS:         Listen{Address: "::", Port: 3371},
 		Gateway:       Listen{Address: "::", Port: 8337},
-		DB:            Database{Path: ownFolder + databaseFile, CopyEvery: 24 * time.Hour, CopyKeep: 7},
+		DB:            Database{Path: holdfastDir + databaseFile, BackupInterval: 24 * time.Hour, BackupKeep: 7},
 		Logging:       Logging{Level: "INFO", Format: "auto", Directory: "/var/log/holdfast-controller"},
 		GUI:           "/usr/share/linstor-server/ui",
 		Wait:          30 * time.Second,
@@ -82,65 +82,65 @@ func DefaultController() *Controller {
 		accessLogPath: "rest-access.log",
 		accessLogMode: "NO_LOG",
 	}
-	c.fields = c.table()
-	c.options = c.optionTable()
+	c.fields = c.buildFields()
+	c.options = c.buildOptions()
 	for _, f := range c.fields {
 		f.source = fromDefault
 	}
 	return c
 }
 
-// LoadController reads the controller's settings. Where WantsHelp or WantsVersion
-// is true nothing but the command line was read.
+// LoadController loads the controller's settings. If WantsHelp or WantsVersion is true, only the command line
+// has been read.
 func LoadController(in Input) (*Controller, error) {
 	c := DefaultController()
 	c.in = in
 	rest, err := c.load(controllerFile)
-	c.Rest = rest
+	c.Args = rest
 	if c.help || c.version {
 		return c, err
 	}
-	if isUsage(err) {
+	if isUsageError(err) {
 		return c, err
 	}
 	if !c.isSet("db.path") && in.Stat != nil {
 		c.DB.Path = defaultDatabase(in.Stat)
 	}
 	problems := Problems(nil).add(err)
-	return c, append(problems, append(c.check(), c.cross()...)...).orNil()
+	return c, append(problems, append(c.check(), c.validateDependencies()...)...).orNil()
 }
 
-// cross are the checks that look at several values.
-func (c *Controller) cross() (problems Problems) {
+// validateDependencies runs the checks that involve several settings.
+func (c *Controller) validateDependencies() (problems Problems) {
 	if !c.HTTP.Enabled && !c.HTTPS.Enabled {
 		problems = append(problems, c.problem("http.enabled", "neither HTTP nor HTTPS is enabled", "enable one of them"))
 	}
 	if c.HTTPS.Enabled {
-		if key := c.HTTPSPEM.missing("https", c.isSet("https.truststore")); key != "" {
-			problems = append(problems, c.problem("https.enabled", "HTTPS needs "+key, pemFix))
+		if key := c.HTTPSPEM.missingKey("https", c.isSet("https.truststore")); key != "" {
+			problems = append(problems, c.problem("https.enabled", "HTTPS requires "+key, pemFix))
 		}
 	}
-	problems = append(problems, c.crossAccess()...)
-	problems = append(problems, c.crossDatabase()...)
-	if key := c.Satellites.missing("satellites", true); c.Satellites != (Certificates{}) && key != "" {
-		problems = append(problems, c.problem(key, "is needed too: satellite connections of type SSL use certificates on both sides", pemFix))
+	problems = append(problems, c.validateAccess()...)
+	problems = append(problems, c.validateDatabase()...)
+	if key := c.Satellites.missingKey("satellites", true); c.Satellites != (Certificates{}) && key != "" {
+		problems = append(problems, c.problem(key, "is also required, because SSL satellite connections use certificates on both sides", pemFix))
 	}
 	return problems
 }
 
-// Warnings are the values that were read but do not do what their author expects.
+// Warnings returns the settings that are valid but may not have the intended effect.
 func (c *Controller) Warnings() []Warning {
-	return slices.Concat(c.inertWarnings(), c.accessWarnings(), c.databaseWarnings())
+	return slices.Concat(c.ignoredWarnings(), c.accessWarnings(), c.databaseWarnings())
 }
 
-// Settings are the settings as the API shows them.
+// Settings returns the settings in the format of the API.
 func (c *Controller) Settings() v1.ControllerConfig {
 	level := v1.LogLevel(strings.ToUpper(c.Logging.Level))
 	linstor := level
 	if c.Logging.LinstorLevel != "" {
 		linstor = v1.LogLevel(strings.ToUpper(c.Logging.LinstorLevel))
 	}
-	db := &v1.ControllerConfigDb{ConnectionURL: c.DB.Shown(), CaCertificate: c.DB.PEM.CA, ClientCertificate: c.DB.PEM.Certificate}
+	db := &v1.ControllerConfigDb{ConnectionURL: c.DB.RedactedURL(), CaCertificate: c.DB.PEM.CA, ClientCertificate: c.DB.PEM.Certificate}
 	if c.DB.InMemory {
 		db.ConnectionURL, db.InMemory = "", "mem"
 	}
@@ -151,13 +151,13 @@ func (c *Controller) Settings() v1.ControllerConfig {
 			LevelLinstorGlobal: linstor, RestAccessLogPath: c.accessLogPath, RestAccessMode: c.accessLogMode},
 		DB:    db,
 		HTTP:  &v1.ControllerConfigHttp{Enabled: c.HTTP.Enabled, ListenAddress: c.HTTP.Address, Port: int32(c.HTTP.Port)},
-		HTTPS: &v1.ControllerConfigHttps{Enabled: c.HTTPS.Enabled || c.OfferedHTTPS() != "", ListenAddress: c.HTTPS.Address, Port: int32(c.HTTPS.Port)},
+		HTTPS: &v1.ControllerConfigHttps{Enabled: c.HTTPS.Enabled || c.DefaultHTTPSAddr() != "", ListenAddress: c.HTTPS.Address, Port: int32(c.HTTPS.Port)},
 		LDAP: &v1.ControllerConfigLdap{Enabled: c.LDAP.Enabled, PublicAccessAllowed: c.LDAP.PublicAccess, URI: c.LDAP.URI,
 			Dn: c.LDAP.DN, SearchBase: c.LDAP.SearchBase, SearchFilter: c.LDAP.SearchFilter},
 	}
 }
 
-// Usage prints how the controller is called.
+// Usage prints the controller's usage message.
 func (c *Controller) Usage(w io.Writer) {
 	fmt.Fprint(w, `usage: holdfast-controller [options]
        holdfast-controller config show [--json] [options]

@@ -6,33 +6,33 @@ import (
 	"time"
 )
 
-// Database is where the state is kept.
+// Database configures where the controller stores its state.
 type Database struct {
-	// Path is the file of SQLite, which is used unless URL names a server.
+	// Path is the SQLite file, which is used unless URL names a server.
 	Path     string
 	InMemory bool
-	// URL names a database server in the form of the User's Guide.
+	// URL names a database server in the format of the LINSTOR User's Guide.
 	URL            string
 	User, Password string
-	// PEM is for TLS with the server; its key may be encrypted with KeyPassword.
+	// PEM holds the TLS files for the connection to the server. The key may be encrypted with KeyPassword.
 	PEM         Certificates
 	KeyPassword string
-	// EtcdPrefix begins the keys in an etcd that others use too.
+	// EtcdPrefix is the key prefix in an etcd cluster that is shared with other applications.
 	EtcdPrefix string
-	// CopyEvery is the time between two copies of the database in files beside Path; 0 makes
-	// none. CopyKeep of them stay.
-	CopyEvery time.Duration
-	CopyKeep  int
-	// CopyToKubernetes also stores the automatic backups in objects of the controller's namespace.
-	CopyToKubernetes bool
+	// BackupInterval is the time between automatic database backups, which are stored next to Path. Zero
+	// disables them. BackupKeep is the number of backups to retain.
+	BackupInterval time.Duration
+	BackupKeep     int
+	// BackupToKubernetes also stores the automatic backups in objects in the controller's namespace.
+	BackupToKubernetes bool
 }
 
-// serverKinds are the beginnings of URLs that name a database server.
-var serverKinds = []string{"jdbc:postgresql:", "jdbc:mariadb:", "jdbc:mysql:", "etcd://", "k8s"}
+// serverURLPrefixes are the prefixes of URLs that name a database server.
+var serverURLPrefixes = []string{"jdbc:postgresql:", "jdbc:mariadb:", "jdbc:mysql:", "etcd://", "k8s"}
 
-// Remote tells whether the state is on a database server.
-func (d Database) Remote() bool {
-	for _, kind := range serverKinds {
+// IsRemote reports whether the state is stored on a database server.
+func (d Database) IsRemote() bool {
+	for _, kind := range serverURLPrefixes {
 		if strings.HasPrefix(d.URL, kind) {
 			return !d.InMemory
 		}
@@ -42,9 +42,9 @@ func (d Database) Remote() bool {
 
 func (d *Database) fields() []*field {
 	return []*field{
-		{key: "db.path", ptr: &d.Path, check: notEmpty(&d.Path)},
+		{key: "db.path", ptr: &d.Path, check: checkNotEmpty(&d.Path)},
 		{key: "db.in_memory", ptr: &d.InMemory},
-		// Upstream allows user and password within the URL.
+		// LINSTOR allows the URL to contain the user name and password.
 		{key: "db.connection_url", ptr: &d.URL, secret: true, check: d.checkURL},
 		{key: "db.user", ptr: &d.User},
 		{key: "db.password", ptr: &d.Password, secret: true},
@@ -53,22 +53,24 @@ func (d *Database) fields() []*field {
 		{key: "db.client_key_pkcs8_pem", alias: "db.client_key_pcks8_pem", ptr: &d.PEM.Key},
 		{key: "db.client_key_password", ptr: &d.KeyPassword, secret: true},
 		{key: "db.etcd.prefix", ptr: &d.EtcdPrefix},
-		{key: "db.backup_interval", ptr: &d.CopyEvery},
-		{key: "db.backup_keep", ptr: &d.CopyKeep, check: inRange(&d.CopyKeep, 1, 10000)},
-		{key: "db.backup_to_kubernetes", ptr: &d.CopyToKubernetes},
+		{key: "db.backup_interval", ptr: &d.BackupInterval},
+		{key: "db.backup_keep", ptr: &d.BackupKeep, check: inRange(&d.BackupKeep, 1, 10000)},
+		{key: "db.backup_to_kubernetes", ptr: &d.BackupToKubernetes},
 	}
 }
 
-// checkURL refuses what would silently lead to an empty database in a file.
-func (d *Database) checkURL() (what, fix string) {
-	if d.URL == "" || d.Remote() || d.notRead() != "" || d.InMemory {
+// checkURL rejects an unknown URL, which would otherwise silently result in an empty SQLite database.
+func (d *Database) checkURL() (problem, fix string) {
+	unused := d.URL == "" || d.InMemory
+	if unused || d.IsRemote() || d.ignoredKind() != "" {
 		return "", ""
 	}
-	return "names no kind of database that can be used", "write jdbc:postgresql://HOST/DATABASE, jdbc:mariadb://HOST/DATABASE, etcd://HOST:2379 or k8s, or remove it to use the file db.path"
+	return "unsupported database type", "use jdbc:postgresql://HOST/DATABASE, jdbc:mariadb://HOST/DATABASE, etcd://HOST:2379 or k8s, or remove the setting to use the file in db.path"
 }
 
-// notRead names the databases of upstream's own that are known and not read.
-func (d *Database) notRead() string {
+// ignoredKind returns "h2" or "derby" if the URL names one of LINSTOR's embedded databases, which Holdfast
+// does not read. Otherwise it returns "".
+func (d *Database) ignoredKind() string {
 	switch kind, _, _ := strings.Cut(strings.TrimPrefix(d.URL, "jdbc:"), ":"); kind {
 	case "h2", "derby":
 		return kind
@@ -77,33 +79,33 @@ func (d *Database) notRead() string {
 }
 
 func (c *Controller) databaseWarnings() (ws []Warning) {
-	if kind := c.DB.notRead(); kind != "" {
-		ws = append(ws, Warning{Where: c.find("db.connection_url").source, Key: "db.connection_url",
-			Why: fmt.Sprintf("a database of kind %s is not read; the state is in %s", kind, c.DB.Path)})
+	if kind := c.DB.ignoredKind(); kind != "" {
+		ws = append(ws, Warning{Source: c.find("db.connection_url").source, Key: "db.connection_url",
+			Reason: fmt.Sprintf("the %s database is ignored; the state is stored in %s", kind, c.DB.Path)})
 	}
 	if c.DB.InMemory {
-		ws = append(ws, Warning{Where: c.find("db.in_memory").source, Key: "db.in_memory", Why: "the state is lost when the controller ends"})
+		ws = append(ws, Warning{Source: c.find("db.in_memory").source, Key: "db.in_memory", Reason: "the state is lost when the controller exits"})
 	}
 	return ws
 }
 
-// crossDatabase looks at the values that need each other.
-func (c *Controller) crossDatabase() (problems Problems) {
+// validateDatabase checks the database settings that depend on each other.
+func (c *Controller) validateDatabase() (problems Problems) {
 	if (c.DB.PEM.Certificate == "") != (c.DB.PEM.Key == "") {
-		problems = append(problems, c.problem("db.client_certificate", "a client certificate needs its key", "set db.client_certificate and db.client_key_pkcs8_pem, or neither"))
+		problems = append(problems, c.problem("db.client_certificate", "a client certificate requires its key", "set both db.client_certificate and db.client_key_pkcs8_pem, or neither"))
 	}
 	return problems
 }
 
-// Shown is the database as the API names it, without user and password.
-func (d Database) Shown() string {
-	if !d.Remote() {
+// RedactedURL returns the database URL for the API, without user name and password.
+func (d Database) RedactedURL() string {
+	if !d.IsRemote() {
 		return "sqlite:" + d.Path
 	}
-	shown, _, _ := strings.Cut(d.URL, "?")
-	if i := strings.LastIndex(shown, "@"); i >= 0 {
-		kind, _, _ := strings.Cut(shown, "//")
-		shown = kind + "//" + shown[i+1:]
+	redacted, _, _ := strings.Cut(d.URL, "?")
+	if i := strings.LastIndex(redacted, "@"); i >= 0 {
+		kind, _, _ := strings.Cut(redacted, "//")
+		redacted = kind + "//" + redacted[i+1:]
 	}
-	return shown
+	return redacted
 }

@@ -1,11 +1,10 @@
-// Package config reads the settings of the two daemons. The sources are, each
-// stronger than the one before: built-in defaults, environment, TOML file, command
-// line; the order, the file names and most keys are those LINSTOR users have.
+// Package config loads the settings of the controller and the satellite. The sources, in increasing order of
+// precedence, are built-in defaults, the environment, the TOML file and the command line. The order, the file
+// names and most keys are the same as in LINSTOR.
 //
-// Invariant: every value remembers where it came from, and nothing that the user
-// wrote is passed over in silence: an unknown key is an error, and a known one
-// that has no effect in this version is a warning.
+// Invariants: every value records its source, and no setting is silently ignored. An unknown key is an error,
+// and a known key that has no effect in this version produces a warning.
 //
-// The package reads files and checks values. It must not open what the values
-// name (certificates, databases, ports); that is for those who use them.
+// The package only reads and validates the configuration. It must not open the certificates, databases or
+// ports that the values refer to; the code that uses them does that.
 package config

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// fromDefault is the source of a value that nobody set.
+// fromDefault is the source of a value that was not set.
 const fromDefault = "default"
 
-// field is one setting: its key in the file, where the value is kept, and where
-// it came from.
+// field describes one setting: its key in the file, the variable that holds its value, and the source of the
+// value.
 type field struct {
 	key string
 	// alias is an older spelling of the key.
@@ -20,17 +20,18 @@ type field struct {
 	// ptr is a *string, *bool, *int, *[]string or *time.Duration.
 	ptr    any
 	secret bool
-	// inert says why the value has no effect in this version; empty if it has one.
-	inert string
-	// check gives what is wrong and how to mend it.
-	check  func() (what, fix string)
+	// ignoreReason explains why the setting has no effect in this version. It is empty if the setting has an
+	// effect.
+	ignoreReason string
+	// check validates the value and returns the problem and its fix, or empty strings.
+	check  func() (problem, fix string)
 	source string
 }
 
-// set gives the field a value written as text.
+// set parses text and assigns it to the field.
 func (f *field) set(text, source string) error {
-	if what := f.parse(text); what != "" {
-		return Problem{Where: source, Key: f.key, What: what, Fix: f.wanted()}
+	if problem := f.parse(text); problem != "" {
+		return Problem{Source: source, Key: f.key, Message: problem, Fix: f.formatHint()}
 	}
 	f.source = source
 	return nil
@@ -49,7 +50,7 @@ func (f *field) parse(text string) (problem string) {
 	case *int:
 		v, err := strconv.Atoi(text)
 		if err != nil {
-			return fmt.Sprintf("%q is not a whole number", text)
+			return fmt.Sprintf("%q is not an integer", text)
 		}
 		*p = v
 	case *[]string:
@@ -57,7 +58,7 @@ func (f *field) parse(text string) (problem string) {
 	case *time.Duration:
 		v, err := time.ParseDuration(text)
 		if err != nil || v < 0 {
-			return fmt.Sprintf("%q is not a time span", text)
+			return fmt.Sprintf("%q is not a duration", text)
 		}
 		*p = v
 	default:
@@ -66,23 +67,23 @@ func (f *field) parse(text string) (problem string) {
 	return ""
 }
 
-// wanted says how a value is written in the file.
-func (f *field) wanted() string {
+// formatHint describes the syntax of the field's value in the file.
+func (f *field) formatHint() string {
 	switch f.ptr.(type) {
 	case *bool:
-		return "write true or false, without quotes"
+		return "use true or false, without quotes"
 	case *int:
-		return "write a whole number, without quotes"
+		return "use an integer, without quotes"
 	case *[]string:
-		return `write a list of texts, such as ["a", "b"]`
+		return `use a list of strings, such as ["a", "b"]`
 	case *time.Duration:
-		return `write a time span, such as "20s"`
+		return `use a duration, such as "20s"`
 	default:
-		return `write a text in quotes, such as "value"`
+		return `use a quoted string, such as "value"`
 	}
 }
 
-// text is the value as it would be set by set.
+// text returns the value in the format that set accepts.
 func (f *field) text() string {
 	switch p := f.ptr.(type) {
 	case *string:
@@ -99,7 +100,7 @@ func (f *field) text() string {
 	return ""
 }
 
-// oneOf checks a text against its possible values, without regard to case.
+// oneOf returns a check that a string is one of the allowed values, ignoring case.
 func oneOf(p *string, allowed ...string) func() (string, string) {
 	return func() (string, string) {
 		for _, a := range allowed {
@@ -107,11 +108,11 @@ func oneOf(p *string, allowed ...string) func() (string, string) {
 				return "", ""
 			}
 		}
-		return fmt.Sprintf("%q is not known", *p), "use one of " + strings.Join(allowed, ", ")
+		return fmt.Sprintf("unknown value %q", *p), "use one of " + strings.Join(allowed, ", ")
 	}
 }
 
-// orUnset lets an empty text pass a check.
+// orUnset wraps a check so that it also accepts an empty string.
 func orUnset(p *string, check func() (string, string)) func() (string, string) {
 	return func() (string, string) {
 		if *p == "" {
@@ -121,7 +122,7 @@ func orUnset(p *string, check func() (string, string)) func() (string, string) {
 	}
 }
 
-// inRange checks a number.
+// inRange returns a check that a number is between low and high, inclusive.
 func inRange(p *int, low, high int) func() (string, string) {
 	return func() (string, string) {
 		if *p < low || *p > high {

@@ -10,24 +10,24 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 )
 
-// readFile sets the fields that a TOML file names. A missing file is no error.
+// readFile sets the fields from a TOML file. A missing file is not an error.
 func (s *settings) readFile(path string) error {
 	data, err := s.in.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
-		return Problems{{Where: path, What: fmt.Sprintf("cannot be read: %v", err), Fix: "make it readable for the user that the daemon runs as"}}
+		return Problems{{Source: path, Message: fmt.Sprintf("cannot be read: %v", err), Fix: "make it readable for the user that the daemon runs as"}}
 	}
-	// A full decode first: it finds every fault of syntax and every double key.
+	// Decode the entire file first to detect syntax errors and duplicate keys.
 	var all map[string]any
 	if err := toml.Unmarshal(data, &all); err != nil {
 		if d, ok := errors.AsType[*toml.DecodeError](err); ok {
 			row, col := d.Position()
-			return Problems{{Where: fmt.Sprintf("%s:%d:%d", path, row, col), What: strings.TrimPrefix(d.Error(), "toml: "),
-				Fix: "mend the TOML syntax there"}}
+			return Problems{{Source: fmt.Sprintf("%s:%d:%d", path, row, col), Message: strings.TrimPrefix(d.Error(), "toml: "),
+				Fix: "fix the TOML syntax at this position"}}
 		}
-		return Problems{{Where: path, What: strings.TrimPrefix(err.Error(), "toml: "), Fix: "mend the TOML syntax"}}
+		return Problems{{Source: path, Message: strings.TrimPrefix(err.Error(), "toml: "), Fix: "fix the TOML syntax"}}
 	}
 	w := walker{settings: s, path: path}
 	w.parser.Reset(data)
@@ -35,8 +35,8 @@ func (s *settings) readFile(path string) error {
 	return w.problems.orNil()
 }
 
-// walker goes through the expressions of a file that is known to be valid. The
-// parser's low-level interface is used for the line numbers.
+// walker visits the expressions of a file that is known to be valid TOML. It uses the parser's low-level
+// interface to obtain line numbers.
 type walker struct {
 	settings *settings
 	path     string
@@ -53,8 +53,8 @@ func (w *walker) document() {
 			prefix, _ = w.key("", e)
 			skip = false
 		case unstable.ArrayTable:
-			key, where := w.key("", e)
-			w.problems = append(w.problems, Problem{Where: where, Key: key, What: "is a list of sections, which no setting is", Fix: "write [" + key + "]"})
+			key, source := w.key("", e)
+			w.problems = append(w.problems, Problem{Source: source, Key: key, Message: "no setting is an array of tables", Fix: "use [" + key + "]"})
 			skip = true
 		case unstable.KeyValue:
 			if !skip {
@@ -64,25 +64,25 @@ func (w *walker) document() {
 	}
 }
 
-// key is the full dotted key of a node, and its place in the file.
-func (w *walker) key(prefix string, n *unstable.Node) (key, where string) {
-	where = w.path
+// key returns the full dotted key of a node and its position in the file.
+func (w *walker) key(prefix string, n *unstable.Node) (key, source string) {
+	source = w.path
 	var parts []string
 	if prefix != "" {
 		parts = append(parts, prefix)
 	}
 	for it := n.Key(); it.Next(); {
 		k := it.Node()
-		if where == w.path {
-			where = fmt.Sprintf("%s:%d", w.path, w.parser.Shape(k.Raw).Start.Line)
+		if source == w.path {
+			source = fmt.Sprintf("%s:%d", w.path, w.parser.Shape(k.Raw).Start.Line)
 		}
 		parts = append(parts, string(k.Data))
 	}
-	return strings.Join(parts, "."), where
+	return strings.Join(parts, "."), source
 }
 
 func (w *walker) keyValue(prefix string, n *unstable.Node) {
-	key, where := w.key(prefix, n)
+	key, source := w.key(prefix, n)
 	if n.Value().Kind == unstable.InlineTable {
 		for it := n.Value().Children(); it.Next(); {
 			w.keyValue(key, it.Node())
@@ -91,20 +91,20 @@ func (w *walker) keyValue(prefix string, n *unstable.Node) {
 	}
 	f := w.settings.find(key)
 	if f == nil {
-		w.problems = append(w.problems, w.settings.unknown(key, where))
+		w.problems = append(w.problems, w.settings.unknownKey(key, source))
 		return
 	}
 	text, ok := literal(f, n.Value())
 	if !ok {
-		w.problems = append(w.problems, Problem{Where: where, Key: key, What: "has a value of the wrong type", Fix: f.wanted()})
+		w.problems = append(w.problems, Problem{Source: source, Key: key, Message: "has a value of the wrong type", Fix: f.formatHint()})
 		return
 	}
-	if err := f.set(text, where); err != nil {
+	if err := f.set(text, source); err != nil {
 		w.problems = w.problems.add(err)
 	}
 }
 
-// literal is a TOML value as text, if it is of the field's type.
+// literal returns a TOML value as text and reports whether it has the field's type.
 func literal(f *field, v *unstable.Node) (string, bool) {
 	switch f.ptr.(type) {
 	case *bool:
@@ -134,7 +134,7 @@ func (ps Problems) add(err error) Problems {
 	case errors.As(err, &many):
 		return append(ps, many...)
 	case err != nil:
-		return append(ps, Problem{What: err.Error()})
+		return append(ps, Problem{Message: err.Error()})
 	}
 	return ps
 }

@@ -7,14 +7,14 @@ import (
 	"text/tabwriter"
 )
 
-// writeOptions prints the options that are common and the daemon's own.
+// writeOptions prints the common options and those of the daemon.
 func (s *settings) writeOptions(w io.Writer) {
 	all := append([]option{
-		{long: "config-directory", short: "c", arg: "DIR", help: "where the file is (default " + DefaultDir + ")"},
-		{long: "set", arg: "KEY=VALUE", help: "set any key of the file"},
+		{long: "config-directory", short: "c", arg: "DIR", help: "directory of the configuration file (default " + DefaultDir + ")"},
+		{long: "set", arg: "KEY=VALUE", help: "set any key of the configuration file"},
 	}, s.options...)
 	all = append(all, option{long: "version", short: "v", help: "show the version"},
-		option{long: "help", short: "h", help: "show this text"})
+		option{long: "help", short: "h", help: "show this help"})
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, o := range all {
 		if o.hidden || o.long == "" {
@@ -34,6 +34,5 @@ func (s *settings) writeOptions(w io.Writer) {
 		fmt.Fprintf(tw, "  %s\t%s\n", name, strings.TrimSpace(text))
 	}
 	tw.Flush()
-	fmt.Fprintf(w, "\nEvery key of the file can also be set by a variable, %s for http.port.\n"+
-		"Stronger in this order: default, environment, file, command line.\n", EnvName("http.port"))
+	fmt.Fprintf(w, "\nEvery key can also be set with an environment variable, such as %s for http.port.\nPrecedence, from lowest to highest: default, environment, file, command line.\n", EnvName("http.port"))
 }

@@ -5,29 +5,31 @@ import (
 	"io/fs"
 )
 
-// Folders that may hold the controller's state.
+// Locations of the controller's state.
 const (
-	ownFolder = "/var/lib/holdfast"
-	// linstorFolder is what highly available set-ups and container jobs put on lasting storage.
-	linstorFolder = "/var/lib/linstor"
-	databaseFile  = "/holdfast.db"
+	holdfastDir = "/var/lib/holdfast"
+	// linstorDir is the directory that high-availability and container deployments place on persistent
+	// storage.
+	linstorDir   = "/var/lib/linstor"
+	databaseFile = "/holdfast.db"
 )
 
-// defaultDatabase is the database file where db.path is not set. Existing state is used where it is;
-// a new database goes into linstorFolder on hosts that have this folder.
+// defaultDatabase returns the database file to use if db.path is not set. Existing state is used where it is
+// found. A new database is created in linstorDir if that directory exists.
 func defaultDatabase(stat func(string) (fs.FileInfo, error)) string {
 	exists := func(name string) bool {
 		_, err := stat(name)
-		// What cannot be looked at may be there: no empty database is made elsewhere.
+		// A file that cannot be inspected may exist. Assume that it does, to avoid creating an empty database
+		// elsewhere.
 		return !errors.Is(err, fs.ErrNotExist)
 	}
-	for _, folder := range []string{linstorFolder, ownFolder} {
-		if exists(folder+databaseFile) || exists(folder+"/members") {
-			return folder + databaseFile
+	for _, dir := range []string{linstorDir, holdfastDir} {
+		if exists(dir+databaseFile) || exists(dir+"/members") {
+			return dir + databaseFile
 		}
 	}
-	if exists(linstorFolder) {
-		return linstorFolder + databaseFile
+	if exists(linstorDir) {
+		return linstorDir + databaseFile
 	}
-	return ownFolder + databaseFile
+	return holdfastDir + databaseFile
 }

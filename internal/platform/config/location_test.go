@@ -7,14 +7,15 @@ import (
 	"testing/fstest"
 )
 
-// TestDefaultDatabase: the database follows a replicated /var/lib/linstor, and existing state is never passed over.
+// TestDefaultDatabase checks that a new database is placed in /var/lib/linstor, which may be replicated, and
+// that existing state is never ignored.
 func TestDefaultDatabase(t *testing.T) {
 	for files, want := range map[string]string{
-		"":                        ownFolder,
-		"linstor/linstordb.mv.db": linstorFolder,
-		"linstor/linstordb.mv.db holdfast/holdfast.db": ownFolder,
-		"linstor/linstordb.mv.db holdfast/members/db":  ownFolder,
-		"linstor/holdfast.db holdfast/holdfast.db":     linstorFolder,
+		"":                        holdfastDir,
+		"linstor/linstordb.mv.db": linstorDir,
+		"linstor/linstordb.mv.db holdfast/holdfast.db": holdfastDir,
+		"linstor/linstordb.mv.db holdfast/members/db":  holdfastDir,
+		"linstor/holdfast.db holdfast/holdfast.db":     linstorDir,
 	} {
 		tree := fstest.MapFS{}
 		for name := range strings.FieldsSeq(files) {

@@ -7,18 +7,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/logging"
 )
 
-// Logging is how and where a daemon reports.
+// Logging holds a daemon's log settings.
 type Logging struct {
-	// Level is upstream's level of everything, LinstorLevel that of the program
-	// without its libraries. Here LinstorLevel wins where it is set.
+	// In LINSTOR, Level is the global log level and LinstorLevel is the level without libraries. In Holdfast,
+	// LinstorLevel overrides Level if it is set.
 	Level        string
 	LinstorLevel string
 	Format       string
-	// Directory is where error reports are kept.
+	// Directory is the directory for error reports.
 	Directory string
 }
 
-// SlogLevel is the level to start with. The names were checked on loading.
+// SlogLevel returns the initial log level. The level names were validated during loading.
 func (l Logging) SlogLevel() slog.Level {
 	level, err := logging.Level(cmp.Or(l.LinstorLevel, l.Level))
 	if err != nil {
@@ -39,21 +39,21 @@ func (l *Logging) fields() []*field {
 
 func (l *Logging) options() []option {
 	return []option{
-		{long: "logs", short: "l", arg: "DIR", help: "where error reports are kept", keys: to("logging.directory")},
-		{long: "log-level", arg: "LEVEL", help: "ERROR, WARN, INFO, DEBUG or TRACE", keys: to("logging.level")},
-		{long: "log-level-linstor", arg: "LEVEL", help: "the same; wins over --log-level", keys: to("logging.linstor_level")},
+		{long: "logs", short: "l", arg: "DIR", help: "directory for error reports", keys: toKey("logging.directory")},
+		{long: "log-level", arg: "LEVEL", help: "ERROR, WARN, INFO, DEBUG or TRACE", keys: toKey("logging.level")},
+		{long: "log-level-linstor", arg: "LEVEL", help: "overrides --log-level", keys: toKey("logging.linstor_level")},
 	}
 }
 
-// Certificates are PEM files. They are read again when they change.
+// Certificates names PEM files. They are reloaded when they change.
 type Certificates struct {
 	Certificate string
 	Key         string
 	CA          string
 }
 
-// Given tells whether there is a certificate with its key.
-func (c Certificates) Given() bool { return c.Certificate != "" && c.Key != "" }
+// IsSet reports whether both a certificate and a key are configured.
+func (c Certificates) IsSet() bool { return c.Certificate != "" && c.Key != "" }
 
 func (c *Certificates) fields(section string) []*field {
 	return []*field{
@@ -63,17 +63,17 @@ func (c *Certificates) fields(section string) []*field {
 	}
 }
 
-// Keystores are Java's files for the same, in JKS or PKCS #12.
+// Keystores names Java keystores in JKS or PKCS #12 format, as an alternative to PEM files.
 type Keystores struct {
-	Own             string
-	OwnPassword     string
-	KeyPassword     string
-	Trusted         string
-	TrustedPassword string
+	Keystore           string
+	KeystorePassword   string
+	KeyPassword        string
+	Truststore         string
+	TruststorePassword string
 }
 
-// missing names the PEM keys that a section needs but has not.
-func (c Certificates) missing(section string, withCA bool) (key string) {
+// missingKey returns the first required PEM setting of a section that is not set, or "".
+func (c Certificates) missingKey(section string, withCA bool) (key string) {
 	switch {
 	case c.Certificate == "":
 		return section + ".certificate"
@@ -85,5 +85,5 @@ func (c Certificates) missing(section string, withCA bool) (key string) {
 	return ""
 }
 
-// pemFix is how a Java keystore becomes what the API's listener reads.
-const pemFix = "give the paths of PEM files; a Java keystore is converted by 'keytool -importkeystore -deststoretype pkcs12' and 'openssl pkcs12'"
+// pemFix explains how to convert a Java keystore to the PEM files that the API listener requires.
+const pemFix = "specify the paths of PEM files; convert a Java keystore with 'keytool -importkeystore -deststoretype pkcs12' and 'openssl pkcs12'"

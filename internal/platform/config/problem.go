@@ -7,35 +7,35 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/spelling"
 )
 
-// Problem is one thing that is wrong with the settings.
+// Problem is an error in the configuration.
 type Problem struct {
-	// Where is the source, such as /etc/linstor/linstor.toml:12.
-	Where string
-	Key   string
-	What  string
-	Fix   string
+	// Source is the origin of the setting, such as /etc/linstor/linstor.toml:12.
+	Source  string
+	Key     string
+	Message string
+	Fix     string
 }
 
-// Error shows where, what and how to mend it in one line.
+// Error returns the source, the key, the message and the fix on one line.
 func (p Problem) Error() string {
 	var b strings.Builder
-	if p.Where != "" {
-		fmt.Fprintf(&b, "%s: ", p.Where)
+	if p.Source != "" {
+		fmt.Fprintf(&b, "%s: ", p.Source)
 	}
 	if p.Key != "" {
 		fmt.Fprintf(&b, "%s: ", p.Key)
 	}
-	b.WriteString(p.What)
+	b.WriteString(p.Message)
 	if p.Fix != "" {
 		fmt.Fprintf(&b, "; %s", p.Fix)
 	}
 	return b.String()
 }
 
-// Problems are all that was found, so that one start shows them all.
+// Problems lists all errors in the configuration, so that they can be reported together.
 type Problems []Problem
 
-// Error is one problem a line.
+// Error returns one line per problem.
 func (ps Problems) Error() string {
 	lines := make([]string, len(ps))
 	for i, p := range ps {
@@ -51,19 +51,19 @@ func (ps Problems) orNil() error {
 	return ps
 }
 
-// UsageError is a command line that cannot be understood.
-type UsageError struct{ What string }
+// UsageError is returned for an invalid command line.
+type UsageError struct{ Message string }
 
-// Error says what is wrong with the command line.
-func (e *UsageError) Error() string { return e.What }
+// Error implements the error interface.
+func (e *UsageError) Error() string { return e.Message }
 
-// nearest is the candidate that was most likely meant; empty if none is near.
-func nearest(wanted string, candidates []string) string {
-	w := strings.ToLower(wanted)
+// nearest returns the candidate that most resembles a misspelled key, or "" if none is similar.
+func nearest(key string, candidates []string) string {
+	w := strings.ToLower(key)
 	best, found := max(2, len(w)/3)+1, ""
 	for _, c := range candidates {
 		d := spelling.Distance(w, strings.ToLower(c), best)
-		// The right name in the wrong section is a common slip.
+		// A valid name in the wrong section is a common mistake.
 		if w[strings.LastIndexByte(w, '.')+1:] == strings.ToLower(c[strings.LastIndexByte(c, '.')+1:]) {
 			d = min(d, 2)
 		}

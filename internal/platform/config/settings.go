@@ -12,26 +12,26 @@ import (
 	"strings"
 )
 
-// DefaultDir is where the files are unless -c says otherwise.
+// DefaultDir is the configuration directory unless -c overrides it.
 const DefaultDir = "/etc/linstor"
 
-// Input is all that settings are read from.
+// Input supplies the sources from which settings are loaded.
 type Input struct {
-	// Args are the words of the command line after the program's name.
+	// Args holds the command-line arguments, without the name of the binary.
 	Args []string
-	// Getenv gives environment variables.
+	// Getenv returns the value of an environment variable.
 	Getenv func(string) string
-	// ReadFile reads a file; Stat looks whether a directory is there.
+	// ReadFile and Stat access the file system.
 	ReadFile func(string) ([]byte, error)
 	Stat     func(string) (fs.FileInfo, error)
 }
 
-// Warning is a value that was read but does not do what its author expects.
+// Warning describes a setting that is valid but may not have the intended effect.
 type Warning struct {
-	Where, Key, Why string
+	Source, Key, Reason string
 }
 
-// settings is what both daemons' settings have in common.
+// settings is the part that the controller's and the satellite's settings have in common.
 type settings struct {
 	in      Input
 	fields  []*field
@@ -41,44 +41,43 @@ type settings struct {
 	version bool
 }
 
-// option is an upstream name of a setting on the command line or in the
-// environment. Its value may go to several keys.
+// option is a LINSTOR-compatible command-line option or environment variable. Its value may set several keys.
 type option struct {
 	env, long, short string
-	// arg names the argument in the help; a switch has none and means "true".
+	// arg is the name of the argument in the help text. A boolean option has no argument and sets "true".
 	arg, help string
 	hidden    bool
 	keys      func(value string) (map[string]string, error)
 }
 
-// to sends the value to one key.
-func to(key string) func(string) (map[string]string, error) {
+// toKey returns a function that maps an option's value to a single key.
+func toKey(key string) func(string) (map[string]string, error) {
 	return func(v string) (map[string]string, error) { return map[string]string{key: v}, nil }
 }
 
-// pending is a value from the command line that waits for the weaker sources.
-type pending struct{ key, value, source string }
+// override is a value from the command line. It is applied after the sources with lower precedence.
+type override struct{ key, value, source string }
 
-// load reads all sources; rest are the words that are no options.
+// load reads all sources and returns the arguments that are not options.
 func (s *settings) load(file string) (rest []string, err error) {
 	s.dir = DefaultDir
-	late, rest, err := s.parseArgs()
+	overrides, rest, err := s.parseArgs()
 	if err != nil || s.help || s.version {
 		return rest, err
 	}
 	problems := s.applyEnv()
 	if s.dir != DefaultDir {
 		if info, err := s.in.Stat(s.dir); err != nil || !info.IsDir() {
-			return rest, append(problems, Problem{Where: "command line --config-directory", What: fmt.Sprintf("%s is not a directory", s.dir),
-				Fix: "give the directory that " + file + " is in"})
+			return rest, append(problems, Problem{Source: "command line --config-directory", Message: fmt.Sprintf("%s is not a directory", s.dir),
+				Fix: "specify the directory that contains " + file})
 		}
 	}
 	if err := s.readFile(filepath.Join(s.dir, file)); err != nil {
 		problems = problems.add(err)
 	}
-	for _, p := range late {
+	for _, p := range overrides {
 		if err := s.find(p.key).set(p.value, p.source); err != nil {
-			return rest, &UsageError{What: err.Error()}
+			return rest, &UsageError{Message: err.Error()}
 		}
 	}
 	return rest, problems.orNil()
@@ -92,8 +91,8 @@ func (s *settings) find(key string) *field {
 	return s.fields[i]
 }
 
-func (s *settings) unknown(key, where string) Problem {
-	p := Problem{Where: where, Key: key, What: "is not a known setting", Fix: "remove it; 'config show' lists all settings"}
+func (s *settings) unknownKey(key, source string) Problem {
+	p := Problem{Source: source, Key: key, Message: "is not a known setting", Fix: "remove it; 'config show' lists all settings"}
 	keys := make([]string, len(s.fields))
 	for i, f := range s.fields {
 		keys[i] = f.key
@@ -104,8 +103,8 @@ func (s *settings) unknown(key, where string) Problem {
 	return p
 }
 
-// EnvName is the variable that every key can be set by beside those that
-// upstream has: http.port is HOLDFAST_HTTP_PORT.
+// EnvName returns the environment variable that sets a key, such as HOLDFAST_HTTP_PORT for http.port. These
+// variables exist in addition to LINSTOR's.
 func EnvName(key string) string {
 	return "HOLDFAST_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
 }
@@ -118,7 +117,7 @@ func (s *settings) applyEnv() (problems Problems) {
 		source := "environment " + o.env
 		pairs, err := o.keys(s.in.Getenv(o.env))
 		if err != nil {
-			problems = append(problems, Problem{Where: source, What: err.Error()})
+			problems = append(problems, Problem{Source: source, Message: err.Error()})
 		}
 		for _, key := range slices.Sorted(maps.Keys(pairs)) {
 			problems = problems.add(s.find(key).set(pairs[key], source))
@@ -132,9 +131,9 @@ func (s *settings) applyEnv() (problems Problems) {
 	return problems
 }
 
-// parseArgs reads the command line. What it sets is kept for later, since files
-// and environment are weaker.
-func (s *settings) parseArgs() (late []pending, rest []string, err error) {
+// parseArgs parses the command line. It returns the values instead of applying them, because they must
+// override the file and the environment.
+func (s *settings) parseArgs() (overrides []override, rest []string, err error) {
 	fset := flag.NewFlagSet("", flag.ContinueOnError)
 	fset.SetOutput(io.Discard)
 	for _, n := range []string{"c", "config-directory"} {
@@ -151,20 +150,20 @@ func (s *settings) parseArgs() (late []pending, rest []string, err error) {
 		f := s.find(key)
 		switch {
 		case !ok:
-			return errors.New("write --set key=value")
+			return errors.New("use --set key=value")
 		case f == nil:
-			return s.unknown(key, "")
+			return s.unknownKey(key, "")
 		case f.secret:
-			return fmt.Errorf("%s is a secret, which other users could see on the command line; set it in the file", key)
+			return fmt.Errorf("%s is a secret, which other users could see on the command line; set it in the configuration file", key)
 		}
-		late = append(late, pending{f.key, value, "command line --set"})
+		overrides = append(overrides, override{f.key, value, "command line --set"})
 		return nil
 	})
 	for _, o := range s.options {
 		apply := func(v string) error {
 			pairs, err := o.keys(v)
 			for _, key := range slices.Sorted(maps.Keys(pairs)) {
-				late = append(late, pending{key, pairs[key], "command line --" + o.long})
+				overrides = append(overrides, override{key, pairs[key], "command line --" + o.long})
 			}
 			return err
 		}
@@ -179,56 +178,56 @@ func (s *settings) parseArgs() (late []pending, rest []string, err error) {
 		}
 	}
 	if err := fset.Parse(s.in.Args); err != nil {
-		return nil, nil, &UsageError{What: strings.Replace(err.Error(), "flag provided but not defined: -", "unknown option -", 1)}
+		return nil, nil, &UsageError{Message: strings.Replace(err.Error(), "flag provided but not defined: -", "unknown option -", 1)}
 	}
-	return late, fset.Args(), nil
+	return overrides, fset.Args(), nil
 }
 
-// check looks at all values once every source has been read.
+// check validates all values. It runs after every source has been read.
 func (s *settings) check() (problems Problems) {
 	for _, f := range s.fields {
-		if f.check == nil || f.inert != "" {
+		if f.check == nil || f.ignoreReason != "" {
 			continue
 		}
-		if what, fix := f.check(); what != "" {
-			problems = append(problems, Problem{Where: f.source, Key: f.key, What: what, Fix: fix})
+		if message, fix := f.check(); message != "" {
+			problems = append(problems, Problem{Source: f.source, Key: f.key, Message: message, Fix: fix})
 		}
 	}
 	return problems
 }
 
-// problem points at the place where a key was set.
-func (s *settings) problem(key, what, fix string) Problem {
-	return Problem{Where: s.find(key).source, Key: key, What: what, Fix: fix}
+// problem returns a Problem that refers to the place where the key was set.
+func (s *settings) problem(key, message, fix string) Problem {
+	return Problem{Source: s.find(key).source, Key: key, Message: message, Fix: fix}
 }
 
-// isSet tells whether someone has set the key.
+// isSet reports whether the key was set explicitly.
 func (s *settings) isSet(key string) bool { return s.find(key).source != fromDefault }
 
-// inertWarnings are the values that were set but do nothing.
-func (s *settings) inertWarnings() (ws []Warning) {
+// ignoredWarnings returns a warning for each setting that was set but has no effect.
+func (s *settings) ignoredWarnings() (ws []Warning) {
 	for _, f := range s.fields {
-		if f.inert != "" && f.source != fromDefault {
-			ws = append(ws, Warning{Where: f.source, Key: f.key, Why: "read, has no effect in this version: " + f.inert})
+		if f.ignoreReason != "" && f.source != fromDefault {
+			ws = append(ws, Warning{Source: f.source, Key: f.key, Reason: "has no effect in this version: " + f.ignoreReason})
 		}
 	}
 	return ws
 }
 
-// Dir is the directory that the file was looked for in.
+// Dir returns the configuration directory.
 func (s *settings) Dir() string { return s.dir }
 
-// InDir is where a file is that a setting names: relative names count from the directory
-// of the settings.
-func (s *settings) InDir(file string) string {
+// ResolvePath resolves a file name from a setting. Relative names are relative to the configuration
+// directory.
+func (s *settings) ResolvePath(file string) string {
 	if file == "" || filepath.IsAbs(file) {
 		return file
 	}
 	return filepath.Join(s.dir, file)
 }
 
-// WantsHelp tells that -h was given.
+// WantsHelp reports whether -h was specified.
 func (s *settings) WantsHelp() bool { return s.help }
 
-// WantsVersion tells that -v was given.
+// WantsVersion reports whether -v was specified.
 func (s *settings) WantsVersion() bool { return s.version }

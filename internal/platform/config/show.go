@@ -8,20 +8,20 @@ import (
 	"time"
 )
 
-// masked stands for a secret that is set.
+// masked replaces the value of a secret that is set.
 const masked = "********"
 
-type shown struct {
+type settingRow struct {
 	Key    string `json:"key"`
 	Value  any    `json:"value"`
 	Source string `json:"source"`
 	Note   string `json:"note,omitempty"`
 }
 
-func (s *settings) shown() []shown {
-	out := make([]shown, len(s.fields))
+func (s *settings) rows() []settingRow {
+	out := make([]settingRow, len(s.fields))
 	for i, f := range s.fields {
-		v := shown{Key: f.key, Source: f.source}
+		v := settingRow{Key: f.key, Source: f.source}
 		switch p := f.ptr.(type) {
 		case *bool:
 			v.Value = *p
@@ -37,18 +37,17 @@ func (s *settings) shown() []shown {
 		if f.secret && f.text() != "" {
 			v.Value = masked
 		}
-		if f.inert != "" {
-			v.Note = "no effect in this version: " + f.inert
+		if f.ignoreReason != "" {
+			v.Note = "no effect in this version: " + f.ignoreReason
 		}
 		out[i] = v
 	}
 	return out
 }
 
-// Show prints every key with its value and where that came from; secrets are
-// masked.
+// Show prints every key with its value and source. Secrets are masked.
 func (s *settings) Show(w io.Writer, asJSON bool) error {
-	rows := s.shown()
+	rows := s.rows()
 	if asJSON {
 		enc := json.NewEncoder(w)
 		enc.SetIndent("", "  ")

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// Settings is what both daemons' settings can do.
+// Settings is implemented by the settings of the controller and the satellite.
 type Settings interface {
 	Usage(w io.Writer)
 	Show(w io.Writer, asJSON bool) error
@@ -19,35 +19,36 @@ type Settings interface {
 	Warnings() []config.Warning
 }
 
-// Streams are where a program reads and writes.
+// Streams holds the standard streams of a process.
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
 }
 
-// Opening answers --help and --version, and turns an error of loading the
-// settings into its exit code. With goOn the program carries on.
-func Opening(st Streams, program, version string, s Settings, err error) (code int, goOn bool) {
+// HandleStartup handles --help and --version, and reports an error from loading the settings. It returns the
+// exit code and whether the process should proceed.
+func HandleStartup(st Streams, binary, version string, s Settings, err error) (code int, proceed bool) {
 	var usage *config.UsageError
 	switch {
 	case errors.As(err, &usage):
-		fmt.Fprintf(st.Err, "%s: %v\nTry '%s --help'.\n", program, err, program)
+		fmt.Fprintf(st.Err, "%s: %v\nTry '%s --help'.\n", binary, err, binary)
 		return ExitUsage, false
 	case s.WantsHelp():
 		s.Usage(st.Out)
 		return ExitOK, false
 	case s.WantsVersion():
-		fmt.Fprintf(st.Out, "%s %s\n", program, version)
+		fmt.Fprintf(st.Out, "%s %s\n", binary, version)
 		return ExitOK, false
 	case err != nil:
-		fmt.Fprintf(st.Err, "%s: the configuration has errors:\n  %s\n", program, strings.ReplaceAll(err.Error(), "\n", "\n  "))
+		fmt.Fprintf(st.Err, "%s: the configuration has errors:\n  %s\n", binary, strings.ReplaceAll(err.Error(), "\n", "\n  "))
 		return ExitConfig, false
 	}
 	return ExitOK, true
 }
 
-// TakeSwitch takes a switch such as --json out of the arguments of a subcommand.
-func TakeSwitch(args []string, name string) (rest []string, given bool) {
+// CutFlag removes a boolean flag such as --json from the arguments of a subcommand and reports whether it was
+// present.
+func CutFlag(args []string, name string) (rest []string, found bool) {
 	i := slices.Index(args, name)
 	if i < 0 {
 		return args, false
@@ -55,9 +56,9 @@ func TakeSwitch(args []string, name string) (rest []string, given bool) {
 	return slices.Concat(args[:i], args[i+1:]), true
 }
 
-// CommandFirst puts a subcommand of two words before the options that were given before
-// it; rest are the words after those options. Other arguments stay as they are.
-func CommandFirst(args, rest []string, commands ...string) []string {
+// MoveCommandFirst moves a two-word subcommand in front of the options that precede it. The parameter rest
+// holds the arguments after those options. Other command lines are returned unchanged.
+func MoveCommandFirst(args, rest []string, commands ...string) []string {
 	if len(rest) < 2 || len(rest) == len(args) || !slices.Contains(commands, rest[0]) {
 		return args
 	}
@@ -65,24 +66,24 @@ func CommandFirst(args, rest []string, commands ...string) []string {
 	return slices.Concat(rest[:2], options, rest[2:])
 }
 
-// ShowConfig is the subcommand "config show"; load reads the settings from the
-// options after it.
-func ShowConfig(st Streams, program, version string, args []string, load func(args []string) (Settings, error)) int {
+// ShowConfig implements the subcommand "config show". It calls load to read the settings from the options
+// that follow.
+func ShowConfig(st Streams, binary, version string, args []string, load func(args []string) (Settings, error)) int {
 	if len(args) == 0 || args[0] != "show" {
-		return Fail(st.Err, ExitUsage, program, fmt.Errorf("write '%s config show [--json]'", program))
+		return Fail(st.Err, ExitUsage, binary, fmt.Errorf("usage: %s config show [--json]", binary))
 	}
-	args, asJSON := TakeSwitch(args[1:], "--json")
+	args, asJSON := CutFlag(args[1:], "--json")
 	s, err := load(args)
-	// Settings with errors are shown too: that is when one needs to see them.
-	code, goOn := Opening(st, program, version, s, err)
-	if !goOn && code != ExitConfig {
+	// Show the settings even if they have errors, because that is when the user needs them most.
+	code, proceed := HandleStartup(st, binary, version, s, err)
+	if !proceed && code != ExitConfig {
 		return code
 	}
 	if err := s.Show(st.Out, asJSON); err != nil {
-		return Fail(st.Err, ExitCritical, program, fmt.Errorf("show the configuration: %w", err))
+		return Fail(st.Err, ExitCritical, binary, fmt.Errorf("show the configuration: %w", err))
 	}
 	for _, w := range s.Warnings() {
-		fmt.Fprintf(st.Err, "warning: %s: %s: %s\n", w.Where, w.Key, w.Why)
+		fmt.Fprintf(st.Err, "warning: %s: %s: %s\n", w.Source, w.Key, w.Reason)
 	}
 	return code
 }

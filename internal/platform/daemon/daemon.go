@@ -1,8 +1,8 @@
-// Package daemon is what both daemons share around their work: exit codes,
-// signals, and the talk with the service manager.
+// Package daemon provides the process handling that the controller and the satellite share: exit codes,
+// signals and service manager notifications.
 //
-// Invariant: READY=1 is sent once, and only after the work said that it is ready.
-// The package must not know what the work is.
+// Invariant: READY=1 is sent once, and only after the Work function has reported that it is ready. The
+// package must not depend on what that function does.
 package daemon
 
 import (
@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// Exit codes, as LINSTOR's units and scripts know them.
+// Exit codes. They match LINSTOR's, which existing units and scripts rely on.
 const (
 	ExitOK       = 0
 	ExitUsage    = 1
@@ -31,25 +31,25 @@ const (
 	ExitCritical = 70
 )
 
-// Work runs until the context ends and calls ready, with the address it serves,
-// once others may use it.
+// Work is the main function of a daemon. It runs until the context is canceled, and calls ready with its
+// listen address once it can serve requests.
 type Work func(ctx context.Context, ready func(addr string)) error
 
-// Manager is the service manager, so that tests can play it.
+// Manager abstracts the service manager, so that tests can fake it.
 type Manager struct {
 	// Notify sends a state such as READY=1.
 	Notify func(state string) error
-	// Watchdog is the longest time between two signs of life; 0 asks for none.
+	// Watchdog is the maximum time between two watchdog notifications. Zero disables them.
 	Watchdog time.Duration
-	// Alive looks whether the work still answers at the address.
+	// Alive checks that the daemon still responds at addr.
 	Alive func(ctx context.Context, addr string) error
 }
 
-// Systemd is the service manager that started this process, if one did.
+// Systemd returns a Manager for the systemd instance that started this process, if any.
 func Systemd(log *slog.Logger, alive func(context.Context, string) error) Manager {
 	interval, err := sd.SdWatchdogEnabled(false)
 	if err != nil {
-		log.Warn("the service manager's watchdog cannot be used", "err", err)
+		log.Warn("cannot use the service manager's watchdog", "err", err)
 	}
 	return Manager{Watchdog: interval, Alive: alive, Notify: func(state string) error {
 		_, err := sd.SdNotify(false, state)
@@ -57,21 +57,21 @@ func Systemd(log *slog.Logger, alive func(context.Context, string) error) Manage
 	}}
 }
 
-// Run does the work until it ends, or SIGTERM or SIGINT comes, and gives the exit
-// code. A second signal ends the process at once.
+// Run runs work until it returns or the process receives SIGTERM or SIGINT, and returns the exit code. A
+// second signal terminates the process immediately.
 func Run(log *slog.Logger, m Manager, work Work) int {
-	BoundMemory()
+	SetMemoryLimit()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	defer context.AfterFunc(ctx, stop)()
 	return Supervise(ctx, log, m, work)
 }
 
-// Supervise does the work until it or the context ends.
+// Supervise runs work until it returns or the context is canceled, and returns the exit code.
 func Supervise(ctx context.Context, log *slog.Logger, m Manager, work Work) int {
 	notify := func(state string) {
 		if err := m.Notify(state); err != nil {
-			log.Warn("the service manager was not told", "op", state, "err", err)
+			log.Warn("cannot notify the service manager", "op", state, "err", err)
 		}
 	}
 	ready := make(chan string, 1)
@@ -82,7 +82,7 @@ func Supervise(ctx context.Context, log *slog.Logger, m Manager, work Work) int 
 		return work(gctx, func(addr string) {
 			select {
 			case ready <- addr:
-			default: // A second listener; the first address is enough.
+			default: // Only the first listener's address is needed.
 			}
 		})
 	})
@@ -90,7 +90,7 @@ func Supervise(ctx context.Context, log *slog.Logger, m Manager, work Work) int 
 		select {
 		case addr := <-ready:
 			notify(sd.SdNotifyReady)
-			m.watch(wctx, log, addr, notify)
+			m.runWatchdog(wctx, log, addr, notify)
 		case <-wctx.Done():
 		}
 		return nil
@@ -103,13 +103,13 @@ func Supervise(ctx context.Context, log *slog.Logger, m Manager, work Work) int 
 	return exitCode(ctx, log, g.Wait())
 }
 
-// watch sends signs of life while the work answers.
-func (m Manager) watch(ctx context.Context, log *slog.Logger, addr string, notify func(string)) {
+// runWatchdog sends watchdog notifications as long as the liveness probe succeeds.
+func (m Manager) runWatchdog(ctx context.Context, log *slog.Logger, addr string, notify func(string)) {
 	if m.Watchdog <= 0 {
 		return
 	}
-	every := m.Watchdog / 3
-	tick := time.NewTicker(every)
+	interval := m.Watchdog / 3
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
 		select {
@@ -117,14 +117,14 @@ func (m Manager) watch(ctx context.Context, log *slog.Logger, addr string, notif
 			return
 		case <-tick.C:
 		}
-		probe, cancel := context.WithTimeout(ctx, every)
+		probe, cancel := context.WithTimeout(ctx, interval)
 		err := m.Alive(probe, addr)
 		cancel()
 		switch {
 		case err == nil:
 			notify(sd.SdNotifyWatchdog)
 		case ctx.Err() == nil:
-			log.Error("no sign of life is sent, since the daemon does not answer itself", "err", err)
+			log.Error("liveness probe failed; skipping the watchdog notification", "err", err)
 		}
 	}
 }
@@ -134,24 +134,23 @@ func exitCode(ctx context.Context, log *slog.Logger, err error) int {
 	case err == nil, ctx.Err() != nil && errors.Is(err, context.Canceled):
 		log.Info("stopped")
 		return ExitOK
-	case isListen(err):
-		log.Error("the address cannot be used", "why", explainListen(err))
+	case isListenError(err):
+		log.Error("cannot use the listen address", "reason", explainListen(err))
 		return ExitNetwork
 	}
 	attrs := []any{"err", err}
-	if f, ok := apierror.As(err); ok {
-		attrs = append(attrs, "fix", f.Correction)
+	if apiErr, ok := apierror.As(err); ok {
+		attrs = append(attrs, "fix", apiErr.Correction)
 	}
-	log.Error("ended by an error", attrs...)
+	log.Error("exiting because of an error", attrs...)
 	return ExitCritical
 }
 
-// Fail prints a message for the user, with what can be done, and gives the code
-// back.
-func Fail(w io.Writer, code int, program string, err error) int {
-	fmt.Fprintf(w, "%s: %v\n", program, err)
-	if f, ok := apierror.As(err); ok {
-		for _, line := range []string{f.Correction, f.Details} {
+// Fail prints an error and its correction for the user, and returns code.
+func Fail(w io.Writer, code int, binary string, err error) int {
+	fmt.Fprintf(w, "%s: %v\n", binary, err)
+	if apiErr, ok := apierror.As(err); ok {
+		for _, line := range []string{apiErr.Correction, apiErr.Details} {
 			if line != "" {
 				fmt.Fprintf(w, "  %s\n", line)
 			}

@@ -21,7 +21,7 @@ import (
 	"time"
 )
 
-// recorder plays the service manager.
+// recorder is a fake service manager that records notifications.
 type recorder struct {
 	mu     sync.Mutex
 	states []string
@@ -40,24 +40,24 @@ func (r *recorder) got() []string {
 	return slices.Clone(r.states)
 }
 
-func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
+func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 func TestReadyWatchdogStopping(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		var r recorder
-		var sick atomic.Bool
+		var hung atomic.Bool
 		m := Manager{Notify: r.notify, Watchdog: 30 * time.Second, Alive: func(context.Context, string) error {
-			if sick.Load() {
+			if hung.Load() {
 				return errors.New("hung")
 			}
 			return nil
 		}}
 		code := make(chan int, 1)
-		goOn := make(chan struct{})
+		proceed := make(chan struct{})
 		go func() {
-			code <- Supervise(ctx, quiet(), m, func(ctx context.Context, ready func(string)) error {
-				<-goOn
+			code <- Supervise(ctx, discardLogger(), m, func(ctx context.Context, ready func(string)) error {
+				<-proceed
 				ready("[::]:1")
 				ready("[::]:2")
 				<-ctx.Done()
@@ -66,26 +66,26 @@ func TestReadyWatchdogStopping(t *testing.T) {
 		}()
 		synctest.Wait()
 		if len(r.got()) != 0 {
-			t.Fatalf("told %v before the work was ready", r.got())
+			t.Fatalf("sent %v before the daemon was ready", r.got())
 		}
-		close(goOn)
+		close(proceed)
 		time.Sleep(25 * time.Second)
 		synctest.Wait()
 		if want := []string{"READY=1", "WATCHDOG=1", "WATCHDOG=1"}; !slices.Equal(r.got(), want) {
-			t.Fatalf("told %v, want %v", r.got(), want)
+			t.Fatalf("sent %v, want %v", r.got(), want)
 		}
-		sick.Store(true)
+		hung.Store(true)
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if n := len(r.got()); n != 3 {
-			t.Fatalf("a sign of life was sent although the work does not answer: %v", r.got())
+			t.Fatalf("a watchdog notification was sent although the probe fails: %v", r.got())
 		}
 		stop()
 		if c := <-code; c != ExitOK {
 			t.Errorf("exit code %d after a stop, want 0", c)
 		}
 		if last := r.got()[3:]; !slices.Equal(last, []string{"STOPPING=1"}) {
-			t.Errorf("told %v at the end", last)
+			t.Errorf("sent %v on shutdown", last)
 		}
 	})
 }
@@ -103,14 +103,14 @@ func TestExitCodes(t *testing.T) {
 	}{
 		"done":                            {nil, ExitOK, nil},
 		"error":                           {errors.New("database is damaged"), ExitCritical, []string{"database is damaged"}},
-		"cancelled inside without a stop": {context.Canceled, ExitCritical, nil},
-		"port taken": {func() error {
+		"canceled without a stop request": {context.Canceled, ExitCritical, nil},
+		"port in use": {func() error {
 			_, err := net.Listen("tcp", l.Addr().String())
 			return fmt.Errorf("listen: %w", err)
 		}(), ExitNetwork, []string{l.Addr().String(), fmt.Sprintf("process %d", os.Getpid()), "--help"}},
-		"not this host's": {&net.OpError{Op: "listen", Addr: &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1}, Err: syscall.EADDRNOTAVAIL},
+		"address not available": {&net.OpError{Op: "listen", Addr: &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1}, Err: syscall.EADDRNOTAVAIL},
 			ExitNetwork, []string{"192.0.2.1:1", "does not have the address"}},
-		"a dial that fails is not about listening": {&net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, ExitCritical, nil},
+		"dial error is not a listen error": {&net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, ExitCritical, nil},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -122,14 +122,14 @@ func TestExitCodes(t *testing.T) {
 			}
 			for _, want := range tt.log {
 				if !strings.Contains(log.String(), want) {
-					t.Errorf("log lacks %q: %s", want, log.String())
+					t.Errorf("log does not contain %q: %s", want, log.String())
 				}
 			}
 		})
 	}
 }
 
-func TestOwnerOfAPort(t *testing.T) {
+func TestPortOwner(t *testing.T) {
 	// An excerpt of the kernel's table: 3370 is 0D2A, state 0A is LISTEN.
 	const table = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n" +
 		"   0: 0100007F:0D2A 00000000:0000 01 00000000:00000000 00:00000000 00000000     0        0 111 1 0 100 0 0 10 0\n" +
@@ -147,11 +147,11 @@ func TestOwnerOfAPort(t *testing.T) {
 		}
 	}
 	p := proc{os.DirFS(dir)}
-	if who, ok := p.owner(3370); !ok || who != "java (process 7)" {
-		t.Errorf("owner of 3370: %q, %v", who, ok)
+	if process, ok := p.owner(3370); !ok || process != "java (process 7)" {
+		t.Errorf("owner of 3370: %q, %v", process, ok)
 	}
-	if who, ok := p.owner(3366); ok {
-		t.Errorf("owner of a free port: %q", who)
+	if process, ok := p.owner(3366); ok {
+		t.Errorf("owner of a free port: %q", process)
 	}
 }
 
@@ -175,16 +175,16 @@ func TestWildcard(t *testing.T) {
 	}
 }
 
-func TestAnswersHTTP(t *testing.T) {
+func TestHTTPProbe(t *testing.T) {
 	srv := httptest.NewServer(http.RedirectHandler("https://example.invalid/", http.StatusFound))
 	addr := srv.Listener.Addr().String()
-	ask := AnswersHTTP("/health")
-	if err := ask(t.Context(), addr); err != nil {
-		t.Errorf("a redirect is an answer, got %v", err)
+	probe := HTTPProbe("/health")
+	if err := probe(t.Context(), addr); err != nil {
+		t.Errorf("a redirect should count as a response, got %v", err)
 	}
 	srv.Close()
-	if ask(t.Context(), addr) == nil {
-		t.Error("a closed server answered")
+	if probe(t.Context(), addr) == nil {
+		t.Error("the probe succeeded after the server was closed")
 	}
 	if got := loopback("[::]:5"); got != "[::1]:5" {
 		t.Errorf("loopback of [::]:5 is %s", got)

@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// Wildcard makes an address that asks for all of "::" work where the kernel has
-// no IPv6: then it is 0.0.0.0. Any other address stays as it is.
+// Wildcard replaces the wildcard address "::" with 0.0.0.0 if the kernel does not support IPv6. Other
+// addresses are returned unchanged.
 func Wildcard(addr string) string { return wildcard(addr, hasIPv6) }
 
 func wildcard(addr string, hasIPv6 func() bool) string {
@@ -30,32 +30,31 @@ func hasIPv6() bool {
 	return true
 }
 
-func isListen(err error) bool {
+func isListenError(err error) bool {
 	var op *net.OpError
 	return errors.As(err, &op) && op.Op == "listen"
 }
 
-// explainListen says in one line why an address cannot be listened on, and what
-// to do.
+// explainListen returns a one-line explanation of a listen error and how to fix it.
 func explainListen(err error) string {
 	var op *net.OpError
 	if !errors.As(err, &op) || op.Addr == nil {
 		return err.Error()
 	}
-	const change = "change the address or port in the configuration file, or on the command line (see --help)"
+	const hint = "change the address or port in the configuration file or on the command line (see --help)"
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		who := "another process"
+		process := "another process"
 		if port, perr := netip.ParseAddrPort(op.Addr.String()); perr == nil {
 			if o, ok := (proc{os.DirFS("/proc")}).owner(port.Port()); ok {
-				who = o
+				process = o
 			}
 		}
-		return fmt.Sprintf("cannot listen on %s: %s listens there already; stop it, or %s", op.Addr, who, change)
+		return fmt.Sprintf("cannot listen on %s: the address is in use by %s; stop that process, or %s", op.Addr, process, hint)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Sprintf("cannot listen on %s: this host does not have the address; %s", op.Addr, change)
+		return fmt.Sprintf("cannot listen on %s: this host does not have the address; %s", op.Addr, hint)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Sprintf("cannot listen on %s: ports below 1024 need the capability CAP_NET_BIND_SERVICE; %s", op.Addr, change)
+		return fmt.Sprintf("cannot listen on %s: ports below 1024 require the capability CAP_NET_BIND_SERVICE; %s", op.Addr, hint)
 	}
-	return fmt.Sprintf("cannot listen on %s: %v; %s", op.Addr, op.Err, change)
+	return fmt.Sprintf("cannot listen on %s: %v; %s", op.Addr, op.Err, hint)
 }

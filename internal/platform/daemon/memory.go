@@ -9,40 +9,39 @@ import (
 	"strings"
 )
 
-// BoundMemory lets the collector work harder before the process reaches the limit that its
-// service or container has, instead of being killed there. A limit in GOMEMLIMIT stays.
-func BoundMemory() {
+// SetMemoryLimit sets Go's soft memory limit below the cgroup limit of the service or container, so that the
+// garbage collector runs more often before the process would be killed. GOMEMLIMIT takes precedence.
+func SetMemoryLimit() {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
 	if limit := memoryLimit(os.ReadFile); limit > 0 {
-		// The rest is for stacks of the kernel, the file cache, and what is in flight.
+		// Leave room for kernel stacks, the page cache and data in flight.
 		debug.SetMemoryLimit(limit / 10 * 8)
 	}
 }
 
-// memoryLimit is the lowest limit in bytes of the control groups that the process is in; 0
-// for none.
+// memoryLimit returns the lowest memory limit of the process's cgroups in bytes, or 0 if there is none.
 func memoryLimit(read func(string) ([]byte, error)) int64 {
 	const root = "/sys/fs/cgroup"
 	lowest := int64(math.MaxInt64)
-	look := func(file string) {
+	readLimit := func(file string) {
 		data, err := read(file)
 		if err != nil {
 			return
 		}
-		// "max" is no number; the first version of control groups has a huge one.
+		// Without a limit, cgroup v2 reports "max" and cgroup v1 reports a huge number.
 		if n, err := strconv.ParseInt(strings.TrimSpace(string(data)), 10, 64); err == nil && n > 0 && n < 1<<50 {
 			lowest = min(lowest, n)
 		}
 	}
-	look(root + "/memory.max")
-	look(root + "/memory/memory.limit_in_bytes")
+	readLimit(root + "/memory.max")
+	readLimit(root + "/memory/memory.limit_in_bytes")
 	groups, _ := read("/proc/self/cgroup")
 	for line := range strings.Lines(string(groups)) {
 		group, ok := strings.CutPrefix(strings.TrimSpace(line), "0::/")
 		for ; ok && group != "" && group != "."; group = path.Dir(group) {
-			look(path.Join(root, group, "memory.max"))
+			readLimit(path.Join(root, group, "memory.max"))
 		}
 	}
 	if lowest == math.MaxInt64 {

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// proc finds the process behind a port in /proc, see proc(5).
+// proc looks up the process that owns a port in /proc; see proc(5).
 type proc struct{ fs fs.FS }
 
-// owner names the process that listens on a TCP port, as far as it may be seen.
+// owner describes the process that listens on a TCP port, if that process is visible to the caller.
 func (p proc) owner(port uint16) (string, bool) {
 	inodes := map[string]bool{}
 	for _, table := range []string{"net/tcp", "net/tcp6"} {
@@ -20,7 +20,7 @@ func (p proc) owner(port uint16) (string, bool) {
 			continue
 		}
 		for line := range strings.SplitSeq(string(data), "\n") {
-			if inode, ok := listener(line, port); ok {
+			if inode, ok := listenerInode(line, port); ok {
 				inodes["socket:["+inode+"]"] = true
 			}
 		}
@@ -28,7 +28,7 @@ func (p proc) owner(port uint16) (string, bool) {
 	if len(inodes) == 0 {
 		return "", false
 	}
-	// The glob has no bad pattern, and unreadable folders of others are left out.
+	// The pattern is valid, and Glob skips the unreadable directories of other users' processes.
 	links, _ := fs.Glob(p.fs, "[0-9]*/fd/*")
 	for _, link := range links {
 		target, err := fs.ReadLink(p.fs, link)
@@ -45,9 +45,9 @@ func (p proc) owner(port uint16) (string, bool) {
 	return "", false
 }
 
-// listener reads a line of /proc/net/tcp: the fields are number, local address,
-// remote address, state (0A is LISTEN), four others and more, and the inode.
-func listener(line string, port uint16) (inode string, ok bool) {
+// listenerInode parses a line of /proc/net/tcp and returns the socket's inode if it listens on port. The
+// second field is the local address, the fourth is the state (0A is LISTEN), and the tenth is the inode.
+func listenerInode(line string, port uint16) (inode string, ok bool) {
 	f := strings.Fields(line)
 	if len(f) < 10 || f[3] != "0A" {
 		return "", false

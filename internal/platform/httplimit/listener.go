@@ -7,27 +7,27 @@ import (
 	"sync"
 )
 
-// perHost is how many connections one host may have. A proxy that many clients are behind
-// needs fewer.
-const perHost = 1000
+// maxConnsPerHost is the maximum number of connections from one host. It is enough even for a proxy with many
+// clients.
+const maxConnsPerHost = 1000
 
-// hostBits are the bits of an IPv6 address that one host cannot choose.
+// hostBits is the length of the IPv6 prefix that identifies a host. A host can choose the remaining bits
+// freely.
 const hostBits = 64
 
-// Listener refuses more connections of a host than it needs, so that it does not take those of
-// others.
+// Listener limits the number of connections per host, so that one host cannot starve the others.
 type Listener struct {
 	net.Listener
-	log  *slog.Logger
-	most int
+	log   *slog.Logger
+	limit int
 
-	mu   sync.Mutex
-	have map[netip.Prefix]int
+	mu    sync.Mutex
+	conns map[netip.Prefix]int
 }
 
-// Limit puts the limit on a listener.
+// Limit wraps l with the per-host connection limit.
 func Limit(l net.Listener, log *slog.Logger) *Listener {
-	return &Listener{Listener: l, log: log, most: perHost, have: map[netip.Prefix]int{}}
+	return &Listener{Listener: l, log: log, limit: maxConnsPerHost, conns: map[netip.Prefix]int{}}
 }
 
 // Accept implements net.Listener.
@@ -38,52 +38,53 @@ func (l *Listener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		from := hostOf(c)
-		if l.enter(from) {
-			return &conn{Conn: c, leave: sync.OnceFunc(func() { l.leave(from) })}, nil
+		if l.acquire(from) {
+			return &conn{Conn: c, release: sync.OnceFunc(func() { l.release(from) })}, nil
 		}
 		_ = c.Close() // nothing was sent
 	}
 }
 
-func (l *Listener) enter(host netip.Prefix) bool {
+func (l *Listener) acquire(host netip.Prefix) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.have[host] >= l.most {
+	if l.conns[host] >= l.limit {
 		return false
 	}
-	l.have[host]++
-	if l.have[host] == l.most {
-		l.log.Warn("a host has as many connections as it may have; more are refused", "from", host, "connections", l.most)
+	l.conns[host]++
+	if l.conns[host] == l.limit {
+		l.log.Warn("host reached the connection limit; rejecting further connections", "from", host, "connections", l.limit)
 	}
 	return true
 }
 
-func (l *Listener) leave(host netip.Prefix) {
+func (l *Listener) release(host netip.Prefix) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.have[host]--; l.have[host] == 0 {
-		delete(l.have, host)
+	if l.conns[host]--; l.conns[host] == 0 {
+		delete(l.conns, host)
 	}
 }
 
-// hostOf is the host of a connection; the zero value stands for those without an address.
+// hostOf returns the prefix that identifies the remote host, or the zero prefix if the connection has no IP
+// address.
 func hostOf(c net.Conn) netip.Prefix {
-	at, err := netip.ParseAddrPort(c.RemoteAddr().String())
+	remote, err := netip.ParseAddrPort(c.RemoteAddr().String())
 	if err != nil {
 		return netip.Prefix{}
 	}
-	addr := at.Addr().Unmap().WithZone("")
-	p, _ := addr.Prefix(min(addr.BitLen(), hostBits)) // the bits are never too many
+	addr := remote.Addr().Unmap().WithZone("")
+	p, _ := addr.Prefix(min(addr.BitLen(), hostBits)) // the length is always valid
 	return p
 }
 
 type conn struct {
 	net.Conn
-	leave func()
+	release func()
 }
 
 // Close implements net.Conn.
 func (c *conn) Close() error {
-	defer c.leave()
+	defer c.release()
 	return c.Conn.Close()
 }

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// HTTPErrors takes what an HTTP server complains about. Most of it is about single clients
-// and is of interest only when one looks for it; that no connection can be accepted any
-// more, as when the process has no file descriptor left, concerns all.
+// HTTPErrors returns a logger for http.Server.ErrorLog. Most messages concern a single client and are logged
+// at debug level. Accept errors, which occur for example when the process runs out of file descriptors,
+// affect all clients and are logged as errors.
 func HTTPErrors(to *slog.Logger) *log.Logger { return log.New(httpErrors{to}, "", 0) }
 
 type httpErrors struct{ log *slog.Logger }
@@ -16,7 +16,7 @@ type httpErrors struct{ log *slog.Logger }
 func (h httpErrors) Write(line []byte) (int, error) {
 	text := strings.TrimSpace(string(line))
 	if strings.Contains(text, "Accept error") {
-		h.log.Error("connections cannot be accepted; if there are too many open files, raise LimitNOFILE of the service or find out who connects so often", "err", text)
+		h.log.Error("cannot accept connections; if there are too many open files, raise the service's LimitNOFILE or find the client that opens too many connections", "err", text)
 	} else {
 		h.log.Debug(text)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/logging"
 )
 
-func TestThatNobodyCanConnectIsAnError(t *testing.T) {
+func TestAcceptErrorIsLoggedAsError(t *testing.T) {
 	var out strings.Builder
 	l := logging.HTTPErrors(slog.New(slog.NewTextHandler(&out, nil)))
 	l.Print("http: TLS handshake error from 10.0.0.1:1: EOF")

@@ -8,14 +8,14 @@ import (
 	"sync"
 )
 
-// journal writes text lines with the priority in front as sd-daemon(3) defines
-// it, and without time and level, since the journal keeps both itself.
+// journal is a handler that prefixes text lines with their sd-daemon(3) priority. It omits the time and
+// level, because the journal records both.
 type journal struct {
 	out  *journalOut
 	text slog.Handler
 }
 
-// journalOut is shared by all handlers that With and WithGroup make.
+// journalOut is shared by all handlers derived with WithAttrs and WithGroup.
 type journalOut struct {
 	mu  sync.Mutex
 	w   io.Writer
@@ -47,7 +47,7 @@ func (j *journal) WithGroup(name string) slog.Handler {
 	return &journal{out: j.out, text: j.text.WithGroup(name)}
 }
 
-// Handle implements slog.Handler: one record is one write, so lines never mix.
+// Handle implements slog.Handler. Each record is a single write, so lines never interleave.
 func (j *journal) Handle(ctx context.Context, r slog.Record) error {
 	j.out.mu.Lock()
 	defer j.out.mu.Unlock()

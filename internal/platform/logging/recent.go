@@ -7,21 +7,21 @@ import (
 	"sync"
 )
 
-// Recent keeps the newest lines of a log in memory, for support reports: a controller may run
-// where nobody keeps its log.
+// Recent keeps the most recent log lines in memory for support reports, because a controller may run in an
+// environment that does not store its log.
 type Recent struct {
 	mu    sync.Mutex
 	limit int
 	text  []byte
 }
 
-// Remember makes a logger that also keeps its newest lines, of at most limit bytes.
-func Remember(l *slog.Logger, limit int) (*slog.Logger, *Recent) {
+// WithRecent returns a logger that also keeps the last limit bytes of its output in memory.
+func WithRecent(l *slog.Logger, limit int) (*slog.Logger, *Recent) {
 	r := &Recent{limit: limit}
-	return slog.New(both{l.Handler(), slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelDebug - 4})}), r
+	return slog.New(teeHandler{l.Handler(), slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelDebug - 4})}), r
 }
 
-// Write implements io.Writer for whole lines.
+// Write implements io.Writer. Each call must contain complete lines.
 func (r *Recent) Write(line []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -32,28 +32,28 @@ func (r *Recent) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// Text gives the lines, oldest first. The first one may be cut off.
+// Text returns the lines, oldest first. The first line may be truncated.
 func (r *Recent) Text() []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.text[max(0, len(r.text)-r.limit):])
 }
 
-// both hands records to two handlers; the first one says which are wanted.
-type both struct{ first, second slog.Handler }
+// teeHandler sends records to two handlers. The first handler determines which levels are enabled.
+type teeHandler struct{ first, second slog.Handler }
 
-func (b both) Enabled(ctx context.Context, l slog.Level) bool { return b.first.Enabled(ctx, l) }
+func (b teeHandler) Enabled(ctx context.Context, l slog.Level) bool { return b.first.Enabled(ctx, l) }
 
-func (b both) Handle(ctx context.Context, r slog.Record) error {
-	// Memory takes everything.
+func (b teeHandler) Handle(ctx context.Context, r slog.Record) error {
+	// Writing to memory cannot fail.
 	_ = b.second.Handle(ctx, r.Clone())
 	return b.first.Handle(ctx, r)
 }
 
-func (b both) WithAttrs(as []slog.Attr) slog.Handler {
-	return both{b.first.WithAttrs(as), b.second.WithAttrs(as)}
+func (b teeHandler) WithAttrs(as []slog.Attr) slog.Handler {
+	return teeHandler{b.first.WithAttrs(as), b.second.WithAttrs(as)}
 }
 
-func (b both) WithGroup(name string) slog.Handler {
-	return both{b.first.WithGroup(name), b.second.WithGroup(name)}
+func (b teeHandler) WithGroup(name string) slog.Handler {
+	return teeHandler{b.first.WithGroup(name), b.second.WithGroup(name)}
 }

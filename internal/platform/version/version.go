@@ -1,8 +1,7 @@
-// Package version tells what this build is. It holds the one fact that every
-// program and the API report alike.
+// Package version provides the build information that all binaries and the API report.
 //
-// Invariant: a value is never made up; what the build did not say is taken from
-// the Go build information, or says that it is not known.
+// Invariant: values are never invented. A value that the linker did not set is taken from the Go build
+// information or reported as unknown.
 package version
 
 import (
@@ -12,25 +11,24 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// RestAPI is the version of the REST API that the controller speaks. Clients
-// switch features on by it.
+// RestAPI is the version of the REST API that the controller implements. Clients use it to enable features.
 const RestAPI = "1.28.0"
 
-// Set by the linker: -X …/internal/version.number=1.2.3 and so on.
+// These variables are set by the linker, for example with -X …/internal/platform/version.number=1.2.3.
 var (
 	number    = ""
 	gitHash   = ""
 	buildTime = ""
 )
 
-// Info is what is known of a build.
+// Info describes a build.
 type Info struct {
 	Number    string
 	GitHash   string
 	BuildTime string
 }
 
-// Get is the running program's build.
+// Get returns the build information of the running binary.
 func Get() Info {
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
@@ -39,7 +37,7 @@ func Get() Info {
 	return merge(Info{Number: number, GitHash: gitHash, BuildTime: buildTime}, build)
 }
 
-// merge fills what the linker was not told from the build information.
+// merge fills in the values that the linker did not set from the Go build information.
 func merge(i Info, build *debug.BuildInfo) Info {
 	for _, s := range build.Settings {
 		switch {
@@ -58,7 +56,7 @@ func merge(i Info, build *debug.BuildInfo) Info {
 	return i
 }
 
-// String is the line that --version prints after the program's name.
+// String returns the text that --version prints after the name of the binary.
 func (i Info) String() string {
 	s := i.Number
 	if i.GitHash != "" {
@@ -71,7 +69,7 @@ func (i Info) String() string {
 	return s
 }
 
-// API is the build as the API shows it.
+// API returns the build information in the format of the API.
 func (i Info) API() v1.ControllerVersion {
 	return v1.ControllerVersion{Version: i.Number, GitHash: i.GitHash, BuildTime: i.BuildTime, RestAPIVersion: RestAPI}
 }

@@ -1,11 +1,9 @@
-// Package agent is the satellite's runtime: it holds what the controller wants of
-// this node, compares it with what is there, and brings the one to the other step
-// by step. It keeps no state of its own that could contradict the machine: after a
-// crash at any step it observes and plans again.
+// Package agent is the satellite's reconciler. It stores the desired state that the controller sends,
+// compares it with the observed state of the node, and runs the steps that remove the differences. It keeps
+// no state that could contradict the node: after a crash at any step, it scans and plans again.
 //
-// Invariant: nothing is destroyed without a grant in the instruction and an
-// observation made after the instruction arrived; what the controller does not
-// mention is left alone.
+// Invariants: nothing is destroyed without a grant in the instruction and a scan that started after the
+// instruction arrived. Anything that the controller does not mention is left untouched.
 package agent
 
 import (
@@ -23,105 +21,106 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// Config is what an agent is made of.
+// Config configures an Agent.
 type Config struct {
 	Host      hostio.Host
 	Providers []provider.Provider
 	Layers    []layer.Layer
-	// Finishers work on volumes whose stack is up.
+	// Finishers run on volumes whose layer stack is up.
 	Finishers []layer.Finisher
 	Log       *slog.Logger
-	// Workers is how many resources are worked on at a time.
+	// Workers is the number of resources that are reconciled concurrently.
 	Workers int
-	// Rescan is how often the machine is looked at without being asked.
+	// Rescan is the interval between periodic scans of the node.
 	Rescan time.Duration
-	// AttachOnly forbids everything but bringing up what exists; it holds until the
-	// first set of a controller arrives.
+	// AttachOnly restricts the agent to bringing up existing devices until the first set arrives from a
+	// controller.
 	AttachOnly bool
-	// Guard makes sure that commands are run after a time although the satellite may have
-	// been killed by then; stop ends that. Nil relies on the satellite alone.
+	// Guard arranges for commands to run after a timeout even if the satellite is killed. Calling stop
+	// cancels that. If Guard is nil, only the satellite's own timers apply.
 	Guard func(after time.Duration, cmds []hostio.Cmd) (stop func(), err error)
-	// Freezer freezes mounted file systems for snapshots; nil freezes none.
+	// Freezer freezes mounted file systems for snapshots. If it is nil, file systems are not frozen.
 	Freezer Freezer
-	// Disks gives the content of volumes, for backups; nil makes none.
+	// Disks provides access to volume contents. If it is nil, backups are not supported.
 	Disks hostio.Disks
-	// Remote opens a place for backups; nil knows none.
+	// Remote opens a backup store. If it is nil, remotes are not supported.
 	Remote func(link.Remote) (shipping.Store, error)
-	// Offer lets a node of another cluster read streams until stop is called; nil makes none.
+	// Offer serves streams to a node of another cluster until stop is called. If it is nil, offers are not
+	// supported.
 	Offer func(streams map[string]*shipping.Stream, ports []link.PortRange) (at link.Offer, stop func(), err error)
-	// Deliver sends a stream to a node of a LINSTOR cluster that waits for it.
+	// Deliver sends a stream to a waiting node of a LINSTOR cluster.
 	Deliver func(ctx context.Context, host string, port int, s *shipping.Stream) error
-	// StateDir is where the progress of uploads is kept over a restart; empty keeps none.
+	// StateDir stores the progress of transfers across restarts. If it is empty, progress is not stored.
 	StateDir string
-	// Node and Version are what error reports are marked with.
+	// Node and Version are included in error reports.
 	Node, Version string
 }
 
-// Agent tends the resources of one node.
+// Agent reconciles the resources of one node.
 type Agent struct {
 	cfg      Config
 	scanners []*scanner
 	byKind   map[v1.ProviderKind]*scanner
-	layers   map[v1.LayerType]stacked
+	layers   map[v1.LayerType]scannedLayer
 
-	mu         sync.Mutex
-	number     uint64
-	attachOnly bool
-	pools      map[string]link.Pool
-	items      map[string]*item
-	queue      []string
-	wake       chan struct{}
-	out        *outbox
-	errors     errorBook
-	// poolFailures are the unexpected failures of pools that last.
+	mu            sync.Mutex
+	number        uint64
+	attachOnly    bool
+	pools         map[string]link.Pool
+	items         map[string]*workItem
+	queue         []string
+	wake          chan struct{}
+	out           *outbox
+	errorReporter errorReporter
+	// poolFailures holds the ongoing unexpected failures, by pool name.
 	poolFailures map[string]poolFailure
-	life         *life
-	// groups are the snapshots that are being taken at one moment, by their group.
+	lifecycle    *lifecycle
+	// groups holds the snapshot groups that are in progress, by group ID.
 	groups map[string]*snapshotGroup
-	// taken counts how often each snapshot's device is being made at this moment, by its identity.
-	taken map[string]int
-	ships *ships
+	// snapshotSteps counts the running steps that create each snapshot device, by UUID.
+	snapshotSteps map[string]int
+	transfers     *transferSet
 }
 
-// item is one resource that the agent tends.
-type item struct {
+// workItem is the agent's state for one resource.
+type workItem struct {
 	spec link.Resource
-	// seen counts the instructions, so that work on an older one is noticed.
-	seen    uint64
-	need    need
-	queued  bool
-	running bool
-	again   bool
-	// forgotten items are gone as soon as the work on them has ended.
+	// generation is incremented for every instruction, so that outdated work can be detected.
+	generation uint64
+	freshness  freshness
+	queued     bool
+	running    bool
+	dirty      bool
+	// forgotten marks an item that is deleted as soon as its running pass ends.
 	forgotten bool
 	retries   int
 	timer     *time.Timer
-	// calmUntil ends the pause after a failure, in which news do not count: they may come
-	// from steps of its own that lead nowhere.
-	calmUntil time.Time
-	// busySince is when something was first found to be in use that is to be changed.
+	// cooldownUntil is the end of the pause after a failure. Layer events do not trigger a retry before then,
+	// because the failing steps may cause those events themselves.
+	cooldownUntil time.Time
+	// busySince is when the current busy or transient error first occurred.
 	busySince time.Time
-	// made is what was seen complete since the agent started: volumes and parts by
-	// identity, layers of them with the kind behind.
-	made map[string]bool
-	// failure is what went wrong unexpectedly, and errorID the report about it.
+	// completed records what has been observed as complete since the agent started. Volumes and parts are
+	// keyed by UUID, and their layers by UUID and layer kind.
+	completed map[string]bool
+	// failure is the text of the current unexpected failure, and errorID identifies its error report.
 	failure, errorID string
 }
 
-func (it *item) stopTimer() {
+func (it *workItem) stopTimer() {
 	if it.timer != nil {
 		it.timer.Stop()
 	}
 }
 
-// New makes an agent; Run makes it work.
+// New returns an agent. Call Run to start it.
 func New(cfg Config) *Agent {
 	a := &Agent{cfg: cfg, attachOnly: cfg.AttachOnly, byKind: map[v1.ProviderKind]*scanner{},
-		layers: map[v1.LayerType]stacked{}, pools: map[string]link.Pool{}, poolFailures: map[string]poolFailure{},
-		items: map[string]*item{}, wake: make(chan struct{}, 1), out: newOutbox(), errors: errorBook{node: cfg.Node, version: cfg.Version}, life: newLife(), groups: map[string]*snapshotGroup{}, taken: map[string]int{}, ships: newShips()}
+		layers: map[v1.LayerType]scannedLayer{}, pools: map[string]link.Pool{}, poolFailures: map[string]poolFailure{},
+		items: map[string]*workItem{}, wake: make(chan struct{}, 1), out: newOutbox(), errorReporter: errorReporter{node: cfg.Node, version: cfg.Version}, lifecycle: newLifecycle(), groups: map[string]*snapshotGroup{}, snapshotSteps: map[string]int{}, transfers: newTransferSet()}
 	for _, p := range cfg.Providers {
-		s := newScanner(lookWith(p, cfg.Host), a.life)
-		s.provider, s.tell = p, a.tellPools
+		s := newScanner(providerScanFunc(p, cfg.Host), a.lifecycle)
+		s.provider, s.report = p, a.reportPools
 		s.sweep = func(sc *scan, pools []provider.Pool) { a.sweep(s, sc, pools) }
 		a.scanners = append(a.scanners, s)
 		for _, k := range p.Kinds() {
@@ -129,21 +128,21 @@ func New(cfg Config) *Agent {
 		}
 	}
 	for _, l := range cfg.Layers {
-		a.layers[l.Kind()] = stacked{l, newScanner(lookAt(l, cfg.Host), a.life)}
+		a.layers[l.Kind()] = scannedLayer{l, newScanner(layerScanFunc(l, cfg.Host), a.lifecycle)}
 	}
 	return a
 }
 
-// Run works until the context ends and all workers have stopped.
+// Run reconciles resources until the context is canceled and all workers have stopped.
 func (a *Agent) Run(ctx context.Context) {
 	go a.thawAbandoned()
 	var wg sync.WaitGroup
 	wg.Go(func() { <-ctx.Done(); a.expireAll() })
 	for range max(1, a.cfg.Workers) {
-		wg.Go(func() { a.work(ctx) })
+		wg.Go(func() { a.runWorker(ctx) })
 	}
 	if a.cfg.Rescan > 0 {
-		wg.Go(func() { a.rescan(ctx) })
+		wg.Go(func() { a.rescanLoop(ctx) })
 		wg.Go(func() { a.pollHealth(ctx) })
 	}
 	for _, l := range a.layers {
@@ -152,7 +151,7 @@ func (a *Agent) Run(ctx context.Context) {
 		}
 	}
 	wg.Wait()
-	a.life.stop()
+	a.lifecycle.stop()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, it := range a.items {
@@ -160,7 +159,7 @@ func (a *Agent) Run(ctx context.Context) {
 	}
 }
 
-func (a *Agent) rescan(ctx context.Context) {
+func (a *Agent) rescanLoop(ctx context.Context) {
 	t := time.NewTicker(a.cfg.Rescan)
 	defer t.Stop()
 	for {
@@ -168,16 +167,16 @@ func (a *Agent) rescan(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-t.C:
-			a.lookAgain()
+			a.rescanAll()
 		}
 	}
 }
 
-// lookAgain asks for a new observation of everything.
-func (a *Agent) lookAgain() {
+// rescanAll requests a new scan of all pools and layers.
+func (a *Agent) rescanAll() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.needAll()
+	a.enqueueAll()
 	for _, s := range a.scanners {
 		if len(s.pools()) > 0 {
 			a.refresh(s)
@@ -185,27 +184,27 @@ func (a *Agent) lookAgain() {
 	}
 }
 
-// refresh looks at a scanner's pools on the side.
+// refresh scans a scanner's pools in the background.
 func (a *Agent) refresh(s *scanner) {
-	// An agent that has stopped need not look any more.
-	_ = a.life.start(s.refresh)
+	// start fails only if the agent has stopped, and then no scan is needed.
+	_ = a.lifecycle.start(s.refresh)
 }
 
-// needAll queues every item with a fresh observation; the caller holds mu.
-func (a *Agent) needAll() {
+// enqueueAll queues every item and requires a fresh scan for it. The caller must hold mu.
+func (a *Agent) enqueueAll() {
 	n := a.bumpAll()
 	for name, it := range a.items {
 		if it.forgotten {
 			continue
 		}
-		it.need = n
+		it.freshness = n
 		a.enqueue(name, it)
 	}
 }
 
-// bumpAll asks everything for observations that begin from now on.
-func (a *Agent) bumpAll() need {
-	n := need{}
+// bumpAll returns a requirement for scans that start after this call, for every scanner.
+func (a *Agent) bumpAll() freshness {
+	n := freshness{}
 	for _, s := range a.scanners {
 		n[s] = s.bump()
 	}
@@ -215,10 +214,10 @@ func (a *Agent) bumpAll() need {
 	return n
 }
 
-// enqueue queues an item once; the caller holds mu.
-func (a *Agent) enqueue(name string, it *item) {
+// enqueue queues an item unless it is already queued. The caller must hold mu.
+func (a *Agent) enqueue(name string, it *workItem) {
 	if it.running {
-		it.again = true
+		it.dirty = true
 		return
 	}
 	if it.queued {
@@ -236,8 +235,8 @@ func (a *Agent) signal() {
 	}
 }
 
-// take hands out the next item, or nothing.
-func (a *Agent) take() (name string, it *item, spec link.Resource, seen uint64) {
+// dequeue returns the next item and marks it as running. It returns a nil item if the queue is empty.
+func (a *Agent) dequeue() (name string, it *workItem, spec link.Resource, seen uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for len(a.queue) > 0 {
@@ -245,21 +244,21 @@ func (a *Agent) take() (name string, it *item, spec link.Resource, seen uint64) 
 		a.queue = a.queue[1:]
 		it, ok := a.items[name]
 		if !ok || !it.queued {
-			// It was forgotten, and perhaps wanted again, since it was queued.
+			// The item was forgotten, and possibly added again, after it was queued.
 			continue
 		}
 		it.queued, it.running = false, true
 		if len(a.queue) > 0 {
 			a.signal()
 		}
-		return name, it, it.spec, it.seen
+		return name, it, it.spec, it.generation
 	}
 	return "", nil, link.Resource{}, 0
 }
 
-func (a *Agent) work(ctx context.Context) {
+func (a *Agent) runWorker(ctx context.Context) {
 	for {
-		name, it, spec, seen := a.take()
+		name, it, spec, seen := a.dequeue()
 		if it == nil {
 			select {
 			case <-ctx.Done():
@@ -273,26 +272,26 @@ func (a *Agent) work(ctx context.Context) {
 		}
 		rep := a.reconcile(ctx, it, spec, seen)
 		if ctx.Err() != nil {
-			return // a step that was cut off has not failed
+			return // an interrupted step is not a failure
 		}
 		a.finish(name, it, seen, rep)
 	}
 }
 
-// finish reports the outcome and queues the item again where needed.
-func (a *Agent) finish(name string, it *item, seen uint64, rep link.ResourceReport) {
+// finish reports the result of a pass and queues the item again if necessary.
+func (a *Agent) finish(name string, it *workItem, seen uint64, rep link.ResourceReport) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	it.running = false
 	if it.forgotten {
-		it.again = false
+		it.dirty = false
 		a.out.forgetResource(name)
 		delete(a.items, name)
 		return
 	}
-	again := it.again
-	it.again = false
-	if it.seen != seen {
+	again := it.dirty
+	it.dirty = false
+	if it.generation != seen {
 		a.enqueue(name, it)
 		return
 	}
@@ -300,40 +299,40 @@ func (a *Agent) finish(name string, it *item, seen uint64, rep link.ResourceRepo
 	if again && !failed {
 		a.enqueue(name, it)
 	}
-	it.bear(&rep, time.Now())
-	a.noteError(it, &rep)
-	a.out.resource(rep)
+	it.applyGracePeriod(&rep, time.Now())
+	a.recordError(it, &rep)
+	a.out.putResource(rep)
 	switch rep.Progress {
 	case progressFailed:
 		it.retries++
 	case progressWorking:
-		// What it waits for is mostly heard of; looking now and then is for the rest.
+		// An event usually ends the wait. Polling covers the remaining cases.
 		it.retries = waitRetries
 	default:
 		it.retries = 0
 		return
 	}
-	it.need = a.bumpAll()
+	it.freshness = a.bumpAll()
 	pause := retryAfter(it.retries)
 	if failed {
-		it.calmUntil = time.Now().Add(calm)
+		it.cooldownUntil = time.Now().Add(failureCooldown)
 		if again {
-			pause = calm
+			pause = failureCooldown
 		}
 	}
-	a.later(name, it, pause)
+	a.enqueueAfter(name, it, pause)
 }
 
-// calm is the least pause after a failure, unless there is a new instruction.
-const calm = time.Second
+// failureCooldown is the minimum pause after a failure, unless a new instruction arrives.
+const failureCooldown = time.Second
 
-// later queues an item after a pause; the caller holds mu.
-func (a *Agent) later(name string, it *item, pause time.Duration) {
+// enqueueAfter queues an item after a pause. The caller must hold mu.
+func (a *Agent) enqueueAfter(name string, it *workItem, pause time.Duration) {
 	it.stopTimer()
 	it.timer = time.AfterFunc(pause, func() { a.requeue(name, it) })
 }
 
-func (a *Agent) requeue(name string, it *item) {
+func (a *Agent) requeue(name string, it *workItem) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.items[name] == it {
@@ -341,20 +340,20 @@ func (a *Agent) requeue(name string, it *item) {
 	}
 }
 
-// waitRetries gives the pause between two looks at a resource that waits for others.
+// waitRetries selects the retryAfter pause for polling a resource that waits for other nodes.
 const waitRetries = 2
 
-// retryAfter grows from a second to ten minutes.
+// retryAfter returns the backoff, which grows from one second to ten minutes.
 func retryAfter(retries int) time.Duration {
 	steps := []time.Duration{1, 2, 5, 10, 30, 60, 120, 300, 600}
 	return steps[min(retries, len(steps))-1] * time.Second
 }
 
-// ReadyCount is the number of resources that were last reported ready.
+// ReadyCount returns the number of resources whose latest report is ready.
 func (a *Agent) ReadyCount() int { return a.out.count(progressReady) }
 
-// Settled tells whether nothing is being worked on or waiting.
-func (a *Agent) Settled() bool {
+// IsIdle reports whether no resource is queued or being reconciled.
+func (a *Agent) IsIdle() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, it := range a.items {
@@ -369,7 +368,7 @@ func (a *Agent) poolList() []provider.Pool {
 	return providerPools(a.pools)
 }
 
-// providerPools are pools as providers know them, in the order of their names.
+// providerPools converts pools to the providers' type and sorts them by name.
 func providerPools(pools map[string]link.Pool) []provider.Pool {
 	out := make([]provider.Pool, 0, len(pools))
 	for _, p := range pools {

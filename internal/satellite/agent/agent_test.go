@@ -17,25 +17,25 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// slow is a host on which every command and write takes a second.
-type slow struct{ hostio.Host }
+// slowHost is a host on which every command and every removal takes a second.
+type slowHost struct{ hostio.Host }
 
-func (s slow) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+func (s slowHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	time.Sleep(time.Second)
 	return s.Host.Run(ctx, c)
 }
 
-func (s slow) Remove(ctx context.Context, p string) error {
+func (s slowHost) Remove(ctx context.Context, p string) error {
 	time.Sleep(time.Second)
 	return s.Host.Remove(ctx, p)
 }
 
-// tended starts an agent on a machine with the pool "p" in /pool.
-func tended(t *testing.T) (*Agent, *simhost.Machine) {
+// startAgent starts an agent on a simulated host with the pool "p" in /pool.
+func startAgent(t *testing.T) (*Agent, *simhost.Machine) {
 	t.Helper()
 	m := simhost.NewMachine("n1")
 	m.MountFS("/pool", simhost.FileSystem{Type: "xfs", CapacityBytes: 1 << 30})
-	a := New(Config{Host: slow{m.Process()}, Providers: []provider.Provider{file.New()}, Log: slog.New(slog.DiscardHandler), Workers: 2})
+	a := New(Config{Host: slowHost{m.Process()}, Providers: []provider.Provider{file.New()}, Log: slog.New(slog.DiscardHandler), Workers: 2})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { a.Run(ctx) })
@@ -56,38 +56,38 @@ func replica(uuid, fingerprint string, remove bool) link.Resource {
 		Volumes: []link.Volume{{Number: 0, UUID: uuid, Pool: "p", SizeKiB: 4096, Create: true, Delete: remove}}}
 }
 
-func pool() []link.Pool {
+func testPools() []link.Pool {
 	return []link.Pool{{Name: "p", Kind: v1.ProviderKindFileThin, Backing: "/pool"}}
 }
 
-// last is the newest report about the resource.
-func last(a *Agent) link.ResourceReport {
+// lastReport returns the latest report for the resource.
+func lastReport(a *Agent) link.ResourceReport {
 	a.out.mu.Lock()
 	defer a.out.mu.Unlock()
 	return a.out.resources["r"]
 }
 
-func progress(a *Agent) string { return last(a).Progress }
+func progress(a *Agent) string { return lastReport(a).Progress }
 
-// TestLateFullSet: a full set that was under way for long is older than what was
-// told since, and is not taken.
+// TestLateFullSet checks that a delayed full set is rejected, because it is older than the changes sent
+// since.
 func TestLateFullSet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, _ := tended(t)
+		a, _ := startAgent(t)
 		late := link.Set{Full: true, Base: a.Number(), Number: a.Number() + 1}
-		apply(t, a, link.Set{Full: true, Pools: pool(), Resources: []link.Resource{replica("u", "f", false)}})
+		apply(t, a, link.Set{Full: true, Pools: testPools(), Resources: []link.Resource{replica("u", "f", false)}})
 		if _, err := a.Apply(late); !errors.Is(err, ErrNeedFull) {
-			t.Errorf("a late full set was answered %v", err)
+			t.Errorf("applying a late full set returned %v", err)
 		}
 	})
 }
 
-// TestDeletionTakenBackInTime: the satellite destroys nothing any more once it is
-// told that the deletion was taken back.
-func TestDeletionTakenBackInTime(t *testing.T) {
+// TestDeletionCanceledInTime checks that the satellite destroys nothing after it learns that the deletion was
+// canceled.
+func TestDeletionCanceledInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, m := tended(t)
-		apply(t, a, link.Set{Full: true, Pools: pool(), Resources: []link.Resource{replica("u", "f1", false)}})
+		a, m := startAgent(t)
+		apply(t, a, link.Set{Full: true, Pools: testPools(), Resources: []link.Resource{replica("u", "f1", false)}})
 		time.Sleep(time.Minute)
 		if progress(a) != progressReady {
 			t.Fatalf("progress %q", progress(a))
@@ -96,7 +96,7 @@ func TestDeletionTakenBackInTime(t *testing.T) {
 			t.Fatal(err)
 		}
 		apply(t, a, link.Set{Resources: []link.Resource{replica("u", "f2", true)}})
-		time.Sleep(2500 * time.Millisecond) // it looks at the machine once more
+		time.Sleep(2500 * time.Millisecond) // the agent is still rescanning
 		apply(t, a, link.Set{Resources: []link.Resource{replica("u", "f3", false)}})
 		time.Sleep(time.Minute)
 		if got := m.Mark("/dev/loop0", simhost.MarkData); progress(a) != progressReady || got != "precious" {
@@ -105,12 +105,12 @@ func TestDeletionTakenBackInTime(t *testing.T) {
 	})
 }
 
-// TestForgottenWhileWorkedOn: a resource that is wanted again under the same name
-// waits until the work on the forgotten one has ended.
-func TestForgottenWhileWorkedOn(t *testing.T) {
+// TestForgottenWhileRunning checks that a new resource with the same name waits until the pass for the
+// forgotten resource has ended.
+func TestForgottenWhileRunning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, m := tended(t)
-		apply(t, a, link.Set{Full: true, Pools: pool(), Resources: []link.Resource{replica("u1", "f1", false)}})
+		a, m := startAgent(t)
+		apply(t, a, link.Set{Full: true, Pools: testPools(), Resources: []link.Resource{replica("u1", "f1", false)}})
 		time.Sleep(1500 * time.Millisecond)
 		apply(t, a, link.Set{ForgetResources: []string{"r"}})
 		apply(t, a, link.Set{Resources: []link.Resource{replica("u2", "f2", false)}})
@@ -121,8 +121,8 @@ func TestForgottenWhileWorkedOn(t *testing.T) {
 			t.Fatalf("%d items, running %v", n, running)
 		}
 		time.Sleep(time.Minute)
-		if got := last(a); got.Fingerprint != "f2" {
-			t.Errorf("the report is about %q", got.Fingerprint)
+		if got := lastReport(a); got.Fingerprint != "f2" {
+			t.Errorf("the report has fingerprint %q", got.Fingerprint)
 		}
 		if n := len(m.LoopsOf("/pool/r_00000.img")); n > 1 {
 			t.Errorf("the image is attached %d times", n)
@@ -130,12 +130,12 @@ func TestForgottenWhileWorkedOn(t *testing.T) {
 	})
 }
 
-// TestUnreadableSidecarIsNotGone: a volume whose owner cannot be found out is not
-// reported gone.
-func TestUnreadableSidecarIsNotGone(t *testing.T) {
+// TestUnreadableSidecarIsNotDeleted checks that a volume whose owner cannot be determined is not reported as
+// deleted.
+func TestUnreadableSidecarIsNotDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, m := tended(t)
-		apply(t, a, link.Set{Full: true, Pools: pool(), Resources: []link.Resource{replica("u", "f1", false)}})
+		a, m := startAgent(t)
+		apply(t, a, link.Set{Full: true, Pools: testPools(), Resources: []link.Resource{replica("u", "f1", false)}})
 		time.Sleep(time.Minute)
 		m.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 			if p.Path == "/pool/.r_00000.img.holdfast" && !p.After {
@@ -143,7 +143,7 @@ func TestUnreadableSidecarIsNotGone(t *testing.T) {
 			}
 			return simhost.Fault{}
 		}))
-		a.lookAgain()
+		a.rescanAll()
 		apply(t, a, link.Set{Resources: []link.Resource{replica("u", "f2", true)}})
 		time.Sleep(30 * time.Second)
 		if progress(a) != progressFailed {
@@ -151,22 +151,22 @@ func TestUnreadableSidecarIsNotGone(t *testing.T) {
 		}
 		m.SetFaults(nil)
 		time.Sleep(10 * time.Minute)
-		if _, there := m.File("/pool/r_00000.img"); there || progress(a) != progressGone {
-			t.Errorf("progress %q, image there %v", progress(a), there)
+		if _, exists := m.File("/pool/r_00000.img"); exists || progress(a) != progressDeleted {
+			t.Errorf("progress %q, image exists: %v", progress(a), exists)
 		}
 	})
 }
 
-// TestRetryKeepsOneTimer: however often a failed resource is looked at in between,
-// its next try is one.
+// TestRetryKeepsOneTimer checks that a failed resource has a single retry timer, no matter how often it is
+// rescanned.
 func TestRetryKeepsOneTimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, m := tended(t)
+		a, m := startAgent(t)
 		m.Uninstall("truncate")
-		apply(t, a, link.Set{Full: true, Pools: pool(), Resources: []link.Resource{replica("u", "f1", false)}})
+		apply(t, a, link.Set{Full: true, Pools: testPools(), Resources: []link.Resource{replica("u", "f1", false)}})
 		for range 20 {
 			time.Sleep(20 * time.Second)
-			a.lookAgain()
+			a.rescanAll()
 		}
 		time.Sleep(20 * time.Minute)
 		m.ForgetCommands()
@@ -177,7 +177,7 @@ func TestRetryKeepsOneTimer(t *testing.T) {
 				scans++
 			}
 		}
-		// Six tries at ten minutes each, and a few looks at the machine for each.
+		// Six retries, ten minutes apart, with a few scans each.
 		if scans > 6*4 {
 			t.Errorf("%d scans in an hour", scans)
 		}

@@ -11,47 +11,47 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// ErrNeedFull says that a delta does not build on what the agent holds.
-var ErrNeedFull = errors.New("the change does not build on the set that the satellite holds")
+// ErrNeedFull is returned for a set whose base is not the agent's current set.
+var ErrNeedFull = errors.New("the change is not based on the satellite's current set")
 
-// Number is the number of the set that the agent holds.
+// Number returns the sequence number of the agent's current set.
 func (a *Agent) Number() uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.number
 }
 
-// Reports opens a reader of what the agent observes.
+// Reports returns a new Reader for the agent's reports.
 func (a *Agent) Reports() *Reader { return a.out.open() }
 
-// Apply takes over what the node shall have.
+// Apply updates the desired state of the node.
 func (a *Agent) Apply(set link.Set) (link.Applied, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	// A full set is bound to its base as well: one that was under way for long is
-	// older than what the controller has told since.
+	// The base is checked for a full set too. A full set that was delayed in transit is older than the
+	// changes that the controller has sent since.
 	if set.Base != a.number {
 		return link.Applied{}, ErrNeedFull
 	}
 	first := a.attachOnly
 	if first {
-		// What was reported while only attaching was allowed says too little.
+		// Reports from attach-only mode are incomplete, so discard them.
 		a.attachOnly = false
 		a.out.forgetResources()
 	}
 	poolsChanged := a.applyPools(set)
 	if set.Full {
-		a.forgetOthers(set)
+		a.forgetUnlisted(set)
 	}
 	for _, name := range set.ForgetResources {
 		a.forget(name)
 	}
 	for _, r := range set.Resources {
-		again := !set.Full && a.holds(r)
-		a.want(r, set.Full && !first)
-		if again {
-			// Who is told again what it knows is asked to look.
-			a.items[r.Name].need = a.bumpAll()
+		resent := !set.Full && a.hasInstruction(r)
+		a.setDesired(r, set.Full && !first)
+		if resent {
+			// Resending an unchanged instruction is how the controller requests a new scan.
+			a.items[r.Name].freshness = a.bumpAll()
 		}
 	}
 	a.number = set.Number
@@ -61,19 +61,19 @@ func (a *Agent) Apply(set link.Set) (link.Applied, error) {
 	return link.Applied{Number: a.number}, nil
 }
 
-// Preload takes over a set that an earlier run has kept, to bring up what exists.
+// Preload loads the set that a previous run saved, so that existing devices are brought up.
 func (a *Agent) Preload(set link.Set) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.applyPools(set)
 	for _, r := range set.Resources {
-		a.want(r, false)
+		a.setDesired(r, false)
 	}
 	a.poolsChanged()
 }
 
-// Holds is the set that the agent holds, to be kept for its next start.
-func (a *Agent) Holds() link.Set {
+// CurrentSet returns the agent's desired state, so that it can be saved for the next start.
+func (a *Agent) CurrentSet() link.Set {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	set := link.Set{Full: true, Number: a.number}
@@ -119,35 +119,35 @@ func (a *Agent) applyPools(set link.Set) bool {
 	return changed
 }
 
-// poolsChanged gives every scanner its pools and looks at them.
+// poolsChanged assigns the pools to their scanners and scans them.
 func (a *Agent) poolsChanged() {
-	split := map[*scanner][]provider.Pool{}
+	byScanner := map[*scanner][]provider.Pool{}
 	for _, p := range a.poolList() {
 		s, ok := a.byKind[p.Kind]
 		if !ok {
 			rc := unsupportedKind(p.Kind).RC()
-			a.out.pool(link.PoolReport{Name: p.Name, DataPercent: -1, MetaPercent: -1, Problem: &rc})
+			a.out.putPool(link.PoolReport{Name: p.Name, DataPercent: -1, MetaPercent: -1, Problem: &rc})
 			continue
 		}
-		split[s] = append(split[s], p)
+		byScanner[s] = append(byScanner[s], p)
 	}
 	for _, s := range a.scanners {
-		s.setPools(split[s])
+		s.setPools(byScanner[s])
 	}
-	a.needAll()
+	a.enqueueAll()
 	for _, s := range a.scanners {
-		if len(split[s]) > 0 {
+		if len(byScanner[s]) > 0 {
 			a.refresh(s)
 		}
 	}
 }
 
-func unsupportedKind(kind v1.ProviderKind) *apierror.Fault {
-	return apierror.New(v1.FailSatelliteDoesNotSupportProvider, "This satellite cannot drive %s storage pools.", kind).
+func unsupportedKind(kind v1.ProviderKind) *apierror.Error {
+	return apierror.New(v1.FailSatelliteDoesNotSupportProvider, "This satellite does not support %s storage pools.", kind).
 		Fix("Use a kind that 'node info' shows as supported.")
 }
 
-func (a *Agent) forgetOthers(set link.Set) {
+func (a *Agent) forgetUnlisted(set link.Set) {
 	keep := map[string]bool{}
 	for _, r := range set.Resources {
 		keep[r.Name] = true
@@ -167,42 +167,42 @@ func (a *Agent) forget(name string) {
 	it.stopTimer()
 	a.out.forgetResource(name)
 	if it.running {
-		// Its place is kept until the work on it has ended: nobody else may begin
-		// with a resource of that name before.
+		// Keep the item until its pass has ended, so that no other worker starts on a resource with the same
+		// name.
 		it.forgotten = true
 		return
 	}
 	delete(a.items, name)
 }
 
-// holds tells whether the agent has this very instruction.
-func (a *Agent) holds(spec link.Resource) bool {
+// hasInstruction reports whether the agent already has an instruction with the same fingerprint.
+func (a *Agent) hasInstruction(spec link.Resource) bool {
 	it, ok := a.items[spec.Name]
 	return ok && !it.forgotten && it.spec.Fingerprint == spec.Fingerprint
 }
 
-// want takes over one instruction; an unchanged one of a full set is not looked at
-// again, for the report about it still holds.
-func (a *Agent) want(spec link.Resource, full bool) {
+// setDesired stores an instruction and queues its resource. An unchanged instruction in a full set is not
+// reconciled again, because its report is still valid.
+func (a *Agent) setDesired(spec link.Resource, full bool) {
 	it, ok := a.items[spec.Name]
-	if ok && full && it.spec.Fingerprint == spec.Fingerprint && it.seen > 0 && !it.forgotten {
-		// The grants that are no part of the fingerprint may have ended.
+	if full && a.hasInstruction(spec) && it.generation > 0 {
+		// Grants that are not part of the fingerprint may have expired.
 		it.spec = spec
 		return
 	}
 	if !ok {
-		it = &item{}
+		it = &workItem{}
 		a.items[spec.Name] = it
 	}
-	it.forgetMade(it.spec)
-	it.forgetMade(spec)
+	it.forgetCompleted(it.spec)
+	it.forgetCompleted(spec)
 	it.spec, it.forgotten = spec, false
-	it.seen++
+	it.generation++
 	it.retries = 0
 	it.stopTimer()
 	if slices.ContainsFunc(spec.Volumes, func(v link.Volume) bool { return v.From != nil }) {
-		// The snapshot may be newer than what was observed last.
-		it.need = a.bumpAll()
+		// The source snapshot may be newer than the last scan.
+		it.freshness = a.bumpAll()
 	}
 	a.enqueue(spec.Name, it)
 }

@@ -9,21 +9,21 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// busyPatience is how long a device may be in use before its user is asked to stop: udev
-// and what watches a machine open devices for a moment, at any time.
-const busyPatience = 5 * time.Second
+// busyTimeout is how long a device may be in use before that is reported as a failure. udev and monitoring
+// tools can open devices briefly at any time.
+const busyTimeout = 5 * time.Second
 
 // transientTimeout is how long a transient error is retried before it is reported as a failure.
 const transientTimeout = 30 * time.Second
 
-// transientErrors are the messages of errors that end without intervention. Opening a DRBD device
+// transientErrors returns the messages of errors that resolve without intervention. Opening a DRBD device
 // fails with EAGAIN during a cluster-wide state change, and such changes can collide.
 func transientErrors() []string {
 	return []string{"Resource temporarily unavailable", "Interrupted system call",
 		"Concurrent state changes detected", "In transient state, retry", "Interrupted state change"}
 }
 
-// gracePeriod is how long a problem is retried before it is reported as a failure.
+// gracePeriod returns how long a problem is retried before it is reported as a failure.
 func gracePeriod(p *v1.ApiCallRc) time.Duration {
 	if p == nil {
 		return 0
@@ -33,13 +33,13 @@ func gracePeriod(p *v1.ApiCallRc) time.Duration {
 		return transientTimeout
 	}
 	if p.RetCode.Number() == v1.FailInUse.Number() {
-		return busyPatience
+		return busyTimeout
 	}
 	return 0
 }
 
-// bear reports a failure as work in progress during its grace period.
-func (it *item) bear(rep *link.ResourceReport, now time.Time) {
+// applyGracePeriod turns a failure into work in progress during its grace period.
+func (it *workItem) applyGracePeriod(rep *link.ResourceReport, now time.Time) {
 	p := rep.Problem
 	grace := gracePeriod(p)
 	if rep.Progress != progressFailed || grace == 0 {

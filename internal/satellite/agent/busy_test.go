@@ -10,13 +10,13 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// TestBusyForAMoment: a device that something has open for a moment while it is to go is
-// no failure; one that stays in use is, until it is let go of.
-func TestBusyForAMoment(t *testing.T) {
+// TestBusyDeviceGracePeriod checks that deleting a device that is briefly open is not a failure. A device
+// that stays in use is a failure until it is released.
+func TestBusyDeviceGracePeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, m := stackedAgent(t, &plain{kind: v1.LayerTypeDrbd}, &plain{kind: v1.LayerTypeLuks})
+		a, m := startStackedAgent(t, &fakeLayer{kind: v1.LayerTypeDrbd}, &fakeLayer{kind: v1.LayerTypeLuks})
 		r := replica("u", "up", false)
-		apply(t, a, link.Set{Full: true, Pools: pool(), Resources: []link.Resource{r}})
+		apply(t, a, link.Set{Full: true, Pools: testPools(), Resources: []link.Resource{r}})
 		time.Sleep(time.Second)
 		synctest.Wait()
 		const dev = "/dev/loop0"
@@ -30,12 +30,12 @@ func TestBusyForAMoment(t *testing.T) {
 		}{{time.Second, progressWorking}, {3 * time.Second, progressWorking}, {4 * time.Second, progressFailed}, {time.Minute, progressFailed}} {
 			time.Sleep(s.after)
 			synctest.Wait()
-			got := last(a)
+			got := lastReport(a)
 			if got.Progress != s.progress || (got.Problem != nil) != (s.progress == progressFailed) {
-				t.Fatalf("after %s it is %+v", s.after, got)
+				t.Fatalf("report after %s: %+v", s.after, got)
 			}
 			if s.progress == progressWorking && !strings.Contains(got.Activity, "in use") {
-				t.Errorf("it does %q", got.Activity)
+				t.Errorf("activity = %q", got.Activity)
 			}
 		}
 		if err := m.Release(dev); err != nil {
@@ -43,8 +43,8 @@ func TestBusyForAMoment(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if got := last(a); got.Progress != progressGone {
-			t.Errorf("in the end it is %+v", got)
+		if got := lastReport(a); got.Progress != progressDeleted {
+			t.Errorf("final report: %+v", got)
 		}
 	})
 }

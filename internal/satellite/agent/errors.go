@@ -10,28 +10,28 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Bounds of the error reports: those that wait for a controller, how many are made in
-// how long a time, and the bytes of a text in one. What happens again and again tells
-// nothing new.
+// Limits for error reports: the number that are queued for a controller, the number created per time window,
+// and the size of each text. Repeated failures add no information.
 const (
-	maxErrors  = 32
-	errorSpan  = 10 * time.Minute
-	errorBurst = 10
-	maxText    = 8 << 10
+	maxErrors   = 32
+	errorWindow = 10 * time.Minute
+	errorBurst  = 10
+	maxText     = 8 << 10
 )
 
-// errorBook makes error reports of what failed unexpectedly. They are about what the
-// user sees as the problem, which has no secrets.
-type errorBook struct {
+// errorReporter creates error reports for unexpected failures. A report contains only the problem that the
+// user sees, so it has no secrets.
+type errorReporter struct {
 	node, version string
-	began         int64
+	startTime     int64
 	next          int
-	// made are the times of the last reports, oldest first.
-	made []time.Time
+	// recent holds the times of the latest reports, oldest first.
+	recent []time.Time
 }
 
-// unexpected tells problems that a user has not caused and may not understand.
-func unexpected(p *v1.ApiCallRc) bool {
+// isUnexpected reports whether a problem is an unknown or internal error rather than one that the user
+// caused.
+func isUnexpected(p *v1.ApiCallRc) bool {
 	switch p.RetCode.Number() {
 	case v1.FailUnknownError.Number(), v1.FailImplError.Number():
 		return true
@@ -39,48 +39,48 @@ func unexpected(p *v1.ApiCallRc) bool {
 	return false
 }
 
-// report makes an error report of a problem of a resource, or of the node where name is
-// empty; ok is false where there are too many.
-func (b *errorBook) report(name, doing string, p *v1.ApiCallRc, now time.Time) (rep link.ErrorReport, ok bool) {
-	for len(b.made) > 0 && now.Sub(b.made[0]) >= errorSpan {
-		b.made = b.made[1:]
+// report creates an error report for a resource, or for the node if name is empty. It returns false if the
+// rate limit is exceeded.
+func (r *errorReporter) report(name, operation string, p *v1.ApiCallRc, now time.Time) (rep link.ErrorReport, ok bool) {
+	for len(r.recent) > 0 && now.Sub(r.recent[0]) >= errorWindow {
+		r.recent = r.recent[1:]
 	}
-	if len(b.made) >= errorBurst {
+	if len(r.recent) >= errorBurst {
 		return rep, false
 	}
-	if b.began == 0 {
-		b.began = now.Unix()
+	if r.startTime == 0 {
+		r.startTime = now.Unix()
 	}
-	b.made = append(b.made, now)
+	r.recent = append(r.recent, now)
 	h := fnv.New32a()
-	_, _ = h.Write([]byte(b.node))
-	rep = link.ErrorReport{ID: fmt.Sprintf("%08X-%05X-%06d", b.began, h.Sum32()&0xFFFFF, b.next), TimeMS: now.UnixMilli(), Version: b.version,
-		Operation: doing, Resource: name, Message: cut(p.Message), Cause: cut(p.Cause), Correction: cut(p.Correction), Details: cut(p.Details)}
-	b.next++
+	_, _ = h.Write([]byte(r.node))
+	rep = link.ErrorReport{ID: fmt.Sprintf("%08X-%05X-%06d", r.startTime, h.Sum32()&0xFFFFF, r.next), TimeMS: now.UnixMilli(), Version: r.version,
+		Operation: operation, Resource: name, Message: truncate(p.Message), Cause: truncate(p.Cause), Correction: truncate(p.Correction), Details: truncate(p.Details)}
+	r.next++
 	return rep, true
 }
 
-func cut(text string) string {
+func truncate(text string) string {
 	if len(text) <= maxText {
 		return text
 	}
 	return strings.ToValidUTF8(text[:maxText], "") + " …"
 }
 
-// noteError makes an error report where a resource fails in a new way, and lets the
-// problem name it as long as it stays the same; the caller holds mu.
-func (a *Agent) noteError(it *item, rep *link.ResourceReport) {
-	if rep.Progress != progressFailed || rep.Problem == nil || !unexpected(rep.Problem) {
-		if rep.Progress == progressReady || rep.Progress == progressGone {
+// recordError creates an error report if a resource fails in a new way. It attaches the report's ID to the
+// problem for as long as the failure stays the same. The caller must hold mu.
+func (a *Agent) recordError(it *workItem, rep *link.ResourceReport) {
+	if rep.Progress != progressFailed || rep.Problem == nil || !isUnexpected(rep.Problem) {
+		if rep.Progress == progressReady || rep.Progress == progressDeleted {
 			it.failure, it.errorID = "", ""
 		}
 		return
 	}
 	if failure := rep.Problem.Message + "\n" + rep.Problem.Cause; failure != it.failure {
 		it.failure, it.errorID = failure, ""
-		if e, ok := a.errors.report(rep.Name, "bring the resource to what is wanted", rep.Problem, time.Now()); ok {
+		if e, ok := a.errorReporter.report(rep.Name, "reconcile the resource", rep.Problem, time.Now()); ok {
 			it.errorID = e.ID
-			a.out.failed(e)
+			a.out.addError(e)
 		}
 	}
 	if it.errorID != "" {

@@ -12,45 +12,46 @@ import (
 
 // Freezer freezes the file systems on block devices; see oshost.Freezer.
 type Freezer interface {
-	// Freeze freezes for at most limit. It returns a nil thaw if there is nothing to freeze. Thaw may be repeated.
+	// Freeze freezes a file system for at most limit. It returns a nil thaw if there is nothing to freeze.
+	// The thaw function may be called more than once.
 	Freeze(ctx context.Context, device string, limit time.Duration) (thaw func(context.Context) error, err error)
 	// ThawAbandoned thaws the file systems that an earlier satellite left frozen.
 	ThawAbandoned() error
 }
 
-// thawTimeout bounds the wait for a thaw, which needs the device to accept writes.
+// thawTimeout limits the wait for a thaw, which requires the device to accept writes.
 const thawTimeout = 20 * time.Second
 
-// freezeGroup freezes the mounted file systems of the resources. It may use half of the time for which
-// writes may wait. After an error, the file systems that could be frozen stay frozen until the resume.
+// freezeGroup freezes the mounted file systems of the resources. It may use half of the time for which writes
+// may be blocked. After an error, the file systems that were frozen stay frozen until the resume phase.
 func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotRequest) error {
 	a.mu.Lock()
 	g, ok := a.groups[c.Group]
 	a.mu.Unlock()
 	if !ok {
-		return notPrepared()
+		return unknownGroupError()
 	}
-	// The writes of a freeze would invalidate the copies that were made ahead.
-	if a.cfg.Freezer == nil || len(g.copied) > 0 {
+	// A freeze writes to the device, which would invalidate the full copies that were made ahead.
+	if a.cfg.Freezer == nil || len(g.copySources) > 0 {
 		return nil
 	}
-	limit, begin := time.Duration(c.LimitMS)*time.Millisecond, time.Now()
+	limit, start := time.Duration(c.LimitMS)*time.Millisecond, time.Now()
 	ctx, cancel := context.WithTimeout(ctx, limit/2)
 	defer cancel()
 	var wg sync.WaitGroup
-	var failed error
+	var errs error
 	frozen := false
 	for _, resource := range c.Resources {
-		if a.suspendFreezes(ctx, resource) {
+		if a.freezesOnSuspend(ctx, resource) {
 			continue
 		}
 		for _, device := range g.openDevices[resource] {
 			wg.Go(func() {
-				// The group's timer ends the freeze; the helper's limit only backs it up.
+				// The group's timer ends the freeze. The helper's limit is only a fallback.
 				thaw, err := a.cfg.Freezer.Freeze(ctx, device, limit+time.Second)
 				a.mu.Lock()
 				defer a.mu.Unlock()
-				failed = errors.Join(failed, err)
+				errs = errors.Join(errs, err)
 				if thaw != nil {
 					g.thaws, frozen = append(g.thaws, thaw), true
 				}
@@ -59,20 +60,20 @@ func (a *Agent) freezeGroup(ctx context.Context, c link.SnapshotRequest) error {
 	}
 	wg.Wait()
 	if frozen {
-		a.arm(g, c, begin)
+		a.startTimers(g, c, start)
 	}
-	return failed
+	return errs
 }
 
-// suspendFreezes reports whether a layer of the resource freezes the file system in the suspend phase.
-func (a *Agent) suspendFreezes(ctx context.Context, resource string) bool {
-	var holds []held
+// freezesOnSuspend reports whether a layer of the resource freezes the file system in the suspend phase.
+func (a *Agent) freezesOnSuspend(ctx context.Context, resource string) bool {
+	var targets []suspendTarget
 	a.mu.Lock()
 	if it, ok := a.items[resource]; ok {
-		holds = a.holdsOf(it.spec)
+		targets = a.suspendTargets(it.spec)
 	}
 	a.mu.Unlock()
-	return slices.ContainsFunc(holds, func(h held) bool { return h.layer.Freezes(ctx, a.cfg.Host) })
+	return slices.ContainsFunc(targets, func(h suspendTarget) bool { return h.layer.Freezes(ctx, a.cfg.Host) })
 }
 
 // thaw thaws the file systems of a group. Their devices must have been resumed.
@@ -96,7 +97,8 @@ func (a *Agent) thaw(ctx context.Context, g *snapshotGroup) error {
 	return nil
 }
 
-// thawAbandoned is not part of the agent's life cycle, because it blocks for as long as a device is suspended.
+// thawAbandoned thaws file systems whose helper was killed. It runs outside the agent's lifecycle, because it
+// blocks for as long as a device is suspended.
 func (a *Agent) thawAbandoned() {
 	if a.cfg.Freezer == nil {
 		return

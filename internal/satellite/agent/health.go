@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// healthInterval is how long a pool can be full before the controller is notified. Writes hang meanwhile.
+// healthInterval is the longest time that a pool can be full before the controller is notified. Writes to a
+// full pool hang.
 const healthInterval = 5 * time.Second
 
 // pollHealth starts a scan when the health of a pool changes, without waiting for the periodic scan.
@@ -29,7 +30,7 @@ func (a *Agent) pollHealth(ctx context.Context) {
 			// A failed poll needs no report: the periodic scan still runs.
 			if health, err := poller.PollHealth(ctx, a.cfg.Host, s.pools()); err == nil && health != last[s] {
 				last[s] = health
-				a.lookAgain()
+				a.rescanAll()
 			}
 		}
 	}

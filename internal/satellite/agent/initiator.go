@@ -7,25 +7,25 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 )
 
-// initiator tells whether the replica uses the storage of another node. What it has in pools
-// are parts of the layers above the network.
-func (w *walk) initiator() bool { return w.spec.Initiator() }
+// isInitiator reports whether the replica uses the storage of another node over NVMe-oF. Its only local
+// storage is the parts that belong to layers above the network layer.
+func (w *planner) isInitiator() bool { return w.spec.Initiator() }
 
-// lowest are the devices of the pools as they are, without any plan for them.
-func (w *walk) lowest(vols []link.Volume) map[int]layer.Device {
+// observedStorage returns the pool devices of the volumes as they were observed, without planning any change.
+func (w *planner) observedStorage(vols []link.Volume) map[int]layer.Device {
 	out := map[int]layer.Device{}
 	for _, v := range vols {
 		var d layer.Device
-		if !w.initiator() {
-			var looked bool
-			if d, looked = w.asItIs(piece{volume: v.Number, pool: v.Pool, uuid: v.UUID, remove: true}); !looked {
+		if !w.isInitiator() {
+			var known bool
+			if d, known = w.observedDevice(poolDevice{volume: v.Number, pool: v.Pool, uuid: v.UUID, remove: true}); !known {
 				continue
 			}
 		}
 		d.Parts = map[string]layer.Device{}
 		for _, p := range v.Parts {
-			pc := piece{volume: v.Number, suffix: p.Suffix, pool: p.Pool, uuid: v.UUID + p.Suffix, remove: true}
-			if part, looked := w.asItIs(pc); looked {
+			pd := poolDevice{volume: v.Number, suffix: p.Suffix, pool: p.Pool, uuid: v.UUID + p.Suffix, remove: true}
+			if part, known := w.observedDevice(pd); known {
 				d.Parts[p.Suffix] = part
 			}
 		}
@@ -34,48 +34,52 @@ func (w *walk) lowest(vols []link.Volume) map[int]layer.Device {
 	return out
 }
 
-// asItIs is the device of a piece as it was seen, and whether it could be looked at.
-func (w *walk) asItIs(pc piece) (layer.Device, bool) {
-	pool, _, obs, err := w.poolOf(pc)
+// observedDevice returns a pool device as it was observed, and reports whether its state is known.
+func (w *planner) observedDevice(pd poolDevice) (layer.Device, bool) {
+	pool, _, obs, err := w.poolOf(pd)
 	if err != nil {
 		return layer.Device{}, false
 	}
-	have := found(obs, pool.Name, StorageName(w.spec.Name, pc.suffix, pc.volume))
-	if state, looked := obs.Pools[pool.Name]; w.initiator() && have == nil && (!looked || state.DeleteErr() != nil) {
+	have := findDevice(obs, pool.Name, StorageName(w.spec.Name, pd.suffix, pd.volume))
+	state, scanned := obs.Pools[pool.Name]
+	unknown := !scanned || state.DeleteErr() != nil
+	if w.isInitiator() && have == nil && unknown {
 		return layer.Device{}, false
 	}
-	return w.device(pc, pool, have, false), true
+	return w.device(pd, pool, have, false), true
 }
 
-// let has the volumes that a layer has released before under this instruction, and noteLet
-// remembers them, where it looks at parts for that: they go after it, step by step.
-func (w *walk) let(l stacked, vols []link.Volume) map[int]bool {
+// releasedVolumes returns the volumes that a layer has already released under this instruction; see
+// recordReleased. This must be remembered if the layer detects the release from its parts, because the parts
+// are then deleted one by one.
+func (w *planner) releasedVolumes(l scannedLayer, vols []link.Volume) map[int]bool {
 	out := map[int]bool{}
 	for _, v := range vols {
-		out[v.Number] = v.DataElsewhere && w.made[w.letKey(l, v)]
+		out[v.Number] = v.DataElsewhere && w.completed[w.releasedKey(l, v)]
 	}
 	return out
 }
 
-func (w *walk) noteLet(l stacked, vols []link.Volume) {
+// recordReleased records that a layer has released the volumes whose data is on another node.
+func (w *planner) recordReleased(l scannedLayer, vols []link.Volume) {
 	for _, v := range vols {
 		if v.DataElsewhere {
-			w.plan.made = append(w.plan.made, w.letKey(l, v))
+			w.plan.completed = append(w.plan.completed, w.releasedKey(l, v))
 		}
 	}
 }
 
-// letKey is like that of a finisher: it counts under one instruction only.
-func (w *walk) letKey(l stacked, v link.Volume) string {
+// releasedKey returns a key that, like a finisher's key, is valid for one instruction only.
+func (w *planner) releasedKey(l scannedLayer, v link.Volume) string {
 	return v.UUID + "/released-" + string(l.layer.Kind()) + "/" + w.spec.Fingerprint
 }
 
-// drain brings up the stack of volumes that are to go, up to the layer that has asked: a cache
-// may hold data that has to get to the target first. Nothing is made for that.
-func (w *walk) drain(volumes layer.Goals) *resourcePlan {
+// drain brings up the stack of volumes that are being deleted, up to the layer that requested the drain. A
+// cache may hold dirty data that must be written to the target first. No devices are created.
+func (w *planner) drain(volumes layer.Goals) *resourcePlan {
 	spec := w.spec
 	spec.Delete, spec.Inactive, spec.Volumes = false, false, nil
-	spec.Stack = spec.Stack[slices.Index(spec.Stack, w.asker):]
+	spec.Stack = spec.Stack[slices.Index(spec.Stack, w.drainLayer):]
 	for _, v := range w.spec.Volumes {
 		if volumes[v.Number] == "" {
 			continue
@@ -89,10 +93,10 @@ func (w *walk) drain(volumes layer.Goals) *resourcePlan {
 		v.Parts = parts
 		spec.Volumes = append(spec.Volumes, v)
 	}
-	again := &walk{a: w.a, ctx: w.ctx, spec: spec, view: w.view, made: w.made, foresee: w.foresee, bare: true}
-	p := again.all()
-	p.spec, p.made, p.steps = w.spec, nil, append(p.steps, w.plan.steps...)
-	p.waiting = append(p.waiting, "What is in the cache has to be written to the NVMe target before it goes.")
+	drainer := &planner{a: w.a, ctx: w.ctx, spec: spec, view: w.view, completed: w.completed, preview: w.preview, skipFinishers: true}
+	p := drainer.planStack()
+	p.spec, p.completed, p.steps = w.spec, nil, append(p.steps, w.plan.steps...)
+	p.waiting = append(p.waiting, "The cache must be flushed to the NVMe target before it is removed.")
 	for i, rep := range w.plan.volumes {
 		if volumes[rep.Number] != "" {
 			continue
@@ -102,20 +106,20 @@ func (w *walk) drain(volumes layer.Goals) *resourcePlan {
 	return p
 }
 
-// partsOf are the parts that the layers of a stack use.
-func (w *walk) partsOf(spec *link.Resource, v *link.Volume) ([]link.Part, error) {
+// partsOf returns the parts of a volume that the layers of the stack use.
+func (w *planner) partsOf(spec *link.Resource, v *link.Volume) ([]link.Part, error) {
 	var out []link.Part
 	for _, kind := range spec.Stack {
 		l, known := w.a.layers[kind]
 		if !known {
 			continue
 		}
-		uses, err := l.layer.Parts(spec, v, v.SizeKiB)
+		used, err := l.layer.Parts(spec, v, v.SizeKiB)
 		if err != nil {
 			return nil, err
 		}
 		for _, p := range v.Parts {
-			if slices.ContainsFunc(uses, func(u link.Part) bool { return u.Suffix == p.Suffix }) {
+			if slices.ContainsFunc(used, func(u link.Part) bool { return u.Suffix == p.Suffix }) {
 				out = append(out, p)
 			}
 		}

@@ -13,33 +13,33 @@ const (
 	progressWorking = "working"
 	progressReady   = "ready"
 	progressFailed  = "failed"
-	progressGone    = "gone"
+	progressDeleted = "gone"
 )
 
-// outbox keeps the newest report of every pool and resource and tells readers
-// what has changed since they last looked. Nothing waits for a slow reader.
+// outbox stores the latest report of every pool and resource, and tracks which reports each reader has not
+// read yet. A slow reader never blocks the agent.
 type outbox struct {
 	mu        sync.Mutex
 	pools     map[string]link.PoolReport
 	resources map[string]link.ResourceReport
-	// errors wait for a reader; each is handed out once.
+	// errors holds the unread error reports. Each is delivered once.
 	errors  []link.ErrorReport
 	readers map[*Reader]struct{}
-	// waiting is set while news of free space wait for company.
-	waiting bool
+	// delayPending is set while a free-space update is being delayed.
+	delayPending bool
 }
 
-// spaceDelay is how long news of free space alone wait for other news. Every step
-// changes it a little, and mostly the report on the resource follows at once; a report
-// of its own before that would make the resource's wait for the controller.
+// spaceDelay is how long an update that changes only free space is delayed. Most steps change the free space
+// and are followed immediately by a resource report. If the pool report were sent first, the resource report
+// would have to wait for the controller to process it.
 const spaceDelay = 20 * time.Millisecond
 
-// Reader follows an outbox.
+// Reader reads the changed reports from an outbox.
 type Reader struct {
 	box       *outbox
 	pools     map[string]bool
 	resources map[string]bool
-	news      chan struct{}
+	changed   chan struct{}
 }
 
 func newOutbox() *outbox {
@@ -47,7 +47,7 @@ func newOutbox() *outbox {
 		readers: map[*Reader]struct{}{}}
 }
 
-func (o *outbox) resource(r link.ResourceReport) {
+func (o *outbox) putResource(r link.ResourceReport) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if old, ok := o.resources[r.Name]; ok && reflect.DeepEqual(old, r) {
@@ -60,8 +60,8 @@ func (o *outbox) resource(r link.ResourceReport) {
 	}
 }
 
-// failed keeps an error report for the next reader, and the newest ones of many.
-func (o *outbox) failed(e link.ErrorReport) {
+// addError queues an error report for the next reader. If there are too many, the oldest are dropped.
+func (o *outbox) addError(e link.ErrorReport) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.errors = append(o.errors, e)
@@ -73,7 +73,7 @@ func (o *outbox) failed(e link.ErrorReport) {
 	}
 }
 
-func (o *outbox) pool(p link.PoolReport) {
+func (o *outbox) putPool(p link.PoolReport) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	old, ok := o.pools[p.Name]
@@ -81,30 +81,30 @@ func (o *outbox) pool(p link.PoolReport) {
 		return
 	}
 	o.pools[p.Name] = p
-	onlySpace := ok && sameButSpace(old, p)
+	onlySpace := ok && equalExceptSpace(old, p)
 	for rd := range o.readers {
 		rd.pools[p.Name] = true
 		if !onlySpace {
 			rd.signal()
 		}
 	}
-	if onlySpace && !o.waiting {
-		o.waiting = true
+	if onlySpace && !o.delayPending {
+		o.delayPending = true
 		time.AfterFunc(spaceDelay, o.wakeForPools)
 	}
 }
 
-// sameButSpace tells whether two reports on a pool differ in its fill alone.
-func sameButSpace(a, b link.PoolReport) bool {
+// equalExceptSpace reports whether two pool reports differ only in capacity and usage.
+func equalExceptSpace(a, b link.PoolReport) bool {
 	a.FreeKiB, a.TotalKiB, a.DataPercent, a.MetaPercent = b.FreeKiB, b.TotalKiB, b.DataPercent, b.MetaPercent
 	return reflect.DeepEqual(a, b)
 }
 
-// wakeForPools wakes the readers that have not taken the news of pools meanwhile.
+// wakeForPools wakes the readers that still have unread pool reports.
 func (o *outbox) wakeForPools() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.waiting = false
+	o.delayPending = false
 	for rd := range o.readers {
 		if len(rd.pools) > 0 {
 			rd.signal()
@@ -130,7 +130,7 @@ func (o *outbox) forgetPool(name string) {
 	delete(o.pools, name)
 }
 
-// count counts the resources of a progress.
+// count returns the number of resources with the given progress.
 func (o *outbox) count(progress string) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -143,11 +143,11 @@ func (o *outbox) count(progress string) int {
 	return n
 }
 
-// open starts a reader that first gets everything.
+// open returns a new reader. Its first Take returns all reports.
 func (o *outbox) open() *Reader {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	r := &Reader{box: o, pools: map[string]bool{}, resources: map[string]bool{}, news: make(chan struct{}, 1)}
+	r := &Reader{box: o, pools: map[string]bool{}, resources: map[string]bool{}, changed: make(chan struct{}, 1)}
 	for n := range o.pools {
 		r.pools[n] = true
 	}
@@ -161,15 +161,15 @@ func (o *outbox) open() *Reader {
 
 func (r *Reader) signal() {
 	select {
-	case r.news <- struct{}{}:
+	case r.changed <- struct{}{}:
 	default:
 	}
 }
 
-// News is signalled when there is something to take.
-func (r *Reader) News() <-chan struct{} { return r.news }
+// Changed returns a channel that is signaled when there are reports to take.
+func (r *Reader) Changed() <-chan struct{} { return r.changed }
 
-// Take answers what has changed since the last Take.
+// Take returns the reports that have changed since the last call.
 func (r *Reader) Take() link.Report {
 	r.box.mu.Lock()
 	defer r.box.mu.Unlock()
@@ -190,7 +190,7 @@ func (r *Reader) Take() link.Report {
 	return rep
 }
 
-// Close ends the reader.
+// Close unregisters the reader.
 func (r *Reader) Close() {
 	r.box.mu.Lock()
 	defer r.box.mu.Unlock()

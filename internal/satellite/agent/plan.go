@@ -11,41 +11,42 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// plannedStep is a step with what it belongs to.
+// plannedStep is a step together with the volume and layer that it belongs to.
 type plannedStep struct {
 	provider.Step
 	volume int
 	layer  v1.LayerType
-	// snapshot is the identity of the snapshot's device that the step is about.
+	// snapshot is the UUID of the snapshot device that the step operates on.
 	snapshot string
-	// explain turns the tool's complaint into the user's words; nil knows none.
+	// explain translates a tool's error output into an error for the user. It may be nil.
 	explain func(hostio.Cmd, hostio.Result) error
 }
 
-// resourcePlan is what has to be done for one resource, and how it stands.
+// resourcePlan holds the remaining steps for one resource and its observed state.
 type resourcePlan struct {
 	spec    link.Resource
 	steps   []plannedStep
 	volumes []link.VolumeReport
-	// made has what was seen complete, by identity: its grant to be made has ended.
-	made  []string
-	inUse *bool
-	// waiting says what has to happen elsewhere.
+	// completed lists the keys of everything that was observed as complete. Its create grant no longer
+	// applies.
+	completed []string
+	inUse     *bool
+	// waiting describes what must happen on other nodes first.
 	waiting []string
 	drbd    *link.DRBDReport
-	// snapshots say how those of the instruction stand.
+	// snapshots holds the state of the instruction's snapshots.
 	snapshots []link.SnapshotReport
-	// recover has the way back for layers of which a step fails.
-	recover map[v1.LayerType]func() []plannedStep
-	// err is the first volume's trouble; other volumes go on.
+	// rollback returns the steps that restore a layer after one of its steps has failed.
+	rollback map[v1.LayerType]func() []plannedStep
+	// err is the error of the first volume that failed. The other volumes are still planned.
 	err error
 }
 
-// keepAttaching leaves only what brings up existing devices.
-func (p *resourcePlan) keepAttaching() {
+// restrictToAttach discards the steps unless all of them only bring up existing devices.
+func (p *resourcePlan) restrictToAttach() {
 	var keep []plannedStep
 	for _, s := range p.steps {
-		// Above the storage, what is modified is configuration.
+		// Above the storage layer, a modification changes only configuration.
 		if s.Effect == provider.EffectAttach || s.Effect == provider.EffectModify && s.layer != v1.LayerTypeStorage {
 			keep = append(keep, s)
 		}
@@ -56,9 +57,9 @@ func (p *resourcePlan) keepAttaching() {
 	p.steps = keep
 }
 
-// destructive tells whether a step takes something away. Detaching counts, for a
-// device's name may be another's by now.
-func (p *resourcePlan) destructive() bool {
+// isDestructive reports whether any step removes something. Detaching counts as destructive, because the
+// device name may have been reused by another volume.
+func (p *resourcePlan) isDestructive() bool {
 	for _, s := range p.steps {
 		if s.Destructive || s.Effect == provider.EffectDestroy || s.Effect == provider.EffectDetach {
 			return true
@@ -67,13 +68,13 @@ func (p *resourcePlan) destructive() bool {
 	return false
 }
 
-// progress is that of a resource for which nothing is left to do here.
+// progress returns the progress of a resource that has no steps left on this node.
 func (p *resourcePlan) progress() string {
 	switch {
 	case len(p.waiting) > 0:
 		return progressWorking
 	case p.spec.Delete:
-		return progressGone
+		return progressDeleted
 	}
 	return progressReady
 }
@@ -86,7 +87,7 @@ func (p *resourcePlan) report(progress string, err error) link.ResourceReport {
 		progress = progressFailed
 	}
 	rep := link.ResourceReport{Name: p.spec.Name, Fingerprint: p.spec.Fingerprint, Progress: progress,
-		Problem: problem(err), InUse: p.inUse, Volumes: p.volumes, DRBD: p.drbd, Snapshots: slices.Clone(p.snapshots)}
+		Problem: toProblem(err), InUse: p.inUse, Volumes: p.volumes, DRBD: p.drbd, Snapshots: slices.Clone(p.snapshots)}
 	if rep.InUse == nil {
 		no := false
 		rep.InUse = &no
@@ -101,7 +102,7 @@ func (p *resourcePlan) report(progress string, err error) link.ResourceReport {
 	return rep
 }
 
-// Plan says what the agent would do if it got a set; nothing is changed.
+// Plan returns the steps that the agent would run for a set. It changes nothing.
 func (a *Agent) Plan(ctx context.Context, set link.Set) []link.PlanStep {
 	a.mu.Lock()
 	pools := map[string]link.Pool{}
@@ -110,10 +111,10 @@ func (a *Agent) Plan(ctx context.Context, set link.Set) []link.PlanStep {
 	for _, p := range set.Pools {
 		pools[p.Name] = p
 	}
-	seen := a.lookOnce(ctx, set.Resources, pools)
+	observed := a.scanOnce(ctx, set.Resources, pools)
 	var out []link.PlanStep
 	for _, spec := range set.Resources {
-		out = append(out, a.planResource(ctx, spec, true, seen, nil).shown()...)
+		out = append(out, a.planResource(ctx, spec, true, observed, nil).toAPI()...)
 	}
 	if set.Full {
 		out = append(out, a.planForgotten(set)...)
@@ -121,27 +122,27 @@ func (a *Agent) Plan(ctx context.Context, set link.Set) []link.PlanStep {
 	return out
 }
 
-// planForgotten tells of what the node has and a full set leaves out.
+// planForgotten lists the resources that the node has but a full set omits.
 func (a *Agent) planForgotten(set link.Set) []link.PlanStep {
 	var out []link.PlanStep
-	for _, had := range a.Holds().Resources {
-		resource, about := link.ParseInstructionName(had.Name)
-		if about || slices.ContainsFunc(set.Resources, func(r link.Resource) bool { return r.Name == had.Name }) {
+	for _, current := range a.CurrentSet().Resources {
+		resource, isSnapshots := link.ParseInstructionName(current.Name)
+		if isSnapshots || slices.ContainsFunc(set.Resources, func(r link.Resource) bool { return r.Name == current.Name }) {
 			continue
 		}
-		out = append(out, link.PlanStep{Resource: resource, Volume: -1, Reason: "the node has it, and the definitions do not",
-			Effect: "it stays as it is, and nobody looks after it"})
+		out = append(out, link.PlanStep{Resource: resource, Volume: -1, Reason: "the node has this resource, but the controller's database does not",
+			Effect: "it is left unchanged and is no longer managed"})
 	}
 	return out
 }
 
-// lookOnce looks once at all that resources are made of. Their pools may be ones that the agent has
-// not been given: a new controller asks before it gives orders.
-func (a *Agent) lookOnce(ctx context.Context, resources []link.Resource, pools map[string]link.Pool) view {
+// scanOnce scans each provider and layer that the resources use, once. The pools may be unknown to the agent,
+// because a new controller requests a plan before it sends instructions.
+func (a *Agent) scanOnce(ctx context.Context, resources []link.Resource, pools map[string]link.Pool) view {
 	out := view{pools: pools, storage: map[*scanner]*scan{}, layers: map[v1.LayerType]*scan{}}
-	split := map[*scanner][]provider.Pool{}
+	byScanner := map[*scanner][]provider.Pool{}
 	for _, p := range providerPools(pools) {
-		split[a.byKind[p.Kind]] = append(split[a.byKind[p.Kind]], p)
+		byScanner[a.byKind[p.Kind]] = append(byScanner[a.byKind[p.Kind]], p)
 	}
 	for _, spec := range resources {
 		for _, s := range a.scannersOf(spec, pools) {
@@ -149,7 +150,7 @@ func (a *Agent) lookOnce(ctx context.Context, resources []link.Resource, pools m
 				continue
 			}
 			sc := &scan{}
-			s.fill(ctx, sc, split[s])
+			s.fill(ctx, sc, byScanner[s])
 			out.storage[s] = sc
 			for kind, l := range a.layers {
 				if l.scanner == s {
@@ -161,8 +162,8 @@ func (a *Agent) lookOnce(ctx context.Context, resources []link.Resource, pools m
 	return out
 }
 
-// shown lists the steps, and what is in their way, as users see them.
-func (p *resourcePlan) shown() []link.PlanStep {
+// toAPI returns the steps, and the error that blocks them, in the format that users see.
+func (p *resourcePlan) toAPI() []link.PlanStep {
 	var out []link.PlanStep
 	resource, _ := link.ParseInstructionName(p.spec.Name)
 	for _, s := range p.steps {
@@ -170,7 +171,7 @@ func (p *resourcePlan) shown() []link.PlanStep {
 			Command: s.String(), Reason: s.Why, Effect: string(s.Effect), Destructive: s.Destructive})
 	}
 	if p.err != nil {
-		out = append(out, link.PlanStep{Resource: resource, Problem: problem(p.err)})
+		out = append(out, link.PlanStep{Resource: resource, Problem: toProblem(p.err)})
 	}
 	return out
 }

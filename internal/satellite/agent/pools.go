@@ -10,28 +10,28 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// tellPools reports what a scan said about the pools.
-func (a *Agent) tellPools(obs provider.Observation, pools []provider.Pool, err error) {
+// reportPools reports the result of a pool scan.
+func (a *Agent) reportPools(obs provider.Observation, pools []provider.Pool, err error) {
 	for _, p := range pools {
 		st := obs.Pools[p.Name]
 		rep := poolReport(p, st, err)
-		why := err
-		if why == nil {
-			why = st.Err
+		cause := err
+		if cause == nil {
+			cause = st.Err
 		}
-		a.notePool(&rep, why)
+		a.recordPoolError(&rep, cause)
 		rep.Leftovers = a.leftovers(obs.Devices[p.Name])
-		a.out.pool(rep)
+		a.out.putPool(rep)
 	}
 }
 
-// leftovers are the resources to which devices of a pool belong by their names, and of which
-// this node was not told.
+// leftovers returns the resources that have devices in a pool, judging by the device names, but are not in
+// the node's desired state.
 func (a *Agent) leftovers(devices map[string]provider.Observed) []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.attachOnly {
-		return nil // what was told last may be old
+		return nil // the saved desired state may be outdated
 	}
 	var out []string
 	for name := range devices {
@@ -44,49 +44,49 @@ func (a *Agent) leftovers(devices map[string]provider.Observed) []string {
 	return out
 }
 
-// poolFailure is what went wrong unexpectedly when a pool was looked at, and the id of
-// the error report about it; empty where there were too many.
+// poolFailure is an unexpected failure of a pool scan and the ID of its error report. The ID is empty if the
+// report was rate limited.
 type poolFailure struct{ failure, errorID string }
 
-// notePool makes an error report where looking at a pool fails in a new way, and lets the
-// problem name it as long as it stays the same. One look at several pools that fails is
+// recordPoolError creates an error report if a pool scan fails in a new way. It attaches the report's ID to
+// the problem for as long as the failure stays the same. A failed scan that covers several pools counts as
 // one failure.
-func (a *Agent) notePool(rep *link.PoolReport, err error) {
+func (a *Agent) recordPoolError(rep *link.PoolReport, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err == nil {
 		delete(a.poolFailures, rep.Name)
 		return
 	}
-	if _, explained := apierror.As(err); explained && !unexpected(rep.Problem) || a.life.ctx.Err() != nil {
-		return // a look that was cut off has not failed
+	if _, explained := apierror.As(err); explained && !isUnexpected(rep.Problem) || a.lifecycle.ctx.Err() != nil {
+		return // an expected error or an interrupted scan needs no report
 	}
-	now, old := poolFailure{failure: err.Error()}, a.poolFailures[rep.Name]
-	if old.failure == now.failure {
-		now = old
+	current, old := poolFailure{failure: err.Error()}, a.poolFailures[rep.Name]
+	if old.failure == current.failure {
+		current = old
 	} else {
-		now.errorID = a.reportPool(rep, now.failure)
-		a.poolFailures[rep.Name] = now
+		current.errorID = a.poolErrorID(rep, current.failure)
+		a.poolFailures[rep.Name] = current
 	}
-	if now.errorID != "" {
+	if current.errorID != "" {
 		p := *rep.Problem
-		p.ErrorReportIDs = []string{now.errorID}
+		p.ErrorReportIDs = []string{current.errorID}
 		rep.Problem = &p
 	}
 }
 
-// reportPool finds the report that another pool's failure has made, or makes one.
-func (a *Agent) reportPool(rep *link.PoolReport, failure string) string {
+// poolErrorID returns the ID of another pool's report for the same failure, or creates a new report.
+func (a *Agent) poolErrorID(rep *link.PoolReport, failure string) string {
 	for _, other := range a.poolFailures {
 		if other.failure == failure {
 			return other.errorID
 		}
 	}
-	e, ok := a.errors.report("", "look at storage pool '"+rep.Name+"'", rep.Problem, time.Now())
+	e, ok := a.errorReporter.report("", "scan storage pool '"+rep.Name+"'", rep.Problem, time.Now())
 	if !ok {
 		return ""
 	}
-	a.out.failed(e)
+	a.out.addError(e)
 	return e.ID
 }
 
@@ -102,12 +102,12 @@ func poolReport(p provider.Pool, st provider.PoolState, err error) link.PoolRepo
 	if err == nil {
 		return rep
 	}
-	f, ok := apierror.As(err)
+	apiErr, ok := apierror.As(err)
 	if !ok {
-		f = apierror.New(v1.FailStoragePoolConfigurationError, "Storage pool '%s' cannot be looked at.", p.Name).
-			Because("%v", err).Fix("Mend the cause on the node; the pool is looked at again by itself.")
+		apiErr = apierror.New(v1.FailStoragePoolConfigurationError, "Cannot scan storage pool '%s'.", p.Name).
+			Because("%v", err).Fix("Fix the cause on the node. The pool is scanned again automatically.")
 	}
-	rc := f.RC()
+	rc := apiErr.RC()
 	rep.Problem = &rc
 	return rep
 }

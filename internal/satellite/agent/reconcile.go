@@ -17,76 +17,76 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// maxRounds bounds how often one resource is planned in one go; a plan that still
-// wants more then makes no progress.
+// maxRounds limits how often a resource is planned in one pass. If steps remain after that many rounds, the
+// resource is not converging.
 const maxRounds = 12
 
-// reconcile brings one resource to what is wanted and reports what it is then.
-func (a *Agent) reconcile(ctx context.Context, it *item, spec link.Resource, seen uint64) link.ResourceReport {
+// reconcile brings one resource to its desired state and returns a report of the resulting state.
+func (a *Agent) reconcile(ctx context.Context, it *workItem, spec link.Resource, generation uint64) link.ResourceReport {
 	a.mu.Lock()
-	forgetFinished(it.made, spec.Fingerprint)
+	forgetFinished(it.completed, spec.Fingerprint)
 	pools, attachOnly := maps.Clone(a.pools), a.attachOnly
-	n, made := maps.Clone(it.need), maps.Clone(it.made)
+	n, completed := maps.Clone(it.freshness), maps.Clone(it.completed)
 	a.mu.Unlock()
 	if n == nil {
-		n = need{}
+		n = freshness{}
 	}
-	if changedByOthers(spec, pools) {
-		n = a.freshNeed(spec, pools)
+	if usesSharedPool(spec, pools) {
+		n = a.requireFreshScans(spec, pools)
 	}
-	fresh := need{}
+	fresh := freshness{}
 	var p *resourcePlan
 	for range maxRounds {
-		p = a.planResource(ctx, spec, false, a.observeFor(ctx, spec, pools, n), made)
+		p = a.planResource(ctx, spec, false, a.observeFor(ctx, spec, pools, n), completed)
 		if attachOnly {
-			p.keepAttaching()
+			p.restrictToAttach()
 		}
 		if p.err != nil && len(p.steps) == 0 {
 			return p.report(progressFailed, p.err)
 		}
-		made = a.noteMade(it, p)
+		completed = a.recordCompleted(it, p)
 		if len(p.steps) == 0 {
 			return p.report(p.progress(), nil)
 		}
-		if p.destructive() && !covers(n, fresh) || len(fresh) == 0 && p.destructive() {
-			// Nothing is destroyed on the word of an older observation.
-			fresh = a.freshNeed(spec, pools)
+		if p.isDestructive() && (len(fresh) == 0 || !covers(n, fresh)) {
+			// Never destroy anything based on an older scan.
+			fresh = a.requireFreshScans(spec, pools)
 			n = fresh
 			continue
 		}
-		slow := a.announce(it, seen, p.report(progressWorking, nil))
-		err := a.execute(ctx, spec.Name, p, func() bool { return a.outdated(it, seen) })
-		slow.Stop()
-		n, fresh = a.needAfter(p, n, fresh, spec, pools)
-		a.remember(it, n)
+		progressTimer := a.reportIfSlow(it, generation, p.report(progressWorking, nil))
+		err := a.execute(ctx, spec.Name, p, func() bool { return a.isOutdated(it, generation) })
+		progressTimer.Stop()
+		n, fresh = a.freshnessAfter(p, n, fresh, spec, pools)
+		a.raiseFreshness(it, n)
 		if err != nil {
 			return p.report(progressFailed, err)
 		}
 	}
-	// The report says what is there: without it the controller would take the replica for
-	// one that has nothing, and change its mind.
-	return p.report(progressFailed, apierror.New(v1.FailUnknownError, "Resource '%s' does not reach its wanted state.", spec.Name).
-		Because("the same steps are needed again and again").
-		Fix("Look at the devices by hand; the satellite tries again."))
+	// The report must include the observed state. Otherwise the controller would assume that the replica has
+	// no devices and change its decisions.
+	return p.report(progressFailed, apierror.New(v1.FailUnknownError, "Resource '%s' does not reach its desired state.", spec.Name).
+		Because("the same steps are required repeatedly").
+		Fix("Inspect the devices manually. The satellite keeps retrying."))
 }
 
-// changedByOthers tells whether other nodes make and grow volumes in a pool of a resource, so that no
-// earlier observation can be relied on.
-func changedByOthers(spec link.Resource, pools map[string]link.Pool) bool {
+// usesSharedPool reports whether other nodes can create and grow volumes in one of the resource's pools.
+// Earlier scans of such a pool are not reliable.
+func usesSharedPool(spec link.Resource, pools map[string]link.Pool) bool {
 	return slices.ContainsFunc(spec.Volumes, func(v link.Volume) bool {
 		return pools[v.Pool].Remote != nil || pools[v.Pool].Props[link.KeyExternalLocking] != ""
 	})
 }
 
-// needAfter says what has to be looked at again after steps: what they have touched.
-// A step that takes something away may have changed anything.
-func (a *Agent) needAfter(p *resourcePlan, n, fresh need, spec link.Resource, pools map[string]link.Pool) (need, need) {
+// freshnessAfter returns the scans that are required after a plan has run, which are those of the layers that
+// it touched. A destructive step or a storage step may have changed anything.
+func (a *Agent) freshnessAfter(p *resourcePlan, n, fresh freshness, spec link.Resource, pools map[string]link.Pool) (freshness, freshness) {
 	touched := map[v1.LayerType]bool{}
 	for _, s := range p.steps {
 		touched[s.layer] = true
 	}
-	if p.destructive() || touched[v1.LayerTypeStorage] {
-		all := a.freshNeed(spec, pools)
+	if p.isDestructive() || touched[v1.LayerTypeStorage] {
+		all := a.requireFreshScans(spec, pools)
 		return all, all
 	}
 	n = maps.Clone(n)
@@ -98,53 +98,53 @@ func (a *Agent) needAfter(p *resourcePlan, n, fresh need, spec link.Resource, po
 	return n, fresh
 }
 
-// slowWork is how long work may take before it is reported that it is under way:
-// most is done sooner, and two reports would be one too many.
-const slowWork = 150 * time.Millisecond
+// progressDelay is how long steps may run before they are reported as in progress. Most finish sooner and
+// need only one report.
+const progressDelay = 150 * time.Millisecond
 
-// announce reports that work is under way if it is not done soon.
-func (a *Agent) announce(it *item, seen uint64, rep link.ResourceReport) *time.Timer {
-	return time.AfterFunc(slowWork, func() {
+// reportIfSlow sends a progress report unless the returned timer is stopped in time.
+func (a *Agent) reportIfSlow(it *workItem, generation uint64, rep link.ResourceReport) *time.Timer {
+	return time.AfterFunc(progressDelay, func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		if it.running && it.seen == seen && !it.forgotten {
-			a.out.resource(rep)
+		if it.running && it.generation == generation && !it.forgotten {
+			a.out.putResource(rep)
 		}
 	})
 }
 
-// forgetMade forgets the volumes that are to be deleted: when the deletion is taken
-// back, they may be gone rightly.
-func (it *item) forgetMade(spec link.Resource) {
+// forgetCompleted clears the completed state of volumes that are being deleted. If the deletion is canceled,
+// those volumes may legitimately be missing.
+func (it *workItem) forgetCompleted(spec link.Resource) {
 	for _, v := range spec.Volumes {
 		if layer.GoalOf(&spec, &v).RemovesStorage() {
-			maps.DeleteFunc(it.made, func(key string, _ bool) bool { return strings.HasPrefix(key, v.UUID) })
+			maps.DeleteFunc(it.completed, func(key string, _ bool) bool { return strings.HasPrefix(key, v.UUID) })
 		}
 	}
 }
 
-// forgetFinished drops what finishers had done under other instructions: when one comes
-// back, something else was wanted in between.
-func forgetFinished(made map[string]bool, fingerprint string) {
-	maps.DeleteFunc(made, func(key string, _ bool) bool {
+// forgetFinished clears the finisher results of other instructions. If an earlier instruction returns, a
+// different state was desired in between, so its finishers must run again.
+func forgetFinished(completed map[string]bool, fingerprint string) {
+	maps.DeleteFunc(completed, func(key string, _ bool) bool {
 		return strings.Count(key, "/") == 2 && !strings.HasSuffix(key, "/"+fingerprint)
 	})
 }
 
-// noteMade remembers what has been seen complete, and answers all that is known.
-func (a *Agent) noteMade(it *item, p *resourcePlan) map[string]bool {
+// recordCompleted adds the plan's completed keys to the item and returns all of the item's keys.
+func (a *Agent) recordCompleted(it *workItem, p *resourcePlan) map[string]bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, key := range p.made {
-		if it.made == nil {
-			it.made = map[string]bool{}
+	for _, key := range p.completed {
+		if it.completed == nil {
+			it.completed = map[string]bool{}
 		}
-		it.made[key] = true
+		it.completed[key] = true
 	}
-	return maps.Clone(it.made)
+	return maps.Clone(it.completed)
 }
 
-func covers(have, want need) bool {
+func covers(have, want freshness) bool {
 	for s, v := range want {
 		if have[s] < v {
 			return false
@@ -153,19 +153,19 @@ func covers(have, want need) bool {
 	return true
 }
 
-// remember raises an item's demand for new observations. It never lowers the demand, which others
-// may have raised while the steps ran.
-func (a *Agent) remember(it *item, n need) {
+// raiseFreshness raises the scan freshness that an item requires. It never lowers it, because other
+// goroutines may have raised it while the steps ran.
+func (a *Agent) raiseFreshness(it *workItem, n freshness) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	merged := maps.Clone(n)
-	for s, age := range it.need {
-		merged[s] = max(merged[s], age)
+	for s, epoch := range it.freshness {
+		merged[s] = max(merged[s], epoch)
 	}
-	it.need = merged
+	it.freshness = merged
 }
 
-// scannersOf are those that look at what a resource is made of.
+// scannersOf returns the scanners of the providers and layers that a resource uses.
 func (a *Agent) scannersOf(spec link.Resource, pools map[string]link.Pool) []*scanner {
 	var out []*scanner
 	add := func(s *scanner) {
@@ -190,17 +190,17 @@ func (a *Agent) scannersOf(spec link.Resource, pools map[string]link.Pool) []*sc
 	return out
 }
 
-// freshNeed asks for observations that begin from now on.
-func (a *Agent) freshNeed(spec link.Resource, pools map[string]link.Pool) need {
-	n := need{}
+// requireFreshScans returns a requirement for scans that start after this call.
+func (a *Agent) requireFreshScans(spec link.Resource, pools map[string]link.Pool) freshness {
+	n := freshness{}
 	for _, s := range a.scannersOf(spec, pools) {
 		n[s] = s.bump()
 	}
 	return n
 }
 
-// observeFor looks at what a resource is made of.
-func (a *Agent) observeFor(ctx context.Context, spec link.Resource, pools map[string]link.Pool, n need) view {
+// observeFor returns sufficiently fresh scans of the providers and layers that a resource uses.
+func (a *Agent) observeFor(ctx context.Context, spec link.Resource, pools map[string]link.Pool, n freshness) view {
 	out := view{pools: pools, storage: map[*scanner]*scan{}, layers: map[v1.LayerType]*scan{}}
 	for _, s := range a.scannersOf(spec, pools) {
 		sc := s.observe(ctx, n[s])
@@ -216,59 +216,59 @@ func (a *Agent) observeFor(ctx context.Context, spec link.Resource, pools map[st
 	return out
 }
 
-// outdated tells whether there is a newer instruction than the one that is worked on.
-func (a *Agent) outdated(it *item, seen uint64) bool {
+// isOutdated reports whether the instruction that is being processed has been replaced or forgotten.
+func (a *Agent) isOutdated(it *workItem, generation uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return it.forgotten || it.seen != seen
+	return it.forgotten || it.generation != generation
 }
 
-// execute carries out a plan, but not beyond the moment at which it is outdated: a
-// deletion may have been taken back.
+// execute runs the steps of a plan. It stops as soon as the instruction is outdated, because a deletion may
+// have been canceled.
 func (a *Agent) execute(ctx context.Context, name string, p *resourcePlan, outdated func() bool) error {
 	for _, st := range p.steps {
 		if outdated() {
 			return errOutdated
 		}
-		err := a.step(ctx, name, st)
+		err := a.runStep(ctx, name, st)
 		if st.ContinuesAfterTimeout && ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded) {
-			a.cfg.Log.Warn("a step stands still; looking at how far it has come", "res", name, "vol", st.volume, "layer", st.layer, "why", st.Why, "err", err)
+			a.cfg.Log.Warn("step timed out; scanning to check its progress", "res", name, "vol", st.volume, "layer", st.layer, "reason", st.Why, "err", err)
 			return nil
 		}
 		if err != nil {
-			a.goBack(ctx, name, p, st.layer)
-			err = stepFault(name, st, err)
-			p.blame(st, err)
+			a.rollBack(ctx, name, p, st.layer)
+			err = stepError(name, st, err)
+			p.setSnapshotProblem(st, err)
 			return err
 		}
 	}
 	return nil
 }
 
-func (a *Agent) step(ctx context.Context, name string, st plannedStep) error {
-	a.cfg.Log.Info("step", "res", name, "vol", st.volume, "layer", st.layer, "why", st.Why, "op", st.String())
+func (a *Agent) runStep(ctx context.Context, name string, st plannedStep) error {
+	a.cfg.Log.Info("step", "res", name, "vol", st.volume, "layer", st.layer, "reason", st.Why, "op", st.String())
 	return provider.Execute(ctx, a.cfg.Host, st.Step)
 }
 
-// goBack restores what worked before a layer's step failed.
-func (a *Agent) goBack(ctx context.Context, name string, p *resourcePlan, kind v1.LayerType) {
-	way := p.recover[kind]
-	if way == nil {
+// rollBack restores the last working state of a layer after one of its steps has failed.
+func (a *Agent) rollBack(ctx context.Context, name string, p *resourcePlan, kind v1.LayerType) {
+	rollback := p.rollback[kind]
+	if rollback == nil {
 		return
 	}
-	for _, st := range way() {
-		if err := a.step(ctx, name, st); err != nil {
-			a.cfg.Log.Warn("the way back after a failed step failed too", "res", name, "layer", kind, "err", err)
+	for _, st := range rollback() {
+		if err := a.runStep(ctx, name, st); err != nil {
+			a.cfg.Log.Warn("rollback after a failed step also failed", "res", name, "layer", kind, "err", err)
 			return
 		}
 	}
 }
 
-var errOutdated = errors.New("there is a newer instruction")
+var errOutdated = errors.New("superseded by a newer instruction")
 
-func stepFault(name string, st plannedStep, err error) error {
-	if f, ok := apierror.As(err); ok {
-		return f
+func stepError(name string, st plannedStep, err error) error {
+	if apiErr, ok := apierror.As(err); ok {
+		return apiErr
 	}
 	var exit *hostio.ExitError
 	if errors.As(err, &exit) && st.explain != nil {
@@ -277,26 +277,26 @@ func stepFault(name string, st plannedStep, err error) error {
 		}
 	}
 	name, _ = link.ParseInstructionName(name)
-	what := fmt.Sprintf("volume %d of resource '%s'", st.volume, name)
+	subject := fmt.Sprintf("volume %d of resource '%s'", st.volume, name)
 	if st.volume < 0 {
-		what = fmt.Sprintf("resource '%s'", name)
+		subject = fmt.Sprintf("resource '%s'", name)
 	}
-	f := apierror.New(v1.FailUnknownError, "A step for %s failed: %s.", what, st.Why).
+	apiErr := apierror.New(v1.FailUnknownError, "A step for %s failed: %s.", subject, st.Why).
 		Because("%v", err).Detail("%s", st.String()).Wrap(err)
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		return f.Fix("The outcome is not known; the satellite looks again and goes on.")
+		return apiErr.Fix("The outcome is unknown. The satellite scans the node again and continues.")
 	}
-	return f.Fix("Mend the cause on the node; the satellite tries again by itself.")
+	return apiErr.Fix("Fix the cause on the node. The satellite retries automatically.")
 }
 
-func problem(err error) *v1.ApiCallRc {
+func toProblem(err error) *v1.ApiCallRc {
 	if err == nil {
 		return nil
 	}
-	f, ok := apierror.As(err)
+	apiErr, ok := apierror.As(err)
 	if !ok {
-		f = apierror.New(v1.FailUnknownError, "%v", err)
+		apiErr = apierror.New(v1.FailUnknownError, "%v", err)
 	}
-	rc := f.RC()
+	rc := apiErr.RC()
 	return &rc
 }

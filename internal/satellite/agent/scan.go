@@ -10,51 +10,52 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// looker observes a part of the machine; what a layer has seen is opaque.
-type looker func(ctx context.Context, pools []provider.Pool) (provider.Observation, any, error)
+// scanFunc observes one provider or layer. A layer's result is opaque to the agent.
+type scanFunc func(ctx context.Context, pools []provider.Pool) (provider.Observation, any, error)
 
-// need says for each scanner how new an observation must be.
-type need map[*scanner]uint64
+// freshness is the minimum epoch that is required from each scanner.
+type freshness map[*scanner]uint64
 
-// scanner shares the observations of one provider or layer: however many resources ask,
-// one scan at a time runs, and all that it is new enough for get its result.
+// scanner shares the scans of one provider or layer among all resources. Only one scan runs at a time, and
+// its result is returned to every caller for which it is fresh enough.
 type scanner struct {
-	// provider is nil where a layer is looked at.
+	// provider is nil for the scanner of a layer.
 	provider provider.Provider
-	look     looker
-	tell     func(obs provider.Observation, pools []provider.Pool, err error)
-	// sweep is told of every scan, to remove what it shows to be free.
+	scanFunc scanFunc
+	report   func(obs provider.Observation, pools []provider.Pool, err error)
+	// sweep is called after every scan to remove devices whose deferred deletion can now complete.
 	sweep func(sc *scan, pools []provider.Pool)
-	// life ends with the agent, and the scans with it.
-	life *life
+	// lifecycle cancels running scans when the agent stops.
+	lifecycle *lifecycle
 
 	mu      sync.Mutex
 	poolSet []provider.Pool
-	// age counts what may have changed the machine; poolsAge is that of the pools.
-	age      uint64
-	poolsAge uint64
-	last     *scan
-	next     *scan
-	swept    sweeping
+	// epoch is incremented whenever the node may have changed. poolsEpoch is the epoch at which the pool set
+	// last changed.
+	epoch      uint64
+	poolsEpoch uint64
+	last       *scan
+	next       *scan
+	sweepState sweepState
 }
 
-// scan is one observation, running or done.
+// scan is one running or completed scan.
 type scan struct {
-	// age is that of the scanner when the scan began: it knows all up to there.
-	age  uint64
-	done chan struct{}
-	obs  provider.Observation
-	seen any
-	err  error
+	// epoch is the scanner's epoch when the scan started. The scan reflects all changes up to that epoch.
+	epoch      uint64
+	done       chan struct{}
+	obs        provider.Observation
+	layerState any
+	err        error
 }
 
-func newScanner(look looker, l *life) *scanner {
-	return &scanner{look: look, age: 1, life: l}
+func newScanner(fn scanFunc, l *lifecycle) *scanner {
+	return &scanner{scanFunc: fn, epoch: 1, lifecycle: l}
 }
 
-// lookWith observes with a provider, where it has pools.
-func lookWith(p provider.Provider, h hostio.Host) looker {
-	return func(ctx context.Context, pools []provider.Pool) (obs provider.Observation, seen any, err error) {
+// providerScanFunc returns a scanFunc that scans a provider if it has pools.
+func providerScanFunc(p provider.Provider, h hostio.Host) scanFunc {
+	return func(ctx context.Context, pools []provider.Pool) (obs provider.Observation, layerState any, err error) {
 		if len(pools) > 0 {
 			obs, err = p.Scan(ctx, h, pools)
 		}
@@ -62,29 +63,29 @@ func lookWith(p provider.Provider, h hostio.Host) looker {
 	}
 }
 
-// lookAt observes a layer.
-func lookAt(l layer.Layer, h hostio.Host) looker {
-	return func(ctx context.Context, _ []provider.Pool) (obs provider.Observation, seen any, err error) {
-		seen, err = l.Scan(ctx, h)
-		return obs, seen, err
+// layerScanFunc returns a scanFunc that scans a layer.
+func layerScanFunc(l layer.Layer, h hostio.Host) scanFunc {
+	return func(ctx context.Context, _ []provider.Pool) (obs provider.Observation, layerState any, err error) {
+		layerState, err = l.Scan(ctx, h)
+		return obs, layerState, err
 	}
 }
 
-// bump says that the machine may have changed: only a scan that begins from now
-// on is new enough for the answered number.
+// bump records that the node may have changed and returns the new epoch. Only scans that start after this
+// call satisfy it.
 func (s *scanner) bump() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.age++
-	return s.age
+	s.epoch++
+	return s.epoch
 }
 
 func (s *scanner) setPools(pools []provider.Pool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.poolSet = pools
-	s.age++
-	s.poolsAge = s.age
+	s.epoch++
+	s.poolsEpoch = s.epoch
 }
 
 func (s *scanner) pools() []provider.Pool {
@@ -93,20 +94,20 @@ func (s *scanner) pools() []provider.Pool {
 	return s.poolSet
 }
 
-// observe answers an observation that is at least as new as asked.
+// observe returns a scan whose epoch is at least atLeast.
 func (s *scanner) observe(ctx context.Context, atLeast uint64) *scan {
 	for {
 		s.mu.Lock()
-		// What was seen before the pools changed says nothing about the new ones.
-		atLeast = max(atLeast, s.poolsAge)
-		if s.last != nil && s.last.age >= atLeast {
+		// A scan from before the pools changed does not cover the new pools.
+		atLeast = max(atLeast, s.poolsEpoch)
+		if s.last != nil && s.last.epoch >= atLeast {
 			last := s.last
 			s.mu.Unlock()
 			return last
 		}
 		if s.next == nil {
-			next, pools := &scan{age: s.age, done: make(chan struct{})}, s.poolSet
-			if err := s.life.start(func() { s.run(next, pools) }); err != nil {
+			next, pools := &scan{epoch: s.epoch, done: make(chan struct{})}, s.poolSet
+			if err := s.lifecycle.start(func() { s.run(next, pools) }); err != nil {
 				s.mu.Unlock()
 				return &scan{err: err}
 			}
@@ -116,7 +117,7 @@ func (s *scanner) observe(ctx context.Context, atLeast uint64) *scan {
 		s.mu.Unlock()
 		select {
 		case <-running.done:
-			if running.age >= atLeast {
+			if running.epoch >= atLeast {
 				return running
 			}
 		case <-ctx.Done():
@@ -125,16 +126,16 @@ func (s *scanner) observe(ctx context.Context, atLeast uint64) *scan {
 	}
 }
 
-// run is not bound to the context of whoever asked first: others wait for it too.
-// Every command in it is bounded by the host's patience.
+// run performs a shared scan. It does not use the context of the first caller, because other callers wait for
+// it too. Every command is limited by the host's stall timeout.
 func (s *scanner) run(sc *scan, pools []provider.Pool) {
-	s.fill(s.life.ctx, sc, pools)
+	s.fill(s.lifecycle.ctx, sc, pools)
 	s.mu.Lock()
 	s.last, s.next = sc, nil
 	s.mu.Unlock()
-	if s.tell != nil {
-		// Before anybody goes on with it, so that the pools' report goes with theirs.
-		s.tell(sc.obs, pools, sc.err)
+	if s.report != nil {
+		// Report before waking the waiters, so that the pool report is sent together with their reports.
+		s.report(sc.obs, pools, sc.err)
 	}
 	if s.sweep != nil {
 		s.sweep(sc, pools)
@@ -142,19 +143,19 @@ func (s *scanner) run(sc *scan, pools []provider.Pool) {
 	close(sc.done)
 }
 
-// fill looks at the machine.
+// fill scans the node and stores the result in sc.
 func (s *scanner) fill(ctx context.Context, sc *scan, pools []provider.Pool) {
-	sc.obs, sc.seen, sc.err = s.look(ctx, pools)
+	sc.obs, sc.layerState, sc.err = s.scanFunc(ctx, pools)
 	if err := sc.err; err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded) {
-		// What is looked at changes in the middle now and then: a second look tells.
-		sc.obs, sc.seen, sc.err = s.look(ctx, pools)
+		// A scan can fail because the state changed while it ran, so retry once.
+		sc.obs, sc.layerState, sc.err = s.scanFunc(ctx, pools)
 	}
 }
 
-// refresh observes again if anything may have changed since.
+// refresh scans again if anything may have changed since the last scan.
 func (s *scanner) refresh() {
 	s.mu.Lock()
-	age := s.age
+	epoch := s.epoch
 	s.mu.Unlock()
-	_ = s.observe(s.life.ctx, age)
+	_ = s.observe(s.lifecycle.ctx, epoch)
 }

@@ -11,20 +11,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Differences lists what the agent would change on devices and in the kernel if it got a set, and
-// what it would refuse. Identity marks and files are left out. Nothing is changed and the agent
-// need not run, so that it can be asked on a node that LINSTOR manages.
+// Differences lists the changes to devices and kernel state that the agent would make for a set, and the
+// parts of the set that it would reject. Ownership tags and files are omitted. It changes nothing and does
+// not require a running agent, so it can be used on a node that LINSTOR manages.
 func (a *Agent) Differences(ctx context.Context, set link.Set) []link.PlanStep {
 	pools := map[string]link.Pool{}
 	for _, p := range set.Pools {
 		pools[p.Name] = p
 	}
-	seen := a.lookOnce(ctx, set.Resources, pools)
+	observed := a.scanOnce(ctx, set.Resources, pools)
 	var out []link.PlanStep
 	for _, spec := range set.Resources {
-		p := a.planResource(ctx, spec, true, seen, nil)
+		p := a.planResource(ctx, spec, true, observed, nil)
 		if identified, changed := withIdentities(spec, p.volumes); changed {
-			p = a.planResource(ctx, identified, true, seen, nil)
+			p = a.planResource(ctx, identified, true, observed, nil)
 		}
 		var steps []plannedStep
 		for _, s := range p.steps {
@@ -32,16 +32,16 @@ func (a *Agent) Differences(ctx context.Context, set link.Set) []link.PlanStep {
 			steps, p.err = append(steps, changes...), errors.Join(p.err, err)
 		}
 		p.steps = steps
-		out = append(out, p.shown()...)
+		out = append(out, p.toAPI()...)
 		resource, _ := link.ParseInstructionName(spec.Name)
-		for _, why := range p.waiting {
-			out = append(out, link.PlanStep{Resource: resource, Volume: -1, Reason: why})
+		for _, reason := range p.waiting {
+			out = append(out, link.PlanStep{Resource: resource, Volume: -1, Reason: reason})
 		}
 	}
 	return out
 }
 
-// withIdentities gives volumes the identities that their headers bear, as the controller will.
+// withIdentities sets each volume's UUID to the UUID in its on-disk header, as the controller will.
 func withIdentities(spec link.Resource, reports []link.VolumeReport) (_ link.Resource, changed bool) {
 	spec.Volumes = slices.Clone(spec.Volumes)
 	for _, r := range reports {
@@ -53,7 +53,7 @@ func withIdentities(spec link.Resource, reports []link.VolumeReport) (_ link.Res
 	return spec, changed
 }
 
-// changesOf asks a step's tool what the step would change, where the tool can tell.
+// changesOf returns the changes that a step would make, using its tool's dry run if there is one.
 func (a *Agent) changesOf(ctx context.Context, s plannedStep) ([]plannedStep, error) {
 	if s.Bookkeeping {
 		return nil, nil
@@ -61,7 +61,7 @@ func (a *Agent) changesOf(ctx context.Context, s plannedStep) ([]plannedStep, er
 	if s.DryRun == nil {
 		return []plannedStep{s}, nil
 	}
-	r, err := hostio.Must(ctx, a.cfg.Host, *s.DryRun)
+	r, err := hostio.RunChecked(ctx, a.cfg.Host, *s.DryRun)
 	var out []plannedStep
 	for line := range strings.Lines(strings.TrimSpace(string(redact.Text(r.Stdout)))) {
 		s.Cmd = &hostio.Cmd{Argv: strings.Fields(line)}

@@ -13,195 +13,195 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// shipLease is how long work for backups goes on without a controller that asks for it: one
-// that has given it up may not have been able to say so.
-const shipLease = 5 * time.Minute
+// transferLease is how long transfers continue without a request from a controller. A controller that aborted
+// a transfer may have been unable to notify the node.
+const transferLease = 5 * time.Minute
 
-// ships is the work of this node for backups.
-type ships struct {
+// transferSet holds the node's backup transfers.
+type transferSet struct {
 	mu    sync.Mutex
-	works map[string]*shipWork
+	byID  map[string]*transfer
 	lease *time.Timer
-	// rate limits what all works move together.
+	// rate limits the combined bandwidth of all transfers.
 	rate bandwidth
-	// looking is held while a thin pool's metadata is looked at.
-	looking sync.Mutex
-	// swept tells that what earlier runs of the satellite have left was looked through.
+	// metadataMu is held while a thin pool's metadata is read.
+	metadataMu sync.Mutex
+	// swept is true once the progress files of earlier runs have been cleaned up.
 	swept bool
 }
 
-func newShips() *ships {
-	return &ships{works: map[string]*shipWork{}, rate: newBandwidth()}
+func newTransferSet() *transferSet {
+	return &transferSet{byID: map[string]*transfer{}, rate: newBandwidth()}
 }
 
-// shipWork is one job that was begun.
-type shipWork struct {
-	a     *Agent
-	job   link.ShipJob
-	store shipping.Store
-	end   context.CancelFunc
+// transfer is a job that has been started.
+type transfer struct {
+	a      *Agent
+	job    link.ShipJob
+	store  shipping.Store
+	cancel context.CancelFunc
 	// rate is the job's share of its remote's limit.
 	rate bandwidth
-	// lapsed tells that it was stopped because no controller had asked for it; ships.mu guards it.
-	lapsed bool
-	// total, looked and moved are in bytes.
-	total, looked, moved atomic.Int64
+	// leaseExpired is true if the transfer was stopped because no controller renewed it. It is guarded by
+	// transferSet.mu.
+	leaseExpired bool
+	// totalBytes, readBytes and transferredBytes track the progress.
+	totalBytes, readBytes, transferredBytes atomic.Int64
 
-	mu      sync.Mutex
-	ended   bool
-	volumes []link.ShipVolumeReport
-	offer   *link.Offer
-	ports   map[string]int
-	problem *v1.ApiCallRc
-	// deliver gets the node that what is offered is sent to.
+	mu       sync.Mutex
+	finished bool
+	volumes  []link.ShipVolumeReport
+	offer    *link.Offer
+	ports    map[string]int
+	problem  *v1.ApiCallRc
+	// deliver receives the node to which the offered streams are sent.
 	deliver chan link.Delivery
 }
 
-// Ship takes over what the node shall do for backups: work that is new begins, work that is not
-// asked for any more ends.
+// Ship sets the node's backup jobs. It starts new jobs and stops jobs that are no longer requested.
 func (a *Agent) Ship(req link.ShipRequest) link.ShipResponse {
-	a.ships.mu.Lock()
-	defer a.ships.mu.Unlock()
-	if a.ships.lease != nil {
-		a.ships.lease.Stop()
+	a.transfers.mu.Lock()
+	defer a.transfers.mu.Unlock()
+	if a.transfers.lease != nil {
+		a.transfers.lease.Stop()
 	}
-	a.ships.rate.limit(req.RateKiB)
+	a.transfers.rate.limit(req.RateKiB)
 	var out link.ShipResponse
-	if !a.ships.swept {
+	if !a.transfers.swept {
 		a.sweepProgress(req.Jobs)
-		a.ships.swept = true
+		a.transfers.swept = true
 	}
 	for _, job := range req.Jobs {
-		w, begun := a.ships.works[job.ID]
-		if begun && w.lapsed {
-			if !w.over() {
-				// Two at a time would write over each other.
+		t, started := a.transfers.byID[job.ID]
+		if started && t.leaseExpired {
+			if !t.isFinished() {
+				// Wait for the old transfer to stop, because two would overwrite each other's data.
 				out.Jobs = append(out.Jobs, link.ShipReport{ID: job.ID})
 				continue
 			}
-			begun = false
+			started = false
 		}
-		if !begun {
-			w = a.beginShip(job)
-			a.ships.works[job.ID] = w
+		if !started {
+			t = a.startTransfer(job)
+			a.transfers.byID[job.ID] = t
 		}
-		w.rate.limit(job.RateKiB)
-		w.sendTo(job.Deliver)
-		out.Jobs = append(out.Jobs, w.report())
+		t.rate.limit(job.RateKiB)
+		t.sendTo(job.Deliver)
+		out.Jobs = append(out.Jobs, t.report())
 	}
-	for id, w := range a.ships.works {
+	for id, t := range a.transfers.byID {
 		if slices.ContainsFunc(req.Jobs, func(j link.ShipJob) bool { return j.ID == id }) {
 			continue
 		}
-		w.end()
-		if !w.over() {
+		t.cancel()
+		if !t.isFinished() {
 			out.CleaningUp = append(out.CleaningUp, id)
 			continue
 		}
-		delete(a.ships.works, id)
-		a.forgetProgress(w.job)
+		delete(a.transfers.byID, id)
+		a.removeProgress(t.job)
 	}
 	slices.Sort(out.CleaningUp)
-	if len(a.ships.works) > 0 {
-		a.ships.lease = time.AfterFunc(shipLease, a.endShips)
+	if len(a.transfers.byID) > 0 {
+		a.transfers.lease = time.AfterFunc(transferLease, a.expireTransfers)
 	}
 	return out
 }
 
-// endShips stops all work; a controller that asks for it again has it go on.
-func (a *Agent) endShips() {
-	a.ships.mu.Lock()
-	defer a.ships.mu.Unlock()
-	for _, w := range a.ships.works {
-		w.lapsed = true
-		w.end()
+// expireTransfers stops all transfers. They resume if a controller requests them again.
+func (a *Agent) expireTransfers() {
+	a.transfers.mu.Lock()
+	defer a.transfers.mu.Unlock()
+	for _, t := range a.transfers.byID {
+		t.leaseExpired = true
+		t.cancel()
 	}
 }
 
-func (a *Agent) beginShip(job link.ShipJob) *shipWork {
-	w := &shipWork{a: a, job: job, rate: newBandwidth(), deliver: make(chan link.Delivery, 1)}
-	w.rate.limit(job.RateKiB)
+func (a *Agent) startTransfer(job link.ShipJob) *transfer {
+	t := &transfer{a: a, job: job, rate: newBandwidth(), deliver: make(chan link.Delivery, 1)}
+	t.rate.limit(job.RateKiB)
 	for _, v := range job.Volumes {
 		for _, o := range v.Objects {
-			w.total.Add(o.Bytes)
+			t.totalBytes.Add(o.Bytes)
 		}
 	}
 	var ctx context.Context
-	ctx, w.end = context.WithCancel(a.life.ctx)
-	err := a.life.start(func() { w.finish(w.run(ctx)) })
+	ctx, t.cancel = context.WithCancel(a.lifecycle.ctx)
+	err := a.lifecycle.start(func() { t.finish(t.run(ctx)) })
 	if err != nil {
-		w.finish(err)
+		t.finish(err)
 	}
-	return w
+	return t
 }
 
-// finish records the result of the work. Work that the satellite's shutdown interrupts has no result:
-// a reported failure would abort the transfer, which the next process can resume.
-func (w *shipWork) finish(err error) {
-	if err != nil && w.a.life.ctx.Err() != nil {
+// finish records the result of the transfer. A transfer that is interrupted by the satellite's shutdown has
+// no result, because a reported failure would abort a transfer that the next process can resume.
+func (t *transfer) finish(err error) {
+	if err != nil && t.a.lifecycle.ctx.Err() != nil {
 		return
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.ended = true
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.finished = true
 	if err != nil {
-		w.problem = problem(err)
-		w.a.cfg.Log.Warn("work for a backup has failed", "res", w.job.Resource, "snapshot", w.job.Snapshot, "op", w.job.Kind, "err", err)
+		t.problem = toProblem(err)
+		t.a.cfg.Log.Warn("backup transfer failed", "res", t.job.Resource, "snapshot", t.job.Snapshot, "op", t.job.Kind, "err", err)
 	}
-	w.end()
+	t.cancel()
 }
 
-func (w *shipWork) over() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.ended
+func (t *transfer) isFinished() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.finished
 }
 
-func (w *shipWork) report() link.ShipReport {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return link.ShipReport{ID: w.job.ID, Done: w.ended && w.problem == nil, Problem: w.problem, Volumes: slices.Clone(w.volumes), Offer: w.offer, Ports: w.ports,
-		TotalKiB: w.total.Load() / 1024, ReadKiB: w.looked.Load() / 1024, TransferredKiB: w.moved.Load() / 1024}
+func (t *transfer) report() link.ShipReport {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return link.ShipReport{ID: t.job.ID, Done: t.finished && t.problem == nil, Problem: t.problem, Volumes: slices.Clone(t.volumes), Offer: t.offer, Ports: t.ports,
+		TotalKiB: t.totalBytes.Load() / 1024, ReadKiB: t.readBytes.Load() / 1024, TransferredKiB: t.transferredBytes.Load() / 1024}
 }
 
-// run does the volumes one after the other: each of them is fast enough to fill a network.
-func (w *shipWork) run(ctx context.Context) error {
-	if w.job.Kind == link.ShipOffer {
-		return w.offerVolumes(ctx)
+// run transfers the volumes sequentially, because one volume is enough to saturate the network.
+func (t *transfer) run(ctx context.Context) error {
+	if t.job.Kind == link.ShipOffer {
+		return t.offerVolumes(ctx)
 	}
-	if w.a.cfg.Remote == nil {
-		return apierror.New(v1.FailImplError, "This satellite cannot reach remotes.").Because("it was built without that").Fix("Use another node.")
+	if t.a.cfg.Remote == nil {
+		return apierror.New(v1.FailImplError, "This satellite cannot access remotes.").Because("it was built without support for remotes").Fix("Use another node.")
 	}
 	var err error
-	if w.store, err = w.a.cfg.Remote(w.job.Remote); err != nil {
+	if t.store, err = t.a.cfg.Remote(t.job.Remote); err != nil {
 		return err
 	}
-	if l, ok := w.store.(shipping.Listener); ok {
-		defer l.Close() // nobody else comes
-		w.mu.Lock()
-		w.ports = l.Ports()
-		w.mu.Unlock()
+	if l, ok := t.store.(shipping.Listener); ok {
+		defer l.Close() // no more senders are expected
+		t.mu.Lock()
+		t.ports = l.Ports()
+		t.mu.Unlock()
 	}
-	for _, v := range w.job.Volumes {
+	for _, v := range t.job.Volumes {
 		var rep link.ShipVolumeReport
-		switch w.job.Kind {
+		switch t.job.Kind {
 		case link.ShipUpload:
-			rep, err = w.upload(ctx, v)
+			rep, err = t.upload(ctx, v)
 		case link.ShipDownload:
-			rep, err = w.download(ctx, v)
+			rep, err = t.download(ctx, v)
 		case link.ShipVerify:
-			err = w.receive(ctx, v, nil, 0, downloaded{}, nil)
+			err = t.receive(ctx, v, nil, 0, downloadProgress{}, nil)
 		default:
-			err = apierror.New(v1.FailInvalidRequest, "'%s' is no work for backups.", w.job.Kind).
+			err = apierror.New(v1.FailInvalidRequest, "Unknown backup job kind '%s'.", t.job.Kind).
 				Because("this satellite is older than the controller").Fix("Update the satellite.")
 		}
 		if err != nil {
 			return err
 		}
 		rep.Number, rep.Suffix = v.Number, v.Suffix
-		w.mu.Lock()
-		w.volumes = append(w.volumes, rep)
-		w.mu.Unlock()
+		t.mu.Lock()
+		t.volumes = append(t.volumes, rep)
+		t.mu.Unlock()
 	}
 	return nil
 }

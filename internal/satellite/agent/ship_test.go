@@ -6,11 +6,12 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 )
 
-// TestShutdownDoesNotFailTransfers: the controller aborts a transfer whose failure is reported.
+// TestShutdownDoesNotFailTransfers checks that a shutdown is not reported as a failure, which would make the
+// controller abort the transfer.
 func TestShutdownDoesNotFailTransfers(t *testing.T) {
 	a := New(Config{})
-	a.life.stop()
-	got := a.beginShip(link.ShipJob{ID: "restore", Kind: link.ShipDownload}).report()
+	a.lifecycle.stop()
+	got := a.startTransfer(link.ShipJob{ID: "restore", Kind: link.ShipDownload}).report()
 	if got.Problem != nil || got.Done {
 		t.Errorf("a stopping satellite reports %+v", got)
 	}

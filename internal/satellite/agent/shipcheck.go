@@ -12,12 +12,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// checker is the command that checks a file system, and its highest exit code without damage.
-func checker(kind, path string) (argv []string, healthy int) {
+// fsckCommand returns the command that checks a file system, and the highest exit code that means that it is
+// intact.
+func fsckCommand(kind, path string) (argv []string, maxOKCode int) {
 	switch kind {
 	case "ext2", "ext3", "ext4":
-		// With -n the journal is not replayed, and a snapshot of a mounted volume looks damaged.
-		// Without -j an external journal is looked for among the node's devices, and written to.
+		// With -n, the journal is not replayed, and a snapshot of a mounted volume appears corrupt. Without
+		// -j, e2fsck searches the node's devices for an external journal and writes to it.
 		return []string{"e2fsck", "-f", "-p", "-j", "/dev/null", path}, 3
 	case "xfs":
 		return []string{"xfs_repair", "-n", path}, 0
@@ -27,33 +28,35 @@ func checker(kind, path string) (argv []string, healthy int) {
 	return nil, 0
 }
 
-// dirtyLog is what xfs_repair says of a log that only a mount can replay; its verdict means nothing then.
+// dirtyLog is the xfs_repair message for a log that only a mount can replay. The result of the check is then
+// meaningless.
 const dirtyLog = "valuable metadata changes in a log"
 
-// checkFileSystem checks the scratch volume of a drill, which it may change, and answers the type of
-// its file system; empty where no file system could be checked.
-func (w *shipWork) checkFileSystem(ctx context.Context, volume int, path string) (string, error) {
-	// Without --usages, DRBD's metadata at the end of the volume hides the file system.
-	// An external journal adds a line, so that such a file system, which cannot be checked alone, has no checker.
-	r, err := w.a.cfg.Host.Run(ctx, hostio.Command("blkid", "--probe", "--usages", "filesystem", "--output", "value", "--match-tag", "TYPE", "--match-tag", "EXT_JOURNAL", path))
+// checkFileSystem checks the scratch volume of a restore test and may modify it. It returns the file system
+// type, or "" if no file system could be checked.
+func (t *transfer) checkFileSystem(ctx context.Context, volume int, path string) (string, error) {
+	// Without --usages, DRBD's metadata at the end of the volume hides the file system. An external journal
+	// adds a second output line, so fsckCommand does not match such a file system, which cannot be checked on
+	// its own.
+	r, err := t.a.cfg.Host.Run(ctx, hostio.Command("blkid", "--probe", "--usages", "filesystem", "--output", "value", "--match-tag", "TYPE", "--match-tag", "EXT_JOURNAL", path))
 	if err != nil {
-		return "", fmt.Errorf("look for a file system on volume %d: %w", volume, err)
+		return "", fmt.Errorf("probe for a file system on volume %d: %w", volume, err)
 	}
 	kind := strings.TrimSpace(string(r.Stdout))
-	argv, healthy := checker(kind, path)
+	argv, maxOKCode := fsckCommand(kind, path)
 	if argv == nil {
 		return "", nil
 	}
-	r, err = w.a.cfg.Host.Run(ctx, hostio.Command(argv...))
-	said := strings.TrimSpace(string(r.Stdout) + string(r.Stderr))
+	r, err = t.a.cfg.Host.Run(ctx, hostio.Command(argv...))
+	output := strings.TrimSpace(string(r.Stdout) + string(r.Stderr))
 	switch {
-	case err != nil, strings.Contains(said, dirtyLog):
-		w.a.cfg.Log.Warn("the file system of a backup was not checked", "res", w.job.Resource, "type", kind, "err", err)
+	case err != nil, strings.Contains(output, dirtyLog):
+		t.a.cfg.Log.Warn("skipped the file system check of a backup", "res", t.job.Resource, "type", kind, "err", err)
 		return "", ctx.Err()
-	case r.ExitCode > healthy:
-		return "", apierror.New(v1.FailUnknownError, "The file system of volume %d is damaged in the backup.", volume).
-			Because("%s exited with %d: %.500s", argv[0], r.ExitCode, said).
-			Fix("Check the volume itself, and make a new backup.").Ref(link.RefDamagedFileSystem, strconv.Itoa(volume))
+	case r.ExitCode > maxOKCode:
+		return "", apierror.New(v1.FailUnknownError, "The file system of volume %d is corrupt in the backup.", volume).
+			Because("%s exited with %d: %.500s", argv[0], r.ExitCode, output).
+			Fix("Check the original volume and create a new backup.").Ref(link.RefDamagedFileSystem, strconv.Itoa(volume))
 	}
 	return kind, nil
 }

@@ -8,33 +8,33 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// extents are the ranges of a snapshot that have to be read: all that hold anything, or with an
-// earlier snapshot those that may differ from it. Storage that knows neither is read as a whole.
-func (w *shipWork) extents(ctx context.Context, now, base readable) ([]shipping.Extent, error) {
-	if known, ok := now.keeper.(provider.Differ); ok {
-		w.a.ships.looking.Lock()
-		got, err := known.Differences(ctx, w.a.cfg.Host, now.pool, now.have, base.have)
-		w.a.ships.looking.Unlock()
+// extents returns the ranges of a snapshot that must be read: all allocated ranges or, if there is a base
+// snapshot, the ranges that may differ from it. If the storage provides neither, the entire snapshot is read.
+func (t *transfer) extents(ctx context.Context, snap, base sourceSnapshot) ([]shipping.Extent, error) {
+	if differ, ok := snap.shipper.(provider.Differ); ok {
+		t.a.transfers.metadataMu.Lock()
+		got, err := differ.Differences(ctx, t.a.cfg.Host, snap.pool, snap.have, base.have)
+		t.a.transfers.metadataMu.Unlock()
 		if err == nil {
-			return within(got, now.disk.Size()), nil
+			return clipExtents(got, snap.disk.Size()), nil
 		}
-		w.a.cfg.Log.Warn("a snapshot is read as a whole: its storage does not say where it holds data", "res", w.job.Resource, "err", err)
+		t.a.cfg.Log.Warn("cannot get the allocated ranges of a snapshot; reading all of it", "res", t.job.Resource, "err", err)
 	}
-	if shares, ok := now.disk.(hostio.Sharer); ok && base.disk != nil {
-		if got, err := shares.Unshared(base.disk); err == nil {
-			return within(got, now.disk.Size()), nil
+	if sharer, ok := snap.disk.(hostio.BlockSharer); ok && base.disk != nil {
+		if got, err := sharer.Unshared(base.disk); err == nil {
+			return clipExtents(got, snap.disk.Size()), nil
 		}
 	}
-	out, err := filled(now.disk)
+	out, err := allocatedExtents(snap.disk)
 	if err != nil || base.disk == nil {
 		return out, err
 	}
-	more, err := filled(base.disk)
-	return shipping.Union(out, more), err
+	baseExtents, err := allocatedExtents(base.disk)
+	return shipping.Union(out, baseExtents), err
 }
 
-// within leaves out what is behind the end of a disk.
-func within(extents []hostio.Extent, size int64) []shipping.Extent {
+// clipExtents removes the ranges beyond the end of a disk.
+func clipExtents(extents []hostio.Extent, size int64) []shipping.Extent {
 	var out []shipping.Extent
 	for _, e := range extents {
 		if n := min(e.Length, size-e.Offset); n > 0 {
@@ -44,10 +44,10 @@ func within(extents []hostio.Extent, size int64) []shipping.Extent {
 	return out
 }
 
-// filled are the ranges of a volume that hold anything.
-func filled(d hostio.Disk) ([]shipping.Extent, error) {
+// allocatedExtents returns the ranges of a volume that contain data.
+func allocatedExtents(d hostio.Disk) ([]shipping.Extent, error) {
 	var out []shipping.Extent
-	err := d.Filled(func(offset, length int64) bool {
+	err := d.DataRanges(func(offset, length int64) bool {
 		out = append(out, shipping.Extent{Offset: offset, Length: length})
 		return true
 	})

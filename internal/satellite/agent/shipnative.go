@@ -8,22 +8,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// native is a snapshot in the stream format of its storage; nil where its blocks have to be read.
-func (w *shipWork) native(ctx context.Context, now, base readable) (*shipping.Native, error) {
-	sender, able := now.keeper.(provider.Sender)
-	if !able || w.a.cfg.Disks == nil {
+// native returns a snapshot as a stream in its storage's native format, or nil if its blocks must be read
+// instead.
+func (t *transfer) native(ctx context.Context, snap, base sourceSnapshot) (*shipping.Native, error) {
+	sender, ok := snap.shipper.(provider.Sender)
+	if !ok || t.a.cfg.Disks == nil {
 		return nil, nil
 	}
-	cmd, bytes, err := sender.SendCommand(ctx, w.a.cfg.Host, now.pool, now.have, base.have)
+	cmd, bytes, err := sender.SendCommand(ctx, t.a.cfg.Host, snap.pool, snap.have, base.have)
 	if err != nil || cmd == nil {
 		return nil, err
 	}
-	return &shipping.Native{Bytes: bytes, Open: func(ctx context.Context) (io.ReadCloser, error) { return w.a.cfg.Disks.OpenOutput(ctx, *cmd) }}, nil
+	return &shipping.Native{Bytes: bytes, Open: func(ctx context.Context) (io.ReadCloser, error) { return t.a.cfg.Disks.OpenOutput(ctx, *cmd) }}, nil
 }
 
-// nativeKiB is how much data a restore of a snapshot with a native stream writes.
-func (w *shipWork) nativeKiB(ctx context.Context, snap readable) (int64, error) {
-	full, err := w.native(ctx, snap, readable{})
+// nativeKiB returns the amount of data that restoring a snapshot from a native stream writes.
+func (t *transfer) nativeKiB(ctx context.Context, snap sourceSnapshot) (int64, error) {
+	full, err := t.native(ctx, snap, sourceSnapshot{})
 	if err != nil {
 		return 0, err
 	}

@@ -12,61 +12,62 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// offerVolumes lets another cluster's node read the volumes of a snapshot until the work ends.
-func (w *shipWork) offerVolumes(ctx context.Context) (err error) {
-	if w.a.cfg.Offer == nil {
-		return apierror.New(v1.FailImplError, "This satellite cannot offer volumes to others.").Because("it was built without that").Fix("Use another node.")
+// offerVolumes serves the volumes of a snapshot to a node of another cluster until the transfer ends.
+func (t *transfer) offerVolumes(ctx context.Context) (err error) {
+	if t.a.cfg.Offer == nil {
+		return apierror.New(v1.FailImplError, "This satellite cannot serve volumes to other clusters.").Because("it was built without support for that").Fix("Use another node.")
 	}
 	streams := map[string]*shipping.Stream{}
-	for _, v := range w.job.Volumes {
-		src, rep, done, failed := w.source(ctx, v)
-		if failed != nil {
-			return failed
+	for _, v := range t.job.Volumes {
+		src, rep, done, sourceErr := t.source(ctx, v)
+		if sourceErr != nil {
+			return sourceErr
 		}
 		defer func() { err = errors.Join(err, done()) }()
 		s := shipping.NewStream(src)
-		s.Read, s.Sent = func(n int64) { w.looked.Add(n) }, func(n int64) { w.went(ctx, n) }
+		s.OnRead, s.OnSent = func(n int64) { t.readBytes.Add(n) }, func(n int64) { t.throttle(ctx, n) }
 		streams[v.Objects[0].Key] = s
-		w.mu.Lock()
-		w.volumes = append(w.volumes, rep)
-		w.mu.Unlock()
+		t.mu.Lock()
+		t.volumes = append(t.volumes, rep)
+		t.mu.Unlock()
 	}
-	at, stop, err := w.a.cfg.Offer(streams, w.job.Remote.Ports)
+	offer, stop, err := t.a.cfg.Offer(streams, t.job.Remote.Ports)
 	if err != nil {
 		return err
 	}
 	defer stop()
-	w.mu.Lock()
-	w.offer = &at
-	w.mu.Unlock()
+	t.mu.Lock()
+	t.offer = &offer
+	t.mu.Unlock()
 	select {
 	case <-ctx.Done():
 		return nil
-	case to := <-w.deliver:
-		return w.deliverAll(ctx, to, streams)
+	case to := <-t.deliver:
+		return t.deliverAll(ctx, to, streams)
 	}
 }
 
-// sendTo has what is offered sent to a node of a LINSTOR cluster, which fetches nothing itself.
-func (w *shipWork) sendTo(node *link.Delivery) {
+// sendTo requests delivery of the offered streams to a node of a LINSTOR cluster, which does not fetch data
+// itself.
+func (t *transfer) sendTo(node *link.Delivery) {
 	if node == nil {
 		return
 	}
 	select {
-	case w.deliver <- *node:
-	default: // it has been told
+	case t.deliver <- *node:
+	default: // a delivery is already pending
 	}
 }
 
-// deliverAll sends all volumes at once, as their receivers do not wait for long.
-func (w *shipWork) deliverAll(ctx context.Context, to link.Delivery, streams map[string]*shipping.Stream) error {
+// deliverAll sends all volumes concurrently, because their receivers time out quickly.
+func (t *transfer) deliverAll(ctx context.Context, to link.Delivery, streams map[string]*shipping.Stream) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for key, s := range streams {
 		port, ok := to.Ports[key]
 		if !ok {
-			return apierror.New(v1.FailInvalidRequest, "The other cluster does not wait for all volumes.").Because("it gave no port for '%s'", key).Fix("Ship the resource again.")
+			return apierror.New(v1.FailInvalidRequest, "The target cluster does not expect all volumes.").Because("it returned no port for '%s'", key).Fix("Ship the resource again.")
 		}
-		g.Go(func() error { return w.a.cfg.Deliver(ctx, to.Host, port, s) })
+		g.Go(func() error { return t.a.cfg.Deliver(ctx, to.Host, port, s) })
 	}
 	return g.Wait()
 }

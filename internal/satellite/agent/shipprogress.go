@@ -18,24 +18,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// saveEvery bounds how often the progress is written down: what was moved since is moved again
-// after a crash.
-const saveEvery = 5 * time.Second
+// saveInterval is the minimum time between two progress saves. After a crash, the data since the last save is
+// transferred again.
+const saveInterval = 5 * time.Second
 
-// downloaded is how far the download of a volume has come: the objects before Key, and that object up
-// to a mark, are durable on the disk. The zero value is the beginning.
-type downloaded struct {
-	Key  string        `json:"key"`
-	Mark shipping.Mark `json:"mark"`
+// downloadProgress is the progress of a volume download. The objects before Key, and that object up to Mark,
+// are durable on disk. The zero value means the beginning.
+type downloadProgress struct {
+	Key  string              `json:"key"`
+	Mark shipping.Checkpoint `json:"mark"`
 }
 
-// index is that of the object with which the download goes on.
-func (d downloaded) index(v link.ShipVolume) int {
+// index returns the index of the object at which the download resumes.
+func (d downloadProgress) index(v link.ShipVolume) int {
 	return max(slices.IndexFunc(v.Objects, func(o link.ShipObject) bool { return o.Key == d.Key }), 0)
 }
 
-// bytes is how much of the objects need not be fetched again.
-func (d downloaded) bytes(v link.ShipVolume) (n int64) {
+// bytes returns the number of bytes that do not need to be fetched again.
+func (d downloadProgress) bytes(v link.ShipVolume) (n int64) {
 	for _, o := range v.Objects[:d.index(v)] {
 		n += o.Bytes
 	}
@@ -49,38 +49,40 @@ func (d downloaded) bytes(v link.ShipVolume) (n int64) {
 	return n
 }
 
-// resumeAt is where a download goes on. Progress counts only for the very device that it was made on, as
-// it was left: the check of a drill writes to it, and an increment begins with a new copy of its base.
-func (w *shipWork) resumeAt(ctx context.Context, v link.ShipVolume, d shipDevice, way provider.Access) (downloaded, error) {
-	anew := d.have == nil || slices.ContainsFunc(way.Open, func(s provider.Step) bool { return s.Effect == provider.EffectCreate })
-	if !anew && !w.job.Check && v.BaseUUID == "" && way.UnzeroedChunk == 0 {
-		return keptProgress[downloaded](ctx, w, v), nil
+// resumeAt returns the position at which a download resumes. Saved progress is valid only if the device is
+// the same and unmodified. The file system check of a restore test writes to it, and an incremental download
+// starts from a new copy of its base.
+func (t *transfer) resumeAt(ctx context.Context, v link.ShipVolume, d shipDevice, access provider.Access) (downloadProgress, error) {
+	isNewDevice := d.have == nil || slices.ContainsFunc(access.Open, func(s provider.Step) bool { return s.Effect == provider.EffectCreate })
+	resumable := !t.job.Check && v.BaseUUID == "" && access.UnzeroedChunk == 0
+	if !isNewDevice && resumable {
+		return loadProgress[downloadProgress](ctx, t, v), nil
 	}
-	if w.a.cfg.StateDir == "" {
-		return downloaded{}, nil
+	if t.a.cfg.StateDir == "" {
+		return downloadProgress{}, nil
 	}
-	if err := w.a.cfg.Host.Remove(ctx, w.a.progressFile(w.job, v)); err != nil {
-		return downloaded{}, fmt.Errorf("forget the progress of an earlier download: %w", err)
+	if err := t.a.cfg.Host.Remove(ctx, t.a.progressFile(t.job, v)); err != nil {
+		return downloadProgress{}, fmt.Errorf("remove the progress of an earlier download: %w", err)
 	}
-	return downloaded{}, nil
+	return downloadProgress{}, nil
 }
 
 func (a *Agent) progressFile(job link.ShipJob, v link.ShipVolume) string {
 	return path.Join(a.cfg.StateDir, fmt.Sprintf("%s-%s-%d%s.json", job.Kind, fileID(job), v.Number, v.Suffix))
 }
 
-// fileID is the id of a job as a part of a file's name: another cluster may have chosen it.
+// fileID escapes a job's ID for use in a file name, because another cluster may have chosen the ID.
 func fileID(job link.ShipJob) string { return url.PathEscape(job.ID) }
 
-// keepProgress writes down how far a transfer is, so that it goes on after a restart. flush, unless it
-// is nil, makes true on the disk what is written down.
-func keepProgress[P any](ctx context.Context, w *shipWork, v link.ShipVolume, flush func() error) func(P) error {
-	if w.a.cfg.StateDir == "" {
+// progressSaver returns a function that saves the progress of a transfer, so that it can resume after a
+// restart. If flush is not nil, it is called first to make the transferred data durable.
+func progressSaver[P any](ctx context.Context, t *transfer, v link.ShipVolume, flush func() error) func(P) error {
+	if t.a.cfg.StateDir == "" {
 		return nil
 	}
 	var last time.Time
 	return func(p P) error {
-		if time.Since(last) < saveEvery {
+		if time.Since(last) < saveInterval {
 			return nil
 		}
 		defer func() { last = time.Now() }()
@@ -91,52 +93,53 @@ func keepProgress[P any](ctx context.Context, w *shipWork, v link.ShipVolume, fl
 		if err != nil {
 			return err
 		}
-		return w.a.cfg.Host.WriteFile(ctx, hostio.File{Path: w.a.progressFile(w.job, v), Data: data})
+		return t.a.cfg.Host.WriteFile(ctx, hostio.File{Path: t.a.progressFile(t.job, v), Data: data})
 	}
 }
 
-// keptProgress reads how far a transfer was; nothing, or nothing that can be read, begins anew.
-func keptProgress[P any](ctx context.Context, w *shipWork, v link.ShipVolume) P {
-	var p, none P
-	if w.a.cfg.StateDir == "" {
-		return none
+// loadProgress reads the saved progress of a transfer. If the file is missing or unreadable, the transfer
+// starts from the beginning.
+func loadProgress[P any](ctx context.Context, t *transfer, v link.ShipVolume) P {
+	var p, zero P
+	if t.a.cfg.StateDir == "" {
+		return zero
 	}
-	data, err := w.a.cfg.Host.ReadFile(ctx, w.a.progressFile(w.job, v))
+	data, err := t.a.cfg.Host.ReadFile(ctx, t.a.progressFile(t.job, v))
 	if err == nil {
 		err = json.Unmarshal(data, &p)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		w.a.cfg.Log.Warn("the progress of a transfer cannot be read; it begins anew", "res", w.job.Resource, "err", err)
-		return none
+		t.a.cfg.Log.Warn("cannot read the progress of a transfer; starting from the beginning", "res", t.job.Resource, "err", err)
+		return zero
 	}
 	return p
 }
 
-// sweepProgress removes the progress of transfers that nobody asks for any more.
+// sweepProgress removes the progress files of transfers that are no longer requested.
 func (a *Agent) sweepProgress(jobs []link.ShipJob) {
 	if a.cfg.StateDir == "" {
 		return
 	}
 	for _, prefix := range []string{string(link.ShipUpload) + "-", string(link.ShipDownload) + "-"} {
-		files, err := a.cfg.Host.Glob(a.life.ctx, path.Join(a.cfg.StateDir, prefix+"*.json"))
+		files, err := a.cfg.Host.Glob(a.lifecycle.ctx, path.Join(a.cfg.StateDir, prefix+"*.json"))
 		for _, f := range files {
 			if err == nil && !slices.ContainsFunc(jobs, func(j link.ShipJob) bool { return strings.HasPrefix(path.Base(f), prefix+fileID(j)) }) {
-				err = a.cfg.Host.Remove(a.life.ctx, f)
+				err = a.cfg.Host.Remove(a.lifecycle.ctx, f)
 			}
 		}
 		if err != nil {
-			a.cfg.Log.Warn("remove the progress of transfers that have ended", "err", err)
+			a.cfg.Log.Warn("failed to remove the progress files of old transfers", "err", err)
 		}
 	}
 }
 
-func (a *Agent) forgetProgress(job link.ShipJob) {
+func (a *Agent) removeProgress(job link.ShipJob) {
 	if a.cfg.StateDir == "" || job.Kind != link.ShipUpload && job.Kind != link.ShipDownload {
 		return
 	}
 	for _, v := range slices.Backward(job.Volumes) {
-		if err := a.cfg.Host.Remove(a.life.ctx, a.progressFile(job, v)); err != nil {
-			a.cfg.Log.Warn("remove the progress of a transfer", "res", job.Resource, "err", err)
+		if err := a.cfg.Host.Remove(a.lifecycle.ctx, a.progressFile(job, v)); err != nil {
+			a.cfg.Log.Warn("failed to remove the progress file of a transfer", "res", job.Resource, "err", err)
 		}
 	}
 }

@@ -6,15 +6,15 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// rateStep is how many bytes go at once under a limit.
+// rateStep is the burst size of a rate limit, in bytes.
 const rateStep = 64 << 10
 
-// bandwidth limits what goes over the network.
+// bandwidth limits network throughput.
 type bandwidth struct{ limiter *rate.Limiter }
 
 func newBandwidth() bandwidth { return bandwidth{rate.NewLimiter(rate.Inf, rateStep)} }
 
-// limit sets the rate in KiB a second; 0 is no limit.
+// limit sets the rate in KiB per second. Zero means unlimited.
 func (b bandwidth) limit(kib int64) {
 	want := rate.Inf
 	if kib > 0 {
@@ -25,13 +25,12 @@ func (b bandwidth) limit(kib int64) {
 	}
 }
 
-// went counts bytes that went over the network, and holds the caller back until the limits of the
-// node and of the job allow more.
-func (w *shipWork) went(ctx context.Context, n int64) {
-	w.moved.Add(n)
+// throttle counts n transferred bytes and blocks until the limits of the node and the job allow more.
+func (t *transfer) throttle(ctx context.Context, n int64) {
+	t.transferredBytes.Add(n)
 	for ; n > 0 && ctx.Err() == nil; n -= rateStep {
-		for _, b := range []bandwidth{w.a.ships.rate, w.rate} {
-			_ = b.limiter.WaitN(ctx, int(min(n, rateStep))) // it fails when the work ends
+		for _, b := range []bandwidth{t.a.transfers.rate, t.rate} {
+			_ = b.limiter.WaitN(ctx, int(min(n, rateStep))) // fails only when the transfer is canceled
 		}
 	}
 }

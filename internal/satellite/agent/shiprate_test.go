@@ -6,32 +6,32 @@ import (
 	"time"
 )
 
-// TestRate: what all works move together takes as long as the limit says, and without one no time.
+// TestRate checks the bandwidth limits of the node and of a single job.
 func TestRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := &Agent{ships: newShips()}
-		both := []*shipWork{{a: a, rate: newBandwidth()}, {a: a, rate: newBandwidth()}}
-		move := func() time.Duration {
-			begun := time.Now()
-			for _, w := range both {
-				w.went(t.Context(), 10<<20)
+		a := &Agent{transfers: newTransferSet()}
+		transfers := []*transfer{{a: a, rate: newBandwidth()}, {a: a, rate: newBandwidth()}}
+		send := func() time.Duration {
+			start := time.Now()
+			for _, w := range transfers {
+				w.throttle(t.Context(), 10<<20)
 			}
-			return time.Since(begun).Round(time.Second)
+			return time.Since(start).Round(time.Second)
 		}
-		if took := move(); took != 0 {
-			t.Errorf("without a limit 20 MiB take %s", took)
+		if took := send(); took != 0 {
+			t.Errorf("20 MiB without a limit took %s", took)
 		}
-		a.ships.rate.limit(1024)
-		if took := move(); took != 20*time.Second {
-			t.Errorf("at 1 MiB a second 20 MiB take %s", took)
+		a.transfers.rate.limit(1024)
+		if took := send(); took != 20*time.Second {
+			t.Errorf("20 MiB at 1 MiB/s took %s", took)
 		}
-		a.ships.rate.limit(0)
-		if took := move(); took != 0 {
-			t.Errorf("once the limit is gone 20 MiB take %s", took)
+		a.transfers.rate.limit(0)
+		if took := send(); took != 0 {
+			t.Errorf("20 MiB after removing the limit took %s", took)
 		}
-		both[0].rate.limit(1024)
-		if took := move(); took != 10*time.Second {
-			t.Errorf("with one job of 10 MiB at 1 MiB a second both take %s", took)
+		transfers[0].rate.limit(1024)
+		if took := send(); took != 10*time.Second {
+			t.Errorf("two jobs of 10 MiB, one limited to 1 MiB/s, took %s", took)
 		}
 	})
 }

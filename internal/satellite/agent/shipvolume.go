@@ -15,85 +15,85 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// shipDevice is the device of a snapshot, as it was just observed.
+// shipDevice is a snapshot device as observed by a fresh scan.
 type shipDevice struct {
-	keeper provider.Shipper
-	pool   provider.Pool
-	state  provider.PoolState
-	snap   provider.Volume
-	have   *provider.Observed
+	shipper provider.Shipper
+	pool    provider.Pool
+	state   provider.PoolState
+	snap    provider.Volume
+	have    *provider.Observed
 }
 
-// find looks at the storage for the device of a snapshot.
-func (w *shipWork) find(ctx context.Context, v link.ShipVolume, snapshot, uuid string) (d shipDevice, err error) {
-	spec := link.Resource{Name: link.SnapshotsOf(w.job.Resource), Snapshots: []link.Snapshot{{Volumes: []link.SnapshotVolume{{Pool: v.Pool}}}}}
-	w.a.mu.Lock()
-	pools := maps.Clone(w.a.pools)
-	w.a.mu.Unlock()
-	look := &walk{a: w.a, ctx: ctx, spec: spec, view: w.a.observeFor(ctx, spec, pools, w.a.freshNeed(spec, pools))}
-	pool, prov, obs, err := look.poolOf(piece{volume: v.Number, suffix: v.Suffix, pool: v.Pool})
+// find scans the storage for the device of a snapshot.
+func (t *transfer) find(ctx context.Context, v link.ShipVolume, snapshot, uuid string) (d shipDevice, err error) {
+	spec := link.Resource{Name: link.SnapshotsOf(t.job.Resource), Snapshots: []link.Snapshot{{Volumes: []link.SnapshotVolume{{Pool: v.Pool}}}}}
+	t.a.mu.Lock()
+	pools := maps.Clone(t.a.pools)
+	t.a.mu.Unlock()
+	planning := &planner{a: t.a, ctx: ctx, spec: spec, view: t.a.observeFor(ctx, spec, pools, t.a.requireFreshScans(spec, pools))}
+	pool, prov, obs, err := planning.poolOf(poolDevice{volume: v.Number, suffix: v.Suffix, pool: v.Pool})
 	if err != nil {
 		return d, err
 	}
-	keeper, able := prov.(provider.Shipper)
-	if !able {
+	shipper, ok := prov.(provider.Shipper)
+	if !ok {
 		return d, apierror.New(v1.FailSnapshotsNotSupported, "Snapshots in storage pool '%s' cannot be shipped.", pool.Name).
-			Because("its kind is %s", pool.Kind).Fix("Use a pool of kind %s.", capability.Names(capability.Ships|capability.Thin)).Ref("StorPool", pool.Name)
+			Because("the pool is of kind %s", pool.Kind).Fix("Use a pool of kind %s.", capability.Names(capability.Shippable|capability.Thin)).Ref("StorPool", pool.Name)
 	}
-	name := keeper.SnapshotName(StorageName(w.job.Resource, v.Suffix, v.Number), snapshot)
-	return shipDevice{keeper: keeper, pool: pool, state: obs.Pools[pool.Name], snap: provider.Volume{UUID: uuid, Name: name, SizeKiB: max(v.SizeKiB, 1)},
-		have: found(obs, pool.Name, name)}, nil
+	name := shipper.SnapshotName(StorageName(t.job.Resource, v.Suffix, v.Number), snapshot)
+	return shipDevice{shipper: shipper, pool: pool, state: obs.Pools[pool.Name], snap: provider.Volume{UUID: uuid, Name: name, SizeKiB: max(v.SizeKiB, 1)},
+		have: findDevice(obs, pool.Name, name)}, nil
 }
 
-// open makes the content of a snapshot accessible. The caller closes it, which is what makes a
-// written one complete.
-func (w *shipWork) open(ctx context.Context, d shipDevice, way provider.Access, write bool) (hostio.Disk, func(complete bool) error, error) {
-	disks := w.a.cfg.Disks
+// open opens the contents of a snapshot. The caller must call the returned function to close it, which also
+// finalizes a snapshot that was written.
+func (t *transfer) open(ctx context.Context, d shipDevice, access provider.Access, write bool) (hostio.Disk, func(complete bool) error, error) {
+	disks := t.a.cfg.Disks
 	if disks == nil {
-		return nil, nil, apierror.New(v1.FailImplError, "This satellite cannot read its volumes.").Fix("Report this as a defect.")
+		return nil, nil, apierror.New(v1.FailImplError, "This satellite cannot read its volumes.").Fix("Report this as a bug.")
 	}
-	if err := w.steps(ctx, d, way.Open); err != nil {
+	if err := t.runSteps(ctx, d, access.Open); err != nil {
 		return nil, nil, err
 	}
-	disk, err := disks.OpenDisk(ctx, way.Path, write)
+	disk, err := disks.OpenDisk(ctx, access.Path, write)
 	if err == nil && !write && disk.Size() < d.have.SizeKiB<<10 {
 		// The missing part would be restored as zeros, and no checksum would show it.
-		err = errors.Join(fmt.Errorf("%s has %d KiB instead of %d KiB", way.Path, disk.Size()>>10, d.have.SizeKiB), disk.Close())
+		err = errors.Join(fmt.Errorf("%s has %d KiB instead of %d KiB", access.Path, disk.Size()>>10, d.have.SizeKiB), disk.Close())
 	}
 	if err != nil {
-		return nil, nil, errors.Join(err, w.steps(context.WithoutCancel(ctx), d, way.Close))
+		return nil, nil, errors.Join(err, t.runSteps(context.WithoutCancel(ctx), d, access.Close))
 	}
 	return disk, func(complete bool) error {
 		if complete && write {
 			if err := disk.Sync(); err != nil {
-				return errors.Join(fmt.Errorf("make %s durable: %w", way.Path, err), disk.Close())
+				return errors.Join(fmt.Errorf("sync %s: %w", access.Path, err), disk.Close())
 			}
 		}
 		if err := disk.Close(); err != nil || !complete && write {
 			return err
 		}
-		return w.steps(context.WithoutCancel(ctx), d, way.Close)
+		return t.runSteps(context.WithoutCancel(ctx), d, access.Close)
 	}, nil
 }
 
-func (w *shipWork) steps(ctx context.Context, d shipDevice, steps []provider.Step) error {
+func (t *transfer) runSteps(ctx context.Context, d shipDevice, steps []provider.Step) error {
 	for _, st := range steps {
-		if err := w.a.step(ctx, w.job.Resource, plannedStep{Step: st, layer: v1.LayerTypeStorage}); err != nil {
-			return stepFault(w.job.Resource, plannedStep{Step: st, volume: -1}, err)
+		if err := t.a.runStep(ctx, t.job.Resource, plannedStep{Step: st, layer: v1.LayerTypeStorage}); err != nil {
+			return stepError(t.job.Resource, plannedStep{Step: st, volume: -1}, err)
 		}
 	}
 	return nil
 }
 
-// upload makes an object of one volume of a snapshot.
-func (w *shipWork) upload(ctx context.Context, v link.ShipVolume) (rep link.ShipVolumeReport, err error) {
-	src, rep, done, err := w.source(ctx, v)
+// upload uploads one volume of a snapshot as an object.
+func (t *transfer) upload(ctx context.Context, v link.ShipVolume) (rep link.ShipVolumeReport, err error) {
+	src, rep, done, err := t.source(ctx, v)
 	if err != nil {
 		return rep, err
 	}
 	defer func() { err = errors.Join(err, done()) }()
-	s := shipping.Sender{Store: w.store, Save: keepProgress[shipping.Progress](ctx, w, v, nil), Read: func(n int64) { w.looked.Add(n) }, Sent: func(n int64) { w.went(ctx, n) }}
-	sent, err := s.Send(ctx, v.Objects[0].Key, src, keptProgress[shipping.Progress](ctx, w, v))
+	s := shipping.Sender{Store: t.store, Save: progressSaver[shipping.Progress](ctx, t, v, nil), OnRead: func(n int64) { t.readBytes.Add(n) }, OnSent: func(n int64) { t.throttle(ctx, n) }}
+	sent, err := s.Send(ctx, v.Objects[0].Key, src, loadProgress[shipping.Progress](ctx, t, v))
 	if err != nil {
 		return rep, err
 	}
@@ -104,150 +104,152 @@ func (w *shipWork) upload(ctx context.Context, v link.ShipVolume) (rep link.Ship
 	return rep, nil
 }
 
-// source opens a volume of a snapshot to be sent, and the earlier snapshot from which only the
-// differences are sent. done closes both.
-func (w *shipWork) source(ctx context.Context, v link.ShipVolume) (src shipping.Source, rep link.ShipVolumeReport, done func() error, err error) {
-	now, base, err := w.findWithBase(ctx, v)
+// source opens a snapshot volume for sending and, for an incremental transfer, its base snapshot. done closes
+// both.
+func (t *transfer) source(ctx context.Context, v link.ShipVolume) (src shipping.Source, rep link.ShipVolumeReport, done func() error, err error) {
+	snap, base, err := t.findWithBase(ctx, v)
 	if err != nil {
 		return src, rep, nil, err
 	}
 	done = func() error { return nil }
-	if src.Native, err = w.native(ctx, now, base); err == nil && src.Native == nil {
-		src, done, err = w.blocks(ctx, now, base)
+	if src.Native, err = t.native(ctx, snap, base); err == nil && src.Native == nil {
+		src, done, err = t.openBlocks(ctx, snap, base)
 	}
-	w.total.Add(src.Bytes())
-	rep = link.ShipVolumeReport{Number: v.Number, Suffix: v.Suffix, SizeKiB: now.have.SizeKiB, AllocatedKiB: now.have.AllocatedKiB}
+	t.totalBytes.Add(src.Bytes())
+	rep = link.ShipVolumeReport{Number: v.Number, Suffix: v.Suffix, SizeKiB: snap.have.SizeKiB, AllocatedKiB: snap.have.AllocatedKiB}
 	if err == nil && src.Native != nil {
-		// What ZFS counts for a snapshot leaves out the blocks that it shares with its volume.
-		rep.AllocatedKiB, err = w.nativeKiB(ctx, now)
+		// The size that ZFS reports for a snapshot excludes the blocks that it shares with its volume.
+		rep.AllocatedKiB, err = t.nativeKiB(ctx, snap)
 	}
 	return src, rep, done, err
 }
 
-// blocks opens the devices of a snapshot and of its base, if it has a base. done closes them.
-func (w *shipWork) blocks(ctx context.Context, now, base readable) (src shipping.Source, done func() error, err error) {
-	var closeNow, closeBase func(bool) error
-	if now.disk, closeNow, err = w.open(ctx, now.shipDevice, now.way, false); err != nil {
+// openBlocks opens the devices of a snapshot and of its base, if it has a base. done closes them.
+func (t *transfer) openBlocks(ctx context.Context, snap, base sourceSnapshot) (src shipping.Source, done func() error, err error) {
+	var closeSnap, closeBase func(bool) error
+	if snap.disk, closeSnap, err = t.open(ctx, snap.shipDevice, snap.access, false); err != nil {
 		return src, nil, err
 	}
-	src.Data, done = now.disk, func() error { return closeNow(true) }
+	src.Data, done = snap.disk, func() error { return closeSnap(true) }
 	if base.have != nil {
-		if base.disk, closeBase, err = w.open(ctx, base.shipDevice, base.way, false); err != nil {
+		if base.disk, closeBase, err = t.open(ctx, base.shipDevice, base.access, false); err != nil {
 			return src, nil, errors.Join(err, done())
 		}
-		src.Base, done = base.disk, func() error { return errors.Join(closeBase(true), closeNow(true)) }
+		src.Base, done = base.disk, func() error { return errors.Join(closeBase(true), closeSnap(true)) }
 	}
-	if src.Extents, err = w.extents(ctx, now, base); err != nil {
+	if src.Extents, err = t.extents(ctx, snap, base); err != nil {
 		return src, nil, errors.Join(err, done())
 	}
 	return src, done, nil
 }
 
-// readable is a snapshot that is complete and has the wanted identity; the zero value is no snapshot.
-type readable struct {
+// sourceSnapshot is a complete snapshot with the expected UUID. The zero value means no snapshot.
+type sourceSnapshot struct {
 	shipDevice
-	way provider.Access
+	access provider.Access
 	// disk is nil until the device is opened.
 	disk hostio.Disk
 }
 
 // findWithBase finds the job's snapshot and, if the volume names a base, that snapshot too.
-func (w *shipWork) findWithBase(ctx context.Context, v link.ShipVolume) (now, base readable, err error) {
-	now, err = w.findSnapshot(ctx, v, w.job.Snapshot, v.UUID)
+func (t *transfer) findWithBase(ctx context.Context, v link.ShipVolume) (snap, base sourceSnapshot, err error) {
+	snap, err = t.findSnapshot(ctx, v, t.job.Snapshot, v.UUID)
 	if err == nil && v.BaseUUID != "" {
-		base, err = w.findSnapshot(ctx, v, v.BaseSnapshot, v.BaseUUID)
+		base, err = t.findSnapshot(ctx, v, v.BaseSnapshot, v.BaseUUID)
 	}
-	return now, base, err
+	return snap, base, err
 }
 
-func (w *shipWork) findSnapshot(ctx context.Context, v link.ShipVolume, snapshot, uuid string) (readable, error) {
-	d, err := w.find(ctx, v, snapshot, uuid)
+func (t *transfer) findSnapshot(ctx context.Context, v link.ShipVolume, snapshot, uuid string) (sourceSnapshot, error) {
+	d, err := t.find(ctx, v, snapshot, uuid)
 	if err != nil {
-		return readable{}, err
+		return sourceSnapshot{}, err
 	}
-	way, err := d.keeper.PlanRead(d.pool, d.snap, d.have)
-	return readable{shipDevice: d, way: way}, err
+	access, err := d.shipper.PlanRead(d.pool, d.snap, d.have)
+	return sourceSnapshot{shipDevice: d, access: access}, err
 }
 
-// download makes one volume of a snapshot out of objects.
-func (w *shipWork) download(ctx context.Context, v link.ShipVolume) (rep link.ShipVolumeReport, err error) {
-	d, err := w.find(ctx, v, w.job.Snapshot, v.UUID)
+// download restores one volume of a snapshot from its objects.
+func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.ShipVolumeReport, err error) {
+	d, err := t.find(ctx, v, t.job.Snapshot, v.UUID)
 	if err != nil {
 		return rep, err
 	}
-	way, err := w.target(ctx, v, d)
+	access, err := t.planTarget(ctx, v, d)
 	if err != nil {
 		return rep, err
 	}
-	if way.Path == "" {
+	if access.Path == "" {
 		rep.SizeKiB = d.have.SizeKiB
 		return rep, nil
 	}
-	from, err := w.resumeAt(ctx, v, d, way)
+	from, err := t.resumeAt(ctx, v, d, access)
 	if err != nil {
 		return rep, err
 	}
-	disk, done, err := w.open(ctx, d, way, true)
+	disk, done, err := t.open(ctx, d, access, true)
 	if err != nil {
 		return rep, err
 	}
-	if way.UnzeroedChunk > 0 && d.have != nil && v.BaseUUID == "" {
-		// A loss of power may have cut off the zeroing of a chunk.
-		err = disk.Clear(0, disk.Size())
+	if access.UnzeroedChunk > 0 && d.have != nil && v.BaseUUID == "" {
+		// A power failure may have interrupted the zeroing of a chunk.
+		err = disk.ZeroRange(0, disk.Size())
 	}
 	if err == nil {
-		err = w.receive(ctx, v, writable(disk, way), disk.Size(), from, keepProgress[downloaded](ctx, w, v, disk.Sync))
+		err = t.receive(ctx, v, writeTarget(disk, access), disk.Size(), from, progressSaver[downloadProgress](ctx, t, v, disk.Sync))
 	}
-	if err == nil && w.job.Check {
-		// A ZFS snapshot is read-only, and replaying a journal writes: so before the snapshot is taken.
-		rep.FileSystem, err = w.checkFileSystem(ctx, v.Number, way.Path)
+	if err == nil && t.job.Check {
+		// Check before the snapshot is taken, because replaying a journal writes and a ZFS snapshot is
+		// read-only.
+		rep.FileSystem, err = t.checkFileSystem(ctx, v.Number, access.Path)
 	}
 	rep.SizeKiB = disk.Size() / 1024
 	if err = errors.Join(err, done(err == nil)); err != nil {
 		return rep, err
 	}
-	// By the observation from before the download, the snapshot would be reported as vanished.
-	_, err = w.find(ctx, v, w.job.Snapshot, v.UUID)
+	// Scan again. Based on the scan from before the download, the snapshot would be reported as missing.
+	_, err = t.find(ctx, v, t.job.Snapshot, v.UUID)
 	return rep, err
 }
 
-// target is the way to write a snapshot: it begins with zeroes, or like an earlier one.
-func (w *shipWork) target(ctx context.Context, v link.ShipVolume, d shipDevice) (provider.Access, error) {
+// planTarget plans write access to a snapshot device. The device starts out zeroed or as a copy of the base
+// snapshot.
+func (t *transfer) planTarget(ctx context.Context, v link.ShipVolume, d shipDevice) (provider.Access, error) {
 	if v.BaseUUID == "" {
-		return d.keeper.PlanReceive(d.pool, d.state, d.snap, d.have)
+		return d.shipper.PlanReceive(d.pool, d.state, d.snap, d.have)
 	}
-	base, err := w.find(ctx, v, v.BaseSnapshot, v.BaseUUID)
+	base, err := t.find(ctx, v, v.BaseSnapshot, v.BaseUUID)
 	if err != nil {
 		return provider.Access{}, err
 	}
-	able, ok := d.keeper.(provider.IncrementalReceiver)
+	receiver, ok := d.shipper.(provider.IncrementalReceiver)
 	if !ok {
-		return provider.Access{}, apierror.New(v1.FailSnapshotsNotSupported, "Storage pool '%s' cannot take a part of a snapshot.", d.pool.Name).
-			Because("its kind is %s", d.pool.Kind).Fix("Send all of it: 'backup ship --full'.").Ref("StorPool", d.pool.Name)
+		return provider.Access{}, apierror.New(v1.FailSnapshotsNotSupported, "Storage pool '%s' cannot receive an incremental snapshot.", d.pool.Name).
+			Because("the pool is of kind %s", d.pool.Kind).Fix("Send a full snapshot with 'backup ship --full'.").Ref("StorPool", d.pool.Name)
 	}
-	return able.PlanReceiveIncremental(d.pool, d.state, d.snap, d.have, base.snap, base.have)
+	return receiver.PlanReceiveIncremental(d.pool, d.state, d.snap, d.have, base.snap, base.have)
 }
 
-// writable is the target that a snapshot's disk is written through.
-func writable(disk hostio.Disk, way provider.Access) shipping.Target {
-	if way.UnzeroedChunk == 0 {
+// writeTarget returns the target through which a snapshot's disk is written.
+func writeTarget(disk hostio.Disk, access provider.Access) shipping.Target {
+	if access.UnzeroedChunk == 0 {
 		return disk
 	}
-	return shipping.WholeChunks(disk, way.UnzeroedChunk, disk.Size())
+	return shipping.ZeroingTarget(disk, access.UnzeroedChunk, disk.Size())
 }
 
-// receive reads the objects of a volume in their order, from a position on; without a target it only
-// checks them. passed is told of later positions, unless it is nil.
-func (w *shipWork) receive(ctx context.Context, v link.ShipVolume, to shipping.Target, size int64, from downloaded, passed func(downloaded) error) error {
-	w.looked.Add(from.bytes(v))
+// receive reads the objects of a volume in order, starting at from. If to is nil, it only verifies them. If
+// onProgress is not nil, it is called with each new position.
+func (t *transfer) receive(ctx context.Context, v link.ShipVolume, to shipping.Target, size int64, from downloadProgress, onProgress func(downloadProgress) error) error {
+	t.readBytes.Add(from.bytes(v))
 	for _, o := range v.Objects[from.index(v):] {
-		r := shipping.Receiver{Store: w.store, Got: func(n int64) { w.went(ctx, n); w.looked.Add(n) }}
+		r := shipping.Receiver{Store: t.store, OnReceived: func(n int64) { t.throttle(ctx, n); t.readBytes.Add(n) }}
 		if o.Key == from.Key {
 			r.From = from.Mark
 		}
-		if passed != nil {
-			r.Passed = func(m shipping.Mark) error { return passed(downloaded{o.Key, m}) }
-			if err := r.Passed(r.From); err != nil {
+		if onProgress != nil {
+			r.OnCheckpoint = func(m shipping.Checkpoint) error { return onProgress(downloadProgress{o.Key, m}) }
+			if err := r.OnCheckpoint(r.From); err != nil {
 				return err
 			}
 		}
@@ -255,30 +257,30 @@ func (w *shipWork) receive(ctx context.Context, v link.ShipVolume, to shipping.T
 		for _, p := range o.Parts {
 			parts = append(parts, shipping.Part{Bytes: p.Bytes, Sum: p.Sum})
 		}
-		// What an earlier try has left may be anywhere, so that nothing counts as fresh.
+		// An earlier attempt may have left data anywhere, so the target is never treated as zeroed.
 		if err := r.Receive(ctx, o.Key, parts, to, size, false); err != nil {
-			return explainShip(o.Key, err)
+			return explainReadError(o.Key, err)
 		}
 	}
 	return nil
 }
 
-// explainShip says what to do about a backup that cannot be read.
-func explainShip(key string, err error) error {
-	if f, ok := apierror.As(err); ok && !errors.Is(err, shipping.ErrNotFound) {
-		return f
+// explainReadError adds a correction to an error from reading a backup.
+func explainReadError(key string, err error) error {
+	if apiErr, ok := apierror.As(err); ok && !errors.Is(err, shipping.ErrNotFound) {
+		return apiErr
 	}
-	f := apierror.New(v1.FailNotFoundBackup, "The backup cannot be read.").Because("%v", err).Wrap(err)
+	apiErr := apierror.New(v1.FailNotFoundBackup, "Cannot read the backup.").Because("%v", err).Wrap(err)
 	switch {
 	case errors.Is(err, shipping.ErrDamaged):
-		return f.Ref(link.RefDamagedObject, key).
-			Fix("Use another backup, and delete this one: object %s is not as it was written.", key)
+		return apiErr.Ref(link.RefDamagedObject, key).
+			Fix("Use another backup and delete this one: object %s is corrupt.", key)
 	case errors.Is(err, shipping.ErrNotFound):
-		return f.Ref(link.RefDamagedObject, key).Fix("Use another backup: object %s is missing.", key)
-	case errors.Is(err, shipping.ErrForeign):
-		return f.Fix("Unpack object %s with zstd, and restore it with the tool that made it.", key)
+		return apiErr.Ref(link.RefDamagedObject, key).Fix("Use another backup: object %s is missing.", key)
+	case errors.Is(err, shipping.ErrUnsupportedFormat):
+		return apiErr.Fix("Decompress object %s with zstd and restore it with the tool that created it.", key)
 	case errors.Is(err, shipping.ErrTooSmall):
-		return f.Fix("Use another backup: object %s does not fit to its description.", key)
+		return apiErr.Fix("Use another backup: object %s does not match its manifest.", key)
 	}
-	return f.Fix("Check that the remote can be reached from this node, and repeat the command.")
+	return apiErr.Fix("Check that the remote is reachable from this node, and run the command again.")
 }

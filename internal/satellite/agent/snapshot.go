@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// snapshots plans all snapshots of a resource, and takes down how they stand.
-func (w *walk) snapshots(resource string) *resourcePlan {
+// snapshots plans all snapshots of a resource and records their state.
+func (w *planner) snapshots(resource string) *resourcePlan {
 	w.plan = &resourcePlan{spec: w.spec}
 	for _, s := range w.spec.Snapshots {
 		rep := link.SnapshotReport{Name: s.Name, UUID: s.UUID, Created: !s.Delete && len(s.Volumes) > 0, Deleted: s.Delete}
@@ -20,7 +20,7 @@ func (w *walk) snapshots(resource string) *resourcePlan {
 		for _, v := range s.Volumes {
 			got, err := w.snapshot(resource, s, v, &rep)
 			if err != nil {
-				rep.Created, rep.Deleted, rep.Problem = false, false, problem(err)
+				rep.Created, rep.Deleted, rep.Problem = false, false, toProblem(err)
 				w.fail(err)
 				break
 			}
@@ -29,7 +29,7 @@ func (w *walk) snapshots(resource string) *resourcePlan {
 			}
 			steps = append(steps, got...)
 		}
-		// All devices of a snapshot are taken in one go, or none.
+		// Either all devices of a snapshot are taken together, or none are.
 		if rep.Problem == nil {
 			w.add(steps)
 		}
@@ -41,7 +41,7 @@ func (w *walk) snapshots(resource string) *resourcePlan {
 	return w.plan
 }
 
-// inUse reports whether a resource is in use now, or may be, and returns the paths of its devices.
+// inUse reports whether a resource is or may be in use, and returns its device paths.
 func (a *Agent) inUse(ctx context.Context, resource string, pools map[string]link.Pool) (inUse bool, devices []string) {
 	a.mu.Lock()
 	it, ok := a.items[resource]
@@ -49,9 +49,9 @@ func (a *Agent) inUse(ctx context.Context, resource string, pools map[string]lin
 		a.mu.Unlock()
 		return false, nil
 	}
-	spec, made := it.spec, maps.Clone(it.made)
+	spec, completed := it.spec, maps.Clone(it.completed)
 	a.mu.Unlock()
-	p := a.planResource(ctx, spec, false, a.observeFor(ctx, spec, pools, a.freshNeed(spec, pools)), made)
+	p := a.planResource(ctx, spec, false, a.observeFor(ctx, spec, pools, a.requireFreshScans(spec, pools)), completed)
 	for _, v := range p.volumes {
 		if v.DevicePath != "" {
 			devices = append(devices, v.DevicePath)
@@ -64,102 +64,114 @@ func (a *Agent) inUse(ctx context.Context, resource string, pools map[string]lin
 }
 
 // snapshot plans one device of a snapshot.
-func (w *walk) snapshot(resource string, s link.Snapshot, v link.SnapshotVolume, rep *link.SnapshotReport) ([]plannedStep, error) {
-	pc := piece{volume: v.Number, suffix: v.Suffix, pool: v.Pool, uuid: v.UUID, remove: s.Delete}
-	pool, prov, obs, err := w.poolOf(pc)
+func (w *planner) snapshot(resource string, s link.Snapshot, v link.SnapshotVolume, rep *link.SnapshotReport) ([]plannedStep, error) {
+	pd := poolDevice{volume: v.Number, suffix: v.Suffix, pool: v.Pool, uuid: v.UUID, remove: s.Delete}
+	pool, prov, obs, err := w.poolOf(pd)
 	if err != nil {
 		return nil, err
 	}
-	state, looked := obs.Pools[pool.Name]
-	keeper, able := prov.(provider.Snapshotter)
-	switch {
-	case !looked:
-		return nil, apierror.New(v1.FailStoragePoolConfigurationError, "The storage pool '%s' has not been looked at yet.", pool.Name).
-			Because("the satellite has just been told of it").Fix("Nothing needs to be done; the work goes on by itself.")
-	case !able:
-		return nil, apierror.New(v1.FailSnapshotsNotSupported, "Storage pool '%s' takes no snapshots.", pool.Name).
-			Because("pools of kind %s have none", pool.Kind).Fix("Use a pool of another kind for snapshots.").Ref("StorPool", pool.Name)
+	state, scanned := obs.Pools[pool.Name]
+	if !scanned {
+		return nil, notScannedError(pool)
+	}
+	snapshotter, ok := prov.(provider.Snapshotter)
+	if !ok {
+		return nil, snapshotsUnsupportedError(pool)
 	}
 	source := provider.Volume{UUID: v.Source, Name: StorageName(resource, v.Suffix, v.Number), SizeKiB: 1, Props: v.Props}
-	snap := provider.Volume{UUID: v.UUID, Name: keeper.SnapshotName(source.Name, s.Name), SizeKiB: 1, TakeOver: s.TakeOver && !w.made[v.UUID]}
-	have := found(obs, pool.Name, snap.Name)
+	snap := provider.Volume{UUID: v.UUID, Name: snapshotter.SnapshotName(source.Name, s.Name), SizeKiB: 1, TakeOver: s.TakeOver && !w.completed[v.UUID]}
+	have := findDevice(obs, pool.Name, snap.Name)
 	if have != nil && have.Err != nil {
 		return nil, have.Err
 	}
 	if have != nil && have.UUID == snap.UUID {
 		rep.Volumes = append(rep.Volumes, link.SnapshotVolumeReport{Number: v.Number, Suffix: v.Suffix, Device: have.Name, AllocatedKiB: have.AllocatedKiB})
 	}
-	if s.Delete && !taken(snap, have) {
-		return w.forgoSnapshot(pc, prov, keeper, pool, state, snap, have)
+	if s.Delete && !needsTakeOver(snap, have) {
+		return w.planSnapshotDelete(pd, prov, snapshotter, pool, state, snap, have)
 	}
 	if have == nil && state.Err != nil {
 		return nil, state.Err
 	}
-	// The group that takes a snapshot owns its steps: any other pass would repeat them later, on other data.
-	owner := s.Group == "" || s.Group == w.group || w.foresee
+	// The group that takes a snapshot owns its steps. Any other pass would repeat them later, on different data.
+	owner := s.Group == "" || s.Group == w.group || w.preview
 	if have == nil && !owner {
 		rep.Created = false
 		return nil, nil
 	}
-	if have == nil && (!s.Create || w.made[snap.UUID]) {
+	if have == nil && (!s.Create || w.completed[snap.UUID]) {
 		rep.Lost = true
-		return nil, apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' has vanished from storage pool '%s'.", s.Name, resource, pool.Name).
-			Because("'%s' was there before and is not found in %s any more; one of now would hold other data", snap.Name, pool.Backing).
-			Fix("Bring the storage back; if the snapshot is really lost, delete it.")
+		return nil, snapshotMissingError(resource, s.Name, snap.Name, pool)
 	}
-	steps, err := keeper.PlanSnapshot(pool, state, source, found(obs, pool.Name, source.Name), snap, have)
+	steps, err := snapshotter.PlanSnapshot(pool, state, source, findDevice(obs, pool.Name, source.Name), snap, have)
 	if !owner && (len(steps) > 0 || err != nil) {
 		rep.Created = false // the group is still working on it
 		return nil, nil
 	}
-	if len(steps) > 0 && !s.Create && !taken(snap, have) {
+	if len(steps) > 0 && !s.Create && !needsTakeOver(snap, have) {
 		// The snapshot was reported as taken, and its source has changed since.
-		steps, err = nil, apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is incomplete.", s.Name, resource).
-			Because("'%s' in %s does not hold all its data, and the volume may have changed since", snap.Name, pool.Backing).
-			Fix("Delete the snapshot on this node and take a new one.")
+		steps, err = nil, snapshotIncompleteError(resource, s.Name, snap.Name, pool)
 	}
-	if f, known := apierror.As(err); known && f.Code == v1.FailNotFoundSnapshot {
+	if apiErr, ok := apierror.As(err); ok && apiErr.Code == v1.FailNotFoundSnapshot {
 		rep.Lost = true
 	}
 	if err == nil && len(steps) == 0 {
-		w.plan.made = append(w.plan.made, snap.UUID)
+		w.plan.completed = append(w.plan.completed, snap.UUID)
 	}
-	return w.tagSnapshot(pc, prov, steps, snap.UUID), err
+	return w.tagSnapshot(pd, prov, steps, snap.UUID), err
 }
 
-// forgoSnapshot plans the removal of one device of a snapshot.
-func (w *walk) forgoSnapshot(pc piece, prov provider.Provider, keeper provider.Snapshotter, pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed) ([]plannedStep, error) {
+func snapshotsUnsupportedError(pool provider.Pool) error {
+	return apierror.New(v1.FailSnapshotsNotSupported, "Storage pool '%s' does not support snapshots.", pool.Name).
+		Because("the pool is of kind %s", pool.Kind).Fix("Use a pool of another kind for snapshots.").Ref("StorPool", pool.Name)
+}
+
+func snapshotMissingError(resource, snapshot, device string, pool provider.Pool) error {
+	return apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' has vanished from storage pool '%s'.", snapshot, resource, pool.Name).
+		Because("'%s' no longer exists in %s, and a new snapshot would contain different data", device, pool.Backing).
+		Fix("Make the storage available again. If the snapshot is permanently lost, delete it.")
+}
+
+func snapshotIncompleteError(resource, snapshot, device string, pool provider.Pool) error {
+	return apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is incomplete.", snapshot, resource).
+		Because("'%s' in %s does not contain all of its data, and the volume may have changed since", device, pool.Backing).
+		Fix("Delete the snapshot on this node and take a new one.")
+}
+
+// planSnapshotDelete plans the removal of one device of a snapshot.
+func (w *planner) planSnapshotDelete(pd poolDevice, prov provider.Provider, snapshotter provider.Snapshotter, pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed) ([]plannedStep, error) {
 	if state.DeleteErr() != nil {
 		return nil, state.Err
 	}
-	if w.a.beingTaken(snap.UUID) {
+	if w.a.isBeingTaken(snap.UUID) {
 		return nil, apierror.New(v1.FailResourceBusy, "Snapshot '%s' cannot be removed yet.", snap.Name).
-			Because("it is still being taken").Fix("Nothing needs to be done; it is removed then.")
+			Because("it is still being taken").Fix("No action is required. It is removed afterwards.")
 	}
 	if have != nil && have.UUID != snap.UUID && !have.UUIDUnknown {
-		// What bears the name is not ours: our snapshot is gone, and this stays.
+		// The device with this name belongs to something else. The snapshot is already deleted, so leave the
+		// device alone.
 		return nil, nil
 	}
-	steps, err := keeper.PlanSnapshotDelete(pool, snap, have)
-	return w.tagSnapshot(pc, prov, steps, snap.UUID), err
+	steps, err := snapshotter.PlanSnapshotDelete(pool, snap, have)
+	return w.tagSnapshot(pd, prov, steps, snap.UUID), err
 }
 
-func (w *walk) tagSnapshot(pc piece, prov provider.Provider, steps []provider.Step, uuid string) []plannedStep {
-	out := w.tag(pc, prov, steps)
+func (w *planner) tagSnapshot(pd poolDevice, prov provider.Provider, steps []provider.Step, uuid string) []plannedStep {
+	out := w.tagStorageSteps(pd, prov, steps)
 	for i := range out {
 		out[i].snapshot = uuid
 	}
 	return out
 }
 
-// blame says of the snapshot that a step belongs to why it is not there.
-func (p *resourcePlan) blame(st plannedStep, err error) {
+// setSnapshotProblem attaches an error to the report of the snapshot that a failed step belongs to.
+func (p *resourcePlan) setSnapshotProblem(st plannedStep, err error) {
 	for i, r := range p.snapshots {
 		owns := slices.ContainsFunc(p.spec.Snapshots, func(s link.Snapshot) bool {
 			return s.UUID == r.UUID && slices.ContainsFunc(s.Volumes, func(v link.SnapshotVolume) bool { return v.UUID == st.snapshot })
 		})
 		if owns {
-			p.snapshots[i].Problem = problem(err)
+			p.snapshots[i].Problem = toProblem(err)
 		}
 	}
 }

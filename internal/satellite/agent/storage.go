@@ -16,64 +16,64 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// piece is one device that a pool gives to a volume: its data, or one of its parts.
-type piece struct {
+// poolDevice is one device that a volume needs from a pool: its data device or one of its parts.
+type poolDevice struct {
 	volume  int
 	suffix  string
 	pool    string
 	uuid    string
 	sizeKiB int64
 	props   map[string]string
-	// create and remove are the grants that the controller has given.
+	// create, remove and takeOver are the grants from the controller.
 	create, remove, takeOver bool
-	// release asks that the device of a shared pool is not active here.
+	// release requests that a device in a shared pool is deactivated on this node.
 	release bool
-	// from is the snapshot that it is made from; nil for none.
+	// from is the snapshot from which the device is restored, or nil.
 	from *link.Origin
 }
 
-// pieces are the devices that a volume needs from pools; the data comes first. That of
-// an NVMe initiator is on another node.
-func (w *walk) pieces(v link.Volume) ([]piece, error) {
+// poolDevices returns the devices that a volume needs from pools, starting with the data device. An NVMe
+// initiator has no local data device.
+func (w *planner) poolDevices(v link.Volume) ([]poolDevice, error) {
 	goal := w.goal(&v)
-	data := piece{volume: v.Number, pool: v.Pool, uuid: v.UUID, sizeKiB: v.SizeKiB, props: v.Props, create: v.Create, from: v.From, takeOver: v.TakeOver,
+	data := poolDevice{volume: v.Number, pool: v.Pool, uuid: v.UUID, sizeKiB: v.SizeKiB, props: v.Props, create: v.Create, from: v.From, takeOver: v.TakeOver,
 		release: v.Release, remove: goal != layer.GoalUp && goal != layer.GoalKeep}
 	parts := map[string]link.Part{}
 	for _, p := range v.Parts {
 		parts[p.Suffix] = p
 	}
 	if !data.remove {
-		if err := w.measure(&v, &data, parts); err != nil {
+		if err := w.computeSizes(&v, &data, parts); err != nil {
 			return nil, err
 		}
 	}
-	out := make([]piece, 0, 1+len(v.Parts))
-	if !w.initiator() {
+	out := make([]poolDevice, 0, 1+len(v.Parts))
+	if !w.isInitiator() {
 		out = append(out, data)
 	}
 	for _, p := range v.Parts {
 		got := parts[p.Suffix]
-		out = append(out, piece{volume: v.Number, suffix: p.Suffix, pool: p.Pool, uuid: v.UUID + p.Suffix, sizeKiB: got.SizeKiB,
+		out = append(out, poolDevice{volume: v.Number, suffix: p.Suffix, pool: p.Pool, uuid: v.UUID + p.Suffix, sizeKiB: got.SizeKiB,
 			props: p.Props, create: v.Create, remove: data.remove, takeOver: v.TakeOver})
 	}
 	return out, nil
 }
 
-// measure goes down the stack to find the size that the storage must have.
-func (w *walk) measure(v *link.Volume, data *piece, parts map[string]link.Part) error {
+// computeSizes walks down the stack to compute the sizes of the data device and the parts.
+func (w *planner) computeSizes(v *link.Volume, data *poolDevice, parts map[string]link.Part) error {
 	size := v.SizeKiB
-	for i := len(w.beyond) - 1; i >= 0 && !v.Gross; i-- {
+	for i := len(w.initiatorLayers) - 1; i >= 0 && !v.Gross; i-- {
 		var err error
-		if size, err = w.beyond[i].layer.LowerKiB(&w.spec, v, size); err != nil {
+		if size, err = w.initiatorLayers[i].layer.LowerKiB(&w.spec, v, size); err != nil {
 			return err
 		}
 	}
 	for _, l := range slices.Backward(w.layers) {
-		more, err := l.layer.Parts(&w.spec, v, size)
+		layerParts, err := l.layer.Parts(&w.spec, v, size)
 		if err != nil {
 			return err
 		}
-		for _, p := range more {
+		for _, p := range layerParts {
 			if have, ok := parts[p.Suffix]; ok && have.SizeKiB == 0 {
 				have.SizeKiB = p.SizeKiB
 				parts[p.Suffix] = have
@@ -90,120 +90,125 @@ func (w *walk) measure(v *link.Volume, data *piece, parts map[string]link.Part) 
 	return nil
 }
 
-// planPiece plans one device of a pool. The device is answered as it is observed.
-func (w *walk) planPiece(pc piece) (layer.Device, *provider.Observed, []plannedStep, error) {
-	pool, prov, obs, err := w.poolOf(pc)
+// planDevice plans one pool device. It also returns the device as it was observed.
+func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.Observed, []plannedStep, error) {
+	pool, prov, obs, err := w.poolOf(pd)
 	if err != nil {
 		return layer.Device{}, nil, nil, err
 	}
-	state, looked := obs.Pools[pool.Name]
-	if !looked {
-		return layer.Device{}, nil, nil, apierror.New(v1.FailStoragePoolConfigurationError, "The storage pool '%s' has not been looked at yet.", pool.Name).
-			Because("the satellite has just been told of it").Fix("Nothing needs to be done; the work goes on by itself.")
+	state, scanned := obs.Pools[pool.Name]
+	if !scanned {
+		return layer.Device{}, nil, nil, notScannedError(pool)
 	}
-	may := pc.create && !w.made[pc.uuid]
-	want := provider.Volume{UUID: pc.uuid, Name: StorageName(w.spec.Name, pc.suffix, pc.volume), SizeKiB: pc.sizeKiB, Props: pc.props, MayCreate: may,
-		TakeOver: pc.takeOver && !w.made[pc.uuid]}
+	mayCreate := pd.create && !w.completed[pd.uuid]
+	want := provider.Volume{UUID: pd.uuid, Name: StorageName(w.spec.Name, pd.suffix, pd.volume), SizeKiB: pd.sizeKiB, Props: pd.props, MayCreate: mayCreate,
+		TakeOver: pd.takeOver && !w.completed[pd.uuid]}
 	if w.spec.NVMe != nil && !w.spec.Inactive {
-		want.Export = &provider.Export{NVMe: w.spec.NVMe, Volume: pc.volume}
+		want.Export = &provider.Export{NVMe: w.spec.NVMe, Volume: pd.volume}
 	}
-	have := cmp.Or(found(obs, pool.Name, want.UUID), found(obs, pool.Name, want.Name))
-	if pc.remove && state.DeleteErr() != nil {
+	have := cmp.Or(findDevice(obs, pool.Name, want.UUID), findDevice(obs, pool.Name, want.Name))
+	if pd.remove && state.DeleteErr() != nil {
 		return layer.Device{}, have, nil, state.Err
 	}
-	if !pc.remove && have == nil && state.Err != nil {
+	if !pd.remove && have == nil && state.Err != nil {
 		return layer.Device{}, have, nil, state.Err
 	}
 	if have != nil && have.Err != nil {
 		return layer.Device{}, have, nil, have.Err
 	}
-	steps, err := w.pieceSteps(pc, pool, prov, state, want, have)
+	steps, err := w.deviceSteps(pd, pool, prov, state, want, have)
 	if err != nil {
 		return layer.Device{}, have, nil, err
 	}
-	if w.foresee && taken(want, have) {
-		// It is there already, and will be ours.
-		ours := *have
-		ours.UUID = want.UUID
-		have = &ours
+	if w.preview && needsTakeOver(want, have) {
+		// The device already exists and will be adopted.
+		adopted := *have
+		adopted.UUID = want.UUID
+		have = &adopted
 	}
-	return w.device(pc, pool, have, len(steps) > 0), have, w.tag(pc, prov, steps), nil
+	return w.device(pd, pool, have, len(steps) > 0), have, w.tagStorageSteps(pd, prov, steps), nil
 }
 
-func (w *walk) tag(pc piece, prov provider.Provider, steps []provider.Step) []plannedStep {
+func notScannedError(pool provider.Pool) error {
+	return apierror.New(v1.FailStoragePoolConfigurationError, "Storage pool '%s' has not been scanned yet.", pool.Name).
+		Because("it was just added to the satellite").Fix("No action is required. The satellite continues automatically.")
+}
+
+func (w *planner) tagStorageSteps(pd poolDevice, prov provider.Provider, steps []provider.Step) []plannedStep {
 	var explain func(hostio.Cmd, hostio.Result) error
 	if e, ok := prov.(provider.Explainer); ok {
 		explain = e.Explain
 	}
 	out := make([]plannedStep, 0, len(steps))
 	for _, st := range steps {
-		out = append(out, plannedStep{Step: st, volume: pc.volume, layer: v1.LayerTypeStorage, explain: explain})
+		out = append(out, plannedStep{Step: st, volume: pd.volume, layer: v1.LayerTypeStorage, explain: explain})
 	}
 	return out
 }
 
-func (w *walk) poolOf(pc piece) (provider.Pool, provider.Provider, provider.Observation, error) {
-	var none provider.Observation
-	pool, ok := w.view.pools[pc.pool]
+func (w *planner) poolOf(pd poolDevice) (provider.Pool, provider.Provider, provider.Observation, error) {
+	var zero provider.Observation
+	pool, ok := w.view.pools[pd.pool]
 	if !ok {
-		return provider.Pool{}, nil, none, apierror.New(v1.FailNotFoundStoragePool, "Volume %d of resource '%s' is in the storage pool '%s', which this node does not have.",
-			pc.volume, w.spec.Name, pc.pool).Fix("Create the storage pool, or delete the resource on this node.")
+		return provider.Pool{}, nil, zero, apierror.New(v1.FailNotFoundStoragePool, "Volume %d of resource '%s' is in storage pool '%s', which does not exist on this node.",
+			pd.volume, w.spec.Name, pd.pool).Fix("Create the storage pool, or delete the resource on this node.")
 	}
 	s, ok := w.a.byKind[pool.Kind]
 	if !ok {
-		return provider.Pool{}, nil, none, unsupportedKind(pool.Kind)
+		return provider.Pool{}, nil, zero, unsupportedKind(pool.Kind)
 	}
 	o := w.view.storage[s]
 	if o.err != nil {
-		return provider.Pool{}, nil, none, apierror.New(v1.FailStoragePoolConfigurationError, "The storage of pool '%s' could not be looked at.", pc.pool).
-			Because("%v", o.err).Fix("Nothing is changed as long as the state is unknown; mend the cause on the node.").Wrap(o.err)
+		return provider.Pool{}, nil, zero, apierror.New(v1.FailStoragePoolConfigurationError, "Cannot scan the storage of pool '%s'.", pd.pool).
+			Because("%v", o.err).Fix("Fix the cause on the node. Nothing is changed while the state is unknown.").Wrap(o.err)
 	}
 	return provider.Pool{Name: pool.Name, Kind: pool.Kind, Backing: pool.Backing, Props: pool.Props, Remote: pool.Remote}, s.provider, o.obs, nil
 }
 
-// device is what the layer above is offered.
-func (w *walk) device(pc piece, pool provider.Pool, have *provider.Observed, pending bool) layer.Device {
-	row := capability.Of(pool.Kind)
-	d := layer.Device{Thin: row.Has(capability.Thin), ZeroFilled: row.Has(capability.ZeroFilled)}
-	if have == nil || have.UUID != pc.uuid {
-		if pending && w.foresee && !pc.remove {
-			// Many providers learn the path only when the device is made.
-			d.Planned, d.SizeKiB, d.Path = true, pc.sizeKiB, fmt.Sprintf("/dev/storage-of/%s/%d%s", w.spec.Name, pc.volume, pc.suffix)
+// device returns the device that is passed to the layer above.
+func (w *planner) device(pd poolDevice, pool provider.Pool, have *provider.Observed, pending bool) layer.Device {
+	caps := capability.Of(pool.Kind)
+	d := layer.Device{Thin: caps.Has(capability.Thin), ZeroFilled: caps.Has(capability.ZeroFilled)}
+	planned := pending && w.preview && !pd.remove
+	if have == nil || have.UUID != pd.uuid {
+		if planned {
+			// Many providers know the path only after the device has been created.
+			d.Planned, d.SizeKiB, d.Path = true, pd.sizeKiB, fmt.Sprintf("/dev/storage-of/%s/%d%s", w.spec.Name, pd.volume, pd.suffix)
 		}
 		return d
 	}
 	d.Path, d.SizeKiB, d.AllocatedKiB, d.Open = have.Path, have.SizeKiB, have.AllocatedKiB, have.Open
 	d.Present = have.Path != "" && !pending
-	if have.Path != "" && pending && w.foresee && !pc.remove {
-		// It is there, and will have grown.
-		d.Present, d.SizeKiB = true, max(have.SizeKiB, pc.sizeKiB)
+	if have.Path != "" && planned {
+		// The device exists and will have been resized.
+		d.Present, d.SizeKiB = true, max(have.SizeKiB, pd.sizeKiB)
 	}
 	return d
 }
 
-func (w *walk) pieceSteps(pc piece, pool provider.Pool, prov provider.Provider, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
-	if releaser, ok := prov.(provider.Releaser); ok && pc.release {
-		if steps, err := releaser.PlanRelease(pool, have); err != nil || len(steps) > 0 || !pc.remove {
+func (w *planner) deviceSteps(pd poolDevice, pool provider.Pool, prov provider.Provider, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+	if releaser, ok := prov.(provider.Releaser); ok && pd.release {
+		if steps, err := releaser.PlanRelease(pool, have); err != nil || len(steps) > 0 || !pd.remove {
 			return steps, err
 		}
 	}
-	if taken(want, have) {
-		// Whatever becomes of it, the device gets its identity first.
+	if needsTakeOver(want, have) {
+		// The device gets its ownership tag before anything else happens to it.
 		return prov.Plan(pool, state, want, have)
 	}
-	if pc.remove {
-		return w.removeSteps(pc, pool, prov, want, have)
+	if pd.remove {
+		return w.removeSteps(pd, pool, prov, want, have)
 	}
 	if have == nil && want.TakeOver {
-		return nil, notThere(pc, w.spec.Name, pool, want.Name)
+		return nil, takeOverMissingError(pd, w.spec.Name, pool, want.Name)
 	}
 	if have == nil && !want.MayCreate {
-		return nil, apierror.New(v1.FailNotFoundVolume, "Volume %d of resource '%s' has vanished from storage pool '%s'.", pc.volume, w.spec.Name, pool.Name).
-			Because("'%s' was there before and is not found in %s any more; an empty volume in its place would hide the loss", want.Name, pool.Backing).
-			Fix("Bring the storage back (mount it, activate it, plug the disk in); if the data is really lost, delete the resource on this node and create it again.")
+		return nil, apierror.New(v1.FailNotFoundVolume, "Volume %d of resource '%s' has vanished from storage pool '%s'.", pd.volume, w.spec.Name, pool.Name).
+			Because("'%s' no longer exists in %s, and creating an empty volume in its place would hide the loss", want.Name, pool.Backing).
+			Fix("Make the storage available again (mount it, activate it or reconnect the disk). If the data is permanently lost, delete the resource on this node and create it again.")
 	}
-	if pc.from != nil && want.MayCreate {
-		steps, err := w.restoreSteps(pc, pool, prov, state, want, have)
+	if pd.from != nil && want.MayCreate {
+		steps, err := w.restoreSteps(pd, pool, prov, state, want, have)
 		if err != nil || len(steps) > 0 {
 			return steps, err
 		}
@@ -211,55 +216,57 @@ func (w *walk) pieceSteps(pc piece, pool provider.Pool, prov provider.Provider, 
 	return prov.Plan(pool, state, want, have)
 }
 
-// restoreSteps make a volume as a copy of a snapshot; none once it is there.
-func (w *walk) restoreSteps(pc piece, pool provider.Pool, prov provider.Provider, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
-	keeper, able := prov.(provider.Snapshotter)
-	if !able {
-		return nil, apierror.New(v1.FailSnapshotsNotSupported, "Volume %d of resource '%s' cannot be made from a snapshot.", pc.volume, w.spec.Name).
-			Because("storage pool '%s' is of kind %s, which has none", pool.Name, pool.Kind).Fix("Use the storage pool that the snapshot is in.")
+// restoreSteps returns the steps that create a volume from a snapshot. It returns none once the volume
+// exists.
+func (w *planner) restoreSteps(pd poolDevice, pool provider.Pool, prov provider.Provider, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+	snapshotter, ok := prov.(provider.Snapshotter)
+	if !ok {
+		return nil, apierror.New(v1.FailSnapshotsNotSupported, "Volume %d of resource '%s' cannot be created from a snapshot.", pd.volume, w.spec.Name).
+			Because("storage pool '%s' is of kind %s, which does not support snapshots", pool.Name, pool.Kind).Fix("Use the storage pool that contains the snapshot.")
 	}
-	snap := provider.Volume{UUID: pc.from.UUID, Name: keeper.SnapshotName(StorageName(pc.from.Resource, "", pc.volume), pc.from.Snapshot), SizeKiB: 1}
-	_, _, obs, err := w.poolOf(pc)
+	snap := provider.Volume{UUID: pd.from.UUID, Name: snapshotter.SnapshotName(StorageName(pd.from.Resource, "", pd.volume), pd.from.Snapshot), SizeKiB: 1}
+	_, _, obs, err := w.poolOf(pd)
 	if err != nil {
 		return nil, err
 	}
-	return keeper.PlanRestore(pool, state, want, have, snap, found(obs, pool.Name, snap.Name))
+	return snapshotter.PlanRestore(pool, state, want, have, snap, findDevice(obs, pool.Name, snap.Name))
 }
 
-func (w *walk) removeSteps(pc piece, pool provider.Pool, prov provider.Provider, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (w *planner) removeSteps(pd poolDevice, pool provider.Pool, prov provider.Provider, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	if have != nil && have.UUID != want.UUID && !have.UUIDUnknown {
-		// What bears the name is not ours: our volume is gone, and this stays.
+		// The device with this name belongs to something else. The volume is already deleted, so leave the
+		// device alone.
 		return nil, nil
 	}
 	if have != nil && have.UUID == want.UUID && have.Open {
-		if !w.foresee || len(w.layers) == 0 {
-			return nil, apierror.New(v1.FailInUse, "Volume %d of resource '%s' is in use on this node and is not removed.", pc.volume, w.spec.Name).
-				Because("%s is open", have.Path).Fix("Unmount it or stop what uses it; the deletion then goes on by itself.")
+		if !w.preview || len(w.layers) == 0 {
+			return nil, apierror.New(v1.FailInUse, "Volume %d of resource '%s' is in use on this node and cannot be removed.", pd.volume, w.spec.Name).
+				Because("%s is open", have.Path).Fix("Unmount it or stop the process that uses it. The deletion then continues automatically.")
 		}
-		// The layers above will have let go of it by then.
+		// The layers above will have released the device by then.
 		closed := *have
 		closed.Open = false
 		have = &closed
 	}
-	if f, ok := prov.(provider.DeletePreviewer); ok && w.foresee {
+	if f, ok := prov.(provider.DeletePreviewer); ok && w.preview {
 		return f.PreviewDelete(pool, want, have)
 	}
 	return prov.PlanDelete(pool, want, have)
 }
 
-func found(obs provider.Observation, pool, name string) *provider.Observed {
+func findDevice(obs provider.Observation, pool, name string) *provider.Observed {
 	if d, ok := obs.Devices[pool][name]; ok {
 		return &d
 	}
 	return nil
 }
 
-// StorageName is the on-disk name of a volume: rsc_00000, or rsc.meta_00000.
+// StorageName returns the on-disk name of a volume, such as rsc_00000 or rsc.meta_00000.
 func StorageName(resource, suffix string, number int) string {
 	return fmt.Sprintf("%s%s_%05d", resource, suffix, number)
 }
 
-// resourceOf is the resource that a volume's data belongs to by its StorageName.
+// resourceOf extracts the resource name from the StorageName of a data device.
 func resourceOf(device string) (string, bool) {
 	i := strings.LastIndexByte(device, '_')
 	if i <= 0 || len(device)-i != 6 {
@@ -269,17 +276,18 @@ func resourceOf(device string) (string, bool) {
 	return device[:i], err == nil
 }
 
-// storageReport is the storage's view of a piece.
-func storageReport(pc piece, have *provider.Observed) (link.LayerReport, bool) {
-	if have == nil || have.UUID != pc.uuid {
+// storageReport returns the storage layer's report for a pool device.
+func storageReport(pd poolDevice, have *provider.Observed) (link.LayerReport, bool) {
+	if have == nil || have.UUID != pd.uuid {
 		return link.LayerReport{}, false
 	}
-	rep := link.LayerReport{Layer: v1.LayerTypeStorage, DevicePath: have.Path, AllocatedKiB: have.AllocatedKiB, UsableKiB: have.SizeKiB, Suffix: pc.suffix}
+	rep := link.LayerReport{Layer: v1.LayerTypeStorage, DevicePath: have.Path, AllocatedKiB: have.AllocatedKiB, UsableKiB: have.SizeKiB, Suffix: pd.suffix}
 	if have.Path != "" {
 		rep.DiskState = "Created"
 	}
-	if pc.remove {
-		// A detached loop device goes with its last user, and its path is then given to another volume.
+	if pd.remove {
+		// A detached loop device disappears with its last user, and its path may then be reused for another
+		// volume.
 		rep.DevicePath = ""
 	}
 	return rep, true

@@ -6,37 +6,37 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// sweeping is how far a scanner is with what its provider has put aside.
-type sweeping struct {
+// sweepState tracks a scanner's cleanup of the devices whose deletion its provider has deferred.
+type sweepState struct {
 	running bool
-	// since is the age of the newest scan that knows of all that was swept.
-	since uint64
-	// failures have what was said of it already, so that every scan need not say it again.
+	// minEpoch is the first epoch whose scans reflect the previous sweep.
+	minEpoch uint64
+	// failures holds the errors that were already logged, so that they are not logged after every scan.
 	failures map[string]bool
 }
 
-// sweep removes on the side what the provider has put aside when it carried out a
-// deletion, and what a scan shows to be free by now. The marks on the device are the
-// grant: the resource that had it may be long gone.
+// sweep removes, in the background, devices whose deletion the provider has deferred and that a scan now
+// shows to be unused. The tags on the device serve as the grant, because its resource may have been deleted
+// long ago.
 func (a *Agent) sweep(s *scanner, sc *scan, pools []provider.Pool) {
-	able, ok := s.provider.(provider.Sweeper)
+	sweeper, ok := s.provider.(provider.Sweeper)
 	if !ok || sc.err != nil {
 		return
 	}
-	todo := able.PlanSweep(pools, sc.obs)
-	if len(todo) == 0 || a.onlyAttaches() {
+	todo := sweeper.PlanSweep(pools, sc.obs)
+	if len(todo) == 0 || a.isAttachOnly() {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.swept.running || sc.age < s.swept.since {
+	if s.sweepState.running || sc.epoch < s.sweepState.minEpoch {
 		return
 	}
-	// An agent that has stopped sweeps no more.
-	s.swept.running = s.life.start(func() { a.sweepAll(s.life.ctx, s, todo) }) == nil
+	// start fails if the agent has stopped.
+	s.sweepState.running = s.lifecycle.start(func() { a.sweepAll(s.lifecycle.ctx, s, todo) }) == nil
 }
 
-func (a *Agent) onlyAttaches() bool {
+func (a *Agent) isAttachOnly() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.attachOnly
@@ -51,31 +51,31 @@ func (a *Agent) sweepAll(ctx context.Context, s *scanner, todo [][]provider.Step
 			swept = true
 			continue
 		}
-		why := err.Error()
-		failures[why] = true
-		if ctx.Err() == nil && !s.hasFailed(why) {
-			a.cfg.Log.Warn("what was put aside cannot be removed yet; it is tried again", "err", err)
+		message := err.Error()
+		failures[message] = true
+		if ctx.Err() == nil && !s.hasFailed(message) {
+			a.cfg.Log.Warn("deferred deletion failed; will retry", "err", err)
 		}
 	}
-	age := s.bump()
+	epoch := s.bump()
 	s.mu.Lock()
-	s.swept = sweeping{since: age, failures: failures}
+	s.sweepState = sweepState{minEpoch: epoch, failures: failures}
 	s.mu.Unlock()
 	if swept {
-		// The pool has more space now.
+		// The pool has more free space now.
 		s.refresh()
 	}
 }
 
-func (s *scanner) hasFailed(why string) bool {
+func (s *scanner) hasFailed(message string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.swept.failures[why]
+	return s.sweepState.failures[message]
 }
 
 func (a *Agent) sweepOne(ctx context.Context, steps []provider.Step) error {
 	for _, st := range steps {
-		a.cfg.Log.Info("step", "why", st.Why, "op", st.String())
+		a.cfg.Log.Info("step", "reason", st.Why, "op", st.String())
 		if err := provider.Execute(ctx, a.cfg.Host, st); err != nil {
 			return err
 		}

@@ -11,45 +11,46 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
 
-// taken tells whether a device that LINSTOR has made is taken over in this round.
-func taken(want provider.Volume, have *provider.Observed) bool {
-	takes, err := want.ShouldTakeOver(have)
-	return takes || err != nil
+// needsTakeOver reports whether a device that LINSTOR created is taken over in this round.
+func needsTakeOver(want provider.Volume, have *provider.Observed) bool {
+	should, err := want.ShouldTakeOver(have)
+	return should || err != nil
 }
 
-func notThere(pc piece, resource string, pool provider.Pool, name string) error {
-	return apierror.New(v1.FailNotFoundVolume, "Volume %d of resource '%s' cannot be taken over from LINSTOR.", pc.volume, resource).
-		Because("'%s' is not found in %s, where LINSTOR's database says it is", name, pool.Backing).
-		Fix("Bring the storage back (mount it, activate it, plug the disk in); if the data is really lost, delete the resource on this node and create it again.")
+func takeOverMissingError(pd poolDevice, resource string, pool provider.Pool, name string) error {
+	return apierror.New(v1.FailNotFoundVolume, "Volume %d of resource '%s' cannot be taken over from LINSTOR.", pd.volume, resource).
+		Because("'%s' does not exist in %s, where LINSTOR's database places it", name, pool.Backing).
+		Fix("Make the storage available again (mount it, activate it or reconnect the disk). If the data is permanently lost, delete the resource on this node and create it again.")
 }
 
-// untaken are the volumes of the resource whose devices only LINSTOR knows so far.
-func (w *walk) untaken() []link.Volume {
+// pendingTakeOver returns the volumes of the resource whose devices have not been taken over from LINSTOR
+// yet.
+func (w *planner) pendingTakeOver() []link.Volume {
 	return slices.DeleteFunc(slices.Clone(w.spec.Volumes), func(v link.Volume) bool {
-		return !v.TakeOver || w.made[v.UUID] || w.isDiskless(v.Pool)
+		return !v.TakeOver || w.completed[v.UUID] || w.isDiskless(v.Pool)
 	})
 }
 
-// identify looks for the identities that layers of LINSTOR's volumes bear. Until the controller
-// has made them those of the volumes, nothing else is done. A layer that cannot be taken over
-// is refused before anything is touched. It tells whether to go on.
-func (w *walk) identify() (ready bool, err error) {
-	volumes, ready := w.untaken(), true
+// identify reads the UUIDs from the layer headers of LINSTOR's volumes and reports whether planning may
+// proceed. Nothing else is done until the controller has assigned those UUIDs to the volumes. A layer that
+// cannot be taken over is rejected before anything is changed.
+func (w *planner) identify() (ready bool, err error) {
+	volumes, ready := w.pendingTakeOver(), true
 	if len(volumes) == 0 {
 		return true, nil
 	}
 	for _, l := range w.layers {
-		if _, by := l.layer.(layer.Adopter); by {
+		if _, isAdopter := l.layer.(layer.Adopter); isAdopter {
 			continue
 		}
-		id, able := l.layer.(layer.Identifier)
-		if !able {
+		id, ok := l.layer.(layer.Identifier)
+		if !ok {
 			return false, apierror.New(v1.FailSatelliteDoesNotSupportLayer, "Resource '%s' cannot be taken over from LINSTOR on this node.", w.spec.Name).
-				Because("it has the layer %s, which cannot be taken over", l.layer.Kind()).
-				Fix("Nothing was changed: its devices stay up as they are, and LINSTOR can go on with them.").Ref("RscDfn", w.spec.Name)
+				Because("its %s layer cannot be taken over", l.layer.Kind()).
+				Fix("Nothing was changed. The devices stay up, and LINSTOR can continue to manage them.").Ref("RscDfn", w.spec.Name)
 		}
 		for _, v := range volumes {
-			same, err := w.identity(l, id, v)
+			same, err := w.checkIdentity(l, id, v)
 			if err != nil {
 				return false, err
 			}
@@ -59,34 +60,34 @@ func (w *walk) identify() (ready bool, err error) {
 	return ready, nil
 }
 
-// identity compares what the device of a volume bears with what the volume has, and reports
-// it where they differ.
-func (w *walk) identity(l stacked, id layer.Identifier, v link.Volume) (same bool, err error) {
-	pc := piece{volume: v.Number, pool: v.Pool}
-	pool, _, obs, err := w.poolOf(pc)
+// checkIdentity compares the UUID in a device's header with the volume's UUID. If they differ, it adds the
+// header's UUID to the report.
+func (w *planner) checkIdentity(l scannedLayer, id layer.Identifier, v link.Volume) (same bool, err error) {
+	pd := poolDevice{volume: v.Number, pool: v.Pool}
+	pool, _, obs, err := w.poolOf(pd)
 	if err != nil {
 		return false, err
 	}
 	name := StorageName(w.spec.Name, "", v.Number)
-	have := found(obs, pool.Name, name)
+	have := findDevice(obs, pool.Name, name)
 	switch {
 	case have == nil:
-		return false, notThere(pc, w.spec.Name, pool, name)
+		return false, takeOverMissingError(pd, w.spec.Name, pool, name)
 	case have.Path == "":
 		return false, apierror.New(v1.FailInvalidResourceState, "Volume %d of resource '%s' cannot be taken over from LINSTOR yet.", v.Number, w.spec.Name).
-			Because("'%s' in %s is not active, so that its encryption cannot be looked at", name, pool.Backing).
-			Fix("Activate it (lvchange --activate y, or losetup --find for an image); the rest goes by itself.")
+			Because("'%s' in %s is not active, so its encryption header cannot be read", name, pool.Backing).
+			Fix("Activate it (lvchange --activate y, or losetup --find for an image). The takeover then continues automatically.")
 	}
-	seen := w.view.layers[l.layer.Kind()]
-	if seen == nil || seen.err != nil {
-		return false, apierror.New(v1.FailUnknownError, "The layer %s of resource '%s' could not be looked at.", l.layer.Kind(), w.spec.Name).
-			Fix("Nothing is changed as long as the state is unknown; mend the cause on the node.")
+	layerScan := w.view.layers[l.layer.Kind()]
+	if layerScan == nil || layerScan.err != nil {
+		return false, apierror.New(v1.FailUnknownError, "Cannot scan the %s layer of resource '%s'.", l.layer.Kind(), w.spec.Name).
+			Fix("Fix the cause on the node. Nothing is changed while the state is unknown.")
 	}
-	is, err := id.Identity(w.ctx, w.a.cfg.Host, seen.seen, w.spec.Name, v.Number, have.Path)
-	if err != nil || is == v.UUID {
+	uuid, err := id.Identity(w.ctx, w.a.cfg.Host, layerScan.layerState, w.spec.Name, v.Number, have.Path)
+	if err != nil || uuid == v.UUID {
 		return err == nil, err
 	}
-	w.reports[v.Number].Identity = is
-	w.plan.waiting = append(w.plan.waiting, fmt.Sprintf("volume %d gets the identity that its %s header has", v.Number, l.layer.Kind()))
+	w.reports[v.Number].Identity = uuid
+	w.plan.waiting = append(w.plan.waiting, fmt.Sprintf("waiting for volume %d to be assigned the UUID from its %s header", v.Number, l.layer.Kind()))
 	return false, nil
 }

@@ -8,96 +8,97 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
 )
 
-// gather is how long news of a layer are collected before they are acted on: a
-// resync tells of itself many times a second.
-const gather = 100 * time.Millisecond
+// eventDelay is how long layer events are batched before they are processed. A resync emits many events per
+// second.
+const eventDelay = 100 * time.Millisecond
 
-// watchAgain bounds the pause before a lost source of news is tried again.
-const watchAgain = 30 * time.Second
+// maxWatchBackoff is the maximum pause before a failed event stream is reopened.
+const maxWatchBackoff = 30 * time.Second
 
-// watch listens to a layer as long as the agent runs.
-func (a *Agent) watch(ctx context.Context, l stacked, w layer.Watcher) {
-	n := &news{agent: a, layer: l, names: map[string]bool{}}
-	defer n.stop()
+// watch follows a layer's events for as long as the agent runs.
+func (a *Agent) watch(ctx context.Context, l scannedLayer, w layer.Watcher) {
+	batch := &eventBatch{agent: a, layer: l, names: map[string]bool{}}
+	defer batch.stop()
 	pause := time.Second
 	for ctx.Err() == nil {
-		began := time.Now()
-		err := w.Watch(ctx, a.cfg.Host, n.changed)
+		start := time.Now()
+		err := w.Watch(ctx, a.cfg.Host, batch.changed)
 		if ctx.Err() != nil {
 			return
 		}
-		if time.Since(began) > watchAgain {
+		if time.Since(start) > maxWatchBackoff {
 			pause = time.Second
 		}
-		a.cfg.Log.Debug("news of the layer are lost; listening again", "layer", l.layer.Kind(), "err", err)
-		n.changed("")
+		a.cfg.Log.Debug("layer event stream ended; reopening it", "layer", l.layer.Kind(), "err", err)
+		batch.changed("")
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(pause):
 		}
-		pause = min(2*pause, watchAgain)
+		pause = min(2*pause, maxWatchBackoff)
 	}
 }
 
-// news collects what has changed.
-type news struct {
+// eventBatch collects the names of the resources that have changed.
+type eventBatch struct {
 	agent *Agent
-	layer stacked
+	layer scannedLayer
 
 	mu    sync.Mutex
 	names map[string]bool
 	timer *time.Timer
 }
 
-func (n *news) changed(resource string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.names[resource] = true
-	if n.timer == nil {
-		n.timer = time.AfterFunc(gather, n.act)
+func (batch *eventBatch) changed(resource string) {
+	batch.mu.Lock()
+	defer batch.mu.Unlock()
+	batch.names[resource] = true
+	if batch.timer == nil {
+		batch.timer = time.AfterFunc(eventDelay, batch.flush)
 	}
 }
 
-func (n *news) stop() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.timer != nil {
-		n.timer.Stop()
+func (batch *eventBatch) stop() {
+	batch.mu.Lock()
+	defer batch.mu.Unlock()
+	if batch.timer != nil {
+		batch.timer.Stop()
 	}
 }
 
-// act queues the resources that have changed, with a new look at the layer.
-func (n *news) act() {
-	n.mu.Lock()
-	names := n.names
-	n.names, n.timer = map[string]bool{}, nil
-	n.mu.Unlock()
-	a := n.agent
+// flush queues the changed resources and requires a new scan of the layer for them.
+func (batch *eventBatch) flush() {
+	batch.mu.Lock()
+	names := batch.names
+	batch.names, batch.timer = map[string]bool{}, nil
+	batch.mu.Unlock()
+	a := batch.agent
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	age := n.layer.bump()
+	epoch := batch.layer.bump()
 	for name, it := range a.items {
-		if it.forgotten || !names[name] && !names[""] || !a.has(it, n.layer) {
+		changed := names[name] || names[""]
+		if it.forgotten || !changed || !a.usesLayer(it, batch.layer) {
 			continue
 		}
-		next := need{n.layer.scanner: age}
-		for s, v := range it.need {
-			if s != n.layer.scanner {
+		next := freshness{batch.layer.scanner: epoch}
+		for s, v := range it.freshness {
+			if s != batch.layer.scanner {
 				next[s] = v
 			}
 		}
-		it.need = next
-		if pause := time.Until(it.calmUntil); pause > 0 && !it.running && !it.queued {
-			a.later(name, it, pause)
+		it.freshness = next
+		if pause := time.Until(it.cooldownUntil); pause > 0 && !it.running && !it.queued {
+			a.enqueueAfter(name, it, pause)
 			continue
 		}
 		a.enqueue(name, it)
 	}
 }
 
-// has tells whether a resource has the layer; the caller holds mu.
-func (a *Agent) has(it *item, l stacked) bool {
+// usesLayer reports whether a resource's stack contains the layer. The caller must hold mu.
+func (a *Agent) usesLayer(it *workItem, l scannedLayer) bool {
 	for _, kind := range it.spec.Stack {
 		if kind == l.layer.Kind() {
 			return true

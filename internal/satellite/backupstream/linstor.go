@@ -14,98 +14,99 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// The way of LINSTOR's nodes: the receiving one waits for a connection for each volume, and gets the
-// same stream there that a bucket would. Nobody proves who he is, and others on the network can read it.
+// This file implements LINSTOR's transfer protocol. The receiving node accepts one connection per volume and
+// reads the same stream that would be stored in a bucket. The protocol has no authentication or encryption.
 
 const (
-	// senderLimit is how long a node may take to connect, dialLimit how long to be reached.
-	senderLimit = 10 * time.Minute
-	dialLimit   = 10 * time.Second
-	// storeLimit is how long a node may take to write down the end of what it was sent.
-	storeLimit = 5 * time.Minute
+	// acceptTimeout is how long the sender may take to connect. dialTimeout is how long it may take to reach
+	// the receiver.
+	acceptTimeout = 10 * time.Minute
+	dialTimeout   = 10 * time.Second
+	// drainTimeout is how long the receiver may take to write the end of the stream.
+	drainTimeout = 5 * time.Minute
 )
 
-// waiting has a port for each object that is to come.
-type waiting struct {
+// listenerSet has one listener for each expected object.
+type listenerSet struct {
 	shipping.ReadOnly
-	at map[string]*net.TCPListener
+	byKey map[string]*net.TCPListener
 }
 
-// Listen waits for objects that LINSTOR's nodes send.
+// Listen opens a port for each object that a LINSTOR node will send.
 func Listen(keys []string, ports []link.PortRange) (shipping.Listener, error) {
-	out := &waiting{at: map[string]*net.TCPListener{}}
+	out := &listenerSet{byKey: map[string]*net.TCPListener{}}
 	for _, k := range keys {
 		l, err := listen(ports)
 		if err != nil {
 			return nil, errors.Join(err, out.Close())
 		}
-		out.at[k] = l.(*net.TCPListener)
+		out.byKey[k] = l.(*net.TCPListener)
 	}
 	return out, nil
 }
 
-// Ports implements ship.Listener.
-func (w *waiting) Ports() map[string]int {
+// Ports implements shipping.Listener.
+func (s *listenerSet) Ports() map[string]int {
 	out := map[string]int{}
-	for k, l := range w.at {
+	for k, l := range s.byKey {
 		out[k] = l.Addr().(*net.TCPAddr).Port
 	}
 	return out
 }
 
-// Close implements ship.Listener.
-func (w *waiting) Close() error {
-	var all error
-	for _, l := range w.at {
+// Close implements shipping.Listener.
+func (s *listenerSet) Close() error {
+	var errs error
+	for _, l := range s.byKey {
 		if err := l.Close(); !errors.Is(err, net.ErrClosed) {
-			all = errors.Join(all, err)
+			errs = errors.Join(errs, err)
 		}
 	}
-	return all
+	return errs
 }
 
-// Open gives what the first node sends that connects for an object. There is no second try.
-func (w *waiting) Open(ctx context.Context, key string, from int64) (io.ReadCloser, error) {
-	l, ok := w.at[key]
+// Open returns the stream of the first node that connects for an object. The transfer cannot be retried.
+func (s *listenerSet) Open(ctx context.Context, key string, from int64) (io.ReadCloser, error) {
+	l, ok := s.byKey[key]
 	if !ok {
 		return nil, shipping.ErrNotFound
 	}
 	if from > 0 {
-		return nil, fmt.Errorf("the sending node has broken off: %w", shipping.ErrLasting)
+		return nil, fmt.Errorf("the sending node aborted the transfer: %w", shipping.ErrPermanent)
 	}
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-	if err := l.SetDeadline(time.Now().Add(senderLimit)); err != nil {
-		return nil, fmt.Errorf("wait for the sending node: %w: %w", err, shipping.ErrLasting)
+	if err := l.SetDeadline(time.Now().Add(acceptTimeout)); err != nil {
+		return nil, fmt.Errorf("wait for the sending node: %w: %w", err, shipping.ErrPermanent)
 	}
 	c, err := l.Accept()
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		err = fmt.Errorf("none has connected within %s", senderLimit)
+		err = fmt.Errorf("no connection within %s", acceptTimeout)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("wait for the sending node: %w: %w", err, shipping.ErrLasting)
+		return nil, fmt.Errorf("wait for the sending node: %w: %w", err, shipping.ErrPermanent)
 	}
-	// An abort must also end a read from a sender that has fallen silent.
+	// Canceling the context must also interrupt a read from a stalled sender.
 	context.AfterFunc(ctx, func() { _ = c.Close() })
 	return c, l.Close()
 }
 
-// Deliver sends an object to a node of LINSTOR's that waits for it.
+// Deliver sends an object to a LINSTOR node that is waiting for it.
 func Deliver(ctx context.Context, host string, port int, s *shipping.Stream) error {
-	c, err := (&net.Dialer{Timeout: dialLimit}).DialContext(ctx, "tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+	c, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
-		return fmt.Errorf("reach the receiving node: %w", err)
+		return fmt.Errorf("connect to the receiving node: %w", err)
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	if err := s.WriteFrom(ctx, c, 0); err != nil {
 		return fmt.Errorf("send to the receiving node: %w", err)
 	}
-	if err := errors.Join(c.(*net.TCPConn).CloseWrite(), c.SetReadDeadline(time.Now().Add(storeLimit))); err != nil {
-		return fmt.Errorf("end the sending: %w", err)
+	if err := errors.Join(c.(*net.TCPConn).CloseWrite(), c.SetReadDeadline(time.Now().Add(drainTimeout))); err != nil {
+		return fmt.Errorf("finish sending: %w", err)
 	}
-	// It closes the connection once it has taken everything.
+	// The receiver closes the connection after it has processed all data.
 	if _, err := io.Copy(io.Discard, c); err != nil {
-		return fmt.Errorf("wait until the receiving node has taken everything: %w", err)
+		return fmt.Errorf("wait for the receiving node to finish: %w", err)
 	}
 	return nil
 }

@@ -21,40 +21,40 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// FirstPort and LastPort are where nodes offer streams; LINSTOR uses the same ports.
+// FirstPort and LastPort are the default port range for offers. LINSTOR uses the same range.
 const (
 	FirstPort = 12000
 	LastPort  = 12999
 )
 
-// headersLimit bounds how long a client may take to say what it wants.
-const headersLimit = 10 * time.Second
+// headerTimeout is the time allowed for reading a request header.
+const headerTimeout = 10 * time.Second
 
-// Offer lets another node read streams, by their keys, until stop is called.
-func Offer(streams map[string]*shipping.Stream, ports []link.PortRange) (at link.Offer, stop func(), err error) {
-	pair, own, err := certificate()
+// Offer serves streams, by key, to another node until stop is called.
+func Offer(streams map[string]*shipping.Stream, ports []link.PortRange) (offer link.Offer, stop func(), err error) {
+	pair, leaf, err := newCertificate()
 	if err != nil {
-		return at, nil, err
+		return offer, nil, err
 	}
 	l, err := listen(ports)
 	if err != nil {
-		return at, nil, err
+		return offer, nil, err
 	}
-	at = link.Offer{Port: l.Addr().(*net.TCPAddr).Port, Fingerprint: certs.Fingerprint(own), Token: rand.Text()}
+	offer = link.Offer{Port: l.Addr().(*net.TCPAddr).Port, Fingerprint: certs.Fingerprint(leaf), Token: rand.Text()}
 	var readers sync.WaitGroup
-	srv := &http.Server{Handler: counted(&readers, handler(streams, at.Token)), ReadHeaderTimeout: headersLimit, MaxHeaderBytes: 8 << 10}
+	srv := &http.Server{Handler: trackRequests(&readers, handler(streams, offer.Token)), ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: 8 << 10}
 	go func() {
-		// It ends when stop is called; whoever reads notices everything else.
+		// Serve returns when stop is called. The receiver detects any other failure.
 		_ = srv.Serve(tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS13}))
 	}()
-	return at, func() {
-		_ = srv.Close() // it ends all connections, and with them what reads the volumes
+	return offer, func() {
+		_ = srv.Close() // closes all connections, which stops the reads from the volumes
 		readers.Wait()
 	}, nil
 }
 
-// counted lets one wait until nobody reads any more.
-func counted(readers *sync.WaitGroup, h http.Handler) http.Handler {
+// trackRequests adds each running request to a WaitGroup.
+func trackRequests(readers *sync.WaitGroup, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		readers.Add(1)
 		defer readers.Done()
@@ -62,22 +62,22 @@ func counted(readers *sync.WaitGroup, h http.Handler) http.Handler {
 	})
 }
 
-// certificate makes a pair for one offer.
-func certificate() (pair tls.Certificate, own *x509.Certificate, err error) {
-	text, err := certs.Own("holdfast-offer", time.Now())
+// newCertificate generates a key pair for one offer.
+func newCertificate() (pair tls.Certificate, leaf *x509.Certificate, err error) {
+	text, err := certs.SelfSigned("holdfast-offer", time.Now())
 	if err == nil {
 		pair, err = tls.X509KeyPair(text, text)
 	}
 	if err == nil {
-		own, err = x509.ParseCertificate(pair.Certificate[0])
+		leaf, err = x509.ParseCertificate(pair.Certificate[0])
 	}
 	if err != nil {
-		return pair, nil, fmt.Errorf("make a certificate for a transfer: %w", err)
+		return pair, nil, fmt.Errorf("create a certificate for the transfer: %w", err)
 	}
-	return pair, own, nil
+	return pair, leaf, nil
 }
 
-// listen takes the first free port of some ranges; without ranges, from FirstPort to LastPort.
+// listen listens on the first free port of the given ranges. The default range is FirstPort to LastPort.
 func listen(ports []link.PortRange) (net.Listener, error) {
 	if len(ports) == 0 {
 		ports = []link.PortRange{{Min: FirstPort, Max: LastPort}}
@@ -90,14 +90,14 @@ func listen(ports []link.PortRange) (net.Listener, error) {
 			}
 		}
 	}
-	return nil, errors.New("all ports for shipping are in use: widen the controller's property SnapshotShipping/TcpPortRange")
+	return nil, errors.New("all ports for shipping are in use; extend the range in the controller property SnapshotShipping/TcpPortRange")
 }
 
 func handler(streams map[string]*shipping.Stream, token string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		given := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 		if subtle.ConstantTimeCompare([]byte(given), []byte(token)) != 1 {
-			http.Error(w, "the token is wrong", http.StatusUnauthorized)
+			http.Error(w, "invalid token", http.StatusUnauthorized)
 			return
 		}
 		stream, ok := streams[strings.TrimPrefix(r.URL.Path, "/")]
@@ -107,12 +107,12 @@ func handler(streams map[string]*shipping.Stream, token string) http.Handler {
 		}
 		from, err := strconv.ParseInt(r.URL.Query().Get("from"), 10, 64)
 		if err != nil || from < 0 {
-			http.Error(w, "query parameter 'from' is no position", http.StatusBadRequest)
+			http.Error(w, "query parameter 'from' is not a valid offset", http.StatusBadRequest)
 			return
 		}
 		w.Header().Set("Content-Type", "application/octet-stream")
 		if err := send(r.Context(), stream, w, from); err != nil {
-			// The reader must not take what it has for the whole.
+			// Abort the response, so that the receiver does not mistake a partial stream for a complete one.
 			panic(http.ErrAbortHandler)
 		}
 	})

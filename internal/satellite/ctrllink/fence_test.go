@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// disk is what outlives a satellite's process.
+// disk holds the state that survives a restart of the satellite.
 type disk struct {
 	fence wire.Fence
 	full  bool
@@ -25,10 +25,10 @@ type disk struct {
 func (d *disk) start() *ctrllink.Service {
 	log := slog.New(slog.DiscardHandler)
 	return ctrllink.New(ctrllink.Config{Log: log, Now: func() time.Time { return d.now },
-		Agent:   agent.New(agent.Config{Host: simhost.NewMachine("n1"), Log: log}),
-		Support: func(context.Context) wire.Welcome { return wire.Welcome{} },
-		Known:   d.fence,
-		Admitted: func(f wire.Fence) error {
+		Agent:        agent.New(agent.Config{Host: simhost.NewMachine("n1"), Log: log}),
+		Support:      func(context.Context) wire.Welcome { return wire.Welcome{} },
+		InitialFence: d.fence,
+		SaveFence: func(f wire.Fence) error {
 			if d.full {
 				return errors.New("no space left on device")
 			}
@@ -42,14 +42,14 @@ func hello(s *ctrllink.Service, f wire.Fence) error {
 	return err
 }
 
-// TestADeposedControllerStaysOutAfterARestart is about a satellite that is restarted
-// between the reign of one controller and a late message of the one before.
-func TestADeposedControllerStaysOutAfterARestart(t *testing.T) {
+// TestDeposedControllerIsRejectedAfterRestart restarts the satellite between the handshake of a new leader
+// and a late message from the previous leader.
+func TestDeposedControllerIsRejectedAfterRestart(t *testing.T) {
 	old := wire.Fence{Cluster: "c", Controller: "a", Epoch: 1}
-	now := wire.Fence{Cluster: "c", Controller: "b", Epoch: 2}
+	current := wire.Fence{Cluster: "c", Controller: "b", Epoch: 2}
 	d := &disk{now: time.Unix(1000, 0)}
 	s := d.start()
-	for _, f := range []wire.Fence{old, now} {
+	for _, f := range []wire.Fence{old, current} {
 		if err := hello(s, f); err != nil {
 			t.Fatalf("epoch %d: %v", f.Epoch, err)
 		}
@@ -60,24 +60,24 @@ func TestADeposedControllerStaysOutAfterARestart(t *testing.T) {
 		t.Errorf("the deposed controller got %v", err)
 	}
 	if err := s.Ping(context.Background(), old); err == nil {
-		t.Error("a late message of the deposed controller was taken")
+		t.Error("a late message from the deposed controller was accepted")
 	}
-	if err := s.Ping(context.Background(), now); err != nil {
-		t.Errorf("the leader is refused: %v", err)
+	if err := s.Ping(context.Background(), current); err != nil {
+		t.Errorf("the leader was rejected: %v", err)
 	}
-	// However long the controller is silent: another cluster does not get the host by that.
+	// Another cluster must not gain access, no matter how long the controller has been offline.
 	s = d.start()
 	d.now = d.now.Add(24 * time.Hour)
 	if err := hello(s, wire.Fence{Cluster: "other", Controller: "x", Epoch: 1}); err == nil {
-		t.Error("another cluster got in while the satellite's own controller was silent")
+		t.Error("another cluster was admitted while the satellite's own controller was offline")
 	}
 }
 
-func TestWhoCannotBeNotedIsNotAdmitted(t *testing.T) {
+func TestControllerIsRejectedIfFenceCannotBeSaved(t *testing.T) {
 	d := &disk{full: true, now: time.Unix(1000, 0)}
 	s := d.start()
 	if err := hello(s, wire.Fence{Cluster: "c", Controller: "a", Epoch: 1}); err == nil {
-		t.Fatal("a controller was let in that a restart would forget")
+		t.Fatal("a controller was admitted although its fence could not be saved")
 	}
 	d.full = false
 	if err := hello(s, wire.Fence{Cluster: "c", Controller: "a", Epoch: 1}); err != nil {

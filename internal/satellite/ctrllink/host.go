@@ -7,11 +7,11 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Host does what concerns the host rather than its volumes.
+// Host handles the requests that concern the host rather than its volumes.
 type Host interface {
-	// Files puts external files in place, or tells how they are.
+	// Files installs external files or reports their state.
 	Files(ctx context.Context, req wire.FilesRequest) (wire.FilesResponse, error)
-	// Reactor runs a command about services.
+	// Reactor runs a command that manages promoter services.
 	Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorResponse, error)
 	// Collect gathers logs and state, without secrets.
 	Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectResponse, error)

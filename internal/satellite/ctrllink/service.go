@@ -1,7 +1,7 @@
-// Package ctrllink is the satellite's end of the link: it lets one controller at a time
-// in, hands what it wants to the agent and streams what the agent observes.
+// Package ctrllink is the satellite's end of the controller link. It admits one controller at a time, passes
+// its instructions to the agent, and streams the agent's reports.
 //
-// Invariant: a message of a deposed or foreign controller changes nothing.
+// Invariant: a message from a deposed controller or from another cluster changes nothing.
 package ctrllink
 
 import (
@@ -20,25 +20,25 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// heartbeat is how often a watching controller hears of the satellite.
-const heartbeat = time.Second
+// heartbeatInterval is the interval between heartbeats to a watching controller.
+const heartbeatInterval = time.Second
 
-// Physical lists and makes device pools on the node.
+// Physical lists the node's physical devices and creates device pools.
 type Physical interface {
 	Physical(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalResponse, error)
 }
 
-// Inspector reads what DRBD on the node knows of a resource.
+// Inspector reads the local DRBD state of a resource.
 type Inspector interface {
 	Inspect(ctx context.Context, resource string) (wire.InspectResponse, error)
 }
 
-// Placer puts the files of the gateway's targets in place.
+// Placer installs the configuration files of gateway targets.
 type Placer interface {
 	Place(ctx context.Context, req wire.ServicesRequest) wire.ServicesResponse
 }
 
-// Config is what a service is made of.
+// Config configures a Service.
 type Config struct {
 	Agent     *agent.Agent
 	Physical  Physical
@@ -47,25 +47,25 @@ type Config struct {
 	Host      Host
 	Log       *slog.Logger
 	Now       func() time.Time
-	// Session names this run of the satellite.
+	// Session identifies this run of the satellite.
 	Session string
-	// Node is the node name the satellite insists on; empty takes what the controller says.
+	// Node is the node name that the controller must use. If it is empty, any name is accepted.
 	Node string
-	// Support tells what the host can do; it is asked at every new session.
+	// Support returns the host's capabilities. It is called for every handshake.
 	Support func(ctx context.Context) wire.Welcome
-	// Applied is called after every accepted set, to keep it for the next start.
+	// Applied is called after every accepted set, so that the set can be saved for the next start.
 	Applied func(wire.Set)
-	// Level is how much the satellite logs; nil where that cannot be changed.
+	// Level is the satellite's log level, or nil if it cannot be changed.
 	Level *slog.LevelVar
-	// Known is the fence of the last run; the zero value is none. Admitted keeps a new
-	// one for the next start, before it counts; nil keeps nothing.
-	Known    wire.Fence
-	Admitted func(wire.Fence) error
-	// Leave takes the satellite out of its cluster; nil where it belongs to none.
+	// InitialFence is the fence of the previous run, or the zero value. SaveFence, if not nil, persists a new
+	// fence before it takes effect.
+	InitialFence wire.Fence
+	SaveFence    func(wire.Fence) error
+	// Leave removes the satellite from its cluster. It is nil if the satellite has no cluster membership.
 	Leave func() error
 }
 
-// Service implements link.Peer on an agent.
+// Service implements link.Peer on top of an agent.
 type Service struct {
 	cfg Config
 
@@ -75,18 +75,18 @@ type Service struct {
 
 var _ link.Peer = (*Service)(nil)
 
-// New makes a service.
-func New(cfg Config) *Service { return &Service{cfg: cfg, fence: cfg.Known} }
+// New returns a service.
+func New(cfg Config) *Service { return &Service{cfg: cfg, fence: cfg.InitialFence} }
 
-// admit checks on whose behalf a message comes. A caller's certificate says to which
-// cluster it belongs and up to which epoch it may go, whatever the message says; without one
-// the first cluster stays until somebody on the host takes the satellite out.
-func (s *Service) admit(ctx context.Context, f wire.Fence, opening bool) error {
-	caller, certified := callerOf(ctx)
-	if certified {
+// admit checks the fence of a message. The caller's certificate determines its cluster and its maximum epoch,
+// regardless of what the message claims. Without certificates, the first cluster keeps the satellite until a
+// local administrator removes it.
+func (s *Service) admit(ctx context.Context, f wire.Fence, isHello bool) error {
+	caller, authenticated := callerOf(ctx)
+	if authenticated {
 		f.Cluster = caller.Cluster
 		if f.Epoch > caller.Epoch {
-			return refuseOther("it claims the epoch %d, but its certificate was made in epoch %d", f.Epoch, caller.Epoch)
+			return rejectOtherController("it claims epoch %d, but its certificate was issued in epoch %d", f.Epoch, caller.Epoch)
 		}
 	}
 	s.mu.Lock()
@@ -96,16 +96,16 @@ func (s *Service) admit(ctx context.Context, f wire.Fence, opening bool) error {
 		return nil
 	case s.fence.Cluster == "":
 	case f.Cluster == s.fence.Cluster && f.Epoch < s.fence.Epoch:
-		return refuseOlder(s.fence.Epoch, f.Epoch)
-	case !opening:
-		return refuseOther("the session belongs to another controller")
-	case f.Cluster != s.fence.Cluster && !certified:
-		return refuseOther("the satellite works for the controllers of another cluster")
+		return rejectStaleEpoch(s.fence.Epoch, f.Epoch)
+	case !isHello:
+		return rejectOtherController("the session belongs to another controller")
+	case f.Cluster != s.fence.Cluster && !authenticated:
+		return rejectOtherController("the satellite belongs to another cluster")
 	}
-	if s.cfg.Admitted != nil {
-		// Forgotten by a crash, it would let a deposed controller in afterwards.
-		if err := s.cfg.Admitted(f); err != nil {
-			return link.Refuse("", apierror.New(v1.FailUnknownError, "The satellite cannot note which controller leads.").
+	if s.cfg.SaveFence != nil {
+		// If a crash lost the fence, a deposed controller could be admitted afterwards.
+		if err := s.cfg.SaveFence(f); err != nil {
+			return link.Refuse("", apierror.New(v1.FailUnknownError, "The satellite cannot record the current leader.").
 				Because("%v", err).Fix("Make the satellite's state directory writable and free some space.").RC())
 		}
 	}
@@ -113,19 +113,18 @@ func (s *Service) admit(ctx context.Context, f wire.Fence, opening bool) error {
 	return nil
 }
 
-// refuseOlder refuses a controller that has been deposed, or looks so.
-func refuseOlder(known, yours uint64) error {
-	f := apierror.New(v1.FailNotConnected, "The satellite refuses this controller.").
-		Because("a newer controller of the same cluster leads (epoch %d, yours is %d)", known, yours).
-		Fix("Stop this controller if another one leads. If its database is a copy of an older one, export it and put " +
-			"the export back with 'holdfast-controller db import --force': nodes then do nothing before you have seen what would change.")
+// rejectStaleEpoch rejects a controller that has been, or appears to be, deposed.
+func rejectStaleEpoch(current, claimed uint64) error {
+	f := apierror.New(v1.FailNotConnected, "The satellite rejected this controller.").
+		Because("a newer controller of the same cluster is the leader (epoch %d, yours is %d)", current, claimed).
+		Fix("If another controller is the leader, stop this one. If this controller's database was restored from an older state, export it and import it again with 'holdfast-controller db import --force'. The controller then changes nothing on the nodes until you have reviewed the changes.")
 	r := link.Refuse(string(model.ConnOtherController), f.RC())
 	r.Superseded = true
 	return r
 }
 
-func refuseOther(format string, args ...any) error {
-	f := apierror.New(v1.FailNotConnected, "The satellite refuses this controller.").Because(format, args...).
+func rejectOtherController(format string, args ...any) error {
+	f := apierror.New(v1.FailNotConnected, "The satellite rejected this controller.").Because(format, args...).
 		Fix("Stop the other controller, or delete the node in its cluster and run 'holdfast-satellite leave' on it.")
 	return link.Refuse(string(model.ConnOtherController), f.RC())
 }
@@ -135,14 +134,14 @@ func (s *Service) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error)
 	version := min(h.Version, wire.Version)
 	if version < h.MinVersion || version < wire.MinVersion {
 		f := apierror.New(v1.FailNotConnected, "Controller and satellite have no protocol version in common.").
-			Because("the controller speaks %d to %d, the satellite %d to %d", h.MinVersion, h.Version, wire.MinVersion, wire.Version).
-			Fix("Upgrade the older one; versions may differ by one.")
+			Because("the controller supports versions %d to %d, the satellite %d to %d", h.MinVersion, h.Version, wire.MinVersion, wire.Version).
+			Fix("Upgrade the older component. Versions may differ by at most one.")
 		return wire.Welcome{}, link.Refuse(string(model.ConnVersionMismatch), f.RC())
 	}
 	if s.cfg.Node != "" && model.Key(s.cfg.Node) != model.Key(h.Node) {
-		f := apierror.New(v1.FailNotConnected, "The satellite is not the node '%s'.", h.Node).
+		f := apierror.New(v1.FailNotConnected, "The satellite is not node '%s'.", h.Node).
 			Because("it was started as node '%s'", s.cfg.Node).
-			Fix("Correct the node's address, or the satellite's node name.")
+			Fix("Correct the node's address or the satellite's node name.")
 		return wire.Welcome{}, link.Refuse(string(model.ConnHostname), f.RC())
 	}
 	if err := s.admit(ctx, h.Fence, true); err != nil {
@@ -159,7 +158,7 @@ func (s *Service) Apply(ctx context.Context, set wire.Set) (wire.Applied, error)
 	if err := s.admit(ctx, set.Fence, false); err != nil {
 		return wire.Applied{}, err
 	}
-	done, err := s.cfg.Agent.Apply(set)
+	applied, err := s.cfg.Agent.Apply(set)
 	if errors.Is(err, agent.ErrNeedFull) {
 		r := link.Refuse("", apierror.New(v1.FailUnknownError, "The satellite needs the full set.").Because("%v", err).RC())
 		r.NeedFull = true
@@ -168,31 +167,31 @@ func (s *Service) Apply(ctx context.Context, set wire.Set) (wire.Applied, error)
 	if err == nil && s.cfg.Applied != nil {
 		s.cfg.Applied(set)
 	}
-	return done, err
+	return applied, err
 }
 
 // Watch implements link.Peer.
-func (s *Service) Watch(ctx context.Context, f wire.Fence, tell func(wire.Report)) error {
+func (s *Service) Watch(ctx context.Context, f wire.Fence, send func(wire.Report)) error {
 	if err := s.admit(ctx, f, false); err != nil {
 		return err
 	}
 	r := s.cfg.Agent.Reports()
 	defer r.Close()
-	beat := time.NewTicker(heartbeat)
-	defer beat.Stop()
+	heartbeat := time.NewTicker(heartbeatInterval)
+	defer heartbeat.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-r.News():
+		case <-r.Changed():
 			rep := r.Take()
 			rep.Session, rep.Number = s.cfg.Session, s.cfg.Agent.Number()
-			tell(rep)
-		case <-beat.C:
+			send(rep)
+		case <-heartbeat.C:
 			if err := s.admit(ctx, f, false); err != nil {
 				return err
 			}
-			tell(wire.Report{Heartbeat: true, Session: s.cfg.Session, Number: s.cfg.Agent.Number()})
+			send(wire.Report{Heartbeat: true, Session: s.cfg.Session, Number: s.cfg.Agent.Number()})
 		}
 	}
 }
@@ -223,7 +222,7 @@ func (s *Service) Inspect(ctx context.Context, req wire.InspectRequest) (wire.In
 
 // Snapshot implements link.Peer.
 func (s *Service) Snapshot(ctx context.Context, c wire.SnapshotRequest) (wire.SnapshotResponse, error) {
-	// Writes that wait are let go for whoever asks.
+	// Any controller may resume suspended I/O.
 	if err := s.admit(ctx, c.Fence, false); err != nil && c.Phase != wire.SnapshotResume {
 		return wire.SnapshotResponse{}, err
 	}
@@ -236,17 +235,17 @@ func (s *Service) LogLevel(ctx context.Context, req wire.LogLevelRequest) (wire.
 		return wire.LogLevelResponse{}, err
 	}
 	if s.cfg.Level == nil {
-		return wire.LogLevelResponse{}, apierror.New(v1.FailUnknownError, "The log level of this satellite cannot be changed while it runs.").
-			Because("it was started without one that can").Fix("Set it in linstor_satellite.toml, section [logging], and restart the satellite.")
+		return wire.LogLevelResponse{}, apierror.New(v1.FailUnknownError, "The log level of this satellite cannot be changed at run time.").
+			Because("it was started with a fixed log level").Fix("Set the level in the [logging] section of linstor_satellite.toml and restart the satellite.")
 	}
 	if req.Level != "" {
 		level, err := logging.Level(string(req.Level))
 		if err != nil {
-			return wire.LogLevelResponse{}, apierror.New(v1.FailInvalidRequest, "'%s' is no log level.", req.Level).
+			return wire.LogLevelResponse{}, apierror.New(v1.FailInvalidRequest, "'%s' is not a log level.", req.Level).
 				Because("field 'level' has an unknown value").Fix("Use ERROR, WARN, INFO, DEBUG or TRACE.")
 		}
 		s.cfg.Level.Set(level)
-		s.cfg.Log.Info("log level", "level", req.Level)
+		s.cfg.Log.Info("log level changed", "level", req.Level)
 	}
 	return wire.LogLevelResponse{Level: v1.LogLevel(logging.LevelName(s.cfg.Level.Level()))}, nil
 }
@@ -256,9 +255,9 @@ func (s *Service) Leave(ctx context.Context, req wire.LeaveRequest) error {
 	if err := s.admit(ctx, req.Fence, false); err != nil {
 		return err
 	}
-	if held := s.cfg.Agent.Holds().Resources; len(held) > 0 {
-		return link.Refuse("", apierror.New(v1.FailInUse, "The satellite does not leave its cluster.").
-			Because("it has a part of %d resources, such as '%s'", len(held), held[0].Name).Fix("Delete or move them first.").RC())
+	if resources := s.cfg.Agent.CurrentSet().Resources; len(resources) > 0 {
+		return link.Refuse("", apierror.New(v1.FailInUse, "The satellite cannot leave its cluster.").
+			Because("it has %d resources, including '%s'", len(resources), resources[0].Name).Fix("Delete or move them first.").RC())
 	}
 	if s.cfg.Leave != nil {
 		if err := s.cfg.Leave(); err != nil {

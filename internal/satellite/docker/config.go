@@ -7,33 +7,34 @@ import (
 	"strings"
 )
 
-// Settings are what the configuration file and the environment say.
+// Settings holds the values from the configuration file and the environment.
 type Settings struct {
 	Controllers []string
-	// Node is this host's name in the cluster; empty takes the host's own.
+	// Node is this host's node name in the cluster. If it is empty, the host name is used.
 	Node                             string
 	User, Password, Token            string
 	CertificateFile, KeyFile, CAFile string
-	// Volumes are the defaults for new volumes.
+	// Volumes holds the default options for new volumes.
 	Volumes map[string]string
 }
 
-// ParseSettings reads a file like LINSTOR's docker-volume.conf: key = value below [global]. The
-// environment's LS_CONTROLLERS, LS_USERNAME, LS_PASSWORD and LS_BEARER_TOKEN come first.
+// ParseSettings parses a file in the format of LINSTOR's docker-volume.conf, with key = value lines under
+// [global]. Environment variables such as LS_CONTROLLERS, LS_USERNAME, LS_PASSWORD and LS_BEARER_TOKEN take
+// precedence.
 func ParseSettings(text string, getenv func(string) string) (Settings, error) {
 	set := map[string]string{}
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' || line[0] == ';' || line[0] == '[' {
+		if line == "" || strings.ContainsAny(line[:1], "#;[") {
 			continue
 		}
 		key, value, ok := strings.Cut(line, "=")
 		if !ok {
-			return Settings{}, fmt.Errorf("line %d: write it as key = value", i+1)
+			return Settings{}, fmt.Errorf("line %d: expected key = value", i+1)
 		}
 		set[strings.ToLower(strings.TrimSpace(key))] = strings.Trim(strings.TrimSpace(value), `"`)
 	}
-	taken := func(key, variable string) string {
+	take := func(key, variable string) string {
 		value := set[key]
 		delete(set, key)
 		if variable == "" {
@@ -41,9 +42,9 @@ func ParseSettings(text string, getenv func(string) string) (Settings, error) {
 		}
 		return cmp.Or(getenv(variable), value)
 	}
-	out := Settings{Controllers: words(taken("controllers", "LS_CONTROLLERS")), Node: taken("node", ""),
-		User: taken("username", "LS_USERNAME"), Password: taken("password", "LS_PASSWORD"), Token: taken("token", "LS_BEARER_TOKEN"),
-		CertificateFile: taken("certfile", "LS_USER_CERTIFICATE"), KeyFile: taken("keyfile", "LS_USER_KEY"), CAFile: taken("cafile", "LS_ROOT_CA"),
+	out := Settings{Controllers: splitList(take("controllers", "LS_CONTROLLERS")), Node: take("node", ""),
+		User: take("username", "LS_USERNAME"), Password: take("password", "LS_PASSWORD"), Token: take("token", "LS_BEARER_TOKEN"),
+		CertificateFile: take("certfile", "LS_USER_CERTIFICATE"), KeyFile: take("keyfile", "LS_USER_KEY"), CAFile: take("cafile", "LS_ROOT_CA"),
 		Volumes: maps.Clone(set)}
 	if _, err := ParseOptions(out.Volumes, nil); err != nil {
 		return out, err

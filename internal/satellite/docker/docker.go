@@ -1,8 +1,8 @@
-// Package docker is a volume driver for Docker: containers get volumes of the cluster, which
-// follow them from host to host. It has the options, names and properties of LINSTOR's plugin, so
-// that the volumes of one work with the other.
+// Package docker is a Docker volume driver. It provides containers with cluster volumes that follow them from
+// host to host. It uses the same options, names and properties as LINSTOR's plugin, so volumes created by
+// either work with both.
 //
-// Invariant: only volumes that bear the mark of Docker's volumes are shown, mounted or deleted.
+// Invariant: only resources that are tagged as Docker volumes are listed, mounted or deleted.
 package docker
 
 import (
@@ -20,25 +20,25 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// Properties of the definitions of Docker's volumes.
+// Properties of the resource definitions of Docker volumes.
 const (
-	propMark = "Aux/is-linstor-docker-volume"
-	// propName has the volume's name where that cannot be a resource's.
+	propIsDocker = "Aux/is-linstor-docker-volume"
+	// propName stores the volume's name if it differs from the resource name.
 	propName       = "Aux/docker-volume-name"
 	propMount      = "Aux/docker-volume-mountopts"
 	propFileSystem = "FileSystem/Type"
 	propMkfs       = "FileSystem/MkfsParams"
 )
 
-// Config is what a driver needs.
+// Config configures a Driver.
 type Config struct {
 	API *client.Client
-	// Host is this machine, Node its name in the cluster.
+	// Host is the local host, and Node is its name in the cluster.
 	Host hostio.Host
 	Node string
-	// Root is the folder below which volumes are mounted.
+	// Root is the directory under which volumes are mounted.
 	Root string
-	// Defaults are the options for volumes that are made without them.
+	// Defaults holds the default options for new volumes.
 	Defaults map[string]string
 	Log      *slog.Logger
 }
@@ -46,30 +46,30 @@ type Config struct {
 // Driver is the volume driver of one host.
 type Driver struct {
 	cfg Config
-	// mu guards the file with the users of volumes, and busy.
+	// mu guards the usage file and resourceLocks.
 	mu sync.Mutex
-	// busy has a lock for each resource that is being mounted or unmounted.
-	busy map[string]*sync.Mutex
+	// resourceLocks serializes the mounting and unmounting of each resource.
+	resourceLocks map[string]*sync.Mutex
 }
 
-// New makes a driver.
-func New(cfg Config) *Driver { return &Driver{cfg: cfg, busy: map[string]*sync.Mutex{}} }
+// New returns a driver.
+func New(cfg Config) *Driver { return &Driver{cfg: cfg, resourceLocks: map[string]*sync.Mutex{}} }
 
-// lock waits until nobody else mounts or unmounts a resource.
+// lock locks a resource against concurrent mounting and unmounting.
 func (d *Driver) lock(resource string) (unlock func()) {
 	d.mu.Lock()
-	l := d.busy[resource]
+	l := d.resourceLocks[resource]
 	if l == nil {
 		l = new(sync.Mutex)
-		d.busy[resource] = l
+		d.resourceLocks[resource] = l
 	}
 	d.mu.Unlock()
 	l.Lock()
 	return l.Unlock
 }
 
-// resourceNames are the resources that a volume may have, in the order of preference. Docker's names may
-// be longer than those of resources, and anonymous volumes are; and they may differ in capitals only.
+// resourceNames returns the possible resource names of a volume, in order of preference. Docker's volume
+// names can be too long for a resource, as those of anonymous volumes are, and they can differ only in case.
 func resourceNames(volume string) []string {
 	derived := fmt.Sprintf("docker-%x", sha256.Sum256([]byte(volume)))[:40]
 	if name.CheckResource(volume) == nil {
@@ -79,35 +79,35 @@ func resourceNames(volume string) []string {
 }
 
 func volumeName(d v1.ResourceDefinition) string {
-	if own := d.Props[propName]; own != "" {
-		return own
+	if stored := d.Props[propName]; stored != "" {
+		return stored
 	}
 	return d.Name
 }
 
-// errNoVolume is a volume that there is not.
+// errNoVolume is returned for a volume that does not exist.
 var errNoVolume = errors.New("no such volume")
 
-// find is the definition of a volume.
+// find returns the resource definition of a volume.
 func (d *Driver) find(ctx context.Context, volume string) (v1.ResourceDefinition, error) {
-	none := fmt.Errorf("%w: %s", errNoVolume, volume)
+	notFound := fmt.Errorf("%w: %s", errNoVolume, volume)
 	for _, resource := range resourceNames(volume) {
 		rd, err := d.cfg.API.ResourceDefinitions.Get(ctx, resource)
 		switch {
 		case client.IsNotFound(err):
 		case err != nil:
 			return rd, err
-		case rd.Props[propMark] != "true":
-			none = fmt.Errorf("%w: resource %s was not made for Docker", errNoVolume, rd.Name)
+		case rd.Props[propIsDocker] != "true":
+			notFound = fmt.Errorf("%w: resource %s is not a Docker volume", errNoVolume, rd.Name)
 		case volumeName(rd) == volume:
 			return rd, nil
 		}
 	}
-	return v1.ResourceDefinition{}, none
+	return v1.ResourceDefinition{}, notFound
 }
 
-// free is the name of the resource for a new volume.
-func (d *Driver) free(ctx context.Context, volume string) (string, error) {
+// unusedResourceName returns the resource name for a new volume.
+func (d *Driver) unusedResourceName(ctx context.Context, volume string) (string, error) {
 	for _, resource := range resourceNames(volume) {
 		rd, err := d.cfg.API.ResourceDefinitions.Get(ctx, resource)
 		switch {
@@ -115,51 +115,51 @@ func (d *Driver) free(ctx context.Context, volume string) (string, error) {
 			return resource, nil
 		case err != nil:
 			return "", err
-		case rd.Props[propMark] != "true":
-			return "", fmt.Errorf("there is a resource %s that was not made for Docker; choose another name", rd.Name)
+		case rd.Props[propIsDocker] != "true":
+			return "", fmt.Errorf("resource %s exists and is not a Docker volume; choose another name", rd.Name)
 		}
 	}
-	return "", fmt.Errorf("the names that volume %s could have in the cluster are taken; choose another name", volume)
+	return "", fmt.Errorf("all possible resource names for volume %s are in use; choose another name", volume)
 }
 
-// List has all volumes of Docker's.
+// List returns all Docker volumes.
 func (d *Driver) List(ctx context.Context) ([]Volume, error) {
 	all, err := d.cfg.API.ResourceDefinitions.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	mounted, err := d.mounted(ctx)
+	mounted, err := d.mountPoints(ctx)
 	if err != nil {
 		return nil, err
 	}
 	out := []Volume{}
 	for _, rd := range all {
-		if rd.Props[propMark] == "true" {
-			out = append(out, d.shown(rd, mounted))
+		if rd.Props[propIsDocker] == "true" {
+			out = append(out, d.toVolume(rd, mounted))
 		}
 	}
 	return out, nil
 }
 
-// Get is one volume.
+// Get returns one volume.
 func (d *Driver) Get(ctx context.Context, volume string) (Volume, error) {
 	rd, err := d.find(ctx, volume)
 	if err != nil {
 		return Volume{}, err
 	}
-	mounted, err := d.mounted(ctx)
-	return d.shown(rd, mounted), err
+	mounted, err := d.mountPoints(ctx)
+	return d.toVolume(rd, mounted), err
 }
 
-func (d *Driver) shown(rd v1.ResourceDefinition, mounted []string) Volume {
+func (d *Driver) toVolume(rd v1.ResourceDefinition, mounted []string) Volume {
 	v := Volume{Name: volumeName(rd), Status: map[string]any{"resource": rd.Name}}
-	if slices.Contains(mounted, d.folder(rd.Name)) {
-		v.Mountpoint = d.data(rd.Name)
+	if slices.Contains(mounted, d.mountPoint(rd.Name)) {
+		v.Mountpoint = d.dataDir(rd.Name)
 	}
 	return v
 }
 
-// Create makes a volume. Nothing is left of one that cannot be made.
+// Create creates a volume. If that fails, it deletes the resource definition again.
 func (d *Driver) Create(ctx context.Context, volume string, opts map[string]string) error {
 	o, err := ParseOptions(d.cfg.Defaults, opts)
 	if err != nil {
@@ -168,11 +168,11 @@ func (d *Driver) Create(ctx context.Context, volume string, opts map[string]stri
 	if _, err := d.find(ctx, volume); !errors.Is(err, errNoVolume) {
 		return err
 	}
-	resource, err := d.free(ctx, volume)
+	resource, err := d.unusedResourceName(ctx, volume)
 	if err != nil {
 		return err
 	}
-	rd := v1.ResourceDefinition{Name: resource, Props: map[string]string{propMark: "true", propFileSystem: o.FileSystem}}
+	rd := v1.ResourceDefinition{Name: resource, Props: map[string]string{propIsDocker: "true", propFileSystem: o.FileSystem}}
 	if rd.Name != volume {
 		rd.Props[propName] = volume
 	}
@@ -185,14 +185,14 @@ func (d *Driver) Create(ctx context.Context, volume string, opts map[string]stri
 	if _, err := d.cfg.API.ResourceDefinitions.Create(ctx, v1.ResourceDefinitionCreate{ResourceDefinition: &rd}); err != nil {
 		return err
 	}
-	if err := d.fill(ctx, rd.Name, o); err != nil {
-		_, undo := d.cfg.API.ResourceDefinitions.Delete(ctx, rd.Name)
-		return errors.Join(err, undo)
+	if err := d.createReplicas(ctx, rd.Name, o); err != nil {
+		_, undoErr := d.cfg.API.ResourceDefinitions.Delete(ctx, rd.Name)
+		return errors.Join(err, undoErr)
 	}
 	return nil
 }
 
-func (d *Driver) fill(ctx context.Context, resource string, o Options) error {
+func (d *Driver) createReplicas(ctx context.Context, resource string, o Options) error {
 	if _, err := d.cfg.API.VolumeDefinitions.Create(ctx, resource, v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: o.SizeKiB}}); err != nil {
 		return err
 	}
@@ -204,33 +204,34 @@ func (d *Driver) fill(ctx context.Context, resource string, o Options) error {
 	if len(o.Filter.StoragePoolList) > 0 {
 		props["StorPoolName"] = o.Filter.StoragePoolList[0]
 	}
-	var on []v1.ResourceCreate
+	var replicas []v1.ResourceCreate
 	for _, n := range o.Nodes {
-		on = append(on, v1.ResourceCreate{Resource: &v1.Resource{NodeName: n, Props: props}})
+		replicas = append(replicas, v1.ResourceCreate{Resource: &v1.Resource{NodeName: n, Props: props}})
 	}
-	_, err := d.cfg.API.Resources.Create(ctx, resource, on)
+	_, err := d.cfg.API.Resources.Create(ctx, resource, replicas)
 	return err
 }
 
-// Remove deletes a volume with its data. A volume in use stays, also after its last container.
+// Remove deletes a volume and its data. It rejects a volume that is in use, instead of deleting it after its
+// last container stops.
 func (d *Driver) Remove(ctx context.Context, volume string) error {
 	rd, err := d.find(ctx, volume)
 	if err != nil {
 		return err
 	}
 	defer d.lock(rd.Name)()
-	mounted, err := d.mounted(ctx)
+	mounted, err := d.mountPoints(ctx)
 	if err != nil {
 		return err
 	}
 	node := d.cfg.Node
-	if !slices.Contains(mounted, d.folder(rd.Name)) {
-		if node, err = d.usedOn(ctx, rd.Name); err != nil {
+	if !slices.Contains(mounted, d.mountPoint(rd.Name)) {
+		if node, err = d.nodeUsing(ctx, rd.Name); err != nil {
 			return err
 		}
 	}
 	if node != "" {
-		return fmt.Errorf("volume %s is not deleted, as it is in use on node %s: stop the containers there first", volume, node)
+		return fmt.Errorf("cannot delete volume %s: it is in use on node %s; stop the containers there first", volume, node)
 	}
 	_, err = d.cfg.API.ResourceDefinitions.Delete(ctx, rd.Name)
 	return err

@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// host is a simulated machine with mount and umount.
+// host is a simulated host that supports mount and umount.
 type host struct {
 	*simhost.Machine
 	mounts map[string]string
@@ -58,7 +58,7 @@ func (h host) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	return out, nil
 }
 
-// api calls the controller without a network.
+// api is a RoundTripper that calls the controller directly.
 type api struct{ c *cluster.Cluster }
 
 func (a api) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -72,7 +72,7 @@ func (a api) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// daemon is Docker on one host.
+// daemon simulates the Docker daemon of one host.
 type daemon struct {
 	t *testing.T
 	h http.Handler
@@ -82,15 +82,15 @@ func newDaemon(t *testing.T, c *cluster.Cluster, node string) daemon {
 	t.Helper()
 	m := c.Node(node).Machine
 	m.MakeDir("/run/volumes")
-	calls, err := client.New(client.Config{Transport: api{c}, Timeout: -1})
+	apiClient, err := client.New(client.Config{Transport: api{c}, Timeout: -1})
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := docker.New(docker.Config{API: calls, Host: host{m, map[string]string{}}, Node: node, Root: "/run/volumes", Log: slog.New(slog.DiscardHandler)})
+	d := docker.New(docker.Config{API: apiClient, Host: host{m, map[string]string{}}, Node: node, Root: "/run/volumes", Log: slog.New(slog.DiscardHandler)})
 	return daemon{t, d.Handler()}
 }
 
-// call sends one message and gives the answer as text.
+// call sends a request and returns the response body.
 func (d daemon) call(method, body string) string {
 	d.t.Helper()
 	w := httptest.NewRecorder()
@@ -98,7 +98,7 @@ func (d daemon) call(method, body string) string {
 	text, _ := io.ReadAll(w.Body)
 	var out bytes.Buffer
 	if err := json.Compact(&out, text); err != nil {
-		d.t.Fatalf("%s answered %q", method, text)
+		d.t.Fatalf("%s returned %q", method, text)
 	}
 	return out.String()
 }
@@ -106,12 +106,12 @@ func (d daemon) call(method, body string) string {
 func (d daemon) must(method, body, want string) {
 	d.t.Helper()
 	if got := d.call(method, body); !strings.Contains(got, want) || want == "{}" && got != want {
-		d.t.Errorf("%s %s answered %s, want %s", method, body, got, want)
+		d.t.Errorf("%s %s returned %s, want %s", method, body, got, want)
 	}
 }
 
-// TestVolumeFollowsItsContainer: a volume is used by two containers of one host, then by one of
-// another host, and is gone after its deletion.
+// TestVolumeFollowsItsContainer uses a volume in two containers on one host, then in a container on another
+// host, and then deletes it.
 func TestVolumeFollowsItsContainer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := cluster.New(t, nil)
@@ -125,36 +125,36 @@ func TestVolumeFollowsItsContainer(t *testing.T) {
 			c.Register(n)
 		}
 		c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "others"}})
-		one, other := newDaemon(t, c, "n1"), newDaemon(t, c, "n3")
+		first, second := newDaemon(t, c, "n1"), newDaemon(t, c, "n3")
 
-		one.must("Plugin.Activate", "", `"VolumeDriver"`)
-		one.must("VolumeDriver.Create", `{"Name":"web","Opts":{"size":"200","nodes":"n1,n2"}}`, "{}")
-		one.must("VolumeDriver.Create", `{"Name":"web"}`, "{}")
+		first.must("Plugin.Activate", "", `"VolumeDriver"`)
+		first.must("VolumeDriver.Create", `{"Name":"web","Opts":{"size":"200","nodes":"n1,n2"}}`, "{}")
+		first.must("VolumeDriver.Create", `{"Name":"web"}`, "{}")
 		if vols := cluster.Get[[]v1.VolumeDefinition](c, "/v1/resource-definitions/web/volume-definitions"); len(vols) != 1 || vols[0].SizeKiB != 200<<10 {
 			t.Errorf("size without a unit: %+v", vols)
 		}
 		time.Sleep(time.Minute)
 		for _, id := range []string{"a", "b"} {
-			one.must("VolumeDriver.Mount", `{"Name":"web","ID":"`+id+`"}`, `"/run/volumes/web/data"`)
+			first.must("VolumeDriver.Mount", `{"Name":"web","ID":"`+id+`"}`, `"/run/volumes/web/data"`)
 		}
 		time.Sleep(time.Minute)
-		other.must("VolumeDriver.Mount", `{"Name":"web","ID":"c"}`, "in use on node n1")
-		one.must("VolumeDriver.Unmount", `{"Name":"web","ID":"a"}`, "{}")
-		one.must("VolumeDriver.Get", `{"Name":"web"}`, `"Mountpoint":"/run/volumes/web/data"`)
-		one.must("VolumeDriver.Unmount", `{"Name":"web","ID":"b"}`, "{}")
+		second.must("VolumeDriver.Mount", `{"Name":"web","ID":"c"}`, "in use on node n1")
+		first.must("VolumeDriver.Unmount", `{"Name":"web","ID":"a"}`, "{}")
+		first.must("VolumeDriver.Get", `{"Name":"web"}`, `"Mountpoint":"/run/volumes/web/data"`)
+		first.must("VolumeDriver.Unmount", `{"Name":"web","ID":"b"}`, "{}")
 		time.Sleep(time.Minute)
-		other.must("VolumeDriver.Mount", `{"Name":"web","ID":"c"}`, `"/run/volumes/web/data"`)
-		other.must("VolumeDriver.Unmount", `{"Name":"web","ID":"c"}`, "{}")
+		second.must("VolumeDriver.Mount", `{"Name":"web","ID":"c"}`, `"/run/volumes/web/data"`)
+		second.must("VolumeDriver.Unmount", `{"Name":"web","ID":"c"}`, "{}")
 		time.Sleep(time.Minute)
 
-		one.must("VolumeDriver.List", "{}", `{"Volumes":[{"Name":"web","Status":{"resource":"web"}}]}`)
-		one.must("VolumeDriver.Remove", `{"Name":"others"}`, "was not made for Docker")
-		one.must("VolumeDriver.Remove", `{"Name":"web"}`, "{}")
-		one.must("VolumeDriver.Get", `{"Name":"web"}`, "no such volume")
+		first.must("VolumeDriver.List", "{}", `{"Volumes":[{"Name":"web","Status":{"resource":"web"}}]}`)
+		first.must("VolumeDriver.Remove", `{"Name":"others"}`, "is not a Docker volume")
+		first.must("VolumeDriver.Remove", `{"Name":"web"}`, "{}")
+		first.must("VolumeDriver.Get", `{"Name":"web"}`, "no such volume")
 	})
 }
 
-// TestBadOptions: nothing is left of a volume that cannot be made.
+// TestBadOptions checks that a failed Create leaves nothing behind.
 func TestBadOptions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := cluster.New(t, nil)
@@ -168,7 +168,7 @@ func TestBadOptions(t *testing.T) {
 			`{"size":"many"}`:       "option size",
 			`{"fs":"ntfs"}`:         "option fs",
 			`{"replicas":"0"}`:      "option replicas",
-			`{"colour":"red"}`:      "no option",
+			`{"colour":"red"}`:      "unknown option",
 			`{"replicas":"3"}`:      "node",
 			`{"nodes":"elsewhere"}`: "elsewhere",
 		} {
@@ -178,14 +178,14 @@ func TestBadOptions(t *testing.T) {
 		long := strings.Repeat("0123456789abcdef", 4)
 		d.must("VolumeDriver.Create", `{"Name":"`+long+`","Opts":{"replicas":"1"}}`, "{}")
 		d.must("VolumeDriver.List", "{}", `"Name":"`+long+`"`)
-		if left := cluster.Get[[]v1.ResourceDefinition](c, "/v1/resource-definitions"); len(left) != 1 {
-			t.Errorf("definitions: %+v", left)
+		if definitions := cluster.Get[[]v1.ResourceDefinition](c, "/v1/resource-definitions"); len(definitions) != 1 {
+			t.Errorf("definitions: %+v", definitions)
 		}
 	})
 }
 
-// TestNamesAndDeletion: names that differ in capitals are different volumes, and no volume is deleted
-// under its containers, neither at once nor after them.
+// TestNamesAndDeletion checks that names that differ only in case are different volumes. It also checks that
+// a volume in use is not deleted, either immediately or after its containers stop.
 func TestNamesAndDeletion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := cluster.New(t, nil)

@@ -15,63 +15,64 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// use is who uses a volume on this host.
-type use struct {
+// usage records the containers that use a volume on this host.
+type usage struct {
 	Resource string
-	// Containers are the ids that Docker has given.
+	// Containers holds the mount IDs that Docker assigned.
 	Containers []string
 }
 
-// uses are the volumes in use on this host, by their names. They are written down, for the driver may
-// be started anew under running containers, and has to unmount also while no controller answers.
-type uses map[string]use
+// usageByVolume holds the volumes that are in use on this host, by name. It is stored in a file, because the
+// driver may be restarted while containers run, and it must be able to unmount without a controller.
+type usageByVolume map[string]usage
 
-func (d *Driver) folder(resource string) string { return path.Join(d.cfg.Root, resource) }
+func (d *Driver) mountPoint(resource string) string { return path.Join(d.cfg.Root, resource) }
 
-// data is the folder that a container gets: it is empty at first, as mkfs leaves lost+found above.
-func (d *Driver) data(resource string) string { return path.Join(d.folder(resource), "data") }
+// dataDir returns the directory that is passed to containers. It is initially empty, because lost+found is in
+// its parent.
+func (d *Driver) dataDir(resource string) string { return path.Join(d.mountPoint(resource), "data") }
 
-func (d *Driver) usesFile() string { return path.Join(d.cfg.Root, "users.json") }
+func (d *Driver) usageFile() string { return path.Join(d.cfg.Root, "users.json") }
 
-// uses reads who uses which volume. What cannot be read is forgotten: a device that is open is
-// neither detached nor deleted, whoever has opened it.
-func (d *Driver) uses(ctx context.Context) (uses, error) {
-	all := uses{}
-	text, err := d.cfg.Host.ReadFile(ctx, d.usesFile())
+// readUsage reads the usage file. A corrupt file is treated as empty. That is safe because an open device is
+// never detached or deleted, regardless of which process opened it.
+func (d *Driver) readUsage(ctx context.Context) (usageByVolume, error) {
+	all := usageByVolume{}
+	text, err := d.cfg.Host.ReadFile(ctx, d.usageFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		return all, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("find out who uses which volume: %w", err)
+		return nil, fmt.Errorf("read the volume usage file: %w", err)
 	}
 	if err := json.Unmarshal(text, &all); err != nil {
-		d.cfg.Log.Warn("it is not known any more which containers use which volume", "file", d.usesFile(), "err", err)
-		return uses{}, nil
+		d.cfg.Log.Warn("the volume usage file is corrupt; ignoring it", "file", d.usageFile(), "err", err)
+		return usageByVolume{}, nil
 	}
 	return all, nil
 }
 
-// change changes the containers that use a volume and gives those that use it now.
-func (d *Driver) change(ctx context.Context, volume, resource string, to func([]string) []string) ([]string, error) {
+// updateUsage applies update to the list of containers that use a volume, and returns the new list.
+func (d *Driver) updateUsage(ctx context.Context, volume, resource string, update func([]string) []string) ([]string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	all, err := d.uses(ctx)
+	all, err := d.readUsage(ctx)
 	if err != nil {
 		return nil, err
 	}
-	now := to(all[volume].Containers)
-	if all[volume] = (use{resource, now}); len(now) == 0 {
+	ids := update(all[volume].Containers)
+	if all[volume] = (usage{resource, ids}); len(ids) == 0 {
 		delete(all, volume)
 	}
 	text, err := json.Marshal(all)
 	if err != nil {
 		return nil, err
 	}
-	return now, d.cfg.Host.WriteFile(ctx, hostio.File{Path: d.usesFile(), Data: text})
+	return ids, d.cfg.Host.WriteFile(ctx, hostio.File{Path: d.usageFile(), Data: text})
 }
 
-// mounted are the folders below Root on which something is mounted.
-func (d *Driver) mounted(ctx context.Context) ([]string, error) {
+// mountPoints returns the mount points under Root.
+func (d *Driver) mountPoints(ctx context.Context) ([]string, error) {
 	text, err := d.cfg.Host.ReadFile(ctx, "/proc/self/mounts")
 	if err != nil {
 		return nil, err
@@ -85,8 +86,8 @@ func (d *Driver) mounted(ctx context.Context) ([]string, error) {
 	return out, nil
 }
 
-// Mount makes a volume usable on this host and gives the folder for the container with an id.
-// Several containers of one host may share it.
+// Mount mounts a volume on this host and returns the directory for the container with the given ID. Several
+// containers on one host may share a volume.
 func (d *Driver) Mount(ctx context.Context, volume, id string) (string, error) {
 	rd, err := d.find(ctx, volume)
 	if err != nil {
@@ -96,29 +97,29 @@ func (d *Driver) Mount(ctx context.Context, volume, id string) (string, error) {
 		return "", fmt.Errorf("volume %s is being deleted", volume)
 	}
 	defer d.lock(rd.Name)()
-	mounted, err := d.mounted(ctx)
+	mounted, err := d.mountPoints(ctx)
 	if err != nil {
 		return "", err
 	}
-	fresh := !slices.Contains(mounted, d.folder(rd.Name))
-	if fresh {
+	firstMount := !slices.Contains(mounted, d.mountPoint(rd.Name))
+	if firstMount {
 		if err := d.attach(ctx, rd); err != nil {
 			return "", err
 		}
 	}
-	_, err = d.change(ctx, volume, rd.Name, func(ids []string) []string {
-		if fresh {
-			ids = nil // they were there before it was unmounted by somebody else
+	_, err = d.updateUsage(ctx, volume, rd.Name, func(ids []string) []string {
+		if firstMount {
+			ids = nil // stale: the volume was unmounted outside the driver
 		}
 		if slices.Contains(ids, id) {
 			return ids
 		}
 		return append(ids, id)
 	})
-	if err != nil && fresh {
+	if err != nil && firstMount {
 		err = errors.Join(err, d.detach(ctx, rd.Name))
 	}
-	return d.data(rd.Name), err
+	return d.dataDir(rd.Name), err
 }
 
 func (d *Driver) attach(ctx context.Context, rd v1.ResourceDefinition) error {
@@ -133,50 +134,50 @@ func (d *Driver) attach(ctx context.Context, rd v1.ResourceDefinition) error {
 		return fmt.Errorf("resource %s has no device on node %s yet; try again", rd.Name, d.cfg.Node)
 	}
 	if err := d.mount(ctx, rd, v.DevicePath); err != nil {
-		return errors.Join(d.inUse(ctx, rd.Name, err), d.detach(ctx, rd.Name))
+		return errors.Join(d.explainInUse(ctx, rd.Name, err), d.detach(ctx, rd.Name))
 	}
 	return nil
 }
 
 func (d *Driver) mount(ctx context.Context, rd v1.ResourceDefinition, device string) error {
-	folder, options := d.folder(rd.Name), rd.Props[propMount]
+	dir, options := d.mountPoint(rd.Name), rd.Props[propMount]
 	mount := []string{"mount", "-t", rd.Props[propFileSystem]}
 	if options != "" {
 		mount = append(mount, "-o", options)
 	}
-	if _, err := hostio.Must(ctx, d.cfg.Host, hostio.Command("mkdir", "-p", folder)); err != nil {
+	if _, err := hostio.RunChecked(ctx, d.cfg.Host, hostio.Command("mkdir", "-p", dir)); err != nil {
 		return err
 	}
-	_, err := hostio.Must(ctx, d.cfg.Host, hostio.Command(append(mount, device, folder)...))
+	_, err := hostio.RunChecked(ctx, d.cfg.Host, hostio.Command(append(mount, device, dir)...))
 	if err != nil && options != "" {
-		return fmt.Errorf("mount it with the options %q: %w", options, err)
+		return fmt.Errorf("mount with options %q: %w", options, err)
 	}
 	if err != nil {
 		return err
 	}
-	// With some options the program says that all is well and mounts nothing. The container would
-	// then write to this host's own disk.
-	mounted, err := d.mounted(ctx)
-	if err == nil && !slices.Contains(mounted, folder) {
-		err = fmt.Errorf("mount with the options %q has mounted nothing on %s", options, folder)
+	// With some options, mount succeeds without mounting anything. The container would then write to the
+	// host's own disk.
+	mounted, err := d.mountPoints(ctx)
+	if err == nil && !slices.Contains(mounted, dir) {
+		err = fmt.Errorf("mount with options %q did not mount anything on %s", options, dir)
 	}
 	if err != nil {
 		return err
 	}
-	_, err = hostio.Must(ctx, d.cfg.Host, hostio.Command("mkdir", "-p", d.data(rd.Name)))
+	_, err = hostio.RunChecked(ctx, d.cfg.Host, hostio.Command("mkdir", "-p", d.dataDir(rd.Name)))
 	return err
 }
 
-// inUse says where a volume is in use, which is why it cannot be mounted here.
-func (d *Driver) inUse(ctx context.Context, resource string, err error) error {
-	if node, failed := d.usedOn(ctx, resource); failed == nil && node != "" && !strings.EqualFold(node, d.cfg.Node) {
-		return fmt.Errorf("volume %s is in use on node %s: stop the container there: %w", resource, node, err)
+// explainInUse adds the node on which the volume is in use to a mount error.
+func (d *Driver) explainInUse(ctx context.Context, resource string, err error) error {
+	if node, lookupErr := d.nodeUsing(ctx, resource); lookupErr == nil && node != "" && !strings.EqualFold(node, d.cfg.Node) {
+		return fmt.Errorf("volume %s is in use on node %s; stop the container there: %w", resource, node, err)
 	}
 	return err
 }
 
-// usedOn is a node on which a resource is in use; empty for none.
-func (d *Driver) usedOn(ctx context.Context, resource string) (string, error) {
+// nodeUsing returns a node on which a resource is in use, or "".
+func (d *Driver) nodeUsing(ctx context.Context, resource string) (string, error) {
 	all, err := d.cfg.API.Resources.List(ctx, resource)
 	for _, r := range all {
 		if r.State != nil && r.State.InUse != nil && *r.State.InUse {
@@ -186,60 +187,60 @@ func (d *Driver) usedOn(ctx context.Context, resource string) (string, error) {
 	return "", err
 }
 
-// Unmount ends the use of a volume by one container. After the last one it is unmounted, and can
-// be used on another host.
+// Unmount ends one container's use of a volume. After the last container, the volume is unmounted and can be
+// used on another host.
 func (d *Driver) Unmount(ctx context.Context, volume, id string) error {
-	resource, err := d.here(ctx, volume)
+	resource, err := d.mountedResource(ctx, volume)
 	if resource == "" || err != nil {
 		return err
 	}
 	defer d.lock(resource)()
-	left, err := d.change(ctx, volume, resource, func(ids []string) []string {
-		return slices.DeleteFunc(ids, func(have string) bool { return have == id })
+	remaining, err := d.updateUsage(ctx, volume, resource, func(ids []string) []string {
+		return slices.DeleteFunc(ids, func(other string) bool { return other == id })
 	})
-	if err != nil || len(left) > 0 {
+	if err != nil || len(remaining) > 0 {
 		return err
 	}
 	return d.detach(ctx, resource)
 }
 
-// here is the resource of a volume that is mounted on this host; empty where it is not.
-func (d *Driver) here(ctx context.Context, volume string) (string, error) {
+// mountedResource returns the resource of a volume that is mounted on this host, or "" if it is not mounted.
+func (d *Driver) mountedResource(ctx context.Context, volume string) (string, error) {
 	d.mu.Lock()
-	all, err := d.uses(ctx)
+	all, err := d.readUsage(ctx)
 	d.mu.Unlock()
-	if u, has := all[volume]; has || err != nil {
+	if u, ok := all[volume]; ok || err != nil {
 		return u.Resource, err
 	}
-	mounted, err := d.mounted(ctx)
+	mounted, err := d.mountPoints(ctx)
 	for _, resource := range resourceNames(volume) {
-		if slices.Contains(mounted, d.folder(resource)) {
+		if slices.Contains(mounted, d.mountPoint(resource)) {
 			return resource, nil
 		}
 	}
 	return "", err
 }
 
-// detach unmounts a volume and gives up the replica that was made to reach it.
+// detach unmounts a volume and deletes the diskless replica that was created to access it.
 func (d *Driver) detach(ctx context.Context, resource string) error {
-	mounted, err := d.mounted(ctx)
+	mounted, err := d.mountPoints(ctx)
 	if err != nil {
 		return err
 	}
-	if slices.Contains(mounted, d.folder(resource)) {
-		if _, err := hostio.Must(ctx, d.cfg.Host, hostio.Command("umount", d.folder(resource))); err != nil {
+	if slices.Contains(mounted, d.mountPoint(resource)) {
+		if _, err := hostio.RunChecked(ctx, d.cfg.Host, hostio.Command("umount", d.mountPoint(resource))); err != nil {
 			return err
 		}
 	}
 	r, err := d.cfg.API.Resources.Get(ctx, resource, d.cfg.Node)
 	if err != nil || !slices.Contains(r.Flags, "DISKLESS") || slices.Contains(r.Flags, "TIE_BREAKER") {
 		if err != nil && !client.IsNotFound(err) {
-			d.cfg.Log.Warn("a replica without a disk may be left", "res", resource, "err", err)
+			d.cfg.Log.Warn("cannot check for a leftover diskless replica", "res", resource, "err", err)
 		}
 		return nil
 	}
 	if _, err := d.cfg.API.Resources.Delete(ctx, resource, d.cfg.Node, client.KeepTieBreaker()); err != nil {
-		d.cfg.Log.Warn("a replica without a disk is left", "res", resource, "err", err)
+		d.cfg.Log.Warn("failed to delete the diskless replica", "res", resource, "err", err)
 	}
 	return nil
 }

@@ -12,24 +12,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// least is the smallest volume for each file system that satellites make, in KiB.
-var least = map[string]int64{"ext4": 4 << 10, "xfs": 300 << 10}
+// minSizeKiB is the minimum volume size for each file system that satellites can create.
+var minSizeKiB = map[string]int64{"ext4": 4 << 10, "xfs": 300 << 10}
 
-// Options are what a volume is made with. They have the names and defaults of LINSTOR's plugin.
+// Options are the options of a new volume. Their names and defaults match LINSTOR's plugin.
 type Options struct {
 	FileSystem, MkfsParams string
-	// MountOptions are those of mount -o.
+	// MountOptions is passed to mount -o.
 	MountOptions string
 	SizeKiB      int64
-	// Nodes get the replicas; without them Filter chooses.
+	// Nodes lists the nodes for the replicas. If it is empty, Filter selects them.
 	Nodes               []string
 	Filter              v1.AutoSelectFilter
 	DisklessOnRemaining bool
 }
 
-// ParseOptions reads the options of docker volume create, on top of those of the configuration.
-// Lists may have commas or spaces between their words; a size without a unit is in MiB, and what is too
-// small for the file system becomes larger.
+// ParseOptions parses the options of docker volume create, which override the defaults. List items are
+// separated by commas or spaces. A size without a unit is in MiB, and it is rounded up to the file system's
+// minimum.
 func ParseOptions(defaults, given map[string]string) (Options, error) {
 	replicas := v1.FlexInt(2)
 	out := Options{FileSystem: "ext4", SizeKiB: 100 << 10, Filter: v1.AutoSelectFilter{PlaceCount: &replicas}}
@@ -40,20 +40,20 @@ func ParseOptions(defaults, given map[string]string) (Options, error) {
 			}
 		}
 	}
-	out.SizeKiB = max(out.SizeKiB, least[out.FileSystem])
+	out.SizeKiB = max(out.SizeKiB, minSizeKiB[out.FileSystem])
 	return out, nil
 }
 
-// checkMount refuses options that the program mount itself takes: they make it mount something else
-// or nothing, and Docker has its own way to mount a volume read-only.
-func checkMount(options string) error {
+// checkMountOptions rejects options that the mount command interprets itself, because they make it mount
+// something else or nothing. It also rejects ro, because Docker has its own way to mount a volume read-only.
+func checkMountOptions(options string) error {
 	for o := range strings.SplitSeq(options, ",") {
 		key, _, _ := strings.Cut(strings.TrimSpace(o), "=")
 		switch lower := strings.ToLower(key); {
 		case lower == "ro":
-			return errors.New("option mountopts: leave out ro, and mount the volume read-only in the container: docker run -v VOLUME:/PATH:ro")
+			return errors.New("option mountopts: remove ro and mount the volume read-only in the container instead: docker run -v VOLUME:/PATH:ro")
 		case strings.HasPrefix(lower, "x-"), slices.Contains([]string{"bind", "rbind", "move", "remount", "loop", "offset"}, lower):
-			return fmt.Errorf("option mountopts: %q is no option of a file system; leave it out", key)
+			return fmt.Errorf("option mountopts: %q is not a file system option; remove it", key)
 		}
 	}
 	return nil
@@ -63,15 +63,15 @@ func (o *Options) set(key, value string) error {
 	var err error
 	switch key {
 	case "fs":
-		if least[value] == 0 {
-			return fmt.Errorf("option fs: %q is no file system that can be made; use %s", value, strings.Join(slices.Sorted(maps.Keys(least)), " or "))
+		if minSizeKiB[value] == 0 {
+			return fmt.Errorf("option fs: unsupported file system %q; use %s", value, strings.Join(slices.Sorted(maps.Keys(minSizeKiB)), " or "))
 		}
 		o.FileSystem = value
 	case "fsopts":
 		o.MkfsParams = value
 	case "mountopts":
 		o.MountOptions = value
-		return checkMount(value)
+		return checkMountOptions(value)
 	case "size":
 		if o.SizeKiB, err = name.ParseSizeKiB(value, "MiB"); err != nil {
 			return fmt.Errorf("option size: %w", err)
@@ -79,32 +79,32 @@ func (o *Options) set(key, value string) error {
 	case "replicas":
 		n, err := strconv.ParseInt(value, 10, 32)
 		if err != nil || n < 1 {
-			return fmt.Errorf("option replicas: %q is no number of replicas; use 1 or more", value)
+			return fmt.Errorf("option replicas: invalid replica count %q; use 1 or more", value)
 		}
 		count := v1.FlexInt(n)
 		o.Filter.PlaceCount = &count
 	case "nodes":
-		o.Nodes = words(value)
+		o.Nodes = splitList(value)
 	case "storagepool":
-		o.Filter.StoragePoolList = words(value)
+		o.Filter.StoragePoolList = splitList(value)
 	case "disklessstoragepool":
-		o.Filter.StoragePoolDisklessList = words(value)
+		o.Filter.StoragePoolDisklessList = splitList(value)
 	case "disklessonremaining":
 		if o.DisklessOnRemaining, err = strconv.ParseBool(value); err != nil {
 			return fmt.Errorf("option disklessonremaining: %q is neither true nor false", value)
 		}
 	case "replicasonsame":
-		o.Filter.ReplicasOnSame = words(value)
+		o.Filter.ReplicasOnSame = splitList(value)
 	case "replicasondifferent":
-		o.Filter.ReplicasOnDifferent = words(value)
+		o.Filter.ReplicasOnDifferent = splitList(value)
 	case "donotplacewithregex":
 		o.Filter.NotPlaceWithRscRegex = &value
 	default:
-		return fmt.Errorf("there is no option %q; use fs, fsopts, mountopts, size, replicas, nodes, storagepool, disklessstoragepool, disklessonremaining, replicasonsame, replicasondifferent or donotplacewithregex", key)
+		return fmt.Errorf("unknown option %q; use fs, fsopts, mountopts, size, replicas, nodes, storagepool, disklessstoragepool, disklessonremaining, replicasonsame, replicasondifferent or donotplacewithregex", key)
 	}
 	return nil
 }
 
-func words(s string) []string {
+func splitList(s string) []string {
 	return strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == ' ' })
 }

@@ -9,15 +9,14 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 )
 
-// The messages of Docker's volume plugins, see
-// https://docs.docker.com/engine/extend/plugins_volume/.
+// Messages of Docker's volume plugin protocol; see https://docs.docker.com/engine/extend/plugins_volume/.
 type (
 	request struct {
 		Name string
 		ID   string
 		Opts map[string]string
 	}
-	answer struct {
+	response struct {
 		Err          string        `json:",omitempty"`
 		Implements   []string      `json:",omitempty"`
 		Mountpoint   string        `json:",omitempty"`
@@ -31,73 +30,77 @@ type (
 // Volume is a volume as Docker lists it.
 type Volume struct {
 	Name string
-	// Mountpoint is where it is mounted on this host; empty where it is not.
+	// Mountpoint is the volume's directory on this host, or empty if it is not mounted.
 	Mountpoint string         `json:",omitempty"`
 	Status     map[string]any `json:",omitempty"`
 }
 
 const mediaType = "application/vnd.docker.plugins.v1.2+json"
 
-// maxRequest bounds what is read of a request.
+// maxRequest is the maximum size of a request body.
 const maxRequest = 1 << 20
 
-// Handler answers the Docker daemon.
+// Handler returns the HTTP handler for the Docker daemon's requests.
 func (d *Driver) Handler() http.Handler {
 	mux := http.NewServeMux()
-	calls := map[string]func(context.Context, request) (answer, error){
-		"/Plugin.Activate": func(context.Context, request) (answer, error) {
-			return answer{Implements: []string{"VolumeDriver"}}, nil
+	handlers := map[string]func(context.Context, request) (response, error){
+		"/Plugin.Activate": func(context.Context, request) (response, error) {
+			return response{Implements: []string{"VolumeDriver"}}, nil
 		},
-		"/VolumeDriver.Capabilities": func(context.Context, request) (answer, error) {
-			return answer{Capabilities: &capabilities{Scope: "global"}}, nil
+		"/VolumeDriver.Capabilities": func(context.Context, request) (response, error) {
+			return response{Capabilities: &capabilities{Scope: "global"}}, nil
 		},
-		"/VolumeDriver.Create": func(ctx context.Context, r request) (answer, error) { return answer{}, d.Create(ctx, r.Name, r.Opts) },
-		"/VolumeDriver.Remove": func(ctx context.Context, r request) (answer, error) { return answer{}, d.Remove(ctx, r.Name) },
-		"/VolumeDriver.Mount": func(ctx context.Context, r request) (answer, error) {
-			at, err := d.Mount(ctx, r.Name, r.ID)
-			return answer{Mountpoint: at}, err
+		"/VolumeDriver.Create": func(ctx context.Context, r request) (response, error) {
+			return response{}, d.Create(ctx, r.Name, r.Opts)
 		},
-		"/VolumeDriver.Unmount": func(ctx context.Context, r request) (answer, error) { return answer{}, d.Unmount(ctx, r.Name, r.ID) },
-		"/VolumeDriver.Path": func(ctx context.Context, r request) (answer, error) {
+		"/VolumeDriver.Remove": func(ctx context.Context, r request) (response, error) { return response{}, d.Remove(ctx, r.Name) },
+		"/VolumeDriver.Mount": func(ctx context.Context, r request) (response, error) {
+			dir, err := d.Mount(ctx, r.Name, r.ID)
+			return response{Mountpoint: dir}, err
+		},
+		"/VolumeDriver.Unmount": func(ctx context.Context, r request) (response, error) {
+			return response{}, d.Unmount(ctx, r.Name, r.ID)
+		},
+		"/VolumeDriver.Path": func(ctx context.Context, r request) (response, error) {
 			v, err := d.Get(ctx, r.Name)
-			return answer{Mountpoint: v.Mountpoint}, err
+			return response{Mountpoint: v.Mountpoint}, err
 		},
-		"/VolumeDriver.Get": func(ctx context.Context, r request) (answer, error) {
+		"/VolumeDriver.Get": func(ctx context.Context, r request) (response, error) {
 			v, err := d.Get(ctx, r.Name)
-			return answer{Volume: &v}, err
+			return response{Volume: &v}, err
 		},
-		"/VolumeDriver.List": func(ctx context.Context, _ request) (answer, error) {
+		"/VolumeDriver.List": func(ctx context.Context, _ request) (response, error) {
 			all, err := d.List(ctx)
-			return answer{Volumes: all}, err
+			return response{Volumes: all}, err
 		},
 	}
-	for path, call := range calls {
-		mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) { d.serve(w, r, call) })
+	for path, handle := range handlers {
+		mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) { d.serve(w, r, handle) })
 	}
 	return mux
 }
 
-func (d *Driver) serve(w http.ResponseWriter, r *http.Request, call func(context.Context, request) (answer, error)) {
+func (d *Driver) serve(w http.ResponseWriter, r *http.Request, handle func(context.Context, request) (response, error)) {
 	var in request
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&in)
 	if r.ContentLength == 0 {
 		err = nil
 	}
-	var out answer
+	var out response
 	if err == nil {
-		// Docker does not wait for ever, but what was begun has to come to its end.
-		out, err = call(context.WithoutCancel(r.Context()), in)
+		// Docker's request may time out, but an operation that has started must run to completion.
+		out, err = handle(context.WithoutCancel(r.Context()), in)
 	}
 	w.Header().Set("Content-Type", mediaType)
 	if err != nil {
-		if !errors.Is(err, errNoVolume) { // Docker asks all drivers for each name
-			d.cfg.Log.Warn("a call of Docker's has failed", "op", r.URL.Path, "volume", in.Name, "err", err)
+		if !errors.Is(err, errNoVolume) { // Docker asks every driver about every name
+			d.cfg.Log.Warn("Docker request failed", "op", r.URL.Path, "volume", in.Name, "err", err)
 		}
-		out = answer{Err: err.Error()}
-		if said, ok := errors.AsType[*client.APIError](err); ok {
-			out.Err = said.Detailed()
+		out = response{Err: err.Error()}
+		if apiErr, ok := errors.AsType[*client.APIError](err); ok {
+			out.Err = apiErr.Detailed()
 		}
 		w.WriteHeader(http.StatusInternalServerError)
 	}
-	_ = json.NewEncoder(w).Encode(out) // whoever has asked is gone
+	_ = json.NewEncoder(w).Encode(out) // fails only if Docker has disconnected
 }

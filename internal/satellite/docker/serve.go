@@ -18,8 +18,8 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 )
 
-// LoadConfig reads the driver's configuration file, which may be missing, and creates the API client.
-// node is the node's name unless the file sets another. The caller sets Host, Root and Log.
+// LoadConfig reads the driver's configuration file, which may be missing, and creates the API client. The
+// parameter node is the node name unless the file overrides it. The caller must set Host, Root and Log.
 func LoadConfig(file, node string, getenv func(string) string) (Config, error) {
 	text, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -29,19 +29,19 @@ func LoadConfig(file, node string, getenv func(string) string) (Config, error) {
 	if err != nil {
 		return Config{}, fmt.Errorf("%s: %w", file, err)
 	}
-	trust, err := clientTLS(s)
+	tlsConfig, err := clientTLS(s)
 	if err != nil {
 		return Config{}, fmt.Errorf("%s: %w", file, err)
 	}
-	if own, err := os.ReadFile(cmp.Or(getenv(client.TokenFileEnv), client.TokenFile)); err == nil && s.Token == "" {
-		s.Token = client.ParseToken(own)
+	if tokenFile, err := os.ReadFile(cmp.Or(getenv(client.TokenFileEnv), client.TokenFile)); err == nil && s.Token == "" {
+		s.Token = client.ParseToken(tokenFile)
 	}
-	api, err := client.New(client.Config{Controllers: s.Controllers, User: s.User, Password: s.Password, Token: s.Token, TLS: trust, UserAgent: "holdfast-satellite"})
+	api, err := client.New(client.Config{Controllers: s.Controllers, User: s.User, Password: s.Password, Token: s.Token, TLS: tlsConfig, UserAgent: "holdfast-satellite"})
 	return Config{API: api, Node: cmp.Or(s.Node, node), Defaults: s.Volumes}, err
 }
 
-// clientTLS checks the controller's certificate where an authority is given, as the command line
-// does: clusters use certificates of their own making.
+// clientTLS returns the TLS configuration for the API client. Like the CLI, it verifies the controller's
+// certificate only if a CA is configured, because clusters use self-signed certificates.
 func clientTLS(s Settings) (*tls.Config, error) {
 	out := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: s.CAFile == ""} //nolint:gosec // see above
 	if s.CAFile != "" {
@@ -51,27 +51,27 @@ func clientTLS(s Settings) (*tls.Config, error) {
 		}
 		out.RootCAs = x509.NewCertPool()
 		if !out.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s holds no certificate in PEM form", s.CAFile)
+			return nil, fmt.Errorf("%s contains no PEM certificate", s.CAFile)
 		}
 	}
 	if s.CertificateFile != "" {
-		own, err := tls.LoadX509KeyPair(s.CertificateFile, cmp.Or(s.KeyFile, s.CertificateFile))
+		cert, err := tls.LoadX509KeyPair(s.CertificateFile, cmp.Or(s.KeyFile, s.CertificateFile))
 		if err != nil {
 			return nil, err
 		}
-		out.Certificates = []tls.Certificate{own}
+		out.Certificates = []tls.Certificate{cert}
 	}
 	return out, nil
 }
 
-// Serve listens at a socket that root alone can use.
+// Serve serves the driver on a Unix socket that only root can access.
 func Serve(ctx context.Context, cfg Config, socket string) error {
 	for _, dir := range []string{filepath.Dir(socket), cfg.Root} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return err
 		}
 	}
-	// One that an earlier run has left would keep this one from listening.
+	// A stale socket from an earlier run would make Listen fail.
 	if err := os.Remove(socket); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -85,7 +85,7 @@ func Serve(ctx context.Context, cfg Config, socket string) error {
 	srv := &http.Server{Handler: New(cfg).Handler(), ReadHeaderTimeout: time.Minute}
 	go func() {
 		<-ctx.Done()
-		// What was begun, such as a mount, comes to its end.
+		// Let running operations, such as a mount, complete.
 		_ = srv.Shutdown(context.WithoutCancel(ctx))
 	}()
 	cfg.Log.Info("serving volumes to Docker", "driver", strings.TrimSuffix(filepath.Base(socket), ".sock"), "node", cfg.Node)

@@ -1,7 +1,7 @@
-// Package drbdmetrics serves the state of a node's DRBD to Prometheus with the names, labels and units
-// of drbd-reactor, so that existing dashboards and alerts go on working.
+// Package drbdmetrics exports a node's DRBD state to Prometheus. It uses the metric names, labels and units of
+// drbd-reactor, so that existing dashboards and alerts keep working.
 //
-// Invariant: it only reads, and listens only where a configuration file asks for it.
+// Invariant: it never changes DRBD's state, and it listens only on addresses that a configuration file names.
 package drbdmetrics
 
 import (
@@ -10,12 +10,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	drbdlayer "github.com/holdfast-storage/holdfast/internal/satellite/layer/drbd"
 )
 
-// metric is a field of a kind of object in the output of drbdsetup events2.
+// metric maps a field of a drbdsetup events2 object to a Prometheus metric.
 type metric struct {
 	object, field, name string
-	// factor turns DRBD's unit into the metric's; 0 for a field that is yes or no.
+	// factor converts DRBD's unit to the metric's unit. It is 0 for a boolean field.
 	factor     uint64
 	kind, help string
 }
@@ -27,27 +29,27 @@ const (
 
 var metrics = []metric{
 	{"resource", "suspended", "suspended", 0, gauge, "1 while I/O is suspended."},
-	{"resource", "may_promote", "maypromote", 0, gauge, "1 while this node could become Primary."},
-	{"resource", "promotion_score", "promotionscore", 1, gauge, "How well this node is suited as Primary."},
-	{"resource", "force-io-failures", "forceiofailures", 0, gauge, "1 while all I/O is made to fail."},
+	{"resource", "may_promote", "maypromote", 0, gauge, "1 if this node can be promoted to Primary."},
+	{"resource", "promotion_score", "promotionscore", 1, gauge, "Suitability of this node as Primary; higher is better."},
+	{"resource", "force-io-failures", "forceiofailures", 0, gauge, "1 while all I/O is forced to fail."},
 	{"connection", "congested", "congested", 0, gauge, "1 while the send buffer is nearly full."},
-	{"connection", "ap-in-flight", "apinflight_bytes", sector, gauge, "Application data on its way to the peer."},
-	{"connection", "rs-in-flight", "rsinflight_bytes", sector, gauge, "Resync data on its way to the peer."},
-	{"peerdevice", "out-of-sync", "outofsync_bytes", kib, gauge, "Data marked as different from the peer's."},
+	{"connection", "ap-in-flight", "apinflight_bytes", sector, gauge, "Application data in flight to the peer."},
+	{"connection", "rs-in-flight", "rsinflight_bytes", sector, gauge, "Resync data in flight to the peer."},
+	{"peerdevice", "out-of-sync", "outofsync_bytes", kib, gauge, "Data that is out of sync with the peer."},
 	{"peerdevice", "sent", "sent_bytes", kib, counter, "Data sent to the peer."},
 	{"peerdevice", "received", "received_bytes", kib, counter, "Data received from the peer."},
-	{"device", "client", "client", 0, gauge, "1 where the device is meant to have no disk."},
-	{"device", "disk-lost", "unintentionaldiskless", 0, gauge, "1 where the device has lost its disk."},
-	{"device", "quorum", "quorum", 0, gauge, "1 with quorum."},
+	{"device", "client", "client", 0, gauge, "1 if the device is intentionally diskless."},
+	{"device", "disk-lost", "unintentionaldiskless", 0, gauge, "1 if the device has lost its disk."},
+	{"device", "quorum", "quorum", 0, gauge, "1 if the device has quorum."},
 	{"device", "open", "open", 0, gauge, "1 while the device is in use."},
 	{"device", "size", "size_bytes", kib, gauge, "Size of the device."},
 	{"device", "read", "read_bytes_total", kib, counter, "Data read from the backing disk."},
 	{"device", "written", "written_bytes_total", kib, counter, "Data written to the backing disk."},
 	{"device", "al-writes", "alwrites_total", 1, counter, "Writes to the activity log."},
 	{"device", "bm-writes", "bmwrites_total", 1, counter, "Writes to the bitmap."},
-	{"device", "upper-pending", "upperpending", 1, gauge, "Requests that wait for DRBD."},
-	{"device", "lower-pending", "lowerpending", 1, gauge, "Requests that wait for the backing disk."},
-	{"device", "al-suspended", "alsuspended", 0, gauge, "1 while the activity log is not written."},
+	{"device", "upper-pending", "upperpending", 1, gauge, "Requests that DRBD has not completed yet."},
+	{"device", "lower-pending", "lowerpending", 1, gauge, "Requests that the backing disk has not completed yet."},
+	{"device", "al-suspended", "alsuspended", 0, gauge, "1 while updates of the activity log are suspended."},
 }
 
 var enums = []struct{ object, field, name, values string }{
@@ -56,7 +58,7 @@ var enums = []struct{ object, field, name, values string }{
 	{"device", "disk", "drbd_device_state", "Diskless Attaching Detaching Failed Negotiating Inconsistent Outdated DUnknown Consistent UpToDate"},
 }
 
-// fields are the KEY:VALUE words of a line.
+// fields holds the key:value pairs of an event.
 type fields map[string]string
 
 func (f fields) labels() string {
@@ -69,32 +71,27 @@ func (f fields) labels() string {
 	return strings.Join(out, ",")
 }
 
-// parse reads the output of drbdsetup events2 --now, by kind of object.
-func parse(events string) map[string][]fields {
+// objectsByType groups the objects in the output of drbdsetup events2 --now by their type.
+func objectsByType(events string) map[string][]fields {
 	out := map[string][]fields{}
 	for line := range strings.Lines(events) {
-		words := strings.Fields(line)
-		if len(words) < 3 || words[0] != "exists" {
+		e, err := drbdlayer.ParseEvent(line)
+		if err != nil || e.Action != "exists" {
 			continue
 		}
-		f := fields{}
-		for _, word := range words[2:] {
-			key, value, _ := strings.Cut(word, ":")
-			f[key] = value
+		if e.Fields["disk"] == "Diskless" && e.Fields["client"] == "no" {
+			e.Fields["disk-lost"] = "yes"
 		}
-		if f["disk"] == "Diskless" && f["client"] == "no" {
-			f["disk-lost"] = "yes"
-		}
-		object := strings.ReplaceAll(words[1], "-", "")
-		out[object] = append(out[object], f)
+		object := strings.ReplaceAll(e.Object, "-", "")
+		out[object] = append(out[object], e.Fields)
 	}
 	return out
 }
 
-// value is 0 for a field that this version of DRBD does not report.
+// value returns the metric's value for an object, or 0 if this DRBD version does not report the field.
 func (m metric) value(f fields) uint64 {
 	if m.factor == 0 {
-		// Field suspended has the reason in place of yes.
+		// The suspended field contains the reason instead of "yes".
 		return bit(!slices.Contains([]string{"", "no", "unknown"}, f[m.field]))
 	}
 	n, err := strconv.ParseUint(f[m.field], 10, 63)
@@ -111,7 +108,7 @@ func bit(set bool) uint64 {
 	return 0
 }
 
-// render gives Prometheus' text format for the outputs of drbdsetup events2 and drbdadm --version.
+// render converts the output of drbdsetup events2 and drbdadm --version to the Prometheus text format.
 func render(events, versions string, withEnums bool) []byte {
 	var b bytes.Buffer
 	head := func(name, kind, help string) { fmt.Fprintf(&b, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind) }
@@ -120,12 +117,12 @@ func render(events, versions string, withEnums bool) []byte {
 		value, _, _ := strings.Cut(rest, "\n")
 		return value
 	}
-	objects := parse(events)
+	objects := objectsByType(events)
 	head("drbdreactor_up", gauge, "Always 1.")
 	b.WriteString("drbdreactor_up 1\n")
-	head("drbd_version", gauge, "Versions of kernel module and tools, as labels.")
+	head("drbd_version", gauge, "Versions of the kernel module and the tools, as labels.")
 	fmt.Fprintf(&b, "drbd_version{kmod=%q,utils=%q} 1\n", version("DRBD_KERNEL_VERSION"), version("DRBDADM_VERSION"))
-	head("drbd_resource_resources", gauge, "Resources on this node.")
+	head("drbd_resource_resources", gauge, "Number of resources on this node.")
 	fmt.Fprintf(&b, "drbd_resource_resources %d\n", len(objects["resource"]))
 	for _, m := range metrics {
 		name := "drbd_" + m.object + "_" + m.name
@@ -138,7 +135,7 @@ func render(events, versions string, withEnums bool) []byte {
 		return b.Bytes()
 	}
 	for _, e := range enums {
-		head(e.name, gauge, "1 for the present state.")
+		head(e.name, gauge, "1 for the current state.")
 		for _, f := range objects[e.object] {
 			for value := range strings.FieldsSeq(e.values) {
 				fmt.Fprintf(&b, "%s{%s,%[1]s=%[3]q} %d\n", e.name, f.labels(), value, bit(f[e.field] == value))

@@ -17,13 +17,13 @@ import (
 
 const (
 	defaultAddress = ":9942"
-	// maxAge is how long an answer is reused: anybody may ask, and each look starts processes.
+	// maxAge is how long a response is cached. The endpoint is unauthenticated, and each scrape starts processes.
 	maxAge = time.Second
-	// requestLimit bounds reading a request, looking at DRBD and writing the answer.
-	requestLimit = 30 * time.Second
+	// requestTimeout limits reading a request, querying DRBD and writing the response.
+	requestTimeout = 30 * time.Second
 )
 
-// Servers are the metrics endpoints of a node. They are not safe for concurrent use.
+// Servers manages the metrics endpoints of a node. It is not safe for concurrent use.
 type Servers struct {
 	host    hostio.Host
 	log     *slog.Logger
@@ -31,34 +31,34 @@ type Servers struct {
 	warned  map[snippet.Exporter]bool
 }
 
-// New makes Servers that listen nowhere yet.
+// New returns a Servers without any endpoints.
 func New(h hostio.Host, log *slog.Logger) *Servers {
 	return &Servers{host: h, log: log, running: map[snippet.Exporter]*http.Server{}, warned: map[snippet.Exporter]bool{}}
 }
 
-// Set opens the wanted endpoints and closes all others. An address that cannot be used is logged once,
-// and tried again with the next call.
-func (s *Servers) Set(wanted []snippet.Exporter) {
+// Set opens the given endpoints and closes all others. A failure to listen is logged once and retried on the
+// next call.
+func (s *Servers) Set(exporters []snippet.Exporter) {
 	for e, srv := range s.running {
-		if !slices.Contains(wanted, e) {
-			_ = srv.Close() // nothing is lost with a scrape
+		if !slices.Contains(exporters, e) {
+			_ = srv.Close() // interrupting a scrape is harmless
 			delete(s.running, e)
 		}
 	}
-	for _, e := range wanted {
+	for _, e := range exporters {
 		if s.running[e] != nil {
 			continue
 		}
 		l, err := net.Listen("tcp", cmp.Or(e.Address, defaultAddress))
 		if err != nil && !s.warned[e] {
-			s.log.Error("DRBD's metrics are not served; correct the address in section [[prometheus]]", "err", err)
+			s.log.Error("cannot serve DRBD metrics; correct the address in the [[prometheus]] section", "err", err)
 		}
 		if s.warned[e] = err != nil; err != nil {
 			continue
 		}
-		srv := &http.Server{Handler: &handler{host: s.host, enums: e.Enums}, ReadTimeout: requestLimit, WriteTimeout: requestLimit}
+		srv := &http.Server{Handler: &handler{host: s.host, enums: e.Enums}, ReadTimeout: requestTimeout, WriteTimeout: requestTimeout}
 		s.running[e] = srv
-		go func() { _ = srv.Serve(l) }() // it ends with Close
+		go func() { _ = srv.Serve(l) }() // returns when the server is closed
 	}
 }
 
@@ -66,18 +66,18 @@ type handler struct {
 	host  hostio.Host
 	enums bool
 
-	mu     sync.Mutex
-	looked time.Time
-	text   []byte
-	err    error
+	mu          sync.Mutex
+	collectedAt time.Time
+	text        []byte
+	err         error
 }
 
-// ServeHTTP answers the metrics at every path.
+// ServeHTTP serves the metrics on every path.
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.mu.Lock()
-	if time.Since(h.looked) > maxAge {
-		h.text, h.err = h.look(context.WithoutCancel(r.Context()))
-		h.looked = time.Now()
+	if time.Since(h.collectedAt) > maxAge {
+		h.text, h.err = h.collect(context.WithoutCancel(r.Context()))
+		h.collectedAt = time.Now()
 	}
 	text, err := h.text, h.err
 	h.mu.Unlock()
@@ -86,17 +86,17 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4")
-	_, _ = w.Write(text) // a scraper that has gone needs no answer
+	_, _ = w.Write(text) // fails only if the scraper has disconnected
 }
 
-func (h *handler) look(ctx context.Context) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestLimit)
+func (h *handler) collect(ctx context.Context) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	events, err := hostio.Must(ctx, h.host, hostio.Command("drbdsetup", "events2", "--now", "--full", "--statistics"))
+	events, err := hostio.RunChecked(ctx, h.host, hostio.Command("drbdsetup", "events2", "--now", "--full", "--statistics"))
 	if err != nil {
 		return nil, fmt.Errorf("read the state of DRBD: %w", err)
 	}
-	versions, err := hostio.Must(ctx, h.host, hostio.Command("drbdadm", "--version"))
+	versions, err := hostio.RunChecked(ctx, h.host, hostio.Command("drbdadm", "--version"))
 	if err != nil {
 		return nil, fmt.Errorf("read the version of DRBD: %w", err)
 	}

@@ -1,8 +1,7 @@
-// Package extfile puts users' files in place on a node: those that go with its resources.
+// Package extfile installs the user-defined external files that belong to a node's resources.
 //
-// Invariant: files are written and removed only in folders that the satellite's own settings
-// name. A file that Holdfast did not write, or that somebody has changed since, is neither
-// overwritten nor removed.
+// Invariants: files are written and removed only in directories that the satellite's own settings allow. A
+// file that Holdfast did not write, or that has been modified since, is neither overwritten nor removed.
 package extfile
 
 import (
@@ -24,57 +23,58 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// recordFile is where the satellite's state folder notes what was written.
+// recordFile is the file in the state directory that records the installed files.
 const recordFile = "external-files.json"
 
-// Placer works on one machine. It is safe for concurrent use.
+// Placer installs external files on one host. It is safe for concurrent use.
 type Placer struct {
 	host hostio.Host
-	// folders are those that files may be written to, and record is where it is noted.
-	folders []string
-	record  string
+	// allowedDirs lists the directories that files may be written to. recordPath is the path of the record
+	// file.
+	allowedDirs []string
+	recordPath  string
 
 	mu sync.Mutex
 }
 
-// New makes a placer; stateDir is a folder that outlives the satellite.
-func New(h hostio.Host, folders []string, stateDir string) *Placer {
-	return &Placer{host: h, folders: folders, record: path.Join(stateDir, recordFile)}
+// New returns a Placer. stateDir must persist across restarts of the satellite.
+func New(h hostio.Host, allowedDirs []string, stateDir string) *Placer {
+	return &Placer{host: h, allowedDirs: allowedDirs, recordPath: path.Join(stateDir, recordFile)}
 }
 
-// written is a file that the satellite has put in place.
-type written struct {
+// fileRecord describes a file that the satellite has installed.
+type fileRecord struct {
 	AltSuffixes []string `json:"alt_suffixes,omitempty"`
-	// Hashes are those of the newest contents, the last one of which may not have been written.
+	// Hashes holds the hashes of the most recent contents. The last content may not have been written yet.
 	Hashes []string `json:"hashes"`
 }
 
-func (w written) has(content []byte) bool { return slices.Contains(w.Hashes, hash(content)) }
+func (w fileRecord) matches(content []byte) bool { return slices.Contains(w.Hashes, hash(content)) }
 
 func hash(content []byte) string {
 	sum := sha256.Sum256(content)
 	return hex.EncodeToString(sum[:])
 }
 
-// allowed tells whether files may be written to a path's folder.
-func (p *Placer) allowed(file string) bool {
-	return path.IsAbs(file) && path.Clean(file) == file && slices.Contains(p.folders, path.Dir(file))
+// isAllowed reports whether a path is in one of the allowed directories.
+func (p *Placer) isAllowed(file string) bool {
+	return path.IsAbs(file) && path.Clean(file) == file && slices.Contains(p.allowedDirs, path.Dir(file))
 }
 
-// Place writes the files that are asked for, and removes those that no longer are. What cannot
-// be done to one does not keep the others back.
+// Place writes the requested files and removes the files that are no longer requested. A failure for one file
+// does not affect the others.
 func (p *Placer) Place(ctx context.Context, req link.FilesRequest) (link.FilesResponse, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	known, err := p.read(ctx)
+	records, err := p.loadRecords(ctx)
 	if err != nil {
 		return link.FilesResponse{}, err
 	}
 	out := link.FilesResponse{Files: map[string]link.FileState{}}
 	for _, f := range req.Files {
-		state, err := p.look(ctx, f)
+		state, err := p.inspect(ctx, f)
 		if err == nil && !req.CheckOnly && !state.Same {
-			err = p.write(ctx, f, &state, known)
+			err = p.write(ctx, f, &state, records)
 		}
 		if err != nil {
 			state.Problem = err.Error()
@@ -84,25 +84,26 @@ func (p *Placer) Place(ctx context.Context, req link.FilesRequest) (link.FilesRe
 	if req.CheckOnly {
 		return out, nil
 	}
-	return out, p.sweep(ctx, req, known, out)
+	return out, p.sweep(ctx, req, records, out)
 }
 
-// look finds out how a file is. One that was switched off has another ending.
-func (p *Placer) look(ctx context.Context, f link.ExternalFile) (link.FileState, error) {
-	out := link.FileState{Allowed: p.allowed(f.Path)}
+// inspect returns the state of a file. A file that was disabled has an alternative suffix.
+func (p *Placer) inspect(ctx context.Context, f link.ExternalFile) (link.FileState, error) {
+	out := link.FileState{Allowed: p.isAllowed(f.Path)}
 	if !out.Allowed {
-		return out, fmt.Errorf("the settings of the satellite allow no files in %s; add this folder to allowExtFiles in section [files] of its linstor_satellite.toml, and restart it", path.Dir(f.Path))
+		return out, fmt.Errorf("the satellite does not allow files in %s; add the directory to allowExtFiles in the [files] section of linstor_satellite.toml and restart the satellite", path.Dir(f.Path))
 	}
-	actual, content, err := p.present(ctx, f.Path, f.AltSuffixes)
+	actual, content, err := p.readActual(ctx, f.Path, f.AltSuffixes)
 	out.Actual, out.Same = actual, err == nil && actual != "" && bytes.Equal(content, f.Content)
 	return out, err
 }
 
-// present reads a file under the name that it has now; the name is empty where there is none.
-func (p *Placer) present(ctx context.Context, file string, suffixes []string) (actual string, content []byte, err error) {
+// readActual reads a file under its current name, which may have one of the suffixes. The name is empty if
+// the file does not exist.
+func (p *Placer) readActual(ctx context.Context, file string, suffixes []string) (actual string, content []byte, err error) {
 	for _, s := range append([]string{""}, suffixes...) {
 		if strings.Contains(s, "/") {
-			return "", nil, fmt.Errorf("the ending %q has a slash", s)
+			return "", nil, fmt.Errorf("the suffix %q contains a slash", s)
 		}
 		data, err := p.host.ReadFile(ctx, file+s)
 		switch {
@@ -111,86 +112,86 @@ func (p *Placer) present(ctx context.Context, file string, suffixes []string) (a
 		case err != nil:
 			return "", nil, fmt.Errorf("read %s: %w", file+s, err)
 		case actual != "":
-			return "", nil, fmt.Errorf("both %s and %s are there; remove the one that is not wanted", actual, file+s)
+			return "", nil, fmt.Errorf("both %s and %s exist; remove one of them", actual, file+s)
 		}
 		actual, content = file+s, data
 	}
 	return actual, content, nil
 }
 
-func (p *Placer) write(ctx context.Context, f link.ExternalFile, state *link.FileState, known map[string]written) error {
+func (p *Placer) write(ctx context.Context, f link.ExternalFile, state *link.FileState, records map[string]fileRecord) error {
 	if state.Actual != "" {
 		content, err := p.host.ReadFile(ctx, state.Actual)
 		if err != nil {
 			return fmt.Errorf("read %s: %w", state.Actual, err)
 		}
-		if !known[f.Path].has(content) {
-			return fmt.Errorf("%s is there already with another content, which was not written by Holdfast; move it away if the cluster's file is to count", state.Actual)
+		if !records[f.Path].matches(content) {
+			return fmt.Errorf("%s already exists with different content that Holdfast did not write; move it away to install the cluster's file", state.Actual)
 		}
 	}
-	// Noted first: after a crash in between the file is known all the same.
-	hashes := append(slices.Clone(known[f.Path].Hashes), hash(f.Content))
-	known[f.Path] = written{AltSuffixes: f.AltSuffixes, Hashes: hashes[max(0, len(hashes)-2):]}
-	if err := p.note(ctx, known); err != nil {
+	// Record the file before writing it, so that it is still recognized after a crash in between.
+	hashes := append(slices.Clone(records[f.Path].Hashes), hash(f.Content))
+	records[f.Path] = fileRecord{AltSuffixes: f.AltSuffixes, Hashes: hashes[max(0, len(hashes)-2):]}
+	if err := p.saveRecords(ctx, records); err != nil {
 		return err
 	}
-	to := state.Actual
-	if to == "" {
-		to = f.Path
+	target := state.Actual
+	if target == "" {
+		target = f.Path
 	}
-	if err := p.host.WriteFile(ctx, hostio.File{Path: to, Data: f.Content, Exclusive: state.Actual == ""}); err != nil {
-		return fmt.Errorf("write %s: %w", to, err)
+	if err := p.host.WriteFile(ctx, hostio.File{Path: target, Data: f.Content, Exclusive: state.Actual == ""}); err != nil {
+		return fmt.Errorf("write %s: %w", target, err)
 	}
-	state.Actual, state.Same = to, true
+	state.Actual, state.Same = target, true
 	return nil
 }
 
-// sweep removes what was written before and is not asked for any more.
-func (p *Placer) sweep(ctx context.Context, req link.FilesRequest, known map[string]written, out link.FilesResponse) error {
+// sweep removes the files that were installed earlier and are no longer requested.
+func (p *Placer) sweep(ctx context.Context, req link.FilesRequest, records map[string]fileRecord, out link.FilesResponse) error {
 	changed := false
 	for _, f := range req.Files {
-		// What was there with the same content is the cluster's from now on.
-		if w := known[f.Path]; out.Files[f.Path].Same && !w.has(f.Content) {
-			known[f.Path], changed = written{AltSuffixes: f.AltSuffixes, Hashes: []string{hash(f.Content)}}, true
+		// An existing file with the requested content is adopted.
+		if w := records[f.Path]; out.Files[f.Path].Same && !w.matches(f.Content) {
+			records[f.Path], changed = fileRecord{AltSuffixes: f.AltSuffixes, Hashes: []string{hash(f.Content)}}, true
 		}
 	}
-	for _, file := range slices.Sorted(maps.Keys(known)) {
+	for _, file := range slices.Sorted(maps.Keys(records)) {
 		if slices.ContainsFunc(req.Files, func(f link.ExternalFile) bool { return f.Path == file }) {
 			continue
 		}
 		if slices.Contains(req.Ceded, file) {
-			delete(known, file)
+			delete(records, file)
 			changed = true
 			continue
 		}
-		forget, err := p.remove(ctx, file, known[file])
+		forget, err := p.remove(ctx, file, records[file])
 		if err != nil {
-			out.Files[file] = link.FileState{Allowed: p.allowed(file), Problem: err.Error()}
+			out.Files[file] = link.FileState{Allowed: p.isAllowed(file), Problem: err.Error()}
 		}
 		if forget {
-			delete(known, file)
+			delete(records, file)
 			changed = true
 		}
 	}
 	if !changed {
 		return nil
 	}
-	return p.note(ctx, known)
+	return p.saveRecords(ctx, records)
 }
 
-// remove answers whether the file is none of the satellite's business any more.
-func (p *Placer) remove(ctx context.Context, file string, w written) (forget bool, err error) {
-	if !p.allowed(file) {
-		return true, fmt.Errorf("%s stays, since the settings of the satellite no longer allow files in its folder", file)
+// remove removes an installed file and reports whether its record should be deleted.
+func (p *Placer) remove(ctx context.Context, file string, w fileRecord) (forget bool, err error) {
+	if !p.isAllowed(file) {
+		return true, fmt.Errorf("%s was not removed, because the satellite no longer allows files in its directory", file)
 	}
-	actual, content, err := p.present(ctx, file, w.AltSuffixes)
+	actual, content, err := p.readActual(ctx, file, w.AltSuffixes)
 	switch {
 	case err != nil:
 		return false, err
 	case actual == "":
 		return true, nil
-	case !w.has(content):
-		return true, fmt.Errorf("%s stays, since somebody has changed it", actual)
+	case !w.matches(content):
+		return true, fmt.Errorf("%s was not removed, because it has been modified", actual)
 	}
 	if err := p.host.Remove(ctx, actual); err != nil {
 		return false, fmt.Errorf("remove %s: %w", actual, err)
@@ -198,28 +199,28 @@ func (p *Placer) remove(ctx context.Context, file string, w written) (forget boo
 	return true, nil
 }
 
-func (p *Placer) read(ctx context.Context) (map[string]written, error) {
-	known := map[string]written{}
-	data, err := p.host.ReadFile(ctx, p.record)
+func (p *Placer) loadRecords(ctx context.Context) (map[string]fileRecord, error) {
+	records := map[string]fileRecord{}
+	data, err := p.host.ReadFile(ctx, p.recordPath)
 	if errors.Is(err, fs.ErrNotExist) {
-		return known, nil
+		return records, nil
 	}
 	if err == nil {
-		err = json.Unmarshal(data, &known)
+		err = json.Unmarshal(data, &records)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s, which tells what external files were written: %w", p.record, err)
+		return nil, fmt.Errorf("read the record of external files %s: %w", p.recordPath, err)
 	}
-	return known, nil
+	return records, nil
 }
 
-func (p *Placer) note(ctx context.Context, known map[string]written) error {
-	data, err := json.Marshal(known)
+func (p *Placer) saveRecords(ctx context.Context, records map[string]fileRecord) error {
+	data, err := json.Marshal(records)
 	if err == nil {
-		err = p.host.WriteFile(ctx, hostio.File{Path: p.record, Data: data})
+		err = p.host.WriteFile(ctx, hostio.File{Path: p.recordPath, Data: data})
 	}
 	if err != nil {
-		return fmt.Errorf("note in %s what external files are written: %w", p.record, err)
+		return fmt.Errorf("write the record of external files %s: %w", p.recordPath, err)
 	}
 	return nil
 }

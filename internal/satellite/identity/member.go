@@ -1,9 +1,9 @@
-// Package identity is to whom a satellite belongs: its own key, and the cluster whose
-// controllers it obeys. Both lie in its state folder, and the folder is read again
-// whenever it counts, so that what an administrator changes there holds at once.
+// Package identity manages a satellite's private key and its cluster membership. Both are stored in the state
+// directory. The membership is reread before every decision, so that an administrator's changes take effect
+// immediately.
 //
-// Invariant: a satellite that belongs to a cluster obeys nobody else until somebody on its
-// host takes it out, or that cluster lets it go. What cannot be read lets nobody in.
+// Invariants: a satellite that belongs to a cluster rejects all other clusters until a local administrator
+// removes it or its cluster releases it. If the membership cannot be read, every controller is rejected.
 package identity
 
 import (
@@ -26,46 +26,48 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/link/pki"
 )
 
-// Files of the state folder.
+// Files in the state directory.
 const (
 	keyFile     = "identity.pem"
 	clusterFile = "cluster.json"
 	tokenFile   = "join-token"
 )
 
-// Config is what a member is made of.
+// Config configures a Member.
 type Config struct {
-	// Dir is the satellite's state folder.
+	// Dir is the satellite's state directory.
 	Dir string
-	// ClaimTime is how long after its start, and after it has left a cluster, a satellite
-	// lets the first controller claim it that greets it. Zero asks for a join token.
+	// ClaimTime is how long the satellite can be claimed by the first controller that connects. The period
+	// starts at startup and when the satellite leaves a cluster. If it is zero, a join token is required.
 	ClaimTime time.Duration
-	// Cluster is the fingerprint of the only cluster that may claim the satellite, at any time.
-	// Empty leaves the choice to ClaimTime and join tokens. A membership that exists is kept.
+	// Cluster is the fingerprint of the only cluster that may claim the satellite, without a time limit. If
+	// it is empty, ClaimTime and join tokens apply. It does not affect an existing membership.
 	Cluster string
 	Log     *slog.Logger
 	Now     func() time.Time
 }
 
-// Member is the standing of a running satellite.
+// Member is the identity and cluster membership of a running satellite.
 type Member struct {
-	cfg Config
-	key *ecdsa.PrivateKey
-	own pki.Machine
+	cfg  Config
+	key  *ecdsa.PrivateKey
+	self pki.SatelliteInfo
 
 	mu sync.Mutex
-	// raw is the cluster's file as it was read last, and bond what it says; nil for none.
-	raw  []byte
-	bond *bond
-	// open is since when the satellite may be claimed.
-	open time.Time
-	// left is the cluster that has let the satellite go, and must not take it again by the way.
-	left string
+	// raw is the content of the cluster file when it was last read, and membership is its parsed form. Both
+	// are nil if the satellite is not in a cluster.
+	raw        []byte
+	membership *membership
+	// claimableSince is the start of the period in which the satellite may be claimed.
+	claimableSince time.Time
+	// leftCluster is the cluster that released the satellite. It must not claim the satellite again by
+	// accident.
+	leftCluster string
 }
 
-// bond is the note of the cluster that a satellite belongs to, with the certificate that it
-// got there. Both are written at once.
-type bond struct {
+// membership records the CA of the satellite's cluster and the certificate that it issued to the satellite.
+// Both are written atomically.
+type membership struct {
 	Authority   []byte    `json:"authority"`
 	Certificate []byte    `json:"certificate"`
 	Since       time.Time `json:"since"`
@@ -73,54 +75,54 @@ type bond struct {
 	cluster string
 }
 
-// Open reads the satellite's key, and makes one at the first start.
+// Open loads the satellite's key, or generates it on the first start.
 func Open(cfg Config) (*Member, error) {
-	key, err := ownKey(cfg.Dir, cfg.Log)
+	key, err := loadOrCreateKey(cfg.Dir, cfg.Log)
 	if err != nil {
 		return nil, err
 	}
-	m := &Member{cfg: cfg, key: key, open: cfg.Now()}
-	if m.own, err = machine(key, cfg.Now()); err != nil {
+	m := &Member{cfg: cfg, key: key, claimableSince: cfg.Now()}
+	if m.self, err = newIdentity(key, cfg.Now()); err != nil {
 		return nil, err
 	}
 	b, err := m.refresh()
 	switch {
 	case err != nil:
-		cfg.Log.Error("no controller is let in", "err", err)
+		cfg.Log.Error("cannot read the cluster membership; rejecting all controllers", "err", err)
 	case b != nil:
-		cfg.Log.Info("this satellite obeys one cluster", "identity", m.own.Identity, "cluster", b.cluster)
+		cfg.Log.Info("satellite is a member of a cluster", "identity", m.self.Identity, "cluster", b.cluster)
 	case cfg.Cluster != "":
-		cfg.Log.Info("this satellite belongs to no cluster yet; it waits for the cluster in netcom.cluster", "identity", m.own.Identity, "cluster", cfg.Cluster)
+		cfg.Log.Info("satellite is not in a cluster; waiting for the cluster in netcom.cluster", "identity", m.self.Identity, "cluster", cfg.Cluster)
 	case cfg.ClaimTime > 0:
-		cfg.Log.Info("this satellite belongs to no cluster yet; the first controller that greets it takes it",
-			"identity", m.own.Identity, "within", cfg.ClaimTime)
+		cfg.Log.Info("satellite is not in a cluster; the first controller that connects will claim it",
+			"identity", m.self.Identity, "within", cfg.ClaimTime)
 	default:
-		cfg.Log.Info("this satellite belongs to no cluster yet; it waits for 'holdfast-satellite join'", "identity", m.own.Identity)
+		cfg.Log.Info("satellite is not in a cluster; waiting for 'holdfast-satellite join'", "identity", m.self.Identity)
 	}
 	return m, nil
 }
 
-func machine(key *ecdsa.PrivateKey, now time.Time) (pki.Machine, error) {
-	der, err := pki.Candidate(key, nil, now)
+func newIdentity(key *ecdsa.PrivateKey, now time.Time) (pki.SatelliteInfo, error) {
+	der, err := pki.CandidateCertificate(key, nil, now)
 	if err != nil {
-		return pki.Machine{}, err
+		return pki.SatelliteInfo{}, err
 	}
 	c, err := x509.ParseCertificate(der)
 	if err != nil {
-		return pki.Machine{}, fmt.Errorf("read this machine's own certificate: %w", err)
+		return pki.SatelliteInfo{}, fmt.Errorf("parse the satellite's certificate: %w", err)
 	}
-	return pki.Machine{Identity: pki.Fingerprint(c), Certificate: c}, nil
+	return pki.SatelliteInfo{Identity: pki.Fingerprint(c), Certificate: c}, nil
 }
 
-// TLS is the configuration of the link's listener. Who calls is checked with every request,
-// so that a refusal can say why.
+// TLS returns the configuration for the link's listener. The client is authenticated for each request instead
+// of in the handshake, so that a rejection can include the reason.
 func (m *Member) TLS() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, ClientAuth: tls.RequireAnyClientCert, SessionTicketsDisabled: true,
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return m.shown() }}
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return m.certificate() }}
 }
 
-// shown is what the satellite shows to callers.
-func (m *Member) shown() (*tls.Certificate, error) {
+// certificate returns the certificate that the satellite presents to clients.
+func (m *Member) certificate() (*tls.Certificate, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b, err := m.refresh()
@@ -134,111 +136,111 @@ func (m *Member) shown() (*tls.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	der, err := pki.Candidate(m.key, t, m.cfg.Now())
+	der, err := pki.CandidateCertificate(m.key, t, m.cfg.Now())
 	if err != nil {
 		return nil, err
 	}
 	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: m.key}, nil
 }
 
-// refresh reads the cluster's file; the caller holds mu, or nobody else has m yet.
-func (m *Member) refresh() (*bond, error) {
+// refresh rereads the cluster file. The caller must hold mu, unless m is not shared yet.
+func (m *Member) refresh() (*membership, error) {
 	raw, err := os.ReadFile(filepath.Join(m.cfg.Dir, clusterFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		if m.bond != nil {
-			m.cfg.Log.Warn("this satellite has left its cluster", "cluster", m.bond.cluster)
-			m.open = m.cfg.Now()
+		if m.membership != nil {
+			m.cfg.Log.Warn("satellite left its cluster", "cluster", m.membership.cluster)
+			m.claimableSince = m.cfg.Now()
 		}
-		m.raw, m.bond = nil, nil
+		m.raw, m.membership = nil, nil
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read to which cluster this satellite belongs: %w", err)
+		return nil, fmt.Errorf("read the cluster membership: %w", err)
 	}
-	if m.bond != nil && bytes.Equal(raw, m.raw) {
-		return m.bond, nil
+	if m.membership != nil && bytes.Equal(raw, m.raw) {
+		return m.membership, nil
 	}
-	b, err := parseBond(raw)
+	b, err := parseMembership(raw)
 	if err != nil {
-		return nil, fmt.Errorf("%s does not say to which cluster this satellite belongs (%w); 'holdfast-satellite leave' removes it",
+		return nil, fmt.Errorf("%s is not a valid cluster membership file (%w); run 'holdfast-satellite leave' to remove it",
 			filepath.Join(m.cfg.Dir, clusterFile), err)
 	}
-	m.raw, m.bond = raw, b
+	m.raw, m.membership = raw, b
 	return b, nil
 }
 
-func parseBond(raw []byte) (*bond, error) {
-	b := new(bond)
+func parseMembership(raw []byte) (*membership, error) {
+	b := new(membership)
 	if err := json.Unmarshal(raw, b); err != nil {
 		return nil, err
 	}
-	authority, err := x509.ParseCertificate(b.Authority)
+	ca, err := x509.ParseCertificate(b.Authority)
 	if err != nil {
 		return nil, err
 	}
-	b.cluster = pki.Fingerprint(authority)
+	b.cluster = pki.Fingerprint(ca)
 	return b, nil
 }
 
-// Admit tells whether a caller is a controller of the satellite's cluster.
-func (m *Member) Admit(shown []*x509.Certificate) (pki.Caller, error) {
-	caller, err := pki.Controller(shown, m.cfg.Now())
+// Admit verifies that a certificate chain belongs to a controller of the satellite's cluster.
+func (m *Member) Admit(chain []*x509.Certificate) (pki.ControllerInfo, error) {
+	caller, err := pki.IdentifyController(chain, m.cfg.Now())
 	if err != nil {
-		return caller, refuseCaller(err)
+		return caller, rejectCaller(err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b, err := m.refresh()
 	switch {
 	case err != nil:
-		return caller, refuseCaller(err)
+		return caller, rejectCaller(err)
 	case b == nil:
-		return caller, refuseFree()
+		return caller, rejectUnclaimed()
 	case b.cluster != caller.Cluster:
-		return caller, refuseForeign(b.cluster, caller.Cluster)
+		return caller, rejectOtherCluster(b.cluster, caller.Cluster)
 	}
 	return caller, nil
 }
 
-// Claim makes the satellite a member of the caller's cluster, or gives it a newer
-// certificate there.
-func (m *Member) Claim(shown []*x509.Certificate, c wire.Claim) error {
-	caller, err := pki.Controller(shown, m.cfg.Now())
+// Claim makes the satellite a member of the caller's cluster. If it is already a member, Claim renews its
+// certificate.
+func (m *Member) Claim(chain []*x509.Certificate, c wire.Claim) error {
+	caller, err := pki.IdentifyController(chain, m.cfg.Now())
 	if err != nil {
-		return refuseCaller(err)
+		return rejectCaller(err)
 	}
-	authority := shown[1]
-	own, err := x509.ParseCertificate(c.Certificate)
-	if err != nil || pki.Fingerprint(own) != m.own.Identity || own.CheckSignatureFrom(authority) != nil {
-		return refuseCaller(errors.New("the certificate that the controller has sent is not for this satellite"))
+	ca := chain[1]
+	issued, err := x509.ParseCertificate(c.Certificate)
+	if err != nil || pki.Fingerprint(issued) != m.self.Identity || issued.CheckSignatureFrom(ca) != nil {
+		return rejectCaller(errors.New("the controller sent a certificate that is not for this satellite"))
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b, err := m.refresh()
 	switch {
 	case err != nil:
-		return refuseCaller(err)
+		return rejectCaller(err)
 	case b == nil:
-		err = m.mayClaim(caller.Cluster)
+		err = m.checkClaim(caller.Cluster)
 	case b.cluster != caller.Cluster:
-		err = refuseForeign(b.cluster, caller.Cluster)
+		err = rejectOtherCluster(b.cluster, caller.Cluster)
 	}
 	if err != nil {
 		return err
 	}
-	if err := m.bind(bond{Authority: authority.Raw, Certificate: c.Certificate, Since: m.cfg.Now().UTC()}); err != nil {
-		return refuseCaller(err)
+	if err := m.saveMembership(membership{Authority: ca.Raw, Certificate: c.Certificate, Since: m.cfg.Now().UTC()}); err != nil {
+		return rejectCaller(err)
 	}
 	if b == nil {
-		m.cfg.Log.Warn("this satellite belongs to a cluster from now on and obeys no other one", "identity", m.own.Identity, "cluster", caller.Cluster)
+		m.cfg.Log.Warn("satellite joined a cluster and now rejects all other clusters", "identity", m.self.Identity, "cluster", caller.Cluster)
 	}
 	return nil
 }
 
-func (m *Member) bind(b bond) error {
+func (m *Member) saveMembership(b membership) error {
 	data, err := json.Marshal(b)
 	if err != nil {
-		return fmt.Errorf("encode to which cluster this satellite belongs: %w", err)
+		return fmt.Errorf("encode the cluster membership: %w", err)
 	}
 	if err := atomicfile.Write(filepath.Join(m.cfg.Dir, clusterFile), data); err != nil {
 		return err
@@ -250,31 +252,31 @@ func (m *Member) bind(b bond) error {
 	return err
 }
 
-// mayClaim tells whether a cluster may take the satellite, which belongs to none.
-func (m *Member) mayClaim(cluster string) error {
+// checkClaim returns an error unless the cluster may claim the satellite, which is not in a cluster.
+func (m *Member) checkClaim(cluster string) error {
 	t, err := readToken(m.cfg.Dir)
 	switch {
 	case err != nil:
-		return refuseCaller(err)
+		return rejectCaller(err)
 	case m.cfg.Cluster != "" && m.cfg.Cluster != cluster:
-		return refuseUnnamed(m.cfg.Cluster, cluster)
+		return rejectConfigMismatch(m.cfg.Cluster, cluster)
 	case t != nil && t.Cluster != cluster:
-		return refuseToken(t.Cluster, cluster)
+		return rejectTokenMismatch(t.Cluster, cluster)
 	case t != nil:
 		return nil
-	case m.left == cluster:
-		return refuseLeft()
+	case m.leftCluster == cluster:
+		return rejectFormerCluster()
 	case m.cfg.Cluster == cluster:
 		return nil
 	case m.cfg.ClaimTime == 0:
-		return refuseWithoutToken()
-	case m.cfg.Now().Sub(m.open) > m.cfg.ClaimTime:
-		return refuseLate(m.cfg.ClaimTime)
+		return rejectMissingToken()
+	case m.cfg.Now().Sub(m.claimableSince) > m.cfg.ClaimTime:
+		return rejectLateClaim(m.cfg.ClaimTime)
 	}
 	return nil
 }
 
-// Leave takes the satellite out of its cluster, at the wish of one of its controllers.
+// Leave removes the satellite from its cluster at the request of a controller of that cluster.
 func (m *Member) Leave() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -282,10 +284,10 @@ func (m *Member) Leave() error {
 	if err != nil || b == nil {
 		return err
 	}
-	if err := forget(m.cfg.Dir); err != nil {
+	if err := removeMembership(m.cfg.Dir); err != nil {
 		return err
 	}
-	m.left = b.cluster
+	m.leftCluster = b.cluster
 	_, err = m.refresh()
 	return err
 }

@@ -16,30 +16,30 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// host is a satellite's folder with a clock.
+// host is a satellite's state directory with a fake clock.
 type host struct {
-	t      *testing.T
-	dir    string
-	now    time.Time
-	window time.Duration
-	// named is the setting netcom.cluster.
-	named string
+	t         *testing.T
+	dir       string
+	now       time.Time
+	claimTime time.Duration
+	// configuredCluster is the value of netcom.cluster.
+	configuredCluster string
 }
 
 func newHost(t *testing.T) *host {
-	return &host{t: t, dir: t.TempDir(), now: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), window: 10 * time.Minute}
+	return &host{t: t, dir: t.TempDir(), now: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), claimTime: 10 * time.Minute}
 }
 
 func (h *host) start() *Member {
 	h.t.Helper()
-	m, err := Open(Config{Dir: h.dir, ClaimTime: h.window, Cluster: h.named, Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return h.now }})
+	m, err := Open(Config{Dir: h.dir, ClaimTime: h.claimTime, Cluster: h.configuredCluster, Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return h.now }})
 	if err != nil {
 		h.t.Fatal(err)
 	}
 	return m
 }
 
-func cluster(t *testing.T, now time.Time) pki.Authority {
+func newCluster(t *testing.T, now time.Time) pki.Authority {
 	t.Helper()
 	a, err := pki.NewAuthority(now)
 	if err != nil {
@@ -48,7 +48,7 @@ func cluster(t *testing.T, now time.Time) pki.Authority {
 	return a
 }
 
-// certificates parses what one side shows to the other.
+// certificates parses a certificate chain.
 func certificates(t *testing.T, ders [][]byte, err error) []*x509.Certificate {
 	t.Helper()
 	if err != nil {
@@ -63,35 +63,35 @@ func certificates(t *testing.T, ders [][]byte, err error) []*x509.Certificate {
 	return out
 }
 
-func controller(t *testing.T, a pki.Authority, now time.Time) []*x509.Certificate {
+func controllerChain(t *testing.T, a pki.Authority, now time.Time) []*x509.Certificate {
 	t.Helper()
-	c, err := a.Controller(now, 1)
+	c, err := a.IssueController(now, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return certificates(t, c.Certificate, nil)
 }
 
-func shown(t *testing.T, m *Member) []*x509.Certificate {
+func satelliteChain(t *testing.T, m *Member) []*x509.Certificate {
 	t.Helper()
-	c, err := m.shown()
+	c, err := m.certificate()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return certificates(t, c.Certificate, nil)
 }
 
-// claim is what a controller does with a machine that it has reached.
+// claim claims the satellite as a controller does after connecting.
 func claim(t *testing.T, a pki.Authority, m *Member, now time.Time) error {
 	t.Helper()
-	der, err := a.Satellite(now, shown(t, m)[0])
+	der, err := a.IssueSatellite(now, satelliteChain(t, m)[0])
 	if err != nil {
 		t.Fatal(err)
 	}
-	return m.Claim(controller(t, a, now), wire.Claim{Certificate: der})
+	return m.Claim(controllerChain(t, a, now), wire.Claim{Certificate: der})
 }
 
-func state(err error) model.ConnState {
+func connState(err error) model.ConnState {
 	var r *link.Refused
 	if errors.As(err, &r) {
 		return model.ConnState(r.State)
@@ -99,166 +99,166 @@ func state(err error) model.ConnState {
 	return ""
 }
 
-func TestTheFirstClusterKeepsTheSatellite(t *testing.T) {
+func TestFirstClaimWins(t *testing.T) {
 	h := newHost(t)
-	mine, other := cluster(t, h.now), cluster(t, h.now)
+	home, other := newCluster(t, h.now), newCluster(t, h.now)
 	m := h.start()
-	if _, err := m.Admit(controller(t, mine, h.now)); state(err) != model.ConnAuthError {
-		t.Errorf("a satellite that nobody has claimed answered more than a claim: %v", err)
+	if _, err := m.Admit(controllerChain(t, home, h.now)); connState(err) != model.ConnAuthError {
+		t.Errorf("an unclaimed satellite admitted a request other than a claim: %v", err)
 	}
-	if err := claim(t, mine, m, h.now); err != nil {
+	if err := claim(t, home, m, h.now); err != nil {
 		t.Fatal(err)
 	}
-	for name, m := range map[string]*Member{"at once": m, "after a restart": h.start()} {
-		if err := claim(t, other, m, h.now); state(err) != model.ConnOtherController {
-			t.Errorf("%s another cluster's claim got %v", name, err)
+	for name, m := range map[string]*Member{"immediately": m, "after a restart": h.start()} {
+		if err := claim(t, other, m, h.now); connState(err) != model.ConnOtherController {
+			t.Errorf("%s: claim by another cluster returned %v", name, err)
 		}
-		if _, err := m.Admit(controller(t, other, h.now)); state(err) != model.ConnOtherController {
-			t.Errorf("%s another cluster's controller got %v", name, err)
+		if _, err := m.Admit(controllerChain(t, other, h.now)); connState(err) != model.ConnOtherController {
+			t.Errorf("%s: admitting another cluster's controller returned %v", name, err)
 		}
-		if _, err := m.Admit(controller(t, mine, h.now)); err != nil {
-			t.Errorf("%s the cluster's own controller is refused: %v", name, err)
+		if _, err := m.Admit(controllerChain(t, home, h.now)); err != nil {
+			t.Errorf("%s: the cluster's own controller was rejected: %v", name, err)
 		}
-		if got, err := mine.Machine(shown(t, m), h.now); err != nil || got.Standing != pki.Ours || got.Identity != m.own.Identity {
-			t.Errorf("%s the satellite shows %+v, %v", name, got, err)
+		if got, err := home.IdentifySatellite(satelliteChain(t, m), h.now); err != nil || got.Affiliation != pki.Member || got.Identity != m.self.Identity {
+			t.Errorf("%s: the satellite presents %+v, %v", name, got, err)
 		}
 	}
 }
 
-// TestASatelliteIsNoController is about a node that was broken into: its certificate must not
-// open the other ones.
-func TestASatelliteIsNoController(t *testing.T) {
-	h, thief := newHost(t), newHost(t)
-	mine := cluster(t, h.now)
-	m, stolen := h.start(), thief.start()
+// TestSatelliteCertificateIsRejected checks that the certificate of a compromised node does not grant access
+// to other nodes.
+func TestSatelliteCertificateIsRejected(t *testing.T) {
+	h, compromised := newHost(t), newHost(t)
+	home := newCluster(t, h.now)
+	m, stolen := h.start(), compromised.start()
 	for _, m := range []*Member{m, stolen} {
-		if err := claim(t, mine, m, h.now); err != nil {
+		if err := claim(t, home, m, h.now); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := m.Admit(shown(t, stolen)); err == nil {
-		t.Error("the certificate of a satellite was taken for a controller's")
+	if _, err := m.Admit(satelliteChain(t, stolen)); err == nil {
+		t.Error("a satellite certificate was accepted as a controller certificate")
 	}
-	forged := controller(t, cluster(t, h.now), h.now)
-	forged[1] = controller(t, mine, h.now)[1]
+	forged := controllerChain(t, newCluster(t, h.now), h.now)
+	forged[1] = controllerChain(t, home, h.now)[1]
 	if _, err := m.Admit(forged); err == nil {
-		t.Error("a certificate that the cluster's authority has not signed was accepted beside the authority's own")
+		t.Error("a certificate that the cluster's CA did not sign was accepted together with the CA certificate")
 	}
 	if _, err := m.Admit(nil); err == nil {
-		t.Error("a caller without a certificate was let in")
+		t.Error("a client without a certificate was accepted")
 	}
 }
 
-func TestClaimsEndSoonAfterTheStart(t *testing.T) {
+func TestClaimTimeExpires(t *testing.T) {
 	h := newHost(t)
-	a := cluster(t, h.now)
+	a := newCluster(t, h.now)
 	m := h.start()
-	h.now = h.now.Add(h.window + time.Second)
+	h.now = h.now.Add(h.claimTime + time.Second)
 	if err := claim(t, a, m, h.now); err == nil || !strings.Contains(err.Error(), "within 10m0s") {
-		t.Fatalf("a late claim got %v", err)
+		t.Fatalf("a late claim returned %v", err)
 	}
 	if err := claim(t, a, h.start(), h.now); err != nil {
-		t.Errorf("after a restart the claim is refused: %v", err)
+		t.Errorf("the claim was rejected after a restart: %v", err)
 	}
 }
 
-func TestOnlyTheNamedClusterClaims(t *testing.T) {
+func TestOnlyConfiguredClusterCanClaim(t *testing.T) {
 	h := newHost(t)
-	mine, other := cluster(t, h.now), cluster(t, h.now)
-	h.named = mine.Cluster()
+	home, other := newCluster(t, h.now), newCluster(t, h.now)
+	h.configuredCluster = home.Cluster()
 	m := h.start()
-	if err := claim(t, other, m, h.now); state(err) != model.ConnOtherController {
-		t.Fatalf("a stranger who came first got %v", err)
+	if err := claim(t, other, m, h.now); connState(err) != model.ConnOtherController {
+		t.Fatalf("an earlier claim by another cluster returned %v", err)
 	}
-	h.now = h.now.Add(h.window + time.Hour)
-	if err := claim(t, mine, m, h.now); err != nil {
-		t.Fatalf("the named cluster, which came late, got %v", err)
+	h.now = h.now.Add(h.claimTime + time.Hour)
+	if err := claim(t, home, m, h.now); err != nil {
+		t.Fatalf("a late claim by the configured cluster returned %v", err)
 	}
-	h.named = other.Cluster()
+	h.configuredCluster = other.Cluster()
 	m = h.start()
-	if _, err := m.Admit(controller(t, mine, h.now)); err != nil {
-		t.Errorf("a changed setting has taken the satellite from its cluster: %v", err)
+	if _, err := m.Admit(controllerChain(t, home, h.now)); err != nil {
+		t.Errorf("changing netcom.cluster removed the satellite from its cluster: %v", err)
 	}
-	if err := claim(t, other, m, h.now); state(err) != model.ConnOtherController {
-		t.Errorf("a changed setting has given the satellite away: %v", err)
+	if err := claim(t, other, m, h.now); connState(err) != model.ConnOtherController {
+		t.Errorf("changing netcom.cluster allowed another cluster to claim the satellite: %v", err)
 	}
 }
 
 func TestJoinToken(t *testing.T) {
 	h := newHost(t)
-	h.window = 0
-	mine, other := cluster(t, h.now), cluster(t, h.now)
+	h.claimTime = 0
+	home, other := newCluster(t, h.now), newCluster(t, h.now)
 	m := h.start()
-	if err := claim(t, mine, m, h.now); err == nil {
-		t.Fatal("a satellite that asks for a token was claimed without one")
+	if err := claim(t, home, m, h.now); err == nil {
+		t.Fatal("a satellite that requires a token was claimed without one")
 	}
-	if seen, _ := mine.Machine(shown(t, m), h.now); mine.Invited(seen, "node-uuid", h.now) == nil {
-		t.Error("a machine without a token counts as invited")
+	if seen, _ := home.IdentifySatellite(satelliteChain(t, m), h.now); home.VerifyJoinToken(seen, "node-uuid", h.now) == nil {
+		t.Error("a node without a token is treated as invited")
 	}
-	token, err := mine.Invite("node-uuid", h.now.Add(time.Hour))
+	token, err := home.NewJoinToken("node-uuid", h.now.Add(time.Hour))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Join(h.dir, token[:len(token)-3]); err == nil {
-		t.Error("half a token was accepted")
+		t.Error("a truncated token was accepted")
 	}
 	if _, err := Join(h.dir, token); err != nil {
 		t.Fatal(err)
 	}
-	seen, err := mine.Machine(shown(t, m), h.now)
+	seen, err := home.IdentifySatellite(satelliteChain(t, m), h.now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := mine.Invited(seen, "node-uuid", h.now); err != nil {
-		t.Errorf("the invited machine is refused: %v", err)
+	if err := home.VerifyJoinToken(seen, "node-uuid", h.now); err != nil {
+		t.Errorf("the invited node was rejected: %v", err)
 	}
-	if mine.Invited(seen, "another", h.now) == nil || mine.Invited(seen, "node-uuid", h.now.Add(2*time.Hour)) == nil {
-		t.Error("the token counts for another node, or after its end")
+	if home.VerifyJoinToken(seen, "another", h.now) == nil || home.VerifyJoinToken(seen, "node-uuid", h.now.Add(2*time.Hour)) == nil {
+		t.Error("the token is valid for another node or after it expired")
 	}
-	if err := claim(t, other, m, h.now); state(err) != model.ConnOtherController {
-		t.Errorf("the satellite has a token of one cluster, and another one's claim got %v", err)
+	if err := claim(t, other, m, h.now); connState(err) != model.ConnOtherController {
+		t.Errorf("claim by a cluster that did not issue the token returned %v", err)
 	}
-	if err := claim(t, mine, m, h.now); err != nil {
-		t.Errorf("the cluster of the token is refused: %v", err)
+	if err := claim(t, home, m, h.now); err != nil {
+		t.Errorf("the cluster that issued the token was rejected: %v", err)
 	}
 }
 
-func TestLeaving(t *testing.T) {
+func TestLeave(t *testing.T) {
 	h := newHost(t)
-	mine, other := cluster(t, h.now), cluster(t, h.now)
+	home, other := newCluster(t, h.now), newCluster(t, h.now)
 	m := h.start()
-	if err := claim(t, mine, m, h.now); err != nil {
+	if err := claim(t, home, m, h.now); err != nil {
 		t.Fatal(err)
 	}
-	wanted := filepath.Join(h.dir, WantedFile)
-	if err := os.WriteFile(wanted, []byte(`{"resources":[{"name":"db"}]}`), 0o600); err != nil {
+	desiredFile := filepath.Join(h.dir, DesiredStateFile)
+	if err := os.WriteFile(desiredFile, []byte(`{"resources":[{"name":"db"}]}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := Leave(h.dir, false); err == nil || !strings.Contains(err.Error(), "db") {
-		t.Errorf("a node with a volume leaves its cluster: %v", err)
+		t.Errorf("leaving with a volume returned %v, want an error that names the resource", err)
 	}
 	h.now = h.now.Add(24 * time.Hour)
 	if err := Leave(h.dir, true); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.Admit(controller(t, mine, h.now)); err == nil {
-		t.Error("the running satellite still obeys the cluster that it has left")
+	if _, err := m.Admit(controllerChain(t, home, h.now)); err == nil {
+		t.Error("the running satellite still admits the cluster that it left")
 	}
 	if err := claim(t, other, m, h.now); err != nil {
-		t.Errorf("the next cluster is refused: %v", err)
+		t.Errorf("the next cluster was rejected: %v", err)
 	}
-	// Let go by its controller, it is not taken back by the way.
+	// A cluster that released the satellite must not claim it again by accident.
 	if err := m.Leave(); err != nil {
 		t.Fatal(err)
 	}
 	if err := claim(t, other, m, h.now); err == nil {
-		t.Error("the cluster that has let the satellite go claimed it again at once")
+		t.Error("the cluster that released the satellite claimed it again immediately")
 	}
 }
 
-func TestDamagedNotesLetNobodyIn(t *testing.T) {
+func TestCorruptMembershipRejectsAll(t *testing.T) {
 	h := newHost(t)
-	a := cluster(t, h.now)
+	a := newCluster(t, h.now)
 	m := h.start()
 	if err := claim(t, a, m, h.now); err != nil {
 		t.Fatal(err)
@@ -266,60 +266,61 @@ func TestDamagedNotesLetNobodyIn(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(h.dir, clusterFile), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.Admit(controller(t, cluster(t, h.now), h.now)); err == nil {
-		t.Error("a damaged note of the cluster opens the satellite")
+	if _, err := m.Admit(controllerChain(t, newCluster(t, h.now), h.now)); err == nil {
+		t.Error("a controller was admitted although the membership file is corrupt")
 	}
-	if _, err := h.start().shown(); err == nil {
-		t.Error("a damaged note of the cluster makes the satellite a free one")
+	if _, err := h.start().certificate(); err == nil {
+		t.Error("a satellite with a corrupt membership file presents itself as unclaimed")
 	}
 }
 
-// TestClocks: a node whose clock is wrong by hours works, and one that was off for years
-// gets a new certificate.
-func TestClocks(t *testing.T) {
+// TestClockSkew checks that a clock difference of hours is tolerated, and that a node that was powered off
+// for years gets a new certificate.
+func TestClockSkew(t *testing.T) {
 	h := newHost(t)
-	a := cluster(t, h.now)
+	a := newCluster(t, h.now)
 	m := h.start()
 	if err := claim(t, a, m, h.now.Add(9*time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	for _, shift := range []time.Duration{-9 * time.Hour, 9 * time.Hour, 20 * 365 * 24 * time.Hour} {
-		if _, err := m.Admit(controller(t, a, h.now.Add(shift))); err != nil {
-			t.Errorf("a controller whose clock is off by %s is refused: %v", shift, err)
+		if _, err := m.Admit(controllerChain(t, a, h.now.Add(shift))); err != nil {
+			t.Errorf("a controller whose clock is off by %s was rejected: %v", shift, err)
 		}
 	}
 	later := h.now.Add(3 * 365 * 24 * time.Hour)
-	if got, err := a.Machine(shown(t, m), later); err != nil || got.Standing != pki.Ours || !got.Renew {
-		t.Errorf("after three years the satellite counts as %+v, %v", got, err)
+	if got, err := a.IdentifySatellite(satelliteChain(t, m), later); err != nil || got.Affiliation != pki.Member || !got.Renew {
+		t.Errorf("after three years the satellite is identified as %+v, %v", got, err)
 	}
-	if got, _ := a.Machine(shown(t, m), h.now.Add(24*time.Hour)); got.Renew {
-		t.Error("a certificate of yesterday is made anew")
+	if got, _ := a.IdentifySatellite(satelliteChain(t, m), h.now.Add(24*time.Hour)); got.Renew {
+		t.Error("a one-day-old certificate is due for renewal")
 	}
 	if err := claim(t, a, m, later); err != nil {
-		t.Errorf("the renewal is refused: %v", err)
+		t.Errorf("the renewal was rejected: %v", err)
 	}
-	if got, _ := a.Machine(shown(t, m), later); got.Renew {
-		t.Error("the renewed certificate is not shown")
+	if got, _ := a.IdentifySatellite(satelliteChain(t, m), later); got.Renew {
+		t.Error("the satellite does not present the renewed certificate")
 	}
 }
 
-func TestStatusAndKeyOutliveTheProcess(t *testing.T) {
+func TestStatusAndKeySurviveRestart(t *testing.T) {
 	h := newHost(t)
-	if st, err := Look(h.dir); err != nil || st.Identity != "" {
+	if st, err := ReadStatus(h.dir); err != nil || st.Identity != "" {
 		t.Errorf("before the first start: %+v, %v", st, err)
 	}
 	m := h.start()
-	a := cluster(t, h.now)
+	a := newCluster(t, h.now)
 	if err := claim(t, a, m, h.now); err != nil {
 		t.Fatal(err)
 	}
-	st, err := Look(h.dir)
-	if err != nil || st.Identity != m.own.Identity || st.Cluster != a.Cluster() || h.start().own.Identity != st.Identity {
-		t.Errorf("status %+v, %v; want identity %s in cluster %s", st, err, m.own.Identity, a.Cluster())
+	st, err := ReadStatus(h.dir)
+	matches := st.Identity == m.self.Identity && st.Cluster == a.Cluster()
+	if err != nil || !matches || h.start().self.Identity != st.Identity {
+		t.Errorf("status %+v, %v; want identity %s in cluster %s", st, err, m.self.Identity, a.Cluster())
 	}
 	for _, name := range []string{keyFile, clusterFile} {
 		if info, err := os.Stat(filepath.Join(h.dir, name)); err != nil || info.Mode().Perm() != 0o600 {
-			t.Errorf("%s can be read by others: %v, %v", name, info, err)
+			t.Errorf("%s is readable by other users: %v, %v", name, info, err)
 		}
 	}
 }

@@ -16,18 +16,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// ErrNoProgress is a command that was killed because it stood still. The outcome
-// is unknown. It matches context.DeadlineExceeded, as any other lack of time does.
+// ErrNoProgress is returned for a command that was killed because it made no progress. The command's outcome
+// is unknown. Like other timeouts, the error matches context.DeadlineExceeded.
 var ErrNoProgress = fmt.Errorf("no progress: %w", context.DeadlineExceeded)
 
-// ErrUnkillable is a command that did not even die when it was killed; it may
-// still change the machine.
-var ErrUnkillable = errors.New("the process does not react to being killed")
+// ErrUnkillable is returned for a command that did not exit after SIGKILL. The command may still modify the
+// host.
+var ErrUnkillable = errors.New("the process did not exit after SIGKILL")
 
-// ErrOutputTooLong is a command that wrote more than is kept.
+// ErrOutputTooLong is returned for a command whose output exceeded the limit.
 var ErrOutputTooLong = errors.New("output is too long")
 
-// Run runs one command to its end.
+// Run runs a command and waits for it to exit.
 func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	if len(c.Argv) == 0 {
 		return hostio.Result{}, errors.New("run: empty command")
@@ -35,9 +35,9 @@ func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	if err := ctx.Err(); err != nil {
 		return hostio.Result{}, fmt.Errorf("run %s: %w", c.Argv[0], err)
 	}
-	limit := or(h.MaxOutput, DefaultMaxOutput)
-	stdout, stderr := &capped{limit: limit}, &capped{limit: limit}
-	// Not CommandContext: it would kill the process alone, not its group.
+	limit := orDefault(h.MaxOutput, DefaultMaxOutput)
+	stdout, stderr := &limitedBuffer{limit: limit}, &limitedBuffer{limit: limit}
+	// CommandContext is not used because it would kill only the process, not its group.
 	p := exec.Command(c.Argv[0], c.Argv[1:]...)
 	p.Env = append(environment(os.Environ()), c.Env...)
 	p.Dir = "/"
@@ -46,67 +46,68 @@ func (h *Host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	}
 	p.Stdout, p.Stderr = stdout, stderr
 	p.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	// A child left behind may hold the pipes open after the command has ended.
-	p.WaitDelay = or(h.Grace, DefaultGrace)
+	// An orphaned child may keep the pipes open after the command has exited.
+	p.WaitDelay = orDefault(h.Grace, DefaultGrace)
 	if err := p.Start(); err != nil {
 		return hostio.Result{}, fmt.Errorf("run %s: %w", c.Argv[0], err)
 	}
-	ended := make(chan error, 1)
-	h.reapers.Go(func() { ended <- p.Wait() })
-	err := h.await(ctx, p, ended, or(c.Patience, or(h.Patience, DefaultPatience)))
+	done := make(chan error, 1)
+	h.reapers.Go(func() { done <- p.Wait() })
+	err := h.await(ctx, p, done, orDefault(c.Timeout, orDefault(h.StallTimeout, DefaultStallTimeout)))
 	if err != nil {
 		return hostio.Result{}, fmt.Errorf("run %s: %w", c.Argv[0], err)
 	}
-	if stdout.over || stderr.over {
+	if stdout.truncated || stderr.truncated {
 		return hostio.Result{}, fmt.Errorf("run %s: more than %d bytes: %w", c.Argv[0], limit, ErrOutputTooLong)
 	}
 	return hostio.Result{Stdout: stdout.buf, Stderr: stderr.buf, ExitCode: p.ProcessState.ExitCode()}, nil
 }
 
-// await waits for the end of a command; nil means that it exited by itself.
-func (h *Host) await(ctx context.Context, p *exec.Cmd, ended <-chan error, patience time.Duration) error {
-	poll := time.NewTicker(or(h.Poll, DefaultPoll))
+// await waits for a command to exit. It returns nil if the command exited normally, with any exit code.
+func (h *Host) await(ctx context.Context, p *exec.Cmd, done <-chan error, stallTimeout time.Duration) error {
+	poll := time.NewTicker(orDefault(h.Poll, DefaultPoll))
 	defer poll.Stop()
-	seen := newProgress(p.Process.Pid, time.Now())
+	monitor := newProgress(p.Process.Pid, time.Now())
 	for {
 		select {
-		case err := <-ended:
-			return exited(p, err)
+		case err := <-done:
+			return exitError(p, err)
 		case <-ctx.Done():
-			return h.kill(p.Process.Pid, ended, ctx.Err())
+			return h.kill(p.Process.Pid, done, ctx.Err())
 		case now := <-poll.C:
-			if still := seen.look(now); still >= patience {
-				return h.kill(p.Process.Pid, ended, fmt.Errorf("stood still for %s: %w", patience, ErrNoProgress))
+			if stalled := monitor.stalledFor(now); stalled >= stallTimeout {
+				return h.kill(p.Process.Pid, done, fmt.Errorf("stalled for %s: %w", stallTimeout, ErrNoProgress))
 			}
 		}
 	}
 }
 
-// exited tells a command that ended by itself from one whose end says nothing.
-func exited(p *exec.Cmd, err error) error {
+// exitError returns nil if the command exited normally. It returns an error if the command was killed by a
+// signal or could not be waited for, because its outcome is then unknown.
+func exitError(p *exec.Cmd, err error) error {
 	var exit *exec.ExitError
 	switch {
 	case err == nil || errors.Is(err, exec.ErrWaitDelay):
 	case !errors.As(err, &exit):
 		return err
 	}
-	if ws, is := p.ProcessState.Sys().(syscall.WaitStatus); is && ws.Signaled() {
-		return fmt.Errorf("ended by signal: %s", ws.Signal())
+	if ws, ok := p.ProcessState.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
+		return fmt.Errorf("terminated by signal: %s", ws.Signal())
 	}
 	return nil
 }
 
-// kill ends a command's process group, first politely. It gives back the reason,
-// joined with ErrUnkillable where nothing helped.
-func (h *Host) kill(pid int, ended <-chan error, reason error) error {
+// kill sends SIGTERM and then SIGKILL to a command's process group. It returns reason, joined with
+// ErrUnkillable if the command does not exit.
+func (h *Host) kill(pid int, done <-chan error, reason error) error {
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-		// The group may be gone already, or never come back; both show below.
+		// The group may already have exited, or may never exit. The select handles both cases.
 		_ = syscall.Kill(-pid, sig)
-		wait := time.NewTimer(or(h.Grace, DefaultGrace))
+		wait := time.NewTimer(orDefault(h.Grace, DefaultGrace))
 		select {
-		case <-ended:
+		case <-done:
 			wait.Stop()
-			// What the leader has left behind in its group.
+			// Kill any processes that remain in the group.
 			_ = syscall.Kill(-pid, syscall.SIGKILL)
 			return reason
 		case <-wait.C:
@@ -115,7 +116,8 @@ func (h *Host) kill(pid int, ended <-chan error, reason error) error {
 	return errors.Join(reason, ErrUnkillable)
 }
 
-// environment is the program's own without what would change tools' output.
+// environment returns the environment without the locale and time zone settings, which would change the
+// output of tools.
 func environment(all []string) []string {
 	out := make([]string, 0, len(all)+2)
 	for _, kv := range all {
@@ -126,18 +128,18 @@ func environment(all []string) []string {
 	return append(out, "LC_ALL=C", "TZ=UTC")
 }
 
-// capped keeps the beginning of what is written to it.
-type capped struct {
-	buf   []byte
-	limit int
-	over  bool
+// limitedBuffer keeps the first limit bytes that are written to it.
+type limitedBuffer struct {
+	buf       []byte
+	limit     int
+	truncated bool
 }
 
-// Write never fails, so that a talkative command is not ended in the middle.
-func (w *capped) Write(p []byte) (int, error) {
+// Write never fails, so that a command with too much output is not interrupted halfway.
+func (w *limitedBuffer) Write(p []byte) (int, error) {
 	room := w.limit - len(w.buf)
 	if len(p) > room {
-		w.over = true
+		w.truncated = true
 		w.buf = append(w.buf, p[:max(room, 0)]...)
 		return len(p), nil
 	}

@@ -27,15 +27,15 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-func quick() *Host {
-	return &Host{Patience: 100 * time.Millisecond, Poll: 5 * time.Millisecond, Grace: 2 * time.Second}
+func newFastHost() *Host {
+	return &Host{StallTimeout: 100 * time.Millisecond, Poll: 5 * time.Millisecond, Grace: 2 * time.Second}
 }
 
 func sh(script string, args ...string) hostio.Cmd {
 	return hostio.Command(append([]string{"sh", "-c", script, "sh"}, args...)...)
 }
 
-func TestRunGivesOutputAndCode(t *testing.T) {
+func TestRunReturnsOutputAndExitCode(t *testing.T) {
 	res, err := New().Run(t.Context(), sh(`echo out; echo err >&2; exit 3`))
 	if err != nil {
 		t.Fatal(err)
@@ -46,12 +46,12 @@ func TestRunGivesOutputAndCode(t *testing.T) {
 }
 
 func TestRunUsesNoShell(t *testing.T) {
-	words := []string{"echo", "$HOME", "a b", "*", "; exit 9"}
-	res, err := New().Run(t.Context(), hostio.Command(words...))
+	argv := []string{"echo", "$HOME", "a b", "*", "; exit 9"}
+	res, err := New().Run(t.Context(), hostio.Command(argv...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := string(res.Stdout), strings.Join(words[1:], " ")+"\n"; got != want {
+	if got, want := string(res.Stdout), strings.Join(argv[1:], " ")+"\n"; got != want {
 		t.Errorf("stdout = %q, want %q", got, want)
 	}
 }
@@ -70,15 +70,15 @@ func TestRunEnvironmentAndStdin(t *testing.T) {
 	}
 }
 
-func TestRunStdinThatNobodyReads(t *testing.T) {
+func TestRunIgnoresUnreadStdin(t *testing.T) {
 	c := sh(`exit 0`)
 	c.Stdin = bytes.Repeat([]byte("x"), 1<<20)
 	if _, err := New().Run(t.Context(), c); err != nil {
-		t.Errorf("unread input is an error: %v", err)
+		t.Errorf("unread input caused an error: %v", err)
 	}
 }
 
-func TestRunErrorsMeanUnknown(t *testing.T) {
+func TestRunFailsIfOutcomeIsUnknown(t *testing.T) {
 	done, cancel := context.WithCancel(t.Context())
 	cancel()
 	small := &Host{MaxOutput: 10}
@@ -88,9 +88,9 @@ func TestRunErrorsMeanUnknown(t *testing.T) {
 		cmd  hostio.Cmd
 		want error
 	}{
-		"no such tool":    {New(), t.Context(), hostio.Command("holdfast-no-such-tool"), exec.ErrNotFound},
-		"context over":    {New(), done, sh("exit 0"), context.Canceled},
-		"too much output": {small, t.Context(), sh("echo 12345678901234567890"), ErrOutputTooLong},
+		"no such tool":     {New(), t.Context(), hostio.Command("holdfast-no-such-tool"), exec.ErrNotFound},
+		"context canceled": {New(), done, sh("exit 0"), context.Canceled},
+		"too much output":  {small, t.Context(), sh("echo 12345678901234567890"), ErrOutputTooLong},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := c.h.Run(c.ctx, c.cmd); !errors.Is(err, c.want) {
@@ -103,26 +103,26 @@ func TestRunErrorsMeanUnknown(t *testing.T) {
 			t.Error("no error")
 		}
 	})
-	t.Run("killed by somebody", func(t *testing.T) {
+	t.Run("killed by a signal", func(t *testing.T) {
 		if _, err := New().Run(t.Context(), sh("kill -9 $$")); err == nil || !strings.Contains(err.Error(), "signal") {
 			t.Errorf("error = %v", err)
 		}
 	})
 }
 
-func TestRunGivesUpOnACommandThatStandsStill(t *testing.T) {
+func TestRunKillsStalledCommand(t *testing.T) {
 	dir := t.TempDir()
 	pidFile := filepath.Join(dir, "pid")
-	// The grandchild is in the group, so it must die too.
-	_, err := quick().Run(t.Context(), sh(`sleep 600 & echo $! > "$1"; wait`, pidFile))
+	// The grandchild is in the process group, so it must be killed too.
+	_, err := newFastHost().Run(t.Context(), sh(`sleep 600 & echo $! > "$1"; wait`, pidFile))
 	if !errors.Is(err, ErrNoProgress) || !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("error = %v, want no progress", err)
 	}
 	wantDead(t, pidFile)
 }
 
-func TestRunKillsAStubbornGroup(t *testing.T) {
-	h := quick()
+func TestRunKillsGroupThatIgnoresSIGTERM(t *testing.T) {
+	h := newFastHost()
 	h.Grace = 50 * time.Millisecond
 	pidFile := filepath.Join(t.TempDir(), "pid")
 	_, err := h.Run(t.Context(), sh(`trap "" TERM; echo $$ > "$1"; while :; do sleep 600; done`, pidFile))
@@ -133,7 +133,7 @@ func TestRunKillsAStubbornGroup(t *testing.T) {
 	wantDead(t, pidFile)
 }
 
-func TestRunStopsWithItsContext(t *testing.T) {
+func TestRunStopsOnCancel(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	pidFile := filepath.Join(t.TempDir(), "pid")
 	go func() {
@@ -151,35 +151,35 @@ func TestRunStopsWithItsContext(t *testing.T) {
 	wantDead(t, pidFile)
 }
 
-func TestRunPatienceOfTheCommandCounts(t *testing.T) {
+func TestRunUsesCommandStallTimeout(t *testing.T) {
 	h := &Host{Poll: 5 * time.Millisecond, Grace: 2 * time.Second}
 	c := hostio.Command("sleep", "600")
-	c.Patience = 50 * time.Millisecond
+	c.Timeout = 50 * time.Millisecond
 	if _, err := h.Run(t.Context(), c); !errors.Is(err, ErrNoProgress) {
 		t.Errorf("error = %v, want no progress", err)
 	}
 }
 
-func TestRunLetsASlowCommandWork(t *testing.T) {
-	h := &Host{Patience: time.Second, Poll: 20 * time.Millisecond}
-	// The leader only waits; its child is what works, for longer than the patience.
+func TestRunAllowsSlowCommand(t *testing.T) {
+	h := &Host{StallTimeout: time.Second, Poll: 20 * time.Millisecond}
+	// The parent only waits. Its child does the work, for longer than the stall timeout.
 	res, err := h.Run(t.Context(), sh(`timeout 2.5 yes > /dev/null; echo $?`))
 	if err != nil {
-		t.Fatalf("a working command was given up: %v", err)
+		t.Fatalf("a command that made progress was aborted: %v", err)
 	}
 	if got := string(res.Stdout); got != "124\n" {
 		t.Errorf("stdout = %q", got)
 	}
 }
 
-func TestRunDoesNotWaitForADaemonLeftBehind(t *testing.T) {
+func TestRunDoesNotWaitForDetachedChild(t *testing.T) {
 	h := &Host{Grace: 50 * time.Millisecond}
 	pidFile := filepath.Join(t.TempDir(), "pid")
 	res, err := h.Run(t.Context(), sh(`setsid sleep 600 & echo $! > "$1"; echo started`, pidFile))
 	if err != nil || string(res.Stdout) != "started\n" {
 		t.Errorf("result = %q, %v", res.Stdout, err)
 	}
-	killFrom(t, pidFile)
+	killByPidFile(t, pidFile)
 }
 
 func TestUnkillableDoesNotBlock(t *testing.T) {
@@ -194,11 +194,11 @@ func TestUnkillableDoesNotBlock(t *testing.T) {
 		t.Errorf("error = %v", err)
 	}
 	if err := p.Wait(); err == nil {
-		t.Error("the process was not even signalled")
+		t.Error("the process did not receive a signal")
 	}
 }
 
-func TestActivitySeesWorkAndOnlyWork(t *testing.T) {
+func TestProgressDetectsActivity(t *testing.T) {
 	p := exec.Command("cat")
 	in, err := p.StdinPipe()
 	if err != nil {
@@ -220,40 +220,40 @@ func TestActivitySeesWorkAndOnlyWork(t *testing.T) {
 		}
 	}
 	echo()
-	begin := time.Unix(1000, 0)
-	pr := newProgress(p.Process.Pid, begin)
+	start := time.Unix(1000, 0)
+	pr := newProgress(p.Process.Pid, start)
 	echo()
-	if still := pr.look(begin.Add(time.Minute)); still != 0 {
-		t.Errorf("after work: stood still for %s", still)
+	if stalled := pr.stalledFor(start.Add(time.Minute)); stalled != 0 {
+		t.Errorf("stalled for %s after doing work", stalled)
 	}
-	echo() // whatever cat does after its write is over when the next byte comes back
-	pr.look(begin.Add(time.Minute))
+	echo() // a second round trip ensures that cat has finished the first
+	pr.stalledFor(start.Add(time.Minute))
 	in.Close()
 	if err := p.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	pr.look(begin.Add(2 * time.Minute)) // its end is a change, too
-	if still := pr.look(begin.Add(3 * time.Minute)); still != time.Minute {
-		t.Errorf("an ended process stood still for %s, want 1m", still)
+	pr.stalledFor(start.Add(2 * time.Minute)) // exiting also counts as activity
+	if stalled := pr.stalledFor(start.Add(3 * time.Minute)); stalled != time.Minute {
+		t.Errorf("an exited process stalled for %s, want 1m", stalled)
 	}
 }
 
 func wantDead(t *testing.T, pidFile string) {
 	t.Helper()
 	pid := readPid(t, pidFile)
-	// A zombie that init has not collected yet is dead enough.
+	// A zombie that init has not reaped yet counts as dead.
 	for deadline := time.Now().Add(20 * time.Second); ; {
 		data, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) || bytes.Contains(data, []byte(") Z ")) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("process %d still lives", pid)
+			t.Fatalf("process %d is still running", pid)
 		}
 	}
 }
 
-func killFrom(t *testing.T, pidFile string) {
+func killByPidFile(t *testing.T, pidFile string) {
 	t.Helper()
 	if err := syscall.Kill(readPid(t, pidFile), syscall.SIGKILL); err != nil {
 		t.Errorf("kill: %v", err)

@@ -17,15 +17,15 @@ import (
 
 var _ hostio.Disks = (*Host)(nil)
 
-// disk is an open device or image.
+// disk is an open block device or image file.
 type disk struct {
 	f    *os.File
 	size int64
-	// image tells a regular file from a device.
-	image bool
+	// isImage is true for a regular file and false for a block device.
+	isImage bool
 }
 
-// OpenDisk opens a device or an image.
+// OpenDisk opens a block device or an image file.
 func (h *Host) OpenDisk(ctx context.Context, path string, write bool) (hostio.Disk, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -41,9 +41,9 @@ func (h *Host) OpenDisk(ctx context.Context, path string, write bool) (hostio.Di
 	d := &disk{f: f}
 	info, err := f.Stat()
 	if err == nil {
-		d.image = info.Mode().IsRegular()
-		if !d.image && info.Mode()&(os.ModeDevice|os.ModeCharDevice) != os.ModeDevice {
-			err = fmt.Errorf("open %s: it is neither a block device nor a file", path)
+		d.isImage = info.Mode().IsRegular()
+		if !d.isImage && info.Mode()&(os.ModeDevice|os.ModeCharDevice) != os.ModeDevice {
+			err = fmt.Errorf("open %s: not a block device or regular file", path)
 		}
 	}
 	if err == nil {
@@ -55,62 +55,63 @@ func (h *Host) OpenDisk(ctx context.Context, path string, write bool) (hostio.Di
 	return d, nil
 }
 
-// Size is that of the device.
+// Size returns the size in bytes.
 func (d *disk) Size() int64 { return d.size }
 
-// ReadAt reads, and does not let what is read once drive out what others have in memory.
+// ReadAt reads from the disk and drops the data from the page cache, so that data that is read only once does
+// not evict other data.
 func (d *disk) ReadAt(b []byte, off int64) (int, error) {
 	n, err := d.f.ReadAt(b, off)
 	if n > 0 {
-		_ = unix.Fadvise(int(d.f.Fd()), off, int64(n), unix.FADV_DONTNEED) // only an advice
+		_ = unix.Fadvise(int(d.f.Fd()), off, int64(n), unix.FADV_DONTNEED) // advisory only
 	}
 	return n, err
 }
 
-// WriteAt writes.
+// WriteAt implements io.WriterAt.
 func (d *disk) WriteAt(b []byte, off int64) (int, error) { return d.f.WriteAt(b, off) }
 
-// Filled walks over what a file system has allocated; a device is filled as a whole.
-func (d *disk) Filled(yield func(offset, length int64) bool) error {
-	if !d.image {
+// DataRanges yields the allocated ranges of an image file. A block device is a single allocated range.
+func (d *disk) DataRanges(yield func(offset, length int64) bool) error {
+	if !d.isImage {
 		yield(0, d.size)
 		return nil
 	}
-	for at := int64(0); at < d.size; {
-		begin, err := unix.Seek(int(d.f.Fd()), at, unix.SEEK_DATA)
+	for pos := int64(0); pos < d.size; {
+		start, err := unix.Seek(int(d.f.Fd()), pos, unix.SEEK_DATA)
 		if errors.Is(err, unix.ENXIO) {
-			return nil // nothing but holes
+			return nil // only holes remain
 		}
 		if err != nil {
-			return fmt.Errorf("look for data in %s: %w", d.f.Name(), err)
+			return fmt.Errorf("seek to data in %s: %w", d.f.Name(), err)
 		}
-		end, err := unix.Seek(int(d.f.Fd()), begin, unix.SEEK_HOLE)
+		end, err := unix.Seek(int(d.f.Fd()), start, unix.SEEK_HOLE)
 		if err != nil {
-			return fmt.Errorf("look for holes in %s: %w", d.f.Name(), err)
+			return fmt.Errorf("seek to a hole in %s: %w", d.f.Name(), err)
 		}
 		end = min(end, d.size)
-		if end > begin && !yield(begin, end-begin) {
+		if end > start && !yield(start, end-start) {
 			return nil
 		}
-		at = max(end, at+1)
+		pos = max(end, pos+1)
 	}
 	return nil
 }
 
-// Clear makes a range read as zeroes.
-func (d *disk) Clear(off, length int64) error {
+// ZeroRange makes a range read as zeroes.
+func (d *disk) ZeroRange(off, length int64) error {
 	err := unix.Fallocate(int(d.f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, off, length)
 	if err == nil || !errors.Is(err, unix.EOPNOTSUPP) && !errors.Is(err, unix.EINVAL) {
 		return err
 	}
-	// Thin volumes cannot punch holes. Zeroes are written over data only, or they would fill the pool.
+	// Thin volumes cannot punch holes. Write zeros only over nonzero data, to avoid filling the pool.
 	const step = 64 << 10
-	empty, old := make([]byte, min(length, step)), make([]byte, min(length, step))
+	zeros, old := make([]byte, min(length, step)), make([]byte, min(length, step))
 	for length > 0 {
 		n := min(length, step-off%step)
 		_, err := d.f.ReadAt(old[:n], off)
-		if err == nil && !bytes.Equal(old[:n], empty[:n]) {
-			_, err = d.f.WriteAt(empty[:n], off)
+		if err == nil && !bytes.Equal(old[:n], zeros[:n]) {
+			_, err = d.f.WriteAt(zeros[:n], off)
 		}
 		if err != nil {
 			return fmt.Errorf("clear %s at byte %d: %w", d.f.Name(), off, err)
@@ -120,7 +121,7 @@ func (d *disk) Clear(off, length int64) error {
 	return nil
 }
 
-// Sync makes what was written durable.
+// Sync flushes written data to stable storage.
 func (d *disk) Sync() error { return d.f.Sync() }
 
 // Close closes the device.

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Edit opens a file in $EDITOR, or else vi, on the terminal of this process.
+// Edit opens a file in $EDITOR, or in vi if it is not set, on the terminal of this process.
 func Edit(ctx context.Context, file string) error {
 	argv := append(strings.Fields(cmp.Or(strings.TrimSpace(os.Getenv("EDITOR")), "vi")), file)
 	editor := exec.CommandContext(ctx, argv[0], argv[1:]...)

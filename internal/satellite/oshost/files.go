@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// ReadFile reads a whole file.
+// ReadFile returns the contents of a file.
 func (h *Host) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -37,14 +37,14 @@ func (h *Host) Glob(ctx context.Context, pattern string) ([]string, error) {
 	return out, nil
 }
 
-// Remove removes a file, never a directory.
+// Remove removes a file. It never removes a directory.
 func (h *Host) Remove(ctx context.Context, path string) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	defer h.paths.lock(path)()
-	// What a crash in the middle of WriteFile has left.
-	if err := unlink(temporary(path)); err != nil {
+	// Also remove the temporary file that a crash during WriteFile may have left.
+	if err := unlink(tempPath(path)); err != nil {
 		return err
 	}
 	if err := unlink(path); err != nil {
@@ -56,7 +56,7 @@ func (h *Host) Remove(ctx context.Context, path string) error {
 	return nil
 }
 
-// unlink is os.Remove that leaves directories alone.
+// unlink is like os.Remove, but it never removes a directory and ignores a missing file.
 func unlink(path string) error {
 	if err := unix.Unlink(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return &fs.PathError{Op: "remove", Path: path, Err: err}
@@ -64,23 +64,23 @@ func unlink(path string) error {
 	return nil
 }
 
-// WriteFile puts a file in place, durably.
+// WriteFile writes a file atomically and durably.
 func (h *Host) WriteFile(ctx context.Context, f hostio.File) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	defer h.paths.lock(f.Path)()
 	if f.Exclusive {
-		// Said early and cheaply; link decides.
+		// This is only a fast path. The link call is the authoritative check.
 		if _, err := os.Lstat(f.Path); err == nil {
 			return &fs.PathError{Op: "create", Path: f.Path, Err: unix.EEXIST}
 		}
 	}
-	put := replace
+	write := replace
 	if f.Exclusive {
-		put = create
+		write = create
 	}
-	if err := put(f); err != nil {
+	if err := write(f); err != nil {
 		return err
 	}
 	return syncDir(filepath.Dir(f.Path))
@@ -97,7 +97,7 @@ func syncDir(dir string) (err error) {
 		}
 	}()
 	if err := d.Sync(); err != nil && !errors.Is(err, unix.EINVAL) {
-		return err // EINVAL: the file system has nothing to sync for a directory
+		return err // EINVAL means that the file system does not sync directories
 	}
 	return nil
 }

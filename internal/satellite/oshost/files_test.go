@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-func names(t *testing.T, dir string) []string {
+func dirNames(t *testing.T, dir string) []string {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -51,42 +51,42 @@ func TestWriteFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if info, err = os.Stat(path); err != nil || info.Mode().Perm() != 0o666 {
-		t.Errorf("mode = %v, %v, want 0666 in spite of the umask", info.Mode(), err)
+		t.Errorf("mode = %v, %v, want 0666 despite the umask", info.Mode(), err)
 	}
-	if got := names(t, dir); !cmp.Equal(got, []string{"a"}) {
+	if got := dirNames(t, dir); !cmp.Equal(got, []string{"a"}) {
 		t.Errorf("files = %v", got)
 	}
 }
 
 func TestWriteFileExclusive(t *testing.T) {
-	for name, put := range map[string]func(hostio.File) error{
-		"WriteFile":              func(f hostio.File) error { return New().WriteFile(context.Background(), f) },
-		"without unnamed files":  createNamed,
-		"link decides, not stat": create,
+	for name, write := range map[string]func(hostio.File) error{
+		"WriteFile":                   func(f hostio.File) error { return New().WriteFile(context.Background(), f) },
+		"without O_TMPFILE":           createNamed,
+		"without the Lstat fast path": create,
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			f := hostio.File{Path: filepath.Join(dir, "a"), Data: []byte("mine"), Exclusive: true}
-			if err := put(f); err != nil {
+			if err := write(f); err != nil {
 				t.Fatal(err)
 			}
 			other := f
 			other.Data = []byte("other")
-			if err := put(other); !errors.Is(err, fs.ErrExist) {
+			if err := write(other); !errors.Is(err, fs.ErrExist) {
 				t.Errorf("second write: %v, want fs.ErrExist", err)
 			}
-			// A dangling link takes the name as well and is not followed.
+			// A dangling symbolic link also occupies the name, and it is not followed.
 			link := hostio.File{Path: filepath.Join(dir, "link"), Exclusive: true}
 			if err := os.Symlink(filepath.Join(dir, "target"), link.Path); err != nil {
 				t.Fatal(err)
 			}
-			if err := put(link); !errors.Is(err, fs.ErrExist) {
+			if err := write(link); !errors.Is(err, fs.ErrExist) {
 				t.Errorf("write to a dangling link: %v, want fs.ErrExist", err)
 			}
 			if data, err := os.ReadFile(f.Path); err != nil || string(data) != "mine" {
 				t.Errorf("content = %q, %v", data, err)
 			}
-			if got := names(t, dir); !cmp.Equal(got, []string{"a", "link"}) {
+			if got := dirNames(t, dir); !cmp.Equal(got, []string{"a", "link"}) {
 				t.Errorf("files = %v", got)
 			}
 		})
@@ -113,14 +113,14 @@ func TestWriteFileExclusiveHasOneWinner(t *testing.T) {
 	wg.Wait()
 	close(wins)
 	if len(wins) != 1 {
-		t.Fatalf("%d writers have won", len(wins))
+		t.Fatalf("%d writers succeeded, want 1", len(wins))
 	}
 	if data, err := os.ReadFile(path); err != nil || string(data) != <-wins {
 		t.Errorf("content = %q, %v", data, err)
 	}
 }
 
-func TestWriteFileNeverShowsHalf(t *testing.T) {
+func TestWriteFileIsAtomic(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a")
 	h := New()
 	var wg sync.WaitGroup
@@ -141,7 +141,7 @@ func TestWriteFileNeverShowsHalf(t *testing.T) {
 	wg.Wait()
 }
 
-func TestWriteFileNeedsItsDirectory(t *testing.T) {
+func TestWriteFileRequiresDirectory(t *testing.T) {
 	for _, exclusive := range []bool{false, true} {
 		f := hostio.File{Path: filepath.Join(t.TempDir(), "no", "a"), Exclusive: exclusive}
 		if err := New().WriteFile(t.Context(), f); !errors.Is(err, fs.ErrNotExist) {
@@ -150,16 +150,16 @@ func TestWriteFileNeedsItsDirectory(t *testing.T) {
 	}
 }
 
-func TestWriteFileOverwritesWhatACrashLeft(t *testing.T) {
+func TestWriteFileOverwritesStaleTempFile(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "a")
-	if err := os.WriteFile(temporary(path), []byte("half"), 0o644); err != nil {
+	if err := os.WriteFile(tempPath(path), []byte("half"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if err := New().WriteFile(t.Context(), hostio.File{Path: path, Data: []byte("whole")}); err != nil {
 		t.Fatal(err)
 	}
-	if got := names(t, dir); !cmp.Equal(got, []string{"a"}) {
+	if got := dirNames(t, dir); !cmp.Equal(got, []string{"a"}) {
 		t.Errorf("files = %v", got)
 	}
 }
@@ -168,12 +168,12 @@ func TestRemove(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "a")
 	h := New()
-	for _, p := range []string{path, temporary(path)} {
+	for _, p := range []string{path, tempPath(path)} {
 		if err := os.WriteFile(p, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for range 2 { // a missing file is no error
+	for range 2 { // a missing file is not an error
 		if err := h.Remove(t.Context(), path); err != nil {
 			t.Fatal(err)
 		}
@@ -181,7 +181,7 @@ func TestRemove(t *testing.T) {
 	if err := h.Remove(t.Context(), filepath.Join(dir, "no", "a")); err != nil {
 		t.Errorf("a file in a missing directory: %v", err)
 	}
-	if got := names(t, dir); len(got) != 0 {
+	if got := dirNames(t, dir); len(got) != 0 {
 		t.Errorf("files = %v", got)
 	}
 	if err := os.Mkdir(path, 0o700); err != nil {
@@ -212,11 +212,11 @@ func TestReadFileAndGlob(t *testing.T) {
 		t.Errorf("glob without a match = %v, %v", got, err)
 	}
 	if _, err := h.Glob(t.Context(), "["); err == nil {
-		t.Error("a bad pattern is no error")
+		t.Error("an invalid pattern did not cause an error")
 	}
-	over, cancel := context.WithCancel(t.Context())
+	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := h.WriteFile(over, hostio.File{Path: filepath.Join(dir, "z")}); !errors.Is(err, context.Canceled) {
-		t.Errorf("write after the end of the context: %v", err)
+	if err := h.WriteFile(canceled, hostio.File{Path: filepath.Join(dir, "z")}); !errors.Is(err, context.Canceled) {
+		t.Errorf("write with a canceled context: %v", err)
 	}
 }

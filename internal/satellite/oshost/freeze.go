@@ -30,7 +30,7 @@ const frozenLine = "frozen\n"
 // The kernel never thaws automatically, and a freeze can block for as long as the device does. So each
 // freeze belongs to a helper process that thaws when the caller releases it, dies or takes too long.
 type Freezer struct {
-	// Dir has a file for each device that may be frozen, in case the helper is killed as well.
+	// Dir contains a record for each device that may be frozen, in case the helper is killed too.
 	Dir string
 }
 
@@ -55,7 +55,7 @@ func (f Freezer) Freeze(ctx context.Context, device string, limit time.Duration)
 	case <-h.exited:
 		return nil, h.err
 	case <-ctx.Done():
-		_ = h.release(ctx) // does not wait, because ctx has ended
+		_ = h.release(ctx) // does not wait, because ctx is done
 		return nil, fmt.Errorf("%s is still writing its cached data: %w", device, ctx.Err())
 	}
 }
@@ -129,9 +129,9 @@ func startHelper(cmd *exec.Cmd) (*helper, error) {
 	return h, nil
 }
 
-// release makes the helper thaw, and waits for that. It may be repeated.
+// release tells the helper to thaw and waits for it to exit. It may be called more than once.
 func (h *helper) release(ctx context.Context) error {
-	_ = h.stdin.Close() // fails if it is closed already
+	_ = h.stdin.Close() // fails if already closed
 	select {
 	case <-h.exited:
 		return h.err
@@ -140,11 +140,11 @@ func (h *helper) release(ctx context.Context) error {
 	}
 }
 
-// RunFreeze is the helper's side of Freezer.Freeze. Its arguments are the path of the record, which ends
-// with the device's name in the kernel, and the time limit. The end of in releases the file system.
+// RunFreeze is the helper's side of Freezer.Freeze. Its arguments are the path of the record, whose base name
+// is the kernel's name for the device, and the time limit. It thaws the file system when in is closed.
 func RunFreeze(args []string, in io.Reader, out io.Writer) error {
 	if len(args) != 2 {
-		return errors.New("the freeze helper needs the path of its record and a time limit")
+		return errors.New("the freeze helper requires the path of its record and a time limit")
 	}
 	limit, err := time.ParseDuration(args[1])
 	if err != nil {
@@ -156,7 +156,7 @@ func RunFreeze(args []string, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	go func() {
-		_, _ = io.Copy(io.Discard, in) // any end of the input counts
+		_, _ = io.Copy(io.Discard, in) // EOF and errors both release the freeze
 		cancel()
 	}()
 	root, err := openFileSystem(filepath.Base(args[0]))

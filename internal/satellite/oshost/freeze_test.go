@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-// runAsFreezeHelper plays the satellite's part when Freezer has started the test binary.
+// runAsFreezeHelper runs the freeze helper and exits if Freezer started the test binary.
 func runAsFreezeHelper() {
 	if len(os.Args) < 2 || os.Args[1] != FreezeCommand {
 		return
@@ -30,13 +30,13 @@ func runAsFreezeHelper() {
 	os.Exit(0)
 }
 
-// mounted is a real file system on a loop device.
-type mounted struct {
+// testFS is a real file system on a loop device.
+type testFS struct {
 	t                  *testing.T
 	image, device, dir string
 }
 
-func (m mounted) run(argv ...string) string {
+func (m testFS) run(argv ...string) string {
 	m.t.Helper()
 	out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput()
 	if err != nil {
@@ -45,13 +45,13 @@ func (m mounted) run(argv ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-func mount(t *testing.T, kind, options string) mounted {
+func mount(t *testing.T, kind, options string) testFS {
 	t.Helper()
 	if os.Getuid() != 0 {
 		t.Skip("not root")
 	}
 	tools.Need(t, "losetup", "mount", "mkfs."+kind)
-	m := mounted{t: t, image: filepath.Join(t.TempDir(), "image"), dir: t.TempDir()}
+	m := testFS{t: t, image: filepath.Join(t.TempDir(), "image"), dir: t.TempDir()}
 	m.run("truncate", "-s", "320M", m.image)
 	m.run("mkfs."+kind, "-q", m.image)
 	out, err := exec.Command("losetup", "-f", "--show", m.image).CombinedOutput()
@@ -67,7 +67,7 @@ func mount(t *testing.T, kind, options string) mounted {
 	return m
 }
 
-func (m mounted) ioctl(request uint) error {
+func (m testFS) ioctl(request uint) error {
 	f, err := os.Open(m.dir)
 	if err != nil {
 		m.t.Fatal(err)
@@ -76,8 +76,9 @@ func (m mounted) ioctl(request uint) error {
 	return unix.IoctlSetInt(int(f.Fd()), request, 0)
 }
 
-// wantFrozen asks the kernel, which refuses a second freeze.
-func (m mounted) wantFrozen(want bool) {
+// wantFrozen checks the state by attempting a freeze, which the kernel rejects if the file system is already
+// frozen.
+func (m testFS) wantFrozen(want bool) {
 	m.t.Helper()
 	err := m.ioctl(ioctlFreeze)
 	if got := errors.Is(err, unix.EBUSY); got != want {
@@ -112,10 +113,10 @@ func TestFreezeWritesCachedData(t *testing.T) {
 	}
 }
 
-func TestFreezeLeavesAlone(t *testing.T) {
-	for name, prepare := range map[string]func(t *testing.T) mounted{
-		"read-only": func(t *testing.T) mounted { return mount(t, "ext4", "ro") },
-		"frozen by the user": func(t *testing.T) mounted {
+func TestFreezeSkipsReadOnlyAndFrozen(t *testing.T) {
+	for name, prepare := range map[string]func(t *testing.T) testFS{
+		"read-only": func(t *testing.T) testFS { return mount(t, "ext4", "ro") },
+		"frozen by the user": func(t *testing.T) testFS {
 			m := mount(t, "ext4", "rw")
 			_ = m.ioctl(ioctlFreeze)
 			return m
@@ -124,14 +125,14 @@ func TestFreezeLeavesAlone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m, f := prepare(t), Freezer{Dir: t.TempDir()}
 			if thaw, err := f.Freeze(t.Context(), m.device, time.Hour); thaw != nil || errors.Join(err, f.ThawAbandoned()) != nil {
-				t.Fatalf("it was frozen, or failed: %v", err)
+				t.Fatalf("Freeze froze the file system or failed: %v", err)
 			}
 			m.wantFrozen(name == "frozen by the user")
 		})
 	}
 }
 
-func TestFreezeAlwaysEnds(t *testing.T) {
+func TestFreezeAlwaysThaws(t *testing.T) {
 	for name, tt := range map[string]struct {
 		limit  string
 		signal os.Signal

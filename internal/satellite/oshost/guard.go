@@ -17,79 +17,79 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// GuardCommand is the argument by which the calling program is started as the guard of
-// writes that are held back for a snapshot.
+// GuardCommand is the argument with which Guard starts the calling binary as a watchdog for I/O that is
+// suspended for a snapshot.
 const GuardCommand = "writes-guard"
 
-// guarded is what the guard is told on its standard input. Whatever follows, or the end of
-// the input without the word released, makes it run the commands.
-type guarded struct {
+// guardRequest is the first line on the guard's standard input. The guard runs the commands unless the next
+// line is releasedLine.
+type guardRequest struct {
 	AfterMS int64
 	Argvs   [][]string
 }
 
-const released = "released\n"
+const releasedLine = "released\n"
 
-// Guard starts a process that runs commands after a time, and at once if the calling program
-// is killed before it calls stop: so writes that are held back for a snapshot go on.
+// Guard starts a watchdog process that runs cmds after the given time, or immediately if the calling process
+// dies before it calls stop. This ensures that I/O that was suspended for a snapshot resumes.
 func Guard(after time.Duration, cmds []hostio.Cmd) (stop func(), err error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find the satellite's program: %w", err)
+		return nil, fmt.Errorf("find the satellite's executable: %w", err)
 	}
 	p := exec.Command(self, GuardCommand)
-	// A signal to the satellite's process group must not end it.
+	// A signal to the satellite's process group must not reach the guard.
 	p.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	in, err := p.StdinPipe()
 	if err != nil {
-		return nil, fmt.Errorf("make a pipe to the guard of writes: %w", err)
+		return nil, fmt.Errorf("create a pipe to the I/O watchdog: %w", err)
 	}
 	if err := p.Start(); err != nil {
-		return nil, fmt.Errorf("start the guard of writes: %w", err)
+		return nil, fmt.Errorf("start the I/O watchdog: %w", err)
 	}
-	order := guarded{AfterMS: after.Milliseconds()}
+	request := guardRequest{AfterMS: after.Milliseconds()}
 	for _, c := range cmds {
-		order.Argvs = append(order.Argvs, c.Argv)
+		request.Argvs = append(request.Argvs, c.Argv)
 	}
-	if err := json.NewEncoder(in).Encode(order); err != nil {
-		return nil, errors.Join(fmt.Errorf("tell the guard of writes what to do: %w", err), in.Close(), p.Wait())
+	if err := json.NewEncoder(in).Encode(request); err != nil {
+		return nil, errors.Join(fmt.Errorf("send the commands to the I/O watchdog: %w", err), in.Close(), p.Wait())
 	}
 	return func() {
-		// A guard that is gone has done its work.
-		_, _ = io.WriteString(in, released)
+		// Errors are ignored: a guard that has exited has already run the commands.
+		_, _ = io.WriteString(in, releasedLine)
 		_ = in.Close()
 		_ = p.Wait()
 	}, nil
 }
 
-// RunGuard is the guard's side: it reads its order and lets writes go when the time is up
-// or the satellite is gone, unless the satellite has done so itself.
+// RunGuard is the watchdog's side of Guard. It reads the request and resumes I/O when the time is up or the
+// satellite dies, unless the satellite has already resumed it.
 func RunGuard(in io.Reader, h hostio.Host) error {
 	r := bufio.NewReader(in)
 	line, err := r.ReadBytes('\n')
 	if err != nil {
-		return fmt.Errorf("read the order: %w", err)
+		return fmt.Errorf("read the request: %w", err)
 	}
-	var order guarded
-	if err := json.Unmarshal(line, &order); err != nil {
-		return fmt.Errorf("read the order: %w", err)
+	var request guardRequest
+	if err := json.Unmarshal(line, &request); err != nil {
+		return fmt.Errorf("parse the request: %w", err)
 	}
-	word := make(chan string, 1)
+	nextLine := make(chan string, 1)
 	go func() {
 		s, _ := r.ReadString('\n')
-		word <- s
+		nextLine <- s
 	}()
 	select {
-	case s := <-word:
-		if s == released {
+	case s := <-nextLine:
+		if s == releasedLine {
 			return nil
 		}
-	case <-time.After(time.Duration(order.AfterMS) * time.Millisecond):
+	case <-time.After(time.Duration(request.AfterMS) * time.Millisecond):
 	}
-	var failed error
-	for _, argv := range order.Argvs {
-		_, err := hostio.Must(context.Background(), h, hostio.Command(argv...))
-		failed = errors.Join(failed, err)
+	var errs error
+	for _, argv := range request.Argvs {
+		_, err := hostio.RunChecked(context.Background(), h, hostio.Command(argv...))
+		errs = errors.Join(errs, err)
 	}
-	return failed
+	return errs
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// recorder is a machine that only notes the commands.
+// recorder is a host that only records commands.
 type recorder struct {
 	hostio.Host
 	ran []string
@@ -23,21 +23,21 @@ func (r *recorder) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
 }
 
 func TestGuard(t *testing.T) {
-	const order = `{"AfterMS":3600000,"Argvs":[["drbdsetup","resume-io","1000"],["drbdsetup","resume-io","1001"]]}` + "\n"
+	const request = `{"AfterMS":3600000,"Argvs":[["drbdsetup","resume-io","1000"],["drbdsetup","resume-io","1001"]]}` + "\n"
 	const both = "drbdsetup resume-io 1000, drbdsetup resume-io 1001"
 	for name, tc := range map[string]struct{ in, want string }{
-		"the satellite has let the writes go": {order + released, ""},
-		"the satellite was killed":            {order, both},
-		"the satellite was killed in a word":  {order + "rele", both},
-		"the time is up":                      {strings.Replace(order, "3600000", "1", 1), both},
+		"the satellite resumed I/O":                          {request + releasedLine, ""},
+		"the satellite was killed":                           {request, both},
+		"the satellite was killed while writing the release": {request + "rele", both},
+		"the time is up":                                     {strings.Replace(request, "3600000", "1", 1), both},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := &recorder{}
 			in := io.Reader(strings.NewReader(tc.in))
 			if strings.HasPrefix(name, "the time") {
-				still, end := io.Pipe()
-				defer end.Close()
-				in = io.MultiReader(in, still)
+				blocking, pipeWriter := io.Pipe()
+				defer pipeWriter.Close()
+				in = io.MultiReader(in, blocking)
 			}
 			if err := RunGuard(in, h); err != nil {
 				t.Fatal(err)
@@ -48,6 +48,6 @@ func TestGuard(t *testing.T) {
 		})
 	}
 	if err := RunGuard(strings.NewReader("{"), &recorder{}); err == nil {
-		t.Error("half an order is taken for a whole one")
+		t.Error("a truncated request was accepted")
 	}
 }

@@ -4,26 +4,26 @@ package oshost
 
 import "sync"
 
-// keyedMutex is a lock per key that takes no memory when it is free.
+// keyedMutex provides one mutex per key. Unlocked keys use no memory.
 type keyedMutex struct {
 	mu   sync.Mutex
-	held map[string]*holders
+	held map[string]*refCountedMutex
 }
 
-type holders struct {
+type refCountedMutex struct {
 	mu    sync.Mutex
 	count int
 }
 
-// lock waits for the key and gives the function that frees it.
+// lock locks a key and returns the function that unlocks it.
 func (k *keyedMutex) lock(key string) (unlock func()) {
 	k.mu.Lock()
 	if k.held == nil {
-		k.held = map[string]*holders{}
+		k.held = map[string]*refCountedMutex{}
 	}
 	h := k.held[key]
 	if h == nil {
-		h = &holders{}
+		h = &refCountedMutex{}
 		k.held[key] = h
 	}
 	h.count++

@@ -1,15 +1,13 @@
 //go:build linux
 
-// Package oshost is the real machine behind run.Host: it starts processes and
-// reads and writes files.
+// Package oshost implements hostio.Host for the real operating system. It starts processes and reads and
+// writes files.
 //
-// Invariant: no call blocks for ever. A command may take as long as it makes
-// progress; one that does not, or whose context ends, is killed with its whole
-// process group, and where even that has no effect (a process in
-// uninterruptible sleep) the caller gets an error and the process is waited for
-// in the background.
+// Invariant: no call blocks forever. A command may run for as long as it makes progress. If it stalls or its
+// context is canceled, its entire process group is killed. If that has no effect, as for a process in
+// uninterruptible sleep, the caller gets an error and the process is reaped in the background.
 //
-// It must never use a shell, and never show what is in Cmd.Stdin.
+// The package must never use a shell or reveal the contents of Cmd.Stdin.
 package oshost
 
 import (
@@ -19,41 +17,40 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Defaults of a Host.
+// Default settings of a Host.
 const (
-	// DefaultPatience is how long a command may go without progress.
-	DefaultPatience = 45 * time.Second
-	// DefaultPoll is how often progress is looked for.
+	// DefaultStallTimeout is how long a command may run without making progress.
+	DefaultStallTimeout = 45 * time.Second
+	// DefaultPoll is the interval between progress checks.
 	DefaultPoll = time.Second
-	// DefaultGrace is how long a process may take to die after each signal.
+	// DefaultGrace is how long a process may take to exit after each signal.
 	DefaultGrace = 5 * time.Second
-	// DefaultMaxOutput is how much of each output stream is kept.
+	// DefaultMaxOutput is the maximum number of bytes kept from each output stream.
 	DefaultMaxOutput = 8 << 20
 )
 
-// Host is the machine this program runs on. Zero fields mean the defaults.
+// Host is the local host. Fields that are zero use their defaults.
 type Host struct {
-	Patience  time.Duration
-	Poll      time.Duration
-	Grace     time.Duration
-	MaxOutput int
+	StallTimeout time.Duration
+	Poll         time.Duration
+	Grace        time.Duration
+	MaxOutput    int
 
-	// paths keeps writers of one path apart, for they share its temporary name.
+	// paths serializes writers of the same path, because they share a temporary file.
 	paths keyedMutex
-	// reapers are the goroutines that wait for processes nobody waits for.
+	// reapers tracks the goroutines that wait for processes, including abandoned ones.
 	reapers sync.WaitGroup
 }
 
 var _ hostio.Host = (*Host)(nil)
 
-// New makes a Host with the defaults.
+// New returns a Host with the default settings.
 func New() *Host { return &Host{} }
 
-// Wait waits for processes that could not be killed. Only tests and an orderly
-// end of the program need it.
+// Wait waits for processes that could not be killed. It is needed only by tests and for an orderly shutdown.
 func (h *Host) Wait() { h.reapers.Wait() }
 
-func or[T comparable](value, fallback T) T {
+func orDefault[T comparable](value, fallback T) T {
 	var zero T
 	if value == zero {
 		return fallback

@@ -14,29 +14,29 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// pipeBytes lets a command go on writing while its reader is busy.
+// pipeBytes is the pipe size. A large pipe lets a command keep writing while the reader is busy.
 const pipeBytes = 1 << 20
 
 // output is the standard output of a running command.
 type output struct {
 	pipe *os.File
 	kill context.CancelFunc
-	// err is how the command ended; it is set when ended is closed.
-	ended chan struct{}
-	err   error
+	// err is the command's result. It is valid once done is closed.
+	done chan struct{}
+	err  error
 }
 
-// OpenOutput implements run.Disks.
+// OpenOutput implements hostio.Disks.
 func (h *Host) OpenOutput(ctx context.Context, c hostio.Cmd) (io.ReadCloser, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
-		return nil, fmt.Errorf("make a pipe: %w", err)
+		return nil, fmt.Errorf("create a pipe: %w", err)
 	}
 	_, _ = unix.FcntlInt(w.Fd(), unix.F_SETPIPE_SZ, pipeBytes) // a smaller pipe is only slower
 	ctx, kill := context.WithCancel(ctx)
-	out := &output{pipe: r, kill: kill, ended: make(chan struct{})}
+	out := &output{pipe: r, kill: kill, done: make(chan struct{})}
 	go func() {
-		defer close(out.ended)
+		defer close(out.done)
 		out.err = errors.Join(h.runInto(ctx, c, w), w.Close())
 	}()
 	// A command that hangs in the kernel keeps its end of the pipe open.
@@ -50,7 +50,7 @@ func (o *output) Read(b []byte) (int, error) {
 	if err == nil {
 		return n, nil
 	}
-	if <-o.ended; o.err != nil {
+	if <-o.done; o.err != nil {
 		return n, o.err
 	}
 	return n, err
@@ -59,6 +59,6 @@ func (o *output) Read(b []byte) (int, error) {
 // Close implements io.Closer.
 func (o *output) Close() error {
 	o.kill()
-	<-o.ended
+	<-o.done
 	return nil
 }

@@ -12,69 +12,70 @@ import (
 	"time"
 )
 
-// progress notices whether a command's processes do anything: use CPU time, or
-// read, write or discard. A mkfs of a huge disk does, a command that waits for a
-// lock or a dead disk does not, although the kernel may wake it now and then.
+// progress detects whether a command's processes use CPU time, read, write or discard. For example, mkfs on a
+// huge disk makes progress. A command that waits for a lock or a dead disk does not, even if the kernel wakes
+// it occasionally.
 type progress struct {
 	pid   int
 	last  activity
 	since time.Time
 }
 
-// activity is what a command and its children have done so far.
+// activity is the cumulative activity of a command and its descendants.
 type activity struct {
-	// calls changes whenever one of them reads or writes, begins or ends.
-	calls string
-	// ticks of CPU time that they have used.
+	// ioCounters changes whenever one of the processes reads, writes, starts or exits.
+	ioCounters string
+	// ticks is the CPU time that the processes have used.
 	ticks int64
 }
 
-// tick is the unit of CPU time in proc(5), and idle one part of how many may be used by a
-// command that only looks again and again whether it may go on.
+// tick is the unit of CPU time in proc(5). A command that uses less than 1/idleRatio of a CPU is assumed to
+// be polling rather than working.
 const (
-	tick = 10 * time.Millisecond
-	idle = 100
+	tick      = 10 * time.Millisecond
+	idleRatio = 100
 )
 
 func newProgress(pid int, now time.Time) *progress {
 	return &progress{pid: pid, last: activityOf(pid), since: now}
 }
 
-// look says for how long nothing has moved.
-func (p *progress) look(now time.Time) time.Duration { return p.note(activityOf(p.pid), now) }
+// stalledFor samples the command's activity and returns how long it has made no progress.
+func (p *progress) stalledFor(now time.Time) time.Duration { return p.observe(activityOf(p.pid), now) }
 
-func (p *progress) note(a activity, now time.Time) time.Duration {
-	still := now.Sub(p.since)
+func (p *progress) observe(a activity, now time.Time) time.Duration {
+	stalled := now.Sub(p.since)
 	used := time.Duration(a.ticks-p.last.ticks) * tick
-	if a.calls != p.last.calls || used < 0 || used > 0 && used*idle >= still {
-		p.last, p.since, still = a, now, 0
+	busy := used > 0 && used*idleRatio >= stalled
+	if a.ioCounters != p.last.ioCounters || used < 0 || busy {
+		p.last, p.since, stalled = a, now, 0
 	}
-	return still
+	return stalled
 }
 
-// activityOf counts children too, because many tools let another one do the work.
+// activityOf includes descendants, because many tools delegate their work to another process.
 func activityOf(pid int) activity {
 	var a activity
 	var b strings.Builder
 	for _, child := range append([]int{pid}, descendants(pid)...) {
 		a.ticks += cpuTicks(child)
-		fmt.Fprintf(&b, "%d %s\n", child, ioBytes(child))
+		fmt.Fprintf(&b, "%d %s\n", child, readIOCounters(child))
 	}
-	a.calls = b.String()
+	a.ioCounters = b.String()
 	return a
 }
 
-// descendants are the children of a process, and theirs.
+// descendants returns the children of a process, recursively.
 func descendants(pid int) []int {
 	var out []int
-	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid)) // the pattern is good
+	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid)) // the pattern is valid
 	for _, f := range files {
 		data, err := os.ReadFile(f)
 		if err != nil {
-			continue // ended meanwhile
+			continue // the task has exited
 		}
-		for word := range strings.FieldsSeq(string(data)) {
-			if child, err := strconv.Atoi(word); err == nil {
+		for field := range strings.FieldsSeq(string(data)) {
+			if child, err := strconv.Atoi(field); err == nil {
 				out = append(out, child)
 				out = append(out, descendants(child)...)
 			}
@@ -83,8 +84,8 @@ func descendants(pid int) []int {
 	return out
 }
 
-// cpuTicks are utime, stime, cutime and cstime of a process, see proc(5). The fields
-// are counted after the name, which may hold blanks and parentheses.
+// cpuTicks returns the sum of utime, stime, cutime and cstime of a process; see proc(5). Fields are counted
+// from the end of the process name, which may contain spaces and parentheses.
 func cpuTicks(pid int) int64 {
 	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -103,9 +104,9 @@ func cpuTicks(pid int) int64 {
 	return sum
 }
 
-// ioBytes counts bytes and calls; read and write calls tell of pipes and sockets,
-// too. A file that cannot be read counts as standing still.
-func ioBytes(pid int) string {
+// readIOCounters returns the byte and system call counters of a process. The system call counters also cover
+// pipes and sockets. If the file cannot be read, the process appears to do no I/O.
+func readIOCounters(pid int) string {
 	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
 	if err != nil {
 		return ""

@@ -13,21 +13,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-var _ hostio.Sharer = (*disk)(nil)
+var _ hostio.BlockSharer = (*disk)(nil)
 
-// Unshared compares where two images lie: files that were copied with reflink have the same
-// blocks of the disk until one of them is written to.
+// Unshared returns the ranges in which two image files do not share physical blocks. Files copied with
+// reflink share their blocks until one of them is modified.
 func (d *disk) Unshared(other hostio.Disk) ([]hostio.Extent, error) {
 	o, ok := other.(*disk)
-	if !ok || !d.image || !o.image {
-		return nil, errors.New("only images of files can share blocks")
+	if !ok || !d.isImage || !o.isImage {
+		return nil, errors.New("only image files can share blocks")
 	}
-	var mine, theirs unix.Stat_t
-	if err := errors.Join(unix.Fstat(int(d.f.Fd()), &mine), unix.Fstat(int(o.f.Fd()), &theirs)); err != nil {
-		return nil, fmt.Errorf("look where images lie: %w", err)
+	var statA, statB unix.Stat_t
+	if err := errors.Join(unix.Fstat(int(d.f.Fd()), &statA), unix.Fstat(int(o.f.Fd()), &statB)); err != nil {
+		return nil, fmt.Errorf("stat the image files: %w", err)
 	}
-	if mine.Dev != theirs.Dev {
-		return nil, errors.New("images of different file systems share no blocks")
+	if statA.Dev != statB.Dev {
+		return nil, errors.New("images on different file systems cannot share blocks")
 	}
 	a, err := d.mappings()
 	if err != nil {
@@ -40,23 +40,23 @@ func (d *disk) Unshared(other hostio.Disk) ([]hostio.Extent, error) {
 	return unshared(a, b, max(d.size, o.size)), nil
 }
 
-// mapping is a piece of a file and where it lies on the disk, in bytes.
+// mapping maps a range of a file to its position on the disk, in bytes.
 type mapping struct {
 	logical, physical, length int64
-	// sure tells that the place is known, and holds the piece as it is.
-	sure bool
+	// exact is true if the position is known and the data is stored there unencoded.
+	exact bool
 }
 
-// The kernel's interface; see Documentation/filesystems/fiemap.rst.
+// Constants of the FIEMAP ioctl; see Documentation/filesystems/fiemap.rst.
 const (
 	fiemapRequest = 0xC020660B
 	fiemapSync    = 1
 	fiemapLast    = 1
-	// fiemapVague are the flags of extents that have no place yet, or hold their data in another
-	// form or together with others.
-	fiemapVague  = 0x2 | 0x4 | 0x8 | 0x80 | 0x100 | 0x200 | 0x400
-	fiemapUnused = 0x800
-	fiemapBatch  = 1024
+	// fiemapInexact contains the flags of extents that are not allocated yet, are encoded, or are packed
+	// together with other data.
+	fiemapInexact   = 0x2 | 0x4 | 0x8 | 0x80 | 0x100 | 0x200 | 0x400
+	fiemapUnwritten = 0x800
+	fiemapBatch     = 1024
 )
 
 type fiemapExtent struct {
@@ -72,23 +72,23 @@ type fiemap struct {
 	extents                        [fiemapBatch]fiemapExtent
 }
 
-// mappings asks the file system where an image lies.
+// mappings returns the physical extents of an image file.
 func (d *disk) mappings() ([]mapping, error) {
 	var out []mapping
-	ask := &fiemap{}
+	req := &fiemap{}
 	for start := int64(0); start < d.size; {
-		ask.start, ask.length, ask.flags, ask.count = uint64(start), uint64(d.size-start), fiemapSync, fiemapBatch
-		if _, _, no := unix.Syscall(unix.SYS_IOCTL, d.f.Fd(), fiemapRequest, uintptr(unsafe.Pointer(ask))); no != 0 {
-			return nil, fmt.Errorf("look where %s lies: %w", d.f.Name(), no)
+		req.start, req.length, req.flags, req.count = uint64(start), uint64(d.size-start), fiemapSync, fiemapBatch
+		if _, _, errno := unix.Syscall(unix.SYS_IOCTL, d.f.Fd(), fiemapRequest, uintptr(unsafe.Pointer(req))); errno != 0 {
+			return nil, fmt.Errorf("read the extent map of %s: %w", d.f.Name(), errno)
 		}
-		if ask.mapped == 0 {
+		if req.mapped == 0 {
 			break
 		}
 		last := false
-		for _, e := range ask.extents[:ask.mapped] {
-			// What was reserved and never written reads as zeroes, as a hole does.
-			if e.flags&fiemapUnused == 0 {
-				out = append(out, mapping{int64(e.logical), int64(e.physical), int64(e.length), e.flags&fiemapVague == 0})
+		for _, e := range req.extents[:req.mapped] {
+			// An extent that is allocated but unwritten reads as zeros, like a hole.
+			if e.flags&fiemapUnwritten == 0 {
+				out = append(out, mapping{int64(e.logical), int64(e.physical), int64(e.length), e.flags&fiemapInexact == 0})
 			}
 			start, last = int64(e.logical+e.length), e.flags&fiemapLast != 0
 		}
@@ -99,38 +99,39 @@ func (d *disk) mappings() ([]mapping, error) {
 	return out, nil
 }
 
-// unshared lists the ranges up to a size that do not lie at the same place in both files.
+// unshared returns the ranges below size that are not at the same physical position in both files.
 func unshared(a, b []mapping, size int64) []hostio.Extent {
-	var cuts []int64
+	var boundaries []int64
 	for _, m := range slices.Concat(a, b) {
-		cuts = append(cuts, m.logical, m.logical+m.length)
+		boundaries = append(boundaries, m.logical, m.logical+m.length)
 	}
-	slices.Sort(cuts)
-	cuts = slices.Compact(cuts)
+	slices.Sort(boundaries)
+	boundaries = slices.Compact(boundaries)
 	var out []hostio.Extent
-	for i := 0; i+1 < len(cuts); i++ {
-		begin, end := cuts[i], min(cuts[i+1], size)
-		x, inA := covering(&a, begin)
-		y, inB := covering(&b, begin)
-		same := inA == inB && (!inA || x.sure && y.sure && x.physical-x.logical == y.physical-y.logical)
-		if same || end <= begin {
+	for i := 0; i+1 < len(boundaries); i++ {
+		start, end := boundaries[i], min(boundaries[i+1], size)
+		x, inA := covering(&a, start)
+		y, inB := covering(&b, start)
+		sameBlocks := x.exact && y.exact && x.physical-x.logical == y.physical-y.logical
+		same := inA == inB && (!inA || sameBlocks)
+		if same || end <= start {
 			continue
 		}
-		if n := len(out); n > 0 && out[n-1].Offset+out[n-1].Length == begin {
-			out[n-1].Length += end - begin
+		if n := len(out); n > 0 && out[n-1].Offset+out[n-1].Length == start {
+			out[n-1].Length += end - start
 			continue
 		}
-		out = append(out, hostio.Extent{Offset: begin, Length: end - begin})
+		out = append(out, hostio.Extent{Offset: start, Length: end - start})
 	}
 	return out
 }
 
-// covering gives the mapping that a position is in, and drops those before it.
-func covering(list *[]mapping, at int64) (mapping, bool) {
-	for len(*list) > 0 && (*list)[0].logical+(*list)[0].length <= at {
+// covering returns the mapping that contains pos and removes the preceding mappings from the list.
+func covering(list *[]mapping, pos int64) (mapping, bool) {
+	for len(*list) > 0 && (*list)[0].logical+(*list)[0].length <= pos {
 		*list = (*list)[1:]
 	}
-	if len(*list) == 0 || (*list)[0].logical > at {
+	if len(*list) == 0 || (*list)[0].logical > pos {
 		return mapping{}, false
 	}
 	return (*list)[0], true

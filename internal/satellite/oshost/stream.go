@@ -17,26 +17,26 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// maxLine is the longest line of a stream that is handed over.
+// maxLine is the length of the longest line that a stream delivers.
 const maxLine = 1 << 20
 
-// maxComplaint is how much of a stream's error output is kept.
-const maxComplaint = 4 << 10
+// maxStderr is the number of bytes kept from a stream's standard error.
+const maxStderr = 4 << 10
 
 var _ hostio.Streamer = (*Host)(nil)
 
-// Stream follows a command until it or the context ends. It may stand still for
-// ever; its process group is killed at the end.
+// Stream runs a command and calls line for each line of its output, until the command exits or the context is
+// canceled. The command may be idle indefinitely. Its process group is killed at the end.
 func (h *Host) Stream(ctx context.Context, c hostio.Cmd, line func(string)) error {
 	lines := &lineWriter{line: line}
 	defer lines.stop()
 	if err := h.runInto(ctx, c, lines); err != nil {
 		return err
 	}
-	return fmt.Errorf("run %s: ended with exit code 0", c.Argv[0])
+	return fmt.Errorf("run %s: exited unexpectedly with code 0", c.Argv[0])
 }
 
-// runInto runs a command without a time limit; an exit code other than 0 is an error.
+// runInto runs a command without a time limit. A nonzero exit code is an error.
 func (h *Host) runInto(ctx context.Context, c hostio.Cmd, stdout io.Writer) error {
 	if len(c.Argv) == 0 {
 		return errors.New("run: empty command")
@@ -44,71 +44,71 @@ func (h *Host) runInto(ctx context.Context, c hostio.Cmd, stdout io.Writer) erro
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("run %s: %w", c.Argv[0], err)
 	}
-	complaint := &capped{limit: maxComplaint}
+	stderr := &limitedBuffer{limit: maxStderr}
 	p := exec.Command(c.Argv[0], c.Argv[1:]...)
 	p.Env = append(environment(os.Environ()), c.Env...)
 	p.Dir = "/"
 	if len(c.Stdin) > 0 {
 		p.Stdin = bytes.NewReader(c.Stdin)
 	}
-	p.Stdout, p.Stderr = stdout, complaint
+	p.Stdout, p.Stderr = stdout, stderr
 	p.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	p.WaitDelay = or(h.Grace, DefaultGrace)
+	p.WaitDelay = orDefault(h.Grace, DefaultGrace)
 	if err := p.Start(); err != nil {
 		return fmt.Errorf("run %s: %w", c.Argv[0], err)
 	}
-	ended := make(chan error, 1)
-	h.reapers.Go(func() { ended <- p.Wait() })
+	done := make(chan error, 1)
+	h.reapers.Go(func() { done <- p.Wait() })
 	select {
 	case <-ctx.Done():
-		return fmt.Errorf("run %s: %w", c.Argv[0], h.kill(p.Process.Pid, ended, ctx.Err()))
-	case err := <-ended:
-		// What the leader has left behind in its group.
+		return fmt.Errorf("run %s: %w", c.Argv[0], h.kill(p.Process.Pid, done, ctx.Err()))
+	case err := <-done:
+		// Kill any processes that remain in the group.
 		_ = syscall.Kill(-p.Process.Pid, syscall.SIGKILL)
-		if err = exited(p, err); err != nil {
+		if err = exitError(p, err); err != nil {
 			return fmt.Errorf("run %s: %w", c.Argv[0], err)
 		}
 	}
 	if p.ProcessState.Success() {
 		return nil
 	}
-	return fmt.Errorf("run %s: ended with exit code %d: %s", c.Argv[0], p.ProcessState.ExitCode(), strings.TrimSpace(string(complaint.buf)))
+	return fmt.Errorf("run %s: failed with exit code %d: %s", c.Argv[0], p.ProcessState.ExitCode(), strings.TrimSpace(string(stderr.buf)))
 }
 
-// lineWriter hands over whole lines, until it is stopped.
+// lineWriter delivers complete lines until it is stopped.
 type lineWriter struct {
 	mu      sync.Mutex
 	line    func(string)
-	rest    []byte
+	partial []byte
 	skip    bool
 	stopped bool
 }
 
-// Write never fails. A line that is too long is left out.
+// Write never fails. It drops lines that are too long.
 func (w *lineWriter) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	n := len(p)
 	for !w.stopped {
-		head, tail, whole := bytes.Cut(p, []byte{'\n'})
-		if len(w.rest)+len(head) > maxLine {
-			w.rest, w.skip = nil, true
+		head, tail, complete := bytes.Cut(p, []byte{'\n'})
+		if len(w.partial)+len(head) > maxLine {
+			w.partial, w.skip = nil, true
 		}
 		if !w.skip {
-			w.rest = append(w.rest, head...)
+			w.partial = append(w.partial, head...)
 		}
-		if !whole {
+		if !complete {
 			break
 		}
 		if !w.skip {
-			w.line(string(w.rest))
+			w.line(string(w.partial))
 		}
-		w.rest, w.skip, p = w.rest[:0], false, tail
+		w.partial, w.skip, p = w.partial[:0], false, tail
 	}
 	return n, nil
 }
 
-// stop lets no line come after the stream has ended.
+// stop ensures that no line is delivered after the stream has ended.
 func (w *lineWriter) stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -18,8 +18,8 @@ import (
 
 func script(text string) hostio.Cmd { return hostio.Command("sh", "-c", text) }
 
-// gone waits for a process to end; the kernel may take a moment.
-func gone(t *testing.T, pid int) {
+// waitForExit waits for a process to exit, which may take a moment.
+func waitForExit(t *testing.T, pid int) {
 	t.Helper()
 	for range 1000 {
 		if errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
@@ -27,10 +27,10 @@ func gone(t *testing.T, pid int) {
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
-	t.Errorf("process %d is still there", pid)
+	t.Errorf("process %d is still running", pid)
 }
 
-func TestStreamHandsOverLines(t *testing.T) {
+func TestStreamDeliversLines(t *testing.T) {
 	h := oshost.New()
 	defer h.Wait()
 	var got []string
@@ -43,10 +43,10 @@ func TestStreamHandsOverLines(t *testing.T) {
 	}
 }
 
-// A stream that stands still is ended by its context, with all that it has started,
-// and says nothing afterwards.
-func TestStreamEndsWithItsContext(t *testing.T) {
-	h := &oshost.Host{Grace: 200 * time.Millisecond, Patience: time.Millisecond, Poll: time.Millisecond}
+// TestStreamStopsOnCancel checks that canceling the context stops an idle stream and its children, and that
+// no lines are delivered afterwards.
+func TestStreamStopsOnCancel(t *testing.T) {
+	h := &oshost.Host{Grace: 200 * time.Millisecond, StallTimeout: time.Millisecond, Poll: time.Millisecond}
 	defer h.Wait()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -64,14 +64,14 @@ func TestStreamEndsWithItsContext(t *testing.T) {
 		t.Fatalf("error %v after %v", err, pids)
 	}
 	for _, pid := range pids {
-		gone(t, pid)
+		waitForExit(t, pid)
 	}
-	if err := h.Stream(ctx, script("echo no"), func(string) { t.Error("it has run") }); !errors.Is(err, context.Canceled) {
-		t.Errorf("a stream of an ended context: %v", err)
+	if err := h.Stream(ctx, script("echo no"), func(string) { t.Error("the command was run") }); !errors.Is(err, context.Canceled) {
+		t.Errorf("stream with a canceled context: %v", err)
 	}
 }
 
-func TestStreamWithoutTheTool(t *testing.T) {
+func TestStreamFailsForMissingTool(t *testing.T) {
 	if err := oshost.New().Stream(context.Background(), hostio.Command("no-such-tool-here"), func(string) {}); err == nil {
 		t.Error("no error")
 	}

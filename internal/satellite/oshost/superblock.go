@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// FIFREEZE and FITHAW of linux/fs.h.
+// FIFREEZE and FITHAW from linux/fs.h.
 const (
 	ioctlFreeze = 0xc0045877
 	ioctlThaw   = 0xc0045878
@@ -53,7 +53,7 @@ func isLogicalVolume(name string) bool {
 type superblock struct{ mount, root int }
 
 // openFileSystem opens the file system that is mounted from a device. A second mount of a device shares the
-// first mount's superblock. It returns nil if the device is not mounted, or only for reading.
+// first mount's superblock. It returns nil if the device is not mounted or is mounted read-only.
 func openFileSystem(name string) (*superblock, error) {
 	kind := fileSystemOf(name)
 	if kind == "" {
@@ -61,7 +61,7 @@ func openFileSystem(name string) (*superblock, error) {
 	}
 	config, err := unix.Fsopen(kind, unix.FSOPEN_CLOEXEC)
 	if err != nil {
-		return nil, fmt.Errorf("open the file system on %s, which needs Linux 5.2: %w", name, err)
+		return nil, fmt.Errorf("open the file system on %s (requires Linux 5.2): %w", name, err)
 	}
 	defer unix.Close(config)
 	if err = unix.FsconfigSetString(config, "source", "/dev/"+name); err == nil {
@@ -120,7 +120,7 @@ func (s *superblock) thaw(record string) error {
 	return os.RemoveAll(record)
 }
 
-// lockRecord creates and locks a record. A record that is not locked has lost its helper.
+// lockRecord creates and locks a record. A record that is not locked no longer has a helper.
 func lockRecord(record string) (*os.File, error) {
 	f, err := os.OpenFile(record, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -17,28 +17,28 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// patience is how long a service may stand still while it starts or stops: a database
-// waits for its disk without any work of its own.
-const patience = 5 * time.Minute
+// serviceTimeout is how long a service may make no progress while it starts or stops. It is long because a
+// database can be blocked on its disk.
+const serviceTimeout = 5 * time.Minute
 
-// ocfRoot is where resource agents are.
+// ocfRoot is the directory of the OCF resource agents.
 const ocfRoot = "/usr/lib/ocf"
 
-// AgentPath is the program of an agent.
+// AgentPath returns the path of a resource agent's executable.
 func AgentPath(a *reactor.Agent) string { return ocfRoot + "/resource.d/" + a.Vendor + "/" + a.Type }
 
-// verb is what an entry is asked to do.
-type verb string
+// action is an operation on an entry.
+type action string
 
 const (
-	start   verb = "start"
-	stop    verb = "stop"
-	monitor verb = "monitor"
+	start   action = "start"
+	stop    action = "stop"
+	monitor action = "monitor"
 )
 
-// command makes the command line for an entry. Values of the configuration are passed to
-// agents in their environment, where no other user sees them.
-func command(e reactor.Entry, resource string, do verb) hostio.Cmd {
+// command builds the command line for an entry. Parameters are passed to agents in the environment, where
+// other users cannot see them.
+func command(e reactor.Entry, resource string, op action) hostio.Cmd {
 	switch {
 	case e.Agent != nil:
 		a := e.Agent
@@ -47,91 +47,92 @@ func command(e reactor.Entry, resource string, do verb) hostio.Cmd {
 		for _, p := range a.Params {
 			env = append(env, "OCF_RESKEY_"+p.Name+"="+p.Value)
 		}
-		return hostio.Cmd{Argv: []string{AgentPath(a), string(do)}, Env: env, Patience: patience}
-	case e.Unit != "" && do == monitor:
+		return hostio.Cmd{Argv: []string{AgentPath(a), string(op)}, Env: env, Timeout: serviceTimeout}
+	case e.Unit != "" && op == monitor:
 		return hostio.Command("systemctl", "is-active", "--quiet", "--", e.Unit)
 	case e.Unit != "":
-		return hostio.Cmd{Argv: []string{"systemctl", string(do), "--", e.Unit}, Patience: patience}
+		return hostio.Cmd{Argv: []string{"systemctl", string(op), "--", e.Unit}, Timeout: serviceTimeout}
 	}
-	return hostio.Cmd{Argv: []string{"sh", "-c", e.Script}, Patience: patience}
+	return hostio.Cmd{Argv: []string{"sh", "-c", e.Script}, Timeout: serviceTimeout}
 }
 
-// ask starts or stops an entry.
-func ask(ctx context.Context, h hostio.Host, e reactor.Entry, resource string, do verb) error {
-	if err := act(ctx, h, e, resource, do); err != nil {
-		return fmt.Errorf("%s %s: %s", do, e.Name(resource), masked(e, err.Error()))
+// runAction starts or stops an entry. Secrets are removed from the error.
+func runAction(ctx context.Context, h hostio.Host, e reactor.Entry, resource string, op action) error {
+	if err := dispatchAction(ctx, h, e, resource, op); err != nil {
+		return fmt.Errorf("%s %s: %s", op, e.Name(resource), maskSecrets(e, err.Error()))
 	}
 	return nil
 }
 
-// builtin is an agent whose work the satellite does itself.
+// builtin is a built-in implementation of a resource agent.
 type builtin struct {
-	does        func(context.Context, hostio.Host, *reactor.Agent) (bool, error)
+	handles     func(context.Context, hostio.Host, *reactor.Agent) (bool, error)
 	start, stop func(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string) error
-	runs        func(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string) (bool, error)
-	// harder tells that the agent can stop what cannot be stopped here.
-	harder bool
+	isRunning   func(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string) (bool, error)
+	// canFallBack is true if the external agent should be tried when the built-in stop fails.
+	canFallBack bool
 }
 
 func builtins() []builtin {
 	return []builtin{
-		{lio.Does, lio.Start, lio.Stop, lio.Runs, false},
-		{nvmet.Does, nvmet.Start, nvmet.Stop, nvmet.Runs, false},
-		{portblock.Does, portblock.Start, portblock.Stop, portblock.Runs, false},
-		{fsmount.Does, fsmount.Start, fsmount.Stop, fsmount.Runs, true},
-		{ganesha.Does, ganesha.Start, ganesha.Stop, ganesha.Runs, false},
-		{ipaddr.Does, ipaddr.Start, ipaddr.Stop, ipaddr.Runs, false},
+		{lio.Handles, lio.Start, lio.Stop, lio.IsRunning, false},
+		{nvmet.Handles, nvmet.Start, nvmet.Stop, nvmet.IsRunning, false},
+		{portblock.Handles, portblock.Start, portblock.Stop, portblock.IsRunning, false},
+		{fsmount.Handles, fsmount.Start, fsmount.Stop, fsmount.IsRunning, true},
+		{ganesha.Handles, ganesha.Start, ganesha.Stop, ganesha.IsRunning, false},
+		{ipaddr.Handles, ipaddr.Start, ipaddr.Stop, ipaddr.IsRunning, false},
 	}
 }
 
-// own finds who does an agent's work instead of its program; nil for nobody.
-func own(ctx context.Context, h hostio.Host, a *reactor.Agent) (*builtin, error) {
+// findBuiltin returns the built-in implementation that handles an agent, or nil if the external agent must be
+// run.
+func findBuiltin(ctx context.Context, h hostio.Host, a *reactor.Agent) (*builtin, error) {
 	for _, b := range builtins() {
-		if does, err := b.does(ctx, h, a); does || err != nil {
+		if handles, err := b.handles(ctx, h, a); handles || err != nil {
 			return &b, err
 		}
 	}
 	return nil, nil
 }
 
-func act(ctx context.Context, h hostio.Host, e reactor.Entry, resource string, do verb) error {
-	b, err := own(ctx, h, e.Agent)
+func dispatchAction(ctx context.Context, h hostio.Host, e reactor.Entry, resource string, op action) error {
+	b, err := findBuiltin(ctx, h, e.Agent)
 	switch {
 	case err != nil:
 		return err
-	case b != nil && do == start:
+	case b != nil && op == start:
 		return b.start(ctx, h, e.Agent, resource)
 	case b != nil:
-		if err = b.stop(ctx, h, e.Agent, resource); err == nil || !b.harder {
+		if err = b.stop(ctx, h, e.Agent, resource); err == nil || !b.canFallBack {
 			return err
 		}
 	}
-	if do == start && e.Agent != nil {
+	if op == start && e.Agent != nil {
 		if err := prepare(ctx, h, e.Agent); err != nil {
 			return err
 		}
 	}
-	_, err = hostio.Must(ctx, h, command(e, resource, do))
-	if err == nil && do == stop && e.Agent != nil && e.Agent.Type == "nfsserver" {
-		return endThreads(ctx, h)
+	_, err = hostio.RunChecked(ctx, h, command(e, resource, op))
+	if err == nil && op == stop && isNFSServer(e) {
+		return stopNFSThreads(ctx, h)
 	}
 	return err
 }
 
-// prepare does what an agent expects, or leaves out.
+// prepare sets up the kernel state that an agent expects or does not configure itself.
 func prepare(ctx context.Context, h hostio.Host, a *reactor.Agent) error {
 	switch {
 	case strings.HasPrefix(a.Type, "nvmet-"):
 		_, err := h.Run(ctx, hostio.Command("modprobe", "nvmet"))
-		return unlessMissing(err)
+		return ignoreNotInstalled(err)
 	case a.Type == "nfsserver":
-		return hurry(ctx, h)
+		return shortenGracePeriod(ctx, h)
 	}
 	return nil
 }
 
-// masked is a text without the values of an agent's parameters that are secrets.
-func masked(e reactor.Entry, text string) string {
+// maskSecrets replaces the values of an agent's password parameters in a text.
+func maskSecrets(e reactor.Entry, text string) string {
 	if e.Agent == nil {
 		return text
 	}
@@ -143,24 +144,24 @@ func masked(e reactor.Entry, text string) string {
 	return text
 }
 
-// Runs tells whether an entry runs. A script cannot be asked and counts as running.
-func Runs(ctx context.Context, h hostio.Host, e reactor.Entry, resource string) (bool, error) {
+// IsRunning reports whether an entry is running. A script cannot be monitored and counts as running.
+func IsRunning(ctx context.Context, h hostio.Host, e reactor.Entry, resource string) (bool, error) {
 	if e.Script != "" {
 		return true, nil
 	}
-	b, err := own(ctx, h, e.Agent)
+	b, err := findBuiltin(ctx, h, e.Agent)
 	if err == nil && b != nil {
-		var on bool
-		if on, err = b.runs(ctx, h, e.Agent, resource); err == nil {
-			return on, nil
+		var running bool
+		if running, err = b.isRunning(ctx, h, e.Agent, resource); err == nil {
+			return running, nil
 		}
 	}
 	if err != nil {
-		return false, fmt.Errorf("ask whether %s runs: %w", e.Name(resource), err)
+		return false, fmt.Errorf("monitor %s: %w", e.Name(resource), err)
 	}
 	r, err := h.Run(ctx, command(e, resource, monitor))
 	if err != nil {
-		return false, fmt.Errorf("ask whether %s runs: %w", e.Name(resource), err)
+		return false, fmt.Errorf("monitor %s: %w", e.Name(resource), err)
 	}
 	return r.ExitCode == 0, nil
 }

@@ -17,13 +17,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// fencePoll is how often DRBD is polled during a stop that blocks the keeper.
+// fencePoll is the interval at which DRBD is polled while a stop blocks the supervisor.
 const fencePoll = time.Second
 
-// fenceIfSuspended fences the services if their I/O is suspended, and reports whether it did. A target
-// is fenced even if drbd-reactor has started it, because drbd-reactor's stop would wait for the I/O.
-func (k *keeper) fenceIfSuspended(ctx context.Context, seen reactor.Seen) bool {
-	started := k.started()
+// fenceIfSuspended fences the services if their I/O is suspended, and reports whether it did. A target is
+// fenced even if drbd-reactor started it, because drbd-reactor's stop would wait for the I/O.
+func (k *supervisor) fenceIfSuspended(ctx context.Context, seen reactor.Observation) bool {
+	started := k.startedConfig()
 	if started == nil && !k.cfg.Target {
 		return false
 	}
@@ -32,7 +32,7 @@ func (k *keeper) fenceIfSuspended(ctx context.Context, seen reactor.Seen) bool {
 		return false
 	}
 	if k.state.Phase == reactor.Starting {
-		k.cancel() // The start must not open the ports again.
+		k.cancel() // The start must not reopen the ports.
 	}
 	w.fence(ctx)
 	return true
@@ -44,8 +44,8 @@ func (w worker) fenceDuring(ctx context.Context, stop func()) (fenced bool) {
 	polling, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for rest(polling, fencePoll); polling.Err() == nil; rest(polling, fencePoll) {
-			if seen, _, err := look(polling, w.host, w.cfg.Resource); err == nil && w.cfg.MustFence(seen) {
+		for sleep(polling, fencePoll); polling.Err() == nil; sleep(polling, fencePoll) {
+			if seen, _, err := observeResource(polling, w.host, w.cfg.Resource); err == nil && w.cfg.MustFence(seen) {
 				w.fence(ctx)
 				fenced = true
 			}
@@ -57,23 +57,23 @@ func (w worker) fenceDuring(ctx context.Context, stop func()) (fenced bool) {
 	return fenced
 }
 
-// fence disconnects the clients and only then fails the suspended I/O. A client that loses its
-// connection retries on the next node, whereas an I/O error makes its file system read-only.
+// fence disconnects the clients and only then fails the suspended I/O. A client that loses its connection
+// retries on the next node, whereas an I/O error makes its file system read-only.
 //
-// The I/O is failed even if a client could not be disconnected: otherwise the services could never
-// stop, and on-drbd-demote-failure would never apply.
+// The I/O is failed even if a client could not be disconnected. Otherwise the services could never stop, and
+// on-drbd-demote-failure would never apply.
 func (w worker) fence(ctx context.Context) {
-	w.log.Warn("I/O is suspended; disconnecting the clients before it is failed")
+	w.log.Warn("I/O is suspended; disconnecting clients before failing it")
 	for _, e := range slices.Backward(w.cfg.Start) {
 		if !admitsClients(e.Agent) {
 			continue
 		}
 		w.stopEntries(ctx, []reactor.Entry{{Agent: portblock.WithoutTickle(e.Agent)}})
 		if err := portblock.Abort(ctx, w.host, e.Agent); err != nil {
-			w.log.Warn("client connections were not aborted", "err", err)
+			w.log.Warn("failed to abort client connections", "err", err)
 		}
 	}
-	if _, err := hostio.Must(ctx, w.host, hostio.Command("drbdsetup", "secondary", "--force", w.cfg.Resource)); err != nil {
+	if _, err := hostio.RunChecked(ctx, w.host, hostio.Command("drbdsetup", "secondary", "--force", w.cfg.Resource)); err != nil {
 		w.log.Error("forced demotion failed; I/O stays suspended", "err", err)
 		return
 	}
@@ -84,24 +84,24 @@ func (w worker) fence(ctx context.Context) {
 		return
 	}
 	if err := detachNFSState(ctx, w.host); err != nil {
-		w.log.Warn("the state of the NFS server was not unmounted", "err", err)
+		w.log.Warn("failed to unmount the NFS server's state directory", "err", err)
 	}
 }
 
-// renewConnections recreates the connections to peers that miss writes which have just been failed.
+// renewConnections recreates the connections to peers that are missing the writes that were just failed.
 //
-// These writes are on the local disk. If no other node becomes Primary, the data generation stays the
-// same, and DRBD 9.3.3 clears the out-of-sync marks when an old connection returns ("no-sync by
-// rule=reconnected"), because it expects the Primary to resend the writes. On a new connection it
-// resynchronizes them instead ("rule=lost-quorum").
+// These writes are on the local disk. If no other node becomes Primary, the data generation stays the same,
+// and DRBD 9.3.3 clears the out-of-sync bits when an old connection returns ("no-sync by rule=reconnected"),
+// because it expects the Primary to resend the writes. On a new connection, it resynchronizes them instead
+// ("rule=lost-quorum").
 func (w worker) renewConnections(ctx context.Context) error {
-	s, _, err := state(ctx, w.host, w.cfg.Resource)
+	s, _, err := queryState(ctx, w.host, w.cfg.Resource)
 	if err != nil {
 		return err
 	}
 	var commands []hostio.Cmd
 	for _, id := range slices.Sorted(maps.Keys(s.Connections)) {
-		if missesWrites(s.Connections[id]) {
+		if isMissingWrites(s.Connections[id]) {
 			commands = append(commands, hostio.Command("drbdsetup", "del-peer", w.cfg.Resource, strconv.Itoa(id)))
 		}
 	}
@@ -109,14 +109,14 @@ func (w worker) renewConnections(ctx context.Context) error {
 		return nil
 	}
 	for _, c := range append(commands, hostio.Command("drbdadm", "adjust", "--skip-disk", w.cfg.Resource)) {
-		_, failed := hostio.Must(ctx, w.host, c)
-		err = errors.Join(err, failed)
+		_, cmdErr := hostio.RunChecked(ctx, w.host, c)
+		err = errors.Join(err, cmdErr)
 	}
 	return err
 }
 
-// missesWrites reports whether DRBD is trying to reach a peer that may be out of sync.
-func missesWrites(l drbdlayer.Link) bool {
+// isMissingWrites reports whether DRBD is trying to reconnect to a peer that may be out of sync.
+func isMissingWrites(l drbdlayer.Link) bool {
 	if l.Connection == drbd.Connected || l.Connection == drbd.StandAlone {
 		return false
 	}
@@ -130,7 +130,7 @@ func missesWrites(l drbdlayer.Link) bool {
 
 // admitsClients reports whether an agent adds a service address or opens a port.
 func admitsClients(a *reactor.Agent) bool {
-	return a != nil && (a.Type == "IPaddr2" || portblock.Opens(a))
+	return a != nil && (a.Type == "IPaddr2" || portblock.OpensPort(a))
 }
 
 func isNFSServer(e reactor.Entry) bool { return e.Agent != nil && e.Agent.Type == "nfsserver" }

@@ -9,96 +9,99 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// started is the configuration of the services that may run on this node, after run has ended;
-// nil for none.
-func (k *keeper) started() *reactor.Service {
-	if k.inherited != nil || k.state.Phase == reactor.Standby || k.state.Phase == reactor.Waiting {
-		return k.inherited
+// startedConfig returns the configuration of the services that may be running on this node, or nil. Other
+// goroutines may call it only after run has returned.
+func (s *supervisor) startedConfig() *reactor.Service {
+	if s.inherited != nil || s.state.Phase == reactor.Standby || s.state.Phase == reactor.Waiting {
+		return s.inherited
 	}
-	return k.cfg
+	return s.cfg
 }
 
-// inherit deals with the services of a former configuration or run of the satellite, and tells
-// whether to resume them. A changed or removed entry is stopped after all entries behind it, which
-// depend on it: a target cannot change below its units, and clients have to be kept off meanwhile.
-func (k *keeper) inherit(ctx context.Context, seen reactor.Seen) (resume bool) {
-	if !seen.Primary || seen.Barred != "" || k.reactorStarted(ctx) {
-		k.leave(ctx, "the resource is not promoted here any more, or they are kept off this node")
+// inherit handles the services that a previous configuration or run of the satellite started, and reports
+// whether to resume them. A changed or removed entry is stopped after all entries that follow it, because
+// they depend on it. A target cannot be changed under its logical units, and clients must be blocked in the
+// meantime.
+func (s *supervisor) inherit(ctx context.Context, seen reactor.Observation) (resume bool) {
+	if !seen.Primary || seen.Blocked != "" || s.startedByReactor(ctx) {
+		s.stopServices(ctx, "the resource is no longer promoted here, or its services are not allowed on this node")
 		return false
 	}
-	if !seen.Quorum && !k.cfg.Freeze {
-		// Peers may serve by now: an address that is started again would take their clients.
-		k.leave(ctx, "the quorum is lost")
+	if !seen.Quorum && !s.cfg.Freeze {
+		// A peer may be serving by now, and adding the address again would take its clients away.
+		s.stopServices(ctx, "quorum is lost")
 		return false
 	}
-	former := worker{cfg: k.inherited, host: k.host, log: k.log}
-	if former.cfg.Freeze {
-		former.hold(ctx, reactor.Thaw)
+	previous := worker{cfg: s.inherited, host: s.host, log: s.log}
+	if previous.cfg.Freeze {
+		previous.freezeOrThaw(ctx, reactor.Thaw)
 	}
-	first := slices.IndexFunc(former.cfg.Start, func(e reactor.Entry) bool {
-		return !slices.ContainsFunc(k.cfg.Start, func(o reactor.Entry) bool { return reflect.DeepEqual(e, o) })
+	first := slices.IndexFunc(previous.cfg.Start, func(e reactor.Entry) bool {
+		return !slices.ContainsFunc(s.cfg.Start, func(o reactor.Entry) bool { return reflect.DeepEqual(e, o) })
 	})
 	if first >= 0 {
-		stale := slices.Clone(former.cfg.Start[first:])
+		stale := slices.Clone(previous.cfg.Start[first:])
 		slices.Reverse(stale)
-		if former.fenceDuring(ctx, func() { former.stopEntries(ctx, stale) }) {
+		if previous.fenceDuring(ctx, func() { previous.stopEntries(ctx, stale) }) {
 			return false
 		}
 	}
 	if ctx.Err() != nil {
 		return false
 	}
-	k.inherited = nil
+	s.inherited = nil
 	return true
 }
 
-// leave stops what was started on this node. No start or stop may be under way.
-func (k *keeper) leave(ctx context.Context, why string) {
-	former := worker{cfg: k.started(), host: k.host, log: k.log}
+// stopServices stops the services that were started on this node. No start or stop may be in progress.
+func (s *supervisor) stopServices(ctx context.Context, reason string) {
+	previous := worker{cfg: s.startedConfig(), host: s.host, log: s.log}
 	switch {
-	case former.cfg == nil:
-	case k.reactorStarted(ctx):
-		k.forget(ctx)
+	case previous.cfg == nil:
+	case s.startedByReactor(ctx):
+		s.removeRecord(ctx)
 	default:
-		k.log.Info("services leave this node", "why", why)
-		if former.cfg.Freeze {
-			former.hold(ctx, reactor.Thaw) // systemd does not stop what is frozen
+		s.log.Info("stopping services on this node", "reason", reason)
+		if previous.cfg.Freeze {
+			previous.freezeOrThaw(ctx, reactor.Thaw) // systemd cannot stop a frozen unit
 		}
-		former.fenceDuring(ctx, func() { former.stop(ctx) })
+		previous.fenceDuring(ctx, func() { previous.stop(ctx) })
 	}
 	if ctx.Err() == nil {
-		k.inherited, k.state = nil, k.state.Stopped()
+		s.inherited, s.state = nil, s.state.Stopped()
 	}
 }
 
-// reactorStarted tells whether the services belong to a target of drbd-reactor, and so are systemd's
-// to start and stop.
-func (k *keeper) reactorStarted(ctx context.Context) bool {
-	on, _ := Runs(ctx, k.host, k.reactorTarget(), k.cfg.Resource)
-	return on
+// startedByReactor reports whether the services belong to a drbd-reactor target, in which case systemd starts
+// and stops them.
+func (s *supervisor) startedByReactor(ctx context.Context) bool {
+	running, _ := IsRunning(ctx, s.host, s.reactorTarget(), s.cfg.Resource)
+	return running
 }
 
-func (k *keeper) reactorTarget() reactor.Entry {
-	return reactor.Entry{Unit: "drbd-services@" + k.cfg.Resource + ".target"}
+func (s *supervisor) reactorTarget() reactor.Entry {
+	return reactor.Entry{Unit: "drbd-services@" + s.cfg.Resource + ".target"}
 }
 
-// unrecorded tells whether services run without a record, as they do when their file was away.
-func (k *keeper) unrecorded(ctx context.Context) bool {
-	foreign, err := Runs(ctx, k.host, k.reactorTarget(), k.cfg.Resource)
+// hasUnrecordedServices reports whether services are running without a record. That happens if their file was
+// temporarily removed.
+func (s *supervisor) hasUnrecordedServices(ctx context.Context) bool {
+	foreign, err := IsRunning(ctx, s.host, s.reactorTarget(), s.cfg.Resource)
 	if foreign {
-		k.log.Warn("services were started by drbd-reactor, which does not run any more; stop its target so that they can be tended", "target", k.reactorTarget().Unit)
+		s.log.Warn("services were started by drbd-reactor, which is no longer running; stop its target so that the satellite can manage them", "target", s.reactorTarget().Unit)
 	}
-	if foreign || err != nil && !hostio.NotInstalled(err) || k.promotedBySystemd(ctx) {
+	unknown := err != nil && !hostio.IsNotInstalled(err)
+	if foreign || unknown || s.promotedBySystemd(ctx) {
 		return false
 	}
-	running, err := k.anyRuns(ctx)
+	running, err := s.anyRunning(ctx)
 	return running && err == nil
 }
 
-// promotedBySystemd tells whether drbd-reactor's units may still be on their way up or down. Their
-// target is inactive meanwhile; the promotion is first to start and last to stop. To resume services
-// that are being stopped would let clients in to a target without its volumes.
-func (k *keeper) promotedBySystemd(ctx context.Context) bool {
-	states, err := unitStates(ctx, k.host, "drbd-promote@"+k.cfg.Resource+".service")
-	return err != nil || slices.ContainsFunc(states, alive)
+// promotedBySystemd reports whether drbd-reactor's units may still be starting or stopping. Their target is
+// inactive during that time, but the promotion unit starts first and stops last. Resuming services that are
+// being stopped would expose a target without its volumes to clients.
+func (s *supervisor) promotedBySystemd(ctx context.Context) bool {
+	states, err := unitStates(ctx, s.host, "drbd-promote@"+s.cfg.Resource+".service")
+	return err != nil || slices.ContainsFunc(states, isActiveState)
 }

@@ -12,34 +12,34 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// recordPrefix begins the names of the files that say with which configuration services were started
-// on this node. The next run of the satellite needs it to stop them, whatever has become of their
-// configuration file. A record ends with the boot, as services do, and is for root alone.
+// recordPrefix is the path prefix of the files that record the configuration with which services were started
+// on this node. The next run of the satellite needs it to stop them, even if their configuration file has
+// changed. Like the services, a record does not survive a reboot. Only root can read it.
 const recordPrefix = "/run/holdfast-started."
 
-// record notes that the services may run from now on. They start also where that fails.
-func (w worker) record(ctx context.Context) {
+// writeRecord records that the services may be running from now on. They are started even if this fails.
+func (w worker) writeRecord(ctx context.Context) {
 	data, err := json.Marshal(w.cfg)
 	if err == nil {
 		err = w.host.WriteFile(ctx, hostio.File{Path: recordPrefix + w.cfg.Resource, Data: data})
 	}
 	if err != nil {
-		w.log.Warn("the start of the services was not recorded", "err", err)
+		w.log.Warn("failed to record the start of the services", "err", err)
 	}
 }
 
-// forget notes that the satellite has nothing to stop.
-func (w worker) forget(ctx context.Context) {
+// removeRecord records that the satellite has no services to stop.
+func (w worker) removeRecord(ctx context.Context) {
 	if err := w.host.Remove(ctx, recordPrefix+w.cfg.Resource); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		w.log.Warn("the stop of the services was not recorded", "err", err)
+		w.log.Warn("failed to record the stop of the services", "err", err)
 	}
 }
 
-// recorded lists the services that an earlier run of the satellite has started and not stopped.
-func recorded(ctx context.Context, h hostio.Host, log *slog.Logger) (out []reactor.Service, err error) {
+// readRecords returns the services that an earlier run of the satellite started and did not stop.
+func readRecords(ctx context.Context, h hostio.Host, log *slog.Logger) (out []reactor.Service, err error) {
 	names, err := h.Glob(ctx, recordPrefix+"*")
 	if err != nil {
-		return nil, fmt.Errorf("look for started services: %w", err)
+		return nil, fmt.Errorf("list the records of started services: %w", err)
 	}
 	for _, name := range names {
 		var s reactor.Service
@@ -48,7 +48,7 @@ func recorded(ctx context.Context, h hostio.Host, log *slog.Logger) (out []react
 			err = json.Unmarshal(data, &s)
 		}
 		if err != nil {
-			log.Warn("a record of started services cannot be read", "path", name, "err", err)
+			log.Warn("cannot read a record of started services", "path", name, "err", err)
 			continue
 		}
 		out = append(out, s)

@@ -19,14 +19,14 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// target is a running satellite that an attacker on the network reaches.
+// target is a running satellite that an attacker can reach over the network.
 type target struct {
 	t       *testing.T
 	addr    string
 	machine *simhost.Machine
 }
 
-func attacked(t *testing.T) target {
+func startTarget(t *testing.T) target {
 	t.Helper()
 	m := simhost.NewMachine("n1")
 	m.MakeDir("/pool")
@@ -48,17 +48,17 @@ func attacked(t *testing.T) target {
 	return target{}
 }
 
-// send posts a message with the certificates of a caller and gives the HTTP status; 0 stands
-// for a connection that was refused.
-func (g target) send(scheme string, own *tls.Certificate, path string, in any) (int, []*x509.Certificate) {
+// send posts a message with a client certificate and returns the HTTP status, or 0 if the connection was
+// rejected.
+func (g target) send(scheme string, cert *tls.Certificate, path string, in any) (int, []*x509.Certificate) {
 	g.t.Helper()
 	body, err := json.Marshal(in)
 	if err != nil {
 		g.t.Fatal(err)
 	}
 	cfg := &tls.Config{InsecureSkipVerify: true}
-	if own != nil {
-		cfg.Certificates = []tls.Certificate{*own}
+	if cert != nil {
+		cfg.Certificates = []tls.Certificate{*cert}
 	}
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true}}
 	resp, err := client.Post(scheme+"://"+g.addr+path, "application/json", bytes.NewReader(body))
@@ -79,47 +79,47 @@ func newCluster(t *testing.T) (pki.Authority, *tls.Certificate) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := a.Controller(time.Now(), 1)
+	c, err := a.IssueController(time.Now(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return a, c
 }
 
-func (g target) claim(a pki.Authority, own *tls.Certificate) int {
+func (g target) claim(a pki.Authority, cert *tls.Certificate) int {
 	g.t.Helper()
-	// Any message shows the satellite's certificate.
-	_, shown := g.send("https", own, wire.PathPing, wire.Fence{})
-	if len(shown) == 0 {
-		g.t.Fatal("the satellite shows no certificate")
+	// Any request reveals the satellite's certificate.
+	_, chain := g.send("https", cert, wire.PathPing, wire.Fence{})
+	if len(chain) == 0 {
+		g.t.Fatal("the satellite presented no certificate")
 	}
-	der, err := a.Satellite(time.Now(), shown[0])
+	der, err := a.IssueSatellite(time.Now(), chain[0])
 	if err != nil {
 		g.t.Fatal(err)
 	}
-	status, _ := g.send("https", own, wire.PathClaim, wire.Claim{Certificate: der})
+	status, _ := g.send("https", cert, wire.PathClaim, wire.Claim{Certificate: der})
 	return status
 }
 
-func greeting(cluster string, epoch uint64) wire.Hello {
+func newHello(cluster string, epoch uint64) wire.Hello {
 	return wire.Hello{Fence: wire.Fence{Cluster: cluster, Controller: "c", Epoch: epoch}, Version: wire.Version, MinVersion: wire.MinVersion, Node: "n1"}
 }
 
-// TestAStrangerCommandsNothing is the attack from the network: greet the satellite, and have
-// it make volumes or forget those that it has.
-func TestAStrangerCommandsNothing(t *testing.T) {
-	g := attacked(t)
-	mine, controller := newCluster(t)
-	other, stranger := newCluster(t)
-	if status := g.claim(mine, controller); status != http.StatusOK {
-		t.Fatalf("the first controller's claim got %d", status)
+// TestUnauthorizedClientsAreRejected simulates a network attacker that connects to the satellite and tries to
+// create volumes or remove its existing ones.
+func TestUnauthorizedClientsAreRejected(t *testing.T) {
+	g := startTarget(t)
+	home, controller := newCluster(t)
+	other, foreign := newCluster(t)
+	if status := g.claim(home, controller); status != http.StatusOK {
+		t.Fatalf("the first controller's claim returned status %d", status)
 	}
-	// A node that was broken into has a certificate of the same cluster.
+	// A compromised node has a certificate from the same cluster.
 	key, err := pki.NewKey()
 	if err != nil {
 		t.Fatal(err)
 	}
-	der, err := mine.Satellite(time.Now(), &x509.Certificate{PublicKey: key.Public()})
+	der, err := home.IssueSatellite(time.Now(), &x509.Certificate{PublicKey: key.Public()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,60 +128,61 @@ func TestAStrangerCommandsNothing(t *testing.T) {
 		Pools: []wire.Pool{{Name: "pool", Kind: v1.ProviderKindFile, Backing: "/pool"}},
 		Resources: []wire.Resource{{Name: "evil", UUID: "u", Fingerprint: "f", Stack: []v1.LayerType{v1.LayerTypeStorage},
 			Volumes: []wire.Volume{{UUID: "v", Pool: "pool", SizeKiB: 4096, Create: true}}}}}
-	messages := map[string]any{wire.PathHello: greeting("x", math.MaxUint64), wire.PathApply: set, wire.PathPhysical: wire.PhysicalRequest{},
+	messages := map[string]any{wire.PathHello: newHello("x", math.MaxUint64), wire.PathApply: set, wire.PathPhysical: wire.PhysicalRequest{},
 		wire.PathPlan: wire.PlanRequest{Set: set}, wire.PathLeave: wire.LeaveRequest{}, wire.PathWatch: wire.Fence{}}
-	for who, own := range map[string]*tls.Certificate{"nobody": nil, "another cluster's controller": stranger, "another satellite": node} {
+	for name, cert := range map[string]*tls.Certificate{"no certificate": nil, "another cluster's controller": foreign, "another satellite": node} {
 		for path, m := range messages {
-			if status, _ := g.send("https", own, path, m); status == http.StatusOK {
-				t.Errorf("%s with the certificate of %s was answered", path, who)
+			if status, _ := g.send("https", cert, path, m); status == http.StatusOK {
+				t.Errorf("%s succeeded for an unauthorized client (%s)", path, name)
 			}
 		}
 	}
 	for path, m := range messages {
 		if status, _ := g.send("http", nil, path, m); status == http.StatusOK {
-			t.Errorf("%s without TLS was answered", path)
+			t.Errorf("%s succeeded without TLS", path)
 		}
 	}
-	if status := g.claim(other, stranger); status == http.StatusOK {
-		t.Error("another cluster has claimed the satellite")
+	if status := g.claim(other, foreign); status == http.StatusOK {
+		t.Error("another cluster claimed the satellite")
 	}
-	if status, _ := g.send("https", controller, wire.PathHello, greeting("c", 1)); status != http.StatusOK {
-		t.Errorf("after the attack the cluster's own controller gets %d", status)
+	if status, _ := g.send("https", controller, wire.PathHello, newHello("c", 1)); status != http.StatusOK {
+		t.Errorf("after the attack, the cluster's own controller got status %d", status)
 	}
 }
 
-// TestAnEpochNeedsALease: a greeting with a number out of the air must not lock the cluster's
-// controllers out for good.
-func TestAnEpochNeedsALease(t *testing.T) {
-	g := attacked(t)
+// TestEpochIsLimitedByCertificate checks that a handshake with a made-up epoch cannot lock out the cluster's
+// controllers permanently.
+func TestEpochIsLimitedByCertificate(t *testing.T) {
+	g := startTarget(t)
 	a, first := newCluster(t)
 	if status := g.claim(a, first); status != http.StatusOK {
-		t.Fatalf("the claim got %d", status)
+		t.Fatalf("the claim returned status %d", status)
 	}
-	if status, _ := g.send("https", first, wire.PathHello, greeting("c", math.MaxUint64)); status == http.StatusOK {
-		t.Error("a controller of the first epoch has greeted with the last one")
+	if status, _ := g.send("https", first, wire.PathHello, newHello("c", math.MaxUint64)); status == http.StatusOK {
+		t.Error("a controller with a certificate for epoch 1 was accepted with the maximum epoch")
 	}
 	for epoch := uint64(1); epoch < 3; epoch++ {
-		own, err := a.Controller(time.Now(), epoch)
+		cert, err := a.IssueController(time.Now(), epoch)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if status, _ := g.send("https", own, wire.PathHello, greeting("c", epoch)); status != http.StatusOK {
-			t.Errorf("the controller of epoch %d gets %d", epoch, status)
+		if status, _ := g.send("https", cert, wire.PathHello, newHello("c", epoch)); status != http.StatusOK {
+			t.Errorf("the controller of epoch %d got status %d", epoch, status)
 		}
 	}
-	if status, _ := g.send("https", first, wire.PathHello, greeting("c", 1)); status == http.StatusOK {
-		t.Error("the deposed controller was let in")
+	if status, _ := g.send("https", first, wire.PathHello, newHello("c", 1)); status == http.StatusOK {
+		t.Error("the deposed controller was admitted")
 	}
 }
 
-// TestAnUnclaimedSatelliteAnswersAClaimOnly: the first minutes are no time for orders either.
-func TestAnUnclaimedSatelliteAnswersAClaimOnly(t *testing.T) {
-	g := attacked(t)
-	_, stranger := newCluster(t)
+// TestUnclaimedSatelliteAcceptsOnlyClaims checks that no other request is accepted before the satellite has
+// been claimed.
+func TestUnclaimedSatelliteAcceptsOnlyClaims(t *testing.T) {
+	g := startTarget(t)
+	_, foreign := newCluster(t)
 	for _, path := range []string{wire.PathHello, wire.PathPhysical, wire.PathApply, wire.PathWatch} {
-		if status, _ := g.send("https", stranger, path, greeting("x", 1)); status == http.StatusOK {
-			t.Errorf("%s was answered before any cluster had claimed the satellite", path)
+		if status, _ := g.send("https", foreign, path, newHello("x", 1)); status == http.StatusOK {
+			t.Errorf("%s succeeded before any cluster had claimed the satellite", path)
 		}
 	}
 }

@@ -8,64 +8,63 @@ import (
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 )
 
-// supportPatience is how long a controller waits for a fresh look at what the host can
-// do when an earlier answer is at hand. The look runs the tools of every layer, and a
-// host under heavy load would else never get through the greeting.
-const supportPatience = 2 * time.Second
+// probeWait is how long a controller waits for a fresh capability probe if a cached result exists. The probe
+// runs the tools of every layer, so a heavily loaded host would otherwise never complete the handshake.
+const probeWait = 2 * time.Second
 
-// lookLimit ends a look whose tools hang; what was found by then counts.
-const lookLimit = time.Minute
+// probeTimeout limits a probe whose tools hang. The results up to that point are used.
+const probeTimeout = time.Minute
 
-// kindSupport remembers what the host can do, and looks again whenever it is asked.
-type kindSupport struct {
-	look func(context.Context) wire.Welcome
+// capabilityCache caches the host's capabilities and probes them again on every request.
+type capabilityCache struct {
+	probe func(context.Context) wire.Welcome
 
 	mu      sync.Mutex
-	known   *wire.Welcome
-	looking chan struct{}
+	cached  *wire.Welcome
+	running chan struct{}
 }
 
-// ask answers with a fresh look, or with the last one where the fresh one takes too
-// long. One look at a time is under way, and everybody waits for that.
-func (c *kindSupport) ask(ctx context.Context) wire.Welcome {
-	done := c.begin(ctx)
+// get returns the result of a fresh probe, or the cached result if the probe takes too long. Concurrent
+// callers share one probe.
+func (c *capabilityCache) get(ctx context.Context) wire.Welcome {
+	done := c.startProbe(ctx)
 	c.mu.Lock()
-	first := c.known == nil
+	first := c.cached == nil
 	c.mu.Unlock()
-	var late <-chan time.Time
+	var timeout <-chan time.Time
 	if !first {
-		t := time.NewTimer(supportPatience)
+		t := time.NewTimer(probeWait)
 		defer t.Stop()
-		late = t.C
+		timeout = t.C
 	}
 	select {
 	case <-done:
-	case <-late:
+	case <-timeout:
 	case <-ctx.Done():
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.known == nil {
+	if c.cached == nil {
 		return wire.Welcome{}
 	}
-	return *c.known
+	return *c.cached
 }
 
-// begin starts a look unless one is under way; it goes on when who asked has left.
-func (c *kindSupport) begin(ctx context.Context) <-chan struct{} {
+// startProbe starts a probe unless one is running. The probe continues if the caller's context is canceled.
+func (c *capabilityCache) startProbe(ctx context.Context) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.looking != nil {
-		return c.looking
+	if c.running != nil {
+		return c.running
 	}
 	done := make(chan struct{})
-	c.looking = done
+	c.running = done
 	go func() {
-		within, end := context.WithTimeout(context.WithoutCancel(ctx), lookLimit)
-		defer end()
-		w := c.look(within)
+		probeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
+		defer cancel()
+		w := c.probe(probeCtx)
 		c.mu.Lock()
-		c.known, c.looking = &w, nil
+		c.cached, c.running = &w, nil
 		c.mu.Unlock()
 		close(done)
 	}()

@@ -9,29 +9,29 @@ import (
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 )
 
-// A host whose tools are slow is still greeted in time once it is known, and shows what
-// it can do now as soon as that is known.
-func TestSlowLookDoesNotHoldUpTheGreeting(t *testing.T) {
+// TestSlowProbeDoesNotDelayHandshake checks that the cached capabilities are used while a probe is slow, and
+// that fresh results are used once they are available.
+func TestSlowProbeDoesNotDelayHandshake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		took, os := time.Minute/2, "first"
-		c := &kindSupport{look: func(context.Context) wire.Welcome {
+		delay, os := time.Minute/2, "first"
+		c := &capabilityCache{probe: func(context.Context) wire.Welcome {
 			seen := os
-			time.Sleep(took)
+			time.Sleep(delay)
 			return wire.Welcome{OS: seen}
 		}}
-		if got := c.ask(t.Context()).OS; got != "first" {
-			t.Fatalf("the first greeting shows %q, want a look at the host", got)
+		if got := c.get(t.Context()).OS; got != "first" {
+			t.Fatalf("the first handshake returned %q, want the result of a probe", got)
 		}
 		os = "second"
-		began := time.Now()
-		if got := c.ask(t.Context()).OS; got != "first" || time.Since(began) > supportPatience {
-			t.Errorf("while the tools are slow the greeting shows %q after %s, want the known answer within %s", got, time.Since(began), supportPatience)
+		start := time.Now()
+		if got := c.get(t.Context()).OS; got != "first" || time.Since(start) > probeWait {
+			t.Errorf("during a slow probe, the handshake returned %q after %s, want the cached result within %s", got, time.Since(start), probeWait)
 		}
-		time.Sleep(took)
+		time.Sleep(delay)
 		synctest.Wait()
-		took = 0
-		if got := c.ask(t.Context()).OS; got != "second" {
-			t.Errorf("a later greeting shows %q, want the fresh look", got)
+		delay = 0
+		if got := c.get(t.Context()).OS; got != "second" {
+			t.Errorf("a later handshake returned %q, want the fresh result", got)
 		}
 		synctest.Wait()
 	})

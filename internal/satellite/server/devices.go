@@ -12,25 +12,25 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// devices lists and makes device pools on the node.
+// devices lists the node's physical devices and creates device pools on them.
 type devices struct{ host hostio.Host }
 
-// maxPlans bounds how often a device pool is planned again in one go.
+// maxPlans limits how often a device pool is planned in one request.
 const maxPlans = 8
 
-// Physical implements sat.Physical.
+// Physical implements ctrllink.Physical.
 func (d devices) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.PhysicalResponse, error) {
 	if req.Create == nil {
 		return d.list(ctx)
 	}
-	m := physical.NewCreator(all.Providers()...)
-	backing, err := m.Backing(*req.Create)
+	creator := physical.NewCreator(all.Providers()...)
+	backing, err := creator.Backing(*req.Create)
 	if err != nil {
 		return wire.PhysicalResponse{}, err
 	}
 	out := wire.PhysicalResponse{Backing: backing}
 	for range maxPlans {
-		steps, err := d.plan(ctx, m, *req.Create)
+		steps, err := d.plan(ctx, creator, *req.Create)
 		if err != nil || len(steps) == 0 {
 			return out, err
 		}
@@ -42,22 +42,22 @@ func (d devices) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.P
 		}
 		for _, s := range steps {
 			if err := provider.Execute(ctx, d.host, s); err != nil {
-				return out, apierror.New(v1.FailUnknownError, "Making the device pool failed: %s.", s.Why).
+				return out, apierror.New(v1.FailUnknownError, "Failed to create the device pool: %s.", s.Why).
 					Because("%v", err).Detail("%s", s.String()).
-					Fix("Mend the cause and repeat the command; it goes on where it stopped.").Wrap(err)
+					Fix("Fix the cause and run the command again. It resumes where it stopped.").Wrap(err)
 			}
 		}
 	}
-	return out, apierror.New(v1.FailUnknownError, "The device pool does not reach its wanted state.").
-		Because("the same steps are needed again and again").Fix("Look at the devices by hand.")
+	return out, apierror.New(v1.FailUnknownError, "The device pool does not reach its desired state.").
+		Because("the same steps are required repeatedly").Fix("Inspect the devices manually.")
 }
 
-func (d devices) plan(ctx context.Context, m *physical.Creator, req v1.PhysicalStorageCreate) ([]provider.Step, error) {
-	o, err := m.Observe(ctx, d.host, req)
+func (d devices) plan(ctx context.Context, creator *physical.Creator, req v1.PhysicalStorageCreate) ([]provider.Step, error) {
+	o, err := creator.Observe(ctx, d.host, req)
 	if err != nil {
 		return nil, err
 	}
-	return m.PlanCreate(req, o)
+	return creator.PlanCreate(req, o)
 }
 
 func (d devices) list(ctx context.Context) (wire.PhysicalResponse, error) {
@@ -66,8 +66,8 @@ func (d devices) list(ctx context.Context) (wire.PhysicalResponse, error) {
 		return wire.PhysicalResponse{}, err
 	}
 	out := wire.PhysicalResponse{Devices: []wire.PhysicalDevice{}}
-	for _, k := range disks {
-		n := k.Node()
+	for _, disk := range disks {
+		n := disk.Node()
 		out.Devices = append(out.Devices, wire.PhysicalDevice{Device: n.Device, SizeBytes: n.Size, Rotational: n.Rotational,
 			Model: n.Model, Serial: n.Serial, WWN: n.WWN})
 	}

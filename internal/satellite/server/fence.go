@@ -12,14 +12,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 )
 
-// fenceFile remembers the controller that a satellite works for over a restart, so
-// that a deposed one does not get in afterwards. Without a path nothing is kept.
+// fenceFile persists the current controller's fence, so that a deposed controller is still rejected after a
+// restart. If path is empty, nothing is stored.
 type fenceFile struct {
 	path string
 	log  *slog.Logger
 }
 
-// read answers the fence of the last run; one that cannot be read counts as none.
+// read returns the fence of the previous run, or the zero fence if it cannot be read.
 func (f fenceFile) read() wire.Fence {
 	var out wire.Fence
 	if f.path == "" {
@@ -31,14 +31,14 @@ func (f fenceFile) read() wire.Fence {
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			f.log.Warn("the note of which controller leads cannot be read; the next one that asks is let in", "path", f.path, "err", err)
+			f.log.Warn("cannot read the fence file; the next controller that connects will be admitted", "path", f.path, "err", err)
 		}
 		return wire.Fence{}
 	}
 	return out
 }
 
-// write keeps a fence; it is on the disk when write returns.
+// write stores a fence and syncs it to disk before it returns.
 func (f fenceFile) write(fence wire.Fence) error {
 	if f.path == "" {
 		return nil

@@ -9,7 +9,7 @@ import (
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 )
 
-func TestTheFenceOutlivesTheProcess(t *testing.T) {
+func TestFenceSurvivesRestart(t *testing.T) {
 	f := fenceFile{path: filepath.Join(t.TempDir(), "state", "controller.json"), log: slog.New(slog.DiscardHandler)}
 	if got := f.read(); got != (wire.Fence{}) {
 		t.Errorf("before the first controller: %+v", got)
@@ -25,6 +25,6 @@ func TestTheFenceOutlivesTheProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := f.read(); got != (wire.Fence{}) {
-		t.Errorf("a damaged note gives %+v", got)
+		t.Errorf("reading a corrupt file returned %+v", got)
 	}
 }

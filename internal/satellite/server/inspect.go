@@ -11,19 +11,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// inspector reads what DRBD on the node knows of a resource.
+// inspector reads the local DRBD state of a resource.
 type inspector struct {
 	host  hostio.Host
 	agent *agent.Agent
 }
 
-// Inspect implements sat.Inspector.
+// Inspect implements ctrllink.Inspector.
 func (i inspector) Inspect(ctx context.Context, resource string) (wire.InspectResponse, error) {
-	for _, r := range i.agent.Holds().Resources {
+	for _, r := range i.agent.CurrentSet().Resources {
 		if r.Name == resource {
 			return drbd.Inspect(ctx, i.host, &r)
 		}
 	}
-	return wire.InspectResponse{}, apierror.New(v1.FailNotFoundResource, "The satellite was not told of resource '%s'.", resource).
-		Because("it has not received the newest instructions yet").Fix("Try again in a moment.")
+	return wire.InspectResponse{}, apierror.New(v1.FailNotFoundResource, "The satellite does not know resource '%s'.", resource).
+		Because("it has not received the latest instructions yet").Fix("Try again in a moment.")
 }

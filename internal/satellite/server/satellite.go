@@ -1,5 +1,5 @@
-// Package server assembles and runs the satellite: agent, providers and the
-// node's end of the link.
+// Package server assembles and runs the satellite: the agent, the providers and layers, the promoter, and the
+// node's end of the controller link.
 package server
 
 import (
@@ -37,56 +37,57 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/s3"
 )
 
-// rescan is how often the machine is looked at without being asked.
-const rescan = time.Minute
+// rescanInterval is the interval between periodic scans of the node.
+const rescanInterval = time.Minute
 
-// attachTime bounds how long the start waits for the devices of the last run.
-const attachTime = 2 * time.Minute
+// attachTimeout limits how long startup waits for the devices of the previous run.
+const attachTimeout = 2 * time.Minute
 
-// Config is what a satellite needs to know.
+// Config configures a satellite.
 type Config struct {
-	// Listen is the address of the link.
+	// Listen is the listen address of the controller link.
 	Listen string
-	// UserTLS is an outer layer with the user's own certificates; nil for none.
+	// UserTLS is an optional outer TLS layer that uses the user's own certificates.
 	UserTLS *tls.Config
-	// Plain leaves the link without TLS, and open to whoever reaches it.
+	// Plain disables the built-in TLS, so that any client that can reach the link may use it.
 	Plain bool
-	// ClaimTime is how long after the start a satellite without a cluster lets the first
-	// controller claim it; zero asks for a join token.
+	// ClaimTime is how long after startup the first controller may claim a satellite that is not in a
+	// cluster. If it is zero, a join token is required.
 	ClaimTime time.Duration
-	// Cluster is the fingerprint of the only cluster that may claim the satellite; empty for any.
+	// Cluster is the fingerprint of the only cluster that may claim the satellite. If it is empty, any
+	// cluster may.
 	Cluster string
-	// Node overrides the node's name; empty takes what the controller says.
+	// Node overrides the node name. If it is empty, the name sent by the controller is used.
 	Node string
-	// StateDir keeps a copy of what the node shall have, for the next start.
+	// StateDir stores the node's desired state across restarts.
 	StateDir string
 	Workers  int
 	Log      *slog.Logger
-	// Level is how much Log takes; nil if that cannot be changed.
+	// Level is the level of Log, or nil if it cannot be changed.
 	Level   *slog.LevelVar
 	Version string
-	// Ready is called when the devices are up and the link listens.
+	// Ready is called when the devices are up and the link is listening.
 	Ready func(addr string)
-	// Host is the machine.
+	// Host runs commands and accesses files on the node.
 	Host hostio.Host
-	// Disks gives the content of its volumes.
+	// Disks provides access to volume contents.
 	Disks hostio.Disks
-	// Guard lets held writes go although the satellite may have been killed; see
-	// agent.Config. It is nil on a machine that is simulated.
+	// Guard resumes suspended I/O even if the satellite is killed; see agent.Config. It is nil on a simulated
+	// host.
 	Guard func(after time.Duration, cmds []hostio.Cmd) (stop func(), err error)
-	// Freezer freezes mounted file systems for snapshots. It is nil on a simulated machine.
+	// Freezer freezes mounted file systems for snapshots. It is nil on a simulated host.
 	Freezer agent.Freezer
-	// Layers are those that the agent drives; nil for all.
+	// Layers lists the layers that the agent manages. If it is nil, all layers are used.
 	Layers []layer.Layer
-	// Handlers are programs that DRBD may run beside those of drbd-utils.
+	// Handlers lists the executables that DRBD may run in addition to those of drbd-utils.
 	Handlers []string
-	// FileFolders are those that external files may be written to.
-	FileFolders []string
-	// special satellites drive storage services alone.
+	// ExtFileDirs lists the directories that external files may be written to.
+	ExtFileDirs []string
+	// special marks a satellite that manages only remote storage services.
 	special bool
 }
 
-// Run runs a satellite until the context ends.
+// Run runs a satellite until the context is canceled.
 func Run(ctx context.Context, cfg Config) error {
 	if cfg.Layers == nil {
 		cfg.Layers = layers.Layers(cfg.Handlers...)
@@ -95,41 +96,41 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return fmt.Errorf("listen on %s: %w", cfg.Listen, err)
 	}
-	ag := agent.New(agent.Config{Host: cfg.Host, Providers: all.Providers(), Layers: cfg.Layers, Finishers: layers.Finishers(), Log: cfg.Log, Workers: cfg.Workers, Rescan: rescan, AttachOnly: true,
-		Guard: cfg.Guard, Freezer: cfg.Freezer, Disks: cfg.Disks, Remote: openRemote, Offer: backupstream.Offer, Deliver: backupstream.Deliver, StateDir: cfg.StateDir, Node: nameOf(cfg), Version: cfg.Version})
-	keep := &keeper{path: filepath.Join(cfg.StateDir, identity.WantedFile), log: cfg.Log, agent: ag, dirty: make(chan struct{}, 1)}
-	memory := fenceFile{path: filepath.Join(cfg.StateDir, identity.FenceFile), log: cfg.Log}
-	link, handler, err := guard(cfg, httplimit.Limit(l, cfg.Log), ag, keep.applied, memory)
+	ag := agent.New(agent.Config{Host: cfg.Host, Providers: all.Providers(), Layers: cfg.Layers, Finishers: layers.Finishers(), Log: cfg.Log, Workers: cfg.Workers, Rescan: rescanInterval, AttachOnly: true,
+		Guard: cfg.Guard, Freezer: cfg.Freezer, Disks: cfg.Disks, Remote: openRemote, Offer: backupstream.Offer, Deliver: backupstream.Deliver, StateDir: cfg.StateDir, Node: nodeName(cfg), Version: cfg.Version})
+	cache := &stateCache{path: filepath.Join(cfg.StateDir, identity.DesiredStateFile), log: cfg.Log, agent: ag, dirty: make(chan struct{}, 1)}
+	fence := fenceFile{path: filepath.Join(cfg.StateDir, identity.FenceFile), log: cfg.Log}
+	link, handler, err := secureLink(cfg, httplimit.Limit(l, cfg.Log), ag, cache.markDirty, fence)
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
 	srv := httplimit.Server(handler, 2*time.Minute, cfg.Log)
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { ag.Run(gctx); return nil })
-	g.Go(func() error { keep.run(gctx); return nil })
+	g.Go(func() error { cache.run(gctx); return nil })
 	g.Go(func() error {
-		keep.bringUp(gctx)
+		cache.bringUp(gctx)
 		if cfg.Ready != nil {
 			cfg.Ready(l.Addr().String())
 		}
 		cfg.Log.Info("satellite is ready", "op", l.Addr().String())
 		exporters := drbdmetrics.New(cfg.Host, cfg.Log)
 		defer exporters.Set(nil)
-		// After the node's volumes: whatever runs on them needs them.
-		promoter.Run(gctx, promoter.Config{Host: cfg.Host, Log: cfg.Log, Export: exporters.Set, Held: func(name string) bool { return holds(ag, name) },
+		// Start the promoter after the node's volumes, because its services depend on them.
+		promoter.Run(gctx, promoter.Config{Host: cfg.Host, Log: cfg.Log, Export: exporters.Set, IsManaged: func(name string) bool { return managesResource(ag, name) },
 			Node: func(ctx context.Context) string { return promoter.NodeName(ctx, cfg.Host) }})
 		return nil
 	})
 	g.Go(func() error { return serve(srv, link) })
 	g.Go(func() error {
 		<-gctx.Done()
-		// Watching controllers would keep a graceful stop waiting.
+		// A graceful shutdown would wait forever for the controllers' watch requests.
 		return srv.Close()
 	})
 	return g.Wait()
 }
 
-// openRemote gives access to a bucket, or to what another cluster's node offers or sends.
+// openRemote opens an S3 bucket, or the streams that a node of another cluster offers or sends.
 func openRemote(r wire.Remote) (shipping.Store, error) {
 	if len(r.Listen) > 0 {
 		return backupstream.Listen(r.Listen, r.Ports)
@@ -140,9 +141,9 @@ func openRemote(r wire.Remote) (shipping.Store, error) {
 	return s3.New(r)
 }
 
-// holds tells whether the agent brings a resource up.
-func holds(ag *agent.Agent, resource string) bool {
-	return slices.ContainsFunc(ag.Holds().Resources, func(r wire.Resource) bool { return r.Name == resource })
+// managesResource reports whether the resource is in the agent's desired state.
+func managesResource(ag *agent.Agent, resource string) bool {
+	return slices.ContainsFunc(ag.CurrentSet().Resources, func(r wire.Resource) bool { return r.Name == resource })
 }
 
 func serve(srv *http.Server, l net.Listener) error {
@@ -152,117 +153,117 @@ func serve(srv *http.Server, l net.Listener) error {
 	return nil
 }
 
-// guard puts the layers around the link that keep strangers out.
-func guard(cfg Config, l net.Listener, ag *agent.Agent, applied func(wire.Set), memory fenceFile) (net.Listener, http.Handler, error) {
+// secureLink wraps the link's listener and handler with TLS and controller authentication.
+func secureLink(cfg Config, l net.Listener, ag *agent.Agent, applied func(wire.Set), fence fenceFile) (net.Listener, http.Handler, error) {
 	if cfg.UserTLS != nil {
 		l = tls.NewListener(l, cfg.UserTLS)
 	}
 	if cfg.Plain {
-		cfg.Log.Warn("the link has no TLS: whoever reaches its port commands this node's disks", "key", "netcom.plain")
-		return l, ctrllink.Handler(newService(cfg, ag, applied, memory, nil)), nil
+		cfg.Log.Warn("TLS is disabled: any client that can reach the link's port controls this node's disks", "key", "netcom.plain")
+		return l, ctrllink.Handler(newService(cfg, ag, applied, fence, nil)), nil
 	}
 	m, err := identity.Open(identity.Config{Dir: cfg.StateDir, ClaimTime: cfg.ClaimTime, Cluster: cfg.Cluster, Log: cfg.Log, Now: time.Now})
 	if err != nil {
 		return nil, nil, err
 	}
-	return tls.NewListener(l, m.TLS()), ctrllink.Guarded(m, newService(cfg, ag, applied, memory, m.Leave)), nil
+	return tls.NewListener(l, m.TLS()), ctrllink.AuthenticatedHandler(m, newService(cfg, ag, applied, fence, m.Leave)), nil
 }
 
-// NewService makes the node's end of the link around an agent.
+// NewService returns the node's end of the link for an agent.
 func NewService(cfg Config, ag *agent.Agent, applied func(wire.Set)) *ctrllink.Service {
 	return newService(cfg, ag, applied, fenceFile{}, nil)
 }
 
-func newService(cfg Config, ag *agent.Agent, applied func(wire.Set), memory fenceFile, leave func() error) *ctrllink.Service {
+func newService(cfg Config, ag *agent.Agent, applied func(wire.Set), fence fenceFile, leave func() error) *ctrllink.Service {
 	if cfg.Layers == nil {
 		cfg.Layers = layers.Layers(cfg.Handlers...)
 	}
-	can := &kindSupport{look: func(ctx context.Context) wire.Welcome { return support(ctx, cfg) }}
-	return ctrllink.New(ctrllink.Config{Known: memory.read(), Admitted: memory.write,
-		Agent: ag, Physical: devices{cfg.Host}, Inspector: inspector{cfg.Host, ag}, Placer: targetfile.New(cfg.Host), Host: newTools(cfg, can), Log: cfg.Log, Level: cfg.Level, Now: time.Now, Session: uuid.NewString(),
-		Node: cfg.Node, Applied: applied, Support: can.ask, Leave: leave})
+	capabilities := &capabilityCache{probe: func(ctx context.Context) wire.Welcome { return probeCapabilities(ctx, cfg) }}
+	return ctrllink.New(ctrllink.Config{InitialFence: fence.read(), SaveFence: fence.write,
+		Agent: ag, Physical: devices{cfg.Host}, Inspector: inspector{cfg.Host, ag}, Placer: targetfile.New(cfg.Host), Host: newHostTools(cfg, capabilities), Log: cfg.Log, Level: cfg.Level, Now: time.Now, Session: uuid.NewString(),
+		Node: cfg.Node, Applied: applied, Support: capabilities.get, Leave: leave})
 }
 
-// keeper keeps what the node shall have, so that devices come up after a reboot
-// even while no controller answers. It is a cache: without it nothing is lost.
-type keeper struct {
+// stateCache persists the node's desired state, so that devices come up after a reboot even if no controller
+// is reachable. It is only a cache: losing it loses no data.
+type stateCache struct {
 	path  string
 	log   *slog.Logger
 	agent *agent.Agent
 	dirty chan struct{}
 }
 
-// keepEvery bounds how often the copy is written.
-const keepEvery = time.Second
+// saveInterval is the minimum time between two writes of the cache.
+const saveInterval = time.Second
 
-func (k *keeper) applied(wire.Set) {
+func (c *stateCache) markDirty(wire.Set) {
 	select {
-	case k.dirty <- struct{}{}:
+	case c.dirty <- struct{}{}:
 	default:
 	}
 }
 
-func (k *keeper) run(ctx context.Context) {
+func (c *stateCache) run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-k.dirty:
-			k.write()
+		case <-c.dirty:
+			c.write()
 		}
 		select {
 		case <-ctx.Done():
-			k.write()
+			c.write()
 			return
-		case <-time.After(keepEvery):
+		case <-time.After(saveInterval):
 		}
 	}
 }
 
-func (k *keeper) write() {
-	data, err := json.Marshal(withoutSecrets(k.agent.Holds()))
+func (c *stateCache) write() {
+	data, err := json.Marshal(withoutSecrets(c.agent.CurrentSet()))
 	if err == nil {
-		err = atomicfile.Write(k.path, data)
+		err = atomicfile.Write(c.path, data)
 	}
 	if err != nil {
-		k.log.Warn("keep what the node shall have", "err", err)
+		c.log.Warn("failed to save the desired state", "err", err)
 	}
 }
 
-// bringUp attaches the devices of the last run.
-func (k *keeper) bringUp(ctx context.Context) {
-	data, err := os.ReadFile(k.path)
+// bringUp attaches the devices of the previous run.
+func (c *stateCache) bringUp(ctx context.Context) {
+	data, err := os.ReadFile(c.path)
 	if err != nil {
 		return
 	}
 	var set wire.Set
 	if err := json.Unmarshal(data, &set); err != nil {
-		k.log.Warn("the kept copy of what the node shall have cannot be read; waiting for the controller", "err", err)
+		c.log.Warn("cannot read the saved desired state; waiting for the controller", "err", err)
 		return
 	}
-	k.agent.Preload(set)
-	deadline := time.NewTimer(attachTime)
+	c.agent.Preload(set)
+	deadline := time.NewTimer(attachTimeout)
 	defer deadline.Stop()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
-	for !k.agent.Settled() {
+	for !c.agent.IsIdle() {
 		select {
 		case <-ctx.Done():
 			return
 		case <-deadline.C:
-			k.log.Warn("not all devices are up yet; going on")
+			c.log.Warn("not all devices are up yet; continuing startup")
 			return
 		case <-tick.C:
 		}
 	}
 }
 
-// nameOf is the name by which error reports of this host can be told from others'.
-func nameOf(cfg Config) string {
+// nodeName returns the name that identifies this host in error reports.
+func nodeName(cfg Config) string {
 	if cfg.Node != "" {
 		return cfg.Node
 	}
-	// Without a name they are still told apart by the node that sent them.
+	// Without a name, the controller can still identify the node that sent a report.
 	name, _ := os.Hostname()
 	return name
 }

@@ -6,8 +6,9 @@ import (
 	wire "github.com/holdfast-storage/holdfast/api/link/v1"
 )
 
-// withoutSecrets is a set as it may be kept on disk. An instruction that has lost
-// something answers to no fingerprint: reports about it say nothing of the whole one.
+// withoutSecrets returns a copy of a set that is safe to store on disk. An instruction that had a secret
+// removed also loses its fingerprint, so that its reports are not mistaken for reports about the complete
+// instruction.
 func withoutSecrets(set wire.Set) wire.Set {
 	set.Pools = slices.Clone(set.Pools)
 	for i := range set.Pools {

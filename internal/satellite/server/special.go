@@ -20,11 +20,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// RunSpecial runs the satellite of a node that stands for a remote SPDK target or for EBS, until the
-// context ends. It keeps no state. The link is not guarded: only the controller may reach the listener.
+// RunSpecial runs the satellite of a node that represents a remote SPDK target or EBS, until the context is
+// canceled. It stores no state. The link has no authentication, so only the controller must be able to reach
+// the listener.
 func RunSpecial(ctx context.Context, l net.Listener, node, version string, log *slog.Logger) error {
-	cfg := Config{Node: node, Version: version, Log: log, Level: new(slog.LevelVar), Host: services{}, special: true}
-	ag := agent.New(agent.Config{Host: cfg.Host, Providers: all.Providers(), Layers: layers.Layers(), Log: log, Workers: 4, Rescan: rescan, Node: node, Version: version})
+	cfg := Config{Node: node, Version: version, Log: log, Level: new(slog.LevelVar), Host: serviceHost{}, special: true}
+	ag := agent.New(agent.Config{Host: cfg.Host, Providers: all.Providers(), Layers: layers.Layers(), Log: log, Workers: 4, Rescan: rescanInterval, Node: node, Version: version})
 	srv := httplimit.Server(ctrllink.Handler(NewService(cfg, ag, nil)), 2*time.Minute, log)
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
@@ -35,15 +36,15 @@ func RunSpecial(ctx context.Context, l net.Listener, node, version string, log *
 	return serve(srv, l)
 }
 
-// serviceLimit bounds a command about a storage service.
-const serviceLimit = 10 * time.Minute
+// serviceCommandTimeout limits a command for a storage service.
+const serviceCommandTimeout = 10 * time.Minute
 
-// services is a machine with nothing but the commands for storage services, so that no call of the
-// link reaches the programs or files of the controller's host.
-type services struct{}
+// serviceHost is a hostio.Host that supports only the commands for storage services, so that no link request
+// can reach the binaries or files of the controller's host.
+type serviceHost struct{}
 
-func (services) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, serviceLimit)
+func (serviceHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, serviceCommandTimeout)
 	defer cancel()
 	var out bytes.Buffer
 	var err error
@@ -61,7 +62,7 @@ func (services) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	return hostio.Result{Stdout: out.Bytes()}, nil
 }
 
-func (services) ReadFile(context.Context, string) ([]byte, error) { return nil, fs.ErrNotExist }
-func (services) WriteFile(context.Context, hostio.File) error     { return fs.ErrPermission }
-func (services) Remove(context.Context, string) error             { return nil }
-func (services) Glob(context.Context, string) ([]string, error)   { return nil, nil }
+func (serviceHost) ReadFile(context.Context, string) ([]byte, error) { return nil, fs.ErrNotExist }
+func (serviceHost) WriteFile(context.Context, hostio.File) error     { return fs.ErrPermission }
+func (serviceHost) Remove(context.Context, string) error             { return nil }
+func (serviceHost) Glob(context.Context, string) ([]string, error)   { return nil, nil }

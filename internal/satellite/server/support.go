@@ -16,15 +16,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// support tells what the host can do: a kind of storage needs its tools.
-func support(ctx context.Context, cfg Config) wire.Welcome {
+// probeCapabilities returns the host's capabilities. A kind of storage is supported only if its tools are
+// installed.
+func probeCapabilities(ctx context.Context, cfg Config) wire.Welcome {
 	w := wire.Welcome{Program: cfg.Version, Uname: uname(ctx, cfg), OS: osName(ctx, cfg.Host),
 		Layers: []v1.LayerType{v1.LayerTypeStorage}, UnsupportedProviders: map[string][]string{}, UnsupportedLayers: map[string][]string{}}
 	kinds, err := providers.Check(ctx, cfg.Host, all.Providers()...)
 	if err != nil {
 		w.Warnings = append(w.Warnings, err.Error())
 	}
-	for _, row := range capability.Pools(capability.Driven) {
+	for _, row := range capability.Pools(capability.Implemented) {
 		switch k := kinds[row.Kind]; {
 		case (row.NodeType != "") != cfg.special:
 		case k.Supported:
@@ -35,14 +36,14 @@ func support(ctx context.Context, cfg Config) wire.Welcome {
 			w.UnsupportedProviders[string(row.Kind)] = k.Reasons
 		}
 	}
-	supportLayers(ctx, cfg, &w)
-	w.Crypto = hashes(ctx, cfg.Host)
+	probeLayers(ctx, cfg, &w)
+	w.Crypto = kernelHashes(ctx, cfg.Host)
 	return w
 }
 
-// hashes lists the hash algorithms of the kernel, by the names of their drivers and of
-// the algorithms; nil where the kernel does not tell.
-func hashes(ctx context.Context, h hostio.Host) []string {
+// kernelHashes lists the kernel's hash algorithms by both algorithm name and driver name. It returns nil if
+// /proc/crypto cannot be read.
+func kernelHashes(ctx context.Context, h hostio.Host) []string {
 	data, err := h.ReadFile(ctx, "/proc/crypto")
 	if err != nil {
 		return nil
@@ -63,8 +64,8 @@ func hashes(ctx context.Context, h hostio.Host) []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-// supportLayers asks each layer whether the host can drive it.
-func supportLayers(ctx context.Context, cfg Config, w *wire.Welcome) {
+// probeLayers asks each layer whether the host supports it.
+func probeLayers(ctx context.Context, cfg Config, w *wire.Welcome) {
 	known := map[v1.LayerType]layer.Layer{}
 	for _, l := range cfg.Layers {
 		known[l.Kind()] = l
@@ -95,8 +96,8 @@ func supportLayers(ctx context.Context, cfg Config, w *wire.Welcome) {
 	}
 }
 
-// uname is the host name that DRBD's tools go by: the kernel's, unless the node is
-// told another one.
+// uname returns the host name that DRBD's tools use: the configured node name, or else the kernel's host
+// name.
 func uname(ctx context.Context, cfg Config) string {
 	if cfg.Node != "" {
 		return cfg.Node

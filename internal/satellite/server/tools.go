@@ -17,40 +17,40 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/sosreport"
 )
 
-// tools does what concerns the host rather than its volumes.
-type tools struct {
+// hostTools handles the requests that concern the host rather than its volumes.
+type hostTools struct {
 	*extfile.Placer
-	host hostio.Host
-	log  *slog.Logger
-	can  *kindSupport
+	host         hostio.Host
+	log          *slog.Logger
+	capabilities *capabilityCache
 }
 
-func newTools(cfg Config, can *kindSupport) tools {
-	return tools{extfile.New(cfg.Host, cfg.FileFolders, cfg.StateDir), cfg.Host, cfg.Log, can}
+func newHostTools(cfg Config, capabilities *capabilityCache) hostTools {
+	return hostTools{extfile.New(cfg.Host, cfg.ExtFileDirs, cfg.StateDir), cfg.Host, cfg.Log, capabilities}
 }
 
-// Files implements sat.Host.
-func (t tools) Files(ctx context.Context, req wire.FilesRequest) (wire.FilesResponse, error) {
+// Files implements ctrllink.Host.
+func (t hostTools) Files(ctx context.Context, req wire.FilesRequest) (wire.FilesResponse, error) {
 	return t.Place(ctx, req)
 }
 
-// Collect implements sat.Host.
-func (t tools) Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectResponse, error) {
+// Collect implements ctrllink.Host.
+func (t hostTools) Collect(ctx context.Context, req wire.CollectRequest) (wire.CollectResponse, error) {
 	out := wire.CollectResponse{Files: sosreport.Node(ctx, t.host, req.Since)}
-	// What the satellite found out of its host, and of which version it is.
-	data, err := json.MarshalIndent(t.can.ask(ctx), "", "  ")
+	// Include the host's capabilities and the satellite's version.
+	data, err := json.MarshalIndent(t.capabilities.get(ctx), "", "  ")
 	out.Files = append(out.Files, wire.CollectedFile{Name: "extTools", Data: data})
 	return out, err
 }
 
-// configName is a configuration file of services as it may be named: never an option.
+// configName matches valid names of promoter configuration files. A name can never be mistaken for an option.
 var configName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]*$`)
 
-// Reactor implements sat.Host.
-func (t tools) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorResponse, error) {
+// Reactor implements ctrllink.Host.
+func (t hostTools) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorResponse, error) {
 	if req.Name != "" && !configName.MatchString(req.Name) {
-		return wire.ReactorResponse{}, apierror.New(v1.FailInvalidRequest, "'%s' cannot be the name of a configuration file.", req.Name).
-			Because("it has other characters than letters, digits, '_', '-', '.' and '@'").Fix("Name a file in /etc/drbd-reactor.d.")
+		return wire.ReactorResponse{}, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid configuration file name.", req.Name).
+			Because("it contains characters other than letters, digits, '_', '-', '.' and '@'").Fix("Specify a file in /etc/drbd-reactor.d.")
 	}
 	args := []string{req.Verb}
 	switch {
@@ -63,19 +63,19 @@ func (t tools) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.React
 		args = append(args, req.Name)
 	}
 	if req.Verb != "evict" || req.Wait {
-		return t.reactor(ctx, args), nil
+		return t.runReactor(ctx, args), nil
 	}
 	go func() {
-		a := t.reactor(context.WithoutCancel(ctx), args)
-		t.log.Info("eviction", "file", req.Name, "exit", a.ExitCode, "stderr", a.Stderr)
+		resp := t.runReactor(context.WithoutCancel(ctx), args)
+		t.log.Info("eviction finished", "file", req.Name, "exit", resp.ExitCode, "stderr", resp.Stderr)
 	}()
-	return wire.ReactorResponse{Stdout: "The eviction has begun.\n"}, nil
+	return wire.ReactorResponse{Stdout: "Eviction started.\n"}, nil
 }
 
-// reactor runs one command, with the exit codes that it has on the command line.
-func (t tools) reactor(ctx context.Context, args []string) wire.ReactorResponse {
+// runReactor runs a reactor command and returns its output and exit code.
+func (t hostTools) runReactor(ctx context.Context, args []string) wire.ReactorResponse {
 	var stdout, stderr bytes.Buffer
-	m := ctl.Machine{Host: t.host, Sleep: sleep, Out: &stdout, Err: &stderr}
+	m := ctl.Env{Host: t.host, Sleep: sleep, Out: &stdout, Err: &stderr}
 	err := ctl.Run(ctx, m, args)
 	out := wire.ReactorResponse{Stdout: stdout.String(), Stderr: stderr.String()}
 	if err != nil {

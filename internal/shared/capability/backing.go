@@ -5,53 +5,53 @@ import (
 	"strings"
 )
 
-// Backing is how it is written what a pool is made of.
+// Backing describes the syntax in which the backing storage of a pool is specified.
 type Backing struct {
-	// Help says it for a sentence: the name of a volume group.
+	// Help describes the syntax as a noun phrase, such as "the name of a volume group".
 	Help string
-	// wrong says why a text is none; nil finds nothing.
-	wrong func(string) string
+	// check returns why a value is invalid, or "" if it is valid. A nil check accepts any value.
+	check func(string) string
 }
 
 var (
 	volumeGroup = Backing{"the name of a volume group", func(b string) string {
 		if strings.Contains(b, "/") {
-			return "'" + b + "' is no volume group name"
+			return "'" + b + "' is not a volume group name"
 		}
 		return ""
 	}}
 	thinPool = Backing{"a volume group and a thin pool, as vg/thinpool", func(b string) string {
 		if strings.Count(b, "/") != 1 {
-			return "'" + b + "' names no thin pool"
+			return "'" + b + "' does not name a thin pool"
 		}
 		return ""
 	}}
-	dataset   = named("a zpool or a dataset, as pool/dataset")
+	dataset   = unchecked("a zpool or a dataset, as pool/dataset")
 	directory = Backing{"an absolute path of a directory", func(b string) string {
 		if !path.IsAbs(b) {
-			return "'" + b + "' is no absolute path"
+			return "'" + b + "' is not an absolute path"
 		}
 		return ""
 	}}
 )
 
-func named(help string) Backing { return Backing{Help: help} }
+func unchecked(help string) Backing { return Backing{Help: help} }
 
-// Wrong says why a text does not tell what a pool of a kind is made of; empty where it does.
-func (p Pool) Wrong(backing string) string {
+// CheckBacking returns why backing is not valid for this kind of pool, or "" if it is valid.
+func (p Pool) CheckBacking(backing string) string {
 	switch {
 	case p.Has(Diskless):
 		return ""
-	case p.Backing.wrong != nil && p.Backing.wrong(backing) != "":
-		return p.Backing.wrong(backing)
+	case p.Backing.check != nil && p.Backing.check(backing) != "":
+		return p.Backing.check(backing)
 	case strings.HasPrefix(backing, "-") || strings.ContainsAny(backing, " \t\n"):
-		return "'" + backing + "' has characters that no pool name has"
+		return "'" + backing + "' contains characters that are not allowed in a pool name"
 	}
 	return ""
 }
 
-// Same tells whether two texts name the same storage of a node.
-func (p Pool) Same(a, b string) bool {
+// SameBacking reports whether a and b refer to the same storage on a node.
+func (p Pool) SameBacking(a, b string) bool {
 	if path.IsAbs(a) && path.IsAbs(b) {
 		a, b = path.Clean(a), path.Clean(b)
 	}

@@ -1,7 +1,7 @@
-// Package capability is the catalogue of storage kinds and layers: a row for each, with what the API,
-// the placer, the rules, the command line and the satellite have to know of it. No other place
-// lists kinds or layers; whoever needs a fact asks its row.
+// Package capability is the catalog of storage pool kinds and layers. It has one entry for each, with the
+// facts that the API, the placer, the rules, the CLI and the satellite need. No other package lists kinds or
+// layers; they all query this catalog.
 //
-// How a kind is driven on a node is in its folder below internal/satellite/provider, how a layer is in
-// internal/satellite/layer.
+// The code that operates a pool kind on a node is in internal/satellite/provider, and the code for layers is
+// in internal/satellite/layer.
 package capability

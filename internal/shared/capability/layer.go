@@ -7,38 +7,38 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// DRBDMeta is the suffix of the part that takes DRBD's external metadata.
+// DRBDMeta is the suffix of the volume part that holds DRBD's external metadata.
 const DRBDMeta = ".meta"
 
-// Layer is a layer of a stack.
+// Layer describes one type of layer in a layer stack.
 type Layer struct {
 	Type v1.LayerType
-	// Column is the heading under which 'node info' shows the layer.
+	// Column is the heading of the layer's column in 'node info'.
 	Column string
-	// Below are the layers that may lie directly below; there is none below the storage.
+	// Below lists the layers that may be directly below this layer. It is empty for the storage layer.
 	Below []v1.LayerType
-	// HeaderKiB is what the layer takes at the head of a device.
+	// HeaderKiB is the space that the layer uses at the start of a device.
 	HeaderKiB int64
-	// Parts are the further devices that a volume can have for the layer.
+	// Parts lists the additional devices that a volume can have for this layer.
 	Parts []Part
-	// Settings is the namespace of properties that volumes inherit for the layer from the node
-	// and the controller; empty for none.
+	// Settings is the namespace of the layer's properties that volumes inherit from the node and the
+	// controller; empty if there is none.
 	Settings string
-	// LargeBlocks: the layer's device may have blocks of 4 KiB whatever the storage below has.
+	// LargeBlocks is set if the layer's device may have 4 KiB blocks regardless of the underlying storage.
 	LargeBlocks bool
 }
 
-// Part is a further device of a volume.
+// Part describes an additional device of a volume.
 type Part struct {
 	Suffix string
-	// Pools are the properties that name the part's pool: the first that is set counts. Where
-	// there are none the layer's allocation chooses.
+	// Pools lists the properties that select the part's storage pool; the first property that is set applies.
+	// If the list is empty, the layer's own allocation chooses the pool.
 	Pools []string
-	// Needs are further properties that must be set.
-	Needs []string
+	// Requires lists other properties that must be set.
+	Requires []string
 }
 
-// LayerOf is the row of a layer; known is false for what is none.
+// LayerOf returns the entry of a layer. known is false if there is no such layer.
 func LayerOf(t v1.LayerType) (l Layer, known bool) {
 	i := slices.IndexFunc(layers, func(l Layer) bool { return l.Type == t })
 	if i < 0 {
@@ -47,10 +47,10 @@ func LayerOf(t v1.LayerType) (l Layer, known bool) {
 	return layers[i], true
 }
 
-// Layers are the rows of all layers.
+// Layers returns the entries of all layers.
 func Layers() []Layer { return slices.Clone(layers) }
 
-// LayerNames lists all layers for a sentence.
+// LayerNames returns the names of all layers as a comma-separated list.
 func LayerNames() string {
 	var out []string
 	for _, l := range layers {
@@ -59,13 +59,13 @@ func LayerNames() string {
 	return strings.Join(out, ", ")
 }
 
-// Caches tells whether a layer keeps data of the volume on a device beside the storage.
-func (l Layer) Caches() bool {
+// IsCache reports whether the layer keeps data of the volume on a separate cache device.
+func (l Layer) IsCache() bool {
 	return slices.ContainsFunc(l.Parts, func(p Part) bool { return len(p.Pools) > 0 })
 }
 
-// HeadersKiB is what the layers of a stack take at the head of a device. What DRBD takes
-// depends on the size, and is behind the data.
+// HeadersKiB returns the space that the layers of a stack use at the start of a device. It excludes DRBD's
+// metadata, which follows the data and depends on its size.
 func HeadersKiB(stack []v1.LayerType) int64 {
 	var out int64
 	for _, t := range stack {

@@ -7,61 +7,62 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Pool is a kind of storage pool.
+// Pool describes a kind of storage pool.
 type Pool struct {
 	Kind v1.ProviderKind
-	// Word names the kind on the command line.
-	Word string
-	// Column is the heading under which 'node info' shows the kind; empty for none.
+	// CLIName is the name of the kind on the command line.
+	CLIName string
+	// Column is the heading of the kind's column in 'node info'; empty if it has no column.
 	Column string
-	// Backing says what property StorDriver/StorPoolName has.
+	// Backing describes the value of the property StorDriver/StorPoolName.
 	Backing Backing
-	// Families are kinds that lay data out alike: all replicas of a resource have a family in
-	// common. A diskless pool goes with all.
+	// Families names groups of kinds with the same data layout. All replicas of a resource must have a family
+	// in common. A diskless pool is compatible with every family.
 	Families []string
 	Traits   Traits
-	// Stack is the only layer stack of a kind whose volumes are no block devices of their node; nil for
-	// all other kinds. Its provider does the work of these layers.
+	// Stack is the fixed layer stack of a kind whose volumes are not block devices on their node; nil for all
+	// other kinds. The provider of such a kind implements these layers itself.
 	Stack []v1.LayerType
-	// NodeType is the type of the special nodes that alone have such pools; empty for ordinary satellites.
+	// NodeType is the type of special node that is required for such pools; empty for ordinary satellites.
 	NodeType string
 	families Families
 }
 
-// Traits are what a kind can do.
+// Traits is a bit set of the capabilities of a pool kind.
 type Traits uint16
 
-// Traits of kinds.
+// Traits of pool kinds.
 const (
-	// Driven: satellites can have such pools. Other kinds are known by name only.
-	Driven Traits = 1 << iota
-	// Diskless pools have no storage.
+	// Implemented means that satellites support the kind. Other kinds are known only by name.
+	Implemented Traits = 1 << iota
+	// Diskless means that the pool has no storage.
 	Diskless
-	// Thin volumes take space only as they are written.
+	// Thin means that volumes use space only as they are written.
 	Thin
-	// ZeroFilled volumes read as zeroes when they are new, so that replicas need no first sync.
+	// ZeroFilled means that new volumes read as zeros, so replicas need no initial sync.
 	ZeroFilled
+	// Snapshots means that the kind supports snapshots.
 	Snapshots
-	// Ships: the content of snapshots can be sent to other clusters and to backups.
-	Ships
-	// HeldBySnapshots: a volume cannot be removed while it has snapshots.
+	// Shippable means that snapshots can be sent to other clusters and to backup remotes.
+	Shippable
+	// HeldBySnapshots means that a volume cannot be removed while it has snapshots.
 	HeldBySnapshots
-	// Discards: a volume gives space back in whole units when DRBD discards them.
+	// Discards means that a volume releases entire allocation units when DRBD discards them.
 	Discards
-	// OnDevices: the pool can be made of unused devices.
+	// OnDevices means that the pool can be created on unused block devices.
 	OnDevices
-	// Mixes: a replica may lie beside those of other kinds that mix, if the user consents and
-	// DRBD on all nodes copes with sizes that are rounded differently.
-	Mixes
+	// Mixable means that a resource may combine this kind with other mixable kinds, if the user allows it and
+	// DRBD on all nodes supports differently rounded sizes.
+	Mixable
 )
 
-// Has tells whether a kind has all of some traits.
+// Has reports whether the kind has all traits in t.
 func (p Pool) Has(t Traits) bool { return p.Traits&t == t }
 
-// Of is the row of a kind; that of an unknown kind is empty, without any trait.
-func Of(k v1.ProviderKind) Pool { return *row(k) }
+// Of returns the entry of a kind. The entry of an unknown kind is the zero Pool, which has no traits.
+func Of(k v1.ProviderKind) Pool { return *lookup(k) }
 
-func row(k v1.ProviderKind) *Pool {
+func lookup(k v1.ProviderKind) *Pool {
 	for i := range pools {
 		if pools[i].Kind == k {
 			return &pools[i]
@@ -70,21 +71,21 @@ func row(k v1.ProviderKind) *Pool {
 	return &Pool{}
 }
 
-// Named is the row of the kind that has a word on the command line.
-func Named(word string) Pool {
-	i := slices.IndexFunc(pools, func(p Pool) bool { return p.Word == word })
+// Named returns the entry of the kind with the given command-line name.
+func Named(cliName string) Pool {
+	i := slices.IndexFunc(pools, func(p Pool) bool { return p.CLIName == cliName })
 	if i < 0 {
 		return Pool{}
 	}
 	return pools[i]
 }
 
-// Pools are the rows of all kinds that have some traits.
+// Pools returns the entries of the kinds that have all traits in t.
 func Pools(t Traits) []Pool {
 	return slices.DeleteFunc(slices.Clone(pools), func(p Pool) bool { return !p.Has(t) })
 }
 
-// Names lists the kinds that have some traits for a sentence: LVM, ZFS or FILE.
+// Names returns the kinds that have all traits in t, formatted like "LVM, ZFS or FILE".
 func Names(t Traits) string {
 	var out []string
 	for _, p := range Pools(t) {
@@ -96,40 +97,41 @@ func Names(t Traits) string {
 	return strings.Join(out[:len(out)-1], ", ") + " or " + out[len(out)-1]
 }
 
-// Families is a set of families.
+// Families is a bit set of families; see Pool.Families.
 type Families uint32
 
-// mixed is the family of all kinds that mix.
+// mixed is the family of all mixable kinds.
 const mixed Families = 1 << 31
 
-// FamiliesOf are the families of a kind; mixes tells whether it may lie beside others that mix.
-func FamiliesOf(k v1.ProviderKind, mixes bool) Families {
-	p := row(k)
-	if mixes && p.Has(Mixes) {
+// FamiliesOf returns the families of a kind. If allowMixing is set, all mixable kinds share an additional
+// family.
+func FamiliesOf(k v1.ProviderKind, allowMixing bool) Families {
+	p := lookup(k)
+	if allowMixing && p.Has(Mixable) {
 		return p.families | mixed
 	}
 	return p.families
 }
 
-// AllFamilies are those of a replica without storage: it goes with all others.
+// AllFamilies returns the families of a diskless replica, which is compatible with every other replica.
 func AllFamilies() Families { return FamiliesOf(v1.ProviderKindDiskless, false) }
 
-// index gives each family of the catalogue a place in the sets.
-func index(rows []Pool) []Pool {
+// assignFamilyBits assigns a bit to each family in the catalog and computes the family set of each kind.
+func assignFamilyBits(entries []Pool) []Pool {
 	var known []string
-	for i := range rows {
-		for _, f := range rows[i].Families {
-			at := slices.Index(known, f)
-			if at < 0 {
-				at, known = len(known), append(known, f)
+	for i := range entries {
+		for _, f := range entries[i].Families {
+			bit := slices.Index(known, f)
+			if bit < 0 {
+				bit, known = len(known), append(known, f)
 			}
-			rows[i].families |= 1 << at
+			entries[i].families |= 1 << bit
 		}
 	}
-	for i := range rows {
-		if rows[i].Has(Diskless) {
-			rows[i].families = 1<<len(known) - 1 | mixed
+	for i := range entries {
+		if entries[i].Has(Diskless) {
+			entries[i].families = 1<<len(known) - 1 | mixed
 		}
 	}
-	return rows
+	return entries
 }

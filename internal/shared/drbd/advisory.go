@@ -2,27 +2,27 @@ package drbd
 
 import "fmt"
 
-// Advisory is a reason not to trust a version.
+// Advisory is a known problem with an installed DRBD version.
 type Advisory struct {
-	// ID is stable, for suppressing it and for finding it in documents.
+	// ID is a stable identifier for suppressing the advisory and for finding it in the documentation.
 	ID string
-	// Blocking ones make the layer unusable; others are warnings.
+	// Blocking is set if the problem makes the DRBD layer unusable. Otherwise the advisory is a warning.
 	Blocking bool
 	Text     string
 	Fix      string
 }
 
 var (
-	firstModule   = Version{9, 0, 0}
-	firstQuorum   = Version{9, 0, 18}
-	firstSound92  = Version{9, 2, 19}
-	firstSound93  = Version{9, 3, 3}
-	branch93      = Version{9, 3, 0}
-	firstUtils    = Version{9, 0, 0}
-	fixedIncoming = "Update the module to 9.2.19, 9.3.3 or newer; until then avoid diskless primaries, and verify replicas regularly."
+	firstModule      = Version{9, 0, 0}
+	firstQuorum      = Version{9, 0, 18}
+	firstFixed92     = Version{9, 2, 19}
+	firstFixed93     = Version{9, 3, 3}
+	branch93         = Version{9, 3, 0}
+	firstUtils       = Version{9, 0, 0}
+	divergenceAdvice = "Update the module to 9.2.19, 9.3.3 or newer; until then avoid diskless primaries, and verify replicas regularly."
 )
 
-// Advisories says what is known against the versions of a node.
+// Advisories returns the known problems with the DRBD versions on a node.
 func Advisories(t Tools) []Advisory {
 	var out []Advisory
 	add := func(id string, blocking bool, fix, format string, args ...any) {
@@ -32,31 +32,30 @@ func Advisories(t Tools) []Advisory {
 	case !k.Known():
 		add("module-missing", true, "Install DRBD 9 for this kernel, and load it with modprobe drbd.", "The DRBD kernel module is not loaded.")
 	case !k.AtLeast(firstModule):
-		add("module-old", true, "Install DRBD 9 for this kernel; the module of the plain kernel is DRBD 8.",
+		add("module-old", true, "Install DRBD 9 for this kernel; the in-tree module is DRBD 8.",
 			"The DRBD kernel module is %s; resources need DRBD 9.", k)
 	default:
 		if !k.AtLeast(firstQuorum) {
 			add("module-no-quorum", false, "Update the module to 9.0.18 or newer.",
-				"The DRBD kernel module %s has no usable quorum, so none is set for resources on this node.", k)
+				"The DRBD kernel module %s has no usable quorum, so quorum is disabled for resources on this node.", k)
 		}
-		if diverges(k) {
-			add("module-divergence", false, fixedIncoming,
-				"With the DRBD kernel module %s replicas can silently come to differ after a loss of connection, above all when a diskless node is primary.", k)
+		if hasDivergenceBug(k) {
+			add("module-divergence", false, divergenceAdvice,
+				"With the DRBD kernel module %s, replicas can silently diverge after a connection loss, especially if a diskless node is Primary.", k)
 		}
 	}
 	if !t.Utils.Known() {
-		add("utils-missing", true, "Install the package drbd-utils.", "DRBD's tools are not installed.")
+		add("utils-missing", true, "Install the package drbd-utils.", "drbd-utils is not installed.")
 	} else if !t.Utils.AtLeast(firstUtils) {
-		add("utils-old", true, "Install drbd-utils 9 or newer.", "DRBD's tools are %s; resources need version 9.", t.Utils)
+		add("utils-old", true, "Install drbd-utils 9 or newer.", "The drbd-utils version is %s; resources need version 9.", t.Utils)
 	}
 	return out
 }
 
-// diverges tells whether a module is one of those with the divergence of data
-// that 9.2.19 and 9.3.3 mend.
-func diverges(k Version) bool {
+// hasDivergenceBug reports whether a module version has the data divergence bug that 9.2.19 and 9.3.3 fix.
+func hasDivergenceBug(k Version) bool {
 	if k.AtLeast(branch93) {
-		return !k.AtLeast(firstSound93)
+		return !k.AtLeast(firstFixed93)
 	}
-	return !k.AtLeast(firstSound92)
+	return !k.AtLeast(firstFixed92)
 }

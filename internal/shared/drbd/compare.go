@@ -5,53 +5,53 @@ import (
 	"slices"
 )
 
-// Relation says how the data of two replicas relates by their identifiers.
+// Relation describes how the data of two replicas is related, according to their generation identifiers.
 type Relation string
 
-// Relations of two replicas.
+// Relations between two replicas.
 const (
-	// RelationSame: both have the same data, but for writes that were in flight.
+	// RelationSame means that both replicas have the same data, except for writes that were in flight.
 	RelationSame Relation = "same"
-	// RelationAhead: one has all that the other has, and more.
+	// RelationAhead means that one replica has all data of the other, plus newer writes.
 	RelationAhead Relation = "ahead"
-	// RelationNew: at least one has never had data.
+	// RelationNew means that at least one replica has never had data.
 	RelationNew Relation = "new"
-	// RelationSplitBrain: both were written to without the other.
+	// RelationSplitBrain means that both replicas were modified independently.
 	RelationSplitBrain Relation = "split brain"
-	// RelationUnrelated: there is no common past.
+	// RelationUnrelated means that the replicas have no data generation in common.
 	RelationUnrelated Relation = "unrelated"
 )
 
-// Replica is what is known of one replica's identifiers towards the other.
+// Replica holds one replica's generation identifiers with respect to the other replica.
 type Replica struct {
 	Node string
 	GI   GI
 }
 
-// Comparison is the relation of two replicas.
+// Comparison is the result of Compare.
 type Comparison struct {
 	Relation Relation
-	// Ahead is the node that has the newer data; empty where neither has.
+	// Ahead is the node that has the newer data; empty if there is none.
 	Ahead string
-	// Full tells that a resync has to copy everything.
+	// Full is set if a resync has to copy all data.
 	Full bool
-	// Words say it to a person.
-	Words string
+	// Message explains the result to the user.
+	Message string
 }
 
-// Compare finds out how the data of two replicas relates.
+// Compare determines how the data of two replicas is related.
 func Compare(a, b Replica) Comparison {
-	x, y := normal(a.GI), normal(b.GI)
+	x, y := normalize(a.GI), normalize(b.GI)
 	switch {
 	case x.Current == JustCreated && y.Current == JustCreated:
 		return Comparison{Relation: RelationNew, Full: true,
-			Words: fmt.Sprintf("Neither %s nor %s has ever had data; one of them has to be named as the source.", a.Node, b.Node)}
+			Message: fmt.Sprintf("Neither %s nor %s has ever had data; one of them must be chosen as the sync source.", a.Node, b.Node)}
 	case x.Current == JustCreated:
-		return fromScratch(b.Node, a.Node)
+		return initialSync(b.Node, a.Node)
 	case y.Current == JustCreated:
-		return fromScratch(a.Node, b.Node)
+		return initialSync(a.Node, b.Node)
 	case x.Current == y.Current:
-		return Comparison{Relation: RelationSame, Words: fmt.Sprintf("%s and %s have the same data.", a.Node, b.Node)}
+		return Comparison{Relation: RelationSame, Message: fmt.Sprintf("%s and %s have the same data.", a.Node, b.Node)}
 	case x.Bitmap == y.Current:
 		return ahead(a.Node, b.Node, false)
 	case y.Bitmap == x.Current:
@@ -61,16 +61,16 @@ func Compare(a, b Replica) Comparison {
 	case slices.Contains(y.History, x.Current):
 		return ahead(b.Node, a.Node, true)
 	case x.Bitmap != 0 && x.Bitmap == y.Bitmap:
-		return split(a.Node, b.Node, false)
-	case slices.ContainsFunc(past(x), func(u UUID) bool { return slices.Contains(past(y), u) }):
-		return split(a.Node, b.Node, true)
+		return splitBrain(a.Node, b.Node, false)
+	case slices.ContainsFunc(ancestors(x), func(u UUID) bool { return slices.Contains(ancestors(y), u) }):
+		return splitBrain(a.Node, b.Node, true)
 	}
-	return Comparison{Relation: RelationUnrelated, Full: true, Words: fmt.Sprintf(
-		"%s and %s have no data generation in common. They do not belong together, or the metadata of one was made anew; DRBD will not connect them.", a.Node, b.Node)}
+	return Comparison{Relation: RelationUnrelated, Full: true, Message: fmt.Sprintf(
+		"%s and %s have no data generation in common. They are unrelated, or the metadata of one was recreated; DRBD will not connect them.", a.Node, b.Node)}
 }
 
-// normal leaves out what does not count: the bit for the role, and empty fields.
-func normal(g GI) GI {
+// normalize clears the role bits and removes empty history entries.
+func normalize(g GI) GI {
 	out := GI{Current: g.Current.Plain(), Bitmap: g.Bitmap.Plain()}
 	for _, u := range g.History {
 		if u.Plain() != 0 {
@@ -80,29 +80,29 @@ func normal(g GI) GI {
 	return out
 }
 
-// past are the generations before the current one.
-func past(g GI) []UUID {
+// ancestors returns the generations that precede the current generation.
+func ancestors(g GI) []UUID {
 	if g.Bitmap == 0 {
 		return g.History
 	}
 	return append([]UUID{g.Bitmap}, g.History...)
 }
 
-func fromScratch(source, target string) Comparison {
+func initialSync(source, target string) Comparison {
 	return Comparison{Relation: RelationNew, Ahead: source, Full: true,
-		Words: fmt.Sprintf("%s has never had data and gets all of it from %s.", target, source)}
+		Message: fmt.Sprintf("%s has never had data and receives a full sync from %s.", target, source)}
 }
 
 func ahead(source, target string, full bool) Comparison {
-	how := "a resync of the changed blocks brings it up to date"
+	resync := "a resync of the changed blocks brings it up to date"
 	if full {
-		how = "too much has happened in between, so a full resync is needed"
+		resync = "the bitmap does not cover all changes, so a full resync is needed"
 	}
 	return Comparison{Relation: RelationAhead, Ahead: source, Full: full,
-		Words: fmt.Sprintf("%s has newer data than %s; %s.", source, target, how)}
+		Message: fmt.Sprintf("%s has newer data than %s; %s.", source, target, resync)}
 }
 
-func split(a, b string, full bool) Comparison {
-	return Comparison{Relation: RelationSplitBrain, Full: full, Words: fmt.Sprintf(
-		"Split brain: %s and %s were both written to while they could not see each other. The changes of one of them have to be given up; nobody but you can say which.", a, b)}
+func splitBrain(a, b string, full bool) Comparison {
+	return Comparison{Relation: RelationSplitBrain, Full: full, Message: fmt.Sprintf(
+		"Split brain: %s and %s were both modified while they were disconnected. You must choose the node whose changes are discarded.", a, b)}
 }

@@ -18,27 +18,28 @@ func TestCompare(t *testing.T) {
 		full  bool
 	}{
 		{"equal", gi(0x10, 0), gi(0x10, 0), drbd.RelationSame, "", false},
-		{"equal but for the role", gi(0x11, 0), gi(0x10, 0), drbd.RelationSame, "", false},
-		{"a was primary alone", gi(0x20, 0x10), gi(0x10, 0), drbd.RelationAhead, "a", false},
-		{"b was primary alone", gi(0x11, 0), gi(0x20, 0x10), drbd.RelationAhead, "b", false},
-		{"long ago", gi(0x40, 0x30, 0x20, 0x10), gi(0x10, 0), drbd.RelationAhead, "a", true},
-		{"long ago, b", gi(0x10, 0), gi(0x40, 0x30, 0x10), drbd.RelationAhead, "b", true},
-		{"both alone", gi(0x20, 0x10), gi(0x30, 0x10), drbd.RelationSplitBrain, "", false},
-		{"both alone, twice", gi(0x20, 0x15e, 0x10), gi(0x30, 0x10), drbd.RelationSplitBrain, "", true},
-		{"strangers", gi(0x20, 0), gi(0x30, 0), drbd.RelationUnrelated, "", true},
+		{"equal except for the role bit", gi(0x11, 0), gi(0x10, 0), drbd.RelationSame, "", false},
+		{"a was Primary while disconnected", gi(0x20, 0x10), gi(0x10, 0), drbd.RelationAhead, "a", false},
+		{"b was Primary while disconnected", gi(0x11, 0), gi(0x20, 0x10), drbd.RelationAhead, "b", false},
+		{"a is several generations ahead", gi(0x40, 0x30, 0x20, 0x10), gi(0x10, 0), drbd.RelationAhead, "a", true},
+		{"b is several generations ahead", gi(0x10, 0), gi(0x40, 0x30, 0x10), drbd.RelationAhead, "b", true},
+		{"both modified while disconnected", gi(0x20, 0x10), gi(0x30, 0x10), drbd.RelationSplitBrain, "", false},
+		{"both modified, a twice", gi(0x20, 0x15e, 0x10), gi(0x30, 0x10), drbd.RelationSplitBrain, "", true},
+		{"unrelated", gi(0x20, 0), gi(0x30, 0), drbd.RelationUnrelated, "", true},
 		{"both new", gi(4, 0), gi(4, 0), drbd.RelationNew, "", true},
 		{"a new", gi(4, 0), gi(0x30, 0), drbd.RelationNew, "b", true},
 		{"b new", gi(0x30, 0), gi(4, 0), drbd.RelationNew, "a", true},
-		{"winner and skipped", gi(0x50, 0x60), gi(0x60, 0), drbd.RelationAhead, "a", false},
+		{"winner and replica that skipped the initial sync", gi(0x50, 0x60), gi(0x60, 0), drbd.RelationAhead, "a", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := drbd.Compare(drbd.Replica{Node: "a", GI: c.a}, drbd.Replica{Node: "b", GI: c.b})
-			if got.Relation != c.rel || got.Ahead != c.ahead || got.Full != c.full || got.Words == "" {
+			matches := got.Relation == c.rel && got.Ahead == c.ahead && got.Full == c.full
+			if !matches || got.Message == "" {
 				t.Errorf("got %+v", got)
 			}
-			turned := drbd.Compare(drbd.Replica{Node: "b", GI: c.b}, drbd.Replica{Node: "a", GI: c.a})
-			if turned.Relation != got.Relation || turned.Ahead != got.Ahead || turned.Full != got.Full {
-				t.Errorf("the other way round %+v", turned)
+			swapped := drbd.Compare(drbd.Replica{Node: "b", GI: c.b}, drbd.Replica{Node: "a", GI: c.a})
+			if swapped.Relation != got.Relation || swapped.Ahead != got.Ahead || swapped.Full != got.Full {
+				t.Errorf("with swapped arguments: got %+v", swapped)
 			}
 		})
 	}

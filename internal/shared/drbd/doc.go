@@ -1,7 +1,6 @@
-// Package drbd is what controller and satellite both have to know of DRBD 9: the size of its
-// metadata, generation identifiers and how the data of two replicas compares, versions with
-// what they lack, the names of states, and the arithmetic of quorum and tiebreakers.
+// Package drbd contains the knowledge about DRBD 9 that the controller and the satellite share: metadata
+// sizes, generation identifiers and their comparison, versions and their limitations, state names, and the
+// rules for quorum and tiebreakers.
 //
-// Everything is a function of its arguments. Driving DRBD on a node is the work of
-// internal/satellite/layer/drbd.
+// All functions are pure. Package internal/satellite/layer/drbd operates DRBD on a node.
 package drbd

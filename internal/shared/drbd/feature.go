@@ -1,19 +1,19 @@
 package drbd
 
-// Versions from which on DRBD and its tools know something.
+// Minimum versions of DRBD and drbd-utils for optional features.
 var (
-	// SinceTiebreaker: a resource file says which diskless nodes have a vote.
+	// SinceTiebreaker is required to specify in a resource file which diskless nodes have a vote.
 	SinceTiebreaker = Tools{Kernel: Version{9, 3, 1}, Utils: utils934}
-	// SinceOutsideAddress: a resource file says under which other address a node is reached.
+	// SinceOutsideAddress is required to specify an outside address for a node in a resource file.
 	SinceOutsideAddress = Version{9, 23, 0}
-	// SincePeersResyncAfter: drbdadm reads the option resync-after of peers, too. Older tools
-	// look for the volume that it names on the peer's behalf, and fail.
+	// SincePeersResyncAfter is the first version in which drbdadm also parses the resync-after option of
+	// peers. Older versions try to resolve the named volume on the peer's behalf, and fail.
 	SincePeersResyncAfter = Version{9, 23, 1}
-	// SinceBitmapBlock: one bit of a bitmap can stand for more than 4 KiB.
+	// SinceBitmapBlock is required for bitmaps in which one bit covers more than 4 KiB.
 	SinceBitmapBlock = utils933
 )
 
-// MixesStorage tells whether a kernel copes with replicas on storage of unlike granularity.
+// MixesStorage reports whether a module version supports replicas on storage with different granularity.
 func (v Version) MixesStorage() bool {
 	if v.AtLeast(Version{9, 2, 0}) {
 		return v.AtLeast(Version{9, 2, 7})
@@ -21,8 +21,8 @@ func (v Version) MixesStorage() bool {
 	return v.AtLeast(Version{9, 1, 18})
 }
 
-// ForgetsVoters tells whether a kernel forgets a peer that has no bitmap in the metadata. Older
-// kernels count its vote for ever.
+// ForgetsVoters reports whether a module version can forget a peer that has no bitmap in the metadata. Older
+// versions count its vote forever.
 func (v Version) ForgetsVoters() bool {
 	if v.AtLeast(Version{9, 2, 0}) {
 		return v.AtLeast(Version{9, 2, 5})

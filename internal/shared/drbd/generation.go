@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// UUID is a data generation identifier of DRBD. Its lowest bit tells whether the
-// data was in use as primary, and is of no matter when two are compared.
+// UUID is a DRBD data generation identifier. Its lowest bit records whether the node was Primary, and is
+// ignored in comparisons.
 type UUID uint64
 
-// JustCreated is the current identifier of metadata that has never been used.
+// JustCreated is the current UUID of metadata that has never been used.
 const JustCreated UUID = 4
 
-// ParseUUID reads hexadecimal digits, with or without 0x.
+// ParseUUID parses a hexadecimal UUID with an optional 0x prefix.
 func ParseUUID(s string) (UUID, error) {
 	s = strings.TrimPrefix(strings.TrimPrefix(strings.TrimSpace(s), "0x"), "0X")
 	n, err := strconv.ParseUint(s, 16, 64)
@@ -23,55 +23,54 @@ func ParseUUID(s string) (UUID, error) {
 	return UUID(n), nil
 }
 
-// String is the spelling of DRBD's tools.
+// String formats the UUID as the DRBD tools do.
 func (u UUID) String() string { return fmt.Sprintf("%016X", uint64(u)) }
 
-// Plain is the identifier without the bit for the role.
+// Plain returns the UUID without the role bit.
 func (u UUID) Plain() UUID { return u &^ 1 }
 
-// Usable tells whether an identifier can be given to new metadata.
+// Usable reports whether the UUID can be assigned to new metadata.
 func (u UUID) Usable() bool { return u.Plain() == u && u != 0 && u != JustCreated }
 
-// Flags are those that show-gi and get-gi print behind the identifiers.
+// Flags holds the flags that show-gi and get-gi print after the identifiers.
 type Flags struct {
 	Consistent, UpToDate, Primary, CrashedPrimary, ALClean, ALDisabled, PrimaryLostQuorum bool
 	Connected, PeerOutdated, PeerFencing, FullSync, PeerDeviceSeen                        bool
 }
 
-// GI are the generation identifiers of a volume towards one peer.
+// GI holds the generation identifiers of a volume with respect to one peer.
 type GI struct {
 	Current, Bitmap UUID
-	// History has older current identifiers, youngest first.
+	// History lists earlier current UUIDs, newest first.
 	History []UUID
 	Flags   Flags
 }
 
-// Start says how new metadata begins.
+// Start selects how new metadata is initialized.
 type Start string
 
-// Ways to begin.
+// Initialization modes. The values are part of the database format.
 const (
-	// StartWinner is the one replica that has the volume's first data.
+	// StartWinner is for the one replica that provides the volume's initial data.
 	StartWinner Start = "winner"
-	// StartSkip is a replica that is known to hold the same as the winner at the
-	// beginning, such as a thin volume that reads as zeroes.
+	// StartSkip is for a replica that is known to start with the same data as the winner, such as a thin
+	// volume that reads as zeros. It skips the initial sync.
 	StartSkip Start = "skip"
-	// StartFull gets all data from a peer.
+	// StartFull is for a replica that receives a full sync from a peer.
 	StartFull Start = "full"
 )
 
-// SetGI is the argument of drbdmeta set-gi for one node id.
+// SetGI is the argument of drbdmeta set-gi for one node ID.
 type SetGI struct {
 	NodeID int
 	Arg    string
 }
 
-// StartGIs are the identifiers to write, in order. The local node's comes last:
-// with it the current identifier is no longer that of metadata just made, so
-// whoever finds one that is knows that the work is not done.
+// StartGIs returns the identifiers to write, in order. The local node's entry comes last, because it replaces
+// the current UUID JustCreated. Finding JustCreated therefore proves that initialization is incomplete.
 //
-// Each peer that is known begins with an empty bitmap. For one that is not, the winner's
-// history says that what it has is old: it gets all data, and is no stranger.
+// Every known peer starts with an empty bitmap. For any other peer, the winner's history marks the peer's
+// data as old, so that the peer receives a full sync instead of being rejected as unrelated.
 func StartGIs(s Start, nodeID int, peers []int, day0, random UUID) []SetGI {
 	switch s {
 	case StartWinner:
@@ -81,13 +80,13 @@ func StartGIs(s Start, nodeID int, peers []int, day0, random UUID) []SetGI {
 		}
 		return append(out, SetGI{nodeID, fmt.Sprintf("%s:%s:%s::1:1", random, day0, day0)})
 	case StartSkip:
-		// Only the current identifier counts, and it is the same for all node ids.
+		// Only the current UUID matters, and it is the same for all node IDs.
 		return []SetGI{{nodeID, fmt.Sprintf("%s::::1:1", day0)}}
 	}
 	return nil
 }
 
-// Current is the current identifier that a start leads to.
+// Current returns the current UUID that results from the initialization mode.
 func (s Start) Current(day0, random UUID) UUID {
 	switch s {
 	case StartWinner:

@@ -1,6 +1,6 @@
 package drbd
 
-// Limits of DRBD's numbers.
+// Upper limits of DRBD's node IDs, minor numbers and volume numbers.
 const (
 	MaxNodeID       = 31
 	MaxMinor        = 1<<20 - 1

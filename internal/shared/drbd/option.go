@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// Section is where in a resource file an option may be.
+// Section is a section of a DRBD resource file.
 type Section string
 
-// Sections.
+// Sections that contain options.
 const (
 	SectionHandlers   Section = "handlers"
 	SectionOptions    Section = "options"
@@ -19,44 +19,44 @@ const (
 	SectionPeerDevice Section = "peer-device"
 )
 
-// OptionInfo is what drbd-utils know of an option.
+// OptionInfo describes how drbd-utils handles an option.
 type OptionInfo struct {
-	// Quoted values are text and symbols; all others are numbers, truths, or a mix of number
-	// and symbol.
+	// Quoted is set for text and symbol values, which are written in quotes. All other values are numbers,
+	// booleans, or either a number or a symbol.
 	Quoted bool
-	// Secret values are never shown in comments.
+	// Secret is set if the value must never appear in a comment.
 	Secret bool
-	// since is the first version of drbd-utils that knows the option.
+	// since is the first drbd-utils version that supports the option.
 	since Version
-	// formerMax is the largest number that drbd-utils before version wide take; 0 for
-	// the same as later versions.
+	// formerMax is the largest value that drbd-utils accepts before version raisedIn. It is 0 if the limit
+	// never changed.
 	formerMax int64
-	wide      Version
+	raisedIn  Version
 }
 
-// Take looks an option up; why says for which reason these tools do not take it with a value,
-// and is empty where they do.
-func (t Tools) Take(s Section, name, value string) (info OptionInfo, why string) {
+// CheckOption looks up an option. problem says why these tools do not accept it with the given value, and is
+// empty if they do.
+func (t Tools) CheckOption(s Section, name, value string) (info OptionInfo, problem string) {
 	info, known := optionTable[s][name]
 	switch {
 	case reserved[name] != "":
 		return info, reserved[name]
 	case !known:
-		return info, "this version does not know it"
+		return info, "this version does not support it"
 	case !t.Utils.AtLeast(info.since):
 		return info, fmt.Sprintf("it needs drbd-utils %s, the node has %s", info.since, t.Utils)
 	case info.tooLarge(value, t.Utils):
-		return info, fmt.Sprintf("more than %d needs drbd-utils %s, the node has %s", info.formerMax, info.wide, t.Utils)
+		return info, fmt.Sprintf("a value above %d needs drbd-utils %s, the node has %s", info.formerMax, info.raisedIn, t.Utils)
 	}
 	return info, ""
 }
 
-// Reserved tells whether an option is left to other settings, whatever the version.
+// Reserved reports whether an option is controlled by other settings and cannot be set in any version.
 func Reserved(name string) bool { return reserved[name] != "" }
 
-// tooLarge tells whether a number is one that the tools do not take yet.
+// tooLarge reports whether value exceeds the limit of the given drbd-utils version.
 func (i OptionInfo) tooLarge(value string, utils Version) bool {
-	if i.formerMax == 0 || utils.AtLeast(i.wide) {
+	if i.formerMax == 0 || utils.AtLeast(i.raisedIn) {
 		return false
 	}
 	digits := strings.TrimRight(value, "skKmMgG")
@@ -64,8 +64,8 @@ func (i OptionInfo) tooLarge(value string, utils Version) bool {
 	if err != nil || len(value)-len(digits) > 1 {
 		return false
 	}
-	shift := map[string]int64{"": 1, "s": 512, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}[strings.ToLower(value[len(digits):])]
-	return n > i.formerMax/shift
+	factor := map[string]int64{"": 1, "s": 512, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}[strings.ToLower(value[len(digits):])]
+	return n > i.formerMax/factor
 }
 
 var (
@@ -73,7 +73,7 @@ var (
 	utils934 = Version{9, 34, 0}
 )
 
-// optionTable has all options that may be written, by section.
+// optionTable lists all options that may be written to a resource file, by section.
 var optionTable = map[Section]map[string]OptionInfo{
 	SectionHandlers: quoted("after-resync-target before-resync-target before-resync-source out-of-sync quorum-lost " +
 		"fence-peer unfence-peer initial-split-brain local-io-error pri-lost pri-lost-after-sb pri-on-incon-degr split-brain"),
@@ -108,19 +108,19 @@ var optionTable = map[Section]map[string]OptionInfo{
 	),
 }
 
-// KnowDiskOption tells whether the tools take an option of the disk section.
-func (t Tools) KnowDiskOption(name string) bool {
+// SupportsDiskOption reports whether the tools support an option of the disk section.
+func (t Tools) SupportsDiskOption(name string) bool {
 	info, ok := optionTable[SectionDisk][name]
 	return ok && t.Utils.AtLeast(info.since)
 }
 
-// reserved are options that the file expresses by other means.
+// reserved maps the options that are controlled by other settings to advice for the user.
 var reserved = map[string]string{
-	"diskless": "a replica is made diskless with resource toggle-disk",
+	"diskless": "use resource toggle-disk to make a replica diskless",
 	"size":     "use DrbdOptions/ExactSize",
 }
 
-// bare are options whose values are written without quotes.
+// bare returns options whose values are written without quotes.
 func bare(names string) map[string]OptionInfo { return infos(names, OptionInfo{}) }
 
 func quoted(names string) map[string]OptionInfo { return infos(names, OptionInfo{Quoted: true}) }
@@ -133,9 +133,9 @@ func infos(names string, info OptionInfo) map[string]OptionInfo {
 	return out
 }
 
-// buffers are sizes that could be 10 MiB at most before they could be 128 MiB.
+// buffers returns buffer size options, whose limit was raised from 10 MiB to 128 MiB.
 func buffers(names string) map[string]OptionInfo {
-	return infos(names, OptionInfo{formerMax: 10 << 20, wide: Version{9, 26, 0}})
+	return infos(names, OptionInfo{formerMax: 10 << 20, raisedIn: Version{9, 26, 0}})
 }
 
 func since(v Version, in map[string]OptionInfo) map[string]OptionInfo {

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// Limits and defaults of sizes.
+// Size limits and metadata defaults.
 const (
 	MinNetKiB   int64 = 4
 	MinGrossKiB int64 = 68
@@ -21,37 +21,38 @@ const (
 	DefaultALStripeSizeKiB = 32
 	DefaultBitmapBlockKiB  = 4
 
-	// MoveKiB is by how much a volume grows for a moment to have its metadata moved: the least
-	// that DRBD takes for a change of size.
+	// MoveKiB is the amount by which a volume is temporarily grown to make DRBD move its metadata. It is the
+	// smallest size change that DRBD recognizes.
 	MoveKiB = alignKiB
 
 	superblockKiB int64 = 4
 	alignKiB      int64 = 4
-	// minALKiB and maxALKiB bound the whole activity log.
+	// minALKiB and maxALKiB limit the total size of the activity log.
 	minALKiB int64 = 32
 	maxALKiB int64 = 1 << 20
-	// minExternalKiB is what a device for external metadata has at least.
+	// minExternalKiB is the minimum size of a device for external metadata.
 	minExternalKiB int64 = 1024
 )
 
-// MetaLayout says how metadata is laid out; zero fields mean the defaults.
+// MetaLayout describes the layout of DRBD metadata. Zero fields select the defaults.
 type MetaLayout struct {
-	// Peers is the number of slots for bitmaps.
+	// Peers is the number of bitmap slots.
 	Peers           int
 	ALStripes       int
 	ALStripeSizeKiB int
-	// BitmapBlockKiB is how much data one bit stands for.
+	// BitmapBlockKiB is the amount of data that one bitmap bit covers.
 	BitmapBlockKiB int
-	// External metadata is on a device of its own, not behind the data.
+	// External is set if the metadata is on a separate device instead of following the data.
 	External bool
 }
 
-// LayoutOf is the layout that an instruction to a satellite asks for.
+// LayoutOf returns the layout that a satellite instruction specifies.
 func LayoutOf(v link.DRBDVolume) MetaLayout {
 	return MetaLayout{Peers: v.Peers, ALStripes: v.ALStripes, ALStripeSizeKiB: v.ALStripeKiB, BitmapBlockKiB: v.BitmapBlockKiB, External: v.ExternalMeta}
 }
 
-// Complete fills in what is not set. A layout that drbdmeta would not make is an error.
+// Complete returns the layout with defaults filled in. It returns an error if drbdmeta would reject the
+// layout.
 func (m MetaLayout) Complete() (MetaLayout, error) { return m.withDefaults(), m.check() }
 
 func (m MetaLayout) withDefaults() MetaLayout {
@@ -69,25 +70,27 @@ func (m MetaLayout) withDefaults() MetaLayout {
 func (m MetaLayout) check() error {
 	m = m.withDefaults()
 	al := int64(m.ALStripes) * int64(m.ALStripeSizeKiB)
-	why := ""
+	validStripes := m.ALStripes >= 1 && m.ALStripes <= 1024
+	validStripeSize := m.ALStripeSizeKiB >= 4 && m.ALStripeSizeKiB%4 == 0
+	problem := ""
 	switch {
 	case m.Peers < MinPeers || m.Peers > MaxPeers:
-		why = fmt.Sprintf("%d peer slots are wanted, allowed are %d to %d", m.Peers, MinPeers, MaxPeers)
-	case m.ALStripes < 1 || m.ALStripes > 1024 || m.ALStripeSizeKiB < 4 || m.ALStripeSizeKiB%4 != 0:
-		why = fmt.Sprintf("an activity log of %d stripes of %d KiB cannot be made", m.ALStripes, m.ALStripeSizeKiB)
+		problem = fmt.Sprintf("%d peer slots were requested, but only %d to %d are allowed", m.Peers, MinPeers, MaxPeers)
+	case !validStripes || !validStripeSize:
+		problem = fmt.Sprintf("an activity log of %d stripes of %d KiB cannot be created", m.ALStripes, m.ALStripeSizeKiB)
 	case al < minALKiB || al > maxALKiB:
-		why = fmt.Sprintf("the activity log would have %d KiB, allowed are %d to %d", al, minALKiB, maxALKiB)
+		problem = fmt.Sprintf("the activity log would have %d KiB, but only %d to %d are allowed", al, minALKiB, maxALKiB)
 	case m.BitmapBlockKiB < 4 || m.BitmapBlockKiB > 1024 || m.BitmapBlockKiB&(m.BitmapBlockKiB-1) != 0:
-		why = fmt.Sprintf("one bit for %d KiB is wanted, allowed are powers of two from 4 to 1024", m.BitmapBlockKiB)
+		problem = fmt.Sprintf("a bitmap block size of %d KiB was requested, but only powers of two from 4 to 1024 are allowed", m.BitmapBlockKiB)
 	}
-	if why == "" {
+	if problem == "" {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidVolumeSize, "DRBD's metadata cannot be laid out as wanted.").Because("%s", why).
+	return apierror.New(v1.FailInvalidVolumeSize, "The requested DRBD metadata layout is invalid.").Because("%s", problem).
 		Fix("Correct the peer slots, the activity log or the bitmap block size.")
 }
 
-// metaKiB is the size of the metadata for data of so many KiB.
+// metaKiB returns the size of the metadata for dataKiB of data.
 func (m MetaLayout) metaKiB(dataKiB int64) int64 {
 	bits := ceilDiv(dataKiB, int64(m.BitmapBlockKiB))
 	bytesPerPeer := alignUp(ceilDiv(bits, 8), 8)
@@ -96,8 +99,8 @@ func (m MetaLayout) metaKiB(dataKiB int64) int64 {
 	return alignUp(bitmap+al+superblockKiB, alignKiB)
 }
 
-// NetKiB is the usable size of a lower device. With internal metadata the device is
-// measured as a whole, so it has a little more bitmap than it needs.
+// NetKiB returns the usable size of a backing device. With internal metadata, DRBD sizes the bitmap for the
+// entire device, so the bitmap is slightly larger than necessary.
 func NetKiB(grossKiB int64, m MetaLayout) (int64, error) {
 	if m.External {
 		net := grossKiB &^ (alignKiB - 1)
@@ -110,15 +113,15 @@ func NetKiB(grossKiB int64, m MetaLayout) (int64, error) {
 	gross := grossKiB &^ (alignKiB - 1)
 	net := gross - m.metaKiB(gross)
 	if grossKiB < MinGrossKiB || net < MinNetKiB {
-		return 0, sizeFault("A device of %d KiB is too small for DRBD with internal metadata.", grossKiB)
+		return 0, sizeError("A device of %d KiB is too small for DRBD with internal metadata.", grossKiB)
 	}
 	if net > MaxSizeKiB {
-		return 0, sizeFault("A device of %d KiB is too large for DRBD.", grossKiB)
+		return 0, sizeError("A device of %d KiB is too large for DRBD.", grossKiB)
 	}
 	return net, nil
 }
 
-// GrossKiB is the smallest size of a lower device that gives at least netKiB.
+// GrossKiB returns the smallest backing device size that provides at least netKiB of usable space.
 func GrossKiB(netKiB int64, m MetaLayout) (int64, error) {
 	if err := m.checkNet(netKiB); err != nil {
 		return 0, err
@@ -128,8 +131,8 @@ func GrossKiB(netKiB int64, m MetaLayout) (int64, error) {
 	}
 	m = m.withDefaults()
 	data := alignUp(netKiB, int64(m.BitmapBlockKiB))
-	// The metadata is measured by the whole device, which has the metadata on it:
-	// a few rounds reach the size at which both agree.
+	// The size of the metadata depends on the size of the entire device, which includes the metadata. A few
+	// iterations reach the fixed point.
 	gross := data
 	for {
 		next := max(data+m.metaKiB(gross), MinGrossKiB)
@@ -140,7 +143,7 @@ func GrossKiB(netKiB int64, m MetaLayout) (int64, error) {
 	}
 }
 
-// ExternalKiB is the size of a device that takes the metadata of a volume.
+// ExternalKiB returns the size of the device for a volume's external metadata.
 func ExternalKiB(netKiB int64, m MetaLayout) (int64, error) {
 	if err := m.checkNet(netKiB); err != nil {
 		return 0, err
@@ -152,16 +155,16 @@ func ExternalKiB(netKiB int64, m MetaLayout) (int64, error) {
 func (m MetaLayout) checkNet(netKiB int64) error {
 	switch {
 	case netKiB < MinNetKiB:
-		return sizeFault("A volume of %d KiB is too small for DRBD.", netKiB)
+		return sizeError("A volume of %d KiB is too small for DRBD.", netKiB)
 	case netKiB > MaxSizeKiB:
-		return sizeFault("A volume of %d KiB is too large for DRBD.", netKiB)
+		return sizeError("A volume of %d KiB is too large for DRBD.", netKiB)
 	}
 	return m.check()
 }
 
-func sizeFault(format string, sizeKiB int64) error {
+func sizeError(format string, sizeKiB int64) error {
 	return apierror.New(v1.FailInvalidVolumeSize, format, sizeKiB).
-		Because("DRBD's volumes have %d to %d KiB, and %d KiB with internal metadata is the least a device must have", MinNetKiB, MaxSizeKiB, MinGrossKiB).
+		Because("DRBD volumes must have %d to %d KiB, and a device with internal metadata needs at least %d KiB", MinNetKiB, MaxSizeKiB, MinGrossKiB).
 		Fix("Choose a size in this range.")
 }
 

@@ -1,17 +1,17 @@
 package drbd
 
-// States of a disk.
+// Disk states.
 const (
-	// DiskDiskless: there is no disk, or it was detached.
+	// DiskDiskless means that there is no disk, or that it was detached.
 	DiskDiskless = "Diskless"
-	// DiskFailed lasts for a moment after an I/O error; the disk is Diskless then.
+	// DiskFailed is a transient state after an I/O error. The disk then becomes Diskless.
 	DiskFailed = "Failed"
-	// DiskInconsistent: a resync has not ended, so the data is of no single moment.
+	// DiskInconsistent means that a resync has not finished, so the data does not represent any single point
+	// in time.
 	DiskInconsistent = "Inconsistent"
-	// DiskOutdated: the data is of one moment, and a peer is known to have newer data.
+	// DiskOutdated means that the data is consistent, but a peer is known to have newer data.
 	DiskOutdated = "Outdated"
-	// DiskConsistent: the data is of one moment, and it is not known whether a peer has newer
-	// data.
+	// DiskConsistent means that the data is consistent, but it is unknown whether a peer has newer data.
 	DiskConsistent = "Consistent"
 	DiskUpToDate   = "UpToDate"
 )
@@ -22,28 +22,29 @@ const (
 	RoleSecondary = "Secondary"
 )
 
-// States of a connection.
+// Connection states.
 const (
 	Connected = "Connected"
-	// StandAlone: nobody tries to connect, after a split brain or by an administrator's order.
+	// StandAlone means that DRBD does not try to connect, after a split brain or an administrative
+	// disconnect.
 	StandAlone = "StandAlone"
 )
 
-// ConnectionStates are all states of a connection, from the worst to the best.
+// ConnectionStates returns all connection states, from worst to best.
 func ConnectionStates() []string {
 	return []string{StandAlone, "Disconnecting", "Unconnected", "Timeout", "BrokenPipe", "NetworkFailure", "ProtocolError", "TearDown", "Connecting", Connected}
 }
 
-// States of replication towards a peer.
+// Replication states of a volume with respect to a peer.
 const (
 	ReplicationOff = "Off"
-	// Established: both sides have all writes of each other, but for what is out of sync.
+	// Established means that all writes are replicated. Blocks marked as out of sync may still differ.
 	Established = "Established"
 	SyncSource  = "SyncSource"
 	SyncTarget  = "SyncTarget"
 	PausedSyncS = "PausedSyncS"
 	PausedSyncT = "PausedSyncT"
-	// WFBitMapS, WFBitMapT and WFSyncUUID come before a resync.
+	// WFBitMapS, WFBitMapT and WFSyncUUID precede a resync.
 	WFBitMapS  = "WFBitMapS"
 	WFBitMapT  = "WFBitMapT"
 	WFSyncUUID = "WFSyncUUID"
@@ -51,8 +52,8 @@ const (
 	VerifyT    = "VerifyT"
 )
 
-// Receives tells whether a replication state is that of the side that gets data, or is about to.
-func Receives(replication string) bool {
+// IsSyncTarget reports whether a replication state belongs to the target of a running or imminent resync.
+func IsSyncTarget(replication string) bool {
 	switch replication {
 	case SyncTarget, PausedSyncT, WFBitMapT, WFSyncUUID:
 		return true
@@ -60,8 +61,8 @@ func Receives(replication string) bool {
 	return false
 }
 
-// Negotiates tells whether a replication state lasts only until a resync begins.
-func Negotiates(replication string) bool {
+// IsStartingSync reports whether a replication state is a transient state before a resync.
+func IsStartingSync(replication string) bool {
 	switch replication {
 	case WFBitMapS, WFBitMapT, WFSyncUUID:
 		return true
@@ -69,7 +70,7 @@ func Negotiates(replication string) bool {
 	return false
 }
 
-// HasProgress tells whether a resync or verification runs in a replication state.
+// HasProgress reports whether a replication state belongs to a resync or an online verification.
 func HasProgress(replication string) bool {
 	switch replication {
 	case SyncSource, SyncTarget, PausedSyncS, PausedSyncT, VerifyS, VerifyT:
@@ -78,30 +79,31 @@ func HasProgress(replication string) bool {
 	return false
 }
 
-// Truth is yes, no, or not told: old kernels leave out what new ones say.
-type Truth uint8
+// Tristate is a boolean that may be unknown, because older kernels omit some of the fields that newer kernels
+// report.
+type Tristate uint8
 
-// Truths.
+// Values of Tristate.
 const (
-	Untold Truth = iota
+	Unknown Tristate = iota
 	No
 	Yes
 )
 
-// TruthOf reads a value that may be left out.
-func TruthOf(b *bool) Truth {
+// TristateOf converts an optional boolean.
+func TristateOf(b *bool) Tristate {
 	switch {
 	case b == nil:
-		return Untold
+		return Unknown
 	case *b:
 		return Yes
 	}
 	return No
 }
 
-// Pointer is nil for what is not told.
-func (t Truth) Pointer() *bool {
-	if t == Untold {
+// Pointer converts t to an optional boolean, which is nil for Unknown.
+func (t Tristate) Pointer() *bool {
+	if t == Unknown {
 		return nil
 	}
 	yes := t == Yes

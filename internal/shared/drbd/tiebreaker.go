@@ -2,29 +2,29 @@ package drbd
 
 import "fmt"
 
-// TiebreakerDeletion is what follows when a user deletes a tiebreaker.
+// TiebreakerDeletion is the outcome of a user's request to delete a tiebreaker.
 type TiebreakerDeletion struct {
-	// Keep leaves the replica as it is.
+	// Keep is set if the replica stays unchanged.
 	Keep bool
-	// AutoTiebreaker is the value that the definition's property gets.
+	// AutoTiebreaker is the new value of the definition's DrbdOptions/auto-add-quorum-tiebreaker.
 	AutoTiebreaker bool
-	Why            string
+	Reason         string
 }
 
-// DeleteTiebreaker decides what a user's deletion of a tiebreaker means: that
-// there shall be none, or, with keep_tiebreaker, that the rules shall go on.
+// DeleteTiebreaker interprets a user's request to delete a tiebreaker. It means that the resource should have
+// no tiebreaker or, with keep_tiebreaker, that the rules should keep managing it.
 func DeleteTiebreaker(resource, node string, keep bool) TiebreakerDeletion {
 	if keep {
 		return TiebreakerDeletion{Keep: true, AutoTiebreaker: true,
-			Why: fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' stays, as keep_tiebreaker asks for.", resource, node)}
+			Reason: fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' is kept because keep_tiebreaker is set.", resource, node)}
 	}
-	return TiebreakerDeletion{Why: fmt.Sprintf(
-		"The tiebreaker of resource '%s' on node '%s' was deleted by a user, so no other is added: DrbdOptions/auto-add-quorum-tiebreaker is set to False.", resource, node)}
+	return TiebreakerDeletion{Reason: fmt.Sprintf(
+		"The tiebreaker of resource '%s' on node '%s' was deleted by a user, so it is not replaced: DrbdOptions/auto-add-quorum-tiebreaker is set to False.", resource, node)}
 }
 
-// CreateOnTiebreaker tells what a user's request for a replica on the node of a
-// tiebreaker means: it loses its mark, and gets a disk if one is asked for.
-func CreateOnTiebreaker(resource, node string, diskful bool) (toDiskful bool, why string) {
+// CreateOnTiebreaker interprets a user's request for a replica on a node that has the tiebreaker. The
+// tiebreaker becomes an ordinary replica, and gets a disk if the request is for a diskful replica.
+func CreateOnTiebreaker(resource, node string, diskful bool) (toDiskful bool, reason string) {
 	if diskful {
 		return true, fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' gets a disk.", resource, node)
 	}

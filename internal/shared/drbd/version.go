@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// Version is a version of DRBD's kernel module or tools; the zero one is unknown.
+// Version is a version of the DRBD kernel module or of drbd-utils. The zero value means unknown.
 type Version struct{ Major, Minor, Patch int }
 
 var versionPattern = regexp.MustCompile(`([0-9]{1,3})\.([0-9]{1,3})(?:\.([0-9]{1,3}))?`)
 
-// ParseVersion reads 9.2.18, also with something behind it; a pre-release counts
-// as its release.
+// ParseVersion parses a version such as 9.2.18 and ignores any suffix, so a pre-release counts as its
+// release.
 func ParseVersion(s string) (Version, bool) {
 	m := versionPattern.FindStringSubmatch(s)
 	if m == nil || !strings.HasPrefix(strings.TrimSpace(s), m[0]) {
@@ -26,10 +26,10 @@ func ParseVersion(s string) (Version, bool) {
 	return Version{n[0], n[1], n[2]}, true
 }
 
-// Known tells whether the version was found out.
+// Known reports whether the version is known.
 func (v Version) Known() bool { return v != Version{} }
 
-// AtLeast compares two versions; an unknown version is older than any other.
+// AtLeast reports whether v is o or newer. An unknown version is older than any known version.
 func (v Version) AtLeast(o Version) bool {
 	if v.Major != o.Major {
 		return v.Major > o.Major
@@ -40,7 +40,7 @@ func (v Version) AtLeast(o Version) bool {
 	return v.Patch >= o.Patch
 }
 
-// String is the usual spelling.
+// String formats the version as MAJOR.MINOR.PATCH, or as "unknown".
 func (v Version) String() string {
 	if !v.Known() {
 		return "unknown"
@@ -48,19 +48,19 @@ func (v Version) String() string {
 	return fmt.Sprintf("%d.%d.%d", v.Major, v.Minor, v.Patch)
 }
 
-// Tools are the versions on a node.
+// Tools holds the DRBD versions that are installed on a node.
 type Tools struct {
 	Kernel Version
 	Utils  Version
 }
 
-// Names of DRBD's parts by which a node tells their versions.
+// Names under which a node reports the versions of the DRBD components.
 const (
 	ModuleName = "drbd"
 	UtilsName  = "drbd-utils"
 )
 
-// Versions are the known versions by name, as nodes tell them.
+// Versions returns the known versions by component name, in the form in which nodes report them.
 func (t Tools) Versions() map[string]string {
 	out := map[string]string{}
 	for name, v := range map[string]Version{ModuleName: t.Kernel, UtilsName: t.Utils} {
@@ -71,7 +71,7 @@ func (t Tools) Versions() map[string]string {
 	return out
 }
 
-// ToolsOf reads the versions that a node has told; what it has not is unknown.
+// ToolsOf parses the versions that a node has reported. Missing versions are unknown.
 func ToolsOf(versions map[string]string) Tools {
 	var t Tools
 	t.Kernel, _ = ParseVersion(versions[ModuleName])

@@ -12,7 +12,7 @@ func TestParseVersion(t *testing.T) {
 		"9.2.18": "9.2.18", "9.34.0-rc.1": "9.34.0", " 9.3.3 (api:2)": "9.3.3", "9.2": "9.2.0", "0": "unknown", "": "unknown", "v9.2.1": "unknown",
 	} {
 		if v, ok := drbd.ParseVersion(in); v.String() != want || ok != (want != "unknown") {
-			t.Errorf("%q is %s, %v, want %s", in, v, ok, want)
+			t.Errorf("ParseVersion(%q) = %s, %v, want %s", in, v, ok, want)
 		}
 	}
 }
@@ -27,7 +27,7 @@ func TestAdvisories(t *testing.T) {
 		var got []string
 		for _, a := range drbd.Advisories(drbd.Tools{Kernel: v, Utils: utils}) {
 			if a.Text == "" || a.Fix == "" {
-				t.Errorf("%s: no words: %+v", kernel, a)
+				t.Errorf("%s: advisory has no text or no fix: %+v", kernel, a)
 			}
 			id := a.ID
 			if a.Blocking {
@@ -50,7 +50,7 @@ func TestMixesStorage(t *testing.T) {
 	} {
 		v, _ := drbd.ParseVersion(version)
 		if v.MixesStorage() != want {
-			t.Errorf("%s is not %v", version, want)
+			t.Errorf("MixesStorage of %s is not %v", version, want)
 		}
 	}
 }

@@ -5,38 +5,38 @@ import (
 	"io"
 )
 
-// Disks is a host whose devices and images can be read and written as a whole.
+// Disks is implemented by hosts that provide direct access to the contents of block devices and image files.
 type Disks interface {
-	// OpenDisk opens a block device, or a file that is the image of one, for reading or for
-	// reading and writing. It is never made.
+	// OpenDisk opens a block device or an image file, read-only unless write is set. It never creates the
+	// file.
 	OpenDisk(ctx context.Context, path string, write bool) (Disk, error)
-	// OpenOutput starts a command that writes the content of a volume to its standard output.
-	// Reading ends with io.EOF only if the command succeeded; closing kills the command.
+	// OpenOutput starts a command that writes the contents of a volume to its standard output. Read returns
+	// io.EOF only if the command succeeded. Close kills the command.
 	OpenOutput(ctx context.Context, c Cmd) (io.ReadCloser, error)
 }
 
-// Disk is an open device or image. Its offsets and lengths are in bytes.
+// Disk is an open block device or image file. Offsets and lengths are in bytes.
 type Disk interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
-	// Size is that of the device.
+	// Size returns the size of the device.
 	Size() int64
-	// Filled walks over the ranges that may hold anything but zeroes.
-	Filled(yield func(offset, length int64) bool) error
-	// Clear makes a range read as zeroes, and frees its space where that is possible.
-	Clear(offset, length int64) error
-	// Sync makes what was written durable.
+	// DataRanges iterates over the ranges that may contain nonzero data.
+	DataRanges(yield func(offset, length int64) bool) error
+	// ZeroRange makes a range read as zeros, and deallocates it if possible.
+	ZeroRange(offset, length int64) error
+	// Sync makes all previous writes durable.
 	Sync() error
 }
 
 // Extent is a range of a disk, in bytes.
 type Extent struct{ Offset, Length int64 }
 
-// Sharer is a Disk that can tell where it has the very blocks of another one.
-type Sharer interface {
+// BlockSharer is a Disk that can determine which of its blocks are physically shared with another Disk.
+type BlockSharer interface {
 	Disk
-	// Unshared lists the ranges in which this disk may differ from the other one, in order. An
-	// error only means that both have to be compared.
+	// Unshared returns the ranges in which this disk may differ from other, in ascending order. An error only
+	// means that the caller has to compare the contents instead.
 	Unshared(other Disk) ([]Extent, error)
 }

@@ -1,10 +1,10 @@
-// Package hostio is the port through which a node's machine is reached: commands
-// and small files, nothing else. Layers and providers see only Host, so the
-// same code drives the real machine (run/oshost) and a simulated one (sim).
+// Package hostio defines the interface through which a satellite accesses its host: it runs commands and
+// reads and writes small files. Layers and providers use only Host, so the same code drives a real host
+// (package oshost) and a simulated host (package simhost).
 //
-// Invariant: a non-zero exit code is a Result, not an error. An error means that
-// the outcome is unknown (not started, timed out, cut off), and the caller has
-// to probe again instead of assuming anything.
+// A non-zero exit code is reported in the Result and is not an error. An error means that the outcome is
+// unknown: the command did not start, timed out or was interrupted. The caller must then inspect the state
+// again instead of assuming anything.
 package hostio
 
 import (
@@ -16,25 +16,24 @@ import (
 	"time"
 )
 
-// Cmd is one command line. It never passes through a shell.
+// Cmd is a command to run. It is never passed to a shell.
 type Cmd struct {
-	// Argv is the tool and its arguments. It is logged and shown in plans, so a
-	// secret must never be in it.
+	// Argv is the executable and its arguments. It is logged and shown in plans, so it must never contain a
+	// secret.
 	Argv []string
-	// Stdin is fed to the command and never logged or shown: the way for secrets.
+	// Stdin is the standard input of the command. It is never logged or shown, so use it to pass secrets.
 	Stdin []byte
-	// Env are further variables of the environment, NAME=value. As Stdin they are never
-	// logged or shown.
+	// Env lists additional environment variables as NAME=value. Like Stdin, they are never logged or shown.
 	Env []string
-	// Patience is how long the command may go without any progress (CPU time,
-	// I/O) before it is given up; zero means the host's default.
-	Patience time.Duration
+	// Timeout is how long the command may make no progress (use no CPU time and perform no I/O) before it is
+	// aborted. It does not limit the total run time. Zero selects the host's default.
+	Timeout time.Duration
 }
 
-// Command builds a Cmd from its words.
+// Command returns a Cmd with the given arguments.
 func Command(argv ...string) Cmd { return Cmd{Argv: argv} }
 
-// String shows the command as a user would type it, quoting where needed.
+// String formats the command as a shell command line, with quotes where needed.
 func (c Cmd) String() string {
 	words := make([]string, len(c.Argv))
 	for i, w := range c.Argv {
@@ -50,55 +49,54 @@ func quote(w string) string {
 	return "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
 }
 
-// Result is what a command that ended has left.
+// Result is the output and the exit code of a finished command.
 type Result struct {
 	Stdout   []byte
 	Stderr   []byte
 	ExitCode int
 }
 
-// Host is the machine of one node.
+// Host provides access to the operating system of one node.
 type Host interface {
-	// Run runs one command to its end. See the package invariant for errors.
+	// Run runs a command to completion. See the package comment for the meaning of errors.
 	Run(ctx context.Context, c Cmd) (Result, error)
-	// ReadFile reads a whole file; a missing one is an error that matches fs.ErrNotExist.
+	// ReadFile returns the contents of a file. If the file does not exist, the error matches fs.ErrNotExist.
 	ReadFile(ctx context.Context, path string) ([]byte, error)
-	// WriteFile puts a file in place, durably: after a crash the old or the new
-	// content is there, never a part of it.
+	// WriteFile writes a file atomically and durably. After a crash, the file has either its old or its new
+	// contents.
 	WriteFile(ctx context.Context, f File) error
-	// Remove removes a file; a missing one is no error.
+	// Remove removes a file. It is not an error if the file does not exist.
 	Remove(ctx context.Context, path string) error
-	// Glob lists the paths that match a shell pattern, sorted.
+	// Glob returns the sorted paths that match a shell pattern.
 	Glob(ctx context.Context, pattern string) ([]string, error)
 }
 
-// File is a small file to be written.
+// File is a small file to write. Its parent directory must exist.
 type File struct {
 	Path string
 	Data []byte
-	// Mode is the permission; zero means 0o600.
+	// Mode holds the permission bits; zero means 0o600.
 	Mode uint32
-	// Exclusive makes the write fail with fs.ErrExist where the path is taken.
-	// Parent directories are never made.
+	// Exclusive makes the write fail with fs.ErrExist if the path already exists.
 	Exclusive bool
 }
 
-// notInPath is the text of exec.ErrNotFound, which does not match fs.ErrNotExist. This package
-// starts nothing, and does not import os/exec.
+// notInPath is the text of exec.ErrNotFound, which does not match fs.ErrNotExist. It is repeated here because
+// this package starts no processes and does not import os/exec.
 const notInPath = "executable file not found"
 
-// NotInstalled tells whether a command was not started because the host has no such program.
-func NotInstalled(err error) bool {
+// IsNotInstalled reports whether err means that a command could not start because its executable is missing.
+func IsNotInstalled(err error) bool {
 	return err != nil && (errors.Is(err, fs.ErrNotExist) || strings.Contains(err.Error(), notInPath))
 }
 
-// ExitError is a command that ended with a code that the caller did not expect.
+// ExitError reports that a command exited with an unexpected code.
 type ExitError struct {
 	Cmd    Cmd
 	Result Result
 }
 
-// Error names the command, its code and the last line it complained with.
+// Error returns the command name, its exit code and the last line of its error output.
 func (e *ExitError) Error() string {
 	msg := strings.TrimSpace(string(e.Result.Stderr))
 	if msg == "" {
@@ -110,8 +108,8 @@ func (e *ExitError) Error() string {
 	return fmt.Sprintf("%s exited with %d: %s", e.Cmd.Argv[0], e.Result.ExitCode, msg)
 }
 
-// Must runs a command and turns a non-zero exit into an *ExitError.
-func Must(ctx context.Context, h Host, c Cmd) (Result, error) {
+// RunChecked runs a command and converts a non-zero exit code into an *ExitError.
+func RunChecked(ctx context.Context, h Host, c Cmd) (Result, error) {
 	r, err := h.Run(ctx, c)
 	if err != nil {
 		return r, err

@@ -2,10 +2,9 @@ package hostio
 
 import "context"
 
-// Streamer is a host that can follow a command that does not end.
+// Streamer is implemented by hosts that can follow the output of a long-running command.
 type Streamer interface {
-	// Stream runs a command and hands over each line of its output, without the line
-	// end, until the command or the context ends. The error says why it ended; a line
-	// that was being written when it ended may be lost.
+	// Stream runs a command and calls line for each line of its output, without the line terminator, until
+	// the command exits or ctx is done. The error says why it ended. An incomplete last line may be lost.
 	Stream(ctx context.Context, c Cmd, line func(string)) error
 }

@@ -9,34 +9,34 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 )
 
-// inspectTime is how long a node may take to tell what it knows of a resource.
-const inspectTime = 10 * time.Second
+// inspectTimeout is how long a node may take to respond to an inspect request.
+const inspectTimeout = 10 * time.Second
 
-// Inspected is what one node tells of a resource, or why it does not.
+// Inspected is one node's response to an inspect request, or the error that prevented it.
 type Inspected struct {
-	Answer link.InspectResponse
-	Err    error
+	Response link.InspectResponse
+	Err      error
 }
 
-// Inspect asks nodes about a resource, all at once. peer finds the connection to an
-// online node. A node that does not answer in time has an error and delays no other.
+// Inspect queries the given nodes about a resource concurrently. peer returns the connection to an online
+// node. A node that does not respond in time gets an error and does not delay the other nodes.
 func Inspect(ctx context.Context, peer func(node string) (Peer, bool), fence link.Fence, resource string, nodes []string) map[string]Inspected {
-	ctx, cancel := context.WithTimeout(ctx, inspectTime)
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	out := make(map[string]Inspected, len(nodes))
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, n := range nodes {
 		wg.Go(func() {
-			var one Inspected
+			var result Inspected
 			if p, ok := peer(n); ok {
-				one.Answer, one.Err = p.Inspect(ctx, link.InspectRequest{Fence: fence, Resource: resource})
+				result.Response, result.Err = p.Inspect(ctx, link.InspectRequest{Fence: fence, Resource: resource})
 			} else {
-				one.Err = errors.New("its satellite is not connected")
+				result.Err = errors.New("its satellite is not connected")
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			out[n] = one
+			out[n] = result
 		})
 	}
 	wg.Wait()

@@ -1,6 +1,7 @@
-// Package link is the wire between controller and satellite: Peer is what a
-// controller can ask of a satellite, sat serves it over HTTP, ctrl keeps a session
-// with every node. In one process both ends can be joined without a socket.
+// Package link defines the interface between the controller and a satellite. Peer is the set of requests that
+// a controller can send. Package ctrllink serves them over HTTP on the satellite, and package satlink
+// maintains the controller's session with every node. Within one process, both ends can be connected without
+// a socket.
 package link
 
 import (
@@ -10,51 +11,51 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Peer is a satellite as its controller sees it.
+// Peer is the controller's connection to a satellite.
 type Peer interface {
-	// Hello opens a session; a refusal is a *Refused.
+	// Hello opens a session. If the satellite refuses it, the error is a *Refused.
 	Hello(ctx context.Context, h link.Hello) (link.Welcome, error)
-	// Apply hands over what the node shall have.
+	// Apply sends the node's desired state.
 	Apply(ctx context.Context, set link.Set) (link.Applied, error)
-	// Watch calls tell for every report, everything first, until the context ends
-	// or the connection breaks. Heartbeats come at least every two seconds.
-	Watch(ctx context.Context, fence link.Fence, tell func(link.Report)) error
-	// Ping tells the satellite that its controller is alive.
+	// Watch calls onReport for every report, starting with the complete state, until ctx is done or the
+	// connection breaks. Heartbeats arrive at least every two seconds.
+	Watch(ctx context.Context, fence link.Fence, onReport func(link.Report)) error
+	// Ping notifies the satellite that its controller is alive.
 	Ping(ctx context.Context, fence link.Fence) error
-	// Plan asks what would be done for a set.
+	// Plan returns the steps that the satellite would execute for a set of instructions.
 	Plan(ctx context.Context, req link.PlanRequest) (link.PlanResponse, error)
-	// Physical lists unused devices, or makes a device pool.
+	// Physical lists unused devices or creates a device pool.
 	Physical(ctx context.Context, req link.PhysicalRequest) (link.PhysicalResponse, error)
-	// Inspect reads what DRBD on the node knows of a resource; it changes nothing.
+	// Inspect returns the DRBD state of a resource on the node. It changes nothing.
 	Inspect(ctx context.Context, req link.InspectRequest) (link.InspectResponse, error)
-	// LogLevel sets how much the satellite logs, or only asks.
+	// LogLevel queries or sets the satellite's log level.
 	LogLevel(ctx context.Context, req link.LogLevelRequest) (link.LogLevelResponse, error)
-	// Leave lets the satellite go from its cluster, if it holds no resource.
+	// Leave removes the satellite from its cluster, provided that it has no resources.
 	Leave(ctx context.Context, req link.LeaveRequest) error
-	// Snapshot asks for the node's part of a phase of taking snapshots at one moment.
+	// Snapshot executes the node's part of one phase of a coordinated snapshot.
 	Snapshot(ctx context.Context, c link.SnapshotRequest) (link.SnapshotResponse, error)
-	// Services hands over the files of the gateway's targets.
+	// Services sends the configuration files of the gateway targets.
 	Services(ctx context.Context, req link.ServicesRequest) (link.ServicesResponse, error)
-	// Files hands over the external files that the node shall have, or asks how they are.
+	// Files sends the node's external files or queries their state.
 	Files(ctx context.Context, req link.FilesRequest) (link.FilesResponse, error)
-	// Reactor runs a command about the services of the node.
+	// Reactor runs a command that controls the node's promoter services.
 	Reactor(ctx context.Context, req link.ReactorRequest) (link.ReactorResponse, error)
-	// Collect answers logs and state of the node, without secrets.
+	// Collect returns the node's logs and state, with secrets removed.
 	Collect(ctx context.Context, req link.CollectRequest) (link.CollectResponse, error)
-	// Ship says what the node shall do for backups, and answers how far it is.
+	// Ship sends the node's backup jobs and returns their progress.
 	Ship(ctx context.Context, req link.ShipRequest) (link.ShipResponse, error)
-	// Extents answers where a snapshot holds data, or differs from an earlier snapshot.
+	// Extents returns the ranges in which a snapshot has data or differs from an earlier snapshot.
 	Extents(ctx context.Context, req link.ExtentsRequest) (v1.SnapshotExtents, error)
-	// Close drops the connection.
+	// Close closes the connection.
 	Close()
 }
 
-// Refused is a satellite's clear no.
+// Refused is the error for a request that the satellite explicitly refused, as opposed to a transport error.
 type Refused struct {
 	link.ErrorResponse
 }
 
-// Error is the refusal's message with its cause.
+// Error returns the message and the cause of the refusal.
 func (r *Refused) Error() string {
 	if r.Problem.Cause != "" {
 		return r.Problem.Message + " (" + r.Problem.Cause + ")"
@@ -62,7 +63,7 @@ func (r *Refused) Error() string {
 	return r.Problem.Message
 }
 
-// Refuse makes a refusal.
+// Refuse returns a Refused error with the given connection state and problem.
 func Refuse(state string, rc v1.ApiCallRc) *Refused {
 	return &Refused{link.ErrorResponse{Problem: rc, State: state}}
 }

@@ -1,11 +1,10 @@
-// Package masterkey is the cryptography of the cluster's secrets: a master key, wrapped by a
-// passphrase, wraps the volumes' passphrases. The format is upstream's but for how the
-// passphrase becomes a key: by Argon2id. Upstream's records are read as well.
+// Package masterkey encrypts the cluster's secrets. A passphrase wraps the master key, and the master key
+// wraps the passphrases of volumes. The format is LINSTOR's, except that the wrapping key is derived from the
+// passphrase with Argon2id. Records in LINSTOR's format can also be read.
 //
-// Everything is a pure function: randomness is an argument.
+// All functions are pure; randomness is passed as an argument.
 //
-// Invariant: neither a Key nor a passphrase is ever part of a text: not by fmt, not
-// by JSON, not by a log, and not in an error.
+// Neither a Key nor a passphrase ever appears in text, whether through fmt, JSON, a log or an error.
 package masterkey
 
 import (
@@ -24,17 +23,17 @@ import (
 
 // Parameters of the format.
 const (
-	// iterations are those of PBKDF2 in upstream's records.
+	// iterations is the PBKDF2 iteration count of LINSTOR's records.
 	iterations = 5000
 	keyBytes   = 16
 	saltBytes  = 16
-	// chunk is what lengths are hidden in.
-	chunk     = 32
-	headBytes = 2
+	// Secrets are padded to a multiple of chunk bytes to hide their length.
+	chunk       = 32
+	lengthBytes = 2
 )
 
-// argon is the derivation of new records, and its cost: 19 MiB in two passes, which keeps
-// a guess slow and fits on a small controller. Another cost is another name.
+// argon names the key derivation of new records, including its cost: two passes over 19 MiB make guessing
+// slow and still fit on a small controller. A different cost needs a different name.
 const (
 	argon       = "argon2id-19MiB-2"
 	argonKiB    = 19 << 10
@@ -42,34 +41,34 @@ const (
 )
 
 var (
-	// ErrWrong is a passphrase that does not fit the record.
-	ErrWrong = errors.New("the passphrase does not fit")
-	// ErrCorrupt is stored data that cannot be what was encrypted.
+	// ErrWrongPassphrase is returned if the passphrase does not match the record.
+	ErrWrongPassphrase = errors.New("wrong passphrase")
+	// ErrCorrupt is returned if stored data is not a valid encrypted secret.
 	ErrCorrupt = errors.New("the stored secret is damaged")
 )
 
-// Random gives n random bytes that nobody can foresee.
+// Random returns n cryptographically random bytes.
 type Random func(n int) []byte
 
-// Record is a master key as it is stored, wrapped by a passphrase; all in base64.
+// Record is the stored form of a master key, wrapped with a passphrase. Hash, Key and Salt are
+// base64-encoded. The field names are part of the database format.
 type Record struct {
-	// Hash is what tells the right passphrase from a wrong one.
+	// Hash verifies that the passphrase is correct.
 	Hash string
-	// Key is the wrapped master key, Salt that of the passphrase.
+	// Key is the wrapped master key, and Salt is the salt for the passphrase.
 	Key  string
 	Salt string
-	// Derivation says how the passphrase becomes a key; empty for upstream's way.
+	// Derivation names the key derivation function; empty for LINSTOR's PBKDF2.
 	Derivation string `json:",omitempty"`
 }
 
-// Outdated tells that a record should be wrapped anew: its passphrase is easier to guess
-// than it need be.
+// Outdated reports whether the record should be wrapped again because it uses a weaker key derivation.
 func (r Record) Outdated() bool { return r.Derivation != argon }
 
-// Key is an unlocked master key. It can be copied; it shows in no text.
+// Key is an unlocked master key. It can be copied, and it is redacted in all text output.
 type Key struct{ bytes *[keyBytes]byte }
 
-// redacted is what a Key looks like.
+// redacted is printed in place of a Key.
 const redacted = "…"
 
 // String implements fmt.Stringer.
@@ -84,7 +83,7 @@ func (Key) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(redacted)) }
 // MarshalText implements encoding.TextMarshaler, for JSON and structured logs.
 func (Key) MarshalText() ([]byte, error) { return []byte(redacted), nil }
 
-// New makes a master key, and its record under a passphrase.
+// New generates a master key and wraps it with a passphrase.
 func New(passphrase string, random Random) (Key, Record, error) {
 	k := Key{bytes: new([keyBytes]byte)}
 	copy(k.bytes[:], random(keyBytes))
@@ -92,24 +91,24 @@ func New(passphrase string, random Random) (Key, Record, error) {
 	return k, r, err
 }
 
-// Wrap makes the record of a key under a passphrase.
+// Wrap returns the record of the key wrapped with a passphrase.
 func (k Key) Wrap(passphrase string, random Random) (Record, error) {
 	return k.wrap(argon, passphrase, random)
 }
 
-// WrapForUpstream makes a record that upstream reads, too. It is for what leaves for there: the
-// passphrase is easier to guess from it.
-func (k Key) WrapForUpstream(passphrase string, random Random) (Record, error) {
+// WrapForLinstor returns a record that LINSTOR can also read. Use it only for data that is exported to
+// LINSTOR, because it makes the passphrase easier to guess.
+func (k Key) WrapForLinstor(passphrase string, random Random) (Record, error) {
 	return k.wrap("", passphrase, random)
 }
 
-func (k Key) wrap(how, passphrase string, random Random) (Record, error) {
+func (k Key) wrap(derivation, passphrase string, random Random) (Record, error) {
 	salt := random(saltBytes)
 	padded, err := pad(k.bytes[:], random)
 	if err != nil {
 		return Record{}, err
 	}
-	derived, err := derive(how, passphrase, salt)
+	derived, err := derive(derivation, passphrase, salt)
 	if err != nil {
 		return Record{}, err
 	}
@@ -118,10 +117,10 @@ func (k Key) wrap(how, passphrase string, random Random) (Record, error) {
 		return Record{}, err
 	}
 	sum := sha512.Sum512(padded)
-	return Record{Hash: encode(sum[:]), Key: encode(wrapped), Salt: encode(salt), Derivation: how}, nil
+	return Record{Hash: encode(sum[:]), Key: encode(wrapped), Salt: encode(salt), Derivation: derivation}, nil
 }
 
-// Unlock gives the master key of a record. ErrWrong and ErrCorrupt say why not.
+// Unlock unwraps the master key of a record. It fails with ErrWrongPassphrase or ErrCorrupt.
 func Unlock(r Record, passphrase string) (Key, error) {
 	var raw [3][]byte
 	for i, s := range []string{r.Hash, r.Key, r.Salt} {
@@ -140,7 +139,7 @@ func Unlock(r Record, passphrase string) (Key, error) {
 	}
 	sum := sha512.Sum512(padded)
 	if subtle.ConstantTimeCompare(sum[:], raw[0]) != 1 {
-		return Key{}, ErrWrong
+		return Key{}, ErrWrongPassphrase
 	}
 	data, err := unpad(padded)
 	if err != nil || len(data) != keyBytes {
@@ -151,7 +150,7 @@ func Unlock(r Record, passphrase string) (Key, error) {
 	return k, nil
 }
 
-// Encrypt wraps a secret; the answer is in base64.
+// Encrypt encrypts a secret and returns it base64-encoded.
 func (k Key) Encrypt(secret string, random Random) (string, error) {
 	padded, err := pad([]byte(secret), random)
 	if err != nil {
@@ -164,8 +163,8 @@ func (k Key) Encrypt(secret string, random Random) (string, error) {
 	return encode(sealed), nil
 }
 
-// Decrypt unwraps what Encrypt has made. The format has no check of its own: with
-// another key the answer is ErrCorrupt or, seldom, nonsense.
+// Decrypt reverses Encrypt. The format is not authenticated: with the wrong key, the result is ErrCorrupt or,
+// rarely, garbage.
 func (k Key) Decrypt(sealed string) (string, error) {
 	raw, err := base64.StdEncoding.DecodeString(sealed)
 	if err != nil {
@@ -181,32 +180,32 @@ func (k Key) Decrypt(sealed string) (string, error) {
 
 func encode(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
 
-// derive makes a key of a passphrase.
-func derive(how, passphrase string, salt []byte) ([]byte, error) {
-	switch how {
+// derive derives the wrapping key from a passphrase.
+func derive(derivation, passphrase string, salt []byte) ([]byte, error) {
+	switch derivation {
 	case argon:
 		return argon2.IDKey([]byte(passphrase), salt, argonPasses, argonKiB, 1, keyBytes), nil
 	case "":
-		return deriveUpstream(passphrase, salt)
+		return deriveLinstor(passphrase, salt)
 	}
-	return nil, fmt.Errorf("%w: this version does not know the derivation %q", ErrCorrupt, how)
+	return nil, fmt.Errorf("%w: this version does not support the key derivation %q", ErrCorrupt, derivation)
 }
 
-// deriveUpstream counts each byte of the passphrase as one character, which is written in
-// UTF-8.
-func deriveUpstream(passphrase string, salt []byte) ([]byte, error) {
+// deriveLinstor implements LINSTOR's key derivation, which treats each byte of the passphrase as one
+// character and encodes these characters in UTF-8.
+func deriveLinstor(passphrase string, salt []byte) ([]byte, error) {
 	chars := make([]rune, len(passphrase))
 	for i := range len(passphrase) {
 		chars[i] = rune(passphrase[i])
 	}
 	key, err := pbkdf2.Key(sha1.New, string(chars), salt, iterations, keyBytes)
 	if err != nil {
-		return nil, fmt.Errorf("make a key of the passphrase: %w", err)
+		return nil, fmt.Errorf("derive a key from the passphrase: %w", err)
 	}
 	return key, nil
 }
 
-// pad hides how long data is.
+// pad prefixes data with its length and appends random bytes to hide that length.
 func pad(data []byte, random Random) ([]byte, error) {
 	if len(data) > 1<<16-1 {
 		return nil, fmt.Errorf("a secret of %d bytes is too long", len(data))
@@ -220,18 +219,17 @@ func pad(data []byte, random Random) ([]byte, error) {
 }
 
 func unpad(padded []byte) ([]byte, error) {
-	if len(padded) < headBytes || len(padded)%chunk != 0 {
+	if len(padded) < lengthBytes || len(padded)%chunk != 0 {
 		return nil, fmt.Errorf("read a secret: %w", ErrCorrupt)
 	}
 	n := int(binary.BigEndian.Uint16(padded))
-	if n > len(padded)-headBytes {
+	if n > len(padded)-lengthBytes {
 		return nil, fmt.Errorf("read a secret: %w", ErrCorrupt)
 	}
-	return padded[headBytes : headBytes+n], nil
+	return padded[lengthBytes : lengthBytes+n], nil
 }
 
-// seal encrypts with AES in CFB mode, with full blocks of feedback; the random
-// start is in front.
+// seal encrypts with AES in full-block CFB mode and prepends the random IV.
 func seal(key, plain []byte, random Random) ([]byte, error) {
 	block, err := aes.NewCipher(key)
 	if err != nil {
@@ -260,9 +258,9 @@ func open(key, sealed []byte) ([]byte, error) {
 	}
 	stream := make([]byte, aes.BlockSize)
 	out := make([]byte, 0, len(sealed)-aes.BlockSize)
-	for at := aes.BlockSize; at < len(sealed); at += aes.BlockSize {
-		block.Encrypt(stream, sealed[at-aes.BlockSize:at])
-		for i, b := range sealed[at:min(len(sealed), at+aes.BlockSize)] {
+	for offset := aes.BlockSize; offset < len(sealed); offset += aes.BlockSize {
+		block.Encrypt(stream, sealed[offset-aes.BlockSize:offset])
+		for i, b := range sealed[offset:min(len(sealed), offset+aes.BlockSize)] {
 			out = append(out, b^stream[i])
 		}
 	}

@@ -16,8 +16,9 @@ import (
 
 func TestMain(m *testing.M) { fixedseed.Cases(m) }
 
-// counted is randomness that is known: each call counts on from another start.
-func counted(starts ...byte) masterkey.Random {
+// fakeRandom returns a deterministic source of randomness. Each call returns consecutive bytes, beginning
+// with the next value of starts.
+func fakeRandom(starts ...byte) masterkey.Random {
 	return func(n int) []byte {
 		out := make([]byte, n)
 		for i := range out {
@@ -28,7 +29,7 @@ func counted(starts ...byte) masterkey.Random {
 	}
 }
 
-// The answers were made with Python's hashlib and the openssl program.
+// The expected values were computed with Python's hashlib and the openssl command.
 const (
 	knownHash = "4lrhJXladVmbbkN4nAPoL+D6xUNviE/7RLolZFcf4vtZcSFjUh3KN7ReDRjgv20Gphrtb1YAJJOOBCPdLxz8gA=="
 	knownSalt = "AAECAwQFBgcICQoLDA0ODw=="
@@ -44,44 +45,44 @@ func TestKnownRecords(t *testing.T) {
 		if err != nil || !want.Outdated() {
 			t.Fatalf("%s: %v", passphrase, err)
 		}
-		if got, err := k.WrapForUpstream(passphrase, counted(0, 50, 100)); err != nil || got != want {
-			t.Errorf("wrapped for upstream: %+v, %v", got, err)
+		if got, err := k.WrapForLinstor(passphrase, fakeRandom(0, 50, 100)); err != nil || got != want {
+			t.Errorf("WrapForLinstor = %+v, %v", got, err)
 		}
 		const sealed = "ZGVmZ2hpamtsbW5vcHFyczB32svVKa8tRM88J0eGaG2W+LXo1M4VwwTZh2jOGIllvYfxD8MWp2sAj7Uw31cG3KppfpeoLLme6UnAvzJca5w="
 		const secret = "volume secret, longer than one chunk of 32"
-		if got, err := k.Encrypt(secret, counted(50, 100)); err != nil || got != sealed {
-			t.Errorf("encrypted %s, %v", got, err)
+		if got, err := k.Encrypt(secret, fakeRandom(50, 100)); err != nil || got != sealed {
+			t.Errorf("Encrypt = %s, %v", got, err)
 		}
-		renewed, err := k.Wrap(passphrase, counted(0, 50, 100))
+		renewed, err := k.Wrap(passphrase, fakeRandom(0, 50, 100))
 		if err != nil || renewed.Outdated() {
 			t.Fatalf("%+v, %v", renewed, err)
 		}
-		again, err := masterkey.Unlock(renewed, passphrase)
+		unlocked, err := masterkey.Unlock(renewed, passphrase)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := again.Decrypt(sealed); err != nil || got != secret {
-			t.Errorf("decrypted %q, %v", got, err)
+		if got, err := unlocked.Decrypt(sealed); err != nil || got != secret {
+			t.Errorf("Decrypt = %q, %v", got, err)
 		}
 	}
 }
 
-// TestRecordsOfLINSTOR: LINSTOR 1.33.3 has made this master key, and the passphrase of a volume.
-func TestRecordsOfLINSTOR(t *testing.T) {
-	theirs := masterkey.Record{
+// TestLinstorRecords uses a master key and a volume passphrase that LINSTOR 1.33.3 generated.
+func TestLinstorRecords(t *testing.T) {
+	linstorRecord := masterkey.Record{
 		Hash: "qunY2n2O+V7LhL+PBAbXurwZgP1prBO/D4X2KEHZ9Fpc6j4jj82TnVfPQqivOxd9I6AhupsWEfjfd8IHRbmMyg==",
 		Key:  "OZimhI6vidCjkuh7Fg23Niz+9yHdu3wDDva0jh3IB/KUZd/r0Lvb5q+yssi3RGCj",
 		Salt: "OoCjG8Owe+Hj2EUHjvLkhQ==",
 	}
-	k, err := masterkey.Unlock(theirs, "test-master-passphrase")
+	k, err := masterkey.Unlock(linstorRecord, "test-master-passphrase")
 	if err != nil {
 		t.Fatal(err)
 	}
-	back, err := k.WrapForUpstream("test-master-passphrase", counted(0, 50, 100))
-	if err != nil || back.Derivation != "" {
-		t.Fatalf("%+v, %v", back, err)
+	rewrapped, err := k.WrapForLinstor("test-master-passphrase", fakeRandom(0, 50, 100))
+	if err != nil || rewrapped.Derivation != "" {
+		t.Fatalf("%+v, %v", rewrapped, err)
 	}
-	if k, err = masterkey.Unlock(back, "test-master-passphrase"); err != nil {
+	if k, err = masterkey.Unlock(rewrapped, "test-master-passphrase"); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := k.Decrypt("i7Q7OK80VaDNeaD4w6ve03A/XwhsE2WjpM3NAjuA/vBJYhOmfpRowQlfhvSbMUFy"); err != nil || got != "test-volume-passphrase" {
@@ -89,12 +90,12 @@ func TestRecordsOfLINSTOR(t *testing.T) {
 	}
 }
 
-func TestWrongAndDamaged(t *testing.T) {
-	_, good, err := masterkey.New("example", counted(200, 0, 50, 100))
+func TestUnlockAndDecryptErrors(t *testing.T) {
+	_, valid, err := masterkey.New("example", fakeRandom(200, 0, 50, 100))
 	if err != nil {
 		t.Fatal(err)
 	}
-	short, bad := good, good
+	short, bad := valid, valid
 	short.Key, bad.Salt = "AAAA", "?"
 	tests := []struct {
 		name       string
@@ -102,15 +103,15 @@ func TestWrongAndDamaged(t *testing.T) {
 		passphrase string
 		want       error
 	}{
-		{"wrong", good, "examplf", masterkey.ErrWrong}, {"empty", good, "", masterkey.ErrWrong}, {"short", short, "example", masterkey.ErrCorrupt},
-		{"no base64", bad, "example", masterkey.ErrCorrupt}, {"no record", masterkey.Record{}, "example", masterkey.ErrCorrupt},
+		{"wrong", valid, "examplf", masterkey.ErrWrongPassphrase}, {"empty", valid, "", masterkey.ErrWrongPassphrase}, {"short", short, "example", masterkey.ErrCorrupt},
+		{"invalid base64", bad, "example", masterkey.ErrCorrupt}, {"empty record", masterkey.Record{}, "example", masterkey.ErrCorrupt},
 	}
 	for _, tt := range tests {
 		if _, err := masterkey.Unlock(tt.record, tt.passphrase); !errors.Is(err, tt.want) {
 			t.Errorf("%s: %v, want %v", tt.name, err, tt.want)
 		}
 	}
-	k, err := masterkey.Unlock(good, "example")
+	k, err := masterkey.Unlock(valid, "example")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +123,7 @@ func TestWrongAndDamaged(t *testing.T) {
 }
 
 func TestRoundTrip(t *testing.T) {
-	known, _, err := masterkey.New("example", counted(200, 0, 50, 100))
+	known, _, err := masterkey.New("example", fakeRandom(200, 0, 50, 100))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,40 +135,40 @@ func TestRoundTrip(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(secret) > 3 && strings.Contains(sealed, secret) {
-			t.Fatalf("%q shows in %q", secret, sealed)
+			t.Fatalf("secret %q appears in %q", secret, sealed)
 		}
 		if got, err := known.Decrypt(sealed); err != nil || got != secret {
-			t.Fatalf("%q became %q, %v", secret, got, err)
+			t.Fatalf("%q was decrypted as %q, %v", secret, got, err)
 		}
 	})
 }
 
-// Whatever the passphrase is, it gives back the same key.
+// TestPassphrases checks that wrapping and unlocking returns the same key for any passphrase.
 func TestPassphrases(t *testing.T) {
-	k, _, err := masterkey.New("example", counted(200, 0, 50, 100))
+	k, _, err := masterkey.New("example", fakeRandom(200, 0, 50, 100))
 	if err != nil {
 		t.Fatal(err)
 	}
-	sealed, err := k.Encrypt("secret", counted(50, 100))
+	sealed, err := k.Encrypt("secret", fakeRandom(50, 100))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, passphrase := range []string{"", "x", "pässwörd", "\xff\x00", strings.Repeat("long ", 100)} {
-		r, err := k.Wrap(passphrase, counted(0, 50, 100))
+		r, err := k.Wrap(passphrase, fakeRandom(0, 50, 100))
 		if err != nil {
 			t.Fatal(err)
 		}
-		again, err := masterkey.Unlock(r, passphrase)
+		unlocked, err := masterkey.Unlock(r, passphrase)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := again.Decrypt(sealed); err != nil || got != "secret" {
+		if got, err := unlocked.Decrypt(sealed); err != nil || got != "secret" {
 			t.Errorf("%q: %q, %v", passphrase, got, err)
 		}
 	}
 }
 
-// A key shows in no text, whoever writes it.
+// TestKeyIsRedacted checks that the key does not appear in the output of fmt, encoding/json or slog.
 func TestKeyIsRedacted(t *testing.T) {
 	k, _, err := masterkey.New("example", func(n int) []byte { return []byte(strings.Repeat("A", n)) })
 	if err != nil {
@@ -182,9 +183,9 @@ func TestKeyIsRedacted(t *testing.T) {
 	slog.New(slog.NewTextHandler(&log, nil)).Info("key", "k", k, "p", &k)
 	type holder struct{ inner masterkey.Key }
 	text := string(js) + log.String() + fmt.Sprintf("%v %+v %#v %s %x %d %q %v %+v %#v", k, k, k, k, k, k, k, &k, holder{k}, holder{k})
-	for _, shown := range []string{"AAAA", "4141", "65 65"} {
-		if strings.Contains(text, shown) {
-			t.Errorf("the key shows in %s", text)
+	for _, leak := range []string{"AAAA", "4141", "65 65"} {
+		if strings.Contains(text, leak) {
+			t.Errorf("the key appears in %s", text)
 		}
 	}
 }

@@ -8,123 +8,140 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Definition is a resource definition: what a resource is, wherever it is placed.
+// Definition is a resource definition: the part of a resource that is the same on every node.
 type Definition struct {
-	Name         string
+	Name string
+	// ExternalName is the free-form name from which Name was derived; empty if there is none.
 	ExternalName string `json:",omitempty"`
 	UUID         string
-	Group        string
-	Props        map[string]string  `json:",omitempty"`
-	Stack        []v1.LayerType     `json:",omitempty"`
-	Volumes      []VolumeDefinition `json:",omitempty"`
-	DRBD         DRBDDefinition     `json:",omitzero"`
-	Deleting     *time.Time         `json:",omitempty"`
-	// Clone says of which resource this one is a copy; nil for none.
+	// Group is the name of the resource group.
+	Group string
+	Props map[string]string `json:",omitempty"`
+	// Stack is the layer stack for new replicas, top layer first; empty if none was specified.
+	Stack   []v1.LayerType     `json:",omitempty"`
+	Volumes []VolumeDefinition `json:",omitempty"`
+	DRBD    DRBDDefinition     `json:",omitzero"`
+	// Deleting is when deletion was requested; nil if the definition is not being deleted.
+	Deleting *time.Time `json:",omitempty"`
+	// Clone is set if the resource was created as a clone of another resource; nil otherwise.
 	Clone *Clone `json:",omitempty"`
-	// Rollback is the way back to a snapshot that is under way; nil for none. Until its
-	// replicas are gone the definition counts as being deleted.
+	// Rollback is the snapshot rollback in progress; nil if there is none. The definition counts as being
+	// deleted until the rollback has removed the old replicas.
 	Rollback *Rollback `json:",omitempty"`
-	// Unsnapped says why no automatic snapshot could be taken lately; nil where none failed.
-	Unsnapped *Unsnapped `json:",omitempty"`
-	// DataLost is when the last disk was removed; nil if there is a disk, or if there never was one.
+	// AutoSnapshotFailure is set while automatic snapshots are failing; nil otherwise.
+	AutoSnapshotFailure *AutoSnapshotFailure `json:"Unsnapped,omitempty"`
+	// DataLost is when the last diskful replica was removed. It is nil if the resource has a diskful replica
+	// or has never had one.
 	DataLost *time.Time `json:",omitempty"`
 }
 
-// Unsnapped is a series of automatic snapshots that were not taken.
-type Unsnapped struct {
+// AutoSnapshotFailure describes consecutive automatic snapshots that could not be taken.
+type AutoSnapshotFailure struct {
+	// Since is when the first snapshot failed.
 	Since time.Time
-	// Why is about the first of them.
-	Why string
+	// Reason is why the first snapshot failed.
+	Reason string `json:"Why"`
 }
 
-// Rollback takes a resource back to a snapshot: its replicas go, and others are made from it.
+// Rollback is the state of a rollback to a snapshot. A rollback deletes the replicas and creates new replicas
+// from the snapshot.
 type Rollback struct {
+	// Snapshot is the name of the snapshot to roll back to.
 	Snapshot string
-	// Safety is the snapshot of what was there before; it goes when the new replicas are there.
+	// Safety is the name of the snapshot that preserves the data from before the rollback. It is deleted once
+	// the new replicas exist.
 	Safety string `json:",omitempty"`
-	// Lacking are the former replicas that have no successor yet.
-	Lacking []Resource `json:",omitempty"`
-	// Restored has the UUIDs of the replicas that are created from the snapshot. Only they prove that the
+	// Missing lists the former replicas that have not been replaced yet.
+	Missing []Resource `json:"Lacking,omitempty"`
+	// Restored lists the UUIDs of the replicas created from the snapshot. Only these replicas prove that the
 	// rollback has taken effect.
 	Restored []string `json:",omitempty"`
 	// Blocked is why the missing replicas cannot be created now; the controller retries. Empty if nothing blocks them.
 	Blocked string `json:",omitempty"`
 }
 
-// Clone is where a copy of a resource comes from.
+// Clone describes the source and the progress of a cloned resource.
 type Clone struct {
+	// Source is the name of the resource definition that was cloned.
 	Source string
-	// Snapshot is the one of the source that the volumes are made from; empty once all are.
+	// Snapshot is the snapshot of the source from which the volumes are created. It is empty once all volumes
+	// exist.
 	Snapshot string `json:",omitempty"`
-	// Copying is set once the snapshot was taken and the replicas are being made.
+	// Copying is set once the snapshot has been taken and the replicas are being created.
 	Copying bool `json:",omitempty"`
-	// Failed tells that no replica is left that could get the data.
+	// Failed is set if no remaining replica can receive the data.
 	Failed bool `json:",omitempty"`
 }
 
-// DRBDDefinition is what all replicas of a definition share at the DRBD layer.
+// DRBDDefinition holds the DRBD settings that all replicas of a resource share.
 type DRBDDefinition struct {
-	// PeerSlots is 0 where the default rules.
-	PeerSlots int    `json:",omitempty"`
-	Port      int    `json:",omitempty"`
-	Secret    string `json:",omitempty"`
+	// PeerSlots is the number of bitmap slots for new metadata; 0 selects the default.
+	PeerSlots int `json:",omitempty"`
+	// Port is the resource's preferred TCP port; 0 if there is none. See ReplicaDRBD.Ports for the port that
+	// a replica uses.
+	Port int `json:",omitempty"`
+	// Secret is the shared secret with which the peers authenticate each other.
+	Secret string `json:",omitempty"`
+	// Transport is the DRBD transport type; empty selects the default.
 	Transport string `json:",omitempty"`
-	// Former are deleted replicas that DRBD's metadata may still have a place for.
-	Former []FormerPeer `json:",omitempty"`
+	// FormerPeers lists deleted replicas that may still occupy a slot in DRBD's metadata.
+	FormerPeers []FormerPeer `json:"Former,omitempty"`
 }
 
-// FormerPeer is a deleted replica that all nodes with a disk are to forget: until then DRBD
-// counts it as a voter that is missing. They forget it twice: who does so late has told the
-// others of it again by then.
+// FormerPeer is a deleted replica that all diskful nodes must forget. Until they do, DRBD counts it as a
+// missing voter. The nodes forget it twice, because a node that is late in the first pass has by then
+// reintroduced the peer to the other nodes.
 type FormerPeer struct {
+	// NodeID is the DRBD node ID that the replica had.
 	NodeID int
-	// Order is the number of the present order to forget it.
-	Order int64
-	// Again is set for the second order, after all have carried out the first.
-	Again bool `json:",omitempty"`
-	// Disk tells that the replica had a disk at some time: there may be a bitmap for it, which
-	// says nothing of another replica.
-	Disk bool `json:",omitempty"`
+	// Sequence identifies the current request to forget the peer.
+	Sequence int64 `json:"Order"`
+	// SecondPass is set for the second request, which is sent after all nodes have completed the first.
+	SecondPass bool `json:"Again,omitempty"`
+	// HadDisk is set if the replica was ever diskful. Its peers may then have a bitmap for it, which is not
+	// valid for any other replica.
+	HadDisk bool `json:"Disk,omitempty"`
 }
 
-// VolumeDefinition is one volume of a definition.
+// VolumeDefinition is one volume of a resource definition.
 type VolumeDefinition struct {
 	Number int
 	UUID   string
-	// SizeKiB is the usable size, or that of the backing volume when Gross is set.
-	SizeKiB   int64
-	Props     map[string]string `json:",omitempty"`
-	Gross     bool              `json:",omitempty"`
-	Encrypted bool              `json:",omitempty"`
-	// Minor is the DRBD minor number, −1 where the stack has no DRBD.
-	Minor    int
+	// SizeKiB is the usable size, or the size of the backing volume if Gross is set.
+	SizeKiB int64
+	Props   map[string]string `json:",omitempty"`
+	Gross   bool              `json:",omitempty"`
+	// Encrypted is set if the volume must be encrypted with LUKS.
+	Encrypted bool `json:",omitempty"`
+	// Minor is the DRBD minor number, or -1 if the layer stack has no DRBD.
+	Minor int
+	// Deleting is when deletion was requested; nil if the volume is not being deleted.
 	Deleting *time.Time `json:",omitempty"`
-	// Initialized is set once a replica has had the volume's first data generation.
+	// Initialized is set once a replica has held the volume's first DRBD data generation.
 	Initialized bool `json:",omitempty"`
-	// Resize is the change of size that is under way; nil for none.
+	// Resize is the resize in progress; nil if there is none.
 	Resize *Resize `json:",omitempty"`
 }
 
-// Resize is a change of a volume's size that several nodes make in step.
+// Resize is the state of a volume resize, which the nodes perform in coordinated steps.
 type Resize struct {
-	// FromKiB is the size before.
+	// FromKiB is the size before the resize.
 	FromKiB int64
-	// Step is how far it has come.
+	// Step is the current step.
 	Step link.GrowStep `json:",omitempty"`
-	// NetKiB is the size of DRBD's device that stays until the last step; 0 where it is not
-	// known yet.
+	// NetKiB is the size at which the DRBD device is held until the last step; 0 if it is not known yet.
 	NetKiB int64 `json:",omitempty"`
-	// EndKiB is where the largest of the devices below DRBD ended before: nothing was ever
-	// written beyond. 0 where nobody knows.
+	// EndKiB is the previous size of the largest device below DRBD. No data was ever written beyond this
+	// offset. It is 0 if unknown.
 	EndKiB int64 `json:",omitempty"`
-	// Disks are those that take part since the step began in which the new part is zeroed, by
-	// the identities of their volumes: one that comes later begins from the first step.
+	// Disks lists the UUIDs of the volumes that have participated since the step that zeroes the new space
+	// started. If another disk joins later, the resize restarts from the first step.
 	Disks []string `json:",omitempty"`
-	// Node is the one that does what one node does for all; empty for none.
+	// Node is the node that performs the steps that run once for the whole resource; empty if there is none.
 	Node string `json:",omitempty"`
 }
 
-// Volume finds a volume definition by number.
+// Volume returns the volume definition with the given number.
 func (d *Definition) Volume(number int) (VolumeDefinition, bool) {
 	for _, v := range d.Volumes {
 		if v.Number == number {
@@ -134,104 +151,112 @@ func (d *Definition) Volume(number int) (VolumeDefinition, bool) {
 	return VolumeDefinition{}, false
 }
 
-// Resource is one replica: a definition on a node.
+// Resource is a replica: an instance of a resource definition on one node.
 type Resource struct {
+	// Definition and Node are the names of the resource definition and of the node.
 	Definition string
 	Node       string
 	UUID       string
 	Props      map[string]string `json:",omitempty"`
-	Stack      []v1.LayerType
-	// Diskless replicas have no storage of their own.
-	Diskless Disklessness `json:",omitempty"`
-	Inactive bool         `json:",omitempty"`
-	Volumes  []Volume     `json:",omitempty"`
-	Deleting *time.Time   `json:",omitempty"`
+	// Stack is the replica's layer stack, top layer first.
+	Stack []v1.LayerType
+	// Diskless is the kind of diskless replica, or Diskful if the replica has its own storage.
+	Diskless DisklessKind `json:",omitempty"`
+	// Inactive is set for a deactivated replica, which keeps its storage but provides no device.
+	Inactive bool     `json:",omitempty"`
+	Volumes  []Volume `json:",omitempty"`
+	// Deleting is when deletion was requested; nil if the replica is not being deleted.
+	Deleting *time.Time `json:",omitempty"`
 	// Standby is the shared space in which a replica on a different node owns this replica's volumes;
 	// empty for a replica that owns its storage. See package sharedpool.
 	Standby string `json:",omitempty"`
-	// EBSInitiator replicas attach the volumes that the replica on an EBS target node has made.
+	// EBSInitiator is set if the replica attaches the volumes that were created by the replica on an EBS
+	// target node.
 	EBSInitiator bool `json:",omitempty"`
-	// Deletions counts how often the deletion was ordered, so that a report from
-	// before cannot be taken for one after it was taken back.
+	// Deletions counts how often deletion was requested. It keeps a report from before a canceled deletion
+	// from being mistaken for a current report.
 	Deletions int `json:",omitempty"`
-	// Removals counts, for the same reason, how often the removal of its disk has begun.
+	// Removals counts how often the removal of the disk was started, for the same purpose as Deletions.
 	Removals int `json:",omitempty"`
-	// Created is when the satellite first reported the replica.
+	// Created is when the satellite first reported the replica; nil until then.
 	Created *time.Time `json:",omitempty"`
-	// DRBD is what the DRBD layer has given to the replica; nil without that layer.
+	// DRBD holds the replica's DRBD settings; nil if the layer stack has no DRBD.
 	DRBD *ReplicaDRBD `json:",omitempty"`
-	// Toggle is how far a change between diskful and diskless has come.
+	// Toggle is the phase of a change between diskful and diskless; ToggleNone if no change is in progress.
 	Toggle Toggle `json:",omitempty"`
-	// ToggleTo is the kind of diskless replica that a removal of the disk leads to;
-	// empty for an ordinary one, and while no disk is being removed.
-	ToggleTo Disklessness `json:",omitempty"`
-	// FormerDisk tells that a disk whose removal was taken back half-way may still be
-	// there with its data, while the replica is about to get a disk.
+	// ToggleTo is the kind of diskless replica that results from removing the disk. It is empty for an
+	// ordinary diskless replica, and if no disk is being removed.
+	ToggleTo DisklessKind `json:",omitempty"`
+	// FormerDisk is set while the replica is about to get a disk, if an earlier disk may still exist with its
+	// data because its removal was canceled halfway.
 	FormerDisk bool `json:",omitempty"`
 }
 
-// ReplicaDRBD is what the DRBD layer keeps of one replica.
+// ReplicaDRBD holds the DRBD settings and the pending DRBD repair actions of one replica.
 type ReplicaDRBD struct {
+	// NodeID is the DRBD node ID, which is unique among the replicas of the resource.
 	NodeID int
-	// Ports are the TCP ports of the replica on its node; the first one is used.
+	// Ports lists the TCP ports allocated to the replica on its node. Only the first port is used.
 	Ports []int `json:",omitempty"`
-	// PeerSlots is the number of bitmap slots that its metadata is made with.
+	// PeerSlots is the number of bitmap slots with which the replica's metadata is created.
 	PeerSlots int
-	// Client replicas are diskless and have no vote.
+	// Client is set for a diskless replica that has no quorum vote.
 	Client bool `json:",omitempty"`
-	// Membership is what has to be remembered of who may meet the replica.
+	// Membership is the persistent state that determines which peers may connect to the replica.
 	Membership Membership `json:",omitzero"`
-	// Reconnect has the peers to which a connection that DRBD has cut off is to be made
-	// again, and Discard those towards which this replica gives up its own data with it.
-	// Both end once the peer is connected.
+	// Reconnect lists the peers to reconnect to after DRBD has dropped the connection. Discard lists the
+	// peers in whose favor the replica discards its own data when it reconnects. A peer is removed from both
+	// lists once it is connected.
 	Reconnect []string `json:",omitempty"`
 	Discard   []string `json:",omitempty"`
-	// Retract has the peers of discards that came to nothing: DRBD may still keep the
-	// word for the moment at which the peer is reached.
-	Retract []string `json:",omitempty"`
-	// Restart orders a replica without a disk to begin anew, so that it is connected to
-	// older data than it has seen.
+	// RetractDiscard lists the peers for which a discard did not take effect. DRBD may still have the discard
+	// flag set and would apply it as soon as it reaches the peer.
+	RetractDiscard []string `json:"Retract,omitempty"`
+	// Restart requests that a diskless replica is taken down and brought up again, so that it can connect to
+	// data that is older than the data it has seen.
 	Restart bool `json:",omitempty"`
-	// Trust orders a replica to call its data up to date, where all copies are the same
-	// and all are called outdated.
-	Trust bool `json:",omitempty"`
-	// RejoinOrdered is when they were ordered: an order that came to nothing lapses.
-	RejoinOrdered *time.Time `json:",omitempty"`
-	// Attempts has by peer how often the two were connected again in vain.
-	Attempts map[string]Attempts `json:",omitempty"`
-	// Yield is an order to give up the replica's data that waits until the data is kept
-	// in a snapshot; nil for none.
-	Yield *Yield `json:",omitempty"`
+	// MarkUpToDate requests that the replica declares its data UpToDate. It is used if all replicas have the
+	// same data and all are Outdated.
+	MarkUpToDate bool `json:"Trust,omitempty"`
+	// RepairRequested is when the actions above were requested, so that a request without effect can expire.
+	// It is nil if no action is pending.
+	RepairRequested *time.Time `json:"RejoinOrdered,omitempty"`
+	// Attempts counts the unsuccessful reconnect attempts by peer.
+	Attempts map[string]ReconnectAttempts `json:",omitempty"`
+	// PendingDiscard is a request to discard the replica's data that waits until a snapshot has preserved the
+	// data; nil if there is none.
+	PendingDiscard *PendingDiscard `json:"Yield,omitempty"`
 }
 
-// Attempts counts how often two nodes were connected again while nothing else changed.
-type Attempts struct {
-	// Situation names what the nodes were like.
+// ReconnectAttempts counts how often two nodes were reconnected while their state did not change.
+type ReconnectAttempts struct {
+	// Situation identifies the state of the two nodes during the attempts.
 	Situation string
-	Times     int
-	Last      time.Time
+	// Count is the number of attempts, and Last is the time of the latest attempt.
+	Count int `json:"Times"`
+	Last  time.Time
 }
 
-// Yield is an order to give up a replica's data for that of others, after a snapshot.
-type Yield struct {
-	// To has the nodes whose data is taken over; all of them have the same.
-	To []string
-	// Snapshot is the one that keeps the data that is given up.
+// PendingDiscard is a request to take a snapshot of a replica and then replace its data with that of its
+// peers.
+type PendingDiscard struct {
+	// Survivors lists the nodes whose data replaces the replica's data. They all have the same data.
+	Survivors []string `json:"To"`
+	// Snapshot is the name of the snapshot that preserves the discarded data.
 	Snapshot string
-	Ordered  time.Time
-	// Used is set when the replica was in use after the snapshot was taken: what was
-	// written then is not in it, and the order is not carried out.
-	Used bool `json:",omitempty"`
+	// Requested is when the discard was requested.
+	Requested time.Time `json:"Ordered"`
+	// Modified is set if the replica was in use after the snapshot was taken. The snapshot does not contain
+	// those writes, so the discard is not executed.
+	Modified bool `json:"Used,omitempty"`
 }
 
-// Toggle is the phase of a change between diskful and diskless, as the API names
-// its flags.
+// Toggle is the phase of a change between diskful and diskless. The values are the API's resource flags.
 type Toggle string
 
-// Phases of a toggle. Adding: peers learn first that the replica will have a disk
-// (requested), then it gets it (adding). Removing: the disk stays in use until another
-// copy is good (requested), then the replica lets go and its storage is destroyed
-// (removing).
+// Phases of a toggle. To add a disk, the peers are first notified that the replica will have a disk
+// (requested), and then the disk is created (adding). To remove a disk, the disk stays in use until another
+// replica is UpToDate (requested), and then it is detached and its storage is destroyed (removing).
 const (
 	ToggleNone            Toggle = ""
 	ToggleAddRequested    Toggle = "DISK_ADD_REQUESTED"
@@ -240,47 +265,48 @@ const (
 	ToggleRemoving        Toggle = "DISK_REMOVING"
 )
 
-// Disklessness is why a replica has no disk; empty for a diskful one.
-type Disklessness string
+// DisklessKind is the reason why a replica has no disk. It is empty for a diskful replica.
+type DisklessKind string
 
-// Ways to have no disk.
+// Kinds of diskless replicas.
 const (
-	Diskful       Disklessness = ""
-	DRBDDiskless  Disklessness = "DRBD_DISKLESS"
-	Tiebreaker    Disklessness = "TIE_BREAKER"
-	NVMeInitiator Disklessness = "NVME_INITIATOR"
+	Diskful       DisklessKind = ""
+	DRBDDiskless  DisklessKind = "DRBD_DISKLESS"
+	Tiebreaker    DisklessKind = "TIE_BREAKER"
+	NVMeInitiator DisklessKind = "NVME_INITIATOR"
 )
 
 // Volume is one volume of a replica.
 type Volume struct {
 	Number int
 	UUID   string
-	Pool   string
-	Props  map[string]string `json:",omitempty"`
-	// Created is set once the satellite has reported the volume; from then on it may
-	// not be made anew by itself.
+	// Pool is the name of the storage pool that holds the data device.
+	Pool  string
+	Props map[string]string `json:",omitempty"`
+	// Created is set once the satellite has reported the volume. From then on, the volume must not be created
+	// again automatically.
 	Created bool `json:",omitempty"`
-	// TakeOver is the grant to put Holdfast's mark on devices of the volume that LINSTOR has
-	// made. Such a volume counts as created, and is never made; the grant ends once the
-	// satellite has reported the volume.
+	// TakeOver is the grant to put Holdfast's ownership tag on devices that LINSTOR created. Such a volume
+	// counts as created, so Holdfast never creates it. The grant ends once the satellite has reported the
+	// volume.
 	TakeOver bool `json:",omitempty"`
-	// From is the snapshot that the volume is made from; nil for one that begins empty, and
-	// once it was made.
+	// From is the snapshot from which the volume is created. It is nil for a volume that starts empty, and
+	// once the volume exists.
 	From *Origin `json:",omitempty"`
-	// Start says how DRBD's first metadata of the volume begins: winner, skip or full;
-	// empty without DRBD or without a disk.
+	// Start selects how the volume's first DRBD metadata is initialized: "winner", "skip" or "full". It is
+	// empty without DRBD and for a diskless volume.
 	Start string `json:",omitempty"`
-	// Key is the passphrase of the LUKS layer, encrypted with the cluster's master key,
-	// in base64; FormerKey is the one before a change that is under way.
+	// Key is the LUKS passphrase, encrypted with the cluster's master key and encoded in base64. FormerKey is
+	// the previous passphrase while a passphrase change is in progress.
 	Key       string `json:",omitempty"`
 	FormerKey string `json:",omitempty"`
-	// Format is the grant to make the volume's file system; it ends once there is one.
+	// Format is the grant to create the volume's file system. It ends once the file system exists.
 	Format bool `json:",omitempty"`
-	// Parts are the further devices of the volume.
+	// Parts lists the volume's additional devices.
 	Parts []VolumePart `json:",omitempty"`
 }
 
-// pools walks over the pools that have a device of the volume.
+// pools iterates over the storage pools that hold a device of the volume.
 func (v *Volume) pools(yield func(string) bool) {
 	if !yield(v.Pool) {
 		return
@@ -292,16 +318,17 @@ func (v *Volume) pools(yield func(string) bool) {
 	}
 }
 
-// VolumePart is a further device of a volume, such as for a cache.
+// VolumePart is an additional device of a volume, such as a cache or external metadata.
 type VolumePart struct {
-	// Suffix names its purpose, such as .meta or .cache.
+	// Suffix identifies the purpose of the device, such as ".meta" or ".cache".
 	Suffix string
-	Pool   string
-	// SizeKiB is 0 where the layer decides.
+	// Pool is the name of the storage pool that holds the device.
+	Pool string
+	// SizeKiB is the size of the device, or 0 if the layer determines it.
 	SizeKiB int64 `json:",omitempty"`
 }
 
-// Volume finds a replica's volume by number.
+// Volume returns the replica's volume with the given number.
 func (r *Resource) Volume(number int) (Volume, bool) {
 	for _, v := range r.Volumes {
 		if v.Number == number {
@@ -311,7 +338,7 @@ func (r *Resource) Volume(number int) (Volume, bool) {
 	return Volume{}, false
 }
 
-// HasLayer tells whether a stack contains a layer.
+// HasLayer reports whether stack contains layer.
 func HasLayer(stack []v1.LayerType, layer v1.LayerType) bool {
 	return slices.Contains(stack, layer)
 }

@@ -1,12 +1,15 @@
-// Package model is the cluster's state as plain values, and the one way to change
-// it: World is an immutable snapshot that readers use without locks, Tx is a
-// private copy on which one change is worked out before it is committed.
+// Package model represents the cluster state as plain values and provides the only way to change it. World is
+// an immutable snapshot that can be read without locks. Tx is a private copy of a World in which one change
+// is prepared before it is committed.
 //
-// Objects have two halves with one writer each. The specification (what is
-// wanted) is durable and changes only by API commands and rules; the status (what
-// satellites report) is volatile and comes only from reports.
+// The state has two parts, each with a single writer. The specification (the desired state) is durable and is
+// changed only by API requests and rules. The status (the observed state) is volatile and comes only from
+// satellite reports.
 //
-// Invariant: an object that is reachable from a World is never modified; a change
-// puts a new value in its place. The package does no I/O, reads no clock and makes
-// no random values: Tx brings them.
+// Durable objects are stored as JSON. Their JSON keys and the values of their string constants are part of
+// the database format and must never change. A field that is renamed keeps its key through a struct tag.
+//
+// An object that is reachable from a World is never modified; a change replaces it with a new value. The
+// package performs no I/O, reads no clock and generates no random values. The caller supplies time and
+// randomness through Tx.
 package model

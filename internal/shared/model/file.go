@@ -1,19 +1,19 @@
 package model
 
-// ExternalFile is a file that satellites put in place with the resources that ask for it.
+// ExternalFile is a file that satellites install on behalf of the resources that request it.
 type ExternalFile struct {
 	Path    string
 	UUID    string
 	Content []byte
-	// AltSuffixes are endings with which the file may be there instead.
+	// AltSuffixes lists the suffixes with which the file may exist instead of at Path itself.
 	AltSuffixes []string `json:",omitempty"`
 }
 
-// Paths are compared with case, unlike names.
+// putFile adds a file to its table. Unlike names, paths are case-sensitive.
 
 func (w *World) putFile(f *ExternalFile) { w.Files.m.Set(f.Path, f) }
 
-// File finds an external file by its path.
+// File returns the external file with the given path.
 func (w *World) File(path string) (*ExternalFile, bool) {
 	v, ok := w.Files.m.Get(path)
 	return object[ExternalFile](v), ok

@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// StorageKiB is the size of the storage in KiB that a volume of a replica takes below
-// its layers. Further devices of the volume, such as one for a cache, are not in it.
+// StorageKiB returns the size of the backing storage that a replica's volume needs, including the overhead of
+// its layers. Additional devices of the volume, such as a cache, are not included.
 func StorageKiB(vd *VolumeDefinition, r *Resource, v *Volume) int64 {
 	kib := vd.SizeKiB
 	if vd.Gross || r.Diskless != Diskful && r.Toggle == ToggleNone {
@@ -19,8 +19,8 @@ func StorageKiB(vd *VolumeDefinition, r *Resource, v *Volume) int64 {
 				kib = gross
 			}
 		}
-		if row, _ := capability.LayerOf(l); row.HeaderKiB > 0 {
-			kib = up(kib, 1<<10) + row.HeaderKiB
+		if layer, _ := capability.LayerOf(l); layer.HeaderKiB > 0 {
+			kib = roundUp(kib, 1<<10) + layer.HeaderKiB
 		}
 	}
 	return kib
@@ -35,4 +35,4 @@ func (v *Volume) hasPart(suffix string) bool {
 	return false
 }
 
-func up(n, to int64) int64 { return (n + to - 1) / to * to }
+func roundUp(n, multiple int64) int64 { return (n + multiple - 1) / multiple * multiple }

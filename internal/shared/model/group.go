@@ -2,28 +2,29 @@ package model
 
 import "github.com/holdfast-storage/holdfast/api/v1"
 
-// Group is a resource group: the template and the placement policy of its
-// resource definitions.
+// Group is a resource group: the template and the placement policy for its resource definitions.
 type Group struct {
 	Name        string
 	UUID        string
 	Description string            `json:",omitempty"`
 	Props       map[string]string `json:",omitempty"`
-	Filter      v1.AutoSelectFilter
-	PeerSlots   int           `json:",omitempty"`
-	Volumes     []VolumeGroup `json:",omitempty"`
+	// Filter is the placement policy.
+	Filter v1.AutoSelectFilter
+	// PeerSlots is the number of DRBD bitmap slots for new definitions; 0 selects the default.
+	PeerSlots int           `json:",omitempty"`
+	Volumes   []VolumeGroup `json:",omitempty"`
 }
 
-// VolumeGroup is the template of one volume of a group's definitions.
+// VolumeGroup is the template for one volume of a resource group's definitions.
 type VolumeGroup struct {
 	Number int
 	UUID   string
 	Props  map[string]string `json:",omitempty"`
-	// Gross sizes are those of the backing volume.
+	// Gross is set if sizes refer to the backing volume instead of the usable size.
 	Gross bool `json:",omitempty"`
 }
 
-// Volume finds a volume group by number.
+// Volume returns the volume group with the given number.
 func (g *Group) Volume(number int) (VolumeGroup, bool) {
 	for _, v := range g.Volumes {
 		if v.Number == number {
@@ -33,7 +34,7 @@ func (g *Group) Volume(number int) (VolumeGroup, bool) {
 	return VolumeGroup{}, false
 }
 
-// PlaceCount is the wanted number of diskful replicas, 0 where none is set.
+// PlaceCount returns the desired number of diskful replicas, or 0 if it is not set.
 func (g *Group) PlaceCount() int {
 	if g.Filter.PlaceCount == nil {
 		return 0

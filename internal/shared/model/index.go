@@ -6,14 +6,14 @@ import (
 	"sync"
 )
 
-// Definitions and replicas are nearly all of a large world. While it is loaded they go into their
-// own tables alone, and the indexes are built afterwards in the order of their keys: appending to
-// a tree costs a fraction of inserting.
+// loadDefinition and loadResource add an object to its primary table only. Definitions and replicas make up
+// nearly all of a large World, so their indexes are built after loading, in key order: appending to a tree is
+// much cheaper than inserting.
 
 func (w *World) loadDefinition(d *Definition) { w.Definitions.m.Load(Key(d.Name), d) }
 func (w *World) loadResource(r *Resource)     { w.Resources.m.Load(Key(r.Definition, r.Node), r) }
 
-// buildIndexes makes what putDefinition and putResource keep up to date.
+// buildIndexes builds the indexes that putDefinition and putResource maintain incrementally.
 func (w *World) buildIndexes() {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -25,11 +25,11 @@ func (w *World) buildIndexes() {
 		}
 	})
 	for _, replicas := range nodes {
-		s := shift{w: w}
+		s := deltaSet{w: w}
 		for _, r := range replicas {
-			s.accountOf(r.of, r.Resource, 1)
+			s.accountOf(r.def, r.Resource, 1)
 		}
-		s.done()
+		s.flush()
 	}
 }
 
@@ -40,26 +40,26 @@ func (w *World) indexDefinitions() {
 	}
 }
 
-// loadedReplica has its definition at hand: a lookup in a large table, out of the keys' order,
-// misses the processor's caches.
+// loadedReplica pairs a replica with its definition. This avoids lookups in a large table in random key
+// order, which miss the CPU caches.
 type loadedReplica struct {
 	*Resource
-	of *Definition
+	def *Definition
 }
 
-// replicasByNode has a list of replicas for each node, in the order of the nodes' names.
+// replicasByNode returns the replicas grouped by node, sorted by node name.
 func (w *World) replicasByNode() [][]loadedReplica {
-	on := map[string][]loadedReplica{}
+	perNode := map[string][]loadedReplica{}
 	var d *Definition
 	for r := range w.Resources.All {
 		if d == nil || d.Name != r.Definition {
 			d, _ = w.Definitions.Get(r.Definition)
 		}
-		on[r.Node] = append(on[r.Node], loadedReplica{r, d})
+		perNode[r.Node] = append(perNode[r.Node], loadedReplica{r, d})
 	}
-	out := make([][]loadedReplica, 0, len(on))
-	for _, node := range slices.Sorted(maps.Keys(on)) {
-		out = append(out, on[node])
+	out := make([][]loadedReplica, 0, len(perNode))
+	for _, node := range slices.Sorted(maps.Keys(perNode)) {
+		out = append(out, perNode[node])
 	}
 	return out
 }

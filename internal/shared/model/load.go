@@ -5,30 +5,31 @@ import (
 	"sync"
 )
 
-// Loaded is a world read from records.
+// Loaded is the result of Load.
 type Loaded struct {
 	World *World
-	// Bad lists the records that could not be understood, by kind and key.
+	// Bad lists the records that could not be decoded.
 	Bad []BadRecord
 }
 
-// BadRecord is a stored record that the program does not understand.
-type BadRecord struct{ Kind, Key, Why string }
+// BadRecord is a stored record that this version cannot decode.
+type BadRecord struct{ Kind, Key, Reason string }
 
-// record is a stored record on its way into a world.
+// record is a stored record that is being loaded.
 type record struct {
 	kind, key string
 	data      []byte
-	// put adds the object to a world; why says why there is none.
-	put func(*World)
-	why string
+	// put adds the decoded object to a World. If put is nil, reason says why decoding failed.
+	put    func(*World)
+	reason string
 }
 
-// atOnce is how many records are read side by side before they go into the world in their order.
-const atOnce = 8192
+// batchSize is the number of records that are decoded in parallel before they are added to the World in
+// order.
+const batchSize = 8192
 
-// Load makes a world out of stored records. What cannot be understood is listed
-// and left out; the rest is served.
+// Load builds a World from stored records. Records that cannot be decoded are skipped and listed in the
+// result, so that the remaining state can still be served.
 func Load(rev uint64, each func(yield func(kind, key string, data []byte) bool)) Loaded {
 	out := Loaded{World: NewWorld()}
 	out.World.Rev = rev
@@ -36,44 +37,45 @@ func Load(rev uint64, each func(yield func(kind, key string, data []byte) bool))
 	for i := range readers {
 		readers[i] = newReader()
 	}
-	var waiting, read []record
+	var pending, decoded []record
 	each(func(kind, key string, data []byte) bool {
-		if waiting = append(waiting, record{kind: kind, key: key, data: data}); len(waiting) == atOnce {
-			out.step(readers, waiting, read)
-			waiting, read = read[:0], waiting
+		if pending = append(pending, record{kind: kind, key: key, data: data}); len(pending) == batchSize {
+			out.step(readers, pending, decoded)
+			pending, decoded = decoded[:0], pending
 		}
 		return true
 	})
-	out.step(readers, waiting, read)
-	out.step(nil, nil, waiting)
+	out.step(readers, pending, decoded)
+	out.step(nil, nil, pending)
 	out.World.buildIndexes()
 	return out
 }
 
-// step reads the waiting records, a part with each reader, and meanwhile adds to the world what was read before.
-func (l *Loaded) step(readers []reader, waiting, read []record) {
+// step decodes the pending records in parallel, split across the readers. Meanwhile it adds the previously
+// decoded records to the World.
+func (l *Loaded) step(readers []reader, pending, decoded []record) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for i, r := range readers {
-		wg.Go(func() { r.read(waiting[i*len(waiting)/len(readers) : (i+1)*len(waiting)/len(readers)]) })
+		wg.Go(func() { r.read(pending[i*len(pending)/len(readers) : (i+1)*len(pending)/len(readers)]) })
 	}
-	for _, r := range read {
+	for _, r := range decoded {
 		if r.put == nil {
-			l.Bad = append(l.Bad, BadRecord{r.kind, r.key, r.why})
+			l.Bad = append(l.Bad, BadRecord{r.kind, r.key, r.reason})
 			continue
 		}
 		r.put(l.World)
 	}
 }
 
-// reader reads records one after the other.
+// reader decodes records sequentially.
 type reader struct {
-	kinds  map[string]recordKind
-	shared *shared
+	kinds    map[string]recordKind
+	interner *interner
 }
 
 func newReader() reader {
-	r := reader{kinds: map[string]recordKind{}, shared: newShared()}
+	r := reader{kinds: map[string]recordKind{}, interner: newInterner()}
 	for _, k := range kinds() {
 		r.kinds[k.name] = k
 	}
@@ -85,12 +87,12 @@ func (r reader) read(records []record) {
 		rec := &records[i]
 		k, ok := r.kinds[rec.kind]
 		if !ok {
-			rec.put, rec.why = nil, "this version knows no such kind of object"
+			rec.put, rec.reason = nil, "this version does not support this kind of object"
 			continue
 		}
-		put, err := k.read(rec.data, r.shared)
+		put, err := k.read(rec.data, r.interner)
 		if rec.put = put; err != nil {
-			rec.put, rec.why = nil, err.Error()
+			rec.put, rec.reason = nil, err.Error()
 		}
 	}
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// stored are records of definitions with three replicas each, in the order of their keys.
-func stored(t testing.TB, definitions int) func(func(kind, key string, data []byte) bool) {
+// storedRecords returns the records of the given number of definitions with three replicas each, in key
+// order.
+func storedRecords(t testing.TB, definitions int) func(func(kind, key string, data []byte) bool) {
 	t.Helper()
 	type rec struct {
 		kind, key string
@@ -45,34 +46,36 @@ func stored(t testing.TB, definitions int) func(func(kind, key string, data []by
 	}
 }
 
-// TestLoadedAreApart: what objects share after they were read does not change with one of them.
-func TestLoadedAreApart(t *testing.T) {
-	w := model.Load(1, stored(t, 5000)).World
+// TestLoadedObjectsAreIndependent checks that changing one loaded object does not affect the objects with
+// which it shares interned values.
+func TestLoadedObjectsAreIndependent(t *testing.T) {
+	w := model.Load(1, storedRecords(t, 5000)).World
 	if w.Definitions.Len() != 5000 || w.Resources.Len() != 15000 {
-		t.Fatalf("%d definitions, %d resources", w.Definitions.Len(), w.Resources.Len())
+		t.Fatalf("loaded %d definitions and %d resources, want 5000 and 15000", w.Definitions.Len(), w.Resources.Len())
 	}
-	one, _ := w.Resources.Get("rsc000007", "node7")
-	next := *one
+	first, _ := w.Resources.Get("rsc000007", "node7")
+	next := *first
 	next.Stack = append(next.Stack, v1.LayerTypeLuks)
 	other, _ := w.Resources.Get("rsc000007", "node8")
-	if len(other.Stack) != 2 || len(one.Stack) != 2 || other.Props["StorPoolName"] != "pool" || other.Volumes[0].UUID == one.Volumes[0].UUID {
-		t.Errorf("%+v and %+v", one, other)
+	stacksIntact := len(other.Stack) == 2 && len(first.Stack) == 2
+	if !stacksIntact || other.Props["StorPoolName"] != "pool" || other.Volumes[0].UUID == first.Volumes[0].UUID {
+		t.Errorf("replicas affect each other: %+v and %+v", first, other)
 	}
 }
 
 func BenchmarkLoad(b *testing.B) {
-	each := stored(b, 20000)
-	live := func() uint64 {
+	each := storedRecords(b, 20000)
+	heapInUse := func() uint64 {
 		var m runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&m)
 		return m.HeapAlloc
 	}
-	before := live()
+	before := heapInUse()
 	var w *model.World
 	for b.Loop() {
 		w = model.Load(1, each).World
 	}
-	b.ReportMetric(float64(live()-before)/float64(w.Resources.Len()), "B/replica")
+	b.ReportMetric(float64(heapInUse()-before)/float64(w.Resources.Len()), "B/replica")
 	runtime.KeepAlive(w)
 }

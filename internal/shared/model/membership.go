@@ -5,80 +5,80 @@ import (
 	"strings"
 )
 
-// Membership is what has to be remembered of a replica's part in replication, because it
-// depends on what nodes knew when they were last reached. Package membership says what
-// follows from it.
+// Membership is the part of a replica's replication state that must be stored, because it depends on what the
+// nodes knew when they were last reachable. Package membership interprets it.
 type Membership struct {
 	Stage Stage `json:",omitempty"`
-	// Unannounced has the nodes that are not told yet of the empty disk that the replica is to
-	// get, as DRBD there would count its vote; Everybody stands for all nodes.
+	// Unannounced lists the nodes that must not be notified yet of the empty disk that the replica is about
+	// to get, because DRBD on those nodes would count its vote. It may contain AllNodes.
 	Unannounced []string `json:",omitempty"`
-	// Apart has the peers that the replica does not connect to for now, in order.
-	Apart []Apart `json:",omitempty"`
+	// Isolated lists the peers to which the replica must not connect for now. It is sorted.
+	Isolated []Isolation `json:"Apart,omitempty"`
 }
 
-// Stage says how the other nodes reckon with a replica.
+// Stage determines whether the other nodes include a replica in replication.
 type Stage string
 
-// Stages of a replica.
+// Stages of a replica. The values are part of the database format.
 const (
-	// StageMember: the others replicate with it.
+	// StageMember means that the other nodes replicate with the replica.
 	StageMember Stage = ""
-	// StageOut: the others do without it. A deleted or deactivated replica has let go; any
-	// other one is about to join.
-	StageOut Stage = "out"
-	// StageStaying: its deletion waits, and it goes on as before.
-	StageStaying Stage = "staying"
+	// StageExcluded means that the other nodes run without the replica. A deleted or deactivated replica in
+	// this stage has been taken down on its node. Any other replica is about to join.
+	StageExcluded Stage = "out"
+	// StageDeletionDeferred means that the replica's deletion has to wait, and that it keeps operating as
+	// before.
+	StageDeletionDeferred Stage = "staying"
 )
 
-// Everybody stands for all nodes in lists of nodes.
-const Everybody = "*"
+// AllNodes is the wildcard that stands for every node in a list of nodes.
+const AllNodes = "*"
 
-// Apart is a peer that a replica does not connect to.
-type Apart struct {
-	Node string
-	Why  ApartReason
+// Isolation is a peer to which a replica deliberately does not connect.
+type Isolation struct {
+	Node   string
+	Reason IsolationReason `json:"Why"`
 }
 
-// ApartReason says why a replica does not connect to a peer; package membership explains each.
-type ApartReason string
+// IsolationReason is why a replica does not connect to a peer. Package membership explains each reason.
+type IsolationReason string
 
-// Reasons that have to be remembered.
+// Isolation reasons that must be stored. The values are part of the database format.
 const (
-	ApartNewCopy  ApartReason = "new copy"
-	ApartLostDisk ApartReason = "lost disk"
-	ApartNewDisk  ApartReason = "new disk"
-	ApartOldData  ApartReason = "old data"
+	IsolationNewReplica IsolationReason = "new copy"
+	IsolationLostDisk   IsolationReason = "lost disk"
+	IsolationNewDisk    IsolationReason = "new disk"
+	IsolationOldData    IsolationReason = "old data"
 )
 
-// From has the peers that the replica is kept from for one of some reasons.
-func (m *Membership) From(why ...ApartReason) []string {
+// IsolatedFrom returns the peers from which the replica is isolated for any of the given reasons.
+func (m *Membership) IsolatedFrom(reasons ...IsolationReason) []string {
 	var out []string
-	for _, a := range m.Apart {
-		if slices.Contains(why, a.Why) {
+	for _, a := range m.Isolated {
+		if slices.Contains(reasons, a.Reason) {
 			out = append(out, a.Node)
 		}
 	}
 	return out
 }
 
-// With gives a copy in which the peers of some reasons are replaced.
-func (m Membership) With(peers []Apart, instead ...ApartReason) Membership {
-	var next []Apart
-	for _, a := range m.Apart {
-		if !slices.Contains(instead, a.Why) {
+// WithIsolation returns a copy of m in which peers replaces all entries that have one of the given reasons.
+func (m Membership) WithIsolation(peers []Isolation, reasons ...IsolationReason) Membership {
+	var next []Isolation
+	for _, a := range m.Isolated {
+		if !slices.Contains(reasons, a.Reason) {
 			next = append(next, a)
 		}
 	}
 	next = append(next, peers...)
-	slices.SortFunc(next, func(a, b Apart) int {
-		return strings.Compare(a.Node+"/"+string(a.Why), b.Node+"/"+string(b.Why))
+	slices.SortFunc(next, func(a, b Isolation) int {
+		return strings.Compare(a.Node+"/"+string(a.Reason), b.Node+"/"+string(b.Reason))
 	})
-	m.Apart = slices.Compact(next)
+	m.Isolated = slices.Compact(next)
 	return m
 }
 
-// Equal tells whether two records say the same.
+// Equal reports whether m and o are the same.
 func (m Membership) Equal(o Membership) bool {
-	return m.Stage == o.Stage && slices.Equal(m.Unannounced, o.Unannounced) && slices.Equal(m.Apart, o.Apart)
+	return m.Stage == o.Stage && slices.Equal(m.Unannounced, o.Unannounced) && slices.Equal(m.Isolated, o.Isolated)
 }

@@ -5,59 +5,60 @@ import (
 	"time"
 )
 
-// NodeType is what a host does in the cluster.
+// NodeType is the role of a node in the cluster.
 type NodeType string
 
-// Node types that users can make.
+// Node types that users can create.
 const (
 	NodeController NodeType = "CONTROLLER"
 	NodeSatellite  NodeType = "SATELLITE"
 	NodeCombined   NodeType = "COMBINED"
 	NodeAuxiliary  NodeType = "AUXILIARY"
-	// Special nodes stand for a storage service.
+	// Special nodes represent an external storage service.
 	NodeRemoteSPDK NodeType = "REMOTE_SPDK"
 	NodeEBSTarget  NodeType = "EBS_TARGET"
 )
 
-// HasSatellite tells whether a satellite runs on nodes of the type.
+// HasSatellite reports whether nodes of this type run a satellite.
 func (t NodeType) HasSatellite() bool { return t == NodeSatellite || t == NodeCombined || t.Special() }
 
-// Special tells whether the controller itself starts the satellite of such nodes.
+// Special reports whether the controller itself runs the satellite for nodes of this type.
 func (t NodeType) Special() bool { return t == NodeRemoteSPDK || t == NodeEBSTarget }
 
-// Node is a host of the cluster.
+// Node is a host in the cluster.
 type Node struct {
 	Name       string
 	UUID       string
 	Type       NodeType
 	Props      map[string]string `json:",omitempty"`
 	Interfaces []NetInterface    `json:",omitempty"`
-	// Active is the name of the interface by which the controller reaches the
-	// satellite; empty where there is none.
+	// Active is the name of the interface through which the controller connects to the satellite; empty if
+	// there is none.
 	Active string `json:",omitempty"`
-	// Identity is the fingerprint of the satellite's key. No other machine is taken for the
-	// node once it is known; empty before the first contact, and where there is no TLS.
+	// Identity is the fingerprint of the satellite's key. Once it is set, no other host is accepted as this
+	// node. It is empty before the first connection and without TLS.
 	Identity string `json:",omitempty"`
-	// Adopted is when another machine was allowed to take the node's place.
+	// Adopted is when another host was allowed to take the node's place; nil if that never happened.
 	Adopted *time.Time `json:",omitempty"`
-	// Evacuating nodes are being emptied and take no new replica.
+	// Evacuating is set while replicas are being moved off the node. The node accepts no new replicas.
 	Evacuating bool `json:",omitempty"`
-	// Evicted nodes were given up after a long absence.
-	Evicted  bool       `json:",omitempty"`
+	// Evicted is set if the node was evicted after being offline for too long.
+	Evicted bool `json:",omitempty"`
+	// Deleting is when deletion was requested; nil if the node is not being deleted.
 	Deleting *time.Time `json:",omitempty"`
 }
 
-// NetInterface is one address of a node.
+// NetInterface is a named IP address of a node.
 type NetInterface struct {
 	UUID    string
 	Name    string
 	Address string
-	// Port and Encryption (PLAIN or SSL) are set where a satellite listens there.
+	// Port and Encryption (PLAIN or SSL) are set if a satellite listens on the address.
 	Port       int    `json:",omitempty"`
 	Encryption string `json:",omitempty"`
 }
 
-// Interface finds an interface by name.
+// Interface returns the interface with the given name, ignoring case.
 func (n *Node) Interface(name string) (NetInterface, bool) {
 	for _, i := range n.Interfaces {
 		if strings.EqualFold(i.Name, name) {
@@ -67,7 +68,7 @@ func (n *Node) Interface(name string) (NetInterface, bool) {
 	return NetInterface{}, false
 }
 
-// SatelliteAddress is the interface by which the controller reaches the satellite.
+// SatelliteAddress returns the interface through which the controller connects to the satellite.
 func (n *Node) SatelliteAddress() (NetInterface, bool) {
 	if n.Active == "" {
 		return NetInterface{}, false
@@ -75,17 +76,17 @@ func (n *Node) SatelliteAddress() (NetInterface, bool) {
 	return n.Interface(n.Active)
 }
 
-// NodeConnection carries properties of a pair of nodes; A < B by key.
+// NodeConnection holds the properties of a pair of nodes. Key(A) sorts before Key(B).
 type NodeConnection struct {
 	A, B  string
 	Props map[string]string `json:",omitempty"`
 }
 
-// ResourceConnection carries properties of a pair of replicas; A < B by key.
+// ResourceConnection holds the properties of a pair of replicas on nodes A and B. Key(A) sorts before Key(B).
 type ResourceConnection struct {
 	Definition string
 	A, B       string
 	Props      map[string]string `json:",omitempty"`
-	// Proxy sends the traffic through DRBD Proxy.
+	// Proxy routes the replication traffic through DRBD Proxy.
 	Proxy bool `json:",omitempty"`
 }

@@ -8,30 +8,32 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// numbers is a set of numbers in use, for several owners apart from each other. It
-// keeps runs without gaps, so that finding the lowest free number does not depend on
-// how many are in use. Copies share their content.
-type numbers struct {
-	// runs maps OWNER/first to the last number of a run.
+// numberSet tracks the numbers in use, separately for each owner. It stores runs of consecutive numbers, so
+// the cost of finding the lowest free number does not depend on how many are in use. Copies share their
+// storage until they are modified.
+type numberSet struct {
+	// runs maps OWNER/FIRST to the last number of a run.
 	runs *btree.Map[string, int]
-	// more counts the further users of a number that several have; the state may hold
-	// such numbers although none are given out twice.
-	more *btree.Map[string, int]
+	// duplicates counts the additional users of a number. No number is allocated twice, but the state may
+	// still contain duplicates.
+	duplicates *btree.Map[string, int]
 }
 
-func newNumbers() numbers {
-	return numbers{runs: newMap[int](), more: newMap[int]()}
+func newNumberSet() numberSet {
+	return numberSet{runs: newMap[int](), duplicates: newMap[int]()}
 }
 
-func (s numbers) copy() numbers { return numbers{runs: s.runs.Copy(), more: s.more.Copy()} }
+func (s numberSet) copy() numberSet {
+	return numberSet{runs: s.runs.Copy(), duplicates: s.duplicates.Copy()}
+}
 
 func numberKey(owner string, n int) string { return fmt.Sprintf("%s/%08d", owner, n) }
 
-// run finds the run of an owner that holds n.
-func (s numbers) run(owner string, n int) (first, last int, ok bool) {
+// findRun returns the owner's run that contains n.
+func (s numberSet) findRun(owner string, n int) (first, last int, ok bool) {
 	key := numberKey(owner, n)
 	s.runs.Descend(key, func(k string, end int) bool {
-		if rest, mine := strings.CutPrefix(k, owner+"/"); mine && end >= n {
+		if rest, sameOwner := strings.CutPrefix(k, owner+"/"); sameOwner && end >= n {
 			ok = true
 			last = end
 			first, _ = strconv.Atoi(rest)
@@ -41,43 +43,43 @@ func (s numbers) run(owner string, n int) (first, last int, ok bool) {
 	return first, last, ok
 }
 
-// has tells whether a number is in use.
-func (s numbers) has(owner string, n int) bool {
-	_, _, ok := s.run(owner, n)
+// has reports whether n is in use.
+func (s numberSet) has(owner string, n int) bool {
+	_, _, ok := s.findRun(owner, n)
 	return ok
 }
 
-// add takes a number into use.
-func (s numbers) add(owner string, n int) {
+// add marks n as in use.
+func (s numberSet) add(owner string, n int) {
 	if s.has(owner, n) {
 		k := numberKey(owner, n)
-		count, _ := s.more.Get(k)
-		s.more.Set(k, count+1)
+		count, _ := s.duplicates.Get(k)
+		s.duplicates.Set(k, count+1)
 		return
 	}
 	first, last := n, n
-	if f, _, ok := s.run(owner, n-1); ok {
+	if f, _, ok := s.findRun(owner, n-1); ok {
 		first = f
 	}
-	if _, l, ok := s.run(owner, n+1); ok {
+	if _, l, ok := s.findRun(owner, n+1); ok {
 		s.runs.Delete(numberKey(owner, n+1))
 		last = l
 	}
 	s.runs.Set(numberKey(owner, first), last)
 }
 
-// drop gives a number back.
-func (s numbers) drop(owner string, n int) {
+// release removes one use of n.
+func (s numberSet) release(owner string, n int) {
 	k := numberKey(owner, n)
-	if count, ok := s.more.Get(k); ok {
+	if count, ok := s.duplicates.Get(k); ok {
 		if count > 1 {
-			s.more.Set(k, count-1)
+			s.duplicates.Set(k, count-1)
 		} else {
-			s.more.Delete(k)
+			s.duplicates.Delete(k)
 		}
 		return
 	}
-	first, last, ok := s.run(owner, n)
+	first, last, ok := s.findRun(owner, n)
 	if !ok {
 		return
 	}
@@ -90,33 +92,33 @@ func (s numbers) drop(owner string, n int) {
 	}
 }
 
-// free is the lowest number from n on that is not in use.
-func (s numbers) free(owner string, n int) int {
-	if _, last, ok := s.run(owner, n); ok {
+// nextFree returns the lowest unused number that is at least n.
+func (s numberSet) nextFree(owner string, n int) int {
+	if _, last, ok := s.findRun(owner, n); ok {
 		return last + 1
 	}
 	return n
 }
 
-// minors is the owner of the DRBD minor numbers, which are the cluster's.
-const minors = ""
+// clusterOwner is the owner of the DRBD minor numbers, which are unique across the cluster.
+const clusterOwner = ""
 
-// MinorUsed tells whether a volume has a DRBD minor number.
-func (w *World) MinorUsed(n int) bool { return w.minors.has(minors, n) }
+// MinorUsed reports whether a volume uses DRBD minor number n.
+func (w *World) MinorUsed(n int) bool { return w.minors.has(clusterOwner, n) }
 
-// FreeMinor is the lowest unused DRBD minor number from n on.
-func (w *World) FreeMinor(n int) int { return w.minors.free(minors, n) }
+// FreeMinor returns the lowest unused DRBD minor number that is at least n.
+func (w *World) FreeMinor(n int) int { return w.minors.nextFree(clusterOwner, n) }
 
-// PortUsed tells whether a replica on a node has a TCP port.
+// PortUsed reports whether a replica on the node uses TCP port n.
 func (w *World) PortUsed(node string, n int) bool { return w.ports.has(Key(node), n) }
 
-// FreePort is the lowest TCP port of a node from n on that no replica has.
-func (w *World) FreePort(node string, n int) int { return w.ports.free(Key(node), n) }
+// FreePort returns the lowest TCP port that is at least n and is not used by a replica on the node.
+func (w *World) FreePort(node string, n int) int { return w.ports.nextFree(Key(node), n) }
 
 func (w *World) indexMinors(d *Definition) {
 	for i := range d.Volumes {
 		if d.Volumes[i].Minor >= 0 {
-			w.minors.add(minors, d.Volumes[i].Minor)
+			w.minors.add(clusterOwner, d.Volumes[i].Minor)
 		}
 	}
 }
@@ -124,12 +126,12 @@ func (w *World) indexMinors(d *Definition) {
 func (w *World) dropMinors(d *Definition) {
 	for i := range d.Volumes {
 		if d.Volumes[i].Minor >= 0 {
-			w.minors.drop(minors, d.Volumes[i].Minor)
+			w.minors.release(clusterOwner, d.Volumes[i].Minor)
 		}
 	}
 }
 
-// ports are the TCP ports of a replica.
+// ports returns the replica's TCP ports.
 func (r *Resource) ports() []int {
 	if r.DRBD == nil {
 		return nil
@@ -145,6 +147,6 @@ func (w *World) indexPorts(r *Resource) {
 
 func (w *World) dropPorts(r *Resource) {
 	for _, p := range r.ports() {
-		w.ports.drop(Key(r.Node), p)
+		w.ports.release(Key(r.Node), p)
 	}
 }

@@ -7,31 +7,30 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 )
 
-// Controller is the cluster-wide state: there is exactly one.
+// Controller holds the cluster-wide settings. A cluster has exactly one Controller record.
 type Controller struct {
 	Props map[string]string
-	// Crypt is the wrapped master key; nil until a master passphrase is set. No call
-	// of the API shows it.
+	// Crypt is the wrapped master key; nil until a master passphrase is set. The API never exposes it.
 	Crypt *masterkey.Record `json:",omitempty"`
 }
 
-// Authority is the cluster's certificate authority, which vouches for controllers and
-// satellites: there is exactly one. No call of the API shows it.
+// Authority is the cluster's certificate authority (CA), which signs the certificates of controllers and
+// satellites. A cluster has exactly one CA. The API never exposes it.
 type Authority struct {
-	// Cluster is the authority's fingerprint, by which nodes know the cluster.
+	// Cluster is the fingerprint of the CA, by which nodes identify the cluster.
 	Cluster string
-	// Certificate is DER, Key is PKCS #8.
+	// Certificate is DER-encoded, and Key is in PKCS #8 format.
 	Certificate []byte
 	Key         []byte
 }
 
-// KeyValueStore is one named map that users and plugins keep data in.
+// KeyValueStore is a named map in which users and plugins store their own data.
 type KeyValueStore struct {
 	Name  string
 	Props map[string]string
 }
 
-// SnapshotDefinition is a snapshot of a resource definition on some nodes.
+// SnapshotDefinition is a snapshot of a resource on one or more nodes.
 type SnapshotDefinition struct {
 	Definition string
 	Name       string
@@ -39,16 +38,16 @@ type SnapshotDefinition struct {
 	Props      map[string]string `json:",omitempty"`
 	Nodes      []SnapshotNode    `json:",omitempty"`
 	Volumes    []SnapshotVolume  `json:",omitempty"`
-	Deleting   *time.Time        `json:",omitempty"`
-	// Group is set while the snapshot is being taken at one moment on all its nodes; the
-	// snapshots of one group are taken together.
+	// Deleting is when deletion was requested; nil if the snapshot is not being deleted.
+	Deleting *time.Time `json:",omitempty"`
+	// Group is set while the snapshot is being taken simultaneously on all its nodes. Snapshots with the same
+	// Group are taken together.
 	Group string `json:",omitempty"`
-	// Automatic is when a snapshot was due that the controller has taken by itself; nil for
-	// others.
+	// Automatic is the scheduled time of an automatic snapshot; nil for other snapshots.
 	Automatic *time.Time `json:",omitempty"`
-	// Same tells that all parts were taken at one moment at which the disks of all nodes held
-	// the same data.
-	Same bool `json:",omitempty"`
+	// InSync is set if the snapshot was taken on all nodes at a moment when all their disks held the same
+	// data.
+	InSync bool `json:"Same,omitempty"`
 	// Taken is the time of the data in a snapshot that was fetched from a backup; nil for other snapshots.
 	Taken *time.Time `json:",omitempty"`
 	// Safety is set on the snapshot that preserves a resource's data during a rollback.
@@ -76,56 +75,57 @@ type Safety struct {
 	FailedAt time.Time `json:",omitzero"`
 }
 
-// SnapshotNode is the part of a snapshot that one node holds.
+// SnapshotNode is the part of a snapshot that is stored on one node.
 type SnapshotNode struct {
 	Node string
 	UUID string
-	// Stack has the layers of the replica that it was taken of, and PeerSlots the bitmap
-	// slots of its DRBD metadata; 0 without DRBD.
+	// Stack is the layer stack of the source replica. PeerSlots is the number of bitmap slots in its DRBD
+	// metadata, or 0 without DRBD.
 	Stack     []v1.LayerType `json:",omitempty"`
 	PeerSlots int            `json:",omitempty"`
-	// Created is when the satellite reported it made; nil until then.
+	// Created is when the satellite reported the snapshot as taken; nil until then.
 	Created *time.Time `json:",omitempty"`
-	// TakeOver is the grant to put Holdfast's mark on snapshots that LINSTOR has taken. Such a
-	// part counts as created; the grant ends once the satellite has reported it made.
+	// TakeOver is the grant to put Holdfast's ownership tag on snapshots that LINSTOR took. Such a snapshot
+	// counts as created. The grant ends once the satellite has reported the snapshot as taken.
 	TakeOver bool `json:",omitempty"`
-	// Incoming tells that its content is still being fetched from a backup.
+	// Incoming is set while the content is still being downloaded from a backup.
 	Incoming bool `json:",omitempty"`
-	// Deleting is when its deletion was ordered: it stays until it is reported gone.
+	// Deleting is when deletion was requested; nil otherwise. The entry remains until the satellite reports
+	// that the snapshot is deleted.
 	Deleting *time.Time       `json:",omitempty"`
 	Devices  []SnapshotDevice `json:",omitempty"`
 }
 
-// SnapshotDevice is the snapshot of one volume on one node. It says where its storage
-// lies, for it may outlive the replica that it was taken of.
+// SnapshotDevice is the snapshot of one volume on one node. It records the location of its storage because it
+// may outlive the source replica.
 type SnapshotDevice struct {
 	Number int
-	// UUID is the identity of the device, and with a part's suffix that of the part;
-	// Source is that of the volume it is taken of.
+	// UUID identifies the device; UUID plus a part's suffix identifies that part. Source is the UUID of the
+	// volume of which the snapshot was taken.
 	UUID   string
 	Source string
 	Pool   string
 	Parts  []VolumePart `json:",omitempty"`
-	// Key and FormerKey are the passphrases of the volume then, as Volume has them.
+	// Key and FormerKey are the volume's passphrases at the time of the snapshot; see Volume.Key.
 	Key       string `json:",omitempty"`
 	FormerKey string `json:",omitempty"`
 }
 
-// Origin is the snapshot of one volume on one node, from which a new volume is made there.
+// Origin identifies the snapshot of one volume on one node, from which a new volume is created on that node.
 type Origin struct {
 	Definition string
 	Snapshot   string
-	// UUID and Source are those of the SnapshotDevice.
+	// UUID and Source are copied from the SnapshotDevice.
 	UUID   string
 	Source string
-	// Same is equal for all copies that DRBD finds to hold the same data, each in the part
-	// that it replicates; empty where it has to compare them.
-	Same string `json:",omitempty"`
-	// MetaApart tells that DRBD's metadata was not on the same device as the data.
-	MetaApart bool `json:",omitempty"`
+	// DataID is equal for all replicas that have identical data in the range that DRBD replicates. It is
+	// empty if DRBD has to compare the replicas.
+	DataID string `json:"Same,omitempty"`
+	// ExternalMetadata is set if DRBD's metadata was not on the same device as the data.
+	ExternalMetadata bool `json:"MetaApart,omitempty"`
 }
 
-// On finds the part of a snapshot that a node holds.
+// On returns the part of the snapshot that is stored on the given node.
 func (s *SnapshotDefinition) On(node string) (SnapshotNode, bool) {
 	for _, n := range s.Nodes {
 		if Key(n.Node) == Key(node) {
@@ -135,14 +135,14 @@ func (s *SnapshotDefinition) On(node string) (SnapshotNode, bool) {
 	return SnapshotNode{}, false
 }
 
-// SnapshotVolume is the volume definition as it was when the snapshot was taken.
+// SnapshotVolume records a volume definition as it was when the snapshot was taken.
 type SnapshotVolume struct {
 	Number    int
 	UUID      string
 	SizeKiB   int64
 	Gross     bool `json:",omitempty"`
 	Encrypted bool `json:",omitempty"`
-	// Resizing tells that the nodes may not all have had that size yet.
+	// Resizing is set if a resize was in progress, so that some nodes may not have reached SizeKiB yet.
 	Resizing bool              `json:",omitempty"`
 	Props    map[string]string `json:",omitempty"`
 }

@@ -2,7 +2,7 @@ package model
 
 import "slices"
 
-// Keys of the tables: a composite key starts with what it is listed by.
+// The put methods define the table keys. A composite key starts with the part by which objects are listed.
 
 func (w *World) putController(c *Controller) { w.Controllers.m.Set(Key(controllerKey), c) }
 func (w *World) putAuthority(a *Authority)   { w.Authorities.m.Set(Key(controllerKey), a) }
@@ -24,14 +24,14 @@ func (w *World) putSnapshot(s *SnapshotDefinition) {
 }
 
 func (w *World) putDefinition(d *Definition) {
-	s := shift{w: w}
+	s := deltaSet{w: w}
 	s.accountAll(d.Name, -1)
 	w.dropDefinitionIndex(d.Name)
 	w.Definitions.m.Set(Key(d.Name), d)
 	w.indexMinors(d)
 	w.byGroup.m.Set(Key(d.Group, d.Name), d)
 	s.accountAll(d.Name, 1)
-	s.done()
+	s.flush()
 }
 
 func (w *World) dropDefinitionIndex(name string) {
@@ -42,27 +42,27 @@ func (w *World) dropDefinitionIndex(name string) {
 }
 
 func (w *World) deleteDefinition(name string) {
-	s := shift{w: w}
+	s := deltaSet{w: w}
 	s.accountAll(name, -1)
 	w.dropDefinitionIndex(name)
 	w.Definitions.m.Delete(Key(name))
 	s.accountAll(name, 1)
-	s.done()
+	s.flush()
 }
 
 func (w *World) putResource(r *Resource) {
-	s := shift{w: w}
-	old, replaces := w.Resources.Get(r.Definition, r.Node)
-	same := replaces && sameIndex(old, r)
-	if replaces {
+	s := deltaSet{w: w}
+	old, exists := w.Resources.Get(r.Definition, r.Node)
+	sameKeys := exists && hasSameIndexKeys(old, r)
+	if exists {
 		s.account(old, -1)
 	}
-	if replaces && !same {
+	if exists && !sameKeys {
 		w.dropResourceIndex(old)
 	}
 	w.Resources.m.Set(Key(r.Definition, r.Node), r)
 	w.byNode.m.Set(Key(r.Node, r.Definition), r)
-	if !same {
+	if !sameKeys {
 		w.indexPorts(r)
 	}
 	for i := range r.Volumes {
@@ -71,11 +71,11 @@ func (w *World) putResource(r *Resource) {
 		}
 	}
 	s.account(r, 1)
-	s.done()
+	s.flush()
 }
 
 func (w *World) putResourceStatus(st *ResourceStatus) {
-	s := shift{w: w}
+	s := deltaSet{w: w}
 	r, ok := w.Resources.Get(st.Definition, st.Node)
 	if ok {
 		s.account(r, -1)
@@ -84,12 +84,12 @@ func (w *World) putResourceStatus(st *ResourceStatus) {
 	if ok {
 		s.account(r, 1)
 	}
-	s.done()
+	s.flush()
 }
 
-// sameIndex tells whether a replica is found under the same keys as before: nothing has to
-// be taken out first then.
-func sameIndex(old, r *Resource) bool {
+// hasSameIndexKeys reports whether r has the same index keys as old, in which case the old index entries do
+// not have to be removed first.
+func hasSameIndexKeys(old, r *Resource) bool {
 	return slices.Equal(old.ports(), r.ports()) && slices.EqualFunc(old.Volumes, r.Volumes, func(a, b Volume) bool {
 		return a.Pool == b.Pool && len(a.Parts)+len(b.Parts) == 0
 	})
@@ -106,12 +106,12 @@ func (w *World) dropResourceIndex(old *Resource) {
 }
 
 func (w *World) deleteResource(definition, node string) {
-	s := shift{w: w}
+	s := deltaSet{w: w}
 	if old, ok := w.Resources.Get(definition, node); ok {
 		s.account(old, -1)
 		w.dropResourceIndex(old)
 	}
 	w.Resources.m.Delete(Key(definition, node))
 	w.ResourceStatus.m.Delete(Key(definition, node))
-	s.done()
+	s.flush()
 }

@@ -2,7 +2,7 @@ package model
 
 import "time"
 
-// RemoteKind is how a remote is spoken to.
+// RemoteKind is the protocol of a remote.
 type RemoteKind string
 
 // Kinds of remotes.
@@ -12,64 +12,68 @@ const (
 	RemoteEBS     RemoteKind = "ebs"
 )
 
-// LocalRemote is the remote that stands for this cluster itself. It is not stored, and no stored
-// remote can have its name.
+// LocalRemote is the name of the remote that refers to this cluster. It is not stored, and no stored remote
+// can have this name.
 const LocalRemote = "@local"
 
-// Remote is a place outside the cluster that backups go to.
+// Remote is a backup destination outside the cluster.
 type Remote struct {
 	Name string
 	UUID string
 	Kind RemoteKind
 	// Endpoint is the address of the service, or the URL of another cluster's controller.
 	Endpoint string
-	// Bucket and PathStyle are for S3, Region for S3 and EBS, Zone for EBS.
+	// Bucket and PathStyle apply to S3, Region to S3 and EBS, and Zone to EBS.
 	Bucket    string `json:",omitempty"`
 	PathStyle bool   `json:",omitempty"`
 	Region    string `json:",omitempty"`
 	Zone      string `json:",omitempty"`
-	// CA has the certificates, in PEM, that vouch for an S3 endpoint; empty trusts the host's authorities.
+	// CA holds the PEM-encoded CA certificates for an S3 endpoint. If it is empty, the host's CAs are
+	// trusted.
 	CA string `json:",omitempty"`
-	// MaxRateKiB, in KiB a second, and MaxConcurrent limit the transfers of all nodes together; 0 is no limit.
+	// MaxRateKiB (in KiB/s) and MaxConcurrent limit the transfers of all nodes combined; 0 means no limit.
 	MaxRateKiB, MaxConcurrent int32 `json:",omitempty"`
-	// Cluster is the identity of another cluster.
+	// Cluster is the ID of the remote cluster.
 	Cluster string `json:",omitempty"`
-	// Holdfast tells that Holdfast controls that cluster, and not LINSTOR.
+	// Holdfast is set if the remote cluster runs Holdfast rather than LINSTOR.
 	Holdfast bool `json:",omitempty"`
-	// Fingerprint is the SHA-256 of another controller's certificate where no authority
-	// vouches for it.
+	// Fingerprint pins the SHA-256 hash of the remote controller's certificate if no trusted CA has signed
+	// it.
 	Fingerprint string `json:",omitempty"`
-	// Token, AccessKey, SecretKey and Passphrase are encrypted by the master key. No call of the
-	// API shows them.
+	// Token, AccessKey, SecretKey and Passphrase are encrypted with the master key. The API never exposes
+	// them.
 	Token      string `json:",omitempty"`
 	AccessKey  string `json:",omitempty"`
 	SecretKey  string `json:",omitempty"`
 	Passphrase string `json:",omitempty"`
-	// Created is when it was first stored.
+	// Created is when the remote was first stored.
 	Created time.Time
 	// Damage lists the backups in the bucket that are known to be damaged.
 	Damage []Damage `json:",omitempty"`
 }
 
-// DamageKind is how damage was found, which decides what can refute it.
+// DamageKind is how the damage was detected, which determines the check that can clear it.
 type DamageKind string
 
 // Kinds of damage.
 const (
-	// DamageIncomplete means that the listing of the bucket lacks an object or a base of the backup.
+	// DamageIncomplete means that an object of the backup, or its base backup, is missing from the bucket
+	// listing.
 	DamageIncomplete DamageKind = "incomplete"
-	// DamageData means that an object was not read back as it was written.
+	// DamageData means that the content of an object differs from what was written.
 	DamageData DamageKind = "data"
 	// DamageFileSystem means that a restore test found errors in the file system. A restore still works.
 	DamageFileSystem DamageKind = "file-system"
 )
 
-// Damage is evidence against one backup, and so against all incrementals that are based on it.
+// Damage records that a backup is damaged, which also affects all incremental backups based on it.
 type Damage struct {
+	// Backup is the backup's ID on the remote, and Resource is the name of its resource.
 	Backup, Resource string
 	Kind             DamageKind
-	Why              string
-	Since            time.Time
+	Reason           string `json:"Why"`
+	// Since is when the damage was detected.
+	Since time.Time
 }
 
 func (w *World) putRemote(r *Remote) { w.Remotes.m.Set(Key(r.Name), r) }

@@ -1,19 +1,19 @@
 package model
 
-// Schedule says when backups are made and how many are kept.
+// Schedule defines when backups are created and how many are kept.
 type Schedule struct {
 	Name string
 	UUID string
-	// FullCron and IncCron are in the format of cron, with five fields.
+	// FullCron and IncCron are five-field cron expressions for full and incremental backups.
 	FullCron string
 	IncCron  string `json:",omitempty"`
-	// DrillCron is when the newest backup is restored on trial.
-	DrillCron string `json:",omitempty"`
-	// KeepLocal and KeepRemote count full backups with what rests on them; nil keeps all.
+	// RestoreTestCron is the cron expression for restore tests of the newest backup; empty disables them.
+	RestoreTestCron string `json:"DrillCron,omitempty"`
+	// KeepLocal and KeepRemote are the numbers of full backups to keep, each with its incrementals; nil keeps
+	// all.
 	KeepLocal  *int `json:",omitempty"`
 	KeepRemote *int `json:",omitempty"`
-	// RetryOnFail repeats a backup that has failed, MaxRetries times or, with nil, until it
-	// succeeds.
+	// RetryOnFail retries a failed backup up to MaxRetries times, or until it succeeds if MaxRetries is nil.
 	RetryOnFail bool `json:",omitempty"`
 	MaxRetries  *int `json:",omitempty"`
 }

@@ -2,11 +2,11 @@ package model
 
 import "github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 
-// Scope has the objects whose properties count for a definition: the definition itself, its
-// group and the controller.
+// Scope returns the objects whose properties apply to a definition: the definition itself, its resource group
+// and the controller.
 func (w *World) Scope(d *Definition) *prop.Scope {
-	// Short enough to be inlined, so that the scope stays on the caller's stack: timers ask for a
-	// property of every definition.
+	// Keep this function short enough to be inlined, so that the scope stays on the caller's stack. Timers
+	// look up a property for every definition.
 	s := new(prop.Scope)
 	w.addDefinition(s, d)
 	return s
@@ -20,7 +20,7 @@ func (w *World) addDefinition(s *prop.Scope, d *Definition) {
 	}
 }
 
-// VolumeScope is Scope plus the volume definition and its volume group.
+// VolumeScope returns Scope plus the volume definition and its volume group.
 func (w *World) VolumeScope(d *Definition, vd *VolumeDefinition) *prop.Scope {
 	return w.AddVolumeDefinition(w.Scope(d), vd)
 }
@@ -49,7 +49,7 @@ func (w *World) AddVolume(s *prop.Scope, v *Volume) *prop.Scope {
 	return s
 }
 
-// ReplicaScope is Scope plus a replica, its node and the storage pools of its volumes.
+// ReplicaScope returns Scope plus a replica, its node and the storage pools of its volumes.
 func (w *World) ReplicaScope(d *Definition, r *Resource) *prop.Scope {
 	s := w.AddReplica(w.Scope(d), r.Node, r.Props)
 	for i := range r.Volumes {
@@ -60,12 +60,12 @@ func (w *World) ReplicaScope(d *Definition, r *Resource) *prop.Scope {
 	return s
 }
 
-// NodeScope holds a node and the controller.
+// NodeScope returns the scope that consists of a node and the controller.
 func (w *World) NodeScope(node string) *prop.Scope {
 	return &prop.Scope{Node: w.nodeLevel(node), Controller: prop.Level{Class: prop.Controller, Props: w.Props()}}
 }
 
-// PoolScope is NodeScope plus a storage pool and its definition.
+// PoolScope returns NodeScope plus a storage pool and its definition.
 func (w *World) PoolScope(p *Pool) *prop.Scope {
 	s := w.NodeScope(p.Node)
 	s.Pools = []prop.Level{poolLevel(p)}
@@ -87,7 +87,7 @@ func poolLevel(p *Pool) prop.Level {
 	return prop.Level{Class: prop.StoragePool, Name: p.Name, Node: p.Node, Props: p.Props}
 }
 
-// Prop is the value of a property that counts for a definition.
+// Prop returns the effective value of a property for a definition.
 func (w *World) Prop(d *Definition, key string) (string, bool) {
 	return prop.Get(key, w.Scope(d).DefinitionOptions()...)
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 )
 
-// Crypt is the wrapped master key; nil until a master passphrase is set.
+// Crypt returns the wrapped master key, or nil if no master passphrase is set.
 func (w *World) Crypt() *masterkey.Record {
 	if c := w.Controller(); c != nil {
 		return c.Crypt
@@ -13,13 +13,13 @@ func (w *World) Crypt() *masterkey.Record {
 	return nil
 }
 
-// unlocked is what entering the master passphrase gives.
-type unlocked struct {
-	key         masterkey.Key
-	forUpstream masterkey.Record
+// unlockedKey is the key material that is available after the master passphrase has been entered.
+type unlockedKey struct {
+	key        masterkey.Key
+	forLinstor masterkey.Record
 }
 
-// MasterKey is the unlocked master key; false while it is locked or not set.
+// MasterKey returns the unlocked master key. The result is false if the key is locked or not set.
 func (w *World) MasterKey() (masterkey.Key, bool) {
 	if w.master == nil {
 		return masterkey.Key{}, false
@@ -27,13 +27,13 @@ func (w *World) MasterKey() (masterkey.Key, bool) {
 	return w.master.key, true
 }
 
-// CryptForUpstream is the wrapped master key as upstream reads it; false while the key is
+// CryptForLinstor returns the master key wrapped in LINSTOR's format. The result is false if the key is
 // locked or not set.
-func (w *World) CryptForUpstream() (masterkey.Record, bool) {
+func (w *World) CryptForLinstor() (masterkey.Record, bool) {
 	if w.master == nil {
 		return masterkey.Record{}, false
 	}
-	return w.master.forUpstream, true
+	return w.master.forLinstor, true
 }
 
 // SetCrypt stores the wrapped master key.
@@ -41,11 +41,11 @@ func (tx *Tx) SetCrypt(r masterkey.Record) {
 	tx.SetController(&Controller{Props: tx.Props(), Crypt: &r})
 }
 
-// Unlock takes the unlocked master key over, and its record for upstream; neither is stored.
-// Every node has to be told what it can open now, and what nodes have reported on encrypted
-// volumes may be about just that.
-func (tx *Tx) Unlock(k masterkey.Key, forUpstream masterkey.Record) {
-	tx.master = &unlocked{key: k, forUpstream: forUpstream}
+// Unlock sets the unlocked master key and its record in LINSTOR's format; neither is stored. It touches all
+// nodes, which must be sent the keys of the volumes that they can now open. It also touches all encrypted
+// resources, because their existing reports may have been waiting only for the key.
+func (tx *Tx) Unlock(k masterkey.Key, forLinstor masterkey.Record) {
+	tx.master = &unlockedKey{key: k, forLinstor: forLinstor}
 	for r := range tx.Resources.All {
 		if HasLayer(r.Stack, v1.LayerTypeLuks) {
 			tx.touchDefinition(r.Definition)

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// TestUnlockTouchesEncrypted: what nodes have reported on encrypted volumes before the master
-// key was known may be all that the rules have waited for.
+// TestUnlockTouchesEncrypted checks that Unlock makes the rules evaluate encrypted resources again. The
+// reports that the rules need may have arrived before the master key was unlocked.
 func TestUnlockTouchesEncrypted(t *testing.T) {
 	tx := model.NewWorld().Begin(model.Env{})
 	for name, stack := range map[string][]v1.LayerType{
@@ -23,6 +23,6 @@ func TestUnlockTouchesEncrypted(t *testing.T) {
 	tx = tx.Commit(1).Begin(model.Env{})
 	tx.Unlock(masterkey.Key{}, masterkey.Record{})
 	if got := slices.Collect(maps.Values(tx.Touched().Definitions)); !slices.Equal(got, []string{"safe"}) {
-		t.Errorf("touched are %v", got)
+		t.Errorf("touched definitions = %v, want [safe]", got)
 	}
 }

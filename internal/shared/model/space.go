@@ -6,14 +6,14 @@ import (
 	"slices"
 )
 
-// SpaceDay is how much of a storage pool was used on one day, hour by hour in UTC.
+// SpaceDay is the hourly space usage of a storage pool on one day (UTC).
 type SpaceDay struct {
 	Node, Pool string
-	// Day is the number of the day since 1970-01-01.
+	// Day is the number of days since 1970-01-01.
 	Day int
-	// TotalKiB is the pool's size when it was looked at last.
+	// TotalKiB is the pool's capacity at the latest sample.
 	TotalKiB int64
-	// UsedKiB begins with the hour First; −1 stands for an hour in which nobody knew.
+	// UsedKiB has one sample per hour, starting at hour First. A value of -1 means that the usage is unknown.
 	First   int
 	UsedKiB []int64
 }
@@ -24,7 +24,7 @@ func spaceKey(node, pool string, day int) string {
 	return Key(node, pool, fmt.Sprintf("%06d", max(0, day)))
 }
 
-// LastSpaceDay is the newest day on which a pool's use was written down; nil for none.
+// LastSpaceDay returns the newest usage record of a pool, or nil if there is none.
 func (w *World) LastSpaceDay(node, pool string) (last *SpaceDay) {
 	w.SpaceDays.m.Descend(spaceKey(node, pool, 999_999), func(_ string, v any) bool {
 		s := v.(*SpaceDay)
@@ -36,7 +36,7 @@ func (w *World) LastSpaceDay(node, pool string) (last *SpaceDay) {
 	return last
 }
 
-// SpaceDaysFrom are the days from a given one on that a pool's use was written down, in order.
+// SpaceDaysFrom iterates over a pool's usage records in chronological order, starting at the given day.
 func (w *World) SpaceDaysFrom(node, pool string, day int) iter.Seq[*SpaceDay] {
 	return func(yield func(*SpaceDay) bool) {
 		w.SpaceDays.m.Ascend(spaceKey(node, pool, day), func(_ string, v any) bool {
@@ -48,13 +48,13 @@ func (w *World) SpaceDaysFrom(node, pool string, day int) iter.Seq[*SpaceDay] {
 
 func (w *World) putSpaceDay(s *SpaceDay) { w.SpaceDays.m.Set(s.key(), s) }
 
-// PutSpaceDay stores what was used on a day.
+// PutSpaceDay stores a usage record.
 func (tx *Tx) PutSpaceDay(s *SpaceDay) {
 	tx.putSpaceDay(s)
 	tx.record(kindSpaceDay, s.key(), s)
 }
 
-// DeleteSpaceDays forgets what was used of a pool before a day.
+// DeleteSpaceDays deletes a pool's usage records that are older than the given day.
 func (tx *Tx) DeleteSpaceDays(node, pool string, before int) {
 	for _, s := range slices.Collect(tx.SpaceDays.Under(node, pool)) {
 		if s.Day >= before {

@@ -7,7 +7,7 @@ import (
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// ConnState is the state of the connection to a satellite, as the API names it.
+// ConnState is the state of the connection to a satellite. The values are those of the API.
 type ConnState string
 
 // States of the connection to a satellite.
@@ -24,141 +24,155 @@ const (
 	ConnUnknown         ConnState = "UNKNOWN"
 )
 
-// NodeStatus is what the controller knows about a satellite.
+// NodeStatus is the observed state of a satellite and of the connection to it.
 type NodeStatus struct {
 	Node  string
 	State ConnState
-	// Why explains a state other than ONLINE in plain words.
-	Why string
-	// Fix is what can be done about it, where the state alone does not tell.
-	Fix string
-	// Since is when the state began.
-	Since    time.Time
+	// Reason explains a state other than ONLINE to the user.
+	Reason string
+	// Correction tells the user how to fix the problem; empty if that is obvious from the state.
+	Correction string
+	// Since is when the node entered State.
+	Since time.Time
+	// Attempts is the number of connection attempts since the last successful connection.
 	Attempts int
-	// Host is what the satellite told about its host; nil before the first contact.
+	// Host is the satellite's description of its host; nil before the first connection.
 	Host *HostInfo
-	// Services are the resources for which the node has a promoter configuration.
+	// Services lists the resources for which the node has a promoter configuration.
 	Services []string
-	// TargetProblems and FileProblems say by path why the node cannot apply the file of a gateway
-	// target, or an external file.
+	// TargetProblems and FileProblems map a path to the reason why the node cannot apply that gateway target
+	// file or external file.
 	TargetProblems, FileProblems map[string]string
 }
 
-// HostInfo is what a satellite tells about its host.
+// HostInfo is a satellite's description of its host.
 type HostInfo struct {
-	// Session is the run of the satellite; what an earlier run reported is of the past.
-	Session              string
-	Uname                string
-	OS                   string
-	Version              string
+	// Session identifies the satellite process. Reports from an earlier session are stale.
+	Session string
+	// Uname is the host name that the node's kernel reports.
+	Uname string
+	OS    string
+	// Version is the version of the satellite.
+	Version string
+	// Providers and Layers list the supported storage providers and layers.
 	Providers            []v1.ProviderKind
 	Layers               []v1.LayerType
 	UnsupportedProviders map[string][]string
 	UnsupportedLayers    map[string][]string
 	Warnings             []string
-	// Plain tells that the satellite is reached without TLS.
-	Plain bool
-	// LayerSet and ProviderSet are Layers and Providers for look-ups.
+	// Plaintext is set if the connection to the satellite does not use TLS.
+	Plaintext bool
+	// LayerSet and ProviderSet contain Layers and Providers as sets for fast lookups.
 	LayerSet    map[v1.LayerType]bool
 	ProviderSet map[v1.ProviderKind]bool
-	// Crypto are the hash algorithms of the host's kernel; nil where it does not tell.
+	// Crypto lists the hash algorithms of the host's kernel; nil if unknown.
 	Crypto []string
-	// Versions are those of kernel modules and tools by name: drbd and drbd-utils.
+	// Versions maps "drbd" and "drbd-utils" to the installed versions.
 	Versions map[string]string
-	// Leftovers are DRBD resources that the host had when it was connected, and the cluster
-	// had no replica for: of a node that was given up, or of another cluster.
+	// Leftovers lists the DRBD resources that were running on the host when it connected and for which the
+	// cluster has no replica. They are left over from an evicted or lost node, or belong to another cluster.
 	Leftovers []link.DRBDRunning
-	// UnsupportedWhy maps unsupported layers and kinds to the reason in words.
-	UnsupportedWhy map[string]string
+	// UnsupportedReasons maps each unsupported layer and provider kind to an explanation for the user.
+	UnsupportedReasons map[string]string
 }
 
-// PoolStatus is the last known space of a pool.
+// PoolStatus is the latest reported state of a storage pool.
 type PoolStatus struct {
-	Node, Pool     string
-	Known          bool
-	FreeKiB        int64
-	TotalKiB       int64
-	DataPercent    float64
-	MetaPercent    float64
+	Node, Pool string
+	// Known is set if the satellite could read the pool, so that the sizes are valid.
+	Known    bool
+	FreeKiB  int64
+	TotalKiB int64
+	// DataPercent and MetaPercent are the used shares of a thin pool's data and metadata space.
+	DataPercent float64
+	MetaPercent float64
+	// GranularityKiB is the unit in which the pool allocates space; 0 if it was not reported.
 	GranularityKiB int64
 	MinIOSizeBytes int64
-	// CopiesWhole is why a snapshot in the pool is a copy of all data; empty where it is not.
-	CopiesWhole string
-	// Degraded is set if the pool works but has lost redundancy; it says what to do.
+	// FullCopyReason is why a snapshot in this pool copies all data; empty if snapshots share their data.
+	FullCopyReason string
+	// Degraded is set if the pool works but has lost redundancy. The text says how to repair it.
 	Degraded string
-	// Leftovers are the names of resources of which the pool has volumes that the node was not
-	// told of, such as after it was given up.
+	// Leftovers lists the resources that have volumes in the pool but no instruction on the node, for example
+	// after the node was evicted.
 	Leftovers []string
-	Problem   *v1.ApiCallRc
+	// Problem is why the pool cannot be used; nil if it can.
+	Problem *v1.ApiCallRc
 }
 
-// Progress is how far a satellite is with what it was told last.
+// Progress is how far a satellite has applied its latest instruction.
 type Progress string
 
-// Progress of a replica.
+// Progress values. They match the values that satellites report.
 const (
 	ProgressWorking Progress = "working"
 	ProgressReady   Progress = "ready"
 	ProgressFailed  Progress = "failed"
-	ProgressGone    Progress = "gone"
+	ProgressDeleted Progress = "gone"
 )
 
-// ResourceStatus is what a satellite reported of a replica last.
+// ResourceStatus is the latest satellite report about a replica.
 type ResourceStatus struct {
 	Definition, Node string
-	// Fingerprint is that of the instruction the report is about; where it differs
-	// from the present one, the satellite has not seen the newest change.
+	// Fingerprint identifies the instruction to which the report refers. If it differs from the current
+	// fingerprint, the satellite has not seen the latest change.
 	Fingerprint string
 	Progress    Progress
-	// Doing says what is being done or waited for.
-	Doing   string
+	// Activity describes what the satellite is doing or waiting for.
+	Activity string
+	// Problem is the error that the satellite reported; nil if there is none.
 	Problem *v1.ApiCallRc
-	InUse   *bool
-	// InUseSince is when the device was first reported in use without a break.
+	// InUse is whether the device is in use; nil if unknown.
+	InUse *bool
+	// InUseSince is the start of the period in which the device has been continuously reported as in use; nil
+	// if it is not in use.
 	InUseSince *time.Time
 	Volumes    []VolumeStatus
-	Since      time.Time
-	// DRBD is what the satellite said of the DRBD resource; nil without that layer.
+	// Since is when Progress last changed.
+	Since time.Time
+	// DRBD is the reported state of the DRBD resource; nil if the layer stack has no DRBD.
 	DRBD *link.DRBDReport
-	// Apart has, by peer, when its connection was first seen StandAlone.
-	Apart map[string]time.Time
-	// LinkDownSince is since when at least one DRBD connection has been down; zero if all are up.
-	// LinkDownOverdue is set once that has lasted longer than connecting normally takes.
+	// StandAloneSince maps a peer to the time when its connection was first seen in state StandAlone.
+	StandAloneSince map[string]time.Time
+	// LinkDownSince is the start of the period in which at least one DRBD connection has been down; zero if
+	// all are up. LinkDownOverdue is set once the period is longer than connecting normally takes.
 	LinkDownSince   time.Time
 	LinkDownOverdue bool
 }
 
-// SnapshotStatus is what a satellite reported last of its part of a definition's snapshots.
+// SnapshotStatus is the latest satellite report about the snapshots of a resource on one node.
 type SnapshotStatus struct {
 	Definition, Node string
-	// Fingerprint is that of the instruction the report is about.
+	// Fingerprint identifies the instruction to which the report refers.
 	Fingerprint string
 	Progress    Progress
 	Problem     *v1.ApiCallRc
-	// Snapshots are those that the satellite knows of.
+	// Snapshots lists the snapshots that the satellite knows about.
 	Snapshots []link.SnapshotReport
 }
 
-// VolumeStatus is what a satellite reported of one volume.
+// VolumeStatus is the reported state of one volume.
 type VolumeStatus struct {
 	Number       int
 	DevicePath   string
 	AllocatedKiB int64
 	UsableKiB    int64
 	DiskState    string
-	Gone         bool
-	// FileSystem is what is on a volume whose file system was to be made.
+	// Deleted is set once the volume has been deleted on the node.
+	Deleted bool
+	// FileSystem is the file system found on a volume that was to be formatted.
 	FileSystem string
-	// Identity is the UUID that a volume shall have to be taken over from LINSTOR.
+	// Identity is the UUID that the volume must have in order to be adopted from LINSTOR.
 	Identity string
-	// Dropped tells that the storage of a replica that becomes diskless is gone.
+	// Dropped is set once the storage of a replica that is becoming diskless has been destroyed.
 	Dropped bool
-	Layers  []LayerStatus
-	// DRBD is what the satellite said of the volume at the DRBD layer.
+	// Layers has one entry per layer and device, top layer first.
+	Layers []LayerStatus
+	// DRBD is the reported DRBD state of the volume; nil if there is none.
 	DRBD *link.DRBDVolumeReport
 }
 
-// LayerStatus is one layer's view of a volume, top first.
+// LayerStatus is the reported state of a volume at one layer.
 type LayerStatus struct {
 	Layer        v1.LayerType
 	DevicePath   string
@@ -166,12 +180,13 @@ type LayerStatus struct {
 	AllocatedKiB int64
 	UsableKiB    int64
 	DiskState    string
-	Suffix       string
-	Opened       bool
+	// Suffix identifies the volume part that the entry describes; empty for the data device.
+	Suffix string
+	// Opened is set if a LUKS volume is unlocked.
+	Opened bool
 }
 
-// StorageKiB is the size of the volume's storage in KiB as far as it was reported, 0
-// for none.
+// StorageKiB returns the reported size of the volume's backing storage, or 0 if none was reported.
 func (v *VolumeStatus) StorageKiB() int64 {
 	if v.UsableKiB == 0 {
 		return 0
@@ -184,7 +199,7 @@ func (v *VolumeStatus) StorageKiB() int64 {
 	return v.UsableKiB
 }
 
-// Snapshot finds what was said of a snapshot by its identity on the node.
+// Snapshot returns the report for the snapshot with the given SnapshotNode UUID. s may be nil.
 func (s *SnapshotStatus) Snapshot(uuid string) (link.SnapshotReport, bool) {
 	if s == nil {
 		return link.SnapshotReport{}, false
@@ -197,7 +212,7 @@ func (s *SnapshotStatus) Snapshot(uuid string) (link.SnapshotReport, bool) {
 	return link.SnapshotReport{}, false
 }
 
-// Volume finds a volume's status by number.
+// Volume returns the status of the volume with the given number. s may be nil.
 func (s *ResourceStatus) Volume(number int) (VolumeStatus, bool) {
 	if s == nil {
 		return VolumeStatus{}, false

@@ -7,30 +7,30 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// Key is the lookup form of a name: names are case-preserving but compared
-// without case.
+// Key returns the lookup key for the parts of a name. Names preserve case but are compared
+// case-insensitively.
 func Key(parts ...string) string {
-	var room [keyRoom]byte
-	if k, ok := appendKey(room[:0], parts); ok {
+	var buf [keyBufSize]byte
+	if k, ok := appendKey(buf[:0], parts); ok {
 		return string(k)
 	}
 	return strings.ToUpper(strings.Join(parts, "/"))
 }
 
-// keyRoom holds nearly every key; what is longer costs an allocation more.
-const keyRoom = 128
+// keyBufSize is large enough for almost every key. A longer key costs an additional allocation.
+const keyBufSize = 128
 
-// keyAbove is what the keys of all start with that is below an object.
-func keyAbove(parts []string) string {
-	var room [keyRoom]byte
-	if k, ok := appendKey(room[:0], parts); ok {
+// keyPrefix returns the common prefix of the keys of all objects that belong to the named object.
+func keyPrefix(parts []string) string {
+	var buf [keyBufSize]byte
+	if k, ok := appendKey(buf[:0], parts); ok {
 		return string(append(k, '/'))
 	}
 	return Key(parts...) + "/"
 }
 
-// appendKey makes the key of plain ASCII names, which nearly all are; ok is false for
-// others, whose upper case is not a matter of single bytes.
+// appendKey appends the key for parts to k. It handles only ASCII names, which are the common case, and
+// returns false for other names, because they cannot be converted to upper case byte by byte.
 func appendKey(k []byte, parts []string) (key []byte, ok bool) {
 	for i, p := range parts {
 		if i > 0 {
@@ -50,15 +50,15 @@ func appendKey(k []byte, parts []string) (key []byte, ok bool) {
 	return k, true
 }
 
-// Table is a sorted, persistent map of one kind of object. Copies share their
-// content until one of them changes, so that a copy costs nothing.
+// Table is a sorted copy-on-write map of one kind of object. Copies share their storage until they are
+// modified, so copying is cheap.
 type Table[T any] struct {
-	// m holds *T. A map typed by T would have the whole B-tree compiled once for each kind of object,
-	// in every package that sees a World.
+	// m holds values of type *T. With a map typed by T, the entire B-tree would be compiled once per kind of
+	// object in every package that uses World.
 	m *btree.Map[string, any]
 }
 
-// object is a value of a table; nil for none.
+// object converts a table value to *T. It returns nil if v is nil.
 func object[T any](v any) *T {
 	o, _ := v.(*T)
 	return o
@@ -66,39 +66,39 @@ func object[T any](v any) *T {
 
 func newTable[T any]() Table[T] { return Table[T]{m: newMap[any]()} }
 
-// degree makes a node of a tree hold at most 15 entries: a change copies the nodes on
-// its way, and a spawn changes dozens of places.
+// degree limits a tree node to 15 entries. Nodes are kept small because a write copies all nodes on its path,
+// and a spawn performs dozens of writes.
 const degree = 8
 
 func newMap[V any]() *btree.Map[string, V] { return btree.NewMap[string, V](degree) }
 
 func (t Table[T]) copy() Table[T] { return Table[T]{m: t.m.Copy()} }
 
-// Get finds an object by the parts of its name.
+// Get returns the object with the given name parts.
 func (t Table[T]) Get(parts ...string) (*T, bool) {
 	v, ok := lookup(t.m, parts...)
 	return object[T](v), ok
 }
 
-// lookup makes the key where it costs no allocation: the map does not keep it.
+// lookup builds the key on the stack, which is possible because the map does not retain it.
 func lookup[V any](m *btree.Map[string, V], parts ...string) (V, bool) {
-	var room [keyRoom]byte
-	if k, ok := appendKey(room[:0], parts); ok {
+	var buf [keyBufSize]byte
+	if k, ok := appendKey(buf[:0], parts); ok {
 		return m.Get(string(k))
 	}
 	return m.Get(Key(parts...))
 }
 
-// Len is the number of objects.
+// Len returns the number of objects.
 func (t Table[T]) Len() int { return t.m.Len() }
 
-// All walks over all objects in the order of their keys.
+// All iterates over all objects in key order.
 func (t Table[T]) All(yield func(*T) bool) {
 	t.m.Scan(func(_ string, v any) bool { return yield(v.(*T)) })
 }
 
-// From walks over the objects from one of them on, counted in the order of their keys. To find
-// it costs no more than to find one by its name.
+// From iterates over the objects in key order, starting at the given position. Finding the position costs no
+// more than a lookup by name.
 func (t Table[T]) From(index int) func(yield func(*T) bool) {
 	return func(yield func(*T) bool) {
 		if first, _, ok := t.m.GetAt(index); ok {
@@ -107,10 +107,10 @@ func (t Table[T]) From(index int) func(yield func(*T) bool) {
 	}
 }
 
-// Under walks over the objects whose key starts with the given parts and one
-// more: all resources of a definition, all pools of a node.
+// Under iterates over the objects whose key consists of the given parts followed by more parts, such as all
+// replicas of a definition or all pools of a node.
 func (t Table[T]) Under(parts ...string) func(yield func(*T) bool) {
-	prefix := keyAbove(parts)
+	prefix := keyPrefix(parts)
 	return func(yield func(*T) bool) {
 		t.m.Ascend(prefix, func(k string, v any) bool {
 			return strings.HasPrefix(k, prefix) && yield(v.(*T))
@@ -118,21 +118,21 @@ func (t Table[T]) Under(parts ...string) func(yield func(*T) bool) {
 	}
 }
 
-// AppendUnder appends what Under walks over to a list. It allocates nothing while the list has room,
-// which counts for rules: each of them asks for the replicas of a definition.
+// AppendUnder appends the objects that Under(part) yields to list. It does not allocate if list has enough
+// capacity. This matters because every rule looks up the replicas of a definition.
 func (t Table[T]) AppendUnder(list []*T, part string) []*T {
-	var room [keyRoom]byte
-	key, ok := appendKey(room[:0], []string{part})
+	var buf [keyBufSize]byte
+	key, ok := appendKey(buf[:0], []string{part})
 	if !ok {
 		key = []byte(Key(part))
 	}
 	prefix := string(append(key, '/'))
 	t.m.Ascend(prefix, func(k string, v any) bool {
-		below := strings.HasPrefix(k, prefix)
-		if below {
+		matches := strings.HasPrefix(k, prefix)
+		if matches {
 			list = append(list, v.(*T))
 		}
-		return below
+		return matches
 	})
 	return list
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TargetKind is the protocol of a gateway's target, as the gateway's API has it in paths.
+// TargetKind is the protocol of a gateway target, as it appears in the paths of the gateway API.
 type TargetKind string
 
 // Protocols of targets.
@@ -15,54 +15,55 @@ const (
 	TargetNVMe  TargetKind = "nvme-of"
 )
 
-// Target is a resource that clients outside the cluster reach over a network protocol, on
-// the node where it is in use.
+// Target exports a resource to clients outside the cluster over a network protocol. It runs on the node on
+// which the resource is in use.
 type Target struct {
 	Kind TargetKind
-	// ID is the name that clients know: an IQN, an NQN, or the name of an NFS service.
+	// ID is the name by which clients know the target: an IQN, an NQN or the name of an NFS service.
 	ID   string
 	UUID string
-	// Definition is the resource definition that belongs to the target.
+	// Definition is the name of the resource definition that backs the target.
 	Definition string
-	// Addresses are those that move with the target, with the length of their prefix.
+	// Addresses lists the service IP addresses, in CIDR notation, which move with the target.
 	Addresses []string
-	// Allowed are the initiators or networks that may connect; none means all.
+	// Allowed lists the initiators or networks that may connect. An empty list allows all.
 	Allowed  []string `json:",omitempty"`
 	Username string   `json:",omitempty"`
-	// Password is that of the initiators. No call of the API shows it.
+	// Password is the password with which initiators authenticate. The API never exposes it.
 	Password string `json:",omitempty"`
-	// Implementation is the kind of server, where the user has chosen one.
+	// Implementation is the server implementation that the user chose; empty selects the default.
 	Implementation string         `json:",omitempty"`
 	Volumes        []TargetVolume `json:",omitempty"`
-	// Replaces is the checksum of the file of LINSTOR Gateway that the target was taken over from:
-	// the grant for nodes to overwrite that file.
+	// Replaces is the checksum of the LINSTOR Gateway file from which the target was adopted. It is the grant
+	// for nodes to overwrite that file.
 	Replaces string `json:",omitempty"`
-	// Stopped targets are not served on any node.
-	Stopped  bool       `json:",omitempty"`
+	// Stopped is set if the target must not be served on any node.
+	Stopped bool `json:",omitempty"`
+	// Deleting is when deletion was requested; nil if the target is not being deleted.
 	Deleting *time.Time `json:",omitempty"`
 }
 
-// TargetVolume is what clients see of one volume. Volume 0 is the target's own: it keeps
-// what a server has to know after a move.
+// TargetVolume describes how one volume is presented to clients. Volume 0 is private to the target and holds
+// the state that the server needs after a failover.
 type TargetVolume struct {
 	Number int
-	// Ready is set once the volume could be used for the first time: before, nobody serves it.
+	// Ready is set once the volume has become usable for the first time. It is not served before then.
 	Ready bool `json:",omitempty"`
-	// Identity is what clients recognise the volume by; it never changes.
+	// Identity is the identifier by which clients recognize the volume. It never changes.
 	Identity string `json:",omitempty"`
-	// Device and Product are the device path and the SCSI product ID in a file that was taken over;
-	// empty for /dev/drbdMINOR and Identity.
+	// Device and Product are the device path and the SCSI product ID from an adopted file. If they are empty,
+	// /dev/drbdMINOR and Identity are used.
 	Device  string `json:",omitempty"`
 	Product string `json:",omitempty"`
-	// FileSystem and Path are for NFS: what is on the volume and how the export is called.
+	// FileSystem and Path apply to NFS. They are the file system type and the export path.
 	FileSystem string `json:",omitempty"`
 	Path       string `json:",omitempty"`
 }
 
-// Serves tells whether the target is to run.
-func (t *Target) Serves() bool { return !t.Stopped && t.Deleting == nil }
+// ShouldRun reports whether the target is supposed to be served.
+func (t *Target) ShouldRun() bool { return !t.Stopped && t.Deleting == nil }
 
-// Volume finds a volume by its number.
+// Volume returns the volume with the given number.
 func (t *Target) Volume(number int) (TargetVolume, bool) {
 	i := slices.IndexFunc(t.Volumes, func(v TargetVolume) bool { return v.Number == number })
 	if i < 0 {
@@ -79,13 +80,13 @@ func (tx *Tx) PutTarget(t *Target) {
 	tx.record(kindTarget, Key(string(t.Kind), t.ID), t)
 }
 
-// DeleteTarget removes a target; its resource definition stays.
+// DeleteTarget removes a target but not its resource definition.
 func (tx *Tx) DeleteTarget(kind TargetKind, id string) {
 	tx.Targets.m.Delete(Key(string(kind), id))
 	tx.record(kindTarget, Key(string(kind), id), nil)
 }
 
-// TargetOf finds the target that a resource definition belongs to.
+// TargetOf returns the target that is backed by the given resource definition.
 func (w *World) TargetOf(definition string) (*Target, bool) {
 	for t := range w.Targets.All {
 		if Key(t.Definition) == Key(definition) {

@@ -5,46 +5,48 @@ import (
 	"time"
 )
 
-// Token is what a client of the API shows to be known. The token itself is not kept.
+// Token is an API access token. Only the hash of the token is stored.
 type Token struct {
 	ID          int64
 	Description string
-	// Hash is the SHA-256 of the token, in hexadecimal digits.
+	// Hash is the hex-encoded SHA-256 hash of the token.
 	Hash    string
 	Created time.Time
-	// Expires ends it; nil is never.
+	// Expires is when the token expires; nil if it never does.
 	Expires *time.Time `json:",omitempty"`
-	// Address is the only one it may be used from; empty is any.
+	// Address is the only client address from which the token may be used; empty allows any address.
 	Address string `json:",omitempty"`
-	// Inactive ones are refused until they are switched on again.
+	// Inactive is set while the token is disabled. It is rejected until it is enabled again.
 	Inactive bool `json:",omitempty"`
-	// Revoked ones stay to be seen, and are refused for good.
+	// Revoked is when the token was revoked; nil if it was not. A revoked token remains listed but is
+	// rejected permanently.
 	Revoked *time.Time `json:",omitempty"`
-	// Role is reader, pool-creator, operator, provisioner or administrator; Groups are the resource groups that an
-	// operator is limited to.
+	// Role is reader, pool-creator, operator, provisioner or administrator. Groups lists the resource groups
+	// to which an operator is restricted.
 	Role   string
 	Groups []string `json:",omitempty"`
-	// Host is set for the token that the controller has made for root of a host.
+	// Host is set on a token that the controller created for the root user of that host.
 	Host string `json:",omitempty"`
 }
 
-// Valid tells whether a token may be used at a time.
+// Valid reports whether the token may be used at the given time.
 func (t *Token) Valid(now time.Time) bool {
-	return !t.Inactive && t.Revoked == nil && (t.Expires == nil || now.Before(*t.Expires))
+	expired := t.Expires != nil && !now.Before(*t.Expires)
+	return !t.Inactive && t.Revoked == nil && !expired
 }
 
-// tokenKey sorts tokens by their number.
+// tokenKey returns a key that sorts tokens by ID.
 func tokenKey(id int64) string { return fmt.Sprintf("%012d", id) }
 
-// Key is what the token is found by in its table.
+// Key returns the token's key in its table.
 func (t *Token) Key() string { return tokenKey(t.ID) }
 
 func (w *World) putToken(t *Token) { w.Tokens.m.Set(t.Key(), t) }
 
-// Token finds a token by its number.
+// Token returns the token with the given ID.
 func (w *World) Token(id int64) (*Token, bool) { return w.Tokens.Get(tokenKey(id)) }
 
-// TokenOf finds a token by the hash of its text.
+// TokenOf returns the token with the given hash.
 func (w *World) TokenOf(hash string) (*Token, bool) {
 	for t := range w.Tokens.All {
 		if t.Hash == hash {
@@ -54,7 +56,7 @@ func (w *World) TokenOf(hash string) (*Token, bool) {
 	return nil, false
 }
 
-// AddToken stores a new token and gives it its number.
+// AddToken assigns an ID to a new token and stores it.
 func (tx *Tx) AddToken(t *Token) {
 	t.ID = 1
 	for old := range tx.Tokens.All {
@@ -63,7 +65,7 @@ func (tx *Tx) AddToken(t *Token) {
 	tx.PutToken(t)
 }
 
-// PutToken stores a token; they are never deleted, so that no number comes again.
+// PutToken stores a token. Tokens are never deleted, so IDs are never reused.
 func (tx *Tx) PutToken(t *Token) {
 	tx.putToken(t)
 	tx.record(kindToken, t.Key(), t)

@@ -2,96 +2,103 @@ package model
 
 import "time"
 
-// TransferKind is what is done with a backup.
+// TransferKind is the operation that a transfer performs on a backup.
 type TransferKind string
 
-// Kinds of transfers.
+// Kinds of transfers. The values are part of the database format.
 const (
 	TransferBackup  TransferKind = "backup"
 	TransferRestore TransferKind = "restore"
 	TransferVerify  TransferKind = "verify"
-	// TransferDrill restores a backup on trial, and removes what was restored.
-	TransferDrill  TransferKind = "drill"
-	TransferDelete TransferKind = "delete"
+	// TransferRestoreTest restores a backup as a test and then removes the restored data. Its value differs
+	// from its name because it is part of the database format.
+	TransferRestoreTest TransferKind = "drill"
+	TransferDelete      TransferKind = "delete"
 )
 
-// TransferPhase is how far a transfer is.
+// TransferPhase is the state of a transfer.
 type TransferPhase string
 
-// Phases of transfers.
+// Phases of a transfer. The values are part of the database format.
 const (
-	// TransferPreparing waits for its snapshot to be taken.
+	// TransferPreparing means that the transfer waits for its snapshot to be taken.
 	TransferPreparing TransferPhase = "preparing"
-	// TransferQueued waits for a free node.
+	// TransferQueued means that the transfer waits for a node with free capacity.
 	TransferQueued TransferPhase = "queued"
-	// TransferMoving is being worked on by its node.
-	TransferMoving TransferPhase = "moving"
-	// TransferReplacing has all data on the node, and the data that it replaces is put into a safety snapshot.
+	// TransferRunning means that the node is executing the transfer.
+	TransferRunning TransferPhase = "moving"
+	// TransferReplacing means that all data is on the node, and a safety snapshot of the data to be replaced
+	// is being taken.
 	TransferReplacing TransferPhase = "replacing"
-	// TransferRestoring has all data on the node, and replicas are made of it.
+	// TransferRestoring means that all data is on the node, and replicas are being created from it.
 	TransferRestoring TransferPhase = "restoring"
-	// TransferCleaning has failed, and what is left of it is removed.
+	// TransferCleaning means that the transfer has failed, and its partial results are being removed.
 	TransferCleaning TransferPhase = "cleaning"
-	// TransferDone has ended: well if there is no Problem.
+	// TransferDone means that the transfer has ended. It succeeded if Problem is empty.
 	TransferDone TransferPhase = "done"
 )
 
-// Transfer is a backup that is being made, restored, checked or deleted, or what has become of
-// that.
+// Transfer is an operation that creates, restores, verifies or deletes a backup. After the operation has
+// ended, it records the result.
 type Transfer struct {
 	ID   string
 	Kind TransferKind
-	// Remote, Definition and Snapshot are names; the snapshot is one of this cluster.
+	// Remote, Definition and Snapshot are object names. Snapshot refers to a snapshot in this cluster.
 	Remote     string
 	Definition string
 	Snapshot   string `json:",omitempty"`
-	// SnapshotUUID is the identity of the snapshot, Own tells that it was made for this.
+	// SnapshotUUID is the UUID of the snapshot. OwnsSnapshot is set if the snapshot was created for this
+	// transfer.
 	SnapshotUUID string `json:",omitempty"`
-	Own          bool   `json:",omitempty"`
-	// Backup is the id at the remote.
+	OwnsSnapshot bool   `json:"Own,omitempty"`
+	// Backup is the backup's ID on the remote.
 	Backup string `json:",omitempty"`
-	// Node is where the work is done; Wanted is where the user wants it to be.
-	Node   string `json:",omitempty"`
-	Wanted string `json:",omitempty"`
-	// Incremental allows to send only what differs from the last backup. Base is the transfer's
-	// id of that, once it was chosen.
+	// Node is the node that executes the transfer. PreferredNode is the node that the user requested, if any.
+	Node          string `json:",omitempty"`
+	PreferredNode string `json:"Wanted,omitempty"`
+	// Incremental allows sending only the changes since the last backup. Base is the ID of that backup's
+	// transfer, once it has been chosen.
 	Incremental bool   `json:",omitempty"`
 	Base        string `json:",omitempty"`
-	// BaseBackup is the id at the remote, BaseSnapshot the name of the local snapshot.
+	// BaseBackup is the base backup's ID on the remote, and BaseSnapshot is the name of its local snapshot.
 	BaseBackup   string `json:",omitempty"`
 	BaseSnapshot string `json:",omitempty"`
 	// Increments counts the incremental transfers since the last full transfer, this transfer included.
 	Increments int `json:",omitempty"`
-	// Schedule is the one by which it was begun, Try how often it had failed before.
+	// Schedule is the schedule that started the transfer, if any. Retries is the number of earlier failed
+	// attempts.
 	Schedule string `json:",omitempty"`
-	Try      int    `json:",omitempty"`
-	// Objects are the names of what a backup makes at its remote, or a deletion removes.
+	Retries  int    `json:"Try,omitempty"`
+	// Objects lists the objects that a backup creates on the remote, or that a deletion removes.
 	Objects []string `json:",omitempty"`
-	// DownloadOnly leaves the snapshot of a restore as it is, without replicas.
+	// DownloadOnly makes a restore keep the downloaded snapshot without creating replicas from it.
 	DownloadOnly bool `json:",omitempty"`
-	// Replace lets a restore replace the data of its resource.
+	// Replace allows a restore to replace the data of its resource.
 	Replace bool `json:",omitempty"`
-	// Made is the UUID of the resource definition that a restore has made.
-	Made  string `json:",omitempty"`
-	Phase TransferPhase
-	// Begun is when it was asked for, Started when the work began, Ended when it was over.
-	Begun   time.Time
-	Started *time.Time `json:",omitempty"`
-	Ended   *time.Time `json:",omitempty"`
+	// CreatedDefinition is the UUID of the resource definition that a restore created; empty if it created
+	// none.
+	CreatedDefinition string `json:"Made,omitempty"`
+	Phase             TransferPhase
+	// Requested is when the transfer was requested. Started and Ended are when it started and ended; nil
+	// until then.
+	Requested time.Time  `json:"Begun"`
+	Started   *time.Time `json:",omitempty"`
+	Ended     *time.Time `json:",omitempty"`
 	// Taken is the time of the data in a backup of an existing snapshot; nil if the snapshot was taken for it.
 	Taken *time.Time `json:",omitempty"`
-	// Problem is why it has failed, Aborted tells that a user wanted it to end.
+	// Problem is why the transfer failed; empty if it did not. Aborted is set if a user canceled it.
 	Problem string `json:",omitempty"`
 	Aborted bool   `json:",omitempty"`
-	// FoundDamage reports that Problem is recorded as Damage of the remote.
+	// FoundDamage is set if Problem is also recorded in the remote's Damage list.
 	FoundDamage bool `json:",omitempty"`
-	// FileSystem is what a drill has found on the volumes and checked; empty for none.
+	// FileSystem is the file system that a restore test found on the volumes and checked; empty if there is
+	// none.
 	FileSystem string `json:",omitempty"`
-	// Bytes is the size at the remote.
+	// Bytes is the size of the backup on the remote.
 	Bytes int64 `json:",omitempty"`
-	// To is what another cluster makes of a backup that is sent to it; nil for a bucket.
+	// To describes the receiving side of a backup that is sent to another cluster; nil for a bucket.
 	To *Destination `json:",omitempty"`
-	// From is another cluster's node that a restore reads from; nil for a bucket.
+	// From describes the node of another cluster from which a restore reads; nil for a bucket.
 	From *Sender `json:",omitempty"`
 }
 
@@ -100,57 +107,59 @@ func (t *Transfer) DataTime() time.Time {
 	if t.Taken != nil {
 		return *t.Taken
 	}
-	return t.Begun
+	return t.Requested
 }
 
-// Destination is what another cluster makes of a snapshot that it is sent.
+// Destination describes how another cluster stores a snapshot that is sent to it.
 type Destination struct {
-	// Definition, Node, Pool and Group are the other cluster's; empty ones are chosen there.
+	// Definition, Node, Pool and Group are names in the other cluster, which chooses the values that are
+	// empty.
 	Definition        string
 	Node, Pool, Group string            `json:",omitempty"`
 	Pools             map[string]string `json:",omitempty"`
 	DownloadOnly      bool              `json:",omitempty"`
-	// Force asks that the data of an existing resource is replaced.
+	// Force requests that the data of an existing resource is replaced.
 	Force bool `json:",omitempty"`
-	// Accepted tells that the other cluster has begun.
+	// Accepted is set once the other cluster has started its side of the transfer.
 	Accepted bool `json:",omitempty"`
-	// Linstor is set where LINSTOR controls the other cluster.
+	// Linstor is set if the other cluster runs LINSTOR.
 	Linstor *LinstorReceiver `json:",omitempty"`
 }
 
-// LinstorReceiver is where a node of a LINSTOR cluster waits for a snapshot.
+// LinstorReceiver is the node of a LINSTOR cluster that waits for a snapshot.
 type LinstorReceiver struct {
-	// Call is the name of the transfer by which that cluster answers. Nobody else knows it.
-	Call string
-	// Host and Ports are known once the node waits; the ports by volume number.
+	// CallbackID identifies the transfer in that cluster's callbacks. It is known only to the two clusters.
+	CallbackID string `json:"Call"`
+	// Host and Ports are set once the node is listening. Ports is indexed by volume number.
 	Host  string      `json:",omitempty"`
 	Ports map[int]int `json:",omitempty"`
 }
 
-// Sender is where another cluster offers a snapshot, for one transfer.
+// Sender describes where another cluster offers a snapshot for one transfer.
 type Sender struct {
-	// Cluster is its identity, Meta its description of the snapshot.
+	// Cluster is the ID of the sending cluster, and Meta is its manifest of the snapshot.
 	Cluster string
 	Meta    []byte
-	// Keep is how many snapshots of the transfer's schedule are to stay; 0 keeps all.
+	// Keep is the number of snapshots to keep for the transfer's schedule; 0 keeps all.
 	Keep int `json:",omitempty"`
-	// Addresses, Port, Fingerprint and Token are those of the node that offers it.
+	// Addresses, Port, Fingerprint and Token are used to connect to the node that offers the snapshot.
 	Addresses          []string
 	Port               int
 	Fingerprint, Token string
-	// Linstor is set where LINSTOR controls the other cluster; there is no offer then.
+	// Linstor is set if the other cluster runs LINSTOR, which pushes the snapshot instead of offering it.
 	Linstor *LinstorSender `json:",omitempty"`
 }
 
-// LinstorSender is a LINSTOR cluster that sends a snapshot once it knows where to.
+// LinstorSender is a LINSTOR cluster that sends a snapshot once it has been notified of the destination.
 type LinstorSender struct {
-	// Remote and Call are its names for this cluster and for the transfer.
-	Remote, Call string
-	// Told tells that it knows.
-	Told bool `json:",omitempty"`
+	// Remote is the sender's name for this cluster, and CallbackID is its name for the transfer.
+	Remote     string
+	CallbackID string `json:"Call"`
+	// Notified is set once the sender has been notified of the destination.
+	Notified bool `json:"Told,omitempty"`
 }
 
-// Active tells whether a transfer has not ended.
+// Active reports whether the transfer has not ended yet.
 func (t *Transfer) Active() bool { return t.Phase != TransferDone }
 
 func (w *World) putTransfer(t *Transfer) { w.Transfers.m.Set(Key(t.Definition, t.ID), t) }
@@ -161,7 +170,7 @@ func (tx *Tx) PutTransfer(t *Transfer) {
 	tx.record(kindTransfer, Key(t.Definition, t.ID), t)
 }
 
-// DeleteTransfer forgets a transfer.
+// DeleteTransfer removes the record of a transfer.
 func (tx *Tx) DeleteTransfer(t *Transfer) {
 	tx.Transfers.m.Delete(Key(t.Definition, t.ID))
 	tx.record(kindTransfer, Key(t.Definition, t.ID), nil)

@@ -12,58 +12,58 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Tx is one change being worked out on a private copy of the world. It embeds the
-// copy, so that rules read what they have already changed.
+// Tx is a transaction: one change that is prepared on a private copy of the World. It embeds the copy, so
+// rules see their own writes.
 type Tx struct {
 	*World
 	// Now is the time of the change.
 	Now time.Time
-	// NewUUID makes an identity for a new object.
+	// NewUUID returns a UUID for a new object.
 	NewUUID func() string
-	// Secret makes a random shared secret.
+	// Secret returns a random shared secret.
 	Secret func() string
-	// Random makes random bytes that nobody can foresee.
+	// Random returns n cryptographically random bytes.
 	Random func(n int) []byte
-	// Actor is who asked for the change, for the journal.
+	// Actor identifies who requested the change. It is recorded in the journal.
 	Actor string
 
 	base    *World
 	changes map[recordKey]any
 	touched Touched
 	notes   []v1.ApiCallRc
-	// writes counts the durable changes, those that replace others included.
+	// writes counts the durable writes, including writes that overwrite earlier writes.
 	writes int
-	// asked has the keys of the definitions that the request is about, settling is set once
-	// the rules have taken over from it, and revisited has definitions to look at again.
-	asked     map[string]bool
-	settling  bool
+	// requested holds the keys of the definitions that the request itself changed. inRules is set once the
+	// request is finished and the rules are running. revisited holds the definitions passed to Revisit.
+	requested map[string]bool
+	inRules   bool
 	revisited map[string]string
 }
 
 type recordKey struct{ kind, key string }
 
-// Touched says which objects a change concerns, durable or volatile.
+// Touched lists the objects that a change affects, in their durable or their volatile state.
 type Touched struct {
-	// Definitions, Nodes and Pools hold display names by key.
+	// Definitions, Nodes and Pools map keys to display names.
 	Definitions map[string]string
 	Nodes       map[string]string
 	Pools       map[string][2]string
-	// OwnNodes has the keys of the Nodes whose own record or status was written, in the order of
-	// writing. The other Nodes are touched by what they hold.
-	OwnNodes []string
-	// All is set when something that concerns every node has changed.
+	// DirectNodes lists the keys of the Nodes whose own record or status was written, in write order. The
+	// other Nodes are touched only through objects that are located on them.
+	DirectNodes []string
+	// All is set if the change affects every node.
 	All bool
-	// Status is set when a report has changed.
+	// Status is set if volatile state has changed.
 	Status bool
 }
 
-// Change is one durable change, as the store takes it. Data is nil for a deletion.
+// Change is one durable write in the form that the store accepts. Data is nil for a deletion.
 type Change struct {
 	Kind, Key string
 	Data      []byte
 }
 
-// Env is what a Tx gets from outside.
+// Env supplies the external inputs of a Tx. See Tx for the meaning of the fields.
 type Env struct {
 	Now     time.Time
 	NewUUID func() string
@@ -72,7 +72,7 @@ type Env struct {
 	Actor   string
 }
 
-// Begin starts a change on a copy of the world. It is safe for concurrent use.
+// Begin starts a transaction on a copy of the World. It is safe for concurrent use.
 func (w *World) Begin(env Env) *Tx {
 	return &Tx{World: w.copy(), Now: env.Now, NewUUID: env.NewUUID, Secret: env.Secret, Random: env.Random,
 		Actor: env.Actor, base: w, changes: map[recordKey]any{},
@@ -85,49 +85,48 @@ func (tx *Tx) Trial() *Tx {
 	return tx.Begin(Env{Now: tx.Now, NewUUID: tx.NewUUID, Secret: tx.Secret, Random: tx.Random, Actor: tx.Actor})
 }
 
-// Base is the world the change started from.
+// Base returns the World from which the transaction started.
 func (tx *Tx) Base() *World { return tx.base }
 
-// Touched says what the change concerns so far.
+// Touched returns the objects that the transaction has affected so far.
 func (tx *Tx) Touched() Touched { return tx.touched }
 
-// Note adds an entry to the answer that whoever asked for the change gets: what
-// rules did besides. It changes no state. A rule that runs again may repeat its notes:
-// equal ones are kept once.
+// Note adds an entry to the API response, to report a side effect of a rule. It changes no state. Duplicate
+// notes are dropped, so a rule that runs again may repeat its notes.
 func (tx *Tx) Note(rc v1.ApiCallRc) {
 	if !slices.ContainsFunc(tx.notes, func(old v1.ApiCallRc) bool { return reflect.DeepEqual(old, rc) }) {
 		tx.notes = append(tx.notes, rc)
 	}
 }
 
-// Notes are the entries that rules have added.
+// Notes returns the entries added by Note.
 func (tx *Tx) Notes() []v1.ApiCallRc { return tx.notes }
 
-// Durable tells whether anything has to be stored.
+// Durable reports whether the transaction has changes that must be stored.
 func (tx *Tx) Durable() bool { return len(tx.changes) > 0 }
 
-// Writes counts the durable changes that were made so far.
+// Writes returns the number of durable writes so far.
 func (tx *Tx) Writes() int { return tx.writes }
 
-// Settling ends the request's own part: what is written from here on is written by rules.
-func (tx *Tx) Settling() { tx.settling = true }
+// StartRules marks the end of the request's own changes. All later writes are attributed to rules.
+func (tx *Tx) StartRules() { tx.inRules = true }
 
-// Asked tells whether the request itself, and neither a report nor a rule, changes a
-// definition, its group or its replicas, or has it revisited.
-func (tx *Tx) Asked(definition string) bool { return tx.asked[Key(definition)] }
+// ChangedByRequest reports whether the request itself, rather than a report or a rule, changed the
+// definition, its resource group or its replicas, or passed it to Revisit.
+func (tx *Tx) ChangedByRequest(definition string) bool { return tx.requested[Key(definition)] }
 
-// Revisit has the rules look at a definition as if somebody had changed it.
+// Revisit makes the rules evaluate a definition as if it had been changed.
 func (tx *Tx) Revisit(definition string) {
 	if tx.revisited == nil {
 		tx.revisited = map[string]string{}
 	}
 	tx.revisited[Key(definition)] = definition
-	tx.ask(definition)
+	tx.markRequested(definition)
 }
 
-// Concerned has the names of the definitions that rules have to look at, by key: those that
-// were touched and those to revisit.
-func (tx *Tx) Concerned() map[string]string {
+// AffectedDefinitions returns the definitions that the rules must evaluate, as a map from key to name: the
+// touched definitions and the definitions passed to Revisit.
+func (tx *Tx) AffectedDefinitions() map[string]string {
 	if len(tx.revisited) == 0 {
 		return tx.touched.Definitions
 	}
@@ -136,7 +135,7 @@ func (tx *Tx) Concerned() map[string]string {
 	return out
 }
 
-// Changes lists the durable changes in a stable order.
+// Changes returns the durable changes, sorted by kind and key.
 func (tx *Tx) Changes() ([]Change, error) {
 	out := make([]Change, 0, len(tx.changes))
 	for k, v := range tx.changes {
@@ -159,7 +158,7 @@ func (tx *Tx) Changes() ([]Change, error) {
 	return out, nil
 }
 
-// Commit gives the changed copy as the world of a revision; the Tx ends.
+// Commit ends the transaction and returns the changed copy as the World of revision rev.
 func (tx *Tx) Commit(rev uint64) *World {
 	w := tx.World
 	w.Rev = rev
@@ -172,22 +171,22 @@ func (tx *Tx) record(kind, key string, v any) {
 	tx.writes++
 }
 
-func (tx *Tx) ask(definition string) {
-	if tx.settling {
+func (tx *Tx) markRequested(definition string) {
+	if tx.inRules {
 		return
 	}
-	if tx.asked == nil {
-		tx.asked = map[string]bool{}
+	if tx.requested == nil {
+		tx.requested = map[string]bool{}
 	}
-	tx.asked[Key(definition)] = true
+	tx.requested[Key(definition)] = true
 }
 
 func (tx *Tx) touchDefinition(name string) { tx.touched.Definitions[Key(name)] = name }
 func (tx *Tx) touchNode(name string)       { tx.touched.Nodes[Key(name)] = name }
-func (tx *Tx) touchOwnNode(name string) {
+func (tx *Tx) touchNodeDirectly(name string) {
 	tx.touchNode(name)
-	if key := Key(name); !slices.Contains(tx.touched.OwnNodes, key) {
-		tx.touched.OwnNodes = append(tx.touched.OwnNodes, key)
+	if key := Key(name); !slices.Contains(tx.touched.DirectNodes, key) {
+		tx.touched.DirectNodes = append(tx.touched.DirectNodes, key)
 	}
 }
 func (tx *Tx) touchPool(node, name string) {

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// SetController stores the controller's properties; satellites get them too.
+// SetController stores the controller's properties, which are also sent to all satellites.
 func (tx *Tx) SetController(c *Controller) {
 	if r := tx.Crypt(); c.Crypt == nil && r != nil {
-		// What only means the properties keeps the master key.
+		// A caller that only sets properties must not erase the master key.
 		c.Crypt = r
 	}
 	tx.putController(c)
@@ -27,7 +27,7 @@ func (tx *Tx) PutNode(n *Node) {
 	tx.touchPeers(n)
 	tx.putNode(n)
 	tx.record(kindNode, Key(n.Name), n)
-	tx.touchOwnNode(n.Name)
+	tx.touchNodeDirectly(n.Name)
 }
 
 // DeleteNode removes a node, its pools, its connections and its status.
@@ -49,7 +49,7 @@ func (tx *Tx) DeleteNode(name string) {
 	tx.Nodes.m.Delete(Key(name))
 	tx.NodeStatus.m.Delete(Key(name))
 	tx.record(kindNode, Key(name), nil)
-	tx.touchOwnNode(name)
+	tx.touchNodeDirectly(name)
 }
 
 // PutPoolDefinition stores a storage pool definition.
@@ -67,7 +67,7 @@ func (tx *Tx) DeletePoolDefinition(name string) {
 
 // PutPool stores a storage pool.
 func (tx *Tx) PutPool(p *Pool) {
-	if old, ok := tx.Pools.Get(p.Node, p.Name); ok && !sameForReplicas(old.Props, p.Props) {
+	if old, ok := tx.Pools.Get(p.Node, p.Name); ok && !equalIgnoringAux(old.Props, p.Props) {
 		for r := range tx.ResourcesIn(p.Node, p.Name) {
 			tx.touchDefinition(r.Definition)
 		}
@@ -93,7 +93,7 @@ func (tx *Tx) PutGroup(g *Group) {
 	tx.putGroup(g)
 	tx.record(kindGroup, Key(g.Name), g)
 	for d := range tx.DefinitionsOf(g.Name) {
-		tx.ask(d.Name)
+		tx.markRequested(d.Name)
 		tx.touchDefinition(d.Name)
 	}
 }
@@ -108,7 +108,7 @@ func (tx *Tx) DeleteGroup(name string) {
 func (tx *Tx) PutDefinition(d *Definition) {
 	tx.putDefinition(d)
 	tx.record(kindDefinition, Key(d.Name), d)
-	tx.ask(d.Name)
+	tx.markRequested(d.Name)
 	tx.touchDefinition(d.Name)
 }
 
@@ -121,8 +121,10 @@ func (tx *Tx) DeleteDefinition(name string) {
 	}
 	d, known := tx.Definitions.Get(name)
 	for _, t := range slices.Collect(tx.Transfers.Under(name)) {
-		// A restore that fails deletes the definition that it has made; its reason has to outlast that.
-		if failed := known && t.Made == d.UUID && t.Problem != "" && !t.Aborted; !t.Active() && !failed {
+		// A failed restore deletes the definition that it created. Its record must remain to show the error.
+		createdByTransfer := known && t.CreatedDefinition == d.UUID
+		failed := createdByTransfer && t.Problem != "" && !t.Aborted
+		if !t.Active() && !failed {
 			tx.DeleteTransfer(t)
 		}
 	}
@@ -131,7 +133,7 @@ func (tx *Tx) DeleteDefinition(name string) {
 	tx.touchDefinition(name)
 }
 
-// PutVolumeDefinition stores a volume definition that has changed.
+// PutVolumeDefinition replaces an existing volume definition.
 func (tx *Tx) PutVolumeDefinition(definition string, vd VolumeDefinition) {
 	d, ok := tx.Definitions.Get(definition)
 	if !ok {
@@ -151,7 +153,7 @@ func (tx *Tx) PutVolumeDefinition(definition string, vd VolumeDefinition) {
 func (tx *Tx) PutResource(r *Resource) {
 	tx.putResource(r)
 	tx.record(kindResource, Key(r.Definition, r.Node), r)
-	tx.ask(r.Definition)
+	tx.markRequested(r.Definition)
 	tx.touchDefinition(r.Definition)
 	tx.touchNode(r.Node)
 }
@@ -160,7 +162,7 @@ func (tx *Tx) PutResource(r *Resource) {
 func (tx *Tx) DeleteResource(definition, node string) {
 	tx.deleteResource(definition, node)
 	tx.record(kindResource, Key(definition, node), nil)
-	tx.ask(definition)
+	tx.markRequested(definition)
 	tx.touchDefinition(definition)
 	tx.touchNode(node)
 }
@@ -219,32 +221,32 @@ func (tx *Tx) DeleteSnapshot(definition, name string) {
 	tx.touchDefinition(definition)
 }
 
-// DropSnapshotStatus forgets what was reported about a node's part of snapshots.
+// DropSnapshotStatus discards a node's report about the snapshots of a definition.
 func (tx *Tx) DropSnapshotStatus(definition, node string) {
 	tx.SnapshotStatus.m.Delete(Key(definition, node))
 }
 
-// SetSnapshotStatus takes over a report about snapshots; it is not stored.
+// SetSnapshotStatus sets the volatile status of a definition's snapshots on a node.
 func (tx *Tx) SetSnapshotStatus(s *SnapshotStatus) {
 	tx.SnapshotStatus.m.Set(Key(s.Definition, s.Node), s)
 	tx.touchDefinition(s.Definition)
 	tx.touched.Status = true
 }
 
-// SetNodeStatus takes over what is known of a satellite; it is not stored.
+// SetNodeStatus sets the volatile status of a node.
 func (tx *Tx) SetNodeStatus(s *NodeStatus) {
 	tx.NodeStatus.m.Set(Key(s.Node), s)
-	tx.touchOwnNode(s.Node)
+	tx.touchNodeDirectly(s.Node)
 	tx.touched.Status = true
 }
 
-// SetPoolStatus takes over a pool report; it is not stored.
+// SetPoolStatus sets the volatile status of a storage pool.
 func (tx *Tx) SetPoolStatus(s *PoolStatus) {
 	tx.PoolStatus.m.Set(Key(s.Node, s.Pool), s)
 	tx.touched.Status = true
 }
 
-// SetResourceStatus takes over a replica's report; it is not stored.
+// SetResourceStatus sets the volatile status of a replica.
 func (tx *Tx) SetResourceStatus(s *ResourceStatus) {
 	tx.putResourceStatus(s)
 	tx.touchDefinition(s.Definition)

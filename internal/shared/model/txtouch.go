@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// touchPeers marks the resources of a node whose address or properties change: they
-// are part of what all their nodes have to know.
+// touchPeers touches the resources on a node if its interfaces or properties change, because these are part
+// of the instructions of all peers.
 func (tx *Tx) touchPeers(n *Node) {
 	old, ok := tx.Nodes.Get(n.Name)
-	if !ok || slices.Equal(old.Interfaces, n.Interfaces) && sameForReplicas(old.Props, n.Props) {
+	if !ok || slices.Equal(old.Interfaces, n.Interfaces) && equalIgnoringAux(old.Props, n.Props) {
 		return
 	}
 	for r := range tx.ResourcesOn(n.Name) {
@@ -17,7 +17,7 @@ func (tx *Tx) touchPeers(n *Node) {
 	}
 }
 
-// touchPair marks two nodes, and the resources that both have.
+// touchPair touches two nodes and the resources that have a replica on both.
 func (tx *Tx) touchPair(a, b string) {
 	tx.touchNode(a)
 	tx.touchNode(b)
@@ -28,9 +28,9 @@ func (tx *Tx) touchPair(a, b string) {
 	}
 }
 
-// sameForReplicas tells whether two sets of properties are the same to replicas:
-// the users' own notes are of no matter to them.
-func sameForReplicas(a, b map[string]string) bool {
+// equalIgnoringAux reports whether two property maps are equal apart from Aux/ properties, which do not
+// affect replicas.
+func equalIgnoringAux(a, b map[string]string) bool {
 	differs := func(a, b map[string]string) bool {
 		for k, v := range a {
 			if other, ok := b[k]; (!ok || other != v) && !strings.HasPrefix(k, "Aux/") {

@@ -8,9 +8,9 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// World is one immutable snapshot of the whole cluster.
+// World is an immutable snapshot of the cluster state.
 type World struct {
-	// Rev is the revision of the durable half.
+	// Rev is the revision of the durable state.
 	Rev uint64
 
 	Controllers     Table[Controller]
@@ -33,32 +33,33 @@ type World struct {
 	Transfers       Table[Transfer]
 	SpaceDays       Table[SpaceDay]
 
+	// The status tables are volatile: they are filled from satellite reports and are never stored.
 	NodeStatus     Table[NodeStatus]
 	PoolStatus     Table[PoolStatus]
 	ResourceStatus Table[ResourceStatus]
 	SnapshotStatus Table[SnapshotStatus]
 	// master is the unlocked master key; nil while it is locked. It is volatile.
-	master *unlocked
-	guard  Guard
+	master *unlockedKey
+	status ControllerStatus
 
-	// byNode holds NODE/DEFINITION for every replica.
+	// byNode indexes replicas by NODE/DEFINITION.
 	byNode Table[Resource]
-	// byPool holds NODE/POOL/DEFINITION for the pools of every volume and its parts.
+	// byPool indexes replicas by NODE/POOL/DEFINITION, for the pools of all volumes and their parts.
 	byPool Table[Resource]
-	// byGroup holds GROUP/DEFINITION.
+	// byGroup indexes definitions by GROUP/DEFINITION.
 	byGroup Table[Definition]
-	// tallies holds NODE/POOL, counts holds NODE.
-	tallies *btree.Map[string, Tally]
-	counts  *btree.Map[string, int]
-	// shared is common to all worlds that come from one another; see Shared.
+	// reservations is keyed by NODE/POOL. counts holds the number of replicas by NODE.
+	reservations *btree.Map[string, Reservation]
+	counts       *btree.Map[string, int]
+	// shared is common to a World and all Worlds derived from it; see Shared.
 	shared *sync.Map
-	// minors are the DRBD minor numbers in use, ports the TCP ports by node.
-	minors, ports numbers
-	// copying serializes copies of this world: copying a B-tree writes to the original.
-	copying sync.Mutex
+	// minors holds the DRBD minor numbers in use, and ports holds the TCP ports in use on each node.
+	minors, ports numberSet
+	// copyMu serializes copies of this World, because copying a B-tree writes to the original.
+	copyMu sync.Mutex
 }
 
-// NewWorld is an empty cluster.
+// NewWorld returns the state of an empty cluster.
 func NewWorld() *World {
 	return &World{
 		Controllers: newTable[Controller](), Authorities: newTable[Authority](), Nodes: newTable[Node](),
@@ -71,15 +72,15 @@ func NewWorld() *World {
 		NodeStatus: newTable[NodeStatus](), PoolStatus: newTable[PoolStatus](),
 		ResourceStatus: newTable[ResourceStatus](), SnapshotStatus: newTable[SnapshotStatus](),
 		byNode: newTable[Resource](), byPool: newTable[Resource](), byGroup: newTable[Definition](),
-		tallies: newMap[Tally](), counts: newMap[int](),
+		reservations: newMap[Reservation](), counts: newMap[int](),
 		shared: &sync.Map{},
-		minors: newNumbers(), ports: newNumbers(),
+		minors: newNumberSet(), ports: newNumberSet(),
 	}
 }
 
 func (w *World) copy() *World {
-	w.copying.Lock()
-	defer w.copying.Unlock()
+	w.copyMu.Lock()
+	defer w.copyMu.Unlock()
 	return &World{Rev: w.Rev,
 		Controllers: w.Controllers.copy(), Authorities: w.Authorities.copy(), Nodes: w.Nodes.copy(),
 		PoolDefinitions: w.PoolDefinitions.copy(), Pools: w.Pools.copy(),
@@ -90,27 +91,27 @@ func (w *World) copy() *World {
 		Schedules: w.Schedules.copy(), Files: w.Files.copy(), Tokens: w.Tokens.copy(), Targets: w.Targets.copy(), Transfers: w.Transfers.copy(), SpaceDays: w.SpaceDays.copy(),
 		NodeStatus: w.NodeStatus.copy(), PoolStatus: w.PoolStatus.copy(),
 		ResourceStatus: w.ResourceStatus.copy(), SnapshotStatus: w.SnapshotStatus.copy(),
-		master: w.master, guard: w.guard,
+		master: w.master, status: w.status,
 		byNode: w.byNode.copy(), byPool: w.byPool.copy(), byGroup: w.byGroup.copy(),
-		tallies: w.tallies.Copy(), counts: w.counts.Copy(),
+		reservations: w.reservations.Copy(), counts: w.counts.Copy(),
 		shared: w.shared,
 		minors: w.minors.copy(), ports: w.ports.copy(),
 	}
 }
 
-// Controller is what concerns the whole cluster; nil before it is first stored.
+// Controller returns the cluster-wide settings, or nil if they have never been stored.
 func (w *World) Controller() *Controller {
 	c, _ := w.Controllers.Get(controllerKey)
 	return c
 }
 
-// Authority is the cluster's certificate authority; nil before the first start.
+// Authority returns the cluster's certificate authority, or nil before the first start.
 func (w *World) Authority() *Authority {
 	a, _ := w.Authorities.Get(controllerKey)
 	return a
 }
 
-// Props are the controller's properties.
+// Props returns the controller's properties.
 func (w *World) Props() map[string]string {
 	if c := w.Controller(); c != nil {
 		return c.Props
@@ -118,54 +119,54 @@ func (w *World) Props() map[string]string {
 	return nil
 }
 
-// Shared is a value that belongs to this world and to all that come from it, or it from.
-// It is for what is worked out of parts of the state that mostly stay the same: it must
-// follow from these parts alone, so that nobody can tell whether it was there before. It
-// guards itself, for worlds are read at the same time.
-func (w *World) Shared(key any, first func() any) any {
+// Shared returns the value for key that this World shares with all its ancestors and descendants, calling
+// create on first use. It is meant for caches of results that are derived from rarely changing state. The
+// results must depend only on that state, so that the presence of the cache is not observable. The value must
+// be safe for concurrent use.
+func (w *World) Shared(key any, create func() any) any {
 	if v, ok := w.shared.Load(key); ok {
 		return v
 	}
-	v, _ := w.shared.LoadOrStore(key, first())
+	v, _ := w.shared.LoadOrStore(key, create())
 	return v
 }
 
-// ResourcesOn walks over the replicas of a node.
+// ResourcesOn iterates over the replicas on a node.
 func (w *World) ResourcesOn(node string) func(yield func(*Resource) bool) {
 	return w.byNode.Under(node)
 }
 
-// ResourcesIn walks over the replicas with a volume, or a part of one, in a pool.
+// ResourcesIn iterates over the replicas that have a volume or a volume part in a pool.
 func (w *World) ResourcesIn(node, pool string) func(yield func(*Resource) bool) {
 	return w.byPool.Under(node, pool)
 }
 
-// DefinitionsOf walks over the definitions of a group.
+// DefinitionsOf iterates over the definitions of a resource group.
 func (w *World) DefinitionsOf(group string) func(yield func(*Definition) bool) {
 	return w.byGroup.Under(group)
 }
 
-// recordKind ties a stored record to its table. Adding an object is one line in kinds.
+// recordKind maps a kind of stored record to its table. A new kind of object needs one line in kinds.
 type recordKind struct {
 	name string
-	// read gives what adds the object to a world.
-	read func(data []byte, s *shared) (put func(*World), err error)
+	// read decodes a record and returns a function that adds the object to a World.
+	read func(data []byte, s *interner) (put func(*World), err error)
 }
 
 func kindOf[T any](name string, put func(*World, *T)) recordKind {
-	return recordKind{name: name, read: func(data []byte, s *shared) (func(*World), error) {
+	return recordKind{name: name, read: func(data []byte, s *interner) (func(*World), error) {
 		v := new(T)
 		if err := json.Unmarshal(data, v); err != nil {
 			return nil, fmt.Errorf("read %s: %w", name, err)
 		}
-		if v, ok := any(v).(sharing); ok {
-			v.share(s)
+		if v, ok := any(v).(internable); ok {
+			v.intern(s)
 		}
 		return func(w *World) { put(w, v) }, nil
 	}}
 }
 
-// Names of the stored kinds. They are part of the database format.
+// Names of the record kinds. They are part of the database format.
 const (
 	kindController     = "controller"
 	kindAuthority      = "authority"
@@ -214,13 +215,13 @@ func kinds() []recordKind {
 	}
 }
 
-// AdoptStatus takes over the volatile half of another world, for objects that
-// still exist. It is only for a world that nobody else has seen yet.
+// AdoptStatus copies the volatile state of another World for the objects that still exist. It must only be
+// called before w is published.
 func (w *World) AdoptStatus(from *World) {
 	if w.Crypt() != nil {
 		w.master = from.master
 	}
-	w.guard.Open, w.guard.Controllers = from.guard.Open, from.guard.Controllers
+	w.status.Unauthenticated, w.status.HA = from.status.Unauthenticated, from.status.HA
 	for s := range from.NodeStatus.All {
 		if _, ok := w.Nodes.Get(s.Node); ok {
 			w.NodeStatus.m.Set(Key(s.Node), s)

@@ -1,82 +1,81 @@
-// Package reactor decides on which node the services of a replicated resource run.
-// Every node decides for itself, from what DRBD tells it: DRBD lets one node alone
-// promote a resource, so the services run where that is.
+// Package reactor decides on which node the services of a replicated resource run. Each node decides
+// independently, based on its local DRBD state. DRBD allows only one node to promote a resource, and the
+// services run on that node.
 //
-// Invariant: services are started only after the resource was promoted on the same
-// node, and a node that has lost its quorum stops them before others may start theirs.
+// Services are started only after the resource has been promoted on the same node. A node that has lost
+// quorum stops its services before other nodes may start them.
 //
-// The package is pure: it gets the time and what was seen, and answers what is to be
-// done. It must not look at the machine.
+// The package is pure: it takes the time and an Observation, and returns an Action. It must not access the
+// host.
 package reactor
 
 import (
 	"time"
 )
 
-// Service is a resource with what runs on the node where it is promoted. The keys that
-// are named here are those of drbd-reactor's promoter.
+// Service is a resource and the services that run on the node on which it is promoted. The names in
+// parentheses are the corresponding settings of drbd-reactor's promoter. Satellites store a Service as JSON,
+// so its JSON keys must not change.
 type Service struct {
 	Resource string
-	// Path is the file that it was read from.
+	// Path is the configuration file that defines the service.
 	Path string
-	// Target reports whether the file is that of a gateway target.
+	// Target is set if the file belongs to a gateway target.
 	Target bool
-	// Start is started in this order and stopped in reverse.
+	// Start lists the entries in start order. They are stopped in reverse order.
 	Start []Entry
-	// Stop replaces the reverse order where it is given (only with scripts).
+	// Stop, if set, replaces the reverse order. It is used only with scripts.
 	Stop []Entry
-	// StopOnExit stops the services when the satellite ends, and StopWhenGone when the file
-	// goes (both stop-services-on-exit; a target of the gateway outlives the satellite).
-	StopOnExit, StopWhenGone bool
-	// Failure is what is done with a node that cannot let go of the resource
-	// (on-drbd-demote-failure).
+	// StopOnExit stops the services when the satellite exits, and StopOnRemoval when the file is removed
+	// (both stop-services-on-exit). A gateway target keeps running when the satellite exits.
+	StopOnExit    bool
+	StopOnRemoval bool `json:"StopWhenGone"`
+	// Failure is the action for a node that cannot demote the resource (on-drbd-demote-failure).
 	Failure FailureAction
-	// ForceSecondary lets whatever still has the device open get errors (secondary-force).
+	// ForceSecondary forces the demotion, so that processes that still have the device open get I/O errors
+	// (secondary-force).
 	ForceSecondary bool
-	// Preferred are the nodes that shall run the services, the best first (preferred-nodes).
+	// Preferred lists the nodes that should run the services, most preferred first (preferred-nodes).
 	Preferred []string
-	// PreferAtStart moves no running services to a preferred node
+	// PreferAtStart applies Preferred only at the start, so running services are not moved
 	// (preferred-nodes-policy start-only).
 	PreferAtStart bool
-	// PauseFactor multiplies the pause before a promotion (sleep-before-promote-factor).
-	PauseFactor int
-	// Freeze stops no services when the quorum is lost but holds them (on-quorum-loss freeze).
+	// DelayFactor multiplies the delay before a promotion (sleep-before-promote-factor).
+	DelayFactor int `json:"PauseFactor"`
+	// Freeze freezes the services instead of stopping them when quorum is lost (on-quorum-loss freeze).
 	Freeze bool
-	// LeaveDisk moves the services away from a node whose disk has failed
-	// (on-disk-detach fail-over).
-	LeaveDisk bool
-	// Grace is how long a peer that cannot be reached gets to stop its services
-	// (fencing-promote-delay).
+	// FailOverOnDetach moves the services away from a node whose disk has failed (on-disk-detach fail-over).
+	FailOverOnDetach bool `json:"LeaveDisk"`
+	// Grace is the time that an unreachable peer is given to stop its services (fencing-promote-delay).
 	Grace time.Duration
-	// Adjust brings a resource up that is configured but not in the kernel
-	// (adjust-resource-on-start).
+	// Adjust brings up a resource that is configured but not running (adjust-resource-on-start).
 	Adjust bool
-	// GoOn starts the next entry although one has failed (dependencies-as Wants).
-	GoOn bool
-	// Lenient lets the others run when an entry has failed (target-as Wants).
-	Lenient bool
+	// ContinueOnError starts the next entry even if an entry fails to start (dependencies-as Wants).
+	ContinueOnError bool `json:"GoOn"`
+	// TolerateFailure keeps the other entries running if an entry fails (target-as Wants).
+	TolerateFailure bool `json:"Lenient"`
 }
 
-// Entry is one thing that runs; exactly one of its fields is set.
+// Entry is one item of a start or stop list. Exactly one of its fields is set.
 type Entry struct {
 	// Unit is the name of a systemd unit.
 	Unit string
 	// Agent is an OCF resource agent.
 	Agent *Agent
-	// Script is a line for the shell.
+	// Script is a shell command line.
 	Script string
 }
 
 // Agent is an OCF resource agent with its parameters.
 type Agent struct {
-	// Vendor and Type name the program, such as heartbeat and IPaddr2.
+	// Vendor and Type identify the agent, such as heartbeat and IPaddr2.
 	Vendor, Type string
-	// Instance tells agents of one type apart.
+	// Instance distinguishes agents of the same type.
 	Instance string
 	Params   []Param
 }
 
-// Param is the value of a parameter; empty where there is none.
+// Param returns the value of a parameter, or "" if it is not set.
 func (a *Agent) Param(name string) string {
 	for _, p := range a.Params {
 		if p.Name == name {
@@ -89,8 +88,8 @@ func (a *Agent) Param(name string) string {
 // Param is one parameter of an agent. Its value may be a secret.
 type Param struct{ Name, Value string }
 
-// Name is what users call the entry: the unit, or the agent's unit in drbd-reactor's
-// way, or the script.
+// Name returns the display name of the entry: the unit, the unit name that drbd-reactor would use for the
+// agent, or the script.
 func (e Entry) Name(resource string) string {
 	switch {
 	case e.Unit != "":
@@ -101,8 +100,8 @@ func (e Entry) Name(resource string) string {
 	return e.Script
 }
 
-// FailureAction is what is done with a node that cannot let go of a resource. The names
-// are those of systemd's FailureAction.
+// FailureAction is the action for a node that cannot demote a resource. The values are those of systemd's
+// FailureAction.
 type FailureAction string
 
 // Failure actions.
@@ -118,7 +117,7 @@ const (
 	FailureExitForce         FailureAction = "exit-force"
 )
 
-// FailureActions are all that can be asked for.
+// FailureActions returns all valid failure actions.
 func FailureActions() []FailureAction {
 	return []FailureAction{FailureNone, FailureReboot, FailureRebootForce, FailureRebootImmediate,
 		FailurePoweroff, FailurePoweroffForce, FailurePoweroffImmediate, FailureExit, FailureExitForce}

@@ -7,173 +7,175 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// Phase is how far a node is with the services of one resource.
+// Phase is the state of a resource's services on one node.
 type Phase string
 
-// Phases.
+// Phases of the services on a node.
 const (
-	// Standby: the services are not here, and there is no reason to start them.
+	// Standby means that the services do not run on this node and there is no reason to start them.
 	Standby Phase = "standby"
-	// Waiting: the resource may be promoted; better nodes are let go first.
+	// Waiting means that the resource may be promoted, but better nodes get a head start.
 	Waiting Phase = "waiting"
-	// Starting: the resource is being promoted and the services are being started.
+	// Starting means that the resource is being promoted and the services are being started.
 	Starting Phase = "starting"
-	// Active: the services run here.
+	// Active means that the services run on this node.
 	Active Phase = "active"
-	// Frozen: the services are held until the quorum is back.
+	// Frozen means that the services are frozen until quorum returns.
 	Frozen Phase = "frozen"
-	// Stopping: the services are being stopped and the resource is let go.
+	// Stopping means that the services are being stopped and the resource is being demoted.
 	Stopping Phase = "stopping"
 )
 
-// Seen is what a node knows of a resource at one moment.
-type Seen struct {
-	// Node is the own name, as in the list of preferred nodes.
+// Observation is a node's view of a resource at one point in time.
+type Observation struct {
+	// Node is the name of the local node, as it appears in the list of preferred nodes.
 	Node string
-	// Primary tells whether the resource is promoted here, MayPromote whether it could be.
+	// Primary is set if the resource is promoted on this node, and MayPromote if it could be promoted.
 	Primary, MayPromote bool
-	// Quorum is also true where the resource needs none.
+	// Quorum is set if the node has quorum or if quorum is disabled.
 	Quorum bool
-	// Suspended reports whether DRBD suspends I/O because it has no quorum or no up-to-date data.
+	// Suspended is set if DRBD suspends I/O because it has no quorum or no up-to-date data.
 	Suspended bool
-	// Disk is the worst state of the own disks, as DRBD writes it.
+	// Disk is the worst DRBD disk state among the local volumes.
 	Disk string
-	// DiskLost tells that the node should have a disk but works without.
+	// DiskLost is set if the node should have a disk but is running without it.
 	DiskLost bool
 	Peers    []Peer
-	// Broken is the service that has stopped by itself; empty for none.
-	Broken string
-	// Barred says why services must not run here; empty for nothing.
-	Barred string
+	// FailedEntry is the name of a service that has stopped unexpectedly; empty if there is none.
+	FailedEntry string
+	// Blocked is why the services must not run on this node; empty if they may.
+	Blocked string
 }
 
-// Peer is another node of the resource.
+// Peer is another node that has a replica of the resource.
 type Peer struct {
 	Name      string
 	Connected bool
-	// Good tells whether all its disks are up to date.
-	Good bool
+	// UpToDate is set if all disks of the peer are UpToDate.
+	UpToDate bool
 }
 
-// State is what a node remembers about the services of one resource. The zero State is
-// that of a node that has just started.
+// State is the state that a node keeps for the services of one resource. The zero State is the state of a
+// node that has just started.
 type State struct {
 	Phase Phase
-	// Since is when the resource became free to be promoted; for Waiting only.
+	// Since is when the resource became promotable. It is set only in phase Waiting.
 	Since time.Time
-	// NotBefore holds the next start back after a failure.
+	// NotBefore delays the next start after a failure.
 	NotBefore time.Time
-	// Failures counts the starts that have failed since the last one that succeeded.
+	// Failures counts the consecutive failed starts.
 	Failures int
-	// Good are the peers whose data were good already; one that is added may be preferred.
-	Good []string
-	// Why is the reason of the last stop.
-	Why string
+	// UpToDatePeers lists the peers that were UpToDate in the previous observation. A preferred peer that is
+	// added to this list triggers a move.
+	UpToDatePeers []string
+	// StopReason is the reason for the latest stop.
+	StopReason string
 }
 
-// Do is what a node is to do.
-type Do string
+// Action is what a node must do next.
+type Action string
 
-// Things to do.
+// Actions that State.Next returns.
 const (
-	Nothing Do = ""
-	Start   Do = "start"
-	Stop    Do = "stop"
-	Freeze  Do = "freeze"
-	Thaw    Do = "thaw"
+	Nothing Action = ""
+	Start   Action = "start"
+	Stop    Action = "stop"
+	Freeze  Action = "freeze"
+	Thaw    Action = "thaw"
 )
 
-// Outcome is how a start has ended.
+// Outcome is the result of a start.
 type Outcome int
 
-// Outcomes.
+// Outcomes of a start.
 const (
-	// Done: everything runs.
+	// Done means that all services are running.
 	Done Outcome = iota
-	// Refused: DRBD has let another node promote the resource.
+	// Refused means that DRBD let another node promote the resource.
 	Refused
-	// Failed: a service did not start; those before it were stopped again.
+	// Failed means that a service did not start. The services before it were stopped again.
 	Failed
 )
 
-// Pauses after a start that came to nothing.
+// Delays after an unsuccessful start.
 const (
-	refusedPause = time.Second
-	failedPause  = 20 * time.Second
-	maxPause     = time.Minute
+	refusedDelay = time.Second
+	failedDelay  = 20 * time.Second
+	maxDelay     = time.Minute
 )
 
-// Resume is the state of a node where services run already when the satellite starts: it
-// starts those that are missing.
-func Resume(seen Seen) State { return State{Phase: Starting, Good: seen.good()} }
+// Resume returns the state for a node on which services are already running when the satellite starts. The
+// node then starts the services that are missing.
+func Resume(obs Observation) State { return State{Phase: Starting, UpToDatePeers: obs.upToDatePeers()} }
 
-// Next tells what to do now. While a start or stop is under way the answer is Nothing,
-// save that a start is broken off by Stop.
-func (s State) Next(cfg *Service, seen Seen, now time.Time) (State, Do) {
+// Next returns the next state and the action to perform. While a start or a stop is in progress, the action
+// is Nothing, except that Stop can abort a start.
+func (s State) Next(cfg *Service, obs Observation, now time.Time) (State, Action) {
 	switch s.Phase {
 	case Stopping:
 		return s, Nothing
 	case Starting:
-		if why := seen.mustStop(); why != "" {
-			return s.stop(why)
+		if reason := obs.mustStop(); reason != "" {
+			return s.stop(reason)
 		}
-		s.Good = seen.good()
+		s.UpToDatePeers = obs.upToDatePeers()
 		return s, Nothing
 	case Active:
-		return s.active(cfg, seen, now)
+		return s.active(cfg, obs, now)
 	case Frozen:
 		switch {
-		case seen.Barred != "":
-			return s.stop(seen.Barred)
-		case !seen.Primary:
-			return s.stop("another node has taken the resource over")
-		case seen.Quorum:
+		case obs.Blocked != "":
+			return s.stop(obs.Blocked)
+		case !obs.Primary:
+			return s.stop("another node has taken over the resource")
+		case obs.Quorum:
 			s.Phase = Active
 			return s, Thaw
 		}
 		return s, Nothing
 	}
-	return s.idle(cfg, seen, now)
+	return s.idle(cfg, obs, now)
 }
 
-// idle looks whether the services are to be started here.
-func (s State) idle(cfg *Service, seen Seen, now time.Time) (State, Do) {
-	if !seen.MayPromote || seen.Barred != "" {
+// idle decides whether to start the services on this node.
+func (s State) idle(cfg *Service, obs Observation, now time.Time) (State, Action) {
+	if !obs.MayPromote || obs.Blocked != "" {
 		s.Phase, s.Since = Standby, time.Time{}
 		return s, Nothing
 	}
 	if s.Phase != Waiting {
 		s.Phase, s.Since = Waiting, now
 	}
-	if now.Before(s.Due(cfg, seen)) {
+	if now.Before(s.Due(cfg, obs)) {
 		return s, Nothing
 	}
-	s.Phase, s.Good = Starting, seen.good()
+	s.Phase, s.UpToDatePeers = Starting, obs.upToDatePeers()
 	return s, Start
 }
 
-// Due is when a node that waits starts the services, unless another one is faster.
-func (s State) Due(cfg *Service, seen Seen) time.Time {
-	due := s.Since.Add(pause(cfg, seen))
+// Due returns when a waiting node starts the services, unless another node is faster.
+func (s State) Due(cfg *Service, obs Observation) time.Time {
+	due := s.Since.Add(promoteDelay(cfg, obs))
 	if s.NotBefore.After(due) {
 		return s.NotBefore
 	}
 	return due
 }
 
-// pause lets nodes with better data, or preferred ones, go first, and a peer that cannot
-// be asked stop what it may still run.
-func pause(cfg *Service, seen Seen) time.Duration {
-	p := time.Duration((diskPause(seen.Disk)+cfg.rank(seen.Node))*cfg.PauseFactor) * time.Second
-	away := slices.ContainsFunc(seen.Peers, func(p Peer) bool { return !p.Connected })
-	if away {
-		return cfg.Grace + p // the best node is still the first
+// promoteDelay gives nodes with better data and preferred nodes a head start. It also gives an unreachable
+// peer time to stop the services that it may still be running.
+func promoteDelay(cfg *Service, obs Observation) time.Duration {
+	p := time.Duration((diskDelay(obs.Disk)+cfg.rank(obs.Node))*cfg.DelayFactor) * time.Second
+	peerUnreachable := slices.ContainsFunc(obs.Peers, func(p Peer) bool { return !p.Connected })
+	if peerUnreachable {
+		return cfg.Grace + p // adding p keeps the best node first
 	}
 	return p
 }
 
-// diskPause is in seconds, as drbd-reactor has it: nodes with either take part in one race.
-func diskPause(disk string) int {
+// diskDelay returns a delay in seconds. The values match drbd-reactor's, so that nodes running either
+// implementation can compete for the same resource.
+func diskDelay(disk string) int {
 	switch disk {
 	case drbd.DiskUpToDate:
 		return 0
@@ -187,7 +189,7 @@ func diskPause(disk string) int {
 	return 6
 }
 
-// rank is a node's place in the list of preferred nodes.
+// rank returns the position of a node in the list of preferred nodes. Unlisted nodes rank last.
 func (cfg *Service) rank(node string) int {
 	if i := slices.Index(cfg.Preferred, node); i >= 0 {
 		return i
@@ -195,91 +197,93 @@ func (cfg *Service) rank(node string) int {
 	return len(cfg.Preferred)
 }
 
-// active looks whether running services have to go.
-func (s State) active(cfg *Service, seen Seen, now time.Time) (State, Do) {
-	before := s.Good
-	s.Good = seen.good()
+// active decides whether the running services must be stopped or frozen.
+func (s State) active(cfg *Service, obs Observation, now time.Time) (State, Action) {
+	before := s.UpToDatePeers
+	s.UpToDatePeers = obs.upToDatePeers()
+	lostQuorum := obs.Primary && !obs.Quorum
 	switch {
-	case seen.Barred == "" && seen.Primary && !seen.Quorum && cfg.Freeze:
+	case obs.Blocked == "" && lostQuorum && cfg.Freeze:
 		s.Phase = Frozen
 		return s, Freeze
-	case seen.mustStop() != "":
-		return s.stop(seen.mustStop())
-	case !seen.Primary:
-		return s.stop("the resource is not promoted here any more")
-	case seen.Broken != "" && !cfg.Lenient:
-		s.NotBefore = now.Add(failedPause)
-		return s.stop(seen.Broken + " does not run any more")
-	case cfg.LeaveDisk && seen.DiskLost && len(s.Good) > 0:
-		s.NotBefore = now.Add(failedPause)
+	case obs.mustStop() != "":
+		return s.stop(obs.mustStop())
+	case !obs.Primary:
+		return s.stop("the resource is no longer Primary on this node")
+	case obs.FailedEntry != "" && !cfg.TolerateFailure:
+		s.NotBefore = now.Add(failedDelay)
+		return s.stop(obs.FailedEntry + " is no longer running")
+	case cfg.FailOverOnDetach && obs.DiskLost && len(s.UpToDatePeers) > 0:
+		s.NotBefore = now.Add(failedDelay)
 		return s.stop("the node's disk has failed")
 	case cfg.PreferAtStart:
 		return s, Nothing
 	}
-	for _, peer := range s.Good {
-		if cfg.rank(peer) < cfg.rank(seen.Node) && !slices.Contains(before, peer) {
-			s.NotBefore = now.Add(failedPause)
-			return s.stop("node " + peer + " is preferred and has good data again")
+	for _, peer := range s.UpToDatePeers {
+		if cfg.rank(peer) < cfg.rank(obs.Node) && !slices.Contains(before, peer) {
+			s.NotBefore = now.Add(failedDelay)
+			return s.stop("node " + peer + " is preferred and is UpToDate again")
 		}
 	}
 	return s, Nothing
 }
 
-// mustStop says why services cannot go on, whatever is configured.
-func (seen Seen) mustStop() string {
+// mustStop returns why the services must stop regardless of the configuration, or "" if they need not.
+func (obs Observation) mustStop() string {
 	switch {
-	case seen.Barred != "":
-		return seen.Barred
-	case !seen.Quorum:
-		return "the quorum is lost"
+	case obs.Blocked != "":
+		return obs.Blocked
+	case !obs.Quorum:
+		return "quorum is lost"
 	}
 	return ""
 }
 
-// MustFence reports whether the services have to be cut off from their clients and their I/O failed.
-// They cannot stop while their I/O is suspended, and their address would be in the way of the next
+// MustFence reports whether the services must be disconnected from their clients and their I/O must be
+// failed. They cannot stop while their I/O is suspended, and their address would conflict with the next
 // Primary. Services other than targets wait for missing data as long as they have quorum.
-func (cfg *Service) MustFence(seen Seen) bool {
-	stuck := seen.Primary && seen.Suspended
+func (cfg *Service) MustFence(obs Observation) bool {
+	stuck := obs.Primary && obs.Suspended
 	allowed := cfg.ForceSecondary && !cfg.Freeze
-	return stuck && allowed && (cfg.Target || !seen.Quorum)
+	required := cfg.Target || !obs.Quorum
+	return stuck && allowed && required
 }
 
-func (s State) stop(why string) (State, Do) {
-	s.Phase, s.Why = Stopping, why
+func (s State) stop(reason string) (State, Action) {
+	s.Phase, s.StopReason = Stopping, reason
 	return s, Stop
 }
 
-// good are the peers that could take the services over at once.
-func (seen Seen) good() (names []string) {
-	for _, p := range seen.Peers {
-		if p.Connected && p.Good {
+// upToDatePeers returns the peers that could take over the services immediately.
+func (obs Observation) upToDatePeers() (names []string) {
+	for _, p := range obs.Peers {
+		if p.Connected && p.UpToDate {
 			names = append(names, p.Name)
 		}
 	}
 	return names
 }
 
-// Started notes how a start has ended.
+// Started returns the state after a start has ended with the given outcome.
 func (s State) Started(o Outcome, now time.Time) State {
 	if s.Phase != Starting {
-		return s // it was broken off
+		return s // the start was aborted
 	}
 	switch o {
 	case Done:
 		s.Phase, s.Failures, s.NotBefore = Active, 0, time.Time{}
 		return s
 	case Refused:
-		s.NotBefore = now.Add(refusedPause)
+		s.NotBefore = now.Add(refusedDelay)
 	case Failed:
 		s.Failures++
-		s.NotBefore = now.Add(min(time.Duration(s.Failures)*failedPause, maxPause))
+		s.NotBefore = now.Add(min(time.Duration(s.Failures)*failedDelay, maxDelay))
 	}
 	s.Phase = Standby
 	return s
 }
 
-// Stopped notes that the services are not here any more.
+// Stopped returns the state after the services have stopped.
 func (s State) Stopped() State {
 	s.Phase = Standby
 	return s

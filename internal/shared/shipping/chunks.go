@@ -5,57 +5,58 @@ import (
 	"io"
 )
 
-// ReadableTarget is a Target that can be read, too.
+// ReadableTarget is a Target that can also be read.
 type ReadableTarget interface {
 	Target
 	io.ReaderAt
 }
 
-// WholeChunks is a target in a thin pool that does not zero new chunks. The first write to a chunk
-// would bring to light in the rest of it what other volumes have left there, where the backup has
-// zeroes. So such a chunk is zeroed first. chunk and size are in bytes.
-func WholeChunks(to ReadableTarget, chunk, size int64) Target {
-	return &wholeChunks{ReadableTarget: to, chunk: chunk, size: size, last: -1, buf: make([]byte, min(chunk, frameBytes))}
+// ZeroingTarget wraps a target in a thin pool that does not zero new chunks. In such a pool, the first write
+// to a chunk would expose stale data of other volumes in the rest of the chunk, where the backup has zeros.
+// ZeroingTarget therefore zeroes a chunk before it is first partially written. chunk and size are in bytes.
+func ZeroingTarget(to ReadableTarget, chunk, size int64) Target {
+	return &zeroingTarget{ReadableTarget: to, chunk: chunk, size: size, last: -1, buf: make([]byte, min(chunk, frameBytes))}
 }
 
-type wholeChunks struct {
+type zeroingTarget struct {
 	ReadableTarget
 	chunk, size int64
-	// last is the beginning of the chunk that was filled last: streams go from front to back.
+	// last is the offset of the most recently zeroed chunk. Tracking one chunk is enough because streams are
+	// written in ascending order.
 	last int64
 	buf  []byte
 }
 
 // WriteAt implements io.WriterAt.
-func (w *wholeChunks) WriteAt(b []byte, at int64) (int, error) {
-	for _, edge := range []int64{at, at + int64(len(b))} {
-		if begin := edge - edge%w.chunk; begin != edge && begin != w.last {
-			if err := w.fill(begin); err != nil {
-				return 0, fmt.Errorf("fill the chunk at byte %d: %w", begin, err)
+func (w *zeroingTarget) WriteAt(b []byte, offset int64) (int, error) {
+	for _, edge := range []int64{offset, offset + int64(len(b))} {
+		if start := edge - edge%w.chunk; start != edge && start != w.last {
+			if err := w.fill(start); err != nil {
+				return 0, fmt.Errorf("zero the chunk at byte %d: %w", start, err)
 			}
 		}
 	}
-	return w.ReadableTarget.WriteAt(b, at)
+	return w.ReadableTarget.WriteAt(b, offset)
 }
 
-// fill writes zeroes to a chunk that reads as zeroes.
-func (w *wholeChunks) fill(begin int64) error {
-	end, step := min(begin+w.chunk, w.size), int64(len(w.buf))
-	for at := begin; at < end; at += step {
-		b := w.buf[:min(step, end-at)]
-		if err := readAt(w.ReadableTarget, b, at); err != nil {
+// fill writes zeros to the chunk at the given offset if the chunk currently reads as zeros.
+func (w *zeroingTarget) fill(start int64) error {
+	end, step := min(start+w.chunk, w.size), int64(len(w.buf))
+	for offset := start; offset < end; offset += step {
+		b := w.buf[:min(step, end-offset)]
+		if err := readAt(w.ReadableTarget, b, offset); err != nil {
 			return err
 		}
-		if n, empty := alike(b); !empty || n < len(b) {
-			w.last = begin
-			return nil // it has its place in the pool already
+		if n, empty := uniformPrefix(b); !empty || n < len(b) {
+			w.last = start
+			return nil // the chunk is already allocated
 		}
 	}
-	for at := begin; at < end; at += step {
-		if _, err := w.ReadableTarget.WriteAt(w.buf[:min(step, end-at)], at); err != nil {
+	for offset := start; offset < end; offset += step {
+		if _, err := w.ReadableTarget.WriteAt(w.buf[:min(step, end-offset)], offset); err != nil {
 			return err
 		}
 	}
-	w.last = begin
+	w.last = start
 	return nil
 }

@@ -1,8 +1,9 @@
-// Package shipping moves the content of volumes between a node and a place outside the cluster:
-// as a stream that LINSTOR's tools read and write as well, compressed, in parts with a checksum
-// each. It works on readers, writers and a Store, and knows neither networks nor devices.
+// Package shipping transfers the contents of volumes between a node and a destination outside the cluster.
+// The data is a compressed stream that LINSTOR's tools can also read and write, split into parts that each
+// have a checksum. The package operates on readers, writers and a Store, and does not access networks or
+// devices itself.
 //
-// Invariant: an object is complete or not there at all; what was read back is written to a
-// volume only after its checksum was found right, but for the beginning of a very large part; a wrong
-// checksum and a stream without its end are errors.
+// An object is either complete or absent. Downloaded data is written to a volume only after its checksum has
+// been verified, except for the beginning of a very large part. A wrong checksum and a truncated stream are
+// errors.
 package shipping

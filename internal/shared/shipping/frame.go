@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	// block is what is looked at as a whole: it is in the stream or not.
+	// block is the granularity of a stream: a block is either included entirely or omitted.
 	block = 64 << 10
-	// frameBytes is how much of a volume is compressed at a time.
+	// frameBytes is the amount of volume data that is compressed as one frame.
 	frameBytes = 1 << 20
-	// maxFrameBytes is room for a frame that cannot be compressed, with its headers.
+	// maxFrameBytes is large enough for an incompressible frame and its headers.
 	maxFrameBytes = frameBytes + block
 )
 
@@ -25,16 +25,16 @@ type Extent struct{ Offset, Length int64 }
 // Source is a volume that does not change while it is read.
 type Source struct {
 	Data io.ReaderAt
-	// Extents are the ranges that are looked at, in order and without overlap.
+	// Extents lists the ranges to read, sorted and without overlap.
 	Extents []Extent
-	// Base is the volume as it is in an earlier backup, on which this one rests; only what
-	// differs is sent. Nil sends everything.
+	// Base is the content of the volume in the base backup of an incremental; only the differences are sent.
+	// If Base is nil, everything is sent.
 	Base io.ReaderAt
-	// Native replaces the other fields where the storage makes the stream itself.
+	// Native replaces the other fields if the storage generates the stream itself.
 	Native *Native
 }
 
-// Bytes is how much there is to read; for a native stream an estimate.
+// Bytes returns the number of bytes to read, which is an estimate for a native stream.
 func (s *Source) Bytes() int64 {
 	if s.Native != nil {
 		return s.Native.Bytes
@@ -42,8 +42,8 @@ func (s *Source) Bytes() int64 {
 	return total(s.Extents)
 }
 
-// appendEnd appends the frame that ends the stream; a native stream brings its own end.
-func (s *Source) appendEnd(data []byte, count tally) ([]byte, error) {
+// appendEnd appends the frame with the end record. A native stream already contains its own end record.
+func (s *Source) appendEnd(data []byte, count recordCounts) ([]byte, error) {
 	if s.Native != nil {
 		return data, nil
 	}
@@ -55,22 +55,22 @@ func (s *Source) appendEnd(data []byte, count tally) ([]byte, error) {
 	return e.z.EncodeAll(count.appendEnd(nil), data), nil
 }
 
-// cursor walks over a source in frames, always the same ones.
+// cursor splits a source into frames. The same source always yields the same frames.
 type cursor struct {
-	left []Extent
-	at   int64
+	remaining []Extent
+	offset    int64
 }
 
-// next gives the ranges of the next frame; none at the end.
+// next returns the ranges of the next frame, or nil at the end.
 func (c *cursor) next() []Extent {
 	var out []Extent
-	for room := int64(frameBytes); room > 0 && len(c.left) > 0; {
-		e := c.left[0]
-		n := min(e.Length-c.at, room)
-		out = append(out, Extent{e.Offset + c.at, n})
-		c.at, room = c.at+n, room-n
-		if c.at == e.Length {
-			c.left, c.at = c.left[1:], 0
+	for remaining := int64(frameBytes); remaining > 0 && len(c.remaining) > 0; {
+		e := c.remaining[0]
+		n := min(e.Length-c.offset, remaining)
+		out = append(out, Extent{e.Offset + c.offset, n})
+		c.offset, remaining = c.offset+n, remaining-n
+		if c.offset == e.Length {
+			c.remaining, c.offset = c.remaining[1:], 0
 		}
 	}
 	return out
@@ -79,17 +79,18 @@ func (c *cursor) next() []Extent {
 // frame is a compressed piece of a stream.
 type frame struct {
 	data  []byte
-	count tally
+	count recordCounts
 	end   position
-	// read is how many bytes of the volume it stands for.
+	// read is the number of volume bytes that the frame covers.
 	read int64
 	err  error
 }
 
-// encoder makes frames; each worker has its own.
+// encoder builds frames. Each worker has its own encoder.
 type encoder struct {
 	z *zstd.Encoder
-	// raw holds the records, data and base what was read.
+	// raw holds the uncompressed records. data and base hold the bytes read from the source and from its
+	// base.
 	raw, data, base []byte
 }
 
@@ -97,12 +98,12 @@ func newEncoder() (*encoder, error) {
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest),
 		zstd.WithWindowSize(1<<20), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(true))
 	if err != nil {
-		return nil, fmt.Errorf("set up the compression: %w", err)
+		return nil, fmt.Errorf("set up compression: %w", err)
 	}
 	return &encoder{z: z}, nil
 }
 
-// encode reads the ranges of a frame and compresses what is to be sent of them into a buffer.
+// encode reads the ranges of a frame and compresses the blocks that must be sent into buffer.
 func (e *encoder) encode(src *Source, j job, buffer []byte) frame {
 	f := frame{data: buffer, end: j.end}
 	if j.raw != nil {
@@ -111,7 +112,7 @@ func (e *encoder) encode(src *Source, j job, buffer []byte) frame {
 	}
 	e.raw = e.raw[:0]
 	if j.end.frames == 1 {
-		e.raw = head{kind: kindBegin}.append(e.raw)
+		e.raw = header{kind: kindBegin}.append(e.raw)
 		f.count.count(kindBegin)
 	}
 	for _, r := range j.ranges {
@@ -137,40 +138,40 @@ func (e *encoder) read(src *Source, r Extent) error {
 	}
 	e.base = grow(e.base, r.Length)
 	if err := readAt(src.Base, e.base, r.Offset); err != nil {
-		return fmt.Errorf("read the earlier snapshot at byte %d: %w", r.Offset, err)
+		return fmt.Errorf("read the base snapshot at byte %d: %w", r.Offset, err)
 	}
 	return nil
 }
 
-// records writes those blocks that are to be sent, neighbours as one record.
-func (e *encoder) records(src *Source, r Extent, count *tally) {
-	begin := int64(-1)
+// records appends the blocks that must be sent, merging adjacent blocks into one record.
+func (e *encoder) records(src *Source, r Extent, count *recordCounts) {
+	start := int64(-1)
 	flush := func(end int64) {
-		if begin < 0 {
+		if start < 0 {
 			return
 		}
-		e.raw = head{offset: r.Offset + begin, length: end - begin, kind: kindData}.append(e.raw)
-		e.raw = append(e.raw, e.data[begin:end]...)
+		e.raw = header{offset: r.Offset + start, length: end - start, kind: kindData}.append(e.raw)
+		e.raw = append(e.raw, e.data[start:end]...)
 		count.count(kindData)
-		begin = -1
+		start = -1
 	}
-	for at := int64(0); at < r.Length; {
-		// Blocks lie where those of the volume do, wherever a range begins.
-		end := min(at+block-(r.Offset+at)%block, r.Length)
-		var sent bool
+	for offset := int64(0); offset < r.Length; {
+		// Blocks are aligned to the start of the volume, not to the start of the range.
+		end := min(offset+block-(r.Offset+offset)%block, r.Length)
+		var include bool
 		switch {
 		case src.Base != nil:
-			sent = !bytes.Equal(e.data[at:end], e.base[at:end])
+			include = !bytes.Equal(e.data[offset:end], e.base[offset:end])
 		default:
-			sent = !zero(e.data[at:end])
+			include = !isZero(e.data[offset:end])
 		}
 		switch {
-		case !sent:
-			flush(at)
-		case begin < 0:
-			begin = at
+		case !include:
+			flush(offset)
+		case start < 0:
+			start = offset
 		}
-		at = end
+		offset = end
 	}
 	flush(r.Length)
 }
@@ -182,22 +183,22 @@ func grow(b []byte, n int64) []byte {
 	return b[:n]
 }
 
-// readAt fills b; what a file lacks at its end reads as zeroes.
+// readAt fills b. Bytes beyond the end of the file read as zeros.
 func readAt(r io.ReaderAt, b []byte, off int64) error {
 	n, err := r.ReadAt(b, off)
-	if err == io.EOF { //nolint:errorlint // ReaderAt answers it as it is
+	if err == io.EOF { //nolint:errorlint // ReaderAt returns io.EOF unwrapped
 		clear(b[n:])
 		err = nil
 	}
 	return err
 }
 
-// zeroes is what an empty block is compared with.
+// zeroes is the reference for detecting all-zero blocks.
 var zeroes [block]byte
 
-func zero(b []byte) bool { return bytes.Equal(b, zeroes[:len(b)]) }
+func isZero(b []byte) bool { return bytes.Equal(b, zeroes[:len(b)]) }
 
-// Union are the ranges that are in either list; both are in order.
+// Union returns the merged ranges of two sorted lists.
 func Union(a, b []Extent) []Extent {
 	all := slices.Concat(a, b)
 	slices.SortFunc(all, func(x, y Extent) int { return cmp.Compare(x.Offset, y.Offset) })

@@ -8,45 +8,46 @@ import (
 	"io"
 )
 
-// Native is a snapshot in the stream format of its own storage, such as that of "zfs send".
+// Native is a snapshot in the stream format of its storage, such as the output of "zfs send".
 type Native struct {
 	// Open starts the stream at its first byte. A stream that fails must not end with io.EOF.
 	Open func(context.Context) (io.ReadCloser, error)
-	// Bytes is an estimate of its length.
+	// Bytes is an estimate of the stream's length.
 	Bytes int64
 }
 
-// errStreamChanged is a native stream that cannot be resumed, as after an update of ZFS.
-var errStreamChanged = errors.New("the stream of the snapshot differs from what was sent before")
+// errStreamChanged means that a native stream cannot be resumed because its bytes have changed, for example
+// after a ZFS upgrade.
+var errStreamChanged = errors.New("the snapshot stream differs from the data that was sent before")
 
-// planNative cuts a native stream into frames. Such a stream cannot seek, so that the frames that
-// were sent already are read again, and compared by their checksum.
+// planNative splits a native stream into frames. The stream cannot seek, so the frames that were already sent
+// are read again and verified by their checksum.
 func (p *producer) planNative(ctx context.Context) error {
 	in, err := p.src.Native.Open(ctx)
 	if err != nil {
-		return fmt.Errorf("start the stream of the snapshot: %w", err)
+		return fmt.Errorf("start the snapshot stream: %w", err)
 	}
-	defer in.Close() // Read reports how it ended
+	defer in.Close() // errors are reported by Read
 	table := crc32.MakeTable(crc32.Castagnoli)
-	for at := (position{}); ; {
+	for pos := (position{}); ; {
 		raw := p.buffers.get()[:frameBytes]
 		n, err := io.ReadFull(in, raw)
 		switch {
-		case errors.Is(err, io.EOF) && at.frames < p.from.frames:
+		case errors.Is(err, io.EOF) && pos.frames < p.from.frames:
 			return errStreamChanged
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil && !errors.Is(err, io.ErrUnexpectedEOF):
-			return fmt.Errorf("read the stream of the snapshot: %w", err)
+			return fmt.Errorf("read the snapshot stream: %w", err)
 		}
-		at = position{at.frames + 1, crc32.Update(at.crc, table, raw[:n])}
-		if at.frames == p.from.frames && at != p.from {
+		pos = position{pos.frames + 1, crc32.Update(pos.crc, table, raw[:n])}
+		if pos.frames == p.from.frames && pos != p.from {
 			return errStreamChanged
 		}
-		if at.frames <= p.from.frames {
+		if pos.frames <= p.from.frames {
 			p.skipped(int64(n))
 			p.buffers.put(raw)
-		} else if err := p.submit(ctx, job{raw: raw[:n], end: at}); err != nil {
+		} else if err := p.submit(ctx, job{raw: raw[:n], end: pos}); err != nil {
 			return err
 		}
 	}

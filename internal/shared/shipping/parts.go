@@ -10,23 +10,22 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// heldBytes is how much of a part is held back until its checksum is known. The length of a part comes
-// from the bucket, and must not decide how much memory is taken.
-const heldBytes = 32 << 20
+// maxBufferedBytes limits how much of a part is buffered until its checksum has been verified. The length of
+// a part comes from the bucket and must not determine memory use.
+const maxBufferedBytes = 32 << 20
 
-// decoded decompresses an object part by part, and tells damage that the decompression has found from
-// a store that fails.
-type decoded struct {
+// decompressor decompresses an object part by part. It distinguishes corrupt data from errors of the store.
+type decompressor struct {
 	ctx  context.Context
 	z    *zstd.Decoder
-	from *checked
-	// passed is told how many parts were handed on, before the next part is begun.
-	passed func(parts int) error
+	from *partReader
+	// onPartDone is called with the number of completed parts before the next part is started.
+	onPartDone func(parts int) error
 }
 
 // Read implements io.Reader.
-func (d *decoded) Read(b []byte) (int, error) {
-	// A few bytes of an object can stand for gigabytes, during which the store is not asked.
+func (d *decompressor) Read(b []byte) (int, error) {
+	// A few compressed bytes can expand to gigabytes without any request to the store, so check ctx here.
 	for d.ctx.Err() == nil {
 		n, err := d.z.Read(b)
 		switch {
@@ -44,58 +43,59 @@ func (d *decoded) Read(b []byte) (int, error) {
 	return 0, d.ctx.Err()
 }
 
-// nextPart goes on behind the part that has ended; io.EOF is the end of the object.
-func (d *decoded) nextPart() error {
+// nextPart advances to the next part. It returns io.EOF at the end of the object.
+func (d *decompressor) nextPart() error {
 	if err := d.from.next(); err != nil {
 		return err
 	}
-	if d.passed != nil {
-		if err := d.passed(d.from.at); err != nil {
+	if d.onPartDone != nil {
+		if err := d.onPartDone(d.from.index); err != nil {
 			return err
 		}
 	}
 	return d.z.Reset(d.from)
 }
 
-// checked reads the part at an index, and hands on its end only if its checksum is right. Without parts
-// it reads all of the object.
-type checked struct {
+// partReader reads the current part of an object, and returns the end of the part only if its checksum is
+// correct. If no parts are known, it reads the entire object.
+type partReader struct {
 	r     io.Reader
 	parts []Part
-	at    int
-	// got is how many bytes of the part have come, sum their checksum; whole tells that it is right.
-	got   int64
-	sum   hash.Hash
-	whole bool
-	ready bytes.Buffer
-	// err stays, so that a part that was refused is never handed on. It is never io.EOF.
+	index int
+	// got is the number of bytes read from the current part, and sum is their checksum. verified is set once
+	// the checksum of the complete part has matched.
+	got      int64
+	sum      hash.Hash
+	verified bool
+	ready    bytes.Buffer
+	// err is sticky, so that the data of a rejected part is never returned. It is never io.EOF.
 	err error
 }
 
 // Read implements io.Reader.
-func (c *checked) Read(b []byte) (n int, err error) {
+func (c *partReader) Read(b []byte) (n int, err error) {
 	switch {
 	case c.err != nil:
 		return 0, c.err
 	case len(c.parts) == 0:
-		if n, err = c.r.Read(b); err != io.EOF { //nolint:errorlint // a wrapped EOF is a connection that broke
+		if n, err = c.r.Read(b); err != io.EOF { //nolint:errorlint // a wrapped EOF is a broken connection
 			c.err = err
 		}
 		return n, err
-	case c.ready.Len() == 0 && !c.whole:
-		if c.err = c.fill(c.parts[c.at]); c.err != nil {
+	case c.ready.Len() == 0 && !c.verified:
+		if c.err = c.fill(c.parts[c.index]); c.err != nil {
 			return 0, c.err
 		}
 	}
 	return c.ready.Read(b)
 }
 
-func (c *checked) fill(p Part) error {
-	want := min(max(p.Bytes-c.got, 0), heldBytes)
+func (c *partReader) fill(p Part) error {
+	want := min(max(p.Bytes-c.got, 0), maxBufferedBytes)
 	c.ready.Reset()
 	c.ready.Grow(int(want) + bytes.MinRead)
 	if _, err := io.CopyN(&c.ready, c.r, want); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return damaged("it is shorter than what was written")
+		return damaged("it is shorter than the data that was written")
 	} else if err != nil {
 		return err
 	}
@@ -103,21 +103,21 @@ func (c *checked) fill(p Part) error {
 	if c.got += want; c.got < p.Bytes {
 		return nil
 	}
-	if c.whole = bytes.Equal(c.sum.Sum(nil), p.Sum); !c.whole {
+	if c.verified = bytes.Equal(c.sum.Sum(nil), p.Sum); !c.verified {
 		return damaged("the checksum of a part of %d bytes is wrong", p.Bytes)
 	}
 	return nil
 }
 
-// next turns to the next part; io.EOF is the end of the object.
-func (c *checked) next() error {
-	if c.at+1 < len(c.parts) {
-		c.at, c.got, c.whole = c.at+1, 0, false
+// next advances to the next part. It returns io.EOF at the end of the object.
+func (c *partReader) next() error {
+	if c.index+1 < len(c.parts) {
+		c.index, c.got, c.verified = c.index+1, 0, false
 		c.sum.Reset()
 		return nil
 	}
 	if _, err := io.ReadFull(c.r, make([]byte, 1)); err != nil {
 		return err
 	}
-	return damaged("it is longer than what was written")
+	return damaged("it is longer than the data that was written")
 }

@@ -10,23 +10,23 @@ import (
 // position is the end of a frame in a source.
 type position struct {
 	frames int64
-	// crc is the CRC-32C of a native stream up to there.
+	// crc is the CRC-32C of a native stream up to this position.
 	crc uint32
 }
 
-// job is a frame to be made, of ranges of a volume or of raw bytes of a native stream.
+// job describes a frame to build, either from ranges of a volume or from raw bytes of a native stream.
 type job struct {
 	ranges []Extent
 	raw    []byte
 	end    position
-	answer chan frame
+	result chan frame
 }
 
-// producer makes the frames of a source side by side. As its channels are short, reading waits
-// for whoever takes the frames.
+// producer builds the frames of a source in parallel. Its channels are short, so a slow consumer throttles
+// reading.
 type producer struct {
 	src *Source
-	// from is where to go on; skipped is told of the bytes before it.
+	// from is the position at which to resume. skipped is called with the sizes of the data before it.
 	from    position
 	skipped func(int64)
 
@@ -34,9 +34,9 @@ type producer struct {
 	buffers       freeList
 }
 
-// run hands the frames to take in their order; a frame's data is valid until take returns. The
+// run passes the frames to consume in order. The data of a frame is valid only until consume returns. The
 // error is nil only if the source was read to its end.
-func (p *producer) run(ctx context.Context, take func(frame) error) error {
+func (p *producer) run(ctx context.Context, consume func(frame) error) error {
 	workers := min(runtime.GOMAXPROCS(0), 4)
 	p.jobs, p.ordered = make(chan job), make(chan job, workers)
 	p.buffers = newFreeList(2*workers+4, maxFrameBytes)
@@ -52,12 +52,12 @@ func (p *producer) run(ctx context.Context, take func(frame) error) error {
 	for range workers {
 		g.Go(p.compress)
 	}
-	g.Go(func() error { return p.collect(ctx, take) })
+	g.Go(func() error { return p.collect(ctx, consume) })
 	return g.Wait()
 }
 
 func (p *producer) planExtents(ctx context.Context) error {
-	c := cursor{left: p.src.Extents}
+	c := cursor{remaining: p.src.Extents}
 	for i := int64(0); ; i++ {
 		ranges := c.next()
 		if i < p.from.frames {
@@ -74,7 +74,7 @@ func (p *producer) planExtents(ctx context.Context) error {
 }
 
 func (p *producer) submit(ctx context.Context, j job) error {
-	j.answer = make(chan frame, 1)
+	j.result = make(chan frame, 1)
 	for _, to := range []chan<- job{p.ordered, p.jobs} {
 		select {
 		case to <- j:
@@ -92,22 +92,22 @@ func (p *producer) compress() error {
 	}
 	defer e.z.Close()
 	for j := range p.jobs {
-		j.answer <- e.encode(p.src, j, p.buffers.get())
+		j.result <- e.encode(p.src, j, p.buffers.get())
 		p.buffers.put(j.raw)
 	}
 	return nil
 }
 
-func (p *producer) collect(ctx context.Context, take func(frame) error) error {
+func (p *producer) collect(ctx context.Context, consume func(frame) error) error {
 	for j := range p.ordered {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case f := <-j.answer:
+		case f := <-j.result:
 			if f.err != nil {
 				return f.err
 			}
-			if err := take(f); err != nil {
+			if err := consume(f); err != nil {
 				return err
 			}
 			p.buffers.put(f.data)
@@ -116,7 +116,7 @@ func (p *producer) collect(ctx context.Context, take func(frame) error) error {
 	return nil
 }
 
-// freeList reuses buffers: garbage at the rate of a stream would double its memory.
+// freeList reuses buffers. Allocating at the rate of a stream would double the memory use.
 type freeList struct {
 	free  chan []byte
 	bytes int
@@ -124,7 +124,7 @@ type freeList struct {
 
 func newFreeList(buffers, bytes int) freeList { return freeList{make(chan []byte, buffers), bytes} }
 
-// get gives an empty buffer with at least the list's capacity.
+// get returns an empty buffer whose capacity is at least the list's buffer size.
 func (l freeList) get() []byte {
 	select {
 	case b := <-l.free:

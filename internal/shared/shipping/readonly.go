@@ -5,10 +5,11 @@ import (
 	"fmt"
 )
 
-// errReadOnly is for whatever only stores can do.
-var errReadOnly = fmt.Errorf("another node's volumes can only be read: %w", ErrLasting)
+// errReadOnly is returned by all methods of ReadOnly.
+var errReadOnly = fmt.Errorf("another node's volumes can only be read: %w", ErrPermanent)
 
-// ReadOnly is the part of a Store that is not possible where volumes are read from another node.
+// ReadOnly implements the Store methods other than Open by returning an error. Stores that read volumes from
+// another node embed it.
 type ReadOnly struct{}
 
 // List implements Store.
@@ -20,28 +21,28 @@ func (ReadOnly) Put(context.Context, string, []byte) error { return errReadOnly 
 // Delete implements Store.
 func (ReadOnly) Delete(context.Context, string) error { return errReadOnly }
 
-// Begin implements Store.
-func (ReadOnly) Begin(context.Context, string) (string, error) { return "", errReadOnly }
+// CreateUpload implements Store.
+func (ReadOnly) CreateUpload(context.Context, string) (string, error) { return "", errReadOnly }
 
 // PutPart implements Store.
 func (ReadOnly) PutPart(context.Context, string, string, int, []byte, [32]byte) (string, error) {
 	return "", errReadOnly
 }
 
-// Finish implements Store.
-func (ReadOnly) Finish(context.Context, string, string, []string) error { return errReadOnly }
+// CompleteUpload implements Store.
+func (ReadOnly) CompleteUpload(context.Context, string, string, []string) error { return errReadOnly }
 
-// Abandon implements Store.
-func (ReadOnly) Abandon(context.Context, string, string) error { return errReadOnly }
+// AbortUpload implements Store.
+func (ReadOnly) AbortUpload(context.Context, string, string) error { return errReadOnly }
 
-// Unfinished implements Store.
-func (ReadOnly) Unfinished(context.Context, string) ([]Upload, error) { return nil, errReadOnly }
+// ListUploads implements Store.
+func (ReadOnly) ListUploads(context.Context, string) ([]Upload, error) { return nil, errReadOnly }
 
-// Listener is a store whose objects are sent by others, each to a port of its own.
+// Listener is a Store whose objects are pushed by a remote sender, each to its own TCP port.
 type Listener interface {
 	Store
-	// Ports has them by the objects' keys.
+	// Ports returns the listening ports by object key.
 	Ports() map[string]int
-	// Close ends the waiting.
+	// Close stops listening.
 	Close() error
 }

@@ -13,52 +13,51 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/zfsstream"
 )
 
-// Target takes the content of a volume.
+// Target is a volume to which a stream is written.
 type Target interface {
 	io.WriterAt
-	// Clear makes a range read as zeroes.
-	Clear(offset, length int64) error
+	// ZeroRange makes a range read as zeros.
+	ZeroRange(offset, length int64) error
 }
 
-// Receiver reads objects back that a Sender or LINSTOR has made.
+// Receiver downloads objects that a Sender or LINSTOR has created.
 type Receiver struct {
-	Store    Store
-	Patience Patience
-	// Got is told of bytes that have come from the store; nil tells nobody.
-	Got func(n int64)
-	// From is how far an earlier Receive of the same object to the same target has come.
-	From Mark
-	// Passed is told of marks: all before the mark has been written to the target. nil tells nobody.
-	Passed func(Mark) error
+	Store Store
+	Retry RetryPolicy
+	// OnReceived, if not nil, is called with the number of bytes received from the store.
+	OnReceived func(n int64)
+	// From is the checkpoint that an earlier Receive of the same object to the same target has reached.
+	From Checkpoint
+	// OnCheckpoint, if not nil, is called once all data before a checkpoint has been written to the target.
+	OnCheckpoint func(Checkpoint) error
 }
 
-// Mark is the end of a part of an object, from where it can be received on; the zero value is the
-// object's beginning. Native streams, and objects whose parts are not known, have no other marks.
-type Mark struct {
+// Checkpoint is the end of a part of an object, at which a download can be resumed. The zero value is the
+// start of the object, which is the only checkpoint of native streams and of objects whose parts are unknown.
+type Checkpoint struct {
 	Parts int `json:"parts"`
-	// Count are the records in those parts.
-	Count tally `json:"count"`
+	// Count counts the records in the completed parts.
+	Count recordCounts `json:"count"`
 }
 
-// Receive writes the content of an object to a volume of a size in bytes. fresh tells that the
-// volume reads as zeroes, so that empty blocks need not be written. parts are those that the
-// object was made of, and are compared; none are known of backups of others. A nil target only
-// checks the object.
+// Receive writes the content of an object to a volume of size bytes. fresh means that the volume reads as
+// zeros, so empty blocks need not be written. parts lists the parts of the object and is used to verify them;
+// it is empty for backups that other software created. If to is nil, the object is only verified.
 func (r *Receiver) Receive(ctx context.Context, key string, parts []Part, to Target, size int64, fresh bool) error {
 	if r.From.Parts < 0 || r.From.Parts > max(len(parts)-1, 0) {
 		return fmt.Errorf("read object %s: it has no part after part %d", key, r.From.Parts)
 	}
-	in := &object{ctx: ctx, Receiver: r, key: key}
+	in := &objectReader{ctx: ctx, Receiver: r, key: key}
 	defer in.close()
 	for _, p := range parts[:r.From.Parts] {
-		in.at += p.Bytes
+		in.offset += p.Bytes
 	}
 	z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(128<<20))
 	if err != nil {
-		return fmt.Errorf("set up the decompression: %w", err)
+		return fmt.Errorf("set up decompression: %w", err)
 	}
 	defer z.Close()
-	plain := &decoded{ctx: ctx, z: z, from: &checked{r: in, parts: parts, at: r.From.Parts, sum: sha256.New()}}
+	plain := &decompressor{ctx: ctx, z: z, from: &partReader{r: in, parts: parts, index: r.From.Parts, sum: sha256.New()}}
 	if err = z.Reset(plain.from); err == nil {
 		err = r.unpack(plain, to, size, fresh)
 	}
@@ -68,32 +67,32 @@ func (r *Receiver) Receive(ctx context.Context, key string, parts []Part, to Tar
 	return nil
 }
 
-// unpack writes a stream to a volume, in the format that its beginning shows.
-func (r *Receiver) unpack(plain *decoded, to Target, size int64, fresh bool) error {
+// unpack detects the format of a stream and writes the stream to a volume.
+func (r *Receiver) unpack(plain *decompressor, to Target, size int64, fresh bool) error {
 	stream := bufio.NewReader(plain)
-	s := &records{r: stream, seen: r.From.Count}
+	s := &recordReader{r: stream, seen: r.From.Count}
 	if r.From.Parts > 0 {
 		s.magic = magic
 	} else {
-		begin, err := stream.Peek(zfsstream.MagicBytes)
+		prefix, err := stream.Peek(zfsstream.MagicBytes)
 		switch {
 		case errors.Is(err, io.EOF):
 			return damaged("it ends before its first record")
-		case zfsstream.Is(begin):
+		case zfsstream.HasMagic(prefix):
 			return applyZFS(stream, to, size)
 		case err != nil:
 			return err
 		}
 	}
-	if r.Passed != nil {
-		// A part ends with a record, and nothing is read ahead of the record that is being written.
-		plain.passed = func(parts int) error { return r.Passed(Mark{parts, s.seen}) }
+	if r.OnCheckpoint != nil {
+		// A part ends at a record boundary, and nothing is read ahead of the record that is being written.
+		plain.onPartDone = func(parts int) error { return r.OnCheckpoint(Checkpoint{parts, s.seen}) }
 	}
 	return apply(s, to, size, fresh)
 }
 
 // apply writes the records of a stream to a volume.
-func apply(s *records, to Target, size int64, fresh bool) error {
+func apply(s *recordReader, to Target, size int64, fresh bool) error {
 	buf := make([]byte, 1<<20)
 	for {
 		h, err := s.next()
@@ -108,9 +107,9 @@ func apply(s *records, to Target, size int64, fresh bool) error {
 		}
 		switch {
 		case h.kind == kindData:
-			err = write(s.r, to, h, buf, fresh)
+			err = writeRecord(s.r, to, h, buf, fresh)
 		case h.kind == kindUnmap && to != nil && !fresh:
-			err = to.Clear(h.offset, h.length)
+			err = to.ZeroRange(h.offset, h.length)
 		case h.kind&kindOptional != 0:
 			_, err = io.CopyN(io.Discard, s.r, h.length)
 		}
@@ -123,22 +122,22 @@ func apply(s *records, to Target, size int64, fresh bool) error {
 	}
 }
 
-// ErrTooSmall is a volume that the content does not fit in.
+// ErrTooSmall is returned if the content does not fit into the volume.
 var ErrTooSmall = errors.New("the volume is too small for the backup")
 
 func tooSmall(end, size int64) error {
 	return fmt.Errorf("%w: it writes at byte %d, and the volume has %d bytes", ErrTooSmall, end, size)
 }
 
-// write writes the data of a record, but for blocks that are empty.
-func write(r io.Reader, to Target, h head, buf []byte, fresh bool) error {
+// writeRecord writes the data of a record, treating all-zero blocks as holes.
+func writeRecord(r io.Reader, to Target, h header, buf []byte, fresh bool) error {
 	for h.length > 0 {
 		b := buf[:min(int64(len(buf)), h.length)]
 		if _, err := io.ReadFull(r, b); err != nil {
 			return err
 		}
 		if to != nil {
-			if err := put(to, b, h.offset, fresh); err != nil {
+			if err := writeSparse(to, b, h.offset, fresh); err != nil {
 				return err
 			}
 		}
@@ -147,30 +146,31 @@ func write(r io.Reader, to Target, h head, buf []byte, fresh bool) error {
 	return nil
 }
 
-func put(to Target, b []byte, at int64, fresh bool) error {
+func writeSparse(to Target, b []byte, offset int64, fresh bool) error {
 	for len(b) > 0 {
-		n, empty := alike(b)
+		n, empty := uniformPrefix(b)
 		var err error
 		switch {
 		case !empty:
-			_, err = to.WriteAt(b[:n], at)
+			_, err = to.WriteAt(b[:n], offset)
 		case !fresh:
-			err = to.Clear(at, int64(n))
+			err = to.ZeroRange(offset, int64(n))
 		}
 		if err != nil {
-			return fmt.Errorf("write to the volume at byte %d: %w", at, err)
+			return fmt.Errorf("write to the volume at byte %d: %w", offset, err)
 		}
-		b, at = b[n:], at+int64(n)
+		b, offset = b[n:], offset+int64(n)
 	}
 	return nil
 }
 
-// alike is the length of the longest beginning whose blocks are all empty, or all not.
-func alike(b []byte) (n int, empty bool) {
-	empty = zero(b[:min(block, len(b))])
+// uniformPrefix returns the length of the longest prefix of b whose blocks are either all zero or all
+// nonzero.
+func uniformPrefix(b []byte) (n int, empty bool) {
+	empty = isZero(b[:min(block, len(b))])
 	for n < len(b) {
 		end := min(n+block, len(b))
-		if zero(b[n:end]) != empty {
+		if isZero(b[n:end]) != empty {
 			break
 		}
 		n = end
@@ -178,40 +178,40 @@ func alike(b []byte) (n int, empty bool) {
 	return n, empty
 }
 
-// object reads an object, and opens it anew where the store breaks off.
-type object struct {
+// objectReader reads an object and reopens it at the current offset if the connection breaks.
+type objectReader struct {
 	*Receiver
-	ctx  context.Context
-	key  string
-	at   int64
-	open io.ReadCloser
+	ctx    context.Context
+	key    string
+	offset int64
+	body   io.ReadCloser
 }
 
 // Read implements io.Reader.
-func (o *object) Read(b []byte) (n int, err error) {
+func (o *objectReader) Read(b []byte) (n int, err error) {
 	ended := false
-	err = o.Patience.Try(o.ctx, func() (err error) {
-		if o.open == nil {
-			if o.open, err = o.Store.Open(o.ctx, o.key, o.at); err != nil {
-				o.open = nil
+	err = o.Retry.Do(o.ctx, func() (err error) {
+		if o.body == nil {
+			if o.body, err = o.Store.Open(o.ctx, o.key, o.offset); err != nil {
+				o.body = nil
 				return err
 			}
 		}
-		n, err = o.open.Read(b)
+		n, err = o.body.Read(b)
 		if errors.Is(err, io.EOF) {
 			ended, err = n == 0, nil
 		}
 		if err != nil {
 			o.close()
 			if n > 0 {
-				err = nil // the next call tries again
+				err = nil // the next call retries
 			}
 		}
 		return err
 	})
-	o.at += int64(n)
-	if o.Got != nil && n > 0 {
-		o.Got(int64(n))
+	o.offset += int64(n)
+	if o.OnReceived != nil && n > 0 {
+		o.OnReceived(int64(n))
 	}
 	if err == nil && ended {
 		err = io.EOF
@@ -219,9 +219,9 @@ func (o *object) Read(b []byte) (n int, err error) {
 	return n, err
 }
 
-func (o *object) close() {
-	if o.open != nil {
-		_ = o.open.Close() // it was only read
-		o.open = nil
+func (o *objectReader) close() {
+	if o.body != nil {
+		_ = o.body.Close() // read-only, so Close cannot lose data
+		o.body = nil
 	}
 }

@@ -13,69 +13,82 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 )
 
-// noise is a volume that cannot be compressed.
+// noise returns a volume with incompressible data.
 func noise(length int) volume {
 	v := make(volume, length)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(v) // never fails
 	return v
 }
 
-// TestReceiveGoesOn: a download that was cut off at a mark fetches only the parts behind the mark.
-func TestReceiveGoesOn(t *testing.T) {
+// TestReceiveResumes checks that a download that was interrupted at a checkpoint fetches only the remaining
+// parts.
+func TestReceiveResumes(t *testing.T) {
 	b, want := shippingtest.New(), noise(16<<20)
 	sent := send(t, b, "k", want.source())
 	got, crash := make(volume, len(want)), errors.New("crash")
-	var mark shipping.Mark
+	var checkpoint shipping.Checkpoint
 	for i, p := range sent.Parts {
 		fetched := int64(0)
-		r := shipping.Receiver{Store: b, From: mark, Got: func(n int64) { fetched += n }, Passed: func(m shipping.Mark) error { mark = m; return crash }}
+		r := shipping.Receiver{Store: b, From: checkpoint, OnReceived: func(n int64) { fetched += n }, OnCheckpoint: func(m shipping.Checkpoint) error { checkpoint = m; return crash }}
 		err := r.Receive(t.Context(), "k", sent.Parts, got, int64(len(got)), false)
-		if last := i == len(sent.Parts)-1; last && err != nil || !last && !errors.Is(err, crash) || fetched != p.Bytes {
+		wantErr := crash
+		if i == len(sent.Parts)-1 {
+			wantErr = nil
+		}
+		if !errors.Is(err, wantErr) || fetched != p.Bytes {
 			t.Fatalf("part %d of %d bytes: fetched %d, %v", i+1, p.Bytes, fetched, err)
 		}
 	}
 	if len(sent.Parts) < 3 || !bytes.Equal(got, want) {
-		t.Errorf("%d parts, and the volume differs or too few", len(sent.Parts))
+		t.Errorf("got %d parts, want at least 3 and an identical volume", len(sent.Parts))
 	}
 }
 
-// watched tells of each write to a volume.
+// watched is a volume that calls onWrite for each write.
 type watched struct {
 	volume
-	wrote func()
+	onWrite func()
 }
 
-func (w watched) WriteAt(b []byte, at int64) (int, error) { w.wrote(); return w.volume.WriteAt(b, at) }
+func (w watched) WriteAt(b []byte, at int64) (int, error) {
+	w.onWrite()
+	return w.volume.WriteAt(b, at)
+}
 
-// TestHugePart: a part is not held in memory as a whole, however long it says it is, and is checked all the same.
+// TestHugePart checks that a very large part is verified without being buffered entirely in memory.
 func TestHugePart(t *testing.T) {
 	b, want := shippingtest.New(), noise(34<<20)
 	sent := send(t, b, "k", want.source())
 	sum := sha256.Sum256(b.Object("k"))
-	for right, sum := range map[bool][]byte{true: sum[:], false: make([]byte, 32)} {
-		var fetched, held int64
-		r := shipping.Receiver{Store: b, Got: func(n int64) { fetched += n }}
-		to := watched{make(volume, len(want)), func() { held = cmp.Or(held, fetched) }}
+	for validSum, sum := range map[bool][]byte{true: sum[:], false: make([]byte, 32)} {
+		var fetched, buffered int64
+		r := shipping.Receiver{Store: b, OnReceived: func(n int64) { fetched += n }}
+		to := watched{make(volume, len(want)), func() { buffered = cmp.Or(buffered, fetched) }}
 		err := r.Receive(t.Context(), "k", []shipping.Part{{Bytes: sent.Bytes, Sum: sum}}, to, int64(len(want)), true)
-		if right && (err != nil || !bytes.Equal(to.volume, want)) || !right && !errors.Is(err, shipping.ErrDamaged) || held >= sent.Bytes {
-			t.Errorf("with the right checksum %t: held %d of %d bytes, %v", right, held, sent.Bytes, err)
+		ok := errors.Is(err, shipping.ErrDamaged)
+		if validSum {
+			ok = err == nil && bytes.Equal(to.volume, want)
+		}
+		if !ok || buffered >= sent.Bytes {
+			t.Errorf("valid checksum %t: buffered %d of %d bytes, %v", validSum, buffered, sent.Bytes, err)
 		}
 	}
 }
 
-// TestReceiveEndsWithinAPart: an abort does not wait until all that a part stands for is written.
-func TestReceiveEndsWithinAPart(t *testing.T) {
+// TestReceiveCancelsWithinPart checks that cancellation does not wait until the current part has been
+// written.
+func TestReceiveCancelsWithinPart(t *testing.T) {
 	b, want := shippingtest.New(), volume(bytes.Repeat([]byte("x"), 4<<20))
 	sent := send(t, b, "k", want.source())
 	ctx, abort := context.WithCancel(t.Context())
 	defer abort()
 	r, to := shipping.Receiver{Store: b}, watched{make(volume, len(want)), abort}
 	if err := r.Receive(ctx, "k", sent.Parts, to, int64(len(want)), true); !errors.Is(err, context.Canceled) || bytes.Equal(to.volume, want) {
-		t.Errorf("after the abort: %v", err)
+		t.Errorf("after cancellation: got error %v, want context.Canceled and an incomplete volume", err)
 	}
 }
 
-// unzeroed is a thin volume whose chunks hold what others have left once they are written to.
+// unzeroed is a thin volume whose chunks expose stale data once they are written to.
 type unzeroed struct {
 	volume
 	chunk int64
@@ -94,8 +107,8 @@ func (u unzeroed) WriteAt(b []byte, at int64) (int, error) {
 	return u.volume.WriteAt(b, at)
 }
 
-// TestPoolThatDoesNotZero: the zeroes that a stream leaves out are zeroes after a restore, and take no chunks.
-func TestPoolThatDoesNotZero(t *testing.T) {
+// TestZeroingTarget checks that the holes of a stream read as zeros after a restore and allocate no chunks.
+func TestZeroingTarget(t *testing.T) {
 	const size = 9<<20 + 128<<10
 	b, first := shippingtest.New(), make(volume, size)
 	for _, at := range []int{0, 200 << 10, 2<<20 - 2, size - 4} {
@@ -109,14 +122,14 @@ func TestPoolThatDoesNotZero(t *testing.T) {
 	parts := map[string][]shipping.Part{"full": send(t, b, "full", first.source()).Parts, "inc": send(t, b, "inc", inc).Parts}
 	for chunk, chunks := range map[int64]int{512 << 10: 6, 2 << 20: 4} {
 		disk := unzeroed{make(volume, size), chunk, map[int64]bool{}}
-		r, to := shipping.Receiver{Store: b}, shipping.WholeChunks(disk, chunk, size)
+		r, to := shipping.Receiver{Store: b}, shipping.ZeroingTarget(disk, chunk, size)
 		for _, key := range []string{"full", "inc"} {
 			if err := r.Receive(t.Context(), key, parts[key], to, size, false); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if !bytes.Equal(disk.volume, second) || len(disk.used) != chunks {
-			t.Errorf("chunks of %d bytes: %d are used, and the first byte of others is at %d", chunk, len(disk.used), bytes.IndexByte(disk.volume, '?'))
+			t.Errorf("chunk size %d: %d chunks are allocated, first stale byte at offset %d", chunk, len(disk.used), bytes.IndexByte(disk.volume, '?'))
 		}
 	}
 }

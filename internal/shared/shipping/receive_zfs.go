@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/zfsstream"
 )
 
-// applyZFS writes a stream of "zfs send" to a volume; a nil target only checks the stream.
+// applyZFS writes a "zfs send" stream to a volume. If to is nil, the stream is only verified.
 func applyZFS(in io.Reader, to Target, size int64) error {
 	stream, err := zfsstream.NewReader(in)
 	for err == nil {
@@ -18,25 +18,26 @@ func applyZFS(in io.Reader, to Target, size int64) error {
 		}
 	}
 	switch {
-	case err == io.EOF: //nolint:errorlint // a wrapped EOF is a connection that broke, not the stream's end
+	case err == io.EOF: //nolint:errorlint // a wrapped EOF is a broken connection, not the end of the stream
 		return nil
 	case errors.Is(err, zfsstream.ErrDamaged):
 		return damaged("%v", err)
 	case errors.Is(err, zfsstream.ErrUnsupported):
-		return fmt.Errorf("%w: %w", ErrForeign, err)
+		return fmt.Errorf("%w: %w", ErrUnsupportedFormat, err)
 	}
 	return err
 }
 
-// applyChange leaves the holes of a full stream alone: its target begins as zeroes.
+// applyChange writes one change. It skips the holes of a full stream, whose target starts as all zeros.
 func applyChange(c zfsstream.Change, to Target, size int64, full bool) error {
+	emptyRange := c.Offset >= size || c.Length == 0
 	switch {
-	case c.Data == nil && (full || c.Offset >= size || c.Length == 0):
+	case c.Data == nil && (full || emptyRange):
 		return nil
 	case c.Data == nil:
-		return to.Clear(c.Offset, min(c.Length, size-c.Offset))
+		return to.ZeroRange(c.Offset, min(c.Length, size-c.Offset))
 	case c.Offset+c.Length > size:
 		return tooSmall(c.Offset+c.Length, size)
 	}
-	return put(to, c.Data, c.Offset, full)
+	return writeSparse(to, c.Data, c.Offset, full)
 }

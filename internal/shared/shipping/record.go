@@ -7,17 +7,17 @@ import (
 	"io"
 )
 
-// The format of a stream is that of thin_send, version 1.1: records with a header of 28 bytes
-// in big endian, the first of which begins the stream and the last of which ends it with the
-// number of records. See https://github.com/LINBIT/thin-send-recv.
+// Streams use version 1.1 of the thin_send format: a sequence of records with 28-byte big-endian headers. The
+// first record is a begin record, and the last is an end record that contains the record counts. See
+// https://github.com/LINBIT/thin-send-recv.
 const (
-	magic    = 0x24C4F02AAE2E4FA9
-	magic10  = 0xCA7F00D5DE7EC7ED // version 1.0, without begin and end
-	headSize = 28
-	endSize  = 24
+	magic      = 0x24C4F02AAE2E4FA9
+	magic10    = 0xCA7F00D5DE7EC7ED // version 1.0, which has no begin and end records
+	headerSize = 28
+	endSize    = 24
 )
 
-// kind is what a record does.
+// kind is the type of a record.
 type kind uint32
 
 const (
@@ -25,32 +25,32 @@ const (
 	kindUnmap
 	kindBegin
 	kindEnd
-	// kindOptional is the bit of kinds that a reader may leave out.
+	// kindOptional is set in the kinds of records that a reader may skip.
 	kindOptional kind = 1 << 31
 )
 
-// head is the header of a record; offset and length are in bytes.
-type head struct {
+// header is the header of a record. offset and length are in bytes.
+type header struct {
 	offset, length int64
 	kind           kind
 }
 
-func (h head) append(b []byte) []byte {
+func (h header) append(b []byte) []byte {
 	b = binary.BigEndian.AppendUint64(b, magic)
 	b = binary.BigEndian.AppendUint64(b, uint64(h.offset))
 	b = binary.BigEndian.AppendUint64(b, uint64(h.length))
 	return binary.BigEndian.AppendUint32(b, uint32(h.kind))
 }
 
-// tally counts the records of a stream.
-type tally struct{ Records, Data, Unmaps int64 }
+// recordCounts counts the records of a stream. It is stored as JSON, so its field names must not change.
+type recordCounts struct{ Records, Data, Unmaps int64 }
 
-func (t *tally) add(o tally) {
+func (t *recordCounts) add(o recordCounts) {
 	t.Records, t.Data, t.Unmaps = t.Records+o.Records, t.Data+o.Data, t.Unmaps+o.Unmaps
 }
 
-// count notes a record.
-func (t *tally) count(k kind) {
+// count adds one record.
+func (t *recordCounts) count(k kind) {
 	t.Records++
 	switch k {
 	case kindData:
@@ -60,53 +60,54 @@ func (t *tally) count(k kind) {
 	}
 }
 
-// appendEnd writes the end of a stream, of which t has all records but the end itself.
-func (t tally) appendEnd(b []byte) []byte {
-	b = head{length: endSize, kind: kindEnd}.append(b)
+// appendEnd appends the end record. t must include all records except the end record itself.
+func (t recordCounts) appendEnd(b []byte) []byte {
+	b = header{length: endSize, kind: kindEnd}.append(b)
 	for _, n := range []int64{t.Records + 1, t.Data, t.Unmaps} {
 		b = binary.BigEndian.AppendUint64(b, uint64(n))
 	}
 	return b
 }
 
-// Errors of streams that cannot be read.
+// Errors for streams that cannot be read.
 var (
-	// ErrDamaged is a stream that is not as it was written.
+	// ErrDamaged is returned if a stream differs from what was written.
 	ErrDamaged = errors.New("the backup is damaged")
-	// ErrForeign is a stream in an unknown format.
-	ErrForeign = errors.New("the backup is of a kind that cannot be read here")
+	// ErrUnsupportedFormat is returned if a stream has an unknown format.
+	ErrUnsupportedFormat = errors.New("the backup has an unsupported format")
 )
 
 func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, args...))
 }
 
-// records reads the records of a stream.
-type records struct {
+// recordReader reads the records of a stream.
+type recordReader struct {
 	r     io.Reader
 	magic uint64
-	seen  tally
+	seen  recordCounts
 	ended bool
 }
 
-// next reads the header of the next record; io.EOF is the orderly end of the stream. The caller
-// reads the data of a data record.
-func (s *records) next() (head, error) {
-	var raw [headSize]byte
+// next reads the header of the next record. It returns io.EOF at the regular end of the stream. The caller
+// must read the payload of a data record.
+func (s *recordReader) next() (header, error) {
+	var raw [headerSize]byte
 	n, err := io.ReadFull(s.r, raw[:])
+	mayEnd := s.ended || s.magic == magic10
 	switch {
-	case errors.Is(err, io.EOF) && n == 0 && (s.ended || s.magic == magic10):
-		return head{}, io.EOF
+	case errors.Is(err, io.EOF) && n == 0 && mayEnd:
+		return header{}, io.EOF
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return head{}, damaged("it ends in the middle")
+		return header{}, damaged("it is truncated")
 	case err != nil:
-		return head{}, err
+		return header{}, err
 	case s.ended:
-		return head{}, damaged("it goes on after its end")
+		return header{}, damaged("it has data after its end record")
 	}
-	h := head{offset: int64(binary.BigEndian.Uint64(raw[8:])), length: int64(binary.BigEndian.Uint64(raw[16:])), kind: kind(binary.BigEndian.Uint32(raw[24:]))}
+	h := header{offset: int64(binary.BigEndian.Uint64(raw[8:])), length: int64(binary.BigEndian.Uint64(raw[16:])), kind: kind(binary.BigEndian.Uint32(raw[24:]))}
 	if err := s.check(binary.BigEndian.Uint64(raw[:]), h); err != nil {
-		return head{}, err
+		return header{}, err
 	}
 	s.seen.count(h.kind)
 	if h.kind == kindEnd {
@@ -115,38 +116,40 @@ func (s *records) next() (head, error) {
 	return h, nil
 }
 
-func (s *records) check(got uint64, h head) error {
+func (s *recordReader) check(got uint64, h header) error {
 	if s.magic == 0 {
 		switch {
 		case got == magic && h.kind != kindBegin:
-			return damaged("it has no beginning")
+			return damaged("it has no begin record")
 		case got != magic && got != magic10:
-			return fmt.Errorf("%w: it does not begin as a backup of a volume", ErrForeign)
+			return fmt.Errorf("%w: it does not start like a volume backup", ErrUnsupportedFormat)
 		}
 		s.magic = got
 	} else if got != s.magic || h.kind == kindBegin {
-		return damaged("a record does not begin as one")
+		return damaged("a record has an invalid header")
 	}
 	known := h.kind <= kindEnd || h.kind&kindOptional != 0
-	if !known || s.magic == magic10 && h.kind > kindUnmap || h.offset < 0 || h.length < 0 || h.offset+h.length < 0 {
-		return damaged("it has a record of kind %d at %d with %d bytes", h.kind, h.offset, h.length)
+	tooNew := s.magic == magic10 && h.kind > kindUnmap
+	badRange := h.offset < 0 || h.length < 0 || h.offset+h.length < 0
+	if !known || tooNew || badRange {
+		return damaged("it has an invalid record of kind %d at offset %d with %d bytes", h.kind, h.offset, h.length)
 	}
 	return nil
 }
 
-// end compares the number of records with what the end says.
-func (s *records) end(h head) error {
+// end reads the end record and compares its counts with the records that were read.
+func (s *recordReader) end(h header) error {
 	var raw [endSize]byte
 	if h.length != endSize {
-		return damaged("its end has %d bytes", h.length)
+		return damaged("its end record has %d bytes", h.length)
 	}
 	if _, err := io.ReadFull(s.r, raw[:]); err != nil {
-		return damaged("its end is cut off")
+		return damaged("its end record is truncated")
 	}
 	s.ended = true
-	said := tally{int64(binary.BigEndian.Uint64(raw[:])), int64(binary.BigEndian.Uint64(raw[8:])), int64(binary.BigEndian.Uint64(raw[16:]))}
-	if said != s.seen {
-		return damaged("it has %d records, and its end says %d", s.seen.Records, said.Records)
+	declared := recordCounts{int64(binary.BigEndian.Uint64(raw[:])), int64(binary.BigEndian.Uint64(raw[8:])), int64(binary.BigEndian.Uint64(raw[16:]))}
+	if declared != s.seen {
+		return damaged("it has %d records, but its end record says %d", s.seen.Records, declared.Records)
 	}
 	return nil
 }

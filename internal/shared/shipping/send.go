@@ -11,59 +11,59 @@ import (
 )
 
 const (
-	// PartBytes is the least size of a part; S3 takes none below 5 MiB but the last.
+	// PartBytes is the minimum size of a part. S3 requires at least 5 MiB for all parts except the last.
 	PartBytes = 6 << 20
-	// maxParts is how many an object may have.
+	// maxParts is the maximum number of parts of an object.
 	maxParts = 10000
-	// uploads is how many parts are sent at a time.
-	uploads = 3
-	// uploadBytes bounds the parts under way together: large parts go one at a time.
-	uploadBytes = 24 << 20
+	// maxUploads is the number of parts that are uploaded concurrently.
+	maxUploads = 3
+	// maxUploadBytes limits the total size of the parts in flight, so large parts are uploaded one at a time.
+	maxUploadBytes = 24 << 20
 )
 
-// Part is one part of an object that the store has.
+// Part is one uploaded part of an object.
 type Part struct {
 	Tag   string `json:"tag"`
 	Bytes int64  `json:"bytes"`
-	// Sum is its SHA-256.
+	// Sum is the SHA-256 hash of the part.
 	Sum []byte `json:"sum"`
-	// Frames is how much of the source is in this part and those before it; Count are the
-	// records in them.
-	Frames int64 `json:"frames"`
-	Count  tally `json:"count"`
+	// Frames is the number of frames up to and including this part, or -1 for the last part. Count counts the
+	// records in these frames.
+	Frames int64        `json:"frames"`
+	Count  recordCounts `json:"count"`
 	// CRC is the CRC-32C of a native stream up to the end of this part.
 	CRC uint32 `json:"crc,omitempty"`
 }
 
-// Progress is how far the sending of an object has come. It is all that is needed to go on
-// after a crash, with the same source.
+// Progress is the state of an upload. Together with the same source, it is sufficient to resume after a
+// crash.
 type Progress struct {
 	ID string `json:"id"`
-	// Source is a checksum of the ranges that the source has: the parts are of them alone.
+	// Source is a checksum of the source's ranges. The parts are valid only for these ranges.
 	Source string `json:"source"`
 	Parts  []Part `json:"parts,omitempty"`
 }
 
-// Sender sends volumes to a store.
+// Sender uploads volumes to a store.
 type Sender struct {
-	Store    Store
-	Patience Patience
-	// Save keeps the progress for a later Send; nil keeps nothing.
+	Store Store
+	Retry RetryPolicy
+	// Save, if not nil, stores the progress so that a later Send can resume.
 	Save func(Progress) error
-	// Read is told of bytes of the volume that have been dealt with, and Sent of bytes that
-	// the store has; nil tells nobody. They are called by several goroutines.
-	Read, Sent func(n int64)
+	// OnRead is called with the number of volume bytes that were processed, and OnSent with the number of
+	// bytes that were uploaded. Either may be nil. They are called from several goroutines.
+	OnRead, OnSent func(n int64)
 }
 
-// Sent is an object that is complete.
+// Sent describes a completely uploaded object.
 type Sent struct {
 	Bytes int64
 	Parts []Part
 }
 
-// Send makes an object of a volume. done is how far an earlier call has come; the zero value
-// begins anew, as does an upload that the store has forgotten. An object is there only if no
-// error is answered.
+// Send uploads a volume as an object. done is the progress of an earlier call. The upload starts from the
+// beginning if done is the zero value or if the store no longer has the upload. The object exists only if
+// Send returns no error.
 func (s *Sender) Send(ctx context.Context, key string, src Source, done Progress) (Sent, error) {
 	ranges := fingerprint(src)
 	if done.ID != "" && done.Source == ranges {
@@ -79,46 +79,46 @@ func (s *Sender) Send(ctx context.Context, key string, src Source, done Progress
 	return s.send(ctx, key, src, done)
 }
 
-// fingerprint tells whether a source is walked over as before.
+// fingerprint returns a hash that changes if a source would be split into different frames.
 func fingerprint(src Source) string {
 	h := sha256.New()
 	fmt.Fprint(h, frameBytes, src.Base != nil, src.Native != nil, src.Extents)
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// begin starts an upload, and gives up those of which nobody knows any more.
+// begin starts a multipart upload after aborting any orphaned uploads of the same object.
 func (s *Sender) begin(ctx context.Context, key string, done *Progress) error {
-	if err := Abandon(ctx, s.Store, s.Patience, key); err != nil {
+	if err := AbortUploads(ctx, s.Store, s.Retry, key); err != nil {
 		return err
 	}
-	err := s.Patience.Try(ctx, func() (err error) { done.ID, err = s.Store.Begin(ctx, key); return err })
+	err := s.Retry.Do(ctx, func() (err error) { done.ID, err = s.Store.CreateUpload(ctx, key); return err })
 	if err != nil {
-		return fmt.Errorf("begin object %s: %w", key, err)
+		return fmt.Errorf("start the upload of object %s: %w", key, err)
 	}
 	return s.save(*done)
 }
 
-// Abandon gives up all unfinished uploads of an object.
-func Abandon(ctx context.Context, store Store, p Patience, key string) error {
-	err := p.Try(ctx, func() error {
-		left, err := store.Unfinished(ctx, key)
-		for _, u := range left {
+// AbortUploads aborts all unfinished uploads of an object.
+func AbortUploads(ctx context.Context, store Store, p RetryPolicy, key string) error {
+	err := p.Do(ctx, func() error {
+		unfinished, err := store.ListUploads(ctx, key)
+		for _, u := range unfinished {
 			if err == nil && u.Key == key {
-				err = store.Abandon(ctx, key, u.ID)
+				err = store.AbortUpload(ctx, key, u.ID)
 			}
 		}
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("give up unfinished uploads of object %s: %w", key, err)
+		return fmt.Errorf("abort unfinished uploads of object %s: %w", key, err)
 	}
 	return nil
 }
 
 func (s *Sender) send(ctx context.Context, key string, src Source, done Progress) (Sent, error) {
 	var out Sent
-	run := sending{Sender: s, key: key, src: &src, progress: done, partBytes: partSize(src.Bytes())}
-	if err := run.all(ctx); err != nil {
+	run := sendState{Sender: s, key: key, src: &src, progress: done, partBytes: partSize(src.Bytes())}
+	if err := run.sendRemaining(ctx); err != nil {
 		return out, err
 	}
 	var tags []string
@@ -127,16 +127,17 @@ func (s *Sender) send(ctx context.Context, key string, src Source, done Progress
 		out.Bytes += p.Bytes
 	}
 	out.Parts = run.progress.Parts
-	err := s.Patience.Try(ctx, func() error { return s.Store.Finish(ctx, key, done.ID, tags) })
-	if err != nil && !s.there(ctx, key, out.Bytes) {
+	err := s.Retry.Do(ctx, func() error { return s.Store.CompleteUpload(ctx, key, done.ID, tags) })
+	if err != nil && !s.isComplete(ctx, key, out.Bytes) {
 		return out, fmt.Errorf("complete object %s: %w", key, err)
 	}
 	return out, nil
 }
 
-// there tells whether an object is complete although nobody has heard so: an answer was lost.
-func (s *Sender) there(ctx context.Context, key string, bytes int64) (complete bool) {
-	err := s.Patience.Try(ctx, func() error {
+// isComplete reports whether the object exists with the expected size, which is the case if only the response
+// to CompleteUpload was lost.
+func (s *Sender) isComplete(ctx context.Context, key string, bytes int64) (complete bool) {
+	err := s.Retry.Do(ctx, func() error {
 		return s.Store.List(ctx, key, func(o Object) bool {
 			complete = o.Key == key && o.Bytes == bytes
 			return false
@@ -150,16 +151,16 @@ func (s *Sender) save(p Progress) error {
 		return nil
 	}
 	if err := s.Save(p); err != nil {
-		return fmt.Errorf("keep the progress: %w", err)
+		return fmt.Errorf("save the progress: %w", err)
 	}
 	return nil
 }
 
-// partSize keeps an object within its number of parts, even if nothing can be compressed.
+// partSize returns a part size that keeps an object below maxParts even if the data is incompressible.
 func partSize(bytes int64) int { return max(PartBytes, int(bytes/(maxParts*9/10))+1) }
 
-// sending is one run of Send.
-type sending struct {
+// sendState is the state of one call of Send.
+type sendState struct {
 	*Sender
 	key       string
 	src       *Source
@@ -167,17 +168,17 @@ type sending struct {
 	partBytes int
 }
 
-// all sends what is left.
-func (s *sending) all(ctx context.Context) error {
+// sendRemaining uploads the parts that are still missing.
+func (s *sendState) sendRemaining(ctx context.Context) error {
 	var part Part
 	if n := len(s.progress.Parts); n > 0 {
 		part = s.progress.Parts[n-1]
 	}
 	if part.Frames < 0 {
-		return nil // all parts are there
+		return nil // all parts are uploaded
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(1 + min(max(uploadBytes/s.partBytes, 1), uploads))
+	g.SetLimit(1 + min(max(maxUploadBytes/s.partBytes, 1), maxUploads))
 	g.Go(func() error { return s.assemble(ctx, g, part) })
 	return g.Wait()
 }
@@ -189,16 +190,16 @@ func total(ranges []Extent) (n int64) {
 	return n
 }
 
-func (s *sending) tell(whom func(int64), n int64) {
-	if whom != nil {
-		whom(n)
+func (s *sendState) notify(callback func(int64), n int64) {
+	if callback != nil {
+		callback(n)
 	}
 }
 
-// assemble puts the frames after a part together into further parts, and has g upload them.
-func (s *sending) assemble(ctx context.Context, g *errgroup.Group, part Part) error {
-	up := &uploader{sending: s, next: len(s.progress.Parts)}
-	buffers := newFreeList(uploads+1, s.partBytes+maxFrameBytes)
+// assemble combines the frames that follow part into new parts and uploads them in g.
+func (s *sendState) assemble(ctx context.Context, g *errgroup.Group, part Part) error {
+	up := &uploader{sendState: s, next: len(s.progress.Parts)}
+	buffers := newFreeList(maxUploads+1, s.partBytes+maxFrameBytes)
 	number := up.next
 	data := make([]byte, 0, min(s.src.Bytes(), int64(buffers.bytes)))
 	send := func() {
@@ -209,16 +210,16 @@ func (s *sending) assemble(ctx context.Context, g *errgroup.Group, part Part) er
 			return up.put(ctx, n, p, d)
 		})
 	}
-	frames := producer{src: s.src, from: position{part.Frames, part.CRC}, skipped: func(n int64) { s.tell(s.Read, n) }}
+	frames := producer{src: s.src, from: position{part.Frames, part.CRC}, skipped: func(n int64) { s.notify(s.OnRead, n) }}
 	err := frames.run(ctx, func(f frame) error {
-		// A full part waits for the next frame, so that the last part is never empty.
+		// A full part is sent only when the next frame arrives, so that the last part is never empty.
 		if len(data) >= s.partBytes {
 			send()
 			data = buffers.get()
 		}
 		data, part.Frames, part.CRC = append(data, f.data...), f.end.frames, f.end.crc
 		part.Count.add(f.count)
-		s.tell(s.Read, f.read)
+		s.notify(s.OnRead, f.read)
 		return nil
 	})
 	if err != nil {
@@ -232,5 +233,5 @@ func (s *sending) assemble(ctx context.Context, g *errgroup.Group, part Part) er
 	return nil
 }
 
-// sumOf is the checksum of a part.
+// sumOf returns the checksum of a part.
 func sumOf(data []byte) [32]byte { return sha256.Sum256(data) }

@@ -7,80 +7,82 @@ import (
 	"time"
 )
 
-// ErrNotFound is an object that is not in the store.
-var ErrNotFound = errors.New("there is no such object")
+// ErrNotFound is returned if an object is not in the store.
+var ErrNotFound = errors.New("object not found")
 
-// ErrLasting marks errors of a Store that do not go away by trying again, such as keys that
-// are refused.
-var ErrLasting = errors.New("trying again does not help")
+// ErrPermanent marks errors of a Store that a retry cannot fix, such as rejected credentials.
+var ErrPermanent = errors.New("permanent error")
 
 // Object is one entry of a store.
 type Object struct {
-	Key     string
-	Bytes   int64
-	Changed time.Time
+	Key      string
+	Bytes    int64
+	Modified time.Time
 }
 
-// Upload is an object that was begun and is not complete.
+// Upload is an unfinished multipart upload.
 type Upload struct {
 	Key, ID string
-	Begun   time.Time
+	Started time.Time
 }
 
-// Store keeps objects by key, such as a bucket of S3. Its errors are temporary unless they
-// match ErrLasting or ErrNotFound.
+// Store is an object store, such as an S3 bucket. Its errors are temporary unless they match ErrPermanent or
+// ErrNotFound.
 type Store interface {
-	// List calls yield for every object whose key has the prefix, in the order of keys.
+	// List calls yield for every object whose key has the prefix, in key order.
 	List(ctx context.Context, prefix string, yield func(Object) bool) error
-	// Open reads an object from a position on.
+	// Open reads an object, starting at byte offset from.
 	Open(ctx context.Context, key string, from int64) (io.ReadCloser, error)
-	// Put stores a small object at once.
+	// Put stores a small object in a single request.
 	Put(ctx context.Context, key string, data []byte) error
-	// Delete removes an object; a missing one is no error.
+	// Delete removes an object. It is not an error if the object does not exist.
 	Delete(ctx context.Context, key string) error
 
-	// Begin starts an object that comes in parts, and answers the upload's id.
-	Begin(ctx context.Context, key string) (id string, err error)
-	// PutPart stores a part, the first of which has number 1, and answers its tag. sum is the
-	// SHA-256 of the data; a part that arrives with another one is refused.
+	// CreateUpload starts a multipart upload and returns its ID.
+	CreateUpload(ctx context.Context, key string) (id string, err error)
+	// PutPart uploads a part and returns its tag. Part numbers start at 1. sum is the SHA-256 hash of data;
+	// the store rejects a part that arrives with a different hash.
 	PutPart(ctx context.Context, key, id string, number int, data []byte, sum [32]byte) (tag string, err error)
-	// Finish makes the object out of its parts, by their tags.
-	Finish(ctx context.Context, key, id string, tags []string) error
-	// Abandon forgets an object that was begun; one that is gone is no error.
-	Abandon(ctx context.Context, key, id string) error
-	// Unfinished lists what was begun and is not complete, by prefix.
-	Unfinished(ctx context.Context, prefix string) ([]Upload, error)
+	// CompleteUpload assembles the object from the parts with the given tags.
+	CompleteUpload(ctx context.Context, key, id string, tags []string) error
+	// AbortUpload aborts a multipart upload. It is not an error if the upload does not exist.
+	AbortUpload(ctx context.Context, key, id string) error
+	// ListUploads returns the unfinished uploads whose key has the prefix.
+	ListUploads(ctx context.Context, prefix string) ([]Upload, error)
 }
 
-// Patience says how often an operation on a store is tried, and how long to wait between.
-type Patience struct {
-	// Tries is how often at most; zero means DefaultPatience.
-	Tries int
-	// First is the first pause; each one is twice as long as the one before, up to Longest.
-	First, Longest time.Duration
+// RetryPolicy defines how often an operation on a store is attempted and how long to wait between attempts.
+type RetryPolicy struct {
+	// MaxAttempts is the maximum number of attempts. Zero selects DefaultRetryPolicy.
+	MaxAttempts int
+	// InitialDelay is the first delay. Each following delay is twice as long, up to MaxDelay.
+	InitialDelay, MaxDelay time.Duration
 }
 
-// DefaultPatience goes on for about ten minutes.
-func DefaultPatience() Patience {
-	return Patience{Tries: 16, First: 250 * time.Millisecond, Longest: time.Minute}
+// DefaultRetryPolicy returns a policy that retries for about ten minutes.
+func DefaultRetryPolicy() RetryPolicy {
+	return RetryPolicy{MaxAttempts: 16, InitialDelay: 250 * time.Millisecond, MaxDelay: time.Minute}
 }
 
-// Try repeats an operation until it succeeds, or fails for good.
-func (p Patience) Try(ctx context.Context, do func() error) error {
-	if p.Tries == 0 {
-		p = DefaultPatience()
+// Do runs op until it succeeds, fails permanently or runs out of attempts.
+func (p RetryPolicy) Do(ctx context.Context, op func() error) error {
+	if p.MaxAttempts == 0 {
+		p = DefaultRetryPolicy()
 	}
-	pause := p.First
-	for try := 1; ; try++ {
-		err := do()
-		if err == nil || ctx.Err() != nil || try >= p.Tries || errors.Is(err, ErrLasting) || errors.Is(err, ErrNotFound) {
+	delay := p.InitialDelay
+	for attempt := 1; ; attempt++ {
+		err := op()
+		if err == nil || ctx.Err() != nil || attempt >= p.MaxAttempts {
+			return err
+		}
+		if errors.Is(err, ErrPermanent) || errors.Is(err, ErrNotFound) {
 			return err
 		}
 		select {
 		case <-ctx.Done():
 			return err
-		case <-time.After(pause):
+		case <-time.After(delay):
 		}
-		pause = min(2*pause, p.Longest)
+		delay = min(2*delay, p.MaxDelay)
 	}
 }

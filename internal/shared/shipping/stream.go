@@ -7,89 +7,89 @@ import (
 	"sync"
 )
 
-// Stream is an object that exists only while it is read: the same bytes each time, as its
-// source does not change. Several may read it at a time.
+// Stream is an object that is generated on the fly while it is read. It yields the same bytes each time,
+// because its source does not change. It supports concurrent readers.
 type Stream struct {
 	src Source
-	// Read is told of bytes of the volume that have been dealt with, Sent of bytes that were
-	// read; nil tells nobody.
-	Read, Sent func(n int64)
+	// OnRead is called with the number of volume bytes that were processed, and OnSent with the number of
+	// bytes that were written to a reader. Either may be nil.
+	OnRead, OnSent func(n int64)
 
 	mu sync.Mutex
-	// marks are the ends of frames that were made already, so that a reader that was cut off
-	// goes on where it was without all of it being made again.
-	marks []mark
+	// boundaries lists the ends of the frames generated so far, so that an interrupted reader can resume
+	// without regenerating everything.
+	boundaries []boundary
 }
 
-// mark is the end of a frame in a stream.
-type mark struct {
+// boundary is the end of a frame in a stream.
+type boundary struct {
 	position
-	at    int64
-	count tally
+	offset int64
+	count  recordCounts
 }
 
-// NewStream makes the object of a source.
+// NewStream returns the stream for a source.
 func NewStream(src Source) *Stream { return &Stream{src: src} }
 
-// WriteFrom writes the object to w from a byte on.
+// WriteFrom writes the object to w, starting at byte offset from.
 func (s *Stream) WriteFrom(ctx context.Context, w io.Writer, from int64) error {
-	at := s.before(from)
-	out := &tail{w: w, skip: from - at.at, sent: s.Sent}
-	frames := producer{src: &s.src, from: at.position, skipped: func(int64) {}}
+	cur := s.boundaryBefore(from)
+	out := &skipWriter{w: w, skip: from - cur.offset, sent: s.OnSent}
+	frames := producer{src: &s.src, from: cur.position, skipped: func(int64) {}}
 	err := frames.run(ctx, func(f frame) error {
 		if err := out.write(f.data); err != nil {
 			return err
 		}
-		at.at, at.position = at.at+int64(len(f.data)), f.end
-		at.count.add(f.count)
-		if s.note(at) && s.Read != nil {
-			s.Read(f.read)
+		cur.offset, cur.position = cur.offset+int64(len(f.data)), f.end
+		cur.count.add(f.count)
+		if s.addBoundary(cur) && s.OnRead != nil {
+			s.OnRead(f.read)
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	end, err := s.src.appendEnd(nil, at.count)
+	end, err := s.src.appendEnd(nil, cur.count)
 	if err != nil {
 		return err
 	}
 	return out.write(end)
 }
 
-// before is the last known end of a frame that is not behind a byte.
-func (s *Stream) before(from int64) mark {
+// boundaryBefore returns the last known frame boundary at or before the given offset.
+func (s *Stream) boundaryBefore(from int64) boundary {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	i, exact := slices.BinarySearchFunc(s.marks, from, func(m mark, at int64) int { return int(min(max(m.at-at, -1), 1)) })
+	i, exact := slices.BinarySearchFunc(s.boundaries, from, func(m boundary, offset int64) int { return int(min(max(m.offset-offset, -1), 1)) })
 	switch {
 	case exact:
-		return s.marks[i]
+		return s.boundaries[i]
 	case i == 0:
-		return mark{}
+		return boundary{}
 	}
-	return s.marks[i-1]
+	return s.boundaries[i-1]
 }
 
-// note keeps the end of a frame; false for one that is known.
-func (s *Stream) note(m mark) bool {
+// addBoundary records the end of a frame and reports whether it was new.
+func (s *Stream) addBoundary(m boundary) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if n := len(s.marks); n > 0 && s.marks[n-1].frames >= m.frames {
+	if n := len(s.boundaries); n > 0 && s.boundaries[n-1].frames >= m.frames {
 		return false
 	}
-	s.marks = append(s.marks, m)
+	s.boundaries = append(s.boundaries, m)
 	return true
 }
 
-// tail leaves out the beginning of what it writes.
-type tail struct {
+// skipWriter discards the first skip bytes that are written to it.
+type skipWriter struct {
 	w    io.Writer
 	skip int64
 	sent func(int64)
 }
 
-func (t *tail) write(b []byte) error {
+func (t *skipWriter) write(b []byte) error {
 	n := min(t.skip, int64(len(b)))
 	t.skip -= n
 	if b = b[n:]; len(b) == 0 {

@@ -6,21 +6,21 @@ import (
 	"sync"
 )
 
-// uploader sends parts side by side, and keeps the progress in their order: what is noted can
-// be relied on, though later parts may have arrived as well.
+// uploader uploads parts concurrently and records the progress in part order. The recorded parts are known to
+// be stored; later parts may have been stored as well.
 type uploader struct {
-	*sending
+	*sendState
 
 	mu sync.Mutex
-	// next is the number of parts that are noted; early are those that arrived before their
-	// turn, by number.
-	next  int
-	early map[int]Part
+	// next is the number of recorded parts. outOfOrder holds, by number, the parts that finished before an
+	// earlier part.
+	next       int
+	outOfOrder map[int]Part
 }
 
 func (u *uploader) put(ctx context.Context, number int, p Part, data []byte) error {
 	sum := sumOf(data)
-	err := u.Patience.Try(ctx, func() (err error) {
+	err := u.Retry.Do(ctx, func() (err error) {
 		p.Tag, err = u.Store.PutPart(ctx, u.key, u.progress.ID, number, data, sum)
 		return err
 	})
@@ -28,24 +28,24 @@ func (u *uploader) put(ctx context.Context, number int, p Part, data []byte) err
 		return fmt.Errorf("send part %d of object %s: %w", number, u.key, err)
 	}
 	p.Bytes, p.Sum = int64(len(data)), sum[:]
-	u.tell(u.Sent, p.Bytes)
-	return u.note(number, p)
+	u.notify(u.OnSent, p.Bytes)
+	return u.record(number, p)
 }
 
-func (u *uploader) note(number int, p Part) error {
+func (u *uploader) record(number int, p Part) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.early == nil {
-		u.early = map[int]Part{}
+	if u.outOfOrder == nil {
+		u.outOfOrder = map[int]Part{}
 	}
-	u.early[number] = p
+	u.outOfOrder[number] = p
 	before := u.next
 	for {
-		p, arrived := u.early[u.next+1]
+		p, arrived := u.outOfOrder[u.next+1]
 		if !arrived {
 			break
 		}
-		delete(u.early, u.next+1)
+		delete(u.outOfOrder, u.next+1)
 		u.next++
 		u.progress.Parts = append(u.progress.Parts, p)
 	}

@@ -1,7 +1,7 @@
-// Package sosreport collects what helps to find out what is wrong: logs, settings and state of the
-// controller and its nodes, packed into one archive that can be given to others.
+// Package sosreport builds support reports: archives with the logs, configuration and state of the controller
+// and its nodes, which users can share for troubleshooting.
 //
-// Invariant: no secret gets into it. What cannot be looked through is left out.
+// A report never contains secrets. Content that cannot be scanned for secrets is omitted.
 package sosreport
 
 import (
@@ -16,12 +16,12 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 )
 
-// Name is what a report made at a time is called.
+// Name returns the file name of a report that is created at the given time.
 func Name(at time.Time) string {
 	return "sos_" + at.UTC().Format("2006-01-02_15-04-05") + ".tar.gz"
 }
 
-// Archive writes files to a compressed archive, as they come.
+// Archive streams files into a compressed tar archive.
 type Archive struct {
 	zip *gzip.Writer
 	tar *tar.Writer
@@ -30,20 +30,20 @@ type Archive struct {
 	err error
 }
 
-// NewArchive begins an archive that was made at a time.
+// NewArchive starts an archive with the given creation time.
 func NewArchive(w io.Writer, at time.Time) *Archive {
 	zip := gzip.NewWriter(w)
 	return &Archive{zip: zip, tar: tar.NewWriter(zip), at: at, top: "sos_" + at.UTC().Format("2006-01-02_15-04-05")}
 }
 
-// Add puts files into a folder. An error is kept for Close.
-func (a *Archive) Add(folder string, files ...link.CollectedFile) {
+// Add writes files to a directory of the archive. Any error is returned by Close.
+func (a *Archive) Add(dir string, files ...link.CollectedFile) {
 	for _, f := range files {
 		if a.err != nil {
 			return
 		}
-		// A node's answer must not name a file outside of its own folder.
-		name := path.Join(a.top, folder, path.Clean("/"+f.Name))
+		// A node's response must not be able to name a file outside its own directory.
+		name := path.Join(a.top, dir, path.Clean("/"+f.Name))
 		a.err = a.tar.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: int64(len(f.Data)), ModTime: a.at, Format: tar.FormatPAX})
 		if a.err == nil {
 			_, a.err = a.tar.Write(f.Data)
@@ -51,7 +51,7 @@ func (a *Archive) Add(folder string, files ...link.CollectedFile) {
 	}
 }
 
-// Close ends the archive and tells whether all went well.
+// Close finishes the archive and returns any error that occurred while writing it.
 func (a *Archive) Close() error {
 	if err := errors.Join(a.err, a.tar.Close(), a.zip.Close()); err != nil {
 		return fmt.Errorf("write the archive: %w", err)

@@ -14,23 +14,23 @@ import (
 )
 
 const (
-	// maxFile is how much is taken of one file or output in bytes, from its end.
+	// maxFile is the maximum number of bytes collected from one file or command output. The end is kept.
 	maxFile = 4 << 20
-	// patience is how long a command may go without progress.
-	patience = 20 * time.Second
+	// commandTimeout is how long a command may make no progress.
+	commandTimeout = 20 * time.Second
 )
 
-// command is one whose output goes into a file.
+// command is a command whose output is stored in the report under name.
 type command struct {
 	name string
 	argv []string
 }
 
-// commands are those about the state of a node. None of them changes anything.
+// commands returns the commands that show the state of a node. They are all read-only.
 func commands(since time.Time) []command {
 	from := "--since=@" + strconv.FormatInt(since.Unix(), 10)
-	journal := func(name string, more ...string) command {
-		return command{name, append([]string{"journalctl", "--no-pager", "-n", "20000", from}, more...)}
+	journal := func(name string, args ...string) command {
+		return command{name, append([]string{"journalctl", "--no-pager", "-n", "20000", from}, args...)}
 	}
 	tail := func(name, file string) command {
 		return command{name, []string{"tail", "-c", strconv.Itoa(maxFile), file}}
@@ -51,7 +51,7 @@ func commands(since time.Time) []command {
 	}
 }
 
-// files are patterns of those that are taken whole, with the folder they go into.
+// files maps the patterns of the files to collect to their directory in the report.
 func files() map[string]string {
 	return map[string]string{
 		"/proc/drbd": "", "/proc/sys/kernel/tainted": "proc-sys-kernel", "/etc/lvm/lvm.conf": "", "/etc/os-release": "",
@@ -60,7 +60,7 @@ func files() map[string]string {
 	}
 }
 
-// Node collects what there is to know about a node.
+// Node collects the logs, configuration and state of a node.
 func Node(ctx context.Context, h hostio.Host, since time.Time) []link.CollectedFile {
 	var out []link.CollectedFile
 	add := func(name string, data []byte) {
@@ -72,7 +72,7 @@ func Node(ctx context.Context, h hostio.Host, since time.Time) []link.CollectedF
 		if ctx.Err() != nil {
 			break
 		}
-		r, err := h.Run(ctx, hostio.Cmd{Argv: c.argv, Patience: patience})
+		r, err := h.Run(ctx, hostio.Cmd{Argv: c.argv, Timeout: commandTimeout})
 		if err != nil {
 			add(c.name+".io_exc", []byte(err.Error()+"\n"))
 			continue
@@ -80,13 +80,13 @@ func Node(ctx context.Context, h hostio.Host, since time.Time) []link.CollectedF
 		add(c.name, r.Stdout)
 		add(c.name+".err", r.Stderr)
 	}
-	for pattern, folder := range files() {
+	for pattern, dir := range files() {
 		found, err := h.Glob(ctx, pattern)
 		if err != nil {
-			add(path.Join(folder, path.Base(pattern)+".io_exc"), []byte(err.Error()+"\n"))
+			add(path.Join(dir, path.Base(pattern)+".io_exc"), []byte(err.Error()+"\n"))
 		}
 		for _, file := range found {
-			name := path.Join(folder, path.Base(file))
+			name := path.Join(dir, path.Base(file))
 			data, err := h.ReadFile(ctx, file)
 			switch {
 			case errors.Is(err, fs.ErrNotExist):

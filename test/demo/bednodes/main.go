@@ -33,7 +33,7 @@ func main() {
 	network := simhost.NewNetwork()
 	for i := 1; i <= 9; i++ {
 		m := simhost.NewMachine(fmt.Sprint("n", i))
-		m.KeepNoRecord()
+		m.DisableRecording()
 		simhost.NewDRBD(m, network)
 		simhost.NewLVM(m)
 		m.AddDisk("/dev/nvme1n1", "small", 10<<30)

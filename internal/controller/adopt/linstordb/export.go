@@ -48,7 +48,7 @@ func LoadWorld(ctx context.Context, place dbadmin.Place, notes io.Writer) (*mode
 	}
 	l := model.Load(report.Rev, func(yield func(kind, key string, data []byte) bool) {
 		for _, r := range state.Records {
-			if engine.Own(r.Kind) {
+			if engine.IsInternalKind(r.Kind) {
 				continue
 			}
 			if !yield(r.Kind, r.Key, r.Data) {
@@ -66,7 +66,7 @@ func LoadWorld(ctx context.Context, place dbadmin.Place, notes io.Writer) (*mode
 		bad = append(bad, p.String())
 	}
 	for _, b := range l.Bad {
-		bad = append(bad, b.Kind+" "+b.Key+": "+b.Why)
+		bad = append(bad, b.Kind+" "+b.Key+": "+b.Reason)
 	}
 	if len(bad) > 0 {
 		return nil, apierror.New(v1.FailInvalidDbExportFile, "The database is not whole; nothing was written.").Because("%s", strings.Join(bad, "; ")).
@@ -88,7 +88,7 @@ func forLinstor(w *model.World, passphrase string) (*masterkey.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := key.WrapForUpstream(passphrase, entropy.Bytes)
+	out, err := key.WrapForLinstor(passphrase, entropy.Bytes)
 	return &out, err
 }
 

@@ -40,12 +40,12 @@ func Judge(who Who, route string, groups ...string) error {
 	return nil
 }
 
-func denied(format string, args ...any) *apierror.Fault {
+func denied(format string, args ...any) *apierror.Error {
 	return apierror.New(v1.FailAccessDeniedCommand, format, args...)
 }
 
 // Unknown is the answer to somebody whom the controller does not know.
-func Unknown(why string) *apierror.Fault {
+func Unknown(why string) *apierror.Error {
 	return denied("The controller does not know who you are.").Because("%s", why).
 		Fix("On the controller's host, the command line of root needs nothing more (use sudo). For a browser or anybody else, make a token there with " +
 			"'linstor token create NAME'; paste it into the page, or put it into a file that LS_BEARER_TOKEN_FILE names, or into /var/lib/linstor.d/auth.json as {\"token\": \"...\"}. " +

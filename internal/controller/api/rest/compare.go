@@ -11,7 +11,7 @@ import (
 
 // compare says what the nodes would do by the definitions as they are.
 func (s *Server) compare(r *http.Request) (any, error) {
-	out := v1.Comparison{SafeMode: s.cfg.Engine.World().Guard().HeldBack, Nodes: []v1.NodePlan{}}
+	out := v1.Comparison{SafeMode: s.cfg.Engine.World().ControllerStatus().SafeModeReason, Nodes: []v1.NodePlan{}}
 	for _, c := range s.cfg.Compare(r.Context()) {
 		n := v1.NodePlan{Node: c.Node, Reachable: c.Err == nil, Steps: planSteps(c.Steps)}
 		if c.Err != nil {
@@ -43,14 +43,14 @@ func (s *Server) refuseUnseen(w http.ResponseWriter, r *http.Request, mask v1.Co
 // nodes that could not say what they would do.
 func (s *Server) agree(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskControllerConfig | v1.MaskModify
-	switch why := s.cfg.Engine.World().Guard().HeldBack; {
+	switch why := s.cfg.Engine.World().ControllerStatus().SafeModeReason; {
 	case why == "":
 		s.done(w, r, mask, apicall.Info(v1.WarnNoEffect, "The nodes get their orders already; nothing was done."))
 	case r.URL.Query().Get("ignore_unreachable") != "true" && s.refuseUnseen(w, r, mask):
 	case dryRun(r):
 		s.done(w, r, mask, apicall.Info(v1.Modified, "The nodes would get orders again."))
 	default:
-		if err := s.cfg.Engine.Agree(r.Context(), actor(r)); err != nil {
+		if err := s.cfg.Engine.LeaveSafeMode(r.Context(), actor(r)); err != nil {
 			s.fail(w, r, err, mask)
 			return
 		}

@@ -25,8 +25,8 @@ func tooEarly(w *model.World, err error) bool {
 // let go only because the controller had no lease for a moment.
 func connecting(w *model.World) bool {
 	for st := range w.NodeStatus.All {
-		if st.State == model.ConnConnected || st.State == model.ConnOffline && strings.HasSuffix(st.Why, engine.ErrRanOut.Error()) {
-			return w.Guard().HeldBack == ""
+		if st.State == model.ConnConnected || st.State == model.ConnOffline && strings.HasSuffix(st.Reason, engine.ErrLeaseExpired.Error()) {
+			return w.ControllerStatus().SafeModeReason == ""
 		}
 	}
 	return false

@@ -70,7 +70,7 @@ func strict(data []byte, into any) error {
 	return nil
 }
 
-func parseFault(message string, err error, fix string) *apierror.Fault {
+func parseFault(message string, err error, fix string) *apierror.Error {
 	f := apierror.New(v1.APICallParseError, "%s", message).Because("%v", err)
 	if fix != "" {
 		f.Fix("%s", fix)

@@ -17,14 +17,14 @@ import (
 
 // Diagnose asks all nodes of a resource and says what is wrong with it.
 func Diagnose(ctx context.Context, s Satellites, w *model.World, d *model.Definition) v1.Diagnosis {
-	told := map[string]repair.Told{}
-	for node, in := range link.Inspect(ctx, s.Peer, s.Fence(), d.Name, repair.Nodes(w, d.Name)) {
-		t := repair.Told{Answer: in.Answer}
+	told := map[string]repair.Inspection{}
+	for node, in := range link.Inspect(ctx, s.Peer, s.Fence(), d.Name, repair.NodesToInspect(w, d.Name)) {
+		t := repair.Inspection{Response: in.Response}
 		if in.Err != nil {
-			t.Why = in.Err.Error()
+			t.Failure = in.Err.Error()
 		}
 		if _, online := s.Peer(node); in.Err != nil && !online {
-			t.Why = describe.WhyOffline(w, node)
+			t.Failure = describe.OfflineReason(w, node)
 		}
 		told[node] = t
 	}
@@ -48,8 +48,8 @@ func (s *Server) doctorAll(r *http.Request) (any, error) {
 		if !looksAfter(d) || !filter.Has(d.Name) {
 			continue
 		}
-		if repair.Clear(w, d.Name) {
-			out = append(out, repair.Well(w, d))
+		if repair.LooksHealthy(w, d.Name) {
+			out = append(out, repair.HealthyDiagnosis(w, d))
 			continue
 		}
 		out = append(out, Diagnose(r.Context(), s.cfg.Satellites, w, d))
@@ -72,7 +72,7 @@ func (s *Server) replicated(r *http.Request) (*model.Definition, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !replica.Replicated(d) {
+	if !replica.IsReplicated(d) {
 		return nil, apierror.New(v1.FailInvalidRequest, "Resource '%s' is not replicated.", d.Name).
 			Because("its layers have no DRBD, so there are no nodes that could fall out with each other").
 			Fix("See 'resource list' for how it is.").Ref("RscDfn", d.Name)
@@ -103,7 +103,7 @@ func (s *Server) doctorOrder(w http.ResponseWriter, r *http.Request) {
 	}
 	found := Diagnose(r.Context(), s.cfg.Satellites, s.cfg.Engine.World(), d)
 	rt := routes.Route{Method: r.Method, Mask: doctorMask, Write: func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
-		return repair.Order(tx, d, found, in)
+		return repair.Apply(tx, d, found, in)
 	}}
 	req := &routes.Request{Query: r.URL.Query()}
 	if dryRun(r) {

@@ -46,7 +46,7 @@ func (s *Server) explainNode(r *http.Request) (any, error) {
 	}
 	for res := range w.ResourcesOn(n.Name) {
 		if p := render.Pending(w, res); p != "" {
-			out = append(out, v1.Explanation{Object: describe.ResourceName(res.Definition, res.Node), Desired: explanation.Wanted(res), Missing: p})
+			out = append(out, v1.Explanation{Object: describe.ResourceName(res.Definition, res.Node), Desired: explanation.DesiredState(res), Missing: p})
 		}
 	}
 	return out, nil

@@ -78,7 +78,7 @@ func deviceBytes(w *model.World, snap *model.SnapshotDefinition, n model.Snapsho
 	if !slices.Contains(n.Stack, v1.LayerTypeDrbd) {
 		return backing
 	}
-	if d, ok := w.Definitions.Get(snap.Definition); ok && desired.ExactSize(w, d) {
+	if d, ok := w.Definitions.Get(snap.Definition); ok && desired.HasExactSize(w, d) {
 		return volume.SizeKiB * 1024
 	}
 	device, _ := snapshotDevice(snap, n.Node, volume.Number)

@@ -47,12 +47,12 @@ func (s *Server) explainTargetOf(w *model.World, d *model.Definition) []v1.Expla
 		return nil
 	}
 	e := v1.Explanation{Object: gateway.Inline(t.Kind, t.ID), Desired: "stopped", Observed: "active on no node"}
-	if t.Serves() {
+	if t.ShouldRun() {
 		e.Desired = "served at " + strings.Join(t.Addresses, ", ")
 	}
 	if on := gateway.Active(w, t); on != "" {
 		e.Observed = "active on " + describe.NodeName(on)
-	} else if t.Serves() {
+	} else if t.ShouldRun() {
 		e.Missing, e.Reason = "a node that serves it", "a node needs quorum and good data, and all services have to start there"
 	}
 	out, problems := []v1.Explanation{e}, s.cfg.Targets.Problems(t)

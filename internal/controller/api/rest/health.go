@@ -8,7 +8,7 @@ import (
 // health tells whether this controller works. With verbose it also says what is in order but
 // should not stay so.
 func (s *Server) health(w http.ResponseWriter, r *http.Request) {
-	if err := s.cfg.Engine.Ailing(); err != nil {
+	if err := s.cfg.Engine.Writable(); err != nil {
 		http.Error(w, "Services not running: "+err.Error(), http.StatusInternalServerError)
 		return
 	}
@@ -19,15 +19,15 @@ func (s *Server) health(w http.ResponseWriter, r *http.Request) {
 	}
 	// Anybody may ask: what is told here names nothing of the cluster's.
 	world := s.cfg.Engine.World()
-	if world.Guard().HeldBack != "" {
+	if world.ControllerStatus().SafeModeReason != "" {
 		fmt.Fprintln(w, "warning: the nodes get no orders until an operator agrees: see 'linstor status'")
 	}
-	if world.Guard().Open {
+	if world.ControllerStatus().Unauthenticated {
 		fmt.Fprintln(w, "warning: whoever reaches this controller's API can change everything (access.mode is open)")
 	}
 	plain := 0
 	for st := range world.NodeStatus.All {
-		if st.Host != nil && st.Host.Plain {
+		if st.Host != nil && st.Host.Plaintext {
 			plain++
 		}
 	}

@@ -31,7 +31,7 @@ func (s *Server) justClosed(r *http.Request, err error) bool {
 		return false
 	}
 	// Not every use is watched.
-	s.cfg.Satellites.Relook(node, definition)
+	s.cfg.Satellites.Rescan(node, definition)
 	ctx, cancel := context.WithTimeout(r.Context(), unmountPatience)
 	defer cancel()
 	return s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !used(w) }) == nil

@@ -213,7 +213,7 @@ func (s *Server) reconnect(w http.ResponseWriter, r *http.Request) {
 
 func offline(w *model.World, n string) error {
 	return apierror.New(v1.FailNotConnected, "No active connection to satellite '%s'.", n).
-		Because("%s", describe.WhyOffline(w, n)).Fix("%s", describe.BackOnline(w, n)).
+		Because("%s", describe.OfflineReason(w, n)).Fix("%s", describe.OfflineCorrection(w, n)).
 		Ref("Node", n)
 }
 

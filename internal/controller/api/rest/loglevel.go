@@ -98,7 +98,7 @@ func (s *Server) everySatellite(ctx context.Context, level v1.LogLevel) []v1.Api
 			out[i] = v1.ApiCallRc{RetCode: v1.Modified, Message: "Log level of satellite '" + n + "' set to " + string(level) + ".", ObjRefs: refs}
 			if _, err := s.satelliteLevel(ctx, n, level); err != nil {
 				rc := v1.ApiCallRc{Message: err.Error()}
-				if f := (&apierror.Fault{}); errors.As(err, &f) {
+				if f := (&apierror.Error{}); errors.As(err, &f) {
 					rc = f.RC()
 				}
 				rc.Message = "Node '" + n + "': " + rc.Message

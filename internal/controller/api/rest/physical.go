@@ -38,7 +38,7 @@ func (s *Server) devices(ctx context.Context, node string) ([]wire.PhysicalDevic
 func satelliteFault(node string, err error) error {
 	if r, ok := errors.AsType[*link.Refused](err); ok {
 		p := r.Problem
-		return &apierror.Fault{Code: p.RetCode, Message: p.Message, Cause: p.Cause, Correction: p.Correction, Details: p.Details,
+		return &apierror.Error{Code: p.RetCode, Message: p.Message, Cause: p.Cause, Correction: p.Correction, Details: p.Details,
 			Refs: map[string]string{"Node": node}}
 	}
 	return apierror.New(v1.FailUnknownError, "Satellite '%s' did not answer.", node).Because("%v", err).
@@ -163,9 +163,9 @@ func (s *Server) devicePool(w http.ResponseWriter, r *http.Request) ([]v1.ApiCal
 }
 
 func checkDevicePool(in *v1.PhysicalStorageCreate) error {
-	if !capability.Of(in.ProviderKind).Has(capability.Driven | capability.OnDevices) {
+	if !capability.Of(in.ProviderKind).Has(capability.Implemented | capability.OnDevices) {
 		return apierror.New(v1.FailInvalidProvider, "Device pools of kind '%s' cannot be made.", in.ProviderKind).
-			Because("field 'provider_kind' has another value than %s", capability.Names(capability.Driven|capability.OnDevices)).Fix("Use one of these.")
+			Because("field 'provider_kind' has another value than %s", capability.Names(capability.Implemented|capability.OnDevices)).Fix("Use one of these.")
 	}
 	if len(in.DevicePaths) == 0 {
 		return apierror.New(v1.FailInvalidRequest, "No device was named.").
@@ -211,7 +211,7 @@ func (s *Server) writePool(tx *model.Tx, req *routes.Request, node string, in v1
 	sp := in.WithStoragePool
 	props := map[string]string{model.KeyPoolBacking: backing}
 	maps.Copy(props, sp.Props)
-	if backing == "" || capability.Of(in.ProviderKind).Wrong(backing) != "" {
+	if backing == "" || capability.Of(in.ProviderKind).CheckBacking(backing) != "" {
 		props[model.KeyPoolBacking] = strings.SplitN(backing, "/", 2)[0]
 	}
 	req.Path = map[string]string{"node": node}

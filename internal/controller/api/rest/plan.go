@@ -22,7 +22,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route
 			return err
 		}
 		if req.TakeSnapshots != "" && req.Then != nil {
-			snapshots = snapshotting.Grouped(tx.World, req.TakeSnapshots)
+			snapshots = snapshotting.InGroup(tx.World, req.TakeSnapshots)
 			more, err := afterSnapshots(tx, req, snapshots)
 			if err != nil {
 				return err
@@ -56,7 +56,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route
 // then asked for their steps with the snapshots as they are: still to be taken.
 func afterSnapshots(tx *model.Tx, req *routes.Request, wanted []*model.SnapshotDefinition) ([]v1.ApiCallRc, error) {
 	for _, s := range wanted {
-		snapshotting.Complete(tx, s)
+		snapshotting.MarkComplete(tx, s)
 	}
 	rcs, err := req.Then(tx, req)
 	for _, s := range wanted {
@@ -68,7 +68,7 @@ func afterSnapshots(tx *model.Tx, req *routes.Request, wanted []*model.SnapshotD
 func verdicts(in []placer.Row) []v1.PlacementDecision {
 	var out []v1.PlacementDecision
 	for _, v := range in {
-		row := v1.PlacementDecision{Node: v.NodeName, StoragePool: v.StoragePool, Decision: string(v.Verdict), Reason: v.Reason, Code: string(v.Code)}
+		row := v1.PlacementDecision{Node: v.NodeName, StoragePool: v.StoragePool, Decision: string(v.Decision), Reason: v.Reason, Code: string(v.Code)}
 		if v.Score != nil {
 			row.Score = *v.Score
 		}

@@ -48,7 +48,7 @@ func (s *Server) nodePlans(ctx context.Context, tx *model.Tx, snapshots ...*mode
 	base, now := tx.Base(), tx.World
 	for phase := 0; now != nil && phase < planPhases; phase++ {
 		add(base, now)
-		base, now = now, flows.Foresee(now, slices.Sorted(maps.Values(touched.Definitions)))
+		base, now = now, flows.Simulate(now, slices.Sorted(maps.Values(touched.Definitions)))
 	}
 	plans := make([]v1.NodePlan, 0, len(out))
 	for _, p := range out {
@@ -121,7 +121,7 @@ func joined(have, more v1.NodePlan, later bool) v1.NodePlan {
 func (s *Server) nodePlan(ctx context.Context, node string, set wire.Set) v1.NodePlan {
 	peer, ok := s.cfg.Satellites.Peer(node)
 	if !ok {
-		return v1.NodePlan{Node: node, Reason: describe.WhyOffline(s.cfg.Engine.World(), node)}
+		return v1.NodePlan{Node: node, Reason: describe.OfflineReason(s.cfg.Engine.World(), node)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, planTime)
 	defer cancel()

@@ -31,8 +31,8 @@ type Satellites interface {
 	Peer(node string) (link.Peer, bool)
 	Fence() wire.Fence
 	Reconnect(node string)
-	// Relook has a node look anew at its part of a resource, and report.
-	Relook(node, definition string)
+	// Rescan has a node look anew at its part of a resource, and report.
+	Rescan(node, definition string)
 }
 
 // Config is what a server is made of.
@@ -40,7 +40,7 @@ type Config struct {
 	Engine     *engine.Engine
 	Satellites Satellites
 	Routes     []routes.Route
-	Reports    *errorreport.Book
+	Reports    *errorreport.Store
 	Log        *slog.Logger
 	Now        func() time.Time
 	Version    v1.ControllerVersion
@@ -58,13 +58,13 @@ type Config struct {
 	// Snapshots takes the snapshots that requests order.
 	Snapshots routes.Snapshotter
 	// Compare asks all satellites what they would do by the definitions as they are.
-	Compare func(ctx context.Context) []satlink.Compared
+	Compare func(ctx context.Context) []satlink.Comparison
 	// Reach finds out whether a remote can be reached and written.
 	Reach func(ctx context.Context, r wire.Remote) error
 	// Meet asks another cluster for its identity, and for its certificate where that is needed.
 	Meet func(ctx context.Context, other *routes.OtherCluster) error
 	// Catalogue reads what backups there are at a remote.
-	Catalogue func(ctx context.Context, remote string) (*backupmanifest.Catalogue, error)
+	Catalogue func(ctx context.Context, remote string) (*backupmanifest.Catalog, error)
 	// Files has nodes keep their external files.
 	Files Files
 	// Export writes all that the database holds, and CopyDir is where copies of it go; nil and

@@ -50,7 +50,7 @@ func concern(base, now *model.World, touched model.Touched, r *routes.Request) c
 		for res := range now.Resources.Under(name) {
 			old, was := base.Resources.Get(res.Definition, res.Node)
 			if was && res.Toggle == old.Toggle && res.Inactive == old.Inactive && desired.Resource(base, old).Fingerprint == desired.Resource(now, res).Fingerprint &&
-				!desired.Withheld(now, res) && !membership.Joining(res) {
+				!desired.HasWithheldVolume(now, res) && !membership.IsJoining(res) {
 				continue
 			}
 			out.replicas = append(out.replicas, replicaRef{definition: res.Definition, node: res.Node})
@@ -170,7 +170,7 @@ func unreported(w *model.World, r replicaRef) bool {
 // an end when another node does.
 func putOff(w *model.World, r replicaRef) bool {
 	res, ok := w.Resources.Get(r.definition, r.node)
-	return ok && replica.PutOff(w, res)
+	return ok && replica.IsDeletionBlocked(w, res)
 }
 
 func exists[T any](_ *T, ok bool) bool { return ok }
@@ -183,7 +183,7 @@ func progress(w *model.World, r replicaRef) model.Progress {
 	}
 	res, ok := w.Resources.Get(r.definition, r.node)
 	if !ok {
-		return model.ProgressGone
+		return model.ProgressDeleted
 	}
 	if !w.Online(r.node) {
 		return model.ProgressFailed
@@ -214,7 +214,7 @@ func moreToCome(w *model.World, res *model.Resource) bool {
 func snapshotProgress(w *model.World, r replicaRef) model.Progress {
 	told, ok := desired.Snapshots(w, r.definition, r.node)
 	if !ok {
-		return model.ProgressGone
+		return model.ProgressDeleted
 	}
 	if !w.Online(r.node) {
 		return model.ProgressFailed
@@ -223,7 +223,7 @@ func snapshotProgress(w *model.World, r replicaRef) model.Progress {
 	switch {
 	case !ok || st.Fingerprint != told.Fingerprint:
 		return model.ProgressWorking
-	case st.Progress == model.ProgressFailed && !snapshotting.Underway(w, r.definition, r.node):
+	case st.Progress == model.ProgressFailed && !snapshotting.HasPendingWork(w, r.definition, r.node):
 		// What has become of older snapshots is nothing that the call has failed in.
 		return model.ProgressReady
 	}
@@ -293,7 +293,7 @@ func snapshotOutcome(w *model.World, r replicaRef) v1.ApiCallRc {
 		rc.Message = "On node '" + r.node + "': " + rc.Message
 		rc.ObjRefs = refs(r)
 		return rc
-	case p == model.ProgressReady, p == model.ProgressGone:
+	case p == model.ProgressReady, p == model.ProgressDeleted:
 		return v1.ApiCallRc{RetCode: v1.Modified, Message: "Node '" + r.node + "' has done its part of the snapshots of resource '" + r.definition + "'.", ObjRefs: refs(r)}
 	}
 	return v1.ApiCallRc{RetCode: v1.WarnNoEffect, Message: "The change of the snapshots of resource '" + r.definition + "' on node '" + r.node + "' is still being made.",
@@ -305,10 +305,10 @@ func snapshotOutcome(w *model.World, r replicaRef) v1.ApiCallRc {
 func unreachable(w *model.World, r replicaRef, res *model.Resource) v1.ApiCallRc {
 	inline := describe.ResourceName(r.definition, r.node)
 	rc := v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "No active connection to satellite '" + r.node + "'.",
-		Cause:      describe.WhyOffline(w, r.node),
+		Cause:      describe.OfflineReason(w, r.node),
 		Details:    "The change of " + inline + " is stored and is made when the satellite is connected again.",
 		Correction: "See 'node list'; for a node that will never come back use 'node lost " + r.node + "'.", ObjRefs: refs(r)}
-	if d, ok := w.Definitions.Get(r.definition); ok && res != nil && membership.Stays(res) {
+	if d, ok := w.Definitions.Get(r.definition); ok && res != nil && membership.IsDeletionDeferred(res) {
 		e := explanation.Replica(w, d, res)
 		rc.Details = "The deletion of " + inline + " is stored, and is put off: " + e.Reason + "."
 		rc.Correction = e.Correction
@@ -326,13 +326,13 @@ func nodeOutcome(w *model.World, n string) v1.ApiCallRc {
 	}
 	if st, ok := w.NodeStatus.Get(n); !ok || st.State == model.ConnConnected {
 		return v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "The satellite of node '" + n + "' has not answered yet; the controller is still connecting.",
-			Cause:      describe.WhyOffline(w, n),
+			Cause:      describe.OfflineReason(w, n),
 			Correction: "See 'node list' in a moment. If it stays like this, check the node's address and port, and that no firewall is in between.",
 			ObjRefs:    map[string]string{"Node": n}}
 	}
 	return v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "No active connection to satellite '" + n + "'.",
-		Cause:      describe.WhyOffline(w, n),
-		Correction: describe.BackOnline(w, n),
+		Cause:      describe.OfflineReason(w, n),
+		Correction: describe.OfflineCorrection(w, n),
 		ObjRefs:    map[string]string{"Node": n}}
 }
 
@@ -344,8 +344,8 @@ func poolOutcome(w *model.World, p [2]string) []v1.ApiCallRc {
 	obj := map[string]string{"Node": p[0], "StorPoolDfn": p[1]}
 	if !w.Online(p[0]) {
 		return []v1.ApiCallRc{{RetCode: v1.WarnNotConnected, Message: "No active connection to satellite '" + p[0] + "'; the storage pool was not checked.",
-			Cause:      describe.WhyOffline(w, p[0]),
-			Correction: describe.BackOnline(w, p[0]) + " Then the pool is checked.", ObjRefs: obj}}
+			Cause:      describe.OfflineReason(w, p[0]),
+			Correction: describe.OfflineCorrection(w, p[0]) + " Then the pool is checked.", ObjRefs: obj}}
 	}
 	st, ok := w.PoolStatus.Get(p[0], p[1])
 	switch {

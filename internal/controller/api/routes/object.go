@@ -98,7 +98,7 @@ type Request struct {
 	// Now is the time of a reading call.
 	Now time.Time
 	// Catalogue has the backups at the remote, for routes that ask for it.
-	Catalogue *backupmanifest.Catalogue
+	Catalogue *backupmanifest.Catalog
 	// Other is the cluster that Meet has named, with what it has answered; nil for none.
 	Other *OtherCluster
 	// Placements collects what the placer said, for plans and explanations.
@@ -207,7 +207,7 @@ func (f Filter) Has(name string) bool { return len(f) == 0 || f[model.Key(name)]
 func HasProps(r *Request, props map[string]string) bool {
 	for _, want := range r.List("props") {
 		k, v, exact := strings.Cut(want, "=")
-		if key, f := prop.NormalKey(k); f == nil {
+		if key, f := prop.NormalizeKey(k); f == nil {
 			k = key
 		}
 		got, ok := props[k]

@@ -76,7 +76,7 @@ func onlyDialled(old, now *model.World, t model.Touched) bool {
 	for node := range t.Nodes {
 		was, known := old.NodeStatus.Get(node)
 		is, still := now.NodeStatus.Get(node)
-		if !known || !still || was.Attempts >= is.Attempts || was.State != is.State || was.Why != is.Why {
+		if !known || !still || was.Attempts >= is.Attempts || was.State != is.State || was.Reason != is.Reason {
 			return false
 		}
 	}

@@ -48,7 +48,7 @@ func TestDiallingIsNoNews(t *testing.T) {
 		news uint64
 	}{{"refused", 1}, {"refused", 1}, {"no route", 2}} {
 		tx := w.Begin(model.Env{})
-		tx.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOffline, Why: c.why, Attempts: attempt})
+		tx.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOffline, Reason: c.why, Attempts: attempt})
 		old, touched := w, tx.Touched()
 		w = tx.Commit(old.Rev)
 		if s.Notice(old, w, touched); s.changes.last() != c.news {

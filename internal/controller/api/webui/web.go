@@ -153,7 +153,7 @@ func (s *Site) facts() page.Facts {
 	defer s.mu.Unlock()
 	if s.judged != w {
 		s.judged = w
-		s.status, s.health = alerts.Look(w)
+		s.status, s.health = alerts.Evaluate(w)
 		s.syncs = s.pace.Note(s.cfg.Now(), page.Syncs(w))
 	}
 	f := page.Facts{World: w, Status: s.status, Healths: s.health, Syncs: s.syncs, Now: s.cfg.Now()}

@@ -8,10 +8,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// NotFound is the fault for a missing object.
-func NotFound(code v1.Code, inline string, refs ...string) *apierror.Fault {
-	f := apierror.New(code, "%s not found.", describe.Capitalize(inline)).
-		Because("the specified %s does not exist", inline).
+// NotFound returns the error for a missing object. object is its description from package describe.
+func NotFound(code v1.Code, object string, refs ...string) *apierror.Error {
+	f := apierror.New(code, "%s not found.", describe.Capitalize(object)).
+		Because("the specified %s does not exist", object).
 		Fix("Check the spelling, or create it first.")
 	for i := 0; i+1 < len(refs); i += 2 {
 		f = f.Ref(refs[i], refs[i+1])
@@ -19,38 +19,38 @@ func NotFound(code v1.Code, inline string, refs ...string) *apierror.Fault {
 	return f
 }
 
-// Exists is the fault for an object that is already there.
-func Exists(code v1.Code, inline string) *apierror.Fault {
-	return apierror.New(code, "%s already exists.", describe.Capitalize(inline)).
-		Because("an object of that name was created before").
+// Exists returns the error for an object that already exists.
+func Exists(code v1.Code, object string) *apierror.Error {
+	return apierror.New(code, "%s already exists.", describe.Capitalize(object)).
+		Because("an object with that name was created earlier").
 		Fix("Use another name, or modify the existing object.")
 }
 
-// Created is the answer for a new object.
-func Created(inline, uuid string, refs ...string) v1.ApiCallRc {
-	return v1.ApiCallRc{RetCode: v1.Created, Message: "New " + inline + " created.",
-		Details: describe.Capitalize(inline) + " UUID is: " + uuid, ObjRefs: refMap(uuid, refs)}
+// Created returns the response entry for a new object.
+func Created(object, uuid string, refs ...string) v1.ApiCallRc {
+	return v1.ApiCallRc{RetCode: v1.Created, Message: "New " + object + " created.",
+		Details: describe.Capitalize(object) + " UUID is: " + uuid, ObjRefs: refMap(uuid, refs)}
 }
 
-// Modified is the answer for a changed object.
-func Modified(inline, uuid string, refs ...string) v1.ApiCallRc {
-	return v1.ApiCallRc{RetCode: v1.Modified, Message: describe.Capitalize(inline) + " modified.",
-		Details: describe.Capitalize(inline) + " UUID is: " + uuid, ObjRefs: refMap(uuid, refs)}
+// Modified returns the response entry for a modified object.
+func Modified(object, uuid string, refs ...string) v1.ApiCallRc {
+	return v1.ApiCallRc{RetCode: v1.Modified, Message: describe.Capitalize(object) + " modified.",
+		Details: describe.Capitalize(object) + " UUID is: " + uuid, ObjRefs: refMap(uuid, refs)}
 }
 
-// Deleted is the answer for an object that is gone or on its way.
-func Deleted(inline, uuid string, refs ...string) v1.ApiCallRc {
-	return v1.ApiCallRc{RetCode: v1.Deleted, Message: describe.Capitalize(inline) + " deleted.",
-		Details: describe.Capitalize(inline) + " UUID was: " + uuid, ObjRefs: refMap(uuid, refs)}
+// Deleted returns the response entry for an object that was deleted or is being deleted.
+func Deleted(object, uuid string, refs ...string) v1.ApiCallRc {
+	return v1.ApiCallRc{RetCode: v1.Deleted, Message: describe.Capitalize(object) + " deleted.",
+		Details: describe.Capitalize(object) + " UUID was: " + uuid, ObjRefs: refMap(uuid, refs)}
 }
 
-// Missing is the warning for deleting what is not there.
-func Missing(inline string, refs ...string) v1.ApiCallRc {
-	return v1.ApiCallRc{RetCode: v1.WarnNotFound, Message: "The specified " + inline + " does not exist; nothing was deleted.",
+// Missing returns the warning for deleting an object that does not exist.
+func Missing(object string, refs ...string) v1.ApiCallRc {
+	return v1.ApiCallRc{RetCode: v1.WarnNotFound, Message: "The specified " + object + " does not exist; nothing was deleted.",
 		ObjRefs: refMap("", refs)}
 }
 
-// Info is an answer that only tells something.
+// Info returns an informational response entry.
 func Info(code v1.Code, message string) v1.ApiCallRc {
 	return v1.ApiCallRc{RetCode: code, Message: message}
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// ModifyProps applies a modification to an object's properties, all or nothing, and
-// says for each key what was done.
+// ModifyProps atomically applies a modification to an object's properties. It returns the new properties and
+// one response entry per changed key.
 func ModifyProps(class prop.Class, current, override map[string]string, remove, namespaces []string) (map[string]string, []v1.ApiCallRc, error) {
 	if err := volumekey.CheckProps(override); err != nil {
 		return nil, nil, err

@@ -7,16 +7,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Keys by which the rules about quorum know whether a user has decided.
+// Properties that tell the quorum rules whether a user has set the quorum explicitly.
 const (
 	keyQuorum      = "DrbdOptions/Resource/quorum"
 	keyQuorumSetBy = "Internal/Drbd/QuorumSetBy"
 	byUser         = "user"
 )
 
-// markQuorum notes that a user has set DRBD's quorum, so that the rules leave it
-// alone, or that it was given back to them. A value that is sent back as it was read
-// is no decision.
+// markQuorum records that a user has set the DRBD quorum option, so that the rules do not change it, or
+// clears that record if the option was removed. A client that writes back an unchanged value along with other
+// properties does not count as setting it.
 func markQuorum(class prop.Class, current, override, next map[string]string, remove []string) map[string]string {
 	switch class {
 	case prop.Controller, prop.ResourceGroup, prop.ResourceDefinition:
@@ -24,8 +24,9 @@ func markQuorum(class prop.Class, current, override, next map[string]string, rem
 		return next
 	}
 	value, set := override[keyQuorum]
+	deliberate := current[keyQuorum] != value || len(override) == 1
 	switch {
-	case set && next[keyQuorum] == value && (current[keyQuorum] != value || len(override) == 1):
+	case set && next[keyQuorum] == value && deliberate:
 		next = maps.Clone(next)
 		next[keyQuorumSetBy] = byUser
 	case next[keyQuorum] == "" && (slices.Contains(remove, keyQuorum) || current[keyQuorum] != ""):

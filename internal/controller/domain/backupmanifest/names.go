@@ -1,5 +1,5 @@
-// Package backupmanifest reads and writes how LINSTOR describes backups in a bucket: the names of
-// objects, and the JSON beside the data. Backups of either program are understood by the other.
+// Package backupmanifest reads and writes LINSTOR's format for backups in a bucket: the object keys, and the
+// JSON manifest that is stored next to the data. Holdfast and LINSTOR can each read the other's backups.
 package backupmanifest
 
 import (
@@ -10,33 +10,33 @@ import (
 	"time"
 )
 
-// metaSuffix ends the name of the object that describes a backup.
-const metaSuffix = ".meta"
+// manifestSuffix is the suffix of a manifest's object key.
+const manifestSuffix = ".meta"
 
-// stamp is how the names of backups have their time, in UTC.
-const stamp = "back_20060102_150405"
+// timeLayout is the format of the UTC timestamp in a backup name.
+const timeLayout = "back_20060102_150405"
 
-// SnapshotName is what the snapshot of a backup is called unless the user names it.
-func SnapshotName(at time.Time) string { return at.UTC().Format(stamp) }
+// SnapshotName returns the default name of a backup's snapshot.
+func SnapshotName(at time.Time) string { return at.UTC().Format(timeLayout) }
 
-// Name is a backup's name: its parts are in the names of all its objects.
+// Name is the name of a backup. Its components appear in the keys of all of the backup's objects.
 type Name struct {
 	Resource string
-	// Time is the moment, as SnapshotName writes it.
+	// Time is the timestamp, as formatted by SnapshotName.
 	Time string
-	// Suffix tells clusters apart that share a bucket.
+	// Suffix distinguishes clusters that share a bucket.
 	Suffix string
-	// Snapshot is the name of the snapshot where it is not Time.
+	// Snapshot is the name of the snapshot if it differs from Time.
 	Snapshot string
 }
 
-// ID is the backup's identity at its remote.
+// ID returns the identifier of the backup at its remote.
 func (n Name) ID() string { return n.Resource + "_" + n.tail() }
 
-// Meta is the name of the object that describes the backup.
-func (n Name) Meta() string { return n.ID() + metaSuffix }
+// ManifestKey returns the object key of the backup's manifest.
+func (n Name) ManifestKey() string { return n.ID() + manifestSuffix }
 
-// Volume is the name of the object with the data of a volume, or of one of its parts.
+// Volume returns the key of the object that holds the data of a volume or of one of its auxiliary devices.
 func (n Name) Volume(layer string, number int) string {
 	return fmt.Sprintf("%s%s_%05d_%s", n.Resource, layer, number, n.tail())
 }
@@ -48,7 +48,7 @@ func (n Name) tail() string {
 	return n.Time + n.Suffix + "^" + n.Snapshot
 }
 
-// SnapshotName is the name of the backup's snapshot.
+// SnapshotName returns the name of the backup's snapshot.
 func (n Name) SnapshotName() string {
 	if n.Snapshot != "" {
 		return n.Snapshot
@@ -57,30 +57,30 @@ func (n Name) SnapshotName() string {
 }
 
 var (
-	metaName   = regexp.MustCompile(`^([A-Za-z0-9_-]{2,48})_(back_[0-9]{8}_[0-9]{6})([^^]*?)(?:\^(.*))?\.meta$`)
-	volumeName = regexp.MustCompile(`^([A-Za-z0-9_-]{2,48}?)(\..+)?_([0-9]{5})_(back_[0-9]{8}_[0-9]{6})([^^]*?)(?:\^(.*))?$`)
-	// volumeInfix is what the name of an object with data has between the resource and the time.
+	manifestKeyPattern = regexp.MustCompile(`^([A-Za-z0-9_-]{2,48})_(back_[0-9]{8}_[0-9]{6})([^^]*?)(?:\^(.*))?\.meta$`)
+	volumeKeyPattern   = regexp.MustCompile(`^([A-Za-z0-9_-]{2,48}?)(\..+)?_([0-9]{5})_(back_[0-9]{8}_[0-9]{6})([^^]*?)(?:\^(.*))?$`)
+	// volumeInfix matches the part of a data object's key between the resource name and the timestamp.
 	volumeInfix = regexp.MustCompile(`^(\.[a-z_-]+)?_[0-9]{5}_$`)
 )
 
-// ParseMeta reads the name of an object that describes a backup.
-func ParseMeta(key string) (Name, bool) {
-	m := metaName.FindStringSubmatch(key)
+// ParseManifestKey parses the object key of a manifest.
+func ParseManifestKey(key string) (Name, bool) {
+	m := manifestKeyPattern.FindStringSubmatch(key)
 	if m == nil {
 		return Name{}, false
 	}
 	return Name{Resource: m[1], Time: m[2], Suffix: m[3], Snapshot: m[4]}, true
 }
 
-// ParseVolume reads the name of an object with data: the backup, the layer and the volume.
+// ParseVolume parses the key of a data object into the backup name, the layer suffix and the volume number.
 func ParseVolume(key string) (n Name, layer string, number int, ok bool) {
-	m := volumeName.FindStringSubmatch(key)
-	if m == nil || strings.HasSuffix(key, metaSuffix) {
+	m := volumeKeyPattern.FindStringSubmatch(key)
+	if m == nil || strings.HasSuffix(key, manifestSuffix) {
 		return Name{}, "", 0, false
 	}
 	number, err := strconv.Atoi(m[3])
 	return Name{Resource: m[1], Time: m[4], Suffix: m[5], Snapshot: m[6]}, m[2], number, err == nil
 }
 
-// IDOf is the identity of a backup from the name of the object that describes it.
-func IDOf(meta string) string { return strings.TrimSuffix(meta, metaSuffix) }
+// IDOf returns the backup ID for a manifest key.
+func IDOf(manifestKey string) string { return strings.TrimSuffix(manifestKey, manifestSuffix) }

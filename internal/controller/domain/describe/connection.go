@@ -2,46 +2,46 @@ package describe
 
 import "github.com/holdfast-storage/holdfast/internal/shared/model"
 
-// WhyOffline says in words why a node's satellite cannot be reached.
-func WhyOffline(w *model.World, node string) string {
+// OfflineReason explains why a node's satellite is unreachable.
+func OfflineReason(w *model.World, node string) string {
 	st, _ := w.NodeStatus.Get(node)
-	return WhyNotOnline(st)
+	return OfflineReasonOf(st)
 }
 
-// WhyNotOnline says it by what is known of the satellite; nil is nothing.
-func WhyNotOnline(st *model.NodeStatus) string {
+// OfflineReasonOf is like OfflineReason, for a node status. st is nil if the satellite has never connected.
+func OfflineReasonOf(st *model.NodeStatus) string {
 	switch {
 	case st == nil:
-		return "the satellite has not been connected yet"
+		return "the satellite has not connected yet"
 	case st.State == model.ConnOnline:
 		return ""
-	case st.Why == "":
+	case st.Reason == "":
 		return string(st.State)
 	}
-	return string(st.State) + ": " + st.Why
+	return string(st.State) + ": " + st.Reason
 }
 
-// BackOnline says what brings a satellite back that is not online.
-func BackOnline(w *model.World, node string) string {
+// OfflineCorrection returns advice on how to bring an offline satellite back online.
+func OfflineCorrection(w *model.World, node string) string {
 	st, ok := w.NodeStatus.Get(node)
 	if !ok {
 		st = &model.NodeStatus{}
 	}
 	switch st.State {
 	case model.ConnAuthError, model.ConnOtherController:
-		if st.Fix != "" {
-			return st.Fix
+		if st.Correction != "" {
+			return st.Correction
 		}
 	}
 	switch st.State {
 	case model.ConnVersionMismatch:
-		return "Upgrade the older of controller and satellite: their versions may differ by one. The controller tries again by itself."
+		return "Upgrade the controller or the satellite, whichever is older; their versions may differ by at most one. The controller retries automatically."
 	case model.ConnOtherController:
 		return "Stop the other controller, or remove the node from its cluster."
 	case model.ConnHostname:
-		return "Correct the node's address ('node interface modify'), or the satellite's node name."
+		return "Correct the node's address ('node interface modify') or the satellite's node name."
 	case model.ConnAuthError:
-		return "Give both sides certificates that the other one trusts; the controller tries again by itself."
+		return "Install certificates that both sides trust. The controller retries automatically."
 	}
-	return "Start the satellite on the node, and check its address; the controller tries again by itself."
+	return "Start the satellite on the node and check its address. The controller retries automatically."
 }

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// NodeName is the inline form of a node.
+// NodeName describes a node for use within a sentence.
 func NodeName(n string) string { return fmt.Sprintf("node '%s'", n) }
 
-// NodeNames is the inline form of some nodes.
+// NodeNames describes one or more nodes for use within a sentence.
 func NodeNames(names []string) string {
 	if len(names) == 1 {
 		return NodeName(names[0])
@@ -18,37 +18,37 @@ func NodeNames(names []string) string {
 	return "nodes '" + strings.Join(names, "', '") + "'"
 }
 
-// PoolName is the inline form of a storage pool.
+// PoolName describes a storage pool for use within a sentence.
 func PoolName(node, p string) string { return fmt.Sprintf("storage pool '%s' on node '%s'", p, node) }
 
-// PoolDefinitionName is the inline form of a storage pool definition.
+// PoolDefinitionName describes a storage pool definition for use within a sentence.
 func PoolDefinitionName(p string) string { return fmt.Sprintf("storage pool definition '%s'", p) }
 
-// GroupName is the inline form of a resource group.
+// GroupName describes a resource group for use within a sentence.
 func GroupName(g string) string { return fmt.Sprintf("resource group '%s'", g) }
 
-// VolumeGroupName is the inline form of a volume group.
+// VolumeGroupName describes a volume group for use within a sentence.
 func VolumeGroupName(g string, nr int) string {
 	return fmt.Sprintf("volume group with number '%d' of resource group '%s'", nr, g)
 }
 
-// DefinitionName is the inline form of a resource definition.
+// DefinitionName describes a resource definition for use within a sentence.
 func DefinitionName(d string) string { return fmt.Sprintf("resource definition '%s'", d) }
 
-// VolumeDefinitionName is the inline form of a volume definition.
+// VolumeDefinitionName describes a volume definition for use within a sentence.
 func VolumeDefinitionName(d string, nr int) string {
 	return fmt.Sprintf("volume definition with number '%d' of resource definition '%s'", nr, d)
 }
 
-// ResourceName is the inline form of a resource.
+// ResourceName describes a resource on a node for use within a sentence.
 func ResourceName(d, node string) string { return fmt.Sprintf("resource '%s' on node '%s'", d, node) }
 
-// InterfaceName is the inline form of a net interface.
+// InterfaceName describes a network interface for use within a sentence.
 func InterfaceName(node, i string) string {
 	return fmt.Sprintf("net interface '%s' of node '%s'", i, node)
 }
 
-// SnapshotName is the inline form of a snapshot, with the nodes where that is of matter.
+// SnapshotName describes a snapshot, and optionally its nodes, for use within a sentence.
 func SnapshotName(definition, name string, nodes ...string) string {
 	out := "snapshot '" + name + "' of resource '" + definition + "'"
 	if len(nodes) > 0 {

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// BenchmarkReplicated is the cost of one instruction of three replicas: it is worked
-// out again with every report.
+// BenchmarkReplicated measures building one instruction for a resource with three replicas. The instruction
+// is rebuilt for every report.
 func BenchmarkReplicated(b *testing.B) {
 	w := add(b, cluster(b), "thin", model.Diskful, "alpha", "bravo", "charlie")
 	r, _ := w.Resources.Get("web", "alpha")

@@ -11,19 +11,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Keys of properties about the network between replicas.
+// Property keys that configure the network between replicas.
 const (
-	keyNic     = "PrefNic"
-	keyOutside = "Linstor/Drbd/OutsideAddress"
-	keySite    = "Site"
-	keyProxy   = "DrbdProxy/AutoEnable"
-	pathsSpace = "Paths/"
+	keyNic         = "PrefNic"
+	keyOutside     = "Linstor/Drbd/OutsideAddress"
+	keySite        = "Site"
+	keyProxy       = "DrbdProxy/AutoEnable"
+	pathsNamespace = "Paths/"
 
 	defaultInterface = "default"
 )
 
-// address is where the replica's node listens, and the address under which peers reach it if the two
-// addresses differ.
+// address returns the address on which the replica's node listens, and the outside address at which peers
+// reach it if that differs.
 func (m *replica) address() (inside, outside string) {
 	nic, ok := m.nic(keyNic)
 	if !ok {
@@ -39,8 +39,8 @@ func (m *replica) address() (inside, outside string) {
 	return inside, outside
 }
 
-// nic is the interface that a property names. An inherited value that names an interface which this
-// node lacks is passed over.
+// nic returns the interface that a property selects. It skips values that name an interface that this node
+// does not have.
 func (m *replica) nic(key string) (model.NetInterface, bool) {
 	for _, l := range m.props.PoolAndResourceOptions() {
 		if name, ok := l.Props[key]; ok {
@@ -52,13 +52,14 @@ func (m *replica) nic(key string) (model.NetInterface, bool) {
 	return model.NetInterface{}, false
 }
 
-// connection is what is special to the connection of a pair; false for nothing.
+// connection returns the settings that are specific to the connection between two replicas, and whether there
+// are any.
 func (s *scope) connection(a, b *replica) (link.DRBDConnection, bool) {
 	if compareNames(a.r.Node, b.r.Node) > 0 {
 		a, b = b, a
 	}
 	nameA, nameB := a.name(), b.name()
-	in, proxied := *a.props, s.apart(a, b)
+	in, proxied := *a.props, s.needsSiteProxy(a, b)
 	if c, ok := s.w.ResourceConns.Get(s.d.Name, a.r.Node, b.r.Node); ok {
 		in.ResourceConnection = prop.Level{Class: prop.ResourceConnection, Name: nameA + ", " + nameB, Props: c.Props}
 		proxied = proxied || c.Proxy
@@ -78,7 +79,8 @@ func (s *scope) connection(a, b *replica) (link.DRBDConnection, bool) {
 			out.Paths = paths(a, b, l.Props)
 		}
 	}
-	return out, out.Net != nil || out.PeerDevice != nil || out.Volumes != nil || out.Paths != nil || out.Proxy
+	hasOptions := out.Net != nil || out.PeerDevice != nil || out.Volumes != nil
+	return out, hasOptions || out.Paths != nil || out.Proxy
 }
 
 func (m *replica) name() string {
@@ -88,9 +90,9 @@ func (m *replica) name() string {
 	return m.r.Node
 }
 
-// apart tells whether traffic between two nodes goes through DRBD Proxy because they
-// are at different sites.
-func (s *scope) apart(a, b *replica) bool {
+// needsSiteProxy reports whether traffic between two nodes goes through DRBD Proxy because they are at
+// different sites.
+func (s *scope) needsSiteProxy(a, b *replica) bool {
 	if a.node == nil || b.node == nil {
 		return false
 	}
@@ -101,15 +103,15 @@ func (s *scope) apart(a, b *replica) bool {
 	return prop.Bool(keyProxy, false, a.props.NodeOptions()...) && prop.Bool(keyProxy, false, b.props.NodeOptions()...)
 }
 
-// paths are the network paths that properties Paths/NAME/NODE describe; a path that lacks an end, or
-// names an interface that is not there, is left out.
+// paths returns the network paths that the Paths/NAME/NODE properties describe. It omits a path that is
+// missing an end or names a nonexistent interface.
 func paths(a, b *replica, props map[string]string) []link.DRBDPath {
 	if a.node == nil || b.node == nil {
 		return nil
 	}
 	ends := map[string][2]string{}
 	for key, nic := range props {
-		rest, ok := strings.CutPrefix(key, pathsSpace)
+		rest, ok := strings.CutPrefix(key, pathsNamespace)
 		name, node, both := strings.Cut(rest, "/")
 		if !ok || !both {
 			continue
@@ -134,12 +136,12 @@ func paths(a, b *replica, props map[string]string) []link.DRBDPath {
 	return out
 }
 
-// keptApart is a connection that leads nowhere. The peer stays configured: DRBD notes for it what it
-// misses, and on a new disk it does so only for configured peers.
-func keptApart(c link.DRBDConnection, me, peer *replica) link.DRBDConnection {
-	p := link.DRBDPath{Name: drbd.PathNowhere, AddressA: drbd.NearNowhere, PortA: me.port(),
-		AddressB: drbd.FarNowhere(peer.r.DRBD.NodeID, me.port()), PortB: drbd.PortNowhere}
-	if c.A != me.name() {
+// isolatedConnection returns c with a single path that leads nowhere. The peer remains configured, so that
+// DRBD keeps tracking the blocks that it misses; on a new disk, DRBD does that only for configured peers.
+func isolatedConnection(c link.DRBDConnection, local, peer *replica) link.DRBDConnection {
+	p := link.DRBDPath{Name: drbd.PlaceholderPath, AddressA: drbd.PlaceholderLocalAddress, PortA: local.port(),
+		AddressB: drbd.PlaceholderPeerAddress(peer.r.DRBD.NodeID, local.port()), PortB: drbd.PlaceholderPort}
+	if c.A != local.name() {
 		p.AddressA, p.PortA, p.AddressB, p.PortB = p.AddressB, p.PortB, p.AddressA, p.PortA
 	}
 	c.Paths, c.Proxy = []link.DRBDPath{p}, false

@@ -16,64 +16,64 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Keys of properties that DRBD's instruction is made of.
+// Property keys that are used in the DRBD part of an instruction.
 const (
 	keyUname     = "NodeUname"
 	keyCurrentGI = "DrbdCurrentGi"
 	keySkipDisk  = "DrbdOptions/SkipDisk"
 
-	// KeyExactSize makes DRBD's device exactly as large as the volume definition says.
+	// KeyExactSize makes the DRBD device exactly as large as its volume definition specifies.
 	KeyExactSize = "DrbdOptions/ExactSize"
 )
 
-// drbdOf is what a node shall know of the replica's DRBD resource.
+// drbdOf returns the DRBD part of a replica's instruction.
 func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 	if r.DRBD == nil || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return nil
 	}
 	s := newScope(w, d)
-	me := s.replica(r)
-	out := &link.DRBD{Secret: d.DRBD.Secret, Forget: forget(d, r)}
-	local := s.member(me, membership.Diskless(r))
-	local.VolumeOptions = s.volumeOptions(me)
+	self := s.replica(r)
+	out := &link.DRBD{Secret: d.DRBD.Secret, Forget: peersToForget(d, r)}
+	local := s.member(self, membership.IsDiskless(r))
+	local.VolumeOptions = s.volumeOptions(self)
 	out.Nodes = append(out.Nodes, local)
-	down := membership.Leaves(r) || r.Inactive || membership.Joining(r)
+	down := membership.IsLeaving(r) || r.Inactive || membership.IsJoining(r)
 	if !down {
-		out.SkipDisk, out.MayKeepDisk = skipDisk(me), membership.MayKeep(r)
+		out.SkipDisk, out.MayKeepDisk = hasSkipDisk(self), membership.MayRetainDisk(r)
 	}
-	out.RemainingPeers = staying(w, d, r)
+	out.RemainingPeers = remainingPeers(w, d, r)
 	for _, v := range r.Volumes {
-		if vd, ok := d.Volume(v.Number); ok && !tooEarly(w, d, vd, r, v) {
+		if vd, ok := d.Volume(v.Number); ok && !isVolumeWithheld(w, d, vd, r, v) {
 			out.Volumes = append(out.Volumes, drbdVolume(w, d, vd, r, v))
 		}
 	}
 	if down {
-		// Peers are of no matter to a resource that is taken down: what changes among
-		// them must not hold it up.
+		// A resource that is being taken down does not need its peers, and changes among them must not delay
+		// it.
 		return out
 	}
-	s.sections(out, me)
+	s.setSections(out, self)
 	proxied := false
 	for o := range w.Resources.Under(d.Name) {
-		if o == r || model.Key(o.Node) == model.Key(r.Node) || !membership.Member(o) {
+		if o == r || model.Key(o.Node) == model.Key(r.Node) || !membership.IsMember(o) {
 			continue
 		}
 		peer := s.replica(o)
-		out.Nodes = append(out.Nodes, s.member(peer, membership.DisklessFor(r, o)))
-		why := membership.Refuses(r, o)
-		if why == membership.NoDisks {
+		out.Nodes = append(out.Nodes, s.member(peer, membership.IsDisklessForPeer(r, o)))
+		reason := membership.IsolationReason(r, o)
+		if reason == membership.NoDisks {
 			continue
 		}
-		c, ok := s.connection(me, peer)
-		if why != membership.Connected {
-			c, ok = keptApart(c, me, peer), true
+		c, ok := s.connection(self, peer)
+		if reason != membership.Connected {
+			c, ok = isolatedConnection(c, self, peer), true
 		}
 		if ok {
 			out.Connections = append(out.Connections, c)
 			proxied = proxied || c.Proxy
 		}
 	}
-	rejoin(w, r, out)
+	addRepairRequests(w, r, out)
 	if !proxied {
 		out.Proxy = nil
 	}
@@ -81,48 +81,50 @@ func drbdOf(w *model.World, d *model.Definition, r *model.Resource) *link.DRBD {
 	return out
 }
 
-// HasMetadata tells whether a node has DRBD's metadata of a replica now, or is about to make it.
-// That is on the disks of its volumes.
-func HasMetadata(r *model.Resource) bool {
-	return len(r.Volumes) > 0 && r.DRBD != nil && model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !membership.Leaves(r) && !membership.Bare(r)
+// HasMetadataOnNode reports whether the node currently has DRBD metadata for the replica or is about to
+// create it. The metadata is stored on the disks of the replica's volumes.
+func HasMetadataOnNode(r *model.Resource) bool {
+	hasDRBDVolumes := len(r.Volumes) > 0 && r.DRBD != nil && model.HasLayer(r.Stack, v1.LayerTypeDrbd)
+	return hasDRBDVolumes && !membership.IsLeaving(r) && !membership.IsFullyDiskless(r)
 }
 
-// forget has the orders to forget replicas that are gone for good.
-func forget(d *model.Definition, r *model.Resource) map[int]int64 {
-	if len(d.DRBD.Former) == 0 || !HasMetadata(r) {
+// peersToForget returns the requests to forget permanently removed replicas, as sequence numbers by node ID.
+func peersToForget(d *model.Definition, r *model.Resource) map[int]int64 {
+	if len(d.DRBD.FormerPeers) == 0 || !HasMetadataOnNode(r) {
 		return nil
 	}
 	out := map[int]int64{}
-	for _, f := range d.DRBD.Former {
-		out[f.NodeID] = f.Order
+	for _, f := range d.DRBD.FormerPeers {
+		out[f.NodeID] = f.Sequence
 	}
 	return out
 }
 
-// tooEarly tells whether a replica without a disk has to do without a volume for now that was added to
-// the resource. Where it is in use, the kernel would not let the first disk of that volume become up
-// to date beside a diskless primary that has not seen its data. A replica whose disk has failed is no
-// better.
-func tooEarly(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) bool {
-	if r.DRBD == nil || v.Created || vd.Initialized || vd.Deleting != nil || r.Deleting != nil {
+// isVolumeWithheld reports whether a newly added volume must be withheld from a diskless replica for now. If
+// that replica is Primary, DRBD would not let the volume's first disk become UpToDate next to a diskless
+// Primary that has not seen its data. The same applies to a replica whose disk has failed.
+func isVolumeWithheld(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) bool {
+	isNew := !v.Created && !vd.Initialized
+	deleting := vd.Deleting != nil || r.Deleting != nil
+	if r.DRBD == nil || !isNew || deleting {
 		return false
 	}
 	if !slices.ContainsFunc(d.Volumes, func(o model.VolumeDefinition) bool { return o.Initialized && o.Deleting == nil }) {
 		return false
 	}
-	return membership.Bare(r) || skipDisk(newScope(w, d).replica(r))
+	return membership.IsFullyDiskless(r) || hasSkipDisk(newScope(w, d).replica(r))
 }
 
-// Withheld tells whether a replica is not told yet of a volume that was added.
-func Withheld(w *model.World, r *model.Resource) bool {
+// HasWithheldVolume reports whether a newly added volume is still omitted from the instruction of r.
+func HasWithheldVolume(w *model.World, r *model.Resource) bool {
 	d, ok := w.Definitions.Get(r.Definition)
 	return ok && slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
 		vd, ok := d.Volume(v.Number)
-		return ok && tooEarly(w, d, vd, r, v)
+		return ok && isVolumeWithheld(w, d, vd, r, v)
 	})
 }
 
-// member is a replica as a member of the DRBD resource.
+// member returns the DRBD node entry for a replica.
 func (s *scope) member(m *replica, diskless bool) link.DRBDNode {
 	n := link.DRBDNode{Name: m.r.Node, Uname: m.r.Node, NodeID: m.r.DRBD.NodeID, Diskless: diskless,
 		Client: diskless && m.r.DRBD.Client}
@@ -141,51 +143,52 @@ func (s *scope) member(m *replica, diskless bool) link.DRBDNode {
 	return n
 }
 
-func skipDisk(m *replica) bool {
+func hasSkipDisk(m *replica) bool {
 	return prop.Bool(keySkipDisk, false, m.props.PoolAndResourceOptions()...)
 }
 
 func drbdVolume(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) link.DRBDVolume {
 	out := link.DRBDVolume{Number: v.Number, Minor: vd.Minor}
-	if membership.Bare(r) {
+	if membership.IsFullyDiskless(r) {
 		return out
 	}
 	out = layout(r, v, vd)
-	if ExactSize(w, d) {
+	if HasExactSize(w, d) {
 		out.ExactKiB = NetKiB(vd, out)
 	}
-	if membership.Diskless(r) {
+	if membership.IsDiskless(r) {
 		return out
 	}
-	out.Start, out.Day0, out.Random = start(vd, r, v), vd.Props[keyCurrentGI], random(v.UUID, r.Deletions)
+	out.Start, out.Day0, out.Random = startMode(vd, r, v), vd.Props[keyCurrentGI], winnerGI(v.UUID, r.Deletions)
 	out.KeepsData = v.From != nil
-	// Nobody knows how far the removal has come, and peers have all data.
+	// It is unknown how far the earlier removal got, and the peers have all the data.
 	out.Reinitialize = r.Toggle == model.ToggleAdding && r.Removals > 0 && out.Start == string(drbd.StartFull)
-	out.Grow = grow(w, d, vd, r, v)
+	out.Grow = resizeStep(w, d, vd, r, v)
 	return out
 }
 
-// grow is a node's part in a change of size, once the devices below DRBD have changed.
-func grow(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) *link.DRBDGrow {
-	z := vd.Resize
-	if z == nil || z.Step == link.GrowStorage || r.Inactive {
+// resizeStep returns the node's part in a resize, once the devices below DRBD have been resized.
+func resizeStep(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) *link.DRBDGrow {
+	resize := vd.Resize
+	if resize == nil || resize.Step == link.GrowStorage || r.Inactive {
 		return nil
 	}
-	out := &link.DRBDGrow{Step: z.Step, FromKiB: z.NetKiB, ToKiB: DeviceKiB(w, d, vd),
-		IsLeader: z.Node != "" && model.Key(z.Node) == model.Key(r.Node)}
-	if ZeroedNew(w, r.Node, v.Pool, r.Stack) {
-		out.ZeroToKiB = z.EndKiB
+	out := &link.DRBDGrow{Step: resize.Step, FromKiB: resize.NetKiB, ToKiB: DeviceKiB(w, d, vd),
+		IsLeader: resize.Node != "" && model.Key(resize.Node) == model.Key(r.Node)}
+	if IsZeroFilled(w, r.Node, v.Pool, r.Stack) {
+		out.ZeroToKiB = resize.EndKiB
 	}
 	return out
 }
 
-// DeviceKiB is the size of DRBD's device on all nodes. Where the definition has the gross size and the
-// nodes' metadata differs in size, the smallest device counts.
+// DeviceKiB returns the size of the DRBD device on all nodes. If the definition specifies the gross size and
+// the nodes' metadata differs in size, the smallest device determines the result.
 func DeviceKiB(w *model.World, d *model.Definition, vd model.VolumeDefinition) int64 {
 	out := int64(0)
 	for r := range w.Resources.Under(d.Name) {
 		v, has := r.Volume(vd.Number)
-		if !has || r.DRBD == nil || r.Deleting != nil || membership.DisklessForAll(r) {
+		diskful := r.DRBD != nil && !membership.IsDisklessForAllPeers(r)
+		if !has || !diskful || r.Deleting != nil {
 			continue
 		}
 		if n := NetKiB(vd, layout(r, v, vd)); out == 0 || n < out {
@@ -198,7 +201,7 @@ func DeviceKiB(w *model.World, d *model.Definition, vd model.VolumeDefinition) i
 	return out
 }
 
-// layout is the part of the instruction that lays out a volume's metadata.
+// layout returns the part of the instruction that describes the metadata layout of a volume.
 func layout(r *model.Resource, v model.Volume, vd model.VolumeDefinition) link.DRBDVolume {
 	out := link.DRBDVolume{Number: v.Number, Minor: vd.Minor, Peers: r.DRBD.PeerSlots}
 	for _, p := range v.Parts {
@@ -207,9 +210,9 @@ func layout(r *model.Resource, v model.Volume, vd model.VolumeDefinition) link.D
 	return out
 }
 
-// LowerKiB is the size that the device below DRBD must have on a replica's node for a
-// DRBD device of netKiB.
-func LowerKiB(vd model.VolumeDefinition, r *model.Resource, netKiB int64) int64 {
+// BackingKiB returns the size that the backing device on a replica's node must have for a DRBD device of
+// netKiB.
+func BackingKiB(vd model.VolumeDefinition, r *model.Resource, netKiB int64) int64 {
 	v, _ := r.Volume(vd.Number)
 	gross, err := drbd.GrossKiB(netKiB, drbd.LayoutOf(layout(r, v, vd)))
 	if err != nil {
@@ -218,8 +221,8 @@ func LowerKiB(vd model.VolumeDefinition, r *model.Resource, netKiB int64) int64 
 	return gross
 }
 
-// NetKiB is the size of DRBD's device for a volume definition. Where the definition
-// has the size of the storage, the metadata of the replica takes its part of it.
+// NetKiB returns the size of the DRBD device for a volume definition. If the definition specifies the gross
+// size, the replica's internal metadata is subtracted.
 func NetKiB(vd model.VolumeDefinition, v link.DRBDVolume) int64 {
 	if !vd.Gross || v.ExternalMeta {
 		return vd.SizeKiB
@@ -231,25 +234,24 @@ func NetKiB(vd model.VolumeDefinition, v link.DRBDVolume) int64 {
 	return net
 }
 
-// ExactSize tells whether property ExactSize is in force for a definition.
-func ExactSize(w *model.World, d *model.Definition) bool {
+// HasExactSize reports whether the HasExactSize property is in effect for a definition.
+func HasExactSize(w *model.World, d *model.Definition) bool {
 	s := w.Scope(d)
 	v, _ := prop.Get(KeyExactSize, s.ResourceDefinition, s.ResourceGroup)
 	return prop.IsTrue(v)
 }
 
-// ExactKiB is the size in KiB that a replica's DRBD device has while property ExactSize
-// is in force.
+// ExactKiB returns the size of a replica's DRBD device while the HasExactSize property is in effect.
 func ExactKiB(vd model.VolumeDefinition, r *model.Resource, v model.Volume) int64 {
 	return NetKiB(vd, layout(r, v, vd))
 }
 
-// start says how new metadata begins. The first up-to-date replica (the winner) begins like the
-// replicas that are known to hold the same: if it is late, its peers may be in use before it appears,
-// and a generation of its own would then be a split brain. Only where it is made anew after a deletion
-// nobody must take it for what it was before. A volume that has had data takes it from its peers then,
-// for the disk is empty.
-func start(vd model.VolumeDefinition, r *model.Resource, v model.Volume) string {
+// startMode returns how new metadata is initialized. The first UpToDate replica (the winner) is initialized
+// like the replicas that are known to be identical to it: if it is created late, its peers may already be in
+// use, and a generation of its own would cause a split brain. The exception is a winner that is recreated
+// after a deletion, which peers must not mistake for its former self. If the volume has had data, the
+// recreated winner resyncs from its peers, because its disk is empty.
+func startMode(vd model.VolumeDefinition, r *model.Resource, v model.Volume) string {
 	switch {
 	case vd.Initialized && r.Toggle == model.ToggleAdding:
 		return string(drbd.StartFull)
@@ -263,21 +265,21 @@ func start(vd model.VolumeDefinition, r *model.Resource, v model.Volume) string 
 	return v.Start
 }
 
-// random makes the winner's first generation identifier: a new identifier for each volume and each
-// time that it may be made anew, so that two volumes never look like the same data.
-func random(uuid string, deletions int) string {
+// winnerGI returns the winner's initial generation identifier. It differs for each volume and for each time
+// the volume may be recreated, so that two volumes never appear to have the same data.
+func winnerGI(uuid string, deletions int) string {
 	for n := 0; ; n++ {
 		sum := sha256.Sum256([]byte(uuid + "/" + strconv.Itoa(deletions) + "/" + strconv.Itoa(n)))
-		// 4 marks metadata that was never used; the lowest bit is for the role.
+		// The value 4 marks metadata that was never used, and the lowest bit encodes the role.
 		if id := binary.BigEndian.Uint64(sum[:]) &^ 1; id != 0 && id != uint64(drbd.JustCreated) {
 			return fmt.Sprintf("%016X", id)
 		}
 	}
 }
 
-// ZeroedNew tells whether new storage of a pool reads as zeroes through the layers of
-// a stack below DRBD.
-func ZeroedNew(w *model.World, node, pool string, stack []v1.LayerType) bool {
+// IsZeroFilled reports whether newly allocated storage in a pool reads as zeros through the layers below
+// DRBD.
+func IsZeroFilled(w *model.World, node, pool string, stack []v1.LayerType) bool {
 	for _, l := range stack {
 		if l != v1.LayerTypeDrbd && l != v1.LayerTypeStorage {
 			return false

@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 var drbdStack = []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
 
@@ -47,7 +47,7 @@ func golden(t *testing.T, name string, got any) {
 	}
 }
 
-// step runs a change on a world.
+// step applies a change to a World in one transaction.
 func step(t testing.TB, w *model.World, change func(tx *model.Tx) error) (*model.World, model.Touched) {
 	t.Helper()
 	n := 0
@@ -60,7 +60,7 @@ func step(t testing.TB, w *model.World, change func(tx *model.Tx) error) (*model
 	return tx.Commit(w.Rev + 1), touched
 }
 
-// cluster has four nodes with a thin pool each.
+// cluster returns a World with four nodes, each with a thin, a thick and a diskless pool.
 func cluster(t testing.TB) *model.World {
 	w, _ := step(t, model.NewWorld(), func(tx *model.Tx) error {
 		for i, n := range []string{"alpha", "bravo", "charlie", "delta"} {
@@ -71,22 +71,22 @@ func cluster(t testing.TB) *model.World {
 			tx.PutPool(&model.Pool{Node: n, Name: model.DefaultDisklessPool, Kind: v1.ProviderKindDiskless})
 		}
 		tx.PutGroup(&model.Group{Name: "grp", UUID: "grp"})
-		_, _, err := definition.Definition(tx, definition.New{Name: "web", Group: "grp", Stack: drbdStack})
+		_, _, err := definition.Create(tx, definition.Spec{Name: "web", Group: "grp", Stack: drbdStack})
 		if err != nil {
 			return err
 		}
-		_, err = definition.Volume(tx, "web", definition.NewVolume{SizeKiB: 1 << 20, Props: map[string]string{"DrbdCurrentGi": "A0B1C2D3E4F50616"}})
+		_, err = definition.CreateVolume(tx, "web", definition.VolumeSpec{SizeKiB: 1 << 20, Props: map[string]string{"DrbdCurrentGi": "A0B1C2D3E4F50616"}})
 		return err
 	})
 	return w
 }
 
-func add(t testing.TB, w *model.World, pool string, diskless model.Disklessness, nodes ...string) *model.World {
+func add(t testing.TB, w *model.World, pool string, diskless model.DisklessKind, nodes ...string) *model.World {
 	t.Helper()
 	w, _ = step(t, w, func(tx *model.Tx) error {
 		for _, n := range nodes {
-			if _, err := replica.Add(tx, replica.New{Definition: "web", Node: n, Pool: pool, Diskless: diskless, Stack: drbdStack,
-				DRBD: drbdalloc.Request{With: nodes}}); err != nil {
+			if _, err := replica.Add(tx, replica.Spec{Definition: "web", Node: n, Pool: pool, Diskless: diskless, Stack: drbdStack,
+				DRBD: drbdalloc.Request{AddedNodes: nodes}}); err != nil {
 				return err
 			}
 		}
@@ -104,14 +104,14 @@ func instruction(t *testing.T, w *model.World, node string) link.Resource {
 	return desired.Resource(w, r)
 }
 
-// TestThreeReplicas: what the nodes of a spawned resource are told.
+// TestThreeReplicas checks the instructions for the nodes of a newly spawned resource.
 func TestThreeReplicas(t *testing.T) {
 	w := add(t, cluster(t), "thin", model.Diskful, "alpha", "bravo", "charlie")
 	golden(t, "three.json", []link.Resource{instruction(t, w, "alpha"), instruction(t, w, "bravo"), instruction(t, w, "charlie")})
 }
 
-// starts lists how the metadata of each node's volume begins.
-func starts(t *testing.T, w *model.World) map[string]string {
+// startModes returns how the metadata of the first volume is initialized on each node.
+func startModes(t *testing.T, w *model.World) map[string]string {
 	t.Helper()
 	out := map[string]string{}
 	for r := range w.Resources.Under("web") {
@@ -122,8 +122,8 @@ func starts(t *testing.T, w *model.World) map[string]string {
 	return out
 }
 
-// mixing allows that replicas lie on storage of unlike kinds.
-func mixing(t *testing.T, w *model.World) *model.World {
+// allowMixing allows replicas on different kinds of storage.
+func allowMixing(t *testing.T, w *model.World) *model.World {
 	t.Helper()
 	w, _ = step(t, w, func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get("web")
@@ -138,8 +138,8 @@ func mixing(t *testing.T, w *model.World) *model.World {
 	return w
 }
 
-func TestStart(t *testing.T) {
-	up := func(w *model.World) *model.World {
+func TestStartMode(t *testing.T) {
+	markInitialized := func(w *model.World) *model.World {
 		out, _ := step(t, w, func(tx *model.Tx) error {
 			d, _ := tx.Definitions.Get("web")
 			next := *d
@@ -159,9 +159,11 @@ func TestStart(t *testing.T) {
 		"thick": {func() *model.World { return add(t, cluster(t), "thick", "", "alpha", "bravo") },
 			map[string]string{"alpha": "skip", "bravo": "full"}},
 		"thick joins thin": {func() *model.World {
-			return add(t, add(t, mixing(t, cluster(t)), "thin", "", "alpha"), "thick", "", "bravo")
+			return add(t, add(t, allowMixing(t, cluster(t)), "thin", "", "alpha"), "thick", "", "bravo")
 		}, map[string]string{"alpha": "skip", "bravo": "full"}},
-		"later": {func() *model.World { return add(t, up(add(t, cluster(t), "thin", "", "alpha")), "thin", "", "bravo") },
+		"later": {func() *model.World {
+			return add(t, markInitialized(add(t, cluster(t), "thin", "", "alpha")), "thin", "", "bravo")
+		},
 			map[string]string{"alpha": "skip", "bravo": "full"}},
 		"later, before a report": {func() *model.World { return add(t, add(t, cluster(t), "thin", "", "alpha"), "thin", "", "bravo") },
 			map[string]string{"alpha": "skip", "bravo": "full"}},
@@ -187,23 +189,23 @@ func TestStart(t *testing.T) {
 			return add(t, w, "thick", "", "alpha", "bravo")
 		}, map[string]string{"alpha": "full", "bravo": "skip"}},
 	} {
-		if diff := cmp.Diff(c.want, starts(t, c.make())); diff != "" {
+		if diff := cmp.Diff(c.want, startModes(t, c.make())); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 }
 
-// TestNewVolumeOfOneMadeAnew: where the replica that begins a new volume was deleted and taken
-// back, it begins with a generation of its own, and the others wait for its data.
-func TestNewVolumeOfOneMadeAnew(t *testing.T) {
+// If the winner of a new volume was deleted and the deletion was canceled, it starts with a generation of its
+// own, and the other replicas wait for its data.
+func TestNewVolumeWithRecreatedWinner(t *testing.T) {
 	w := add(t, cluster(t), "thin", "", "alpha", "bravo")
 	for deletions, want := range []map[string]string{{"alpha": "skip", "bravo": "skip"}, {"alpha": "winner", "bravo": "full"}} {
 		out, _ := step(t, w, func(tx *model.Tx) error {
 			r, _ := tx.Resources.Get("web", "alpha")
-			again := *r
-			again.Deletions = deletions
-			tx.PutResource(&again)
-			_, err := definition.Volume(tx, "web", definition.NewVolume{SizeKiB: 1 << 20})
+			recreated := *r
+			recreated.Deletions = deletions
+			tx.PutResource(&recreated)
+			_, err := definition.CreateVolume(tx, "web", definition.VolumeSpec{SizeKiB: 1 << 20})
 			return err
 		})
 		got := map[string]string{}
@@ -217,9 +219,9 @@ func TestNewVolumeOfOneMadeAnew(t *testing.T) {
 	}
 }
 
-// TestLateWinner: the node whose replica was to begin joins those that were in use
-// before it appeared, and does not begin with data of its own. Made anew after a
-// deletion, it begins as something that nobody has seen, or takes what there is.
+// A winner that is created late joins the replicas that are already in use, and does not start a generation
+// of its own. If it is recreated after a deletion, it either starts with a new generation or resyncs the
+// existing data.
 func TestLateWinner(t *testing.T) {
 	w := add(t, cluster(t), "thin", "", "alpha", "bravo")
 	change := func(initialized bool, deletions int) string {
@@ -230,12 +232,12 @@ func TestLateWinner(t *testing.T) {
 			next.Volumes[0].Initialized = initialized
 			tx.PutDefinition(&next)
 			r, _ := tx.Resources.Get("web", "alpha")
-			again := *r
-			again.Deletions = deletions
-			tx.PutResource(&again)
+			recreated := *r
+			recreated.Deletions = deletions
+			tx.PutResource(&recreated)
 			return nil
 		})
-		return starts(t, out)["alpha"]
+		return startModes(t, out)["alpha"]
 	}
 	for _, c := range []struct {
 		initialized bool
@@ -243,7 +245,7 @@ func TestLateWinner(t *testing.T) {
 		want        string
 	}{{false, 0, "skip"}, {true, 0, "skip"}, {false, 1, "winner"}, {true, 1, "full"}} {
 		if got := change(c.initialized, c.deletions); got != c.want {
-			t.Errorf("with data %v and after %d deletions it begins %q, want %q", c.initialized, c.deletions, got, c.want)
+			t.Errorf("initialized %v, %d deletions: start mode is %q, want %q", c.initialized, c.deletions, got, c.want)
 		}
 	}
 }

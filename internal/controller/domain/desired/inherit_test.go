@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// TestInheritance: the closest object wins, and what it hides is named with its origin.
+// The most specific object wins, and each overridden value is listed with its origin.
 func TestInheritance(t *testing.T) {
 	w := add(t, cluster(t), "thin", "", "alpha", "bravo")
 	const disk, net, opt = "DrbdOptions/Disk/al-extents", "DrbdOptions/Net/max-buffers", "DrbdOptions/Resource/quorum"
@@ -51,18 +51,18 @@ func TestInheritance(t *testing.T) {
 	if diff := cmp.Diff(want, have); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	own := map[int][]link.DRBDOption{0: {{Name: "al-extents", Value: "3", Overrides: []link.DRBDOverride{over("2", "RG (grp)"), over("1", "C")}}}}
-	if diff := cmp.Diff(own, got.Nodes[0].VolumeOptions); diff != "" {
+	wantVolumeOptions := map[int][]link.DRBDOption{0: {{Name: "al-extents", Value: "3", Overrides: []link.DRBDOverride{over("2", "RG (grp)"), over("1", "C")}}}}
+	if diff := cmp.Diff(wantVolumeOptions, got.Nodes[0].VolumeOptions); diff != "" {
 		t.Errorf("volume options (-want +got):\n%s", diff)
 	}
 	if got.Nodes[1].VolumeOptions != nil {
-		t.Error("the peer's disk options are none of this node's business")
+		t.Error("the instruction contains the peer's disk options")
 	}
 }
 
-// TestWhoIsTold: an instruction changes when what its node has to know does, and the
-// definition is touched then, so that its node is told.
-func TestWhoIsTold(t *testing.T) {
+// An instruction changes exactly when its node is affected by a change. The definition must then be marked as
+// touched, so that the new instruction is sent.
+func TestAffectedInstructions(t *testing.T) {
 	base := add(t, cluster(t), "thin", "", "alpha", "bravo", "charlie")
 	resource := func(tx *model.Tx, node string, change func(*model.Resource)) error {
 		r, _ := tx.Resources.Get("web", node)
@@ -82,32 +82,32 @@ func TestWhoIsTold(t *testing.T) {
 	}
 	all := "alpha bravo charlie "
 	for name, c := range map[string]struct {
-		change func(tx *model.Tx) error
-		told   string
+		change      func(tx *model.Tx) error
+		wantChanged string
 	}{
-		"peer goes": {func(tx *model.Tx) error {
+		"peer is deleted": {func(tx *model.Tx) error {
 			return resource(tx, "charlie", func(r *model.Resource) { at := time.Unix(5, 0); r.Deleting = &at })
 		}, "charlie "},
 		"peer inactive": {func(tx *model.Tx) error {
 			return resource(tx, "charlie", func(r *model.Resource) { r.Inactive = true })
 		}, "charlie "},
-		"inactive peer has let go": {func(tx *model.Tx) error {
+		"inactive peer is down": {func(tx *model.Tx) error {
 			return resource(tx, "charlie", func(r *model.Resource) {
-				own := *r.DRBD
-				own.Membership.Stage = model.StageOut
-				r.Inactive, r.DRBD = true, &own
+				drbdState := *r.DRBD
+				drbdState.Membership.Stage = model.StageExcluded
+				r.Inactive, r.DRBD = true, &drbdState
 			})
 		}, all},
-		"removal asked for": {func(tx *model.Tx) error {
+		"removal requested": {func(tx *model.Tx) error {
 			return resource(tx, "bravo", func(r *model.Resource) { r.Toggle = model.ToggleRemoveRequested })
 		}, ""},
 		"disk removed": {func(tx *model.Tx) error {
 			return resource(tx, "bravo", func(r *model.Resource) { r.Toggle = model.ToggleRemoving })
 		}, "bravo "},
-		"own disk option": {func(tx *model.Tx) error {
+		"disk option on the replica": {func(tx *model.Tx) error {
 			return resource(tx, "bravo", func(r *model.Resource) { r.Props = map[string]string{"DrbdOptions/Disk/al-updates": "no"} })
 		}, "bravo "},
-		"own note": {func(tx *model.Tx) error {
+		"auxiliary property on the replica": {func(tx *model.Tx) error {
 			return resource(tx, "bravo", func(r *model.Resource) { r.Props = map[string]string{"Aux/a": "b"} })
 		}, ""},
 		"address": {func(tx *model.Tx) error {
@@ -116,7 +116,7 @@ func TestWhoIsTold(t *testing.T) {
 		"preferred nic": {func(tx *model.Tx) error {
 			return node(tx, "bravo", func(n *model.Node) { n.Props["PrefNic"] = "fast" })
 		}, all},
-		"note on the node": {func(tx *model.Tx) error { return node(tx, "bravo", func(n *model.Node) { n.Props["Aux/a"] = "b" }) }, ""},
+		"auxiliary property on the node": {func(tx *model.Tx) error { return node(tx, "bravo", func(n *model.Node) { n.Props["Aux/a"] = "b" }) }, ""},
 		"other node": {func(tx *model.Tx) error {
 			return node(tx, "delta", func(n *model.Node) { n.Props["PrefNic"] = "fast" })
 		}, ""},
@@ -124,11 +124,11 @@ func TestWhoIsTold(t *testing.T) {
 			tx.PutPool(&model.Pool{Node: "bravo", Name: "thin", Kind: "LVM_THIN", Props: map[string]string{"PrefNic": "fast"}})
 			return nil
 		}, all},
-		"pair of nodes": {func(tx *model.Tx) error {
+		"node connection": {func(tx *model.Tx) error {
 			tx.PutNodeConn(&model.NodeConnection{A: "alpha", B: "bravo", Props: map[string]string{"DrbdOptions/Net/ping-int": "3"}})
 			return nil
 		}, "alpha bravo "},
-		"pair of replicas": {func(tx *model.Tx) error {
+		"resource connection": {func(tx *model.Tx) error {
 			tx.PutResourceConn(&model.ResourceConnection{Definition: "web", A: "bravo", B: "charlie", Props: map[string]string{"DrbdOptions/Net/ping-int": "3"}})
 			return nil
 		}, "bravo charlie "},
@@ -144,8 +144,8 @@ func TestWhoIsTold(t *testing.T) {
 				got += n + " "
 			}
 		}
-		if got != c.told {
-			t.Errorf("%s: instructions of %q change, want %q", name, got, c.told)
+		if got != c.wantChanged {
+			t.Errorf("%s: changed instructions on %q, want %q", name, got, c.wantChanged)
 		}
 		if got != "" && touched.Definitions["WEB"] == "" {
 			t.Errorf("%s: the definition is not touched", name)

@@ -11,14 +11,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// luksKeys are the properties of encryption that are inherited from pools, nodes and
-// the controller too.
+// luksKeys lists the encryption properties that are also inherited from pools, nodes and the controller.
 var luksKeys = []string{"Luks/AllowDiscards", "StorDriver/LuksFormatOptions", "StorDriver/LuksOpenOptions"}
 
-// encrypted completes a volume with what the LUKS layer needs. The passphrase is
-// there only while the master key is.
-func encrypted(w *model.World, r *model.Resource, v model.Volume, out *link.Volume) {
-	if !model.HasLayer(r.Stack, v1.LayerTypeLuks) || membership.Bare(r) {
+// addLUKS adds the LUKS settings to a volume's instruction. The passphrase is included only while the master
+// key is unlocked.
+func addLUKS(w *model.World, r *model.Resource, v model.Volume, out *link.Volume) {
+	if !model.HasLayer(r.Stack, v1.LayerTypeLuks) || membership.IsFullyDiskless(r) {
 		return
 	}
 	out.Props = luksProps(w, r, v, out.Props)
@@ -31,11 +30,11 @@ func encrypted(w *model.World, r *model.Resource, v model.Volume, out *link.Volu
 			l.Passphrase, l.Corrupt = "", true
 		}
 		if v.FormerKey != "" && !l.Corrupt {
-			// A key that cannot be decrypted could open nothing.
+			// A key that cannot be decrypted is useless, so the error is ignored.
 			l.Previous, _ = key.Decrypt(v.FormerKey)
 		}
 	}
-	// What is encrypted starts at random, so that its sum tells nothing.
+	// The ciphertext is randomized, so its hash reveals nothing about the passphrase.
 	sum := sha256.Sum256([]byte(v.Key + "/" + v.FormerKey))
 	l.ChangeToken = hex.EncodeToString(sum[:8])
 	if l.Passphrase == "" {
@@ -43,7 +42,7 @@ func encrypted(w *model.World, r *model.Resource, v model.Volume, out *link.Volu
 	}
 }
 
-// luksProps adds what pool, node and controller say about encryption.
+// luksProps adds the encryption properties inherited from the pool, the node and the controller.
 func luksProps(w *model.World, r *model.Resource, v model.Volume, props map[string]string) map[string]string {
 	levels := []map[string]string{props}
 	if p, ok := w.Pools.Get(r.Node, v.Pool); ok {
@@ -69,9 +68,9 @@ func luksProps(w *model.World, r *model.Resource, v model.Volume, props map[stri
 	return props
 }
 
-// withoutPassphrases leaves of the encryption what a fingerprint may depend on: it is
-// seen by many, and a short passphrase could be guessed by it.
-func withoutPassphrases(volumes []link.Volume) {
+// stripPassphrases reduces the LUKS settings to the fields that a fingerprint may depend on. Fingerprints are
+// widely visible and would allow guessing a short passphrase.
+func stripPassphrases(volumes []link.Volume) {
 	for i := range volumes {
 		if l := volumes[i].LUKS; l != nil {
 			volumes[i].LUKS = &link.LUKS{ChangeToken: l.ChangeToken, Corrupt: l.Corrupt}

@@ -14,20 +14,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// subsystemPrefix begins the names of NVMe subsystems, as LINSTOR has them.
+// subsystemPrefix is the prefix of NVMe subsystem names, the same as in LINSTOR.
 const subsystemPrefix = "LS-NVMe_"
 
-// spdkPrefix is the same for SPDK, which insists on names in the standard's form.
+// spdkPrefix replaces subsystemPrefix for SPDK, which requires standard-conforming names.
 const spdkPrefix = "nqn.2018-02.linbit.linstor:"
 
-// defaultNVMePort is the port that the standard has for NVMe over fabrics. Subsystems
-// share it, so that there is none to be allocated.
+// defaultNVMePort is the standard port of NVMe over Fabrics. All subsystems share it, so no port has to be
+// allocated.
 const defaultNVMePort = 4420
 
-// nvme is how a replica takes part in NVMe over fabrics; nil for not at all.
+// nvme returns the NVMe over Fabrics settings of a replica, or nil if it does not use NVMe.
 func nvme(w *model.World, d *model.Definition, r *model.Resource) *link.NVMe {
 	initiator := r.Diskless == model.NVMeInitiator
-	if !model.HasLayer(r.Stack, v1.LayerTypeNvme) || membership.Diskless(r) && !initiator {
+	if !model.HasLayer(r.Stack, v1.LayerTypeNvme) || membership.IsDiskless(r) && !initiator {
 		return nil
 	}
 	levels := w.Scope(d).DefinitionOptions()
@@ -53,8 +53,8 @@ func nvme(w *model.World, d *model.Definition, r *model.Resource) *link.NVMe {
 	return out
 }
 
-// nvmeTarget is the replica that has the storage. A target that is being deleted still counts while
-// there is no other target.
+// nvmeTarget returns the replica that has the storage. A target that is being deleted still counts if there
+// is no other target.
 func nvmeTarget(w *model.World, d *model.Definition) *model.Resource {
 	var out *model.Resource
 	for r := range w.Resources.Under(d.Name) {
@@ -65,9 +65,9 @@ func nvmeTarget(w *model.World, d *model.Definition) *model.Resource {
 	return out
 }
 
-// elsewhere tells whether the data of an initiator's volume outlives the initiator. It
-// matters where a cache may hold some of it.
-func elsewhere(w *model.World, d *model.Definition, r *model.Resource, v model.Volume) bool {
+// dataOutlivesInitiator reports whether the data of an initiator's volume remains after the initiator is
+// deleted. This matters if a cache may hold some of that data.
+func dataOutlivesInitiator(w *model.World, d *model.Definition, r *model.Resource, v model.Volume) bool {
 	if r.Diskless != model.NVMeInitiator || len(v.Parts) == 0 {
 		return false
 	}
@@ -75,8 +75,8 @@ func elsewhere(w *model.World, d *model.Definition, r *model.Resource, v model.V
 	return target != nil && target.Deleting == nil
 }
 
-// nvmeAddress is the address of the target's preferred net interface, or else the address by which the
-// controller reaches the node.
+// nvmeAddress returns the address of the target's preferred network interface, or else the address at which
+// the controller reaches the node.
 func nvmeAddress(w *model.World, d *model.Definition, target *model.Resource) string {
 	n, ok := w.Nodes.Get(target.Node)
 	if !ok {
@@ -97,34 +97,34 @@ func nvmeAddress(w *model.World, d *model.Definition, target *model.Resource) st
 	return ""
 }
 
-// limits is the namespace of I/O limits.
-const limits = "sys/fs/"
+// limitsNamespace is the property namespace of I/O limits.
+const limitsNamespace = "sys/fs/"
 
-// inherited adds what the cache layers and limits take from the pool, the node and the
-// controller, where nothing closer says otherwise.
-func inherited(w *model.World, r *model.Resource, v model.Volume, props map[string]string) map[string]string {
+// withInheritedProps adds the cache-layer settings and I/O limits that are inherited from the pool, the node
+// and the controller. Existing entries in props take precedence.
+func withInheritedProps(w *model.World, r *model.Resource, v model.Volume, props map[string]string) map[string]string {
 	levels := w.NodeScope(r.Node).NodeOptions()
 	if p, ok := w.Pools.Get(r.Node, v.Pool); ok {
-		poolLimits := namespaces([]string{limits}, prop.Level{Props: p.Props})
+		poolLimits := mergeNamespaces([]string{limitsNamespace}, prop.Level{Props: p.Props})
 		levels = slices.Insert(levels, 0, prop.Level{Props: poolLimits})
 	}
-	needs := append(make([]string, 0, 4), limits)
+	prefixes := append(make([]string, 0, 4), limitsNamespace)
 	for _, layer := range r.Stack {
 		if l, _ := capability.LayerOf(layer); l.Settings != "" {
-			needs = append(needs, l.Settings)
+			prefixes = append(prefixes, l.Settings)
 		}
 	}
-	more := namespaces(needs, levels...)
-	if len(more) == 0 {
+	merged := mergeNamespaces(prefixes, levels...)
+	if len(merged) == 0 {
 		return props
 	}
-	maps.Copy(more, props)
-	return more
+	maps.Copy(merged, props)
+	return merged
 }
 
-// Initiators are the nodes, in order, whose replicas still use the volumes of an NVMe or EBS
-// target: it is taken down after them, for what they have not written yet would be
-// lost. There are none of a replica that is no target.
+// Initiators returns the nodes, in order, whose replicas still use the volumes of an NVMe or EBS target. The
+// target is taken down after them, because their unwritten data would otherwise be lost. The result is nil
+// for a replica that is not a target.
 func Initiators(w *model.World, target *model.Resource) []string {
 	n, known := w.Nodes.Get(target.Node)
 	ebs := known && n.Type == model.NodeEBSTarget

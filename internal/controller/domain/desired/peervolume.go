@@ -2,8 +2,8 @@ package desired
 
 import "github.com/holdfast-storage/holdfast/api/link/v1"
 
-// peerVolumes are the peer-device options that objects of single volumes have. They count before the
-// options of the connection as a whole.
+// peerVolumes returns the peer-device options that are set for individual volumes. They take precedence over
+// the options of the connection.
 func (s *scope) peerVolumes(a, b *replica) map[int][]link.DRBDOption {
 	const namespace = "DrbdOptions/PeerDevice/"
 	var out map[int][]link.DRBDOption

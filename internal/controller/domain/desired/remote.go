@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// remoteOf is the service that a pool's volumes are at, with its keys; nil for storage of a node's
-// own, and while the keys cannot be read.
+// remoteOf returns the storage service that holds a pool's volumes, with its credentials. It returns nil for
+// local storage and while the credentials cannot be decrypted.
 func remoteOf(w *model.World, p *model.Pool) *link.Remote {
 	if p.Kind != v1.ProviderKindEbsInit && p.Kind != v1.ProviderKindEbsTarget {
 		return nil
@@ -25,15 +25,16 @@ func remoteOf(w *model.World, p *model.Pool) *link.Remote {
 	return &link.Remote{Endpoint: r.Endpoint, Region: r.Region, Zone: r.Zone, AccessKey: access, SecretKey: secret}
 }
 
-// attached are the volumes of an EBS initiator: the volumes that its target has made, by their identities.
-func attached(w *model.World, r *model.Resource, volumes []link.Volume) (out []link.Volume) {
+// ebsInitiatorVolumes returns the volumes of an EBS initiator: the volumes that its target has created,
+// identified by the target's UUIDs.
+func ebsInitiatorVolumes(w *model.World, r *model.Resource, volumes []link.Volume) (out []link.Volume) {
 	owner, ok := w.EBSTarget(r.Definition)
 	if !ok {
 		return nil
 	}
 	for _, v := range volumes {
-		if made, ok := owner.Volume(v.Number); ok && (made.Created || v.Delete) {
-			v.UUID, v.Create = made.UUID, false
+		if targetVolume, ok := owner.Volume(v.Number); ok && (targetVolume.Created || v.Delete) {
+			v.UUID, v.Create = targetVolume.UUID, false
 			out = append(out, v)
 		}
 	}

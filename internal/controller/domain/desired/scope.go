@@ -66,7 +66,7 @@ func options(namespace string, levels []prop.Level, classes ...prop.Class) []lin
 
 func compareNames(a, b string) int { return strings.Compare(model.Key(a), model.Key(b)) }
 
-// scope is what the instruction of a definition's replicas has in common.
+// scope holds the data that the instructions of all replicas of a definition share.
 type scope struct {
 	w *model.World
 	d *model.Definition
@@ -100,9 +100,9 @@ func (s *scope) volumeScope(m *replica, vd *model.VolumeDefinition) prop.Scope {
 	return in
 }
 
-// volumeOptions are the disk options that are special to the replica's volumes.
+// volumeOptions returns the disk options that are specific to the replica's volumes.
 func (s *scope) volumeOptions(m *replica) map[int][]link.DRBDOption {
-	if membership.Bare(m.r) {
+	if membership.IsFullyDiskless(m.r) {
 		return nil
 	}
 	var out map[int][]link.DRBDOption
@@ -123,39 +123,41 @@ func (s *scope) volumeOptions(m *replica) map[int][]link.DRBDOption {
 	return out
 }
 
-// sections are the settings of the resource as a whole.
-func (s *scope) sections(out *link.DRBD, m *replica) {
+// setSections fills in the resource-level sections of the DRBD configuration.
+func (s *scope) setSections(out *link.DRBD, m *replica) {
 	out.Handlers = options("DrbdOptions/Handlers/", s.shared)
-	out.Options = s.whileFormatting(options("DrbdOptions/Resource/", m.props.ResourceOptions()))
+	out.Options = s.allowAutoPromoteForMkfs(options("DrbdOptions/Resource/", m.props.ResourceOptions()))
 	out.Net = s.net()
 	out.Disk = options("DrbdOptions/Disk/", s.shared)
 	out.Proxy = s.proxy()
 }
 
-// whileFormatting leaves out that nobody may open the device without promoting it first, as
-// long as a file system is still to be made: mkfs opens it.
-func (s *scope) whileFormatting(in []link.DRBDOption) []link.DRBDOption {
+// allowAutoPromoteForMkfs removes the auto-promote option while a file system still has to be created,
+// because mkfs opens the device without promoting it first.
+func (s *scope) allowAutoPromoteForMkfs(in []link.DRBDOption) []link.DRBDOption {
 	const auto = "auto-promote"
 	if !slices.ContainsFunc(in, func(o link.DRBDOption) bool { return o.Name == auto }) {
 		return in
 	}
 	for r := range s.w.Resources.Under(s.d.Name) {
-		if Formats(s.w, r) {
+		if NeedsFormat(s.w, r) {
 			return slices.DeleteFunc(slices.Clone(in), func(o link.DRBDOption) bool { return o.Name == auto })
 		}
 	}
 	return in
 }
 
-// net adds what follows from other settings, where the user has not chosen.
+// net returns the net options, including those derived from other settings unless the user has set them.
 func (s *scope) net() []link.DRBDOption {
 	const verify, transport = "verify-alg", "transport"
 	out := options("DrbdOptions/Net/", s.shared)
 	has := func(name string) bool {
 		return slices.ContainsFunc(out, func(o link.DRBDOption) bool { return o.Name == name })
 	}
-	off, _ := prop.Get("DrbdOptions/auto-verify-algo-disable", s.shared...)
-	if v, ok := prop.Get("DrbdOptions/auto-verify-alg", s.shared...); ok && v != "" && !prop.IsTrue(off) && !has(verify) {
+	disabled, _ := prop.Get("DrbdOptions/auto-verify-algo-disable", s.shared...)
+	v, ok := prop.Get("DrbdOptions/auto-verify-alg", s.shared...)
+	autoVerify := ok && v != "" && !prop.IsTrue(disabled)
+	if autoVerify && !has(verify) {
 		out = append(out, link.DRBDOption{Name: verify, Value: v})
 	}
 	switch strings.ToUpper(s.d.DRBD.Transport) {
@@ -167,7 +169,7 @@ func (s *scope) net() []link.DRBDOption {
 	return out
 }
 
-// proxy are the settings of DRBD Proxy, where any are made.
+// proxy returns the DRBD Proxy settings, or nil if there are none.
 func (s *scope) proxy() *link.DRBDProxy {
 	p := link.DRBDProxy{Options: options("DrbdOptions/Proxy/", s.shared)}
 	if kind, ok := prop.Get("DrbdProxy/CompressionType", s.shared...); ok && kind != "none" {

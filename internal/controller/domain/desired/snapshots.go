@@ -6,11 +6,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Instruction is what a node shall have under the name of an instruction: a replica, or
-// the snapshots of a resource; ok is false where it shall have nothing.
+// Instruction returns a node's instruction with the given name, which refers either to a replica or to the
+// snapshots of a resource. ok is false if the node should have no such instruction.
 func Instruction(w *model.World, name, node string) (out link.Resource, ok bool) {
-	definition, about := link.ParseInstructionName(name)
-	if about {
+	definition, isSnapshots := link.ParseInstructionName(name)
+	if isSnapshots {
 		return Snapshots(w, definition, node)
 	}
 	if r, ok := w.Resources.Get(definition, node); ok {
@@ -19,8 +19,7 @@ func Instruction(w *model.World, name, node string) (out link.Resource, ok bool)
 	return link.Resource{}, false
 }
 
-// Snapshots is the instruction about a node's part of a definition's snapshots; ok is
-// false where it has none.
+// Snapshots returns the instruction for a definition's snapshots on a node. ok is false if the node has none.
 func Snapshots(w *model.World, definition, node string) (out link.Resource, ok bool) {
 	d, defined := w.Definitions.Get(definition)
 	if defined {
@@ -35,7 +34,7 @@ func Snapshots(w *model.World, definition, node string) (out link.Resource, ok b
 	return out, true
 }
 
-// SnapshotsOn are the instructions of a node about snapshots.
+// SnapshotsOn returns all snapshot instructions for a node.
 func SnapshotsOn(w *model.World, node string) []link.Resource {
 	var out []link.Resource
 	last := ""
@@ -51,7 +50,7 @@ func SnapshotsOn(w *model.World, node string) []link.Resource {
 	return out
 }
 
-// snapshots are the parts of a definition's snapshots that a node holds.
+// snapshots returns the snapshots of a definition that a node holds.
 func snapshots(w *model.World, d *model.Definition, definition, node string) []link.Snapshot {
 	var out []link.Snapshot
 	for s := range w.Snapshots.Under(definition) {
@@ -59,16 +58,16 @@ func snapshots(w *model.World, d *model.Definition, definition, node string) []l
 		if !has || n.Incoming && n.Deleting == nil {
 			continue
 		}
-		one := link.Snapshot{Name: s.Name, UUID: n.UUID, Create: n.Created == nil && !n.TakeOver && n.Deleting == nil, TakeOver: n.TakeOver, Delete: n.Deleting != nil, Group: s.Group}
+		snapshot := link.Snapshot{Name: s.Name, UUID: n.UUID, Create: n.Created == nil && !n.TakeOver && n.Deleting == nil, TakeOver: n.TakeOver, Delete: n.Deleting != nil, Group: s.Group}
 		for _, dev := range n.Devices {
-			one.Volumes = append(one.Volumes, devices(w, d, node, dev, one.Create)...)
+			snapshot.Volumes = append(snapshot.Volumes, devices(w, d, node, dev, snapshot.Create)...)
 		}
-		out = append(out, one)
+		out = append(out, snapshot)
 	}
 	return out
 }
 
-// devices are the data and the parts of one volume.
+// devices returns the data device and the auxiliary devices of one snapshot volume.
 func devices(w *model.World, d *model.Definition, node string, dev model.SnapshotDevice, create bool) []link.SnapshotVolume {
 	data := link.SnapshotVolume{Number: dev.Number, UUID: dev.UUID, Source: dev.Source, Pool: dev.Pool}
 	if create && d != nil {
@@ -83,7 +82,7 @@ func devices(w *model.World, d *model.Definition, node string, dev model.Snapsho
 	return out
 }
 
-// driverProps are the storage driver's properties in effect for the source.
+// driverProps returns the effective storage driver properties of a snapshot's source volume.
 func driverProps(w *model.World, d *model.Definition, node string, number int) map[string]string {
 	r, ok := w.Resources.Get(d.Name, node)
 	if !ok {
@@ -94,5 +93,5 @@ func driverProps(w *model.World, d *model.Definition, node string, number int) m
 	if !defined || !has {
 		return nil
 	}
-	return namespaces([]string{"StorDriver/"}, prop.Level{Props: volumeProps(w, d, vd, r, v)})
+	return mergeNamespaces([]string{"StorDriver/"}, prop.Level{Props: volumeProps(w, d, vd, r, v)})
 }

@@ -10,44 +10,46 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// choices offers to keep one side where data has diverged.
-func (d *doctor) choices() {
-	if !slices.ContainsFunc(d.pairs, func(p *pair) bool { return p.conflict() }) {
+// offerSurvivors offers the user a choice of survivor if the data has diverged.
+func (d *doctor) offerSurvivors() {
+	if !slices.ContainsFunc(d.pairs, func(p *pair) bool { return p.hasConflict() }) {
 		return
 	}
-	var able []*NodeFacts
+	var candidates []*NodeFacts
 	for i := range d.facts.Nodes {
-		if n := &d.facts.Nodes[i]; d.survives(n) {
-			able = append(able, n)
+		if n := &d.facts.Nodes[i]; d.canSurvive(n) {
+			candidates = append(candidates, n)
 		}
 	}
-	// A node in use is offered before others with the same data.
-	slices.SortStableFunc(able, func(a, b *NodeFacts) int { return -cmp.Compare(score(a), score(b)) })
-	for _, n := range able {
+	// Among nodes with the same data, prefer a node that is in use.
+	slices.SortStableFunc(candidates, func(a, b *NodeFacts) int { return -cmp.Compare(survivorPriority(a), survivorPriority(b)) })
+	for _, n := range candidates {
 		if slices.ContainsFunc(d.out.Choices, func(c v1.DoctorChoice) bool { return slices.Contains(c.SameData, n.Node) }) {
 			continue
 		}
-		if c := d.choice(n); len(c.Victims) > 0 {
+		if c := d.choiceFor(n); len(c.Victims) > 0 {
 			d.out.Choices = append(d.out.Choices, c)
 		}
 	}
 	slices.SortFunc(d.out.Choices, func(a, b v1.DoctorChoice) int { return cmp.Compare(a.Survivor, b.Survivor) })
 }
 
-func score(n *NodeFacts) int {
-	if n.used() {
+func survivorPriority(n *NodeFacts) int {
+	if n.inUse() {
 		return 1
 	}
 	return 0
 }
 
-// conflict tells that DRBD cannot join the two because of their data, and that giving
-// up one side's would let it.
-func (p *pair) conflict() bool {
-	return p.standAlone() && p.a.Running && p.b.Running && (p.bond == bondSplit || p.bond == bondDoubt)
+// hasConflict reports whether DRBD refuses to connect the two nodes because of their data, and discarding the
+// data on one side would let them connect.
+func (p *pair) hasConflict() bool {
+	bothRunning := p.a.Running && p.b.Running
+	diverged := p.relation == relationSplitBrain || p.relation == relationPossibleSplit
+	return p.isStandAlone() && bothRunning && diverged
 }
 
-func (p *pair) of(n *NodeFacts) bool { return p.a == n || p.b == n }
+func (p *pair) includes(n *NodeFacts) bool { return p.a == n || p.b == n }
 
 func (p *pair) other(n *NodeFacts) *NodeFacts {
 	if p.a == n {
@@ -56,10 +58,11 @@ func (p *pair) other(n *NodeFacts) *NodeFacts {
 	return p.a
 }
 
-// survives tells whether the data of a node may be kept: it is good, and no other
-// node that answers has all of it and more, nor data that has nothing to do with it.
-func (d *doctor) survives(n *NodeFacts) bool {
-	if n.Diskless || !n.Reachable || !n.Running || len(n.Volumes) == 0 {
+// canSurvive reports whether n can be the split-brain survivor. Its data must be usable, and no other
+// reachable node may have strictly newer or unrelated data.
+func (d *doctor) canSurvive(n *NodeFacts) bool {
+	running := n.Reachable && n.Running
+	if n.Diskless || !running || len(n.Volumes) == 0 {
 		return false
 	}
 	for _, v := range n.Volumes {
@@ -67,42 +70,42 @@ func (d *doctor) survives(n *NodeFacts) bool {
 			return false
 		}
 	}
-	party := false
+	inConflict := false
 	for _, p := range d.pairs {
-		if !p.of(n) {
+		if !p.includes(n) {
 			continue
 		}
-		if p.behind[n.Node] && p.bond != bondSplit {
+		if p.behind[n.Node] && p.relation != relationSplitBrain {
 			return false
 		}
-		party = party || p.conflict()
+		inConflict = inConflict || p.hasConflict()
 	}
-	return party
+	return inConflict
 }
 
-func (d *doctor) choice(n *NodeFacts) v1.DoctorChoice {
+func (d *doctor) choiceFor(n *NodeFacts) v1.DoctorChoice {
 	c := v1.DoctorChoice{Survivor: n.Node, Victims: []string{}}
-	var lost []string
+	var losses []string
 	for _, p := range d.pairs {
-		if !p.of(n) {
+		if !p.includes(n) {
 			continue
 		}
 		other := p.other(n)
 		switch {
-		case p.conflict():
+		case p.hasConflict():
 			c.Victims = append(c.Victims, other.Node)
-			if other.used() {
+			if other.inUse() {
 				c.InUse = append(c.InUse, other.Node)
 			}
 			if other.NoSnapshot != "" {
-				c.NoSnapshot = append(c.NoSnapshot, "Of "+other.Node+" no snapshot can be taken: "+other.NoSnapshot+".")
+				c.NoSnapshot = append(c.NoSnapshot, "Cannot take a snapshot on "+other.Node+": "+other.NoSnapshot+".")
 			}
-			lost = append(lost, loss(other, n))
-		case p.bond == bondSame && len(p.words) > 0:
+			losses = append(losses, describeLoss(other, n))
+		case p.relation == relationSame && len(p.details) > 0:
 			c.SameData = append(c.SameData, other.Node)
 		}
 	}
-	c.Loss = strings.Join(lost, " ")
+	c.Loss = strings.Join(losses, " ")
 	c.Command = fmt.Sprintf("holdfast doctor %s --survivor %s", d.facts.Resource, n.Node)
 	if len(c.NoSnapshot) > 0 {
 		c.Command += " --without-snapshot"
@@ -110,19 +113,19 @@ func (d *doctor) choice(n *NodeFacts) v1.DoctorChoice {
 	return c
 }
 
-// loss says what a node gives up towards the survivor.
-func loss(n, survivor *NodeFacts) string {
-	words := fmt.Sprintf("%s gives up everything that was written on it without %s.", n.Node, survivor.Node)
-	switch m := marked(n, survivor); {
+// describeLoss describes the data that n discards if survivor is chosen.
+func describeLoss(n, survivor *NodeFacts) string {
+	text := fmt.Sprintf("%s discards all changes that it made while disconnected from %s.", n.Node, survivor.Node)
+	switch m := markedKiB(n, survivor); {
 	case m == nil:
-		words += " How much that is, it does not tell."
+		text += " The amount is unknown."
 	case *m == 0:
-		words += " As far as its bitmap tells, that is nothing."
+		text += " According to its bitmap, there are no such changes."
 	default:
-		words += fmt.Sprintf(" That is up to %d KiB.", *m)
+		text += fmt.Sprintf(" This affects up to %d KiB.", *m)
 	}
-	if n.used() {
-		words += fmt.Sprintf(" Stop using it on %s first.", n.Node)
+	if n.inUse() {
+		text += fmt.Sprintf(" Stop using the resource on %s first.", n.Node)
 	}
-	return words
+	return text
 }

@@ -1,9 +1,9 @@
-// Package doctor finds out what is wrong with a replicated resource: which nodes cannot be
-// reached, whose data has diverged, whose disks DRBD does not use and why. It names what mends
-// that without losing data, and leaves to the user what would give up data.
+// Package doctor diagnoses a replicated resource: which nodes are unreachable, whose data has diverged, and
+// which disks DRBD does not use and why. It proposes the repairs that cannot lose data, and leaves every
+// decision that discards data to the user.
 //
 // Invariants:
-//   - Nothing is assumed of the data of a node that does not answer.
-//   - A safe action discards no write, whatever the nodes do meanwhile: DRBD compares the
-//     generation identifiers anew.
+//   - Nothing is assumed about the data on an unreachable node.
+//   - A safe action never discards a write, regardless of what the nodes do in the meantime, because DRBD
+//     compares the generation identifiers again.
 package doctor

@@ -7,74 +7,75 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// Facts are what the nodes of one resource tell the doctor.
+// Facts is the state that the nodes of one resource have reported.
 type Facts struct {
 	Resource string
 	Nodes    []NodeFacts
-	// Hidden has the nodes that may have data and were not asked: their replica is inactive
-	// or being deleted.
-	Hidden []string
+	// Uninspected lists the nodes that may have data but were not inspected, because their replica is
+	// inactive or being deleted.
+	Uninspected []string
 }
 
-// NodeFacts are what one node tells. Of a node that does not answer nothing but its
-// name counts: nothing is assumed about it.
+// NodeFacts is the state reported by one node. Nothing is assumed about an unreachable node.
 type NodeFacts struct {
 	Node string
-	// Diskless nodes have no data of their own.
+	// Diskless is set if the node is configured without a disk.
 	Diskless  bool
 	Reachable bool
-	// Why says why nothing is known of a node that is not reachable.
-	Why     string
-	Running bool
-	Role    string
-	Open    bool
-	// NoSnapshot is why no snapshot can be taken of the node's data; empty where it can.
+	// UnreachableReason explains why the node could not be inspected.
+	UnreachableReason string
+	Running           bool
+	Role              string
+	Open              bool
+	// NoSnapshot is the reason why the node's data cannot be snapshotted, or empty if it can.
 	NoSnapshot string
-	// Suspended has DRBD's reasons for holding I/O.
+	// Suspended lists DRBD's reasons for suspending I/O.
 	Suspended []string
-	// Volumes by number, Links by the peer's name.
+	// Volumes is keyed by volume number, and Links by peer name.
 	Volumes map[int]VolumeFacts
 	Links   map[string]LinkFacts
 }
 
-// VolumeFacts are a node's part of a volume.
+// VolumeFacts is the state of a volume on one node.
 type VolumeFacts struct {
 	Disk   string
-	Quorum drbd.Truth
-	// GI has the identifiers by the peer's name.
+	Quorum drbd.Tristate
+	// GI holds the generation identifiers by peer name.
 	GI map[string]drbd.GI
 }
 
-// LinkFacts are a node's end of a connection.
+// LinkFacts is one node's view of a connection.
 type LinkFacts struct {
 	State string
-	// Since is when it was first seen StandAlone; zero where that is not known.
+	// Since is when the connection was first seen in StandAlone, or zero if that is unknown.
 	Since   time.Time
 	Volumes map[int]LinkVolume
-	// Kept says why Holdfast keeps the node from the peer; empty where it does not.
-	Kept string
-	// Attempts is how often Holdfast has connected the two again in Situation, in vain.
+	// Isolation explains why Holdfast isolates the node from the peer. It is empty if the node is not
+	// isolated.
+	Isolation string
+	// Attempts is the number of times Holdfast has tried and failed to reconnect the two nodes in the state
+	// identified by Situation.
 	Attempts  int
 	Situation string
 }
 
-// LinkVolume is a volume as one end of a connection sees it.
+// LinkVolume is the state of a volume as seen from one end of a connection.
 type LinkVolume struct {
 	Replication string
-	// Disk is the peer's disk as this end takes it; empty where it does not tell.
+	// Disk is the peer's disk state as seen from this end, or empty if it was not reported.
 	Disk         string
 	OutOfSyncKiB int64
 }
 
-// NodeFactsOf turns a node's answer into what the doctor looks at. Identifiers that
-// cannot be read are left out: then nothing is known of them.
+// NodeFactsOf converts a node's inspection response to NodeFacts. Generation identifiers that cannot be
+// parsed are omitted and thus treated as unknown.
 func NodeFactsOf(node string, diskless bool, in link.InspectResponse) NodeFacts {
 	out := NodeFacts{Node: node, Diskless: diskless, Reachable: true, Running: in.Running, Role: in.Role, Open: in.Open,
 		Suspended: in.Suspended, Volumes: map[int]VolumeFacts{}, Links: map[string]LinkFacts{}}
 	for _, v := range in.Volumes {
-		facts := VolumeFacts{Disk: v.Disk, Quorum: drbd.TruthOf(v.Quorum), GI: map[string]drbd.GI{}}
+		facts := VolumeFacts{Disk: v.Disk, Quorum: drbd.TristateOf(v.Quorum), GI: map[string]drbd.GI{}}
 		for _, g := range v.Generations {
-			if gi, err := generationOf(g); err == nil {
+			if gi, err := parseGI(g); err == nil {
 				facts.GI[g.Peer] = gi
 			}
 		}
@@ -90,7 +91,7 @@ func NodeFactsOf(node string, diskless bool, in link.InspectResponse) NodeFacts 
 	return out
 }
 
-func generationOf(in link.InspectGI) (drbd.GI, error) {
+func parseGI(in link.InspectGI) (drbd.GI, error) {
 	var out drbd.GI
 	var err error
 	if out.Current, err = drbd.ParseUUID(in.Current); err != nil {

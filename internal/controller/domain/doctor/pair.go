@@ -13,37 +13,42 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// bond is how the data of two nodes relates, over all their volumes.
-type bond int
+// relation describes how the data of two nodes is related, across all of their volumes.
+type relation int
 
-// Bonds; a higher one of one volume counts for all.
+// Relations, in increasing order of severity. The most severe relation of any volume applies to the pair.
 const (
-	bondSame bond = iota
-	// bondFollow: where they differ, one has all that the other has, and the other has
-	// no writes of its own.
-	bondFollow
-	// bondDoubt: as bondFollow, but the other may have writes of its own.
-	bondDoubt
-	bondSplit
-	bondUnrelated
-	// bondUnknown: the identifiers of a node could not be read.
-	bondUnknown
+	relationSame relation = iota
+	// relationBehind means that wherever the nodes differ, one is strictly behind the other and has no writes
+	// of its own.
+	relationBehind
+	// relationPossibleSplit is like relationBehind, but the node that is behind may have writes of its own.
+	relationPossibleSplit
+	relationSplitBrain
+	relationUnrelated
+	// relationUnknown means that the generation identifiers of a node could not be read.
+	relationUnknown
 )
 
-// pair are two nodes that DRBD shall connect, both of which answer.
+// pair is two reachable nodes that DRBD should connect.
 type pair struct {
-	a, b *NodeFacts
-	bond bond
-	// behind has the nodes that would get data from the other one.
-	behind map[string]bool
-	words  []string
-	// voucher says who tells that the one behind has no writes of its own; see vouch.
-	voucher string
+	a, b     *NodeFacts
+	relation relation
+	// behind is the set of nodes that would be the sync target.
+	behind  map[string]bool
+	details []string
+	// evidence describes how a third node proves that the node that is behind has no writes of its own. See
+	// ruleOutSplitBrains.
+	evidence string
 }
 
-// meet looks at two nodes; ok is false where they have no business with each other.
-func meet(a, b *NodeFacts) (*pair, bool) {
-	if !a.Reachable || !b.Reachable || a.Diskless && b.Diskless || !a.Running && !b.Running {
+// newPair compares two nodes. It returns false if either is unreachable, both are diskless, or the resource
+// is down on both.
+func newPair(a, b *NodeFacts) (*pair, bool) {
+	bothReachable := a.Reachable && b.Reachable
+	bothDiskless := a.Diskless && b.Diskless
+	bothDown := !a.Running && !b.Running
+	if !bothReachable || bothDiskless || bothDown {
 		return nil, false
 	}
 	p := &pair{a: a, b: b, behind: map[string]bool{}}
@@ -58,47 +63,49 @@ func meet(a, b *NodeFacts) (*pair, bool) {
 	return p, true
 }
 
-// compare adds one volume to the bond.
+// compare updates the relation of the pair with the given volume.
 func (p *pair) compare(nr int) {
-	x, known := chain(p.a, p.b, nr)
-	y, too := chain(p.b, p.a, nr)
-	if !known || !too {
-		p.bond = bondUnknown
-		p.words = append(p.words, fmt.Sprintf("The generation identifiers of volume %d could not be read on both of them.", nr))
+	x, knownA := effectiveGI(p.a, p.b, nr)
+	y, knownB := effectiveGI(p.b, p.a, nr)
+	if !knownA || !knownB {
+		p.relation = relationUnknown
+		p.details = append(p.details, fmt.Sprintf("The generation identifiers of volume %d could not be read on at least one of the nodes.", nr))
 		return
 	}
 	c := drbd.Compare(drbd.Replica{Node: p.a.Node, GI: x}, drbd.Replica{Node: p.b.Node, GI: y})
-	now := bondSame
+	result := relationSame
 	switch c.Relation {
 	case drbd.RelationAhead, drbd.RelationNew:
-		now = bondFollow
-		late, gi := p.b, y
+		result = relationBehind
+		older, gi := p.b, y
 		if c.Ahead == p.b.Node {
-			late, gi = p.a, x
+			older, gi = p.a, x
 		}
-		never := gi.Current.Plain() == drbd.JustCreated && late.Volumes[nr].Disk != drbd.DiskUpToDate
+		neverHadData := gi.Current.Plain() == drbd.JustCreated && older.Volumes[nr].Disk != drbd.DiskUpToDate
 		if c.Ahead != "" {
-			p.behind[late.Node] = true
+			p.behind[older.Node] = true
 		}
-		// A bitmap towards the peer is begun with the first write without it.
-		if !never && (gi.Bitmap.Plain() != 0 || c.Ahead != "" && gi.Current.Plain() == drbd.JustCreated) {
-			now = bondDoubt
+		// DRBD sets the bitmap UUID for a peer on the first write without that peer.
+		wroteAlone := gi.Bitmap.Plain() != 0
+		behindWithoutGeneration := c.Ahead != "" && gi.Current.Plain() == drbd.JustCreated
+		if !neverHadData && (wroteAlone || behindWithoutGeneration) {
+			result = relationPossibleSplit
 		}
 	case drbd.RelationSplitBrain:
-		now = bondSplit
+		result = relationSplitBrain
 	case drbd.RelationUnrelated:
-		now = bondUnrelated
+		result = relationUnrelated
 	}
-	p.bond = max(p.bond, now)
-	p.words = append(p.words, fmt.Sprintf("Volume %d: %s (generation on %s: %s; on %s: %s)", nr, strings.TrimSuffix(c.Words, "."),
+	p.relation = max(p.relation, result)
+	p.details = append(p.details, fmt.Sprintf("Volume %d: %s (generation on %s: %s; on %s: %s)", nr, strings.TrimSuffix(c.Message, "."),
 		p.a.Node, x.Current.Plain(), p.b.Node, y.Current.Plain()))
 }
 
-// chain are the identifiers of a node towards another, with the generations that the
-// node has parted from third nodes at: it has those too. A disk in use without a current
-// one is as new to DRBD: it takes that from a node without a disk that uses a volume which
+// effectiveGI returns the generation identifiers of n toward peer. It adds the bitmap UUIDs toward third
+// nodes to the history, because n has those generations too. An attached disk without a current UUID is
+// treated as just created, as DRBD does. A disk gets into that state when a diskless node uses a volume that
 // was just added.
-func chain(n, peer *NodeFacts, nr int) (drbd.GI, bool) {
+func effectiveGI(n, peer *NodeFacts, nr int) (drbd.GI, bool) {
 	all := n.Volumes[nr].GI
 	gi, ok := all[peer.Node]
 	gi.History = slices.Clone(gi.History)
@@ -107,25 +114,25 @@ func chain(n, peer *NodeFacts, nr int) (drbd.GI, bool) {
 			gi.History = append(gi.History, u)
 		}
 	}
-	inUse := []string{drbd.DiskUpToDate, drbd.DiskOutdated, drbd.DiskConsistent, drbd.DiskInconsistent}
-	if ok && gi.Current == 0 && slices.Contains(inUse, n.Volumes[nr].Disk) {
+	attachedStates := []string{drbd.DiskUpToDate, drbd.DiskOutdated, drbd.DiskConsistent, drbd.DiskInconsistent}
+	if ok && gi.Current == 0 && slices.Contains(attachedStates, n.Volumes[nr].Disk) {
 		gi.Current = drbd.JustCreated
 	}
 	return gi, ok && gi.Current != 0
 }
 
-// standAlone tells that one end has cut off the connection.
-func (p *pair) standAlone() bool {
+// isStandAlone reports whether either end of the connection is StandAlone.
+func (p *pair) isStandAlone() bool {
 	return p.a.Links[p.b.Node].State == drbd.StandAlone || p.b.Links[p.a.Node].State == drbd.StandAlone
 }
 
-func (p *pair) connected() bool {
+func (p *pair) isConnected() bool {
 	return p.a.Links[p.b.Node].State == drbd.Connected && p.b.Links[p.a.Node].State == drbd.Connected
 }
 
 func (p *pair) names() []string { return []string{p.a.Node, p.b.Node} }
 
-// since is when the first end was seen StandAlone.
+// since returns when either end was first seen in StandAlone, in Unix milliseconds, or 0 if that is unknown.
 func (p *pair) since() int64 {
 	first := time.Time{}
 	for _, t := range []time.Time{p.a.Links[p.b.Node].Since, p.b.Links[p.a.Node].Since} {
@@ -139,10 +146,10 @@ func (p *pair) since() int64 {
 	return first.UnixMilli()
 }
 
-// outOfSync is what the two have marked as different. Each end marks what was written
-// on its own side, so what differs is at most the sum.
+// outOfSync returns the KiB that the two nodes have marked as out of sync. Each end marks its own writes, so
+// the sum is an upper bound of the difference.
 func (p *pair) outOfSync() *int64 {
-	a, b := marked(p.a, p.b), marked(p.b, p.a)
+	a, b := markedKiB(p.a, p.b), markedKiB(p.b, p.a)
 	switch {
 	case a == nil:
 		return b
@@ -153,8 +160,9 @@ func (p *pair) outOfSync() *int64 {
 	return &sum
 }
 
-// marked is what a node has marked as different from a peer; nil where it does not tell.
-func marked(n, peer *NodeFacts) *int64 {
+// markedKiB returns the amount of data that n has marked as out of sync with peer, or nil if it was not
+// reported.
+func markedKiB(n, peer *NodeFacts) *int64 {
 	l, ok := n.Links[peer.Node]
 	if !ok || n.Diskless || len(l.Volumes) == 0 {
 		return nil
@@ -166,108 +174,114 @@ func marked(n, peer *NodeFacts) *int64 {
 	return &sum
 }
 
-// kept says which of the two Holdfast keeps from the other, and why.
-func (p *pair) kept() string {
+// describeIsolation explains which of the two nodes Holdfast isolates from the other, and why.
+func (p *pair) describeIsolation() string {
 	var out strings.Builder
 	for _, n := range []*NodeFacts{p.a, p.b} {
-		if why := n.Links[p.other(n).Node].Kept; why != "" {
-			fmt.Fprintf(&out, " Holdfast keeps %s from %s: %s", n.Node, p.other(n).Node, why)
+		if reason := n.Links[p.other(n).Node].Isolation; reason != "" {
+			fmt.Fprintf(&out, " Holdfast isolates %s from %s: %s", n.Node, p.other(n).Node, reason)
 		}
 	}
 	return out.String()
 }
 
-// pair tells what is wrong between two nodes, and whether joining them is safe.
-func (d *doctor) pair(p *pair) {
-	alone := p.standAlone()
-	if !alone && (p.connected() || !p.a.Running || !p.b.Running) {
+// checkPair reports a connection problem between two nodes and proposes a reconnect if that is safe.
+func (d *doctor) checkPair(p *pair) {
+	standAlone := p.isStandAlone()
+	bothRunning := p.a.Running && p.b.Running
+	if !standAlone && (p.isConnected() || !bothRunning) {
 		return
 	}
 	f := v1.DoctorFinding{Nodes: p.names(), Since: p.since(), OutOfSyncKiB: p.outOfSync()}
-	head := fmt.Sprintf("%s and %s are not connected (%s).", p.a.Node, p.b.Node, p.states())
-	if alone {
-		head = fmt.Sprintf("The connection of %s and %s is cut off (%s).", p.a.Node, p.b.Node, p.states())
+	summary := fmt.Sprintf("%s and %s are not connected (%s).", p.a.Node, p.b.Node, p.states())
+	if standAlone {
+		summary = fmt.Sprintf("The connection between %s and %s was dropped and DRBD does not retry it (%s).", p.a.Node, p.b.Node, p.states())
 	}
-	unfinished := d.unfinished(p)
-	switch p.bond {
-	case bondSplit:
+	unfinished := d.resolveInterruptedResync(p)
+	switch p.relation {
+	case relationSplitBrain:
 		f.Kind = v1.DoctorSplitBrain
-	case bondUnrelated:
+	case relationUnrelated:
 		f.Kind = v1.DoctorUnrelated
-		head += " Delete one of the two replicas and create it again; it then gets all data from the others."
-	case bondDoubt:
+		summary += " Delete one of the two replicas and create it again; it then gets a full resync from the other replicas."
+	case relationPossibleSplit:
 		f.Kind = v1.DoctorPossibleSplitBrain
-		head += " The node with the older data may have writes of its own."
+		summary += " The node with the older data may have writes of its own."
 	default:
 		f.Kind = v1.DoctorDisconnected
-		if alone {
+		if standAlone {
 			f.Kind = v1.DoctorStandAlone
-		} else if kept := p.kept(); kept != "" {
-			head += kept
+		} else if kept := p.describeIsolation(); kept != "" {
+			summary += kept
 		} else {
-			head += " DRBD keeps trying; look at the network between them."
+			summary += " DRBD keeps retrying; check the network between the nodes."
 		}
 	}
-	obstacle, why := p.safe()
+	obstacle, reason := p.reconnectSafety()
 	if unfinished != "" {
-		obstacle, why = "", unfinished
+		obstacle, reason = "", unfinished
 	}
-	if alone && obstacle != "" {
-		head += " " + obstacle
+	if standAlone && obstacle != "" {
+		summary += " " + obstacle
 	}
-	if n := p.client(); alone && n != nil && n.used() {
-		head += fmt.Sprintf(" %s has no disk and is in use: if it has seen newer data than %s has, DRBD keeps them apart until that ends.", n.Node, p.other(n).Node)
+	if n := p.disklessNode(); standAlone && n != nil && n.inUse() {
+		summary += fmt.Sprintf(" %s is diskless and in use. If it has seen newer data than %s has, DRBD does not connect them until it is no longer in use.", n.Node, p.other(n).Node)
 	}
-	if n := p.client(); alone && n != nil && len(d.facts.Hidden) > 0 {
-		head += fmt.Sprintf(" If %s has seen newer data than %s has, that may be on %s, whose replica is inactive or being deleted: activate it, or wait until it is gone.",
-			n.Node, p.other(n).Node, describe.List(d.facts.Hidden))
+	if n := p.disklessNode(); standAlone && n != nil && len(d.facts.Uninspected) > 0 {
+		summary += fmt.Sprintf(" If %s has seen newer data than %s has, that data may be on %s, whose replica is inactive or being deleted. Activate that replica, or wait until it has been deleted.",
+			n.Node, p.other(n).Node, describe.List(d.facts.Uninspected))
 	}
-	futile := alone && why != "" && p.futile()
+	futile := standAlone && reason != "" && p.isReconnectIneffective()
 	if futile {
-		head += " " + p.wayOut()
+		summary += " " + p.manualRepairAdvice()
 	}
-	f.Message = strings.Join(append([]string{head}, p.words...), " ")
-	d.find(f)
-	if !alone || why == "" {
+	f.Message = strings.Join(append([]string{summary}, p.details...), " ")
+	d.addFinding(f)
+	if !standAlone || reason == "" {
 		return
 	}
-	action := v1.DoctorAction{Kind: v1.DoctorReconnect, Node: p.a.Node, Peer: p.b.Node, Reason: why, Situation: p.situation(), Ineffective: futile}
-	if n := d.stranded(p); n != nil {
+	action := v1.DoctorAction{Kind: v1.DoctorReconnect, Node: p.a.Node, Peer: p.b.Node, Reason: reason, Situation: p.situation(), Ineffective: futile}
+	if n := d.strandedDiskless(p); n != nil {
 		action.Kind, action.Node, action.Peer = v1.DoctorRestart, n.Node, p.other(n).Node
-		action.Reason = fmt.Sprintf("%s has no disk and is not in use, and all nodes with a disk answer: newer data that it may have seen is nowhere any more", n.Node)
+		action.Reason = fmt.Sprintf("%s is diskless and not in use, and all diskful nodes are reachable, so any newer data that it has seen no longer exists", n.Node)
 	}
 	d.out.SafeActions = append(d.out.SafeActions, action)
 }
 
-// stranded is a node without a disk that is connected to no disk, and may keep away from
-// this one because it has seen newer data: nil for none, or where that data may yet be
-// found. DRBD forgets what an unused node has seen when the resource begins anew there.
-func (d *doctor) stranded(p *pair) *NodeFacts {
-	n := p.client()
-	if n == nil || n.used() || len(d.facts.Hidden) > 0 {
+// strandedDiskless returns the diskless node of the pair if it is not connected to any diskful node and may
+// be rejecting its peer because it has seen newer data. It returns nil if there is no such node or if the
+// newer data may still exist somewhere. Restarting the resource on an unused node makes DRBD forget which
+// data it has seen.
+func (d *doctor) strandedDiskless(p *pair) *NodeFacts {
+	n := p.disklessNode()
+	if n == nil || n.inUse() || len(d.facts.Uninspected) > 0 {
 		return nil
 	}
 	disk := p.other(n)
-	if !d.leadsAll(disk) || slices.ContainsFunc(d.facts.Nodes, func(o NodeFacts) bool { return !o.Diskless && n.Links[o.Node].State == drbd.Connected }) {
+	if !d.hasLatestData(disk) || slices.ContainsFunc(d.facts.Nodes, func(o NodeFacts) bool { return !o.Diskless && n.Links[o.Node].State == drbd.Connected }) {
 		return nil
 	}
 	return n
 }
 
-// leadsAll tells whether all nodes with a disk answer and use it, and one of them has all
-// data that any of them has.
-func (d *doctor) leadsAll(n *NodeFacts) bool {
+// hasLatestData reports whether all diskful nodes are reachable and have their disks attached, and n has all
+// the data that any of them has.
+func (d *doctor) hasLatestData(n *NodeFacts) bool {
 	for i := range d.facts.Nodes {
 		o := &d.facts.Nodes[i]
-		if !o.Diskless && (!o.Reachable || !o.Running || !o.attached() || o != n && !leads(n, o)) {
+		if o.Diskless {
+			continue
+		}
+		available := o.Reachable && o.Running && o.isAttached()
+		if !available || (o != n && !hasAllDataOf(n, o)) {
 			return false
 		}
 	}
 	return true
 }
 
-// client is the node of the two that has no disk; nil for none.
-func (p *pair) client() *NodeFacts {
+// disklessNode returns the diskless node of the pair, or nil.
+func (p *pair) disklessNode() *NodeFacts {
 	for _, n := range []*NodeFacts{p.a, p.b} {
 		if n.Diskless {
 			return n
@@ -276,14 +290,17 @@ func (p *pair) client() *NodeFacts {
 	return nil
 }
 
-// leads tells whether a node has all data that another one has.
-func leads(n, other *NodeFacts) bool {
-	p, ok := meet(n, other)
-	return ok && (p.bond == bondSame || p.bond == bondFollow && !p.behind[n.Node])
+// hasAllDataOf reports whether n has all the data that other has.
+func hasAllDataOf(n, other *NodeFacts) bool {
+	p, ok := newPair(n, other)
+	if !ok {
+		return false
+	}
+	return p.relation == relationSame || (p.relation == relationBehind && !p.behind[n.Node])
 }
 
-// attached tells whether DRBD uses all disks of a node.
-func (n *NodeFacts) attached() bool {
+// isAttached reports whether DRBD has attached all disks of the node.
+func (n *NodeFacts) isAttached() bool {
 	for _, v := range n.Volumes {
 		if v.Disk == drbd.DiskDiskless || v.Disk == drbd.DiskFailed {
 			return false
@@ -294,35 +311,37 @@ func (n *NodeFacts) attached() bool {
 
 func (p *pair) states() string {
 	end := func(n, peer *NodeFacts) string {
-		return n.Node + " says " + cmp.Or(n.Links[peer.Node].State, "nothing about it")
+		return n.Node + " reports " + cmp.Or(n.Links[peer.Node].State, "no connection state")
 	}
 	return end(p.a, p.b) + ", " + end(p.b, p.a)
 }
 
-// safe tells why joining the two loses nothing, or what is in the way. Joining them
-// never discards anything by itself: DRBD compares the identifiers anew.
-func (p *pair) safe() (obstacle, why string) {
+// reconnectSafety returns either the obstacle to reconnecting the two nodes or the reason why reconnecting
+// loses no data. Both are empty if neither is known. A reconnect alone never discards data, because DRBD
+// compares the generation identifiers again.
+func (p *pair) reconnectSafety() (obstacle, reason string) {
 	if !p.a.Running || !p.b.Running {
-		return "They can be joined once DRBD runs the resource on both.", ""
+		return "They can be connected once the DRBD resource is up on both nodes.", ""
 	}
-	if p.a.used() && p.b.used() && !p.a.Diskless && !p.b.Diskless {
-		return "Both are in use, so DRBD does not join them; stop using the resource on one of them.", ""
+	bothDiskful := !p.a.Diskless && !p.b.Diskless
+	if p.a.inUse() && p.b.inUse() && bothDiskful {
+		return "Both are in use, so DRBD does not connect them. Stop using the resource on one of them.", ""
 	}
 	for _, n := range []*NodeFacts{p.a, p.b} {
-		if p.behind[n.Node] && n.used() {
-			return fmt.Sprintf("%s is in use with older data, and cannot take newer data until that ends.", n.Node), ""
+		if p.behind[n.Node] && n.inUse() {
+			return fmt.Sprintf("%s is in use with older data and cannot become a sync target until it is no longer in use.", n.Node), ""
 		}
 	}
 	switch {
 	case p.a.Diskless || p.b.Diskless:
-		return "", "one of them has no disk, so no data can have diverged between them"
-	case p.bond == bondSame && len(p.words) > 0:
-		return "", "both have the same data generation, so neither has writes that the other lacks"
-	case p.bond == bondFollow && len(p.behind) == 0:
-		return "", "neither has ever had data"
-	case p.bond == bondFollow:
-		late := describe.List(slices.Sorted(maps.Keys(p.behind)))
-		return "", fmt.Sprintf("the generation of %s is in the past of its peer's, and %s: it has no writes of its own", late, cmp.Or(p.voucher, late+" has begun no own one since"))
+		return "", "one of the nodes is diskless, so their data cannot have diverged"
+	case p.relation == relationSame && len(p.details) > 0:
+		return "", "both nodes have the same data generation, so neither has writes that the other is missing"
+	case p.relation == relationBehind && len(p.behind) == 0:
+		return "", "neither node has ever had data"
+	case p.relation == relationBehind:
+		target := describe.List(slices.Sorted(maps.Keys(p.behind)))
+		return "", fmt.Sprintf("the data generation of %s is an ancestor of its peer's, and %s, so it has no writes of its own", target, cmp.Or(p.evidence, target+" has not started a new generation since"))
 	}
 	return "", ""
 }

@@ -1,10 +1,10 @@
-// Package drbdalloc gives replicas and volumes the numbers that DRBD needs: node ids,
-// TCP ports, minor numbers, the shared secret, and how new metadata begins. Creating,
-// autoplacing and making available go through it.
+// Package drbdalloc allocates what DRBD needs for replicas and volumes: node IDs, TCP ports, minor numbers
+// and the shared secret. It also decides how new metadata is initialized. Manual creation, autoplacement and
+// make-available all use it.
 //
-// Invariant: a number is free again only when the replica or volume that had it is
-// gone from the cluster, not when its deletion is ordered; a node id moreover only when
-// no peer keeps metadata under it any more.
+// Invariant: a number becomes free only when the replica or volume that had it has been removed from the
+// cluster, not when its deletion is requested. A node ID also remains in use while any peer keeps metadata
+// for it.
 package drbdalloc
 
 import (
@@ -19,71 +19,71 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// Keys of properties that allocation reads and writes.
+// Property keys that allocation reads and writes.
 const (
-	keyPorts       = "TcpPortAutoRange"
-	keyBlocked     = "TcpPortsBlocked"
-	keyMinors      = "MinorNrAutoRange"
-	keyPeerSlots   = "PeerSlotsNewResource"
-	keyOwnSlots    = "PeerSlots"
-	keyForced      = "DrbdOptions/ForceInitialSync"
-	keyForcedOnce  = "DrbdOptions/ForceInitialSyncPermanent"
-	keyMetaPool    = "StorPoolNameDrbdMeta"
-	metaIsInternal = ".internal"
+	keyPorts           = "TcpPortAutoRange"
+	keyBlocked         = "TcpPortsBlocked"
+	keyMinors          = "MinorNrAutoRange"
+	keyPeerSlots       = "PeerSlotsNewResource"
+	keyOwnSlots        = "PeerSlots"
+	keyForced          = "DrbdOptions/ForceInitialSync"
+	keyForcedPermanent = "DrbdOptions/ForceInitialSyncPermanent"
+	keyMetaPool        = "StorPoolNameDrbdMeta"
+	metaIsInternal     = ".internal"
 
 	// KeyWinner names the node whose replica starts with valid data.
 	KeyWinner = "Linstor/Drbd/InitialUptoDateOn"
 )
 
-// Request is what somebody wants for a new replica; the zero value leaves it open.
+// Request holds the requested settings for a new replica. Zero values are chosen automatically.
 type Request struct {
 	NodeID *int
-	// Ports are the TCP ports on the node; PortCount asks for so many free ones.
+	// Ports lists the TCP ports to use on the node. Alternatively, PortCount requests that many free ports.
 	Ports     []int
 	PortCount int
 	// Client replicas are diskless and have no vote.
 	Client bool
-	// PeerSlots is what the metadata of the data's former replica had room for; 0 leaves it
-	// open. With another number the data would not end where it did.
+	// PeerSlots is the number of peer slots in the metadata of the replica that the data came from, or 0 for
+	// the default. A different number would change where the data ends.
 	PeerSlots int
-	// With are the nodes that get a replica in the same step, so that all of them get
-	// one port where possible.
-	With []string
+	// AddedNodes lists the nodes that get a replica in the same transaction, so that all of them get the same
+	// port if possible.
+	AddedNodes []string
 }
 
-// Replica gives a replica that is about to be stored its node id and ports, if its stack has
-// DRBD, and stores what its definition lacked. It answers the definition as it is now.
-func Replica(tx *model.Tx, d *model.Definition, r *model.Resource, in Request) (*model.Definition, error) {
+// PrepareReplica assigns a node ID and ports to a DRBD replica that is about to be stored, and completes the
+// definition's DRBD settings. It returns the updated definition.
+func PrepareReplica(tx *model.Tx, d *model.Definition, r *model.Resource, in Request) (*model.Definition, error) {
 	if !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return d, nil
 	}
-	d, err := definition(tx, d)
+	d, err := prepareDefinition(tx, d)
 	if err != nil {
 		return nil, err
 	}
-	own := &model.ReplicaDRBD{PeerSlots: cmp.Or(in.PeerSlots, PeerSlots(tx.World, d, r.Props)), Client: in.Client && r.Diskless != model.Diskful}
-	if own.NodeID, err = nodeID(tx, d, in.NodeID); err != nil {
+	settings := &model.ReplicaDRBD{PeerSlots: cmp.Or(in.PeerSlots, PeerSlots(tx.World, d, r.Props)), Client: in.Client && r.Diskless != model.Diskful}
+	if settings.NodeID, err = chooseNodeID(tx, d, in.NodeID); err != nil {
 		return nil, err
 	}
-	if own.Ports, err = ports(tx.World, d, r.Node, in); err != nil {
+	if settings.Ports, err = choosePorts(tx.World, d, r.Node, in); err != nil {
 		return nil, err
 	}
-	r.DRBD = own
+	r.DRBD = settings
 	if r.Diskless != model.Diskful {
 		return d, nil
 	}
 	return d, checkSlots(tx.World, d, r)
 }
 
-// definition gives a definition its secret and minor numbers where it has none yet.
-func definition(tx *model.Tx, d *model.Definition) (*model.Definition, error) {
+// prepareDefinition assigns the shared secret and the minor numbers of a definition if they are missing.
+func prepareDefinition(tx *model.Tx, d *model.Definition) (*model.Definition, error) {
 	next := *d
 	changed := false
 	if next.DRBD.Secret == "" && tx.Secret != nil {
 		next.DRBD.Secret, changed = tx.Secret(), true
 	}
-	if forced(tx.World, d) && d.Props[keyForcedOnce] == "" {
-		next.Props, changed = with(d.Props, keyForcedOnce, "true"), true
+	if isInitialSyncForced(tx.World, d) && d.Props[keyForcedPermanent] == "" {
+		next.Props, changed = withProp(d.Props, keyForcedPermanent, "true"), true
 	}
 	for i := range d.Volumes {
 		if d.Volumes[i].Minor >= 0 || d.Volumes[i].Deleting != nil {
@@ -93,7 +93,7 @@ func definition(tx *model.Tx, d *model.Definition) (*model.Definition, error) {
 		if err != nil {
 			return nil, err
 		}
-		// Each number counts as taken before the next one is looked for.
+		// Store each number so that it counts as taken before the next one is allocated.
 		next.Volumes = append([]model.VolumeDefinition(nil), next.Volumes...)
 		next.Volumes[i].Minor = minor
 		stored := next
@@ -107,20 +107,20 @@ func definition(tx *model.Tx, d *model.Definition) (*model.Definition, error) {
 	return &next, nil
 }
 
-// Minor is the minor number of a new volume: the wanted one, or a free one where the
-// definition's stack is known to have DRBD, else −1.
-func Minor(w *model.World, d *model.Definition, wanted *int) (int, error) {
+// Minor returns the minor number for a new volume: the requested number, a free number if the definition's
+// stack is known to have DRBD, or else -1.
+func Minor(w *model.World, d *model.Definition, requested *int) (int, error) {
 	switch {
-	case wanted != nil:
-		if f := name.CheckMinor(*wanted); f != nil {
+	case requested != nil:
+		if f := name.CheckMinor(*requested); f != nil {
 			return 0, f
 		}
-		if w.MinorUsed(*wanted) {
-			return 0, apierror.New(v1.FailInvalidMinorNumber, "DRBD minor number %d is in use.", *wanted).
-				Because("field 'drbd_minor_number': another volume of the cluster has it").
-				Fix("Leave it out to get a free one, or choose another; %d is free.", w.FreeMinor(*wanted))
+		if w.MinorUsed(*requested) {
+			return 0, apierror.New(v1.FailInvalidMinorNumber, "DRBD minor number %d is in use.", *requested).
+				Because("field 'drbd_minor_number': another volume in the cluster uses it").
+				Fix("Omit the field to get a free number, or choose another number; %d is free.", w.FreeMinor(*requested))
 		}
-		return *wanted, nil
+		return *requested, nil
 	case model.HasLayer(d.Stack, v1.LayerTypeDrbd):
 		return freeMinor(w)
 	}
@@ -129,16 +129,16 @@ func Minor(w *model.World, d *model.Definition, wanted *int) (int, error) {
 
 func freeMinor(w *model.World) (int, error) {
 	rs := rangesOf(w.Props()[keyMinors], name.DefaultMinors(), 0, name.MaxMinor)
-	n, ok := lowest(rs, leftoverMinors(w), w.FreeMinor)
+	n, ok := lowestFree(rs, leftoverMinors(w), w.FreeMinor)
 	if !ok {
 		return 0, apierror.New(v1.FailPoolExhaustedMinorNumber, "There is no free DRBD minor number.").
-			Because("all numbers of the range %s are in use by volumes", rs).
-			Fix("Widen property '%s' of the controller, or delete volumes.", keyMinors)
+			Because("all numbers in the range %s are in use by volumes", rs).
+			Fix("Extend the range in controller property '%s', or delete volumes.", keyMinors)
 	}
 	return n, nil
 }
 
-// rangesOf reads a property; a stored value that no longer parses counts as absent.
+// rangesOf parses a range property. An invalid stored value counts as absent.
 func rangesOf(text string, fallback name.Ranges, low, high int) name.Ranges {
 	if text == "" {
 		return fallback
@@ -150,9 +150,9 @@ func rangesOf(text string, fallback name.Ranges, low, high int) name.Ranges {
 	return rs
 }
 
-// lowest finds the lowest number of a set that is free and not blocked; free answers
-// the next free number from one on.
-func lowest(rs, blocked name.Ranges, free func(int) int) (int, bool) {
+// lowestFree returns the lowest number in rs that is free and not blocked. free returns the first free number
+// that is not less than its argument.
+func lowestFree(rs, blocked name.Ranges, free func(int) int) (int, bool) {
 	for _, r := range rs {
 		n := r.Min
 		for n <= r.Max {
@@ -171,25 +171,25 @@ func lowest(rs, blocked name.Ranges, free func(int) int) (int, bool) {
 	return 0, false
 }
 
-// PeerSlots is how many peers the metadata of a new replica has room for. props are
-// the replica's own.
+// PeerSlots returns the number of peer slots for the metadata of a new replica. props are the replica's own
+// properties.
 func PeerSlots(w *model.World, d *model.Definition, props map[string]string) int {
-	if n := cmp.Or(number(props[keyOwnSlots]), max(d.DRBD.PeerSlots, 0)); n > 0 {
+	if n := cmp.Or(parsePeerSlots(props[keyOwnSlots]), max(d.DRBD.PeerSlots, 0)); n > 0 {
 		return n
 	}
 	if g, ok := w.Groups.Get(d.Group); ok && g.PeerSlots > 0 {
 		return g.PeerSlots
 	}
 	for _, l := range w.Scope(d).DefinitionOptions() {
-		if n := number(l.Props[keyPeerSlots]); n > 0 {
+		if n := parsePeerSlots(l.Props[keyPeerSlots]); n > 0 {
 			return n
 		}
 	}
 	return drbd.DefaultPeers
 }
 
-// number reads a property; 0 for none.
-func number(text string) int {
+// parsePeerSlots parses a peer-slot property. It returns 0 if the value is missing or invalid.
+func parsePeerSlots(text string) int {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > name.MaxPeerSlots {
 		return 0
@@ -197,11 +197,13 @@ func number(text string) int {
 	return n
 }
 
-// checkSlots checks that the metadata of every disk has room for all the others.
+// checkSlots checks that the metadata of every disk has a slot for each of the other disks.
 func checkSlots(w *model.World, d *model.Definition, r *model.Resource) error {
 	disks := []*model.Resource{r}
 	for o := range w.Resources.Under(d.Name) {
-		if o.DRBD != nil && o.Deleting == nil && (o.Diskless == model.Diskful || o.Toggle != model.ToggleNone) && model.Key(o.Node) != model.Key(r.Node) {
+		diskful := o.Diskless == model.Diskful || o.Toggle != model.ToggleNone
+		needsSlot := o.DRBD != nil && o.Deleting == nil && diskful
+		if needsSlot && model.Key(o.Node) != model.Key(r.Node) {
 			disks = append(disks, o)
 		}
 	}
@@ -209,18 +211,18 @@ func checkSlots(w *model.World, d *model.Definition, r *model.Resource) error {
 		if o.DRBD.PeerSlots >= len(disks)-1 {
 			continue
 		}
-		return apierror.New(v1.FailInsufficientPeerSlots, "Resource '%s' cannot get another diskful replica on node '%s'.", d.Name, r.Node).
-			Because("the replica on node '%s' has metadata for %d peers, and %d others would have a disk", o.Node, o.DRBD.PeerSlots, len(disks)-1).
-			Fix("Create a diskless replica, or raise 'drbd_peer_slots' (--peer-slots) and create the replicas with too few slots anew.").
+		return apierror.New(v1.FailInsufficientPeerSlots, "Cannot add another diskful replica of resource '%s' on node '%s'.", d.Name, r.Node).
+			Because("the replica on node '%s' has metadata for %d peers, but would have %d diskful peers", o.Node, o.DRBD.PeerSlots, len(disks)-1).
+			Fix("Create a diskless replica, or increase 'drbd_peer_slots' (--peer-slots) and recreate the replicas that have too few slots.").
 			Ref("RscDfn", d.Name).Ref("Node", o.Node)
 	}
 	return nil
 }
 
-func nodeID(tx *model.Tx, d *model.Definition, wanted *int) (int, error) {
+func chooseNodeID(tx *model.Tx, d *model.Definition, requested *int) (int, error) {
 	taken := map[int]string{}
-	// The id of a replica that goes with this very change is not free either: the peers
-	// are only told to forget it at the end of the change.
+	// The ID of a replica that is removed in this same transaction is not free either, because the peers are
+	// told to forget it only at the end of the transaction.
 	for r := range tx.Base().Resources.Under(d.Name) {
 		if r.DRBD != nil {
 			taken[r.DRBD.NodeID] = "the replica on node '" + r.Node + "' had it until now"
@@ -233,38 +235,38 @@ func nodeID(tx *model.Tx, d *model.Definition, wanted *int) (int, error) {
 		taken[r.DRBD.NodeID] = "the replica on node '" + r.Node + "' has it"
 	}
 	former := map[int]bool{}
-	if now, ok := tx.Definitions.Get(d.Name); ok {
-		for _, f := range now.DRBD.Former {
+	if current, ok := tx.Definitions.Get(d.Name); ok {
+		for _, f := range current.DRBD.FormerPeers {
 			former[f.NodeID] = true
-			if f.Disk {
-				taken[f.NodeID] = cmp.Or(taken[f.NodeID], "the nodes with a disk have yet to forget a former replica of that id")
+			if f.HadDisk {
+				taken[f.NodeID] = cmp.Or(taken[f.NodeID], "the diskful nodes have yet to forget a former replica with that ID")
 			}
 		}
 	}
-	if wanted != nil {
-		if f := name.CheckNodeID(*wanted); f != nil {
+	if requested != nil {
+		if f := name.CheckNodeID(*requested); f != nil {
 			return 0, f
 		}
-		if why := taken[*wanted]; why != "" {
-			return 0, apierror.New(v1.FailInvalidNodeID, "DRBD node id %d of resource '%s' is in use.", *wanted, d.Name).
-				Because("field 'drbd_node_id': %s", why).Fix("Leave it out to get a free one.").Ref("RscDfn", d.Name)
+		if reason := taken[*requested]; reason != "" {
+			return 0, apierror.New(v1.FailInvalidNodeID, "DRBD node ID %d of resource '%s' is in use.", *requested, d.Name).
+				Because("field 'drbd_node_id': %s", reason).Fix("Omit the field to get a free ID.").Ref("RscDfn", d.Name)
 		}
-		return *wanted, nil
+		return *requested, nil
 	}
-	// A node that stays away forgets nobody. The ids of those that never had a disk can be
-	// given again, and are when no other one is left.
-	for _, again := range []bool{false, true} {
+	// An offline node cannot forget former peers. The IDs of former replicas that never had a disk are safe
+	// to reuse, and are reused once no other ID is left.
+	for _, reuse := range []bool{false, true} {
 		for id := range name.MaxNodeID + 1 {
-			if taken[id] == "" && former[id] == again {
+			if taken[id] == "" && former[id] == reuse {
 				return id, nil
 			}
 		}
 	}
-	return 0, apierror.New(v1.FailPoolExhaustedNodeID, "Resource '%s' cannot get another replica.", d.Name).
-		Because("all %d node ids that DRBD has are in use", name.MaxNodeID+1).Fix("Delete a replica first.").Ref("RscDfn", d.Name)
+	return 0, apierror.New(v1.FailPoolExhaustedNodeID, "Cannot add another replica of resource '%s'.", d.Name).
+		Because("all %d DRBD node IDs are in use", name.MaxNodeID+1).Fix("Delete a replica first.").Ref("RscDfn", d.Name)
 }
 
-func with(props map[string]string, key, value string) map[string]string {
+func withProp(props map[string]string, key, value string) map[string]string {
 	out := maps.Clone(props)
 	if out == nil {
 		out = map[string]string{}

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// world is a cluster being changed.
+// world is a cluster under test.
 type world struct {
 	w *model.World
 	n int
@@ -54,14 +54,14 @@ func (c *world) define(name string, drbd model.DRBDDefinition) {
 	})
 }
 
-// place adds a replica and answers the fault as FIELD or CODE, empty for none.
-func (c *world) place(name, node string, diskless model.Disklessness, in drbdalloc.Request) (*model.Resource, error) {
+// place adds a replica and returns it.
+func (c *world) place(name, node string, diskless model.DisklessKind, in drbdalloc.Request) (*model.Resource, error) {
 	var r *model.Resource
 	err := c.do(func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get(name)
 		r = &model.Resource{Definition: name, Node: node, UUID: tx.NewUUID(), Diskless: diskless,
 			Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}}
-		if _, err := drbdalloc.Replica(tx, d, r, in); err != nil {
+		if _, err := drbdalloc.PrepareReplica(tx, d, r, in); err != nil {
 			return err
 		}
 		tx.PutResource(r)
@@ -70,15 +70,16 @@ func (c *world) place(name, node string, diskless model.Disklessness, in drbdall
 	return r, err
 }
 
-func refused(t *testing.T, err error, code v1.Code, words string) {
+func expectError(t *testing.T, err error, code v1.Code, wantText string) {
 	t.Helper()
 	f, ok := apierror.As(err)
-	if !ok || f.Code != code || !strings.Contains(f.Message+f.Cause, words) || f.Correction == "" {
-		t.Errorf("fault is %v, want code %x that names %q and a correction", err, uint64(code), words)
+	matches := ok && f.Code == code && strings.Contains(f.Message+f.Cause, wantText)
+	if !matches || f.Correction == "" {
+		t.Errorf("error is %v, want code %x with %q in the text and a correction", err, uint64(code), wantText)
 	}
 }
 
-func TestNumbers(t *testing.T) {
+func TestAllocation(t *testing.T) {
 	c := newWorld(t, map[string]string{"MinorNrAutoRange": "2000-2003", "TcpPortAutoRange": "7000-7002"}, map[string]string{"TcpPortsBlocked": "7000"})
 	for _, n := range []string{"one", "two", "three"} {
 		c.define(n, model.DRBDDefinition{})
@@ -93,7 +94,8 @@ func TestNumbers(t *testing.T) {
 		id   int
 		port int
 	}{{a, 0, 7001}, {b, 7, 9000}, {d, 0, 7002}, {e, 1, 7002}} {
-		if g.r == nil || g.r.DRBD.NodeID != g.id || !slices.Equal(g.r.DRBD.Ports, []int{g.port}) || g.r.DRBD.PeerSlots != 7 {
+		matches := g.r != nil && g.r.DRBD.NodeID == g.id && slices.Equal(g.r.DRBD.Ports, []int{g.port})
+		if !matches || g.r.DRBD.PeerSlots != 7 {
 			t.Errorf("got %+v, want node id %d, port %d and 7 peer slots", g.r, g.id, g.port)
 		}
 	}
@@ -104,47 +106,47 @@ func TestNumbers(t *testing.T) {
 		}
 	}
 	_, err := c.place("two", "b", "", drbdalloc.Request{Ports: []int{9000}})
-	refused(t, err, v1.FailInvalidTCPPort, "drbd_tcp_ports")
+	expectError(t, err, v1.FailInvalidTCPPort, "drbd_tcp_ports")
 	_, err = c.place("one", "c", "", drbdalloc.Request{NodeID: &seven})
-	refused(t, err, v1.FailInvalidNodeID, "drbd_node_id")
+	expectError(t, err, v1.FailInvalidNodeID, "drbd_node_id")
 	_, err = c.place("three", "b", "", drbdalloc.Request{})
-	refused(t, err, v1.FailPoolExhaustedMinorNumber, "2000-2003")
+	expectError(t, err, v1.FailPoolExhaustedMinorNumber, "2000-2003")
 }
 
-// TestFreed: what a replica had is free when it is gone, a node id when nobody keeps
-// metadata under it.
-func TestFreed(t *testing.T) {
+// A replica's port is freed when the replica is removed. Its node ID is freed once no peer keeps metadata for
+// it.
+func TestNumbersAreReused(t *testing.T) {
 	c := newWorld(t, map[string]string{"TcpPortAutoRange": "7000"}, nil)
 	c.define("one", model.DRBDDefinition{})
 	c.define("two", model.DRBDDefinition{})
 	first, _ := c.place("one", "a", "", drbdalloc.Request{})
 	_, _ = c.place("one", "b", "", drbdalloc.Request{})
 	_, err := c.place("two", "a", "", drbdalloc.Request{})
-	refused(t, err, v1.FailPoolExhaustedTCPPort, "7000")
+	expectError(t, err, v1.FailPoolExhaustedTCPPort, "7000")
 	_ = c.do(func(tx *model.Tx) error {
 		tx.DeleteResource("one", first.Node)
 		d, _ := tx.Definitions.Get("one")
 		next := *d
-		next.DRBD.Former = []model.FormerPeer{{NodeID: 0, Order: 1, Disk: true}, {NodeID: 5, Order: 1}}
+		next.DRBD.FormerPeers = []model.FormerPeer{{NodeID: 0, Sequence: 1, HadDisk: true}, {NodeID: 5, Sequence: 1}}
 		tx.PutDefinition(&next)
 		return nil
 	})
 	if r, err := c.place("two", "a", "", drbdalloc.Request{}); err != nil || r.DRBD.Ports[0] != 7000 {
-		t.Errorf("the port of a replica that is gone is not given again: %+v, %v", r, err)
+		t.Errorf("the port of a removed replica was not reused: %+v, %v", r, err)
 	}
 	if r, err := c.place("one", "c", "", drbdalloc.Request{}); err != nil || r.DRBD.NodeID != 2 {
-		t.Errorf("node id is %+v (%v), want 2: the peers have yet to forget 0", r, err)
+		t.Errorf("node ID is %+v (%v), want 2 because the peers have yet to forget 0", r, err)
 	}
 	zero, five := 0, 5
 	if _, err := c.place("one", "d", "", drbdalloc.Request{NodeID: &five}); err != nil {
-		t.Errorf("the id of a former replica without a disk is not given again: %v", err)
+		t.Errorf("the ID of a former diskless replica was not reused: %v", err)
 	}
 	_, err = c.place("one", "e", "", drbdalloc.Request{NodeID: &zero})
-	refused(t, err, v1.FailInvalidNodeID, "yet to forget")
+	expectError(t, err, v1.FailInvalidNodeID, "yet to forget")
 }
 
-// A resource has 32 members at most; the next one is refused in words.
-func TestMembersHaveAnEnd(t *testing.T) {
+// A resource has at most 32 members. The next replica is rejected with an explanation.
+func TestMemberLimit(t *testing.T) {
 	c := newWorld(t, nil, nil)
 	c.define("one", model.DRBDDefinition{PeerSlots: 31})
 	for i := range 33 {
@@ -153,12 +155,12 @@ func TestMembersHaveAnEnd(t *testing.T) {
 			tx.PutNode(&model.Node{Name: name, UUID: name, Type: model.NodeSatellite})
 			return nil
 		})
-		_, err := c.place("one", name, map[bool]model.Disklessness{true: model.DRBDDiskless}[i%2 == 1], drbdalloc.Request{})
+		_, err := c.place("one", name, map[bool]model.DisklessKind{true: model.DRBDDiskless}[i%2 == 1], drbdalloc.Request{})
 		if i < 32 && err != nil {
 			t.Fatalf("replica %d: %v", i+1, err)
 		}
 		if i == 32 {
-			refused(t, err, v1.FailPoolExhaustedNodeID, "32")
+			expectError(t, err, v1.FailPoolExhaustedNodeID, "32")
 		}
 	}
 }
@@ -172,14 +174,15 @@ func TestPeerSlots(t *testing.T) {
 		}
 	}
 	if _, err := c.place("one", "c", model.DRBDDiskless, drbdalloc.Request{}); err != nil {
-		t.Errorf("a diskless replica takes no slot: %v", err)
+		t.Errorf("a diskless replica must not need a slot: %v", err)
 	}
 	_, err := c.place("one", "d", "", drbdalloc.Request{})
-	refused(t, err, v1.FailInsufficientPeerSlots, "1 peers")
+	expectError(t, err, v1.FailInsufficientPeerSlots, "1 peers")
 }
 
-// TestOnePort: replicas made in one step have one port, whatever is taken on each node.
-func TestOnePort(t *testing.T) {
+// Replicas that are created in one transaction get the same port, regardless of which ports are taken on each
+// node.
+func TestReplicasSharePort(t *testing.T) {
 	c := newWorld(t, nil, nil)
 	for i, n := range []string{"a", "b", "b", "c"} {
 		c.define(fmt.Sprint("old", i), model.DRBDDefinition{})
@@ -188,17 +191,17 @@ func TestOnePort(t *testing.T) {
 		}
 	}
 	c.define("new", model.DRBDDefinition{})
-	with := []string{"a", "b", "c"}
-	for _, n := range with {
-		if r, err := c.place("new", n, "", drbdalloc.Request{With: with}); err != nil || r.DRBD.Ports[0] != 7002 {
-			t.Errorf("node %s: %+v, %v; want port 7002, the first that all have free", n, r, err)
+	nodes := []string{"a", "b", "c"}
+	for _, n := range nodes {
+		if r, err := c.place("new", n, "", drbdalloc.Request{AddedNodes: nodes}); err != nil || r.DRBD.Ports[0] != 7002 {
+			t.Errorf("node %s: %+v, %v; want port 7002, the first that is free on all nodes", n, r, err)
 		}
 	}
 }
 
-// TestUnique: whatever is made and deleted, no two volumes share a minor number, no two
-// replicas of a node a port, and the lowest free number is given.
-func TestUnique(t *testing.T) {
+// Under any sequence of creations and deletions, no two volumes share a minor number and no two replicas on a
+// node share a port.
+func TestNumbersAreUnique(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		c := newWorld(rt, map[string]string{"MinorNrAutoRange": "1000-1005", "TcpPortAutoRange": "7000-7003"}, nil)
 		for i := range rapid.IntRange(1, 25).Draw(rt, "steps") {
@@ -229,10 +232,10 @@ func TestUnique(t *testing.T) {
 
 func checkUnique(t *rapid.T, w *model.World) {
 	used := map[string]bool{}
-	take := func(what string, n int) {
-		key := fmt.Sprint(what, n)
+	take := func(kind string, n int) {
+		key := fmt.Sprint(kind, n)
 		if used[key] {
-			t.Fatalf("%s %d is given twice", what, n)
+			t.Fatalf("%s %d is allocated twice", kind, n)
 		}
 		used[key] = true
 	}
@@ -251,18 +254,18 @@ func checkUnique(t *rapid.T, w *model.World) {
 	}
 	for n := 1000; n <= 1006; n++ {
 		if w.MinorUsed(n) != used[fmt.Sprint("minor ", n)] {
-			t.Fatalf("minor %d: the index says %v", n, w.MinorUsed(n))
+			t.Fatalf("minor %d: the index reports %v", n, w.MinorUsed(n))
 		}
 	}
 	for n := 7000; n <= 7004; n++ {
 		if w.PortUsed("A", n) != used[fmt.Sprint("port of a ", n)] {
-			t.Fatalf("port %d: the index says %v", n, w.PortUsed("A", n))
+			t.Fatalf("port %d: the index reports %v", n, w.PortUsed("A", n))
 		}
 	}
 }
 
-// TestMinorOfLaterVolume: a new volume gets a minor number where replicas have DRBD,
-// also if the definition itself names no layers.
+// A new volume gets a minor number if the replicas have DRBD, even if the definition itself specifies no
+// layers.
 func TestMinorOfLaterVolume(t *testing.T) {
 	c := newWorld(t, nil, nil)
 	c.define("one", model.DRBDDefinition{})
@@ -270,10 +273,10 @@ func TestMinorOfLaterVolume(t *testing.T) {
 		t.Fatal(err)
 	}
 	d, _ := c.w.Definitions.Get("one")
-	bare := *d
-	bare.Stack = nil
+	withoutStack := *d
+	withoutStack.Stack = nil
 	vd := model.VolumeDefinition{Number: 9}
-	if err := drbdalloc.NewVolume(c.w, &bare, &vd, nil); err != nil || vd.Minor < 0 || c.w.MinorUsed(vd.Minor) {
+	if err := drbdalloc.PrepareVolumeDefinition(c.w, &withoutStack, &vd, nil); err != nil || vd.Minor < 0 || c.w.MinorUsed(vd.Minor) {
 		t.Errorf("minor %d, %v", vd.Minor, err)
 	}
 }

@@ -5,8 +5,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// leftoverMinors are the minor numbers of DRBD resources on any node that the cluster has no
-// replica for. A volume has one number on all its nodes, and may come to each of them.
+// leftoverMinors returns the minor numbers of DRBD resources, on any node, for which the cluster has no
+// replica. All nodes count, because a volume has the same minor number everywhere and may be placed on any of
+// them.
 func leftoverMinors(w *model.World) name.Ranges {
 	var out name.Ranges
 	for st := range w.NodeStatus.All {
@@ -14,14 +15,14 @@ func leftoverMinors(w *model.World) name.Ranges {
 			continue
 		}
 		for _, r := range st.Host.Leftovers {
-			out = append(out, single(r.Minors)...)
+			out = append(out, toRanges(r.Minors)...)
 		}
 	}
 	return out
 }
 
-// leftoverPorts are the TCP ports that such resources use on any node, for themselves or for a peer. The
-// kernel also refuses a peer's address that another resource uses.
+// leftoverPorts returns the TCP ports that such resources use on any node, locally or for a peer. The kernel
+// also rejects a peer address that another resource uses.
 func leftoverPorts(w *model.World) name.Ranges {
 	var out name.Ranges
 	for st := range w.NodeStatus.All {
@@ -29,13 +30,13 @@ func leftoverPorts(w *model.World) name.Ranges {
 			continue
 		}
 		for _, r := range st.Host.Leftovers {
-			out = append(out, single(r.Ports)...)
+			out = append(out, toRanges(r.Ports)...)
 		}
 	}
 	return out
 }
 
-func single(numbers []int) name.Ranges {
+func toRanges(numbers []int) name.Ranges {
 	var out name.Ranges
 	for _, n := range numbers {
 		out = append(out, name.Range{Min: n, Max: n})

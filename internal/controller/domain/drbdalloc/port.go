@@ -9,14 +9,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// ports are the TCP ports of a new replica on its node.
-func ports(w *model.World, d *model.Definition, node string, in Request) ([]int, error) {
+// choosePorts returns the TCP ports for a new replica on its node.
+func choosePorts(w *model.World, d *model.Definition, node string, in Request) ([]int, error) {
 	if len(in.Ports) > 0 {
-		return wantedPorts(w, node, in.Ports)
+		return checkRequestedPorts(w, node, in.Ports)
 	}
 	var out []int
 	for len(out) < max(in.PortCount, 1) {
-		p, err := freePort(w, d, node, in.With, out)
+		p, err := freePort(w, d, node, in.AddedNodes, out)
 		if err != nil {
 			return nil, err
 		}
@@ -25,44 +25,47 @@ func ports(w *model.World, d *model.Definition, node string, in Request) ([]int,
 	return out, nil
 }
 
-func wantedPorts(w *model.World, node string, wanted []int) ([]int, error) {
-	for i, p := range wanted {
+func checkRequestedPorts(w *model.World, node string, requested []int) ([]int, error) {
+	for i, p := range requested {
 		if f := name.CheckPort(p); f != nil {
 			return nil, f
 		}
-		if w.PortUsed(node, p) || slices.Contains(wanted[:i], p) {
-			return nil, portTaken(w, node, p, "drbd_tcp_ports")
+		if w.PortUsed(node, p) || slices.Contains(requested[:i], p) {
+			return nil, portInUseError(w, node, p, "drbd_tcp_ports")
 		}
 	}
-	return slices.Clone(wanted), nil
+	return slices.Clone(requested), nil
 }
 
-func portTaken(w *model.World, node string, p int, field string) error {
+func portInUseError(w *model.World, node string, p int, field string) error {
 	return apierror.New(v1.FailInvalidTCPPort, "TCP port %d on node '%s' is in use.", p, node).
-		Because("field '%s': another DRBD resource on the node has it, or it is named twice", field).
-		Fix("Leave it out to get a free one, or choose another; %d is free.", w.FreePort(node, p)).Ref("Node", node)
+		Because("field '%s': another DRBD resource on the node uses it, or it is listed twice", field).
+		Fix("Omit the field to get a free port, or choose another port; %d is free.", w.FreePort(node, p)).Ref("Node", node)
 }
 
-// freePort prefers the port that the definition or its other replicas have, so that
-// one port is enough in a firewall. not are those that the replica has already.
-func freePort(w *model.World, d *model.Definition, node string, with []string, not []int) (int, error) {
+// freePort returns a free port. It prefers the port of the definition or of its other replicas, so that a
+// firewall needs only one port per resource. assigned lists the ports that the replica already has.
+func freePort(w *model.World, d *model.Definition, node string, addedNodes []string, assigned []int) (int, error) {
 	blocked := blockedPorts(w, node)
-	fits := func(p int) bool {
-		return p > 0 && !w.PortUsed(node, p) && !blocked.Contains(p) && !slices.Contains(not, p)
+	isUsable := func(p int) bool {
+		if p <= 0 {
+			return false
+		}
+		return !w.PortUsed(node, p) && !blocked.Contains(p) && !slices.Contains(assigned, p)
 	}
-	if fits(d.DRBD.Port) {
+	if isUsable(d.DRBD.Port) {
 		return d.DRBD.Port, nil
 	}
 	for r := range w.Resources.Under(d.Name) {
-		if r.DRBD != nil && len(r.DRBD.Ports) > len(not) && fits(r.DRBD.Ports[len(not)]) {
-			return r.DRBD.Ports[len(not)], nil
+		if r.DRBD != nil && len(r.DRBD.Ports) > len(assigned) && isUsable(r.DRBD.Ports[len(assigned)]) {
+			return r.DRBD.Ports[len(assigned)], nil
 		}
 	}
-	own := portRanges(w, node)
+	ranges := portRanges(w, node)
 	free := func(n int) int {
 		for {
 			next := w.FreePort(node, n)
-			for slices.Contains(not, next) {
+			for slices.Contains(assigned, next) {
 				next++
 			}
 			if next == n {
@@ -71,23 +74,23 @@ func freePort(w *model.World, d *model.Definition, node string, with []string, n
 			n = next
 		}
 	}
-	if p, ok := lowest(own, blocked, commonFree(w, node, with, free)); ok {
+	if p, ok := lowestFree(ranges, blocked, commonFree(w, node, addedNodes, free)); ok {
 		return p, nil
 	}
-	if p, ok := lowest(own, blocked, free); ok {
+	if p, ok := lowestFree(ranges, blocked, free); ok {
 		return p, nil
 	}
 	return 0, apierror.New(v1.FailPoolExhaustedTCPPort, "Node '%s' has no free TCP port for resource '%s'.", node, d.Name).
-		Because("all ports of the range %s are in use by DRBD resources or blocked", own).
-		Fix("Widen property '%s' of the node or the controller, or delete resources.", keyPorts).Ref("Node", node).Ref("RscDfn", d.Name)
+		Because("all ports in the range %s are in use by DRBD resources or are blocked", ranges).
+		Fix("Extend the range in property '%s' of the node or the controller, or delete resources.", keyPorts).Ref("Node", node).Ref("RscDfn", d.Name)
 }
 
-// commonFree is free for a port that all nodes of a step have free.
-func commonFree(w *model.World, node string, with []string, free func(int) int) func(int) int {
+// commonFree wraps free so that it returns only ports that are free on all of addedNodes.
+func commonFree(w *model.World, node string, addedNodes []string, free func(int) int) func(int) int {
 	return func(n int) int {
 		for {
 			next := free(n)
-			for _, o := range with {
+			for _, o := range addedNodes {
 				if model.Key(o) != model.Key(node) {
 					next = max(next, w.FreePort(o, next))
 				}
@@ -116,8 +119,7 @@ func blockedPorts(w *model.World, node string) name.Ranges {
 	return append(slices.Clone(rangesOf(n.Props[keyBlocked], nil, 1, name.MaxPort)), leftoverPorts(w)...)
 }
 
-// SetPort gives all replicas of a definition another TCP port. The definition itself
-// is the caller's to store.
+// SetPort changes the TCP port of all replicas of a definition. The caller must store the definition itself.
 func SetPort(tx *model.Tx, d *model.Definition, port int) error {
 	if f := name.CheckPort(port); f != nil {
 		return f
@@ -125,40 +127,44 @@ func SetPort(tx *model.Tx, d *model.Definition, port int) error {
 	var move []*model.Resource
 	for r := range tx.Resources.Under(d.Name) {
 		switch {
-		case r.DRBD == nil || r.Deleting != nil || len(r.DRBD.Ports) > 0 && r.DRBD.Ports[0] == port:
+		case r.DRBD == nil || r.Deleting != nil:
+		case len(r.DRBD.Ports) > 0 && r.DRBD.Ports[0] == port:
 		case tx.PortUsed(r.Node, port):
-			return portTaken(tx.World, r.Node, port, "drbd_port")
+			return portInUseError(tx.World, r.Node, port, "drbd_port")
 		default:
 			move = append(move, r)
 		}
 	}
 	for _, r := range move {
-		next, own := *r, *r.DRBD
-		own.Ports = append([]int{port}, own.Ports[min(1, len(own.Ports)):]...)
-		next.DRBD = &own
+		next, settings := *r, *r.DRBD
+		settings.Ports = append([]int{port}, settings.Ports[min(1, len(settings.Ports)):]...)
+		next.DRBD = &settings
 		tx.PutResource(&next)
 	}
 	return nil
 }
 
-// SetPorts gives one replica the TCP ports that were asked for; none leaves them.
-func SetPorts(tx *model.Tx, definition, node string, wanted []int) error {
+// SetPorts sets the TCP ports of one replica. An empty list leaves them unchanged.
+func SetPorts(tx *model.Tx, definition, node string, requested []int) error {
 	r, ok := tx.Resources.Get(definition, node)
-	if !ok || r.DRBD == nil || len(wanted) == 0 || slices.Equal(r.DRBD.Ports, wanted) {
+	if !ok || r.DRBD == nil {
 		return nil
 	}
-	// Its own ports are free for it.
-	next, own := *r, *r.DRBD
-	own.Ports = nil
-	next.DRBD = &own
+	if len(requested) == 0 || slices.Equal(r.DRBD.Ports, requested) {
+		return nil
+	}
+	// Release the replica's current ports first, so that it can request them again.
+	next, settings := *r, *r.DRBD
+	settings.Ports = nil
+	next.DRBD = &settings
 	tx.PutResource(&next)
-	given, err := wantedPorts(tx.World, r.Node, wanted)
+	validated, err := checkRequestedPorts(tx.World, r.Node, requested)
 	if err != nil {
 		return err
 	}
-	last, now := next, own
-	now.Ports = given
-	last.DRBD = &now
-	tx.PutResource(&last)
+	updated, updatedSettings := next, settings
+	updatedSettings.Ports = validated
+	updated.DRBD = &updatedSettings
+	tx.PutResource(&updated)
 	return nil
 }

@@ -1,10 +1,9 @@
-// Package maintenance holds what the controller does by itself from time to time: it empties
-// evacuated nodes, gives up nodes that stay away, gives disks to diskless replicas in
-// use, and takes surplus ones away. All of it is pure and idempotent: called again, it
-// goes on where it is, also after the controller was restarted.
+// Package maintenance implements the controller's periodic automatic actions: it moves replicas off
+// evacuating nodes, evicts nodes that remain offline, adds disks to diskless replicas that are in use, and
+// removes surplus replicas. All functions are pure and idempotent, so a later call resumes the work, even
+// after a controller restart.
 //
-// Invariant: no more replicas stay than are wanted, and the last copy that is up to
-// date never goes.
+// Invariants: no more replicas remain than are desired, and the last UpToDate replica is never removed.
 package maintenance
 
 import (
@@ -18,23 +17,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Keys of node properties that keep where the replicas of an evacuated node may go.
+// Node properties that record where the replicas of an evacuating node may be moved.
 const (
-	keyTargets = "Internal/Evacuate/Target"
-	keyOthers  = "Internal/Evacuate/DoNotTarget"
+	keyTargets  = "Internal/Evacuate/Target"
+	keyExcluded = "Internal/Evacuate/DoNotTarget"
 )
 
-// BeginEvacuation marks a node for being emptied, and begins with it.
-func BeginEvacuation(tx *model.Tx, n *model.Node, targets, others []string) []v1.ApiCallRc {
+// StartEvacuation marks a node as evacuating and starts moving its replicas.
+func StartEvacuation(tx *model.Tx, n *model.Node, targets, excluded []string) []v1.ApiCallRc {
 	next := *n
 	next.Evacuating = true
 	next.Props = replica.WithProp(next.Props, keyTargets, strings.Join(targets, ","))
-	next.Props = replica.WithProp(next.Props, keyOthers, strings.Join(others, ","))
+	next.Props = replica.WithProp(next.Props, keyExcluded, strings.Join(excluded, ","))
 	tx.PutNode(&next)
 	return Evacuate(tx, &next)
 }
 
-// Evacuate does what can be done now to empty a node, and says what stays and why.
+// Evacuate takes the next possible steps to empty a node. It returns a warning for each replica that cannot
+// be moved yet.
 func Evacuate(tx *model.Tx, n *model.Node) []v1.ApiCallRc {
 	var out []v1.ApiCallRc
 	for _, r := range slices.Collect(tx.ResourcesOn(n.Name)) {
@@ -42,102 +42,103 @@ func Evacuate(tx *model.Tx, n *model.Node) []v1.ApiCallRc {
 		if !ok || r.Deleting != nil || d.Deleting != nil {
 			continue
 		}
-		if why, fix := moveAway(tx, n, d, r); why != "" {
-			out = append(out, v1.ApiCallRc{RetCode: v1.WarnNotEvacuating, Message: "Resource '" + r.Definition + "' stays on node '" + n.Name + "'.",
-				Cause: why, Correction: fix, ObjRefs: map[string]string{"RscDfn": r.Definition, "Node": n.Name}})
+		if cause, fix := evacuateReplica(tx, n, d, r); cause != "" {
+			out = append(out, v1.ApiCallRc{RetCode: v1.WarnNotEvacuating, Message: "Resource '" + r.Definition + "' remains on node '" + n.Name + "'.",
+				Cause: cause, Correction: fix, ObjRefs: map[string]string{"RscDfn": r.Definition, "Node": n.Name}})
 		}
 	}
 	return out
 }
 
-// moveAway begins to move one replica, or says why it stays for now.
-func moveAway(tx *model.Tx, n *model.Node, d *model.Definition, r *model.Resource) (why, fix string) {
-	const later = "It is tried again by itself."
+// evacuateReplica starts moving one replica, or returns the reason why it cannot be moved yet.
+func evacuateReplica(tx *model.Tx, n *model.Node, d *model.Definition, r *model.Resource) (cause, fix string) {
+	const willRetry = "The evacuation is retried automatically."
 	switch {
 	case !model.HasLayer(r.Stack, v1.LayerTypeDrbd):
-		return "it has no replication layer, so there is no other copy to move to", "Copy its data away and delete it."
-	case replica.Adding(r):
-		if _, err := replica.BeginRemove(tx, r, model.DRBDDiskless); err != nil {
-			return err.Error(), later
+		return "it has no replication layer, so it cannot be migrated", "Copy its data to another resource and delete it."
+	case replica.IsAddingDisk(r):
+		if _, err := replica.StartRemoveDisk(tx, r, model.DRBDDiskless); err != nil {
+			return err.Error(), willRetry
 		}
 		return "", ""
-	case replica.Removing(r):
+	case replica.IsRemovingDisk(r):
 		return "", ""
-	case r.Diskless != model.Diskful && replica.InUse(tx.World, r), r.Inactive:
-		return "it is in use, or inactive", "Use it on another node; it goes as soon as it is let go."
+	case r.Diskless != model.Diskful && replica.IsInUse(tx.World, r), r.Inactive:
+		return "it is in use or inactive", "Use it on another node; the replica is removed as soon as it is released."
 	case r.Diskless != model.Diskful:
 		replica.Delete(tx, r)
 		return "", ""
-	case replica.MigratesTo(replica.Replicas(tx.World, d.Name), n.Name) != nil:
+	case replica.MigrationTarget(replica.Replicas(tx.World, d.Name), n.Name) != nil:
 		return "", ""
 	}
-	if want := replica.Wanted(tx.World, d); want > 0 && replica.Staying(tx.World, d.Name) >= want {
+	if want := replica.DesiredCount(tx.World, d); want > 0 && replica.EventualDiskfulCount(tx.World, d.Name) >= want {
 		return dropSurplus(tx, d, r)
 	}
-	c, err := placement.Instead(tx.World, d, n.Name, list(n.Props[keyTargets]), list(n.Props[keyOthers]))
+	c, err := placement.FindReplacement(tx.World, d, n.Name, splitList(n.Props[keyTargets]), splitList(n.Props[keyExcluded]))
 	if err == nil {
-		_, err = placement.AddInstead(tx, d, c, n.Name)
+		_, err = placement.AddReplacement(tx, d, c, n.Name)
 	}
 	if err != nil {
-		return reason(err), "Add a node or storage, or widen the targets. " + later
+		return errorText(err), "Add a node or storage, or allow more target nodes. " + willRetry
 	}
 	return "", ""
 }
 
-// dropSurplus deletes a replica that is not needed any more.
-func dropSurplus(tx *model.Tx, d *model.Definition, r *model.Resource) (why, fix string) {
+// dropSurplus deletes a replica that is no longer needed.
+func dropSurplus(tx *model.Tx, d *model.Definition, r *model.Resource) (cause, fix string) {
 	switch {
-	case replica.InUse(tx.World, r):
-		return "it is in use", "Use it on another node; it goes as soon as it is let go."
+	case replica.IsInUse(tx.World, r):
+		return "it is in use", "Use it on another node; the replica is removed as soon as it is released."
 	case replica.OtherUpToDate(tx.World, d.Name, r.Node) == nil:
-		return "no other replica that it was last connected with is up to date, so it may have the newest data",
-			"Bring it together with the others, and wait until they are up to date; it is then removed by itself. Only for a node that will never come back use 'node lost'."
+		return "none of the replicas that it was last connected to is UpToDate, so it may have the latest data",
+			"Reconnect it to the other replicas and wait until they are UpToDate; it is then removed automatically. Use 'node lost' only if the node is permanently lost."
 	}
 	replica.Delete(tx, r)
 	return "", ""
 }
 
-func reason(err error) string {
+func errorText(err error) string {
 	if f, ok := apierror.As(err); ok {
 		return f.Error()
 	}
 	return err.Error()
 }
 
-func list(v string) []string {
+func splitList(v string) []string {
 	if v == "" {
 		return nil
 	}
 	return strings.Split(v, ",")
 }
 
-// Restore takes a node back that was evacuated or evicted. Migrations away from it
-// end: targets that are not complete go again.
+// Restore returns an evacuating or evicted node to service. It cancels migrations away from the node and
+// removes migration targets that are not UpToDate yet.
 func Restore(tx *model.Tx, n *model.Node) {
 	next := *n
 	next.Evacuating, next.Evicted = false, false
 	next.Props = replica.WithProp(next.Props, keyTargets, "")
-	next.Props = replica.WithProp(next.Props, keyOthers, "")
+	next.Props = replica.WithProp(next.Props, keyExcluded, "")
 	tx.PutNode(&next)
 	for _, r := range slices.Collect(tx.ResourcesOn(n.Name)) {
 		if n.Evicted {
 			r = reactivate(tx, r)
 		}
-		for t := replica.MigratesTo(replica.Replicas(tx.World, r.Definition), n.Name); t != nil; t = replica.MigratesTo(replica.Replicas(tx.World, r.Definition), n.Name) {
-			endMigration(tx, r, t)
+		for t := replica.MigrationTarget(replica.Replicas(tx.World, r.Definition), n.Name); t != nil; t = replica.MigrationTarget(replica.Replicas(tx.World, r.Definition), n.Name) {
+			cancelMigration(tx, r, t)
 		}
 	}
 }
 
-// endMigration keeps the source of a migration. A complete target stays, too; the
-// balancing decides which one is surplus.
-func endMigration(tx *model.Tx, source, target *model.Resource) {
+// cancelMigration keeps the source of a migration. A target that is UpToDate is kept too, and balancing later
+// decides which replica is surplus.
+func cancelMigration(tx *model.Tx, source, target *model.Resource) {
 	target = replica.SetProp(tx, target, replica.KeyMigrateFrom, "")
+	targetComplete := replica.HasActiveDisk(target) && replica.IsUpToDate(tx.World, target)
 	switch {
-	case !replica.HasDisk(source) || replica.HasDisk(target) && replica.UpToDate(tx.World, target) || replica.InUse(tx.World, target):
-	case replica.Adding(target):
-		// Taking a disk back that is not complete cannot be refused.
-		_, _ = replica.BeginRemove(tx, target, model.DRBDDiskless)
+	case !replica.HasActiveDisk(source) || targetComplete || replica.IsInUse(tx.World, target):
+	case replica.IsAddingDisk(target):
+		// Removing a disk that is still being added cannot fail.
+		_, _ = replica.StartRemoveDisk(tx, target, model.DRBDDiskless)
 	case replica.OtherUpToDate(tx.World, target.Definition, target.Node) != nil:
 		replica.Delete(tx, target)
 	}

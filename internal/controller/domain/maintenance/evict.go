@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Keys of the properties of automatic eviction, and the shares they begin with.
+// Property keys and defaults of automatic eviction.
 const (
 	keyEvictMax      = "DrbdOptions/AutoEvictMaxDisconnectedNodes"
 	keyEvictReplicas = "DrbdOptions/AutoEvictMinReplicaCount"
@@ -22,50 +22,51 @@ const (
 	keyWasInactive   = replica.KeyWasInactive
 )
 
-// EvictAbsent gives up the nodes that have stayed away for too long, and says which.
-func EvictAbsent(tx *model.Tx) []string {
+// EvictOfflineNodes evicts the nodes that have been offline for too long and returns a log message for each.
+func EvictOfflineNodes(tx *model.Tx) []string {
 	var out []string
 	for _, n := range slices.Collect(tx.Nodes.All) {
-		if why, due := evictionDue(tx.World, n, tx.Now); due {
+		if reason, due := evictionDue(tx.World, n, tx.Now); due {
 			Evict(tx, n)
-			out = append(out, fmt.Sprintf("node '%s' is evicted: %s", n.Name, why))
+			out = append(out, fmt.Sprintf("evicted node '%s': %s", n.Name, reason))
 		}
 	}
 	return out
 }
 
-// evictionDue tells whether a node is to be given up now.
+// evictionDue reports whether a node should be evicted now, and why.
 func evictionDue(w *model.World, n *model.Node, now time.Time) (string, bool) {
-	at, armed := replica.EvictionTime(w, n)
-	if !armed || now.Before(at) || linked(w, n.Name) {
+	at, scheduled := replica.EvictionTime(w, n)
+	if !scheduled || now.Before(at) || hasDRBDConnection(w, n.Name) {
 		return "", false
 	}
-	all, away := 0, 0
+	all, offline := 0, 0
 	for o := range w.Nodes.All {
 		if !o.Type.HasSatellite() || o.Type.Special() || o.Evicted {
 			continue
 		}
 		all++
 		if !w.Online(o.Name) {
-			away++
+			offline++
 		}
 	}
 	percent := evictMaxPercent
 	if v, err := strconv.Atoi(w.Props()[keyEvictMax]); err == nil {
 		percent = v
 	}
-	if limit := int(math.Round(float64(all) * float64(percent) / 100)); away > limit {
+	if limit := int(math.Round(float64(all) * float64(percent) / 100)); offline > limit {
 		return "", false
 	}
-	return "it has been offline for too long, and no node is connected with it by DRBD", true
+	return "it has been offline for too long, and no node has a DRBD connection to it", true
 }
 
-// linked tells whether any online node has a DRBD connection to a node.
-func linked(w *model.World, node string) bool {
+// hasDRBDConnection reports whether any online node has a DRBD connection to the given node.
+func hasDRBDConnection(w *model.World, node string) bool {
 	for r := range w.ResourcesOn(node) {
 		for o := range w.Resources.Under(r.Definition) {
 			st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
-			if !ok || st.DRBD == nil || model.Key(o.Node) == model.Key(node) || !w.Online(o.Node) {
+			onlinePeer := model.Key(o.Node) != model.Key(node) && w.Online(o.Node)
+			if !ok || st.DRBD == nil || !onlinePeer {
 				continue
 			}
 			for _, l := range st.DRBD.Links {
@@ -78,8 +79,8 @@ func linked(w *model.World, node string) bool {
 	return false
 }
 
-// Evict gives a node up. Its replicas are put out of action, so that peers do not
-// wait for them; nothing on the node is touched.
+// Evict evicts a node. It deactivates the node's replicas so that their peers do not wait for them. Nothing
+// on the node itself is changed.
 func Evict(tx *model.Tx, n *model.Node) {
 	next := *n
 	next.Evicted, next.Evacuating = true, false
@@ -100,7 +101,7 @@ func Evict(tx *model.Tx, n *model.Node) {
 	}
 }
 
-// reactivate takes back what an eviction did to a replica.
+// reactivate undoes the effect of an eviction on a replica.
 func reactivate(tx *model.Tx, r *model.Resource) *model.Resource {
 	if !r.Inactive || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return r
@@ -112,7 +113,7 @@ func reactivate(tx *model.Tx, r *model.Resource) *model.Resource {
 	return &next
 }
 
-// ReplaceEvicted places the replicas again that evicted nodes leave missing.
+// ReplaceEvicted places replacements for the replicas on evicted nodes.
 func ReplaceEvicted(tx *model.Tx) {
 	for _, n := range slices.Collect(tx.Nodes.All) {
 		if !n.Evicted {
@@ -126,20 +127,21 @@ func ReplaceEvicted(tx *model.Tx) {
 	}
 }
 
-// Replace places the replicas that a definition lacks for its number of replicas, as
-// far as there is a copy to take the data from.
+// Replace places the replicas that a definition is missing, provided that an UpToDate replica exists to sync
+// from.
 func Replace(tx *model.Tx, d *model.Definition) {
-	want := replica.Wanted(tx.World, d)
+	want := replica.DesiredCount(tx.World, d)
 	if v, ok := tx.Prop(d, keyEvictReplicas); ok {
 		if n, err := strconv.Atoi(v); err == nil && n > 0 {
 			want = n
 		}
 	}
-	missing := want - replica.Staying(tx.World, d.Name)
+	missing := want - replica.EventualDiskfulCount(tx.World, d.Name)
 	if d.Deleting != nil || missing <= 0 || replica.OtherUpToDate(tx.World, d.Name, "") == nil {
 		return
 	}
-	// One by one: with room for some only, these are better than none.
+	// Place one replica at a time, because some replacements are better than none if there is not enough
+	// space for all.
 	for range missing {
 		one := v1.FlexInt(1)
 		if _, err := placement.Autoplace(tx, nil, d.Name, &v1.AutoSelectFilter{AdditionalPlaceCount: &one}, nil); err != nil {

@@ -7,79 +7,88 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Out tells whether peers do without a replica: it has let go, or is about to join.
-func Out(r *model.Resource) bool {
-	return r.DRBD != nil && r.DRBD.Membership.Stage == model.StageOut
+// IsExcluded reports whether the peers do not replicate with r, because r has been taken down or has not joined
+// yet.
+func IsExcluded(r *model.Resource) bool {
+	return r.DRBD != nil && r.DRBD.Membership.Stage == model.StageExcluded
 }
 
-// Joining tells whether a replica takes no part in replication yet, because there are
-// nodes that must know of it first. A kernel that does not would not give it what is
-// written there.
-func Joining(r *model.Resource) bool {
-	return Out(r) && r.Deleting == nil && !r.Inactive
+// IsJoining reports whether r is waiting to participate in replication until other nodes have it in their
+// configuration. A node that does not know about r would not replicate its writes to r.
+func IsJoining(r *model.Resource) bool {
+	return IsExcluded(r) && r.Deleting == nil && !r.Inactive
 }
 
-// Leaves tells whether the deletion of a replica is under way, and not put off.
-func Leaves(r *model.Resource) bool {
-	return r.Deleting != nil && (r.DRBD == nil || r.DRBD.Membership.Stage != model.StageStaying)
+// IsLeaving reports whether r is being deleted and the deletion is not deferred.
+func IsLeaving(r *model.Resource) bool {
+	return r.Deleting != nil && (r.DRBD == nil || r.DRBD.Membership.Stage != model.StageDeletionDeferred)
 }
 
-// Stays tells whether a replica that is to be deleted goes on as before: until another copy has
-// its data, or, without a disk, while other nodes need its vote.
-func Stays(r *model.Resource) bool { return r.Deleting != nil && !Leaves(r) }
+// IsDeletionDeferred reports whether r is marked for deletion but keeps running as before. A diskful replica
+// does so until another replica has its data, and a diskless replica while other nodes need its vote.
+func IsDeletionDeferred(r *model.Resource) bool { return r.Deleting != nil && !IsLeaving(r) }
 
-// Member tells whether DRBD on the other nodes shall know a replica. A replica that leaves is known
-// until it has let go: it may have come into use again, and what is written there until it lets go
-// must reach its peers.
-func Member(r *model.Resource) bool {
+// IsMember reports whether the other nodes should have r in their DRBD configuration. A leaving replica
+// remains a member until it is down, because it may have been opened again and its writes must still reach
+// its peers.
+func IsMember(r *model.Resource) bool {
 	if r.DRBD == nil || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return false
 	}
-	return !Out(r) || Joining(r) && Announced(r)
+	return !IsExcluded(r) || IsJoining(r) && IsDiskAnnounced(r)
 }
 
-// Votes tells whether DRBD on the other nodes counts a vote for the disk of a replica. An inactive
-// replica keeps its place in their metadata.
-func Votes(r *model.Resource) bool {
-	return Member(r) && !DisklessForAll(r) || r.DRBD != nil && r.Inactive && r.Deleting == nil && !Diskless(r)
+// HasDiskVote reports whether DRBD on the other nodes counts r as a diskful voter. An inactive replica keeps
+// its bitmap slot in their metadata, and with it its vote.
+func HasDiskVote(r *model.Resource) bool {
+	if IsMember(r) && !IsDisklessForAllPeers(r) {
+		return true
+	}
+	deactivated := r.DRBD != nil && r.Inactive && r.Deleting == nil
+	return deactivated && !IsDiskless(r)
 }
 
-// Diskless tells whether a replica has no disk as its own node sees it. A disk that is to be added
-// counts once peers know of it; a disk that is being removed counts no more.
-func Diskless(r *model.Resource) bool {
+// IsDiskless reports whether r is diskless from the point of view of its own node. A disk that is being added
+// counts once the peers know about it. A disk that is being removed no longer counts.
+func IsDiskless(r *model.Resource) bool {
 	switch r.Toggle {
 	case model.ToggleAdding:
 		return false
 	case model.ToggleAddRequested, model.ToggleRemoving:
 		return true
 	}
-	// A requested removal waits, with the disk in use, until another copy is good.
+	// While a removal is only requested, the disk stays in use until another replica is UpToDate.
 	return r.Diskless != model.Diskful
 }
 
-// MayKeep tells whether a replica that is to be diskless may still have a disk that it must not let go
-// of: its peers have to have the data first. It is told all that it needs to go on with that disk.
-func MayKeep(r *model.Resource) bool {
+// MayRetainDisk reports whether a replica that is becoming diskless may still have a disk that it must not
+// release until its peers have the data. Its instruction includes everything it needs to keep using that
+// disk.
+func MayRetainDisk(r *model.Resource) bool {
 	return r.Toggle == model.ToggleRemoving || r.Toggle == model.ToggleAddRequested && r.Removals > 0
 }
 
-// Bare tells whether a replica has no disk, and none that it may have to keep.
-func Bare(r *model.Resource) bool { return Diskless(r) && !MayKeep(r) }
+// IsFullyDiskless reports whether r is diskless and has no former disk that it may have to retain.
+func IsFullyDiskless(r *model.Resource) bool { return IsDiskless(r) && !MayRetainDisk(r) }
 
-// DisklessForAll tells whether a replica has no disk as all its peers see it. They
-// keep its bitmap from before it has a disk until after it has lost it.
-func DisklessForAll(r *model.Resource) bool {
-	return r.Toggle == model.ToggleNone && r.Diskless != model.Diskful || r.Toggle == model.ToggleAddRequested && !Announced(r)
+// IsDisklessForAllPeers reports whether all peers see r as diskless. Peers keep a bitmap for r from before
+// its disk is added until after the disk is removed.
+func IsDisklessForAllPeers(r *model.Resource) bool {
+	if r.Toggle == model.ToggleNone {
+		return r.Diskless != model.Diskful
+	}
+	return r.Toggle == model.ToggleAddRequested && !IsDiskAnnounced(r)
 }
 
-// DisklessFor tells whether a replica has no disk as one of its peers sees it.
-func DisklessFor(peer, r *model.Resource) bool {
-	return DisklessForAll(r) || r.Toggle == model.ToggleAddRequested && unannounced(r, peer.Node)
+// IsDisklessForPeer reports whether the given peer sees r as diskless.
+func IsDisklessForPeer(peer, r *model.Resource) bool {
+	return IsDisklessForAllPeers(r) || r.Toggle == model.ToggleAddRequested && isUnannouncedTo(r, peer.Node)
 }
 
-// Announced tells whether nodes are told of the disk that a replica is to get, if only some.
-func Announced(r *model.Resource) bool { return !unannounced(r, model.Everybody) }
+// IsDiskAnnounced reports whether the disk that is being added to r has been announced to at least some
+// nodes.
+func IsDiskAnnounced(r *model.Resource) bool { return !isUnannouncedTo(r, model.AllNodes) }
 
-func unannounced(r *model.Resource, node string) bool {
+func isUnannouncedTo(r *model.Resource, node string) bool {
 	return r.DRBD != nil && slices.Contains(r.DRBD.Membership.Unannounced, node)
 }

@@ -1,5 +1,5 @@
-// Package mixing holds the rules on replicas of one volume that lie on storage of unlike
-// kinds, and of unlike block sizes. Placing by hand and by the placer both follow it.
+// Package mixing enforces the rules for replicas of one volume that use different kinds of storage or
+// different block sizes. Both manual and automatic placement follow these rules.
 package mixing
 
 import (
@@ -26,40 +26,40 @@ type disk struct {
 	kind       v1.ProviderKind
 }
 
-// Check refuses that a volume of replica r lies in a pool whose kind does not go with
-// those of the other replicas. r need not be part of w, nor d be what w has of it.
+// Check rejects a volume of r whose pool kind is incompatible with the pools of the other replicas. r does
+// not have to be stored in w, and d may differ from the definition in w.
 func Check(w *model.World, d *model.Definition, r *model.Resource, number int) error {
 	if !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return nil
 	}
-	own, ok := diskOf(w, r, number)
+	candidate, ok := diskOf(w, r, number)
 	if !ok {
 		return nil
 	}
-	if err := checkBlock(w, d, r, number, own); err != nil {
+	if err := checkBlock(w, d, r, number, candidate); err != nil {
 		return err
 	}
-	disks := append([]disk{own}, others(w, d.Name, r.Node, number)...)
-	if !mixed(own, disks) {
+	disks := append([]disk{candidate}, otherDisks(w, d.Name, r.Node, number)...)
+	if !isMixed(candidate, disks) {
 		return nil
 	}
 	kinds := make([]v1.ProviderKind, len(disks))
 	for i, o := range disks {
 		kinds[i] = o.kind
 	}
-	if f := name.CheckMix(kinds, allows(w, d), capable(w, disks)); f != nil {
-		return f.Detail("%s", describe(w, disks)).Ref("RscDfn", d.Name).Ref("Node", r.Node)
+	if f := name.CheckMix(kinds, isAllowedByProperty(w, d), allNodesSupport(w, disks)); f != nil {
+		return f.Detail("%s", describeDisks(w, disks)).Ref("RscDfn", d.Name).Ref("Node", r.Node)
 	}
-	if desired.ExactSize(w, d) {
+	if desired.HasExactSize(w, d) {
 		return nil
 	}
-	return apierror.New(v1.FailStoragePoolMixingNotAllowed, "Resource '%s' cannot get storage of another kind on node '%s'.", d.Name, r.Node).
-		Because("%s rounds the size of a volume in another way than the storage of the other replicas, and property '%s' is not true", own.kind, desired.KeyExactSize).
-		Fix("Use a storage pool of the same kind, or set the property on the resource definition or its group before its first replica is made.").
-		Detail("%s", describe(w, disks)).Ref("RscDfn", d.Name).Ref("Node", r.Node)
+	return apierror.New(v1.FailStoragePoolMixingNotAllowed, "Resource '%s' cannot use a different kind of storage on node '%s'.", d.Name, r.Node).
+		Because("%s rounds volume sizes differently from the storage of the other replicas, and property '%s' is not true", candidate.kind, desired.KeyExactSize).
+		Fix("Use a storage pool of the same kind, or set the property on the resource definition or its group before the first replica is created.").
+		Detail("%s", describeDisks(w, disks)).Ref("RscDfn", d.Name).Ref("Node", r.Node)
 }
 
-// CheckAll is Check for all volumes of a replica.
+// CheckAll calls Check for all volumes of a replica.
 func CheckAll(w *model.World, d *model.Definition, r *model.Resource) error {
 	for _, v := range r.Volumes {
 		if err := Check(w, d, r, v.Number); err != nil {
@@ -69,33 +69,32 @@ func CheckAll(w *model.World, d *model.Definition, r *model.Resource) error {
 	return nil
 }
 
-// Allowed tells whether the placer may choose pools of unlike kinds for a definition.
-func Allowed(w *model.World, d *model.Definition) bool {
-	return allows(w, d) && desired.ExactSize(w, d)
+// IsAllowed reports whether the placer may choose pools of different kinds for a definition.
+func IsAllowed(w *model.World, d *model.Definition) bool {
+	return isAllowedByProperty(w, d) && desired.HasExactSize(w, d)
 }
 
-// Capable tells whether a node's DRBD replicates between storage of unlike kinds; a
-// node that has not told its version counts as one that does not.
-func Capable(w *model.World, node string) bool {
+// NodeSupports reports whether a node's DRBD can replicate between different kinds of storage. It returns
+// false for a node that has not reported its version.
+func NodeSupports(w *model.World, node string) bool {
 	st, _ := w.NodeStatus.Get(node)
-	return CapableHost(st)
+	return HostSupports(st)
 }
 
-// CapableHost is Capable for what is known of a satellite; nil is nothing.
-func CapableHost(st *model.NodeStatus) bool {
+// HostSupports is like NodeSupports, for a node status, which may be nil.
+func HostSupports(st *model.NodeStatus) bool {
 	return st != nil && st.Host != nil && drbd.ToolsOf(st.Host.Versions).Kernel.MixesStorage()
 }
 
-// CheckExact refuses that property ExactSize comes into force for a definition whose
-// devices are larger than that: the end of a device in use would be cut off. before is
-// the world without the change.
-func CheckExact(before, w *model.World, d *model.Definition) error {
-	if was, ok := before.Definitions.Get(d.Name); !ok || desired.ExactSize(before, was) || !desired.ExactSize(w, d) {
+// CheckExactSize rejects enabling the HasExactSize property for a definition whose devices are larger than the
+// exact size, because that would truncate a device that is in use. before is the World without the change.
+func CheckExactSize(before, w *model.World, d *model.Definition) error {
+	if old, ok := before.Definitions.Get(d.Name); !ok || desired.HasExactSize(before, old) || !desired.HasExactSize(w, d) {
 		return nil
 	}
 	for _, vd := range d.Volumes {
 		if vd.Deleting == nil {
-			if err := checkExact(w, d, vd); err != nil {
+			if err := checkVolumeExactSize(w, d, vd); err != nil {
 				return err
 			}
 		}
@@ -103,11 +102,11 @@ func CheckExact(before, w *model.World, d *model.Definition) error {
 	return nil
 }
 
-func checkExact(w *model.World, d *model.Definition, vd model.VolumeDefinition) error {
-	refuse := func(cause string, args ...any) error {
+func checkVolumeExactSize(w *model.World, d *model.Definition, vd model.VolumeDefinition) error {
+	reject := func(cause string, args ...any) error {
 		return apierror.New(v1.FailInvalidProp, "Property '%s' cannot be set for resource definition '%s'.", desired.KeyExactSize, d.Name).
 			Because(cause, args...).
-			Fix("Set it before the first replica is made; for data that is there already, copy it to a new resource definition with the property.").
+			Fix("Set it before the first replica is created. For existing data, copy the data to a new resource definition that has the property.").
 			Ref("RscDfn", d.Name).Ref("VlmNr", strconv.Itoa(vd.Number))
 	}
 	unknown := ""
@@ -123,24 +122,24 @@ func checkExact(w *model.World, d *model.Definition, vd model.VolumeDefinition) 
 		case vs.UsableKiB == 0:
 			unknown = r.Node
 		case vs.UsableKiB > exact:
-			return refuse("volume %d has %d KiB on node '%s' and would be cut off at %d KiB", vd.Number, vs.UsableKiB, r.Node, exact)
+			return reject("volume %d has %d KiB on node '%s' and would be truncated to %d KiB", vd.Number, vs.UsableKiB, r.Node, exact)
 		}
 	}
 	if unknown != "" {
-		return refuse("the size of volume %d on node '%s' is not known now; it would be cut off if it is more than wanted", vd.Number, unknown)
+		return reject("the size of volume %d on node '%s' is currently unknown; the volume would be truncated if it is larger than the exact size", vd.Number, unknown)
 	}
 	return nil
 }
 
-func allows(w *model.World, d *model.Definition) bool {
+func isAllowedByProperty(w *model.World, d *model.Definition) bool {
 	v, _ := w.Prop(d, keyAllow)
 	return strings.EqualFold(v, "true") || strings.EqualFold(v, "yes")
 }
 
-// others are the disks that other replicas have of a volume, also those on their way:
-// one that is being taken away has data until it is gone. Replicas that are deleted
-// take no part in replication any more.
-func others(w *model.World, definition, node string, number int) []disk {
+// otherDisks returns the disks that other replicas have for a volume, including disks that are being added or
+// removed; a disk that is being removed has data until it is gone. Deleted replicas no longer participate in
+// replication and are omitted.
+func otherDisks(w *model.World, definition, node string, number int) []disk {
 	var out []disk
 	for r := range w.Resources.Under(definition) {
 		if model.Key(r.Node) == model.Key(node) || r.Deleting != nil || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
@@ -166,17 +165,17 @@ func diskOf(w *model.World, r *model.Resource, number int) (disk, bool) {
 	return disk{node: r.Node, pool: p.Name, kind: p.Kind}, true
 }
 
-// mixed tells whether a disk is of another kind than one of the others; what they are
-// among each other is settled.
-func mixed(own disk, disks []disk) bool {
-	return slices.ContainsFunc(disks, func(o disk) bool { return name.Mix(own.kind, o.kind) != name.MixFree })
+// isMixed reports whether the candidate's kind differs from that of any other disk. The other disks have
+// already been checked against each other.
+func isMixed(candidate disk, disks []disk) bool {
+	return slices.ContainsFunc(disks, func(o disk) bool { return name.Mix(candidate.kind, o.kind) != name.MixFree })
 }
 
-func capable(w *model.World, disks []disk) bool {
-	return !slices.ContainsFunc(disks, func(o disk) bool { return !Capable(w, o.node) })
+func allNodesSupport(w *model.World, disks []disk) bool {
+	return !slices.ContainsFunc(disks, func(o disk) bool { return !NodeSupports(w, o.node) })
 }
 
-func describe(w *model.World, disks []disk) string {
+func describeDisks(w *model.World, disks []disk) string {
 	var out []string
 	for _, o := range disks {
 		version := ""

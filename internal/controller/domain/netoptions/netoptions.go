@@ -1,6 +1,6 @@
-// Package netoptions refuses DRBD options of connections that exclude each other, wherever
-// they are inherited from: the kernel would refuse them on every node, after the change is
-// stored. What was in conflict before a change does not stand in its way.
+// Package netoptions rejects mutually exclusive DRBD connection options, regardless of the level from which
+// they are inherited. Otherwise the kernel would reject them on every node after the change was stored. A
+// conflict that existed before a change does not block that change.
 package netoptions
 
 import (
@@ -15,44 +15,45 @@ import (
 )
 
 const (
-	space       = "DrbdOptions/Net/"
-	keyProtocol = space + "protocol"
-	// protocolDefault is what DRBD takes where nobody says anything.
+	namespace   = "DrbdOptions/Net/"
+	keyProtocol = namespace + "protocol"
+	// protocolDefault is the protocol that DRBD uses if none is set.
 	protocolDefault = "C"
 )
 
-// needs is a value of an option that DRBD takes only with certain protocols.
-type needs struct{ key, value, protocols string }
+// restriction is an option value that DRBD accepts only with certain protocols.
+type restriction struct{ key, value, protocols string }
 
-func allNeeds() []needs {
-	return []needs{
-		{space + "allow-two-primaries", "yes", "C"},
-		{space + "on-congestion", "pull-ahead", "A"},
-		{space + "on-congestion", "disconnect", "A"},
-		{space + "fencing", "resource-and-stonith", "BC"},
+func restrictions() []restriction {
+	return []restriction{
+		{namespace + "allow-two-primaries", "yes", "C"},
+		{namespace + "on-congestion", "pull-ahead", "A"},
+		{namespace + "on-congestion", "disconnect", "A"},
+		{namespace + "fencing", "resource-and-stonith", "BC"},
 	}
 }
 
-// Controller checks the options in effect everywhere. before is the world without the change.
-func Controller(before, w *model.World) error {
+// CheckController checks the effective options throughout the cluster. before is the World without the
+// change.
+func CheckController(before, w *model.World) error {
 	if err := check(levels(before, "", "", "", ""), levels(w, "", "", "", "")); err != nil {
 		return err
 	}
 	for c := range w.NodeConns.All {
-		if err := Nodes(before, w, c.A, c.B); err != nil {
+		if err := CheckNodes(before, w, c.A, c.B); err != nil {
 			return err
 		}
 	}
 	for g := range w.Groups.All {
-		if err := Group(before, w, g.Name); err != nil {
+		if err := CheckGroup(before, w, g.Name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Nodes checks the options of the connections between two nodes.
-func Nodes(before, w *model.World, a, b string) error {
+// CheckNodes checks the options of the connections between two nodes.
+func CheckNodes(before, w *model.World, a, b string) error {
 	if err := check(levels(before, "", "", a, b), levels(w, "", "", a, b)); err != nil {
 		return err
 	}
@@ -60,34 +61,34 @@ func Nodes(before, w *model.World, a, b string) error {
 		if _, ok := w.Resources.Get(r.Definition, b); !ok {
 			continue
 		}
-		if err := pair(before, w, r.Definition, a, b); err != nil {
+		if err := checkPair(before, w, r.Definition, a, b); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Group checks the options of a resource group and of its resource definitions.
-func Group(before, w *model.World, group string) error {
+// CheckGroup checks the options of a resource group and of its resource definitions.
+func CheckGroup(before, w *model.World, group string) error {
 	if err := check(levels(before, group, "", "", ""), levels(w, group, "", "", "")); err != nil {
 		return err
 	}
 	for d := range w.DefinitionsOf(group) {
-		if err := Definition(before, w, d.Name); err != nil {
+		if err := CheckDefinition(before, w, d.Name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Definition checks the options of a resource definition, and of each pair of its replicas
-// that has options of its own.
-func Definition(before, w *model.World, definition string) error {
-	if err := pair(before, w, definition, "", ""); err != nil {
+// CheckDefinition checks the options of a resource definition and of each pair of its replicas that has its
+// own options.
+func CheckDefinition(before, w *model.World, definition string) error {
+	if err := checkPair(before, w, definition, "", ""); err != nil {
 		return err
 	}
 	for c := range w.ResourceConns.Under(definition) {
-		if err := pair(before, w, definition, c.A, c.B); err != nil {
+		if err := checkPair(before, w, definition, c.A, c.B); err != nil {
 			return err
 		}
 	}
@@ -97,14 +98,14 @@ func Definition(before, w *model.World, definition string) error {
 		if !onA || !onB {
 			continue
 		}
-		if err := pair(before, w, definition, c.A, c.B); err != nil {
+		if err := checkPair(before, w, definition, c.A, c.B); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func pair(before, w *model.World, definition, a, b string) error {
+func checkPair(before, w *model.World, definition, a, b string) error {
 	group := func(w *model.World) string {
 		if d, ok := w.Definitions.Get(definition); ok {
 			return d.Group
@@ -114,8 +115,8 @@ func pair(before, w *model.World, definition, a, b string) error {
 	return check(levels(before, group(before), definition, a, b), levels(w, group(w), definition, a, b))
 }
 
-// levels are the objects whose options count for a connection, closest first; what is not
-// named, or not there, is left out.
+// levels returns the property levels that apply to a connection, most specific first. It omits objects that
+// are not specified or do not exist.
 func levels(w *model.World, group, definition, a, b string) []prop.Level {
 	var s prop.Scope
 	s.Controller = prop.Level{Name: "the controller", Props: w.Props()}
@@ -134,29 +135,29 @@ func levels(w *model.World, group, definition, a, b string) []prop.Level {
 	return s.ConnectionOptions()
 }
 
-func check(before, now []prop.Level) error {
-	for _, n := range allNeeds() {
-		if !n.broken(now) || n.broken(before) {
+func check(before, after []prop.Level) error {
+	for _, n := range restrictions() {
+		if !n.isViolated(after) || n.isViolated(before) {
 			continue
 		}
-		option, _ := prop.Resolve(n.key, now...)
-		protocol, set := prop.Resolve(keyProtocol, now...)
-		where := "which is the default, as no level sets property '" + keyProtocol + "'"
+		option, _ := prop.Resolve(n.key, after...)
+		protocol, set := prop.Resolve(keyProtocol, after...)
+		origin := "which is the default because property '" + keyProtocol + "' is not set"
 		if set {
-			where = "set on " + protocol.Name
+			origin = "set on " + protocol.Name
 		} else {
 			protocol.Value = protocolDefault
 		}
-		takes := strings.Join(strings.Split(n.protocols, ""), " or ")
+		allowed := strings.Join(strings.Split(n.protocols, ""), " or ")
 		return apierror.New(v1.FailInvalidProp, "Property '%s' cannot be '%s' together with protocol %s.", n.key, option.Value, protocol.Value).
-			Because("DRBD takes that value, set on %s, only with protocol %s; the protocol in effect is %s, %s", option.Name, takes, protocol.Value, where).
-			Fix("Set '%s' to %s in the same call or before, or remove '%s' from %s.", keyProtocol, takes, n.key, option.Name)
+			Because("DRBD accepts that value, set on %s, only with protocol %s; the effective protocol is %s, %s", option.Name, allowed, protocol.Value, origin).
+			Fix("Set '%s' to %s first or in the same request, or remove '%s' from %s.", keyProtocol, allowed, n.key, option.Name)
 	}
 	return nil
 }
 
-// broken tells whether the value is in effect with a protocol that it does not go with.
-func (n *needs) broken(in []prop.Level) bool {
+// isViolated reports whether the value is in effect together with an incompatible protocol.
+func (n *restriction) isViolated(in []prop.Level) bool {
 	if v, _ := prop.Get(n.key, in...); !strings.EqualFold(v, n.value) {
 		return false
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Query makes the placer's question out of a filter.
+// Query converts a select filter to a placer query.
 func Query(w *model.World, f *v1.AutoSelectFilter, stack []v1.LayerType) (placer.Query, error) {
 	q := placer.Query{NodeNames: f.NodeNameList, StoragePools: f.StoragePoolList, DisklessPools: f.StoragePoolDisklessList,
 		NotWith: f.NotPlaceWithRsc, ReplicasOnSame: f.ReplicasOnSame, ReplicasOnDifferent: f.ReplicasOnDifferent,
@@ -56,36 +56,36 @@ func resourcesOn(w *model.World, node string) iter.Seq[string] {
 	}
 }
 
-// Autoplace adds the replicas that a definition lacks. The filter lies over that
-// of the definition's group.
-func Autoplace(tx *model.Tx, trace *placer.Trace, definition string, over *v1.AutoSelectFilter, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
-	return autoplace(tx, trace, definition, over, requested, false)
+// Autoplace adds the replicas that a definition is missing. override is applied on top of the filter of the
+// definition's group.
+func Autoplace(tx *model.Tx, trace *placer.Trace, definition string, override *v1.AutoSelectFilter, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
+	return autoplace(tx, trace, definition, override, requested, false)
 }
 
-// Onto adds a replica with a disk on the node that a user has named; only its storage
-// pool is chosen.
-func Onto(tx *model.Tx, trace *placer.Trace, definition, node string, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
+// PlaceOnNode adds a diskful replica on a node that the user specified. The placer chooses only the storage
+// pool.
+func PlaceOnNode(tx *model.Tx, trace *placer.Trace, definition, node string, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
 	one := v1.FlexInt(1)
-	over := v1.AutoSelectFilter{AdditionalPlaceCount: &one, NodeNameList: []string{node}}
-	return autoplace(tx, trace, definition, &over, requested, true)
+	override := v1.AutoSelectFilter{AdditionalPlaceCount: &one, NodeNameList: []string{node}}
+	return autoplace(tx, trace, definition, &override, requested, true)
 }
 
-func autoplace(tx *model.Tx, trace *placer.Trace, definition string, over *v1.AutoSelectFilter, requested []v1.LayerType, byHand bool) ([]v1.ApiCallRc, error) {
+func autoplace(tx *model.Tx, trace *placer.Trace, definition string, override *v1.AutoSelectFilter, requested []v1.LayerType, explicitNode bool) ([]v1.ApiCallRc, error) {
 	d, ok := tx.Definitions.Get(definition)
 	if !ok {
 		return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(definition), "RscDfn", definition)
 	}
-	if err := KnownNodes(tx.World, over); err != nil {
+	if err := CheckNodesExist(tx.World, override); err != nil {
 		return nil, err
 	}
-	filter, err := FilterFor(tx.World, d, over)
+	filter, err := FilterFor(tx.World, d, override)
 	if err != nil {
 		return nil, err
 	}
 	if err := CheckFilter(&filter); err != nil {
 		return nil, err
 	}
-	if len(requested) == 0 && over != nil && len(d.Stack) == 0 {
+	if len(requested) == 0 && override != nil && len(d.Stack) == 0 {
 		requested = layers(filter.LayerStack)
 	}
 	stack := replica.Stack(tx.World, d, requested)
@@ -93,23 +93,23 @@ func autoplace(tx *model.Tx, trace *placer.Trace, definition string, over *v1.Au
 	if err != nil {
 		return nil, err
 	}
-	if q.ByHand = byHand; !byHand {
-		q.Veto = occupied(tx.World, d.Name)
+	if q.ExplicitNode = explicitNode; !explicitNode {
+		q.Veto = nodesWithLeftovers(tx.World, d.Name)
 	}
-	q.Resource, q.AllowMixing, q.MinIOSizeBytes = d.Name, mixing.Allowed(tx.World, d), mixing.KeptBlock(tx.World, d)
+	q.Resource, q.AllowMixing, q.MinIOSizeBytes = d.Name, mixing.IsAllowed(tx.World, d), mixing.FrozenBlockSize(tx.World, d)
 	if q.VolumeSizesKiB, err = volumeSizes(tx.World, d, stack); err != nil {
 		return nil, err
 	}
 	return placeAndAdd(tx, trace, d, q, stack)
 }
 
-// FilterFor is the filter that counts for a definition: a request's over its group's.
-func FilterFor(w *model.World, d *model.Definition, over *v1.AutoSelectFilter) (v1.AutoSelectFilter, error) {
+// FilterFor returns the effective filter for a definition: the request's filter on top of the group's filter.
+func FilterFor(w *model.World, d *model.Definition, override *v1.AutoSelectFilter) (v1.AutoSelectFilter, error) {
 	base := v1.AutoSelectFilter{}
 	if g, ok := w.Groups.Get(d.Group); ok {
 		base = g.Filter
 	}
-	return Overlay(base, over)
+	return Overlay(base, override)
 }
 
 func placeAndAdd(tx *model.Tx, trace *placer.Trace, d *model.Definition, q placer.Query, stack []v1.LayerType) ([]v1.ApiCallRc, error) {
@@ -119,7 +119,7 @@ func placeAndAdd(tx *model.Tx, trace *placer.Trace, d *model.Definition, q place
 	if err != nil {
 		if f, ok := apierror.As(err); ok {
 			if f.Cause == "" {
-				f.Because("every other storage pool is in use for it already, or there is none")
+				f.Because("the resource already uses all other storage pools, or there are none")
 			}
 			f.Ref("RscDfn", d.Name)
 		}
@@ -130,38 +130,38 @@ func placeAndAdd(tx *model.Tx, trace *placer.Trace, d *model.Definition, q place
 	}
 	var out []v1.ApiCallRc
 	done := v1.ApiCallRc{RetCode: v1.Created, ObjRefs: map[string]string{"RscDfn": d.Name}}
-	var where, with []string
+	var quotedNodes, addedNodes []string
 	for _, c := range res.Chosen {
-		with = append(with, c.Node)
+		addedNodes = append(addedNodes, c.Node)
 	}
 	for i, c := range res.Chosen {
-		rcs, err := addDiskful(tx, d, c, stack, "", with...)
+		rcs, err := addDiskful(tx, d, c, stack, "", addedNodes...)
 		if err != nil {
-			// Adjusting a group goes on with its other definitions.
-			takeOut(tx, d.Name, res.Chosen[:i])
+			// Undo the partial placement, because adjusting a group continues with its other definitions.
+			undoPlacement(tx, d.Name, res.Chosen[:i])
 			return nil, err
 		}
 		out = append(out, rcs...)
 		n := strconv.Itoa(i)
 		done.ObjRefs["Node/"+n] = c.Node
 		done.ObjRefs["StoragePool/"+n+"/0"] = c.Name + "," + string(c.Kind)
-		where = append(where, "'"+c.Node+"'")
+		quotedNodes = append(quotedNodes, "'"+c.Node+"'")
 	}
-	done.Message = fmt.Sprintf("Resource '%s' was placed on %s: %s.", d.Name, nodeCount(len(res.Chosen)), strings.Join(where, ", "))
+	done.Message = fmt.Sprintf("Resource '%s' was placed on %s: %s.", d.Name, nodeCount(len(res.Chosen)), strings.Join(quotedNodes, ", "))
 	return append([]v1.ApiCallRc{done}, out...), nil
 }
 
-// Adjust adds the replicas that a definition lacks. That there is no place for them is a
-// warning: it does not undo the change that asks for them.
-func Adjust(tx *model.Tx, trace *placer.Trace, definition string, over *v1.AutoSelectFilter) []v1.ApiCallRc {
+// Adjust adds the replicas that a definition is missing. A placement failure is returned as a warning, so
+// that it does not undo the change that required the replicas.
+func Adjust(tx *model.Tx, trace *placer.Trace, definition string, override *v1.AutoSelectFilter) []v1.ApiCallRc {
 	if d, ok := tx.Definitions.Get(definition); ok && d.DataLost != nil {
 		return []v1.ApiCallRc{{RetCode: v1.WarnInvalidConfig, ObjRefs: map[string]string{"RscDfn": d.Name},
-			Message: "No disk is added to resource '" + d.Name + "'.",
+			Message: "No disk was added to resource '" + d.Name + "'.",
 			Cause:   "Its last disk was deleted or lost, so a new disk would be empty.",
 			Correction: "Restore a backup or a snapshot, or create empty disks with '" +
 				replica.PlaceCommand(tx.World, d) + "'."}}
 	}
-	out, err := Autoplace(tx, trace, definition, over, nil)
+	out, err := Autoplace(tx, trace, definition, override, nil)
 	if err == nil {
 		return out
 	}
@@ -175,8 +175,7 @@ func Adjust(tx *model.Tx, trace *placer.Trace, definition string, over *v1.AutoS
 	return []v1.ApiCallRc{rc}
 }
 
-// placeOrAll places the wanted number, or with a negative place count as many
-// replicas as can be placed.
+// placeOrAll places the desired number of replicas, or as many as possible if the place count is negative.
 func placeOrAll(nodes []*placer.Node, pools []*placer.Pool, deployed []placer.Replica, q placer.Query) (placer.Result, error) {
 	if q.PlaceCount >= 0 || q.Additional > 0 {
 		return placer.Place(nodes, pools, deployed, q)
@@ -192,8 +191,8 @@ func placeOrAll(nodes []*placer.Node, pools []*placer.Pool, deployed []placer.Re
 	return res, err
 }
 
-// weights are those of the controller's properties. A stored value that no longer
-// parses counts as absent: placing goes on with the default.
+// weights returns the weights from the controller's properties. If a stored value is invalid, placement
+// continues with the defaults.
 func weights(w *model.World) *placer.Weights {
 	props := w.Props()
 	out, err := placer.WeightsFrom(func(key string) (string, bool) { v, ok := props[key]; return v, ok })

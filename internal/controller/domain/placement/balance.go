@@ -25,7 +25,7 @@ const (
 	balanceDefault     = 3600
 )
 
-// BalanceInterval is how often place counts are looked after.
+// BalanceInterval returns how often place counts are reconciled.
 func BalanceInterval(w *model.World) time.Duration {
 	return seconds(w.Props()[keyBalanceInterval])
 }
@@ -38,66 +38,71 @@ func seconds(v string) time.Duration {
 	return time.Duration(n) * time.Second
 }
 
-// Balanced is what balancing did to one definition, for the log.
-type Balanced struct {
+// BalanceAction describes what balancing did to one definition, for the log.
+type BalanceAction struct {
 	Definition string
-	Done       string
+	Message    string
 }
 
-// Balance brings every replicated definition back to its group's place count: what
-// is missing is placed, what is surplus removed. It touches nothing that is in
-// motion or younger than the grace period, never more than one replica of a
-// definition at a time, and never the last one that is up to date.
-func Balance(tx *model.Tx) []Balanced {
-	var out []Balanced
+// Balance moves every replicated definition toward its group's place count by placing missing replicas and
+// removing surplus replicas. It skips definitions that are changing or have a replica within the grace
+// period. It changes at most one replica per definition at a time and never removes the last UpToDate
+// replica.
+func Balance(tx *model.Tx) []BalanceAction {
+	var out []BalanceAction
 	for _, d := range slices.Collect(tx.Definitions.All) {
 		g, ok := tx.Groups.Get(d.Group)
-		if !ok || g.PlaceCount() < 1 || d.Deleting != nil || !model.HasLayer(d.Stack, v1.LayerTypeDrbd) || !balances(tx.World, d) {
+		if !ok || g.PlaceCount() < 1 {
 			continue
 		}
-		have, calm := settled(tx, d.Name)
-		if !calm {
+		if d.Deleting != nil || !model.HasLayer(d.Stack, v1.LayerTypeDrbd) || !isBalancingEnabled(tx.World, d) {
 			continue
 		}
-		if done := balanceOne(tx, d, g, have); done != "" {
-			out = append(out, Balanced{d.Name, done})
+		have, stable := balanceState(tx, d.Name)
+		if !stable {
+			continue
+		}
+		if message := balanceOne(tx, d, g, have); message != "" {
+			out = append(out, BalanceAction{d.Name, message})
 		}
 	}
 	return out
 }
 
-// Balances tells whether the number of a definition's replicas is looked after.
-func Balances(w *model.World, d *model.Definition) bool {
+// IsBalanced reports whether balancing manages the replica count of a definition.
+func IsBalanced(w *model.World, d *model.Definition) bool {
 	_, ok := w.Groups.Get(d.Group)
-	return ok && balances(w, d)
+	return ok && isBalancingEnabled(w, d)
 }
 
-// balances tells whether balancing is on for a definition: the closest object wins.
-func balances(w *model.World, d *model.Definition) bool {
+// isBalancingEnabled reports whether the effective property enables balancing for a definition.
+func isBalancingEnabled(w *model.World, d *model.Definition) bool {
 	v, _ := w.Prop(d, keyBalance)
 	return !prop.IsFalse(v)
 }
 
-// settled counts the diskful replicas that stay, and tells whether all is calm.
-func settled(tx *model.Tx, definition string) (have int, calm bool) {
-	why, notBefore := BalanceWaits(tx.World, definition)
+// balanceState returns the number of diskful replicas that will remain, and whether balancing may act now.
+func balanceState(tx *model.Tx, definition string) (have int, stable bool) {
+	blockers, notBefore := BalanceBlockers(tx.World, definition)
 	for r := range tx.Resources.Under(definition) {
-		if n, ok := tx.Nodes.Get(r.Node); ok && r.Diskless == model.Diskful && !n.Evacuating && !n.Evicted {
+		n, ok := tx.Nodes.Get(r.Node)
+		inService := ok && !n.Evacuating && !n.Evicted
+		if inService && r.Diskless == model.Diskful {
 			have++
 		}
 	}
-	return have, len(why) == 0 && !tx.Now.Before(notBefore)
+	return have, len(blockers) == 0 && !tx.Now.Before(notBefore)
 }
 
-// BalanceWaits says why the number of a definition's replicas is left as it is for now:
-// something goes or changes, a resync is going on, too many disks are skipped, or no
-// replica is known to be good. Young replicas are left alone until notBefore.
-func BalanceWaits(w *model.World, definition string) (why []string, notBefore time.Time) {
+// BalanceBlockers returns the reasons why the replica count of a definition is not adjusted for now: a
+// replica is being deleted or changed, a resync is running, too many disks are skipped, or no replica is
+// known to be UpToDate. notBefore is the end of the grace period of the newest replica.
+func BalanceBlockers(w *model.World, definition string) (blockers []string, notBefore time.Time) {
 	grace := seconds(w.Props()[keyBalanceGrace])
 	upToDate, skipped, limit := false, 0, skipLimit(w, definition)
 	for _, r := range replica.Replicas(w, definition) {
-		if y := restless(w, r); y != "" {
-			why = append(why, y)
+		if change := pendingChange(w, r); change != "" {
+			blockers = append(blockers, change)
 		}
 		if r.Created != nil && r.Created.Add(grace).After(notBefore) {
 			notBefore = r.Created.Add(grace)
@@ -106,36 +111,39 @@ func BalanceWaits(w *model.World, definition string) (why []string, notBefore ti
 			skipped++
 		}
 		st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-		upToDate = upToDate || r.Diskless == model.Diskful && ok && st.Progress == model.ProgressReady && w.Online(r.Node) && diskGood(st)
+		ready := ok && st.Progress == model.ProgressReady && w.Online(r.Node)
+		if ready && r.Diskless == model.Diskful && allDisksUpToDate(st) {
+			upToDate = true
+		}
 	}
 	if skipped > limit {
-		why = append(why, fmt.Sprintf("the disks of %d replicas are not used, and property %s allows %d", skipped, keyBalanceSkip, limit))
+		blockers = append(blockers, fmt.Sprintf("the disks of %d replicas are skipped, but property %s allows only %d", skipped, keyBalanceSkip, limit))
 	}
 	if !upToDate {
-		why = append(why, "no replica is known to be up to date and online")
+		blockers = append(blockers, "no replica is known to be UpToDate and online")
 	}
-	return why, notBefore
+	return blockers, notBefore
 }
 
-// restless says what is in motion at a replica; empty is nothing.
-func restless(w *model.World, r *model.Resource) string {
-	on := "the replica on node '" + r.Node + "' "
+// pendingChange describes the operation that is in progress on a replica, or returns "".
+func pendingChange(w *model.World, r *model.Resource) string {
+	prefix := "the replica on node '" + r.Node + "' "
 	switch {
 	case r.Deleting != nil:
-		return on + "is being deleted"
+		return prefix + "is being deleted"
 	case r.Created == nil:
-		return on + "is not made yet"
+		return prefix + "has not been created yet"
 	case r.Toggle != model.ToggleNone:
-		return on + "is changing between diskful and diskless"
+		return prefix + "is changing between diskful and diskless"
 	case r.Props[replica.KeyMigrateFrom] != "":
-		return on + "takes over from the one on node '" + r.Props[replica.KeyMigrateFrom] + "'"
-	case resyncs(w, r):
-		return on + "takes part in a resync"
+		return prefix + "is replacing the replica on node '" + r.Props[replica.KeyMigrateFrom] + "'"
+	case isResyncing(w, r):
+		return prefix + "is participating in a resync"
 	}
 	return ""
 }
 
-// skipLimit is how many skipped disks a definition may have and still be balanced.
+// skipLimit returns the number of skipped disks up to which a definition is still balanced.
 func skipLimit(w *model.World, definition string) int {
 	d, ok := w.Definitions.Get(definition)
 	if !ok {
@@ -148,8 +156,8 @@ func skipLimit(w *model.World, definition string) int {
 	return 1
 }
 
-// resyncs tells whether a replica is copying data to or from a peer.
-func resyncs(w *model.World, r *model.Resource) bool {
+// isResyncing reports whether a replica is copying data to or from a peer.
+func isResyncing(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	if !ok || st.DRBD == nil || !w.Online(r.Node) {
 		return false
@@ -164,7 +172,7 @@ func resyncs(w *model.World, r *model.Resource) bool {
 	return false
 }
 
-func diskGood(st *model.ResourceStatus) bool {
+func allDisksUpToDate(st *model.ResourceStatus) bool {
 	return !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState != drbd.DiskUpToDate })
 }
 
@@ -191,15 +199,15 @@ func unplaceOne(tx *model.Tx, d *model.Definition, g *model.Group) string {
 	for i := range replicas {
 		r := &replicas[i]
 		if st, ok := tx.ResourceStatus.Get(d.Name, r.Node); ok && tx.Online(r.Node) {
-			r.UpToDate, r.Ready = diskGood(st), st.Progress == model.ProgressReady
+			r.UpToDate, r.Ready = allDisksUpToDate(st), st.Progress == model.ProgressReady
 			r.InUse = st.InUse != nil && *st.InUse
 		}
 	}
-	verdicts, err := placer.Unplace(Nodes(tx.World), Pools(tx.World), replicas, q, 1)
+	decisions, err := placer.Unplace(Nodes(tx.World), Pools(tx.World), replicas, q, 1)
 	if err != nil {
 		return ""
 	}
-	for _, v := range verdicts {
+	for _, v := range decisions {
 		res, ok := tx.Resources.Get(d.Name, v.Node)
 		if !v.Remove || !ok {
 			continue
@@ -208,22 +216,22 @@ func unplaceOne(tx *model.Tx, d *model.Definition, g *model.Group) string {
 		now := tx.Now
 		next.Deleting = &now
 		tx.PutResource(&next)
-		return "The surplus replica on node '" + v.Node + "' is removed: " + strings.Join(v.Against, ", ")
+		return "Removing the surplus replica on node '" + v.Node + "': " + strings.Join(v.Violations, ", ")
 	}
 	return ""
 }
 
-// Surplus says when balancing takes replicas away again that are more than a definition's group
-// asks for; nothing where they stay.
-func Surplus(tx *model.Tx, definition string) []v1.ApiCallRc {
+// SurplusNotice returns a notice if a definition has more replicas than its group requests and balancing will
+// remove them. Otherwise it returns nil.
+func SurplusNotice(tx *model.Tx, definition string) []v1.ApiCallRc {
 	d, ok := tx.Definitions.Get(definition)
-	if !ok || !replica.Replicated(d) || !Balances(tx.World, d) {
+	if !ok || !replica.IsReplicated(d) || !IsBalanced(tx.World, d) {
 		return nil
 	}
 	g, _ := tx.Groups.Get(d.Group)
 	have := 0
 	for _, r := range replica.Replicas(tx.World, definition) {
-		if replica.HasDisk(r) || replica.Adding(r) {
+		if replica.HasActiveDisk(r) || replica.IsAddingDisk(r) {
 			have++
 		}
 	}
@@ -231,8 +239,8 @@ func Surplus(tx *model.Tx, definition string) []v1.ApiCallRc {
 		return nil
 	}
 	grace := seconds(tx.Props()[keyBalanceGrace])
-	rc := apicall.Info(v1.InfoNoop, fmt.Sprintf("Resource '%s' now has %d replicas with a disk, and resource group '%s' asks for %d: the surplus is removed again after %s.",
+	rc := apicall.Info(v1.InfoNoop, fmt.Sprintf("Resource '%s' now has %d diskful replicas, but resource group '%s' requests %d. Surplus replicas are removed after %s.",
 		d.Name, have, d.Group, g.PlaceCount(), grace))
-	rc.Correction = fmt.Sprintf("To keep it, raise the group's place count, or set property %s of the resource definition to false.", keyBalance)
+	rc.Correction = fmt.Sprintf("To keep them, increase the group's place count, or set property %s of the resource definition to false.", keyBalance)
 	return []v1.ApiCallRc{rc}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// replicated makes a world of four nodes with one DRBD definition whose group wants
-// two replicas and which has some, each of an age.
+// replicated returns a transaction on four nodes with one DRBD definition whose group requests two replicas.
+// The definition has the given number of replicas, with the given age and disk state.
 func replicated(have int, age time.Duration, disk string, change func(*model.Tx)) *model.Tx {
 	now := time.Unix(1_000_000, 0)
 	n := 0
@@ -30,8 +30,8 @@ func replicated(have int, age time.Duration, disk string, change func(*model.Tx)
 		if i >= have {
 			continue
 		}
-		made := now.Add(-age)
-		tx.PutResource(&model.Resource{Definition: "data", Node: name, Stack: stack, Created: &made, Volumes: []model.Volume{{Pool: "pool"}}})
+		created := now.Add(-age)
+		tx.PutResource(&model.Resource{Definition: "data", Node: name, Stack: stack, Created: &created, Volumes: []model.Volume{{Pool: "pool"}}})
 		tx.SetResourceStatus(&model.ResourceStatus{Definition: "data", Node: name, Progress: model.ProgressReady,
 			Volumes: []model.VolumeStatus{{UsableKiB: 1 << 10, DiskState: disk}}})
 	}
@@ -41,10 +41,10 @@ func replicated(have int, age time.Duration, disk string, change func(*model.Tx)
 	return tx
 }
 
-// TestBalance: place counts are kept over time, and nothing is touched that is not calm.
+// Balancing restores the place count and leaves unstable definitions alone.
 func TestBalance(t *testing.T) {
 	const old, young = 2 * time.Hour, 30 * time.Minute
-	off := func(tx *model.Tx) {
+	disable := func(tx *model.Tx) {
 		d, _ := tx.Definitions.Get("data")
 		next := *d
 		next.Props = map[string]string{keyBalance: "false"}
@@ -62,17 +62,17 @@ func TestBalance(t *testing.T) {
 		disk     string
 		change   func(*model.Tx)
 		replicas int
-		going    int
+		deleting int
 	}{
-		"as wanted":                      {2, old, "UpToDate", nil, 2, 0},
-		"one missing is placed":          {1, old, "UpToDate", nil, 2, 0},
-		"two surplus go one by one":      {4, old, "UpToDate", nil, 4, 1},
-		"in the grace period":            {1, young, "UpToDate", nil, 1, 0},
-		"none up to date":                {1, old, "Inconsistent", nil, 1, 0},
-		"surplus, but none up to date":   {3, old, "Inconsistent", nil, 3, 0},
-		"turned off":                     {1, old, "UpToDate", off, 1, 0},
-		"an evacuating one counts not":   {2, old, "UpToDate", evacuating, 3, 0},
-		"nothing placed is not balanced": {0, old, "UpToDate", nil, 0, 0},
+		"at the place count":                            {2, old, "UpToDate", nil, 2, 0},
+		"a missing replica is placed":                   {1, old, "UpToDate", nil, 2, 0},
+		"surplus replicas are removed one at a time":    {4, old, "UpToDate", nil, 4, 1},
+		"in the grace period":                           {1, young, "UpToDate", nil, 1, 0},
+		"none up to date":                               {1, old, "Inconsistent", nil, 1, 0},
+		"surplus, but none up to date":                  {3, old, "Inconsistent", nil, 3, 0},
+		"disabled":                                      {1, old, "UpToDate", disable, 1, 0},
+		"an evacuating replica does not count":          {2, old, "UpToDate", evacuating, 3, 0},
+		"a definition without replicas is not balanced": {0, old, "UpToDate", nil, 0, 0},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -85,8 +85,8 @@ func TestBalance(t *testing.T) {
 					going++
 				}
 			}
-			if replicas != c.replicas || going != c.going {
-				t.Errorf("%d replicas, %d of them going; want %d and %d", replicas, going, c.replicas, c.going)
+			if replicas != c.replicas || going != c.deleting {
+				t.Errorf("%d replicas, %d of them being deleted; want %d and %d", replicas, going, c.replicas, c.deleting)
 			}
 		})
 	}

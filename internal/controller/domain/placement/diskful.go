@@ -14,59 +14,59 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// addDiskful puts a diskful replica where the placer wants it: a new one, or a disk
-// for the diskless one that is there. with are all nodes of the placement.
-func addDiskful(tx *model.Tx, d *model.Definition, c placer.Verdict, stack []v1.LayerType, from string, with ...string) ([]v1.ApiCallRc, error) {
+// addDiskful creates a diskful replica at the location that the placer chose, or adds a disk to the diskless
+// replica that is already there. addedNodes lists all nodes of the placement.
+func addDiskful(tx *model.Tx, d *model.Definition, c placer.Decision, stack []v1.LayerType, from string, addedNodes ...string) ([]v1.ApiCallRc, error) {
 	old, ok := tx.Resources.Get(d.Name, c.Node)
-	if ok && old.Deleting == nil && old.Diskless != model.Diskful && model.HasLayer(old.Stack, v1.LayerTypeDrbd) {
-		return GiveDisk(tx, d, old, replica.Disk{Pool: c.Name, By: replica.ByAutoPlacer, MigrateFrom: from})
+	hasDiskless := ok && old.Deleting == nil && old.Diskless != model.Diskful
+	if hasDiskless && model.HasLayer(old.Stack, v1.LayerTypeDrbd) {
+		return AddDisk(tx, d, old, replica.Disk{Pool: c.Name, By: replica.ByAutoPlacer, MigrateFrom: from})
 	}
 	props := map[string]string{replica.KeyPool: c.Name, replica.KeyDiskfulBy: replica.ByAutoPlacer}
 	if from != "" {
 		props[replica.KeyMigrateFrom] = from
 	}
-	return replica.Add(tx, replica.New{Definition: d.Name, Node: c.Node, Pool: c.Name, Stack: stack, Props: props,
-		DRBD: drbdalloc.Request{With: with}})
+	return replica.Add(tx, replica.Spec{Definition: d.Name, Node: c.Node, Pool: c.Name, Stack: stack, Props: props,
+		DRBD: drbdalloc.Request{AddedNodes: addedNodes}})
 }
 
-// ByHand adds a replica on the node that a user has named, if there is room for it.
-func ByHand(tx *model.Tx, d *model.Definition, nr replica.New) ([]v1.ApiCallRc, error) {
-	if nr.Diskless == model.Diskful && nr.Pool == "" {
-		nr.Otherwise = UnnamedPool(tx.World, d, nr.Node, nr.Stack)
+// AddManually adds a replica on the node that the user specified, if there is enough space.
+func AddManually(tx *model.Tx, d *model.Definition, spec replica.Spec) ([]v1.ApiCallRc, error) {
+	if spec.Diskless == model.Diskful && spec.Pool == "" {
+		spec.FallbackPool = FallbackPool(tx.World, d, spec.Node, spec.Stack)
 	}
-	if err := CheckSpace(tx.World, d, nr); err != nil {
+	if err := CheckSpace(tx.World, d, spec); err != nil {
 		return nil, err
 	}
-	return replica.Add(tx, nr)
+	return replica.Add(tx, spec)
 }
 
-// GiveDisk orders a disk for a diskless replica, if there is room for it, and says so.
-func GiveDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk replica.Disk) ([]v1.ApiCallRc, error) {
+// AddDisk requests a disk for a diskless replica, if there is enough space, and returns the API response.
+func AddDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk replica.Disk) ([]v1.ApiCallRc, error) {
 	if p, ok := tx.Pools.Get(r.Node, r.Props[model.KeyPool]); ok && p.Diskless() {
-		// Clients name the pool of a diskless replica, too. It is none for a disk.
-		named := *r
-		named.Props = replica.WithProp(r.Props, model.KeyPool, "")
-		r = &named
+		// Clients also set the pool property on diskless replicas. A diskless pool cannot hold the new disk.
+		withoutPool := *r
+		withoutPool.Props = replica.WithProp(r.Props, model.KeyPool, "")
+		r = &withoutPool
 	}
 	if disk.Pool == "" {
-		// What may be left of its former disk stays where it is.
-		disk.Otherwise = cmp.Or(formerPool(tx.World, r), UnnamedPool(tx.World, d, r.Node, r.Stack))
+		// Any remains of the former disk must stay in the same pool.
+		disk.FallbackPool = cmp.Or(formerPool(tx.World, r), FallbackPool(tx.World, d, r.Node, r.Stack))
 	}
 	if r.Toggle == model.ToggleNone || r.Toggle == model.ToggleAddRequested {
 		if err := CheckDisk(tx.World, d, r, disk); err != nil {
 			return nil, err
 		}
 	}
-	next, err := replica.BeginAdd(tx, d, r, disk)
+	next, err := replica.StartAddDisk(tx, d, r, disk)
 	if err != nil {
 		return nil, err
 	}
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + describe.ResourceName(d.Name, r.Node) + " gets a disk.",
+	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "Adding a disk to " + describe.ResourceName(d.Name, r.Node) + ".",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": r.Node, "UUID": next.UUID}}}, nil
 }
 
-// formerPool is the pool with storage that a diskless replica still has a part in; empty
-// for none.
+// formerPool returns the pool with storage to which a volume of a diskless replica is still assigned, or "".
 func formerPool(w *model.World, r *model.Resource) string {
 	for _, v := range r.Volumes {
 		if p, ok := w.Pools.Get(r.Node, v.Pool); ok && !p.Diskless() {
@@ -76,21 +76,20 @@ func formerPool(w *model.World, r *model.Resource) string {
 	return ""
 }
 
-// takeOut undoes what was placed when the rest could not be.
-func takeOut(tx *model.Tx, definition string, placed []placer.Verdict) {
+// undoPlacement undoes the replicas that were placed before the placement failed.
+func undoPlacement(tx *model.Tx, definition string, placed []placer.Decision) {
 	for _, c := range placed {
-		if was, ok := tx.Base().Resources.Get(definition, c.Node); ok {
-			tx.PutResource(was)
+		if previous, ok := tx.Base().Resources.Get(definition, c.Node); ok {
+			tx.PutResource(previous)
 			continue
 		}
 		tx.DeleteResource(definition, c.Node)
 	}
 }
 
-// Instead finds the place for a replica that takes over from the one on a node, as if
-// that one were gone already. Targets, if any, are the only nodes to use; others are
-// never used.
-func Instead(w *model.World, d *model.Definition, from string, targets, others []string) (placer.Verdict, error) {
+// FindReplacement finds the location for a replica that replaces the replica on node from, as if that replica
+// were already gone. If targets is not empty, only those nodes are used. The excluded nodes are never used.
+func FindReplacement(w *model.World, d *model.Definition, from string, targets, excluded []string) (placer.Decision, error) {
 	filter := v1.AutoSelectFilter{}
 	if g, ok := w.Groups.Get(d.Group); ok {
 		filter = g.Filter
@@ -98,10 +97,10 @@ func Instead(w *model.World, d *model.Definition, from string, targets, others [
 	stack := replica.Stack(w, d, nil)
 	q, err := Query(w, &filter, stack)
 	if err != nil {
-		return placer.Verdict{}, err
+		return placer.Decision{}, err
 	}
-	q.Resource, q.Additional, q.PlaceCount, q.AllowMixing = d.Name, 1, 0, mixing.Allowed(w, d)
-	q.MinIOSizeBytes = mixing.KeptBlock(w, d)
+	q.Resource, q.Additional, q.PlaceCount, q.AllowMixing = d.Name, 1, 0, mixing.IsAllowed(w, d)
+	q.MinIOSizeBytes = mixing.FrozenBlockSize(w, d)
 	if len(targets) > 0 {
 		q.NodeNames = slices.DeleteFunc(slices.Clone(targets), func(n string) bool {
 			return len(filter.NodeNameList) > 0 && !slices.ContainsFunc(filter.NodeNameList, func(l string) bool { return model.Key(l) == model.Key(n) })
@@ -111,16 +110,16 @@ func Instead(w *model.World, d *model.Definition, from string, targets, others [
 		}
 	}
 	if q.VolumeSizesKiB, err = volumeSizes(w, d, stack); err != nil {
-		return placer.Verdict{}, err
+		return placer.Decision{}, err
 	}
-	q.Veto = occupied(w, d.Name)
-	for _, n := range others {
+	q.Veto = nodesWithLeftovers(w, d.Name)
+	for _, n := range excluded {
 		if got, ok := w.Nodes.Get(n); ok {
 			n = got.Name
 		}
 		q.Veto[n] = "it was excluded with --do-not-target"
 	}
-	maps.Copy(q.Veto, adding(w, d.Name))
+	maps.Copy(q.Veto, nodesUnableToAddDisk(w, d.Name))
 	deployed := Replicas(w, d.Name)
 	for i := range deployed {
 		if model.Key(deployed[i].Node) == model.Key(from) {
@@ -129,14 +128,14 @@ func Instead(w *model.World, d *model.Definition, from string, targets, others [
 	}
 	res, err := placer.Place(Nodes(w), Pools(w), deployed, q)
 	if err != nil {
-		return placer.Verdict{}, err
+		return placer.Decision{}, err
 	}
 	return res.Chosen[0], nil
 }
 
-// adding lists the nodes whose replica cannot be given a disk now: it gets one already,
-// or nothing runs there.
-func adding(w *model.World, definition string) map[string]string {
+// nodesUnableToAddDisk returns the nodes whose replica cannot get a disk now, with the reason: the replica is
+// already being toggled or is inactive.
+func nodesUnableToAddDisk(w *model.World, definition string) map[string]string {
 	out := map[string]string{}
 	for _, r := range replica.Replicas(w, definition) {
 		switch {
@@ -149,8 +148,8 @@ func adding(w *model.World, definition string) map[string]string {
 	return out
 }
 
-// AddInstead puts a diskful replica where Instead found a place; the replica on the
-// node it takes over from goes once the new one is complete.
-func AddInstead(tx *model.Tx, d *model.Definition, c placer.Verdict, from string) ([]v1.ApiCallRc, error) {
+// AddReplacement creates a diskful replica at the location that FindReplacement returned. The replica on node
+// from is deleted once the new replica is UpToDate.
+func AddReplacement(tx *model.Tx, d *model.Definition, c placer.Decision, from string) ([]v1.ApiCallRc, error) {
 	return addDiskful(tx, d, c, replica.Stack(tx.World, d, nil), from)
 }

@@ -1,5 +1,5 @@
-// Package placement joins the state with the pure placer: it describes nodes, pools
-// and replicas to it and turns its choice into replicas.
+// Package placement connects the cluster state to the pure placer. It converts nodes, pools and replicas to
+// the placer's input, and turns the placer's choice into replicas.
 package placement
 
 import (
@@ -17,27 +17,27 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// Overlay lays a request's filter over a group's: what is given wins, an empty
-// list clears, and so does one with nothing but an empty text; what is absent stays.
-func Overlay(base v1.AutoSelectFilter, over *v1.AutoSelectFilter) (v1.AutoSelectFilter, error) {
-	if over == nil {
+// Overlay applies a request's filter on top of a group's filter. Fields that are set take precedence, and
+// absent fields keep their value. An empty list, or a list of only empty strings, clears the field.
+func Overlay(base v1.AutoSelectFilter, override *v1.AutoSelectFilter) (v1.AutoSelectFilter, error) {
+	if override == nil {
 		return base, nil
 	}
 	out := base
-	if over.PlaceCount != nil {
-		out.PlaceCount = over.PlaceCount
-		if *over.PlaceCount == 0 {
+	if override.PlaceCount != nil {
+		out.PlaceCount = override.PlaceCount
+		if *override.PlaceCount == 0 {
 			out.PlaceCount = nil
 		}
 	}
-	if over.AdditionalPlaceCount != nil {
-		out.AdditionalPlaceCount = over.AdditionalPlaceCount
+	if override.AdditionalPlaceCount != nil {
+		out.AdditionalPlaceCount = override.AdditionalPlaceCount
 	}
 	lists := []struct{ to, from *[]string }{
-		{&out.NodeNameList, &over.NodeNameList}, {&out.StoragePoolList, &over.StoragePoolList},
-		{&out.StoragePoolDisklessList, &over.StoragePoolDisklessList}, {&out.NotPlaceWithRsc, &over.NotPlaceWithRsc},
-		{&out.ReplicasOnSame, &over.ReplicasOnSame}, {&out.ReplicasOnDifferent, &over.ReplicasOnDifferent},
-		{&out.LayerStack, &over.LayerStack}, {&out.ProviderList, &over.ProviderList},
+		{&out.NodeNameList, &override.NodeNameList}, {&out.StoragePoolList, &override.StoragePoolList},
+		{&out.StoragePoolDisklessList, &override.StoragePoolDisklessList}, {&out.NotPlaceWithRsc, &override.NotPlaceWithRsc},
+		{&out.ReplicasOnSame, &override.ReplicasOnSame}, {&out.ReplicasOnDifferent, &override.ReplicasOnDifferent},
+		{&out.LayerStack, &override.LayerStack}, {&out.ProviderList, &override.ProviderList},
 	}
 	for _, l := range lists {
 		if *l.from != nil {
@@ -48,31 +48,31 @@ func Overlay(base v1.AutoSelectFilter, over *v1.AutoSelectFilter) (v1.AutoSelect
 		}
 	}
 	out.LayerStack, out.ProviderList = upper(out.LayerStack), upper(out.ProviderList)
-	if over.StoragePool != "" && over.StoragePoolList == nil {
-		out.StoragePoolList = []string{over.StoragePool}
+	if override.StoragePool != "" && override.StoragePoolList == nil {
+		out.StoragePoolList = []string{override.StoragePool}
 	}
-	if over.XReplicasOnDifferentMap != nil {
-		out.XReplicasOnDifferentMap = over.XReplicasOnDifferentMap
+	if override.XReplicasOnDifferentMap != nil {
+		out.XReplicasOnDifferentMap = override.XReplicasOnDifferentMap
 	}
 	if len(out.XReplicasOnDifferentMap) == 0 {
 		out.XReplicasOnDifferentMap = nil
 	}
-	if over.NotPlaceWithRscRegex != nil {
-		out.NotPlaceWithRscRegex = over.NotPlaceWithRscRegex
+	if override.NotPlaceWithRscRegex != nil {
+		out.NotPlaceWithRscRegex = override.NotPlaceWithRscRegex
 	}
 	if out.NotPlaceWithRscRegex != nil && *out.NotPlaceWithRscRegex == "" {
 		out.NotPlaceWithRscRegex = nil
 	}
-	if over.DisklessOnRemaining != nil {
-		out.DisklessOnRemaining = over.DisklessOnRemaining
+	if override.DisklessOnRemaining != nil {
+		out.DisklessOnRemaining = override.DisklessOnRemaining
 	}
-	if over.DisklessType != "" {
-		out.DisklessType = over.DisklessType
+	if override.DisklessType != "" {
+		out.DisklessType = override.DisklessType
 	}
 	return out, nil
 }
 
-// upper spells the names of kinds as the API answers them, however they were sent.
+// upper converts kind names to upper case, as the API returns them.
 func upper(list []string) []string {
 	var out []string
 	for _, s := range list {
@@ -81,14 +81,14 @@ func upper(list []string) []string {
 	return out
 }
 
-// CheckFilter checks what a filter says on its own.
+// CheckFilter validates a filter without consulting the cluster state.
 func CheckFilter(f *v1.AutoSelectFilter) error {
 	if f.PlaceCount != nil && *f.PlaceCount < -1 {
-		return apierror.New(v1.FailInvalidPlaceCount, "%d is no place count.", *f.PlaceCount).
-			Because("field 'place_count' must be at least 1, 0 to clear it, or −1 for all nodes").
-			Fix("Give the number of diskful replicas.")
+		return apierror.New(v1.FailInvalidPlaceCount, "%d is not a valid place count.", *f.PlaceCount).
+			Because("field 'place_count' must be at least 1, or 0 to clear it, or -1 for all nodes").
+			Fix("Specify the number of diskful replicas.")
 	}
-	if _, _, err := definition.Stack(layers(f.LayerStack)); err != nil {
+	if _, _, err := definition.CheckStack(layers(f.LayerStack)); err != nil {
 		return err
 	}
 	for _, p := range slices.Concat(f.StoragePoolList, f.StoragePoolDisklessList) {
@@ -98,8 +98,8 @@ func CheckFilter(f *v1.AutoSelectFilter) error {
 	}
 	for _, p := range f.ProviderList {
 		if capability.Of(v1.ProviderKind(strings.ToUpper(p))).Kind == "" {
-			return apierror.New(v1.FailInvalidProvider, "'%s' is no storage provider.", p).
-				Because("field 'provider_list' has an unknown value").Fix("Use %s.", capability.Names(capability.Driven))
+			return apierror.New(v1.FailInvalidProvider, "'%s' is not a valid storage provider.", p).
+				Because("field 'provider_list' has an unknown value").Fix("Use %s.", capability.Names(capability.Implemented))
 		}
 	}
 	if f.NotPlaceWithRscRegex != nil {
@@ -114,7 +114,7 @@ func CheckFilter(f *v1.AutoSelectFilter) error {
 		for _, e := range l.list {
 			if _, err := placer.ParseRule(l.name, e); err != nil {
 				if f, ok := apierror.As(err); ok && f.Cause == "" {
-					f.Because("field '%s' has an entry that is no rule: '%s'", l.name, e)
+					f.Because("field '%s' has an invalid entry: '%s'", l.name, e)
 				}
 				return err
 			}
@@ -122,15 +122,15 @@ func CheckFilter(f *v1.AutoSelectFilter) error {
 	}
 	for k, n := range f.XReplicasOnDifferentMap {
 		if n < 1 {
-			return apierror.New(v1.FailInvalidRequest, "%d is no number of replicas for '%s'.", n, k).
-				Because("field 'x_replicas_on_different_map' needs numbers of at least 1").Fix("Give the number of replicas per value.")
+			return apierror.New(v1.FailInvalidRequest, "%d is not a valid number of replicas for '%s'.", n, k).
+				Because("field 'x_replicas_on_different_map' requires numbers of at least 1").Fix("Specify the number of replicas per value.")
 		}
 	}
 	return nil
 }
 
-// UnknownPools warns about storage pools in a filter that no node has.
-func UnknownPools(w *model.World, f *v1.AutoSelectFilter) []v1.ApiCallRc {
+// UnknownPoolWarnings returns a warning for each storage pool in a filter that no node has.
+func UnknownPoolWarnings(w *model.World, f *v1.AutoSelectFilter) []v1.ApiCallRc {
 	var out []v1.ApiCallRc
 	for _, name := range slices.Concat(f.StoragePoolList, f.StoragePoolDisklessList) {
 		known := false
@@ -139,24 +139,23 @@ func UnknownPools(w *model.World, f *v1.AutoSelectFilter) []v1.ApiCallRc {
 		}
 		if !known {
 			out = append(out, v1.ApiCallRc{RetCode: v1.WarnNotFound, Message: "No node has a storage pool '" + name + "'.",
-				Cause:      "The filter names it, so that nothing can be placed as long as that is so, unless another one is named too.",
-				Correction: "Create it with 'storage-pool create', or correct the name; 'storage-pool list' shows what is there.",
+				Cause:      "The filter lists this pool, so nothing can be placed until it exists, unless the filter also lists another pool.",
+				Correction: "Create it with 'storage-pool create', or correct the name. 'storage-pool list' lists the existing pools.",
 				ObjRefs:    map[string]string{"StorPoolDfn": name}})
 		}
 	}
 	return out
 }
 
-// KnownNodes refuses a filter that asks for a node that there is not. nil is a filter that
-// asks for nothing.
-func KnownNodes(w *model.World, f *v1.AutoSelectFilter) error {
+// CheckNodesExist rejects a filter that lists a nonexistent node. The filter may be nil.
+func CheckNodesExist(w *model.World, f *v1.AutoSelectFilter) error {
 	if f == nil {
 		return nil
 	}
 	for _, n := range f.NodeNameList {
 		if _, ok := w.Nodes.Get(n); !ok {
 			return apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(n), "Node", n).
-				Because("field 'node_name_list' names it, but there is no such node")
+				Because("field 'node_name_list' lists it, but there is no such node")
 		}
 	}
 	return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// StorageKiB is the size of the storage that a volume definition needs below the
-// layers of a stack. The fault says that the layers cannot have that size.
+// StorageKiB returns the size of the storage that a volume definition needs below the layers of a stack. It
+// returns an error if the layers do not support that size.
 func StorageKiB(w *model.World, d *model.Definition, vd model.VolumeDefinition, stack []v1.LayerType) (int64, error) {
 	if vd.Gross {
 		return vd.SizeKiB, nil
@@ -27,8 +27,8 @@ func StorageKiB(w *model.World, d *model.Definition, vd model.VolumeDefinition, 
 	return kib + capability.HeadersKiB(stack), nil
 }
 
-// UsableKiB is the size of a volume whose storage has kib, below the layers of a stack;
-// 0 where nothing is left.
+// UsableKiB returns the usable size of a volume that has kib of storage below the layers of a stack, or 0 if
+// the overhead leaves nothing.
 func UsableKiB(w *model.World, d *model.Definition, kib int64, stack []v1.LayerType) int64 {
 	kib = max(0, kib-capability.HeadersKiB(stack))
 	if !model.HasLayer(stack, v1.LayerTypeDrbd) {
@@ -41,7 +41,7 @@ func UsableKiB(w *model.World, d *model.Definition, kib int64, stack []v1.LayerT
 	return net
 }
 
-// volumeSizes are the sizes of the storage of a definition's volumes.
+// volumeSizes returns the storage sizes of a definition's volumes.
 func volumeSizes(w *model.World, d *model.Definition, stack []v1.LayerType) ([]int64, error) {
 	var out []int64
 	for _, vd := range d.Volumes {

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// What a pool is said to have promised is what the layers really take.
-func TestPromisedIsWhatLayersTake(t *testing.T) {
+// The space that is accounted to a pool equals the space that the layers really need.
+func TestStorageKiBMatchesLayers(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		net := rapid.Int64Range(4, 1<<36).Draw(rt, "net")
 		peers := rapid.IntRange(1, 31).Draw(rt, "peers")

@@ -15,101 +15,101 @@ import (
 
 const keyTarget = "AutoplaceTarget"
 
-// Nodes describes the nodes with a satellite to the placer, which changes nothing of it.
+// Nodes returns the placer's view of the nodes that have a satellite. The caller must not modify the nodes.
 func Nodes(w *model.World) []*placer.Node {
 	out := make([]*placer.Node, 0, w.Nodes.Len())
-	clusterOff := prop.IsFalse(w.Props()[keyTarget])
-	d := describedBefore(w)
+	clusterDisabled := prop.IsFalse(w.Props()[keyTarget])
+	d := sharedInputCache(w)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	defer d.nodes.end()
-	for u := range w.NodeUses {
+	defer d.nodes.endRound()
+	for u := range w.NodeEntries {
 		if u.Node.Type.HasSatellite() && !u.Node.Type.Special() {
-			out = append(out, d.nodes.of(nodeParts{u, clusterOff}, describeNode))
+			out = append(out, d.nodes.get(nodeInputs{u, clusterDisabled}, describeNode))
 		}
 	}
 	return out
 }
 
-// nodeParts is all that the description of a node follows from.
-type nodeParts struct {
-	model.NodeUse
-	clusterOff bool
+// nodeInputs holds everything that the placer's view of a node depends on.
+type nodeInputs struct {
+	model.NodeEntry
+	clusterDisabled bool
 }
 
-func describeNode(u nodeParts) *placer.Node {
+func describeNode(u nodeInputs) *placer.Node {
 	n := u.Node
-	p := &placer.Node{Name: n.Name, MixesKinds: mixing.CapableHost(u.Status), Props: n.Props, Evacuating: n.Evacuating, Evicted: n.Evicted,
+	p := &placer.Node{Name: n.Name, SupportsMixing: mixing.HostSupports(u.Status), Props: n.Props, Evacuating: n.Evacuating, Evicted: n.Evicted,
 		Deleting: n.Deleting != nil, ResourceCount: u.Resources, NoAutoplace: prop.IsFalse(n.Props[keyTarget])}
-	if _, own := n.Props[keyTarget]; !own {
-		p.NoAutoplace = u.clusterOff
+	if _, setOnNode := n.Props[keyTarget]; !setOnNode {
+		p.NoAutoplace = u.clusterDisabled
 	}
 	if st := u.Status; st != nil {
 		p.Online = st.State == model.ConnOnline
 		if st.Host != nil {
-			p.Layers, p.Providers, p.UnsupportedWhy = st.Host.LayerSet, st.Host.ProviderSet, st.Host.UnsupportedWhy
+			p.Layers, p.Providers, p.UnsupportedReasons = st.Host.LayerSet, st.Host.ProviderSet, st.Host.UnsupportedReasons
 		}
 	}
 	if !p.Online {
-		p.WhyOffline = describe.WhyNotOnline(u.Status)
+		p.OfflineReason = describe.OfflineReasonOf(u.Status)
 	}
 	return p
 }
 
-// Pools describes the storage pools to the placer, which changes nothing of it.
+// Pools returns the placer's view of the storage pools. The caller must not modify the pools.
 func Pools(w *model.World) []*placer.Pool {
 	out := make([]*placer.Pool, 0, w.Pools.Len())
-	v := viewer{World: w, cluster: w.Controller()}
-	d := describedBefore(w)
+	v := poolResolver{World: w, cluster: w.Controller()}
+	d := sharedInputCache(w)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	defer d.pools.end()
-	for u := range w.PoolUses {
-		out = append(out, d.pools.of(v.parts(u), describePool))
+	defer d.pools.endRound()
+	for u := range w.PoolEntries {
+		out = append(out, d.pools.get(v.inputs(u), describePool))
 	}
 	return out
 }
 
-// Pool describes one storage pool.
+// Pool returns the placer's view of one storage pool.
 func Pool(w *model.World, p *model.Pool) *placer.Pool {
-	v := viewer{World: w, cluster: w.Controller()}
-	u := model.PoolUse{Pool: p, Tally: w.PoolTally(p.Node, p.Name)}
+	v := poolResolver{World: w, cluster: w.Controller()}
+	u := model.PoolEntry{Pool: p, Reservation: w.PoolReservation(p.Node, p.Name)}
 	u.Status, _ = w.PoolStatus.Get(p.Node, p.Name)
-	return describePool(v.parts(u))
+	return describePool(v.inputs(u))
 }
 
-// viewer looks at the pools of one world. It keeps what many pools share, for every
-// spawn looks at all of them.
-type viewer struct {
+// poolResolver collects the inputs for the pools of one World. It caches the lookups that many pools share,
+// because every spawn visits all pools.
+type poolResolver struct {
 	*model.World
 	cluster *model.Controller
-	// def is the pool definition that was looked up last, node the node.
+	// def and node are the results of the most recent lookups.
 	def  *model.PoolDefinition
 	node *model.Node
 }
 
-// poolParts is all that the description of a pool follows from. What a thin pool inherits
-// its limits from is nil for others, and where it is missing.
-type poolParts struct {
-	model.PoolUse
+// poolInputs holds everything that the placer's view of a pool depends on. def, node and cluster are the
+// objects from which a thin pool inherits its limits. They are nil for other pools and for missing objects.
+type poolInputs struct {
+	model.PoolEntry
 	def     *model.PoolDefinition
 	node    *model.Node
 	cluster *model.Controller
 }
 
-func (w *viewer) parts(u model.PoolUse) poolParts {
-	if !thin(u.Pool) {
-		return poolParts{PoolUse: u}
+func (w *poolResolver) inputs(u model.PoolEntry) poolInputs {
+	if !isThin(u.Pool) {
+		return poolInputs{PoolEntry: u}
 	}
-	return poolParts{PoolUse: u, def: w.definition(u.Pool.Name), node: w.nodeOf(u.Pool.Node), cluster: w.cluster}
+	return poolInputs{PoolEntry: u, def: w.definition(u.Pool.Name), node: w.nodeOf(u.Pool.Node), cluster: w.cluster}
 }
 
-func thin(p *model.Pool) bool {
+func isThin(p *model.Pool) bool {
 	return capability.Of(p.Kind).Traits&(capability.Thin|capability.Diskless) == capability.Thin
 }
 
-// definition is a pool's definition, nil for none.
-func (w *viewer) definition(pool string) *model.PoolDefinition {
+// definition returns the definition of a pool, or nil.
+func (w *poolResolver) definition(pool string) *model.PoolDefinition {
 	if w.def == nil || w.def.Name != pool {
 		d, ok := w.PoolDefinitions.Get(pool)
 		if !ok {
@@ -120,8 +120,8 @@ func (w *viewer) definition(pool string) *model.PoolDefinition {
 	return w.def
 }
 
-// nodeOf is a pool's node, nil for none; pools come sorted by node.
-func (w *viewer) nodeOf(node string) *model.Node {
+// nodeOf returns the node of a pool, or nil. Pools arrive sorted by node.
+func (w *poolResolver) nodeOf(node string) *model.Node {
 	if w.node == nil || w.node.Name != node {
 		n, ok := w.Nodes.Get(node)
 		if !ok {
@@ -132,24 +132,24 @@ func (w *viewer) nodeOf(node string) *model.Node {
 	return w.node
 }
 
-func describePool(u poolParts) *placer.Pool {
-	p, t := u.Pool, u.Tally
-	out := &placer.Pool{Node: p.Node, Name: p.Name, Kind: p.Kind, Thin: thin(p), Diskless: p.Diskless(),
+func describePool(u poolInputs) *placer.Pool {
+	p, t := u.Pool, u.Reservation
+	out := &placer.Pool{Node: p.Node, Name: p.Name, Kind: p.Kind, Thin: isThin(p), Diskless: p.Diskless(),
 		ReservedKiB: t.ReservedKiB, SharedSpace: p.SharedSpace, NoAutoplace: prop.IsFalse(p.Props[keyTarget]) || capability.Of(p.Kind).Stack != nil}
 	if st := u.Status; st != nil {
 		out.CapacityKnown, out.FreeKiB, out.TotalKiB = st.Known, st.FreeKiB, st.TotalKiB
 		out.MinIOSizeBytes = st.MinIOSizeBytes
 	}
 	if out.Thin {
-		u.thinLimits(out)
+		u.setThinLimits(out)
 	} else {
-		// What is promised but not made yet does not show in a thick pool's free space.
+		// The free space of a thick pool does not reflect volumes that have not been created yet.
 		out.PendingKiB = max(0, t.ReservedKiB-t.PresentKiB)
 	}
 	return out
 }
 
-func (u *poolParts) thinLimits(out *placer.Pool) {
+func (u *poolInputs) setThinLimits(out *placer.Pool) {
 	levels := [3]map[string]string{0: u.Pool.Props}
 	if u.def != nil {
 		levels[1] = u.def.Props
@@ -167,7 +167,7 @@ func (u *poolParts) thinLimits(out *placer.Pool) {
 	}
 	free, total, err := placer.Ratios(get)
 	if err != nil {
-		// A stored value that no longer parses never allows more than no over-subscription.
+		// An invalid stored value disables oversubscription.
 		free, total = 1, 1
 	}
 	out.RatioFree, out.RatioTotal = free, total
@@ -183,34 +183,37 @@ func (u *poolParts) thinLimits(out *placer.Pool) {
 	}
 }
 
-// Replicas describes a definition's replicas to the placer.
+// Replicas returns the placer's view of a definition's replicas.
 func Replicas(w *model.World, definition string) []placer.Replica {
 	var out []placer.Replica
 	rs := replica.Replicas(w, definition)
 	for r := range w.Resources.Under(definition) {
-		// What is under way counts as done: disks that come or go, and migrations.
-		diskless := r.Diskless != model.Diskful && !replica.Adding(r) || replica.Removing(r)
+		// Pending disk additions, disk removals and migrations count as completed.
+		diskless := r.Diskless != model.Diskful && !replica.IsAddingDisk(r) || replica.IsRemovingDisk(r)
 		p := placer.Replica{Node: r.Node, Diskless: diskless, Tiebreaker: diskless && r.Diskless == model.Tiebreaker,
 			SkipDisk: prop.IsTrue(r.Props[replica.KeySkipDisk]),
-			Deleting: r.Deleting != nil || replica.MigratesTo(rs, r.Node) != nil,
-			Leaving:  r.Deleting == nil && (replica.Removing(r) || replica.MigratesTo(rs, r.Node) != nil)}
+			Deleting: r.Deleting != nil || replica.MigrationTarget(rs, r.Node) != nil,
+			Leaving:  r.Deleting == nil && (replica.IsRemovingDisk(r) || replica.MigrationTarget(rs, r.Node) != nil)}
 		if len(r.Volumes) > 0 {
 			p.Pool = r.Volumes[0].Pool
 			if pool, ok := w.Pools.Get(r.Node, p.Pool); ok {
 				p.Kind, p.SharedSpace = pool.Kind, pool.SharedSpace
 			}
-			p.FurtherKinds = furtherKinds(w, r, p.Kind)
+			p.OtherKinds = otherKinds(w, r, p.Kind)
 		}
 		out = append(out, p)
 	}
 	return out
 }
 
-// furtherKinds are the kinds of storage of further volumes that differ from the first.
-func furtherKinds(w *model.World, r *model.Resource, first v1.ProviderKind) []v1.ProviderKind {
+// otherKinds returns the storage kinds of the replica's other volumes that differ from the kind of the first
+// volume.
+func otherKinds(w *model.World, r *model.Resource, first v1.ProviderKind) []v1.ProviderKind {
 	var out []v1.ProviderKind
 	for _, v := range r.Volumes[1:] {
-		if p, ok := w.Pools.Get(r.Node, v.Pool); ok && p.Kind != first && !p.Diskless() && !slices.Contains(out, p.Kind) {
+		p, ok := w.Pools.Get(r.Node, v.Pool)
+		differs := ok && p.Kind != first && !p.Diskless()
+		if differs && !slices.Contains(out, p.Kind) {
 			out = append(out, p.Kind)
 		}
 	}

@@ -10,11 +10,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// UnnamedPool is the storage pool on a node for the disk of a replica where neither the
-// user nor a property names one: one that the group names, else one that other replicas
-// use, else the default one, else any. Among several the placer chooses. It is empty where
-// the node has no pool with storage.
-func UnnamedPool(w *model.World, d *model.Definition, node string, stack []v1.LayerType) string {
+// FallbackPool returns the storage pool for a disk on a node if neither the user nor a property selects one.
+// In order of preference, it is a pool that the group lists, a pool that other replicas use, the default
+// pool, or any pool. The placer chooses among equally preferred pools. The result is "" if the node has no
+// pool with storage.
+func FallbackPool(w *model.World, d *model.Definition, node string, stack []v1.LayerType) string {
 	filter := v1.AutoSelectFilter{}
 	if g, ok := w.Groups.Get(d.Group); ok {
 		filter = g.Filter
@@ -26,21 +26,21 @@ func UnnamedPool(w *model.World, d *model.Definition, node string, stack []v1.La
 		}
 	}
 	for _, names := range [][]string{filter.StoragePoolList, poolsInUse(w, d.Name), {model.DefaultPool}, all} {
-		there := slices.DeleteFunc(slices.Clone(all), func(p string) bool {
+		matching := slices.DeleteFunc(slices.Clone(all), func(p string) bool {
 			return !slices.ContainsFunc(names, func(n string) bool { return model.Key(n) == model.Key(p) })
 		})
-		switch len(there) {
+		switch len(matching) {
 		case 0:
 		case 1:
-			return there[0]
+			return matching[0]
 		default:
-			return cmp.Or(preferred(w, d, node, there, &filter, stack), there[0])
+			return cmp.Or(preferredPool(w, d, node, matching, &filter, stack), matching[0])
 		}
 	}
 	return ""
 }
 
-// poolsInUse names the pools that have the disks of a definition's replicas.
+// poolsInUse returns the names of the pools that hold the disks of a definition's replicas.
 func poolsInUse(w *model.World, definition string) []string {
 	var out []string
 	for _, r := range Replicas(w, definition) {
@@ -51,17 +51,17 @@ func poolsInUse(w *model.World, definition string) []string {
 	return out
 }
 
-// preferred is the pool among some of a node that the placer takes; empty for none. The
-// node is the user's choice, so the group's rules about nodes do not count.
-func preferred(w *model.World, d *model.Definition, node string, among []string, filter *v1.AutoSelectFilter, stack []v1.LayerType) string {
+// preferredPool returns the pool that the placer chooses among the given pools of a node, or "". The user
+// chose the node, so the group's node constraints do not apply.
+func preferredPool(w *model.World, d *model.Definition, node string, among []string, filter *v1.AutoSelectFilter, stack []v1.LayerType) string {
 	sizes, err := volumeSizes(w, d, stack)
 	if err != nil {
 		return ""
 	}
 	deployed := slices.DeleteFunc(Replicas(w, d.Name), func(r placer.Replica) bool { return model.Key(r.Node) == model.Key(node) })
-	res, err := placer.Place(Nodes(w), Pools(w), deployed, placer.Query{Resource: d.Name, Additional: 1, ByHand: true,
+	res, err := placer.Place(Nodes(w), Pools(w), deployed, placer.Query{Resource: d.Name, Additional: 1, ExplicitNode: true,
 		NodeNames: []string{node}, StoragePools: among, Providers: kinds(filter.ProviderList), LayerStack: stack, VolumeSizesKiB: sizes,
-		AllowMixing: mixing.Allowed(w, d), MinIOSizeBytes: mixing.KeptBlock(w, d), Weights: weights(w)})
+		AllowMixing: mixing.IsAllowed(w, d), MinIOSizeBytes: mixing.FrozenBlockSize(w, d), Weights: weights(w)})
 	if err != nil || len(res.Chosen) == 0 {
 		return ""
 	}

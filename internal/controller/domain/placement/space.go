@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// need checks that a pool has room for more.
-func need(w *model.World, p *model.Pool, kib int64) error {
+// checkFreeSpace checks that a pool has space for an additional kib.
+func checkFreeSpace(w *model.World, p *model.Pool, kib int64) error {
 	pp := Pool(w, p)
 	if pp.Diskless || !pp.CapacityKnown || kib <= 0 {
 		return nil
@@ -22,10 +22,10 @@ func need(w *model.World, p *model.Pool, kib int64) error {
 	if usable >= kib {
 		return nil
 	}
-	return apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool '%s' on node '%s' has not enough space.", p.Name, p.Node).
-		Because("%d KiB are needed, %d KiB may still be taken: %d KiB of %d KiB are free, %d KiB are promised to volumes",
+	return apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool '%s' on node '%s' does not have enough space.", p.Name, p.Node).
+		Because("%d KiB are needed, but only %d KiB are available: %d KiB of %d KiB are free, and %d KiB are committed to volumes",
 			kib, usable, pp.FreeKiB, pp.TotalKiB, pp.ReservedKiB).
-		Fix("Choose a smaller size or another pool, add storage%s.", ratioHint(pp)).
+		Fix("Choose a smaller size or another pool, or add storage%s.", ratioHint(pp)).
 		Ref("Node", p.Node).Ref("StorPoolDfn", p.Name)
 }
 
@@ -36,23 +36,23 @@ func ratioHint(p *placer.Pool) string {
 	return ", or raise " + placer.KeyRatio + " if you accept the risk of a full pool"
 }
 
-// usable refuses a pool whose storage is known to be in no state to take a volume.
-func usable(w *model.World, p *model.Pool) error {
+// checkPoolUsable rejects a pool whose storage is known to have a problem that prevents creating volumes.
+func checkPoolUsable(w *model.World, p *model.Pool) error {
 	st, ok := w.PoolStatus.Get(p.Node, p.Name)
 	if !ok || st.Problem == nil || !w.Online(p.Node) {
 		return nil
 	}
 	return apierror.New(v1.FailStoragePoolConfigurationError, "Storage pool '%s' on node '%s' cannot be used.", p.Name, p.Node).
 		Because("%s", st.Problem.Message).Detail("%s", st.Problem.Cause).
-		Fix("%s The satellite looks again by itself.", st.Problem.Correction).Ref("Node", p.Node).Ref("StorPoolDfn", p.Name)
+		Fix("%s The satellite rescans the pool automatically.", st.Problem.Correction).Ref("Node", p.Node).Ref("StorPoolDfn", p.Name)
 }
 
-// CheckSpace checks that the pools of a replica made by hand have room.
-func CheckSpace(w *model.World, d *model.Definition, nr replica.New) error {
-	if nr.Diskless != model.Diskful {
+// CheckSpace checks that the pools of a manually created replica have enough space.
+func CheckSpace(w *model.World, d *model.Definition, spec replica.Spec) error {
+	if spec.Diskless != model.Diskful {
 		return nil
 	}
-	if _, there := w.Resources.Get(d.Name, nr.Node); there {
+	if _, exists := w.Resources.Get(d.Name, spec.Node); exists {
 		return nil
 	}
 	sums := map[string]int64{}
@@ -60,27 +60,27 @@ func CheckSpace(w *model.World, d *model.Definition, nr replica.New) error {
 		if vd.Deleting != nil {
 			continue
 		}
-		kib, err := StorageKiB(w, d, vd, nr.Stack)
+		kib, err := StorageKiB(w, d, vd, spec.Stack)
 		if err != nil {
 			return err
 		}
-		if p, err := replica.PoolFor(w, d, vd, nr); err == nil && sharedpool.Owner(w, d.Name, p.SharedSpace) == nil {
+		if p, err := replica.PoolFor(w, d, vd, spec); err == nil && sharedpool.Owner(w, d.Name, p.SharedSpace) == nil {
 			sums[p.Name] += kib
 		}
 	}
 	for name, kib := range sums {
-		p, _ := w.Pools.Get(nr.Node, name)
-		if err := usable(w, p); err != nil {
+		p, _ := w.Pools.Get(spec.Node, name)
+		if err := checkPoolUsable(w, p); err != nil {
 			return err
 		}
-		if err := need(w, p, kib); err != nil {
+		if err := checkFreeSpace(w, p, kib); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// CheckDisk checks that the pools have room for the disk of a replica that has none.
+// CheckDisk checks that the pools have enough space to add a disk to a diskless replica.
 func CheckDisk(w *model.World, d *model.Definition, r *model.Resource, disk replica.Disk) error {
 	sums := map[string]int64{}
 	for _, v := range r.Volumes {
@@ -88,7 +88,7 @@ func CheckDisk(w *model.World, d *model.Definition, r *model.Resource, disk repl
 		if !ok {
 			continue
 		}
-		p, err := replica.PoolFor(w, d, vd, replica.New{Node: r.Node, Pool: disk.Pool, Otherwise: disk.Otherwise, Props: r.Props})
+		p, err := replica.PoolFor(w, d, vd, replica.Spec{Node: r.Node, Pool: disk.Pool, FallbackPool: disk.FallbackPool, Props: r.Props})
 		if err != nil {
 			return err
 		}
@@ -102,18 +102,17 @@ func CheckDisk(w *model.World, d *model.Definition, r *model.Resource, disk repl
 	}
 	for _, name := range slices.Sorted(maps.Keys(sums)) {
 		p, _ := w.Pools.Get(r.Node, name)
-		if err := usable(w, p); err != nil {
+		if err := checkPoolUsable(w, p); err != nil {
 			return err
 		}
-		if err := need(w, p, sums[name]); err != nil {
+		if err := checkFreeSpace(w, p, sums[name]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// CheckNewVolume checks that the pools of a placed definition have room for one
-// more volume.
+// CheckNewVolume checks that the pools of a deployed definition have enough space for an additional volume.
 func CheckNewVolume(w *model.World, definition string, kib int64) error {
 	for r := range w.Resources.Under(definition) {
 		if len(r.Volumes) == 0 || r.Diskless != model.Diskful {
@@ -127,7 +126,7 @@ func CheckNewVolume(w *model.World, definition string, kib int64) error {
 			}
 		}
 		if p, ok := w.Pools.Get(r.Node, r.Volumes[0].Pool); ok {
-			if err := need(w, p, gross); err != nil {
+			if err := checkFreeSpace(w, p, gross); err != nil {
 				return err
 			}
 		}
@@ -135,7 +134,7 @@ func CheckNewVolume(w *model.World, definition string, kib int64) error {
 	return nil
 }
 
-// CheckGrow checks that every replica's pool has room for a volume to grow.
+// CheckGrow checks that the pool of every replica has enough space for a volume to grow.
 func CheckGrow(w *model.World, d *model.Definition, number int, moreKiB int64) error {
 	for r := range w.Resources.Under(d.Name) {
 		v, ok := r.Volume(number)
@@ -153,7 +152,7 @@ func CheckGrow(w *model.World, d *model.Definition, number int, moreKiB int64) e
 			return err
 		}
 		if p, ok := w.Pools.Get(r.Node, v.Pool); ok {
-			if err := need(w, p, after-before); err != nil {
+			if err := checkFreeSpace(w, p, after-before); err != nil {
 				return err
 			}
 		}

@@ -6,20 +6,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Chosen is a place that was found for a replica.
-type Chosen struct{ Node, Pool string }
+// Location is the node and pool that were chosen for a replica.
+type Location struct{ Node, Pool string }
 
-// Tiebreaker finds a place for a tiebreaker: by the group's filter, then without its
-// rules on replicas, then anywhere, for any third vote is better than none.
-func Tiebreaker(w *model.World, d *model.Definition, stack []v1.LayerType) (Chosen, bool) {
+// Tiebreaker finds a location for a tiebreaker. It tries the group's filter, then the filter without its
+// replica constraints, and then any node, because any third vote is better than none.
+func Tiebreaker(w *model.World, d *model.Definition, stack []v1.LayerType) (Location, bool) {
 	filter := v1.AutoSelectFilter{}
 	if g, ok := w.Groups.Get(d.Group); ok {
 		filter = g.Filter
 	}
-	loose := filter
-	loose.ReplicasOnSame, loose.ReplicasOnDifferent, loose.XReplicasOnDifferentMap = nil, nil, nil
+	relaxed := filter
+	relaxed.ReplicasOnSame, relaxed.ReplicasOnDifferent, relaxed.XReplicasOnDifferentMap = nil, nil, nil
 	nodes, pools, deployed := Nodes(w), disklessPools(w), Replicas(w, d.Name)
-	for _, f := range []v1.AutoSelectFilter{filter, loose, {}} {
+	for _, f := range []v1.AutoSelectFilter{filter, relaxed, {}} {
 		q, err := Query(w, &f, stack)
 		if err != nil {
 			continue
@@ -27,10 +27,10 @@ func Tiebreaker(w *model.World, d *model.Definition, stack []v1.LayerType) (Chos
 		q.Resource, q.Diskless, q.Additional, q.PlaceCount = d.Name, true, 1, 0
 		res, err := placer.Place(nodes, pools, deployed, q)
 		if err == nil && len(res.Chosen) == 1 {
-			return Chosen{Node: res.Chosen[0].Node, Pool: res.Chosen[0].Name}, true
+			return Location{Node: res.Chosen[0].Node, Pool: res.Chosen[0].Name}, true
 		}
 	}
-	return Chosen{}, false
+	return Location{}, false
 }
 
 func disklessPools(w *model.World) []*placer.Pool {

@@ -7,29 +7,29 @@ import (
 	"strings"
 )
 
-// mixingTip helps where replicas would lie on storage of unlike kinds.
-const mixingTip = "set AllowMixingStoragePoolDriver and DrbdOptions/ExactSize to true if DRBD on all nodes copes with it"
+// mixingTip is the advice for replicas that would be placed on different kinds of storage.
+const mixingTip = "set AllowMixingStoragePoolDriver and DrbdOptions/ExactSize to true if DRBD on all nodes supports it"
 
-// lowerCount advises a place count that can be reached; none is no advice.
-func lowerCount(lead string, count int) string {
+// lowerCountTip suggests a place count that can be reached. It returns "" if count is less than 1.
+func lowerCountTip(prefix string, count int) string {
 	if count < 1 {
 		return ""
 	}
-	return fmt.Sprintf("%slower the place count to %d", lead, count)
+	return fmt.Sprintf("%slower the place count to %d", prefix, count)
 }
 
-// advice says what would help most.
-func (w *world) advice(r *Result, reasons []*reason, constrained bool, most int) string {
+// advice returns the most helpful corrections for a failed placement.
+func (w *solver) advice(r *Result, reasons []*rejectionGroup, constrained bool, placeable int) string {
 	if constrained && len(w.keys) > 0 {
 		return fmt.Sprintf("Add nodes with other values of %s%s.",
-			strings.Join(w.keyNames(), ", "), lowerCount(", or ", r.Deployed+most))
+			strings.Join(w.keyNames(), ", "), lowerCountTip(", or ", r.Deployed+placeable))
 	}
 	if len(reasons) == 0 {
 		return fmt.Sprintf("Create a storage pool for %s replicas on more nodes%s.",
-			w.q.word(), lowerCount(", or ", r.Deployed+most))
+			w.q.className(), lowerCountTip(", or ", r.Deployed+placeable))
 	}
 	var tips []string
-	for _, g := range merged(reasons) {
+	for _, g := range mergeByCode(reasons) {
 		tip := g.tip()
 		if tip != "" && !slices.Contains(tips, tip) {
 			tips = append(tips, tip)
@@ -38,17 +38,17 @@ func (w *world) advice(r *Result, reasons []*reason, constrained bool, most int)
 			break
 		}
 	}
-	if tip := lowerCount("", r.Deployed+most); tip != "" {
+	if tip := lowerCountTip("", r.Deployed+placeable); tip != "" {
 		tips = append(tips, tip)
 	}
-	return capital(strings.Join(tips, "; or ")) + "."
+	return capitalize(strings.Join(tips, "; or ")) + "."
 }
 
-// merged puts reasons of one kind together: what helps is the same for all of them.
-func merged(reasons []*reason) []*reason {
-	var out []*reason
+// mergeByCode merges the groups that have the same code, because the same advice applies to all of them.
+func mergeByCode(reasons []*rejectionGroup) []*rejectionGroup {
+	var out []*rejectionGroup
 	for _, g := range reasons {
-		i := slices.IndexFunc(out, func(o *reason) bool { return o.code == g.code })
+		i := slices.IndexFunc(out, func(o *rejectionGroup) bool { return o.code == g.code })
 		if i < 0 {
 			all := *g
 			all.nodes = slices.Clone(g.nodes)
@@ -64,8 +64,8 @@ func merged(reasons []*reason) []*reason {
 	return out
 }
 
-// tip is what the user can do about a reason.
-func (g *reason) tip() string {
+// tip returns what the user can do about a rejection.
+func (g *rejectionGroup) tip() string {
 	nodes := strings.Join(g.nodes, ", ")
 	switch g.code {
 	case CodeOffline:
@@ -73,7 +73,7 @@ func (g *reason) tip() string {
 	case CodeEvacuating, CodeEvicted:
 		return "restore node " + nodes
 	case CodeSpace:
-		return "free or add space on " + nodes + ", or ask for smaller volumes"
+		return "free or add space on " + nodes + ", or request smaller volumes"
 	case CodeThinFree:
 		return "free space in the thin pools on " + nodes + ", or lower " + KeyMinThinFree
 	case CodeNoCapacity:
@@ -85,20 +85,20 @@ func (g *reason) tip() string {
 	case CodeSame, CodeForbiddenValue, CodeDifferent:
 		return "change the replica constraints or the properties of " + nodes
 	case CodeNotListed, CodePoolNotListed, CodeKindNotListed:
-		return "widen the list of nodes, storage pools or providers"
+		return "extend the list of nodes, storage pools or providers"
 	case CodeNotWith:
-		return "drop the resources to be kept apart from"
+		return "relax the do-not-place-with constraint"
 	case CodeMixing:
 		return mixingTip
 	case CodeDeployed:
 		return "add nodes"
 	case CodeVeto:
-		return "clear the way on " + nodes + ", or use another name"
+		return "resolve the conflict on " + nodes + ", or use another name"
 	}
 	return ""
 }
 
-func (w *world) keyNames() []string {
+func (w *solver) keyNames() []string {
 	names := make([]string, len(w.keys))
 	for i := range w.keys {
 		names[i] = w.keys[i].key
@@ -106,8 +106,8 @@ func (w *world) keyNames() []string {
 	return names
 }
 
-// filterLines shows the query.
-func (w *world) filterLines() []string {
+// filterLines formats the query for display, one constraint per line.
+func (w *solver) filterLines() []string {
 	q := w.q
 	var out []string
 	add := func(name, value string) {
@@ -120,8 +120,8 @@ func (w *world) filterLines() []string {
 	} else {
 		add("place count", fmt.Sprint(q.PlaceCount))
 	}
-	if w.needKiB > 0 {
-		add("space per replica", sizeText(w.needKiB))
+	if w.requiredKiB > 0 {
+		add("space per replica", sizeText(w.requiredKiB))
 	}
 	add("nodes", strings.Join(q.NodeNames, ", "))
 	add("storage pools", strings.Join(q.StoragePools, ", "))
@@ -153,7 +153,7 @@ func joinNames[T ~string](list []T) string {
 	return strings.Join(out, ", ")
 }
 
-func capital(s string) string {
+func capitalize(s string) string {
 	if s == "" {
 		return s
 	}

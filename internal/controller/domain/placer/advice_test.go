@@ -5,19 +5,19 @@ import (
 	"testing"
 )
 
-// TestAdviceNamesEachRemedyOnce: pools that lack space for different reasons are helped
-// by the same remedy, which is said once for all their nodes.
+// Pools that are short of space for different reasons share one remedy, which is given once for all of their
+// nodes.
 func TestAdviceNamesEachRemedyOnce(t *testing.T) {
-	given := []*reason{{code: CodeSpace, nodes: []string{"n1", "n2"}}, {code: CodeOffline, nodes: []string{"n3"}}, {code: CodeSpace, nodes: []string{"n2", "n4"}}}
+	given := []*rejectionGroup{{code: CodeSpace, nodes: []string{"n1", "n2"}}, {code: CodeOffline, nodes: []string{"n3"}}, {code: CodeSpace, nodes: []string{"n2", "n4"}}}
 	var tips []string
-	for _, g := range merged(given) {
+	for _, g := range mergeByCode(given) {
 		tips = append(tips, g.tip())
 	}
-	want := []string{"free or add space on n1, n2, n4, or ask for smaller volumes", "bring the satellite on n3 online"}
+	want := []string{"free or add space on n1, n2, n4, or request smaller volumes", "bring the satellite on n3 online"}
 	if !slices.Equal(tips, want) {
 		t.Errorf("tips %q, want %q", tips, want)
 	}
 	if len(given[0].nodes) != 2 {
-		t.Errorf("the verdict itself was changed: %q", given[0].nodes)
+		t.Errorf("the input was modified: %q", given[0].nodes)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-// instance is a small random placement.
+// instance is a small random placement problem.
 type instance struct {
 	nodes    []*Node
 	pools    []*Pool
@@ -30,7 +30,7 @@ func drawInstance(t *rapid.T) instance {
 	for i := range rapid.IntRange(1, 7).Draw(t, "nodes") {
 		n := node(string(rune('a' + i)))
 		n.Online = !chance("offline", 5)
-		n.MixesKinds = !chance("old", 20)
+		n.SupportsMixing = !chance("old", 20)
 		for _, key := range []string{"site", "rack", "room"} {
 			if v := pick(key, "1", "2", "3", ""); v != "" {
 				n.Props[key] = v
@@ -59,7 +59,7 @@ func drawInstance(t *rapid.T) instance {
 	if chance("same", 25) {
 		in.q.ReplicasOnSame = []string{pick("same rule", "site", "room", "room=1")}
 	}
-	// Rules that fill values dominate all others, so half of the instances go without.
+	// Rules that require filling values dominate all others, so half of the instances have none.
 	rules := []string{"", "", "different"}
 	if chance("filling", 50) {
 		rules = append(rules, "x2", "x3")
@@ -69,15 +69,15 @@ func drawInstance(t *rapid.T) instance {
 		case "different":
 			in.q.ReplicasOnDifferent = append(in.q.ReplicasOnDifferent, key)
 		case "x2":
-			in.x(key, 2)
+			in.limitPerValue(key, 2)
 		case "x3":
-			in.x(key, 3)
+			in.limitPerValue(key, 3)
 		}
 	}
 	return in
 }
 
-func (in *instance) x(key string, n int) {
+func (in *instance) limitPerValue(key string, n int) {
 	if in.q.XReplicasOnDifferent == nil {
 		in.q.XReplicasOnDifferent = map[string]int{}
 	}
@@ -93,7 +93,7 @@ func (in *instance) node(name string) *Node {
 	return nil
 }
 
-// value tells what a node has, apart from every value if it has none.
+// value returns the node's property value, encoded so that a missing property differs from every value.
 func (n *Node) value(key string) string {
 	if v, ok := n.Props[key]; ok {
 		return "=" + v
@@ -101,7 +101,7 @@ func (n *Node) value(key string) string {
 	return ""
 }
 
-// valid is the rules once more, as plainly as possible.
+// valid is an independent, deliberately naive implementation of the placement rules.
 func (in *instance) valid(set []*Pool) bool {
 	seen := map[string]bool{}
 	for _, r := range in.deployed {
@@ -111,7 +111,9 @@ func (in *instance) valid(set []*Pool) bool {
 	}
 	for _, p := range set {
 		n := in.node(p.Node)
-		if !n.Online || p.FreeKiB < 3*gib || seen["node "+p.Node] || p.SharedSpace != "" && seen["shared "+p.SharedSpace] {
+		usable := n.Online && p.FreeKiB >= 3*gib
+		sharedTaken := p.SharedSpace != "" && seen["shared "+p.SharedSpace]
+		if !usable || seen["node "+p.Node] || sharedTaken {
 			return false
 		}
 		seen["node "+p.Node], seen["shared "+p.SharedSpace] = true, true
@@ -131,7 +133,7 @@ func (in *instance) validKinds(set []*Pool) bool {
 		}
 	}
 	for _, p := range all {
-		mixed = mixed && in.node(p.Node).MixesKinds
+		mixed = mixed && in.node(p.Node).SupportsMixing
 	}
 	for _, p := range all {
 		common &= capability.FamiliesOf(p.Kind, mixed)
@@ -157,11 +159,11 @@ func (in *instance) validSame(set []*Pool) bool {
 		rule, _ := ParseRule("", text)
 		nodes := in.nodesOf(set)
 		for i, n := range nodes {
-			new := i >= len(nodes)-len(set)
+			isNew := i >= len(nodes)-len(set)
 			switch {
-			case n.value(rule.Key) == "" && (new || !rule.HasValue):
+			case n.value(rule.Key) == "" && (isNew || !rule.HasValue):
 				return false
-			case rule.HasValue && new && n.Props[rule.Key] != rule.Value:
+			case rule.HasValue && isNew && n.Props[rule.Key] != rule.Value:
 				return false
 			case !rule.HasValue && n.value(rule.Key) != nodes[0].value(rule.Key):
 				return false
@@ -198,8 +200,8 @@ func (in *instance) validDifferent(set []*Pool) bool {
 	return true
 }
 
-// unfilled tells whether a set leaves more than one value partly filled; worse, whether
-// it leaves more of them than there were.
+// unfilled reports whether a set leaves more than one value partly filled. worse reports whether it leaves
+// more partly filled values than before.
 func (in *instance) unfilled(set []*Pool) (unfilled, worse bool) {
 	partial := func(set []*Pool, key string, limit int) int {
 		count, n := map[string]int{}, 0
@@ -222,8 +224,9 @@ func (in *instance) unfilled(set []*Pool) (unfilled, worse bool) {
 	return unfilled, worse
 }
 
-// brute tries all sets of the wanted size and gives the best sum, −Inf if none is valid.
-func (in *instance) brute(score func(p *Pool) float64) float64 {
+// bruteForce tries all sets of the requested size and returns the best total score, or -Inf if no set is
+// valid.
+func (in *instance) bruteForce(score func(p *Pool) float64) float64 {
 	strict, relaxed := math.Inf(-1), math.Inf(-1)
 	var set []*Pool
 	var walk func(from int, sum float64)

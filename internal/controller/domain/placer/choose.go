@@ -9,43 +9,43 @@ import (
 
 // choice is the best combination of candidates.
 type choice struct {
-	pick    []cand
+	pick    []candidate
 	sum     float64
 	exact   bool
 	found   bool
-	decided bool // whether not found means that there is none
+	decided bool // if !found: no solution exists
 }
 
-// choose picks n candidates. What all replicas must share (a storage family, the
-// minimum IO size, the values of open same-keys) splits the candidates into problems
-// of their own; the best solution of all wins.
-func (w *world) choose(cands []cand, n int, budget int) choice {
+// choose picks n candidates. The attributes that all replicas must share (storage family, minimum I/O size,
+// and the values of undecided replicas-on-same keys) partition the candidates into independent problems. The
+// best solution across all problems wins.
+func (w *solver) choose(cands []candidate, n int, budget int) choice {
 	strict := w.solveAll(cands, n, &budget, false)
-	if strict.found || !w.underfilled() {
+	if strict.found || !w.isUnderfilled() {
 		return strict
 	}
-	// Deployed replicas already leave more values partly filled than allowed. Then a
-	// placement that leaves no more of them than there are is better than none.
+	// The deployed replicas already leave more values partly filled than allowed. A placement that does not
+	// increase that number is better than no placement.
 	relaxed := w.solveAll(cands, n, &budget, true)
 	relaxed.exact = relaxed.exact && strict.decided
 	relaxed.decided = relaxed.decided && strict.decided
 	return relaxed
 }
 
-func (w *world) solveAll(cands []cand, n int, budget *int, relaxed bool) choice {
+func (w *solver) solveAll(cands []candidate, n int, budget *int, relaxed bool) choice {
 	out := choice{exact: true, decided: true}
 	for _, p := range w.problems(cands, n, relaxed) {
-		if out.found && p.top() <= out.sum+tie {
+		if out.found && p.upperBound() <= out.sum+epsilon {
 			continue
 		}
-		pick, sum, complete := run(p, budget, out.found, out.sum)
+		pick, sum, complete := runSearch(p, budget, out.found, out.sum)
 		if !complete {
 			var result outcome
-			pick, sum, result = settle(p, pick, sum)
+			pick, sum, result = solveFallback(p, pick, sum)
 			out.exact = out.exact && (result == solved || result == impossible)
-			out.decided = out.decided && result != open
+			out.decided = out.decided && result != undecided
 		}
-		if pick == nil || out.found && sum <= out.sum+tie {
+		if pick == nil || out.found && sum <= out.sum+epsilon {
 			continue
 		}
 		out.found, out.sum, out.pick = true, sum, out.pick[:0]
@@ -57,9 +57,9 @@ func (w *world) solveAll(cands []cand, n int, budget *int, relaxed bool) choice 
 	return out
 }
 
-// problems splits the candidates, most promising problem first. Problems with too few
-// candidates are left out.
-func (w *world) problems(cands []cand, n int, relaxed bool) []*problem {
+// problems partitions the candidates into problems, the most promising first. It omits problems that have too
+// few candidates.
+func (w *solver) problems(cands []candidate, n int, relaxed bool) []*problem {
 	type groupKey struct {
 		family capability.Families
 		minIO  int64
@@ -72,7 +72,7 @@ func (w *world) problems(cands []cand, n int, relaxed bool) []*problem {
 	family := singleFamily(cands)
 	for i := range cands {
 		c := &cands[i]
-		fams := c.fams
+		fams := c.families
 		if family != 0 {
 			fams = family
 		}
@@ -82,10 +82,10 @@ func (w *world) problems(cands []cand, n int, relaxed bool) []*problem {
 				last, lastKey = index[key], key
 			}
 			if last == nil {
-				last = w.problem(n, relaxed)
+				last = w.newProblem(n, relaxed)
 				if len(all) == 0 {
-					// Mostly there is one problem, with all candidates.
-					last.cands = make([]cand, 0, len(cands))
+					// Usually there is a single problem that contains all candidates.
+					last.cands = make([]candidate, 0, len(cands))
 				}
 				index[key] = last
 				all = append(all, last)
@@ -95,29 +95,30 @@ func (w *world) problems(cands []cand, n int, relaxed bool) []*problem {
 	}
 	kept := all[:0]
 	for _, p := range all {
-		p.shared = numberShared(p.cands)
+		p.shared = sharedSpaceCount(p.cands)
 		p.reduce()
 		if len(p.cands) >= n {
 			kept = append(kept, p)
 		}
 	}
 	slices.SortStableFunc(kept, func(a, b *problem) int {
-		return cmp.Or(cmp.Compare(b.top(), a.top()), cmp.Compare(a.cands[0].index, b.cands[0].index))
+		return cmp.Or(cmp.Compare(b.upperBound(), a.upperBound()), cmp.Compare(a.cands[0].index, b.cands[0].index))
 	})
 	return kept
 }
 
-// singleFamily gives a family that all candidates have, or 0: then one problem will do.
-func singleFamily(cands []cand) capability.Families {
+// singleFamily returns a storage family that all candidates belong to, or 0. With a common family, the
+// candidates need not be partitioned by family.
+func singleFamily(cands []candidate) capability.Families {
 	common := capability.AllFamilies()
 	for i := range cands {
-		common &= cands[i].fams
+		common &= cands[i].families
 	}
 	return common & -common
 }
 
-// numberShared tells how many ids of shared spaces the candidates use.
-func numberShared(cands []cand) int {
+// sharedSpaceCount returns the number of shared-space IDs that the candidates use.
+func sharedSpaceCount(cands []candidate) int {
 	top := int32(-1)
 	for i := range cands {
 		top = max(top, cands[i].shared)
@@ -125,7 +126,7 @@ func numberShared(cands []cand) int {
 	return int(top + 1)
 }
 
-func (w *world) problem(n int, relaxed bool) *problem {
+func (w *solver) newProblem(n int, relaxed bool) *problem {
 	p := &problem{n: n, nodes: len(w.nodes), keys: make([]keyLimit, len(w.keys))}
 	for k := range w.keys {
 		d := &w.keys[k]
@@ -133,15 +134,15 @@ func (w *world) problem(n int, relaxed bool) *problem {
 		if d.limit > 1 {
 			p.keys[k].partial = 1
 			if relaxed {
-				p.keys[k].partial = max(1, d.partial())
+				p.keys[k].partial = max(1, d.partialCount())
 			}
 		}
 	}
 	return p
 }
 
-// partial counts the values that deployed replicas fill partly.
-func (k *diffKey) partial() int {
+// partialCount returns the number of values that the deployed replicas fill partly.
+func (k *diffKey) partialCount() int {
 	n := 0
 	for _, used := range k.used {
 		if used > 0 && used < k.limit {
@@ -151,9 +152,9 @@ func (k *diffKey) partial() int {
 	return n
 }
 
-func (w *world) underfilled() bool {
+func (w *solver) isUnderfilled() bool {
 	for k := range w.keys {
-		if w.keys[k].limit > 1 && w.keys[k].partial() > 1 {
+		if w.keys[k].limit > 1 && w.keys[k].partialCount() > 1 {
 			return true
 		}
 	}

@@ -1,7 +1,8 @@
 package placer
 
-// stays tells whether a replica will still be there when all that is under way is done.
-func (w *world) stays(r *Replica) bool {
+// isPermanent reports whether a replica will still exist and be usable once all pending operations have
+// completed.
+func (w *solver) isPermanent(r *Replica) bool {
 	if r.Deleting || r.SkipDisk {
 		return false
 	}
@@ -9,26 +10,29 @@ func (w *world) stays(r *Replica) bool {
 	return i < 0 || !w.nodes[i].Evacuating && !w.nodes[i].Evicted
 }
 
-// counts tells whether a replica counts towards the place count.
-func (w *world) counts(r *Replica) bool {
-	return w.stays(r) && r.Diskless == w.q.Diskless && !r.Tiebreaker
+// isCounted reports whether a replica counts toward the place count.
+func (w *solver) isCounted(r *Replica) bool {
+	return w.isPermanent(r) && r.Diskless == w.q.Diskless && !r.Tiebreaker
 }
 
-// binds tells whether a replica takes part in the constraints on what is placed.
-func (w *world) binds(r *Replica) bool {
-	return w.counts(r) || w.q.Diskless && !r.Diskless && w.stays(r)
+// constrainsPlacement reports whether the placement constraints take a deployed replica into account.
+func (w *solver) constrainsPlacement(r *Replica) bool {
+	if w.isCounted(r) {
+		return true
+	}
+	return w.q.Diskless && !r.Diskless && w.isPermanent(r)
 }
 
-func (w *world) count(deployed []Replica) (int, []string) {
+func (w *solver) count(deployed []Replica) (int, []string) {
 	n := 0
-	var on []string
+	var nodes []string
 	var shared map[string]bool
 	for i := range deployed {
 		r := &deployed[i]
-		if !w.counts(r) {
+		if !w.isCounted(r) {
 			continue
 		}
-		on = append(on, r.Node)
+		nodes = append(nodes, r.Node)
 		if r.SharedSpace != "" {
 			if shared[r.SharedSpace] {
 				continue
@@ -40,6 +44,6 @@ func (w *world) count(deployed []Replica) (int, []string) {
 		}
 		n++
 	}
-	sortNames(on)
-	return n, on
+	sortNames(nodes)
+	return n, nodes
 }

@@ -1,12 +1,11 @@
-// Package placer decides where replicas go. Given the nodes, the storage pools, what
-// is deployed and what is wanted, it picks the pools with the highest sum of scores
-// that obey every constraint, and says for every pool why it was or was not taken.
-// The same rules tell how large a volume may be and which surplus replica to remove.
+// Package placer decides where replicas are placed. Given the nodes, the storage pools, the deployed replicas
+// and a query, it picks the pools with the highest total score that satisfy every constraint, and records for
+// every pool why it was or was not chosen. The same rules determine the maximum volume size and which surplus
+// replica to remove.
 //
-// Invariant: the answer depends on the arguments only, not on their order, and a
-// placement that it returns never breaks a constraint. It never claims that there is
-// no placement unless that was proved (see search.go and fallback.go).
+// Invariants: the result depends only on the arguments, and not on their order. A returned placement never
+// violates a constraint. The package never claims that no placement exists unless it has proved that (see
+// search.go and fallback.go).
 //
-// It must not do I/O, read the clock, draw random numbers or start goroutines, and it
-// changes none of its arguments.
+// The package must not do I/O, read the clock, use random numbers, start goroutines or modify its arguments.
 package placer

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Report is a result for people and REST clients.
+// Report is a Result formatted for users and REST clients.
 type Report struct {
 	Resource string  `json:"resource,omitempty"`
 	Class    string  `json:"class"`
@@ -22,39 +22,39 @@ type Report struct {
 	Rows     []Row   `json:"rows"`
 }
 
-// Row is the verdict on one pool.
+// Row is the decision for one pool.
 type Row struct {
 	NodeName     string          `json:"node_name"`
 	StoragePool  string          `json:"storage_pool"`
 	ProviderKind v1.ProviderKind `json:"provider_kind"`
-	Verdict      State           `json:"decision"`
+	Decision     State           `json:"decision"`
 	Code         Code            `json:"code"`
 	// Score is absent for rejected pools.
 	Score *float64 `json:"score,omitempty"`
-	// UsableKiB is absent for diskless pools and where the capacity is not known.
+	// UsableKiB is absent for diskless pools and pools of unknown capacity.
 	UsableKiB *int64 `json:"usable_kib,omitempty"`
 	Reason    string `json:"reason"`
 }
 
-// Explain renders a result: chosen pools first, then eligible ones by score, then the
-// rejected ones by node and pool.
+// Explain formats a result: chosen pools first, then eligible pools by score, then rejected pools by node and
+// name.
 func Explain(r *Result) Report {
 	out := Report{Resource: r.Resource, Class: "diskful", Wanted: r.Wanted, Deployed: r.Deployed,
 		Needed: r.Needed, Found: len(r.Chosen), Exact: r.Exact, ScoreSum: r.ScoreSum,
-		Rows: make([]Row, 0, len(r.Verdicts))}
+		Rows: make([]Row, 0, len(r.Decisions))}
 	if r.Diskless {
 		out.Class = "diskless"
 	}
-	order := make([]*Verdict, len(r.Verdicts))
-	for i := range r.Verdicts {
-		order[i] = &r.Verdicts[i]
+	order := make([]*Decision, len(r.Decisions))
+	for i := range r.Decisions {
+		order[i] = &r.Decisions[i]
 	}
 	rank := map[State]int{Chosen: 0, Eligible: 1, Rejected: 2}
-	slices.SortStableFunc(order, func(a, b *Verdict) int {
+	slices.SortStableFunc(order, func(a, b *Decision) int {
 		return cmp.Or(cmp.Compare(rank[a.State], rank[b.State]), cmp.Compare(b.Score, a.Score))
 	})
 	for _, v := range order {
-		row := Row{NodeName: v.Node, StoragePool: v.Name, ProviderKind: v.Kind, Verdict: v.State,
+		row := Row{NodeName: v.Node, StoragePool: v.Name, ProviderKind: v.Kind, Decision: v.State,
 			Code: v.Code, Reason: v.Reason()}
 		if v.State != Rejected {
 			score := v.Score
@@ -69,22 +69,23 @@ func Explain(r *Result) Report {
 	return out
 }
 
-// AlreadyDeployed is the answer where nothing is needed; ok is false otherwise.
+// AlreadyDeployed returns the API response for a result that needs no additional replicas. ok is false if
+// replicas are needed.
 func (r *Result) AlreadyDeployed() (rc v1.ApiCallRc, ok bool) {
 	if r.Needed > 0 {
 		return v1.ApiCallRc{}, false
 	}
 	rc.RetCode = v1.WarnResourceAlreadyDeployed
-	on := strings.Join(r.deployedOn, ", ")
+	nodes := strings.Join(r.deployedOn, ", ")
 	rc.Message = fmt.Sprintf("The place count of resource %s is already reached: %d wanted, %d deployed",
 		r.Resource, r.Wanted, r.Deployed)
 	if r.Needed < 0 {
 		rc.Message = fmt.Sprintf("Resource %s has more replicas than wanted: %d wanted, %d deployed; %d would have to be deleted from nodes: %s",
-			r.Resource, r.Wanted, r.Deployed, -r.Needed, on)
+			r.Resource, r.Wanted, r.Deployed, -r.Needed, nodes)
 		rc.Correction = "Delete the surplus replicas, or raise the place count."
 	}
-	if on != "" {
-		rc.Details = "Deployed on: " + on
+	if nodes != "" {
+		rc.Details = "Deployed on: " + nodes
 	}
 	if r.Resource != "" {
 		rc.ObjRefs = map[string]string{"RscDfn": r.Resource}

@@ -10,47 +10,48 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// failure is the fault for a placement that was not found.
-func (w *world) failure(r *Result, cands []cand, decided bool) *apierror.Fault {
-	reasons := r.reasons()
+// failure returns the error for a placement that was not found.
+func (w *solver) failure(r *Result, cands []candidate, decided bool) *apierror.Error {
+	reasons := r.groupRejections()
 	if !decided {
 		return apierror.New(v1.FailUndecidableAutoplacment,
-			"No placement for %s of resource %s was found, but none can be ruled out either",
-			plural(int64(r.Needed), w.q.word()+" replica"), w.q.Resource).
-			Because("the constraints on several node properties are too entangled to try all combinations").
-			Fix("Use fewer properties in replicas_on_different, or name the nodes in node_name_list.").
+			"No placement was found for %s of resource %s, but the search was inconclusive",
+			plural(int64(r.Needed), w.q.className()+" replica"), w.q.Resource).
+			Because("the constraints on several node properties have too many combinations to try").
+			Fix("Use fewer properties in replicas_on_different, or specify the nodes in node_name_list.").
 			Detail("%s", w.details(r, reasons)).Ref("RscDfn", w.q.Resource)
 	}
-	most, sure := w.most(cands, r.Needed)
+	placeable, certain := w.maxPlaceable(cands, r.Needed)
 	limit := "at most"
-	if !sure {
+	if !certain {
 		limit = "probably only"
 	}
-	text := fmt.Sprintf("Not enough available nodes: %s wanted", plural(int64(r.Wanted), w.q.word()+" replica"))
+	text := fmt.Sprintf("Not enough available nodes: %s wanted", plural(int64(r.Wanted), w.q.className()+" replica"))
 	if w.q.Resource != "" {
 		text += " for resource " + w.q.Resource
 	}
 	switch {
 	case r.Deployed > 0:
-		text += fmt.Sprintf(", %d deployed, %d more needed, %d could be placed", r.Deployed, r.Needed, most)
+		text += fmt.Sprintf(", %d deployed, %d more needed, %d could be placed", r.Deployed, r.Needed, placeable)
 	default:
-		text += fmt.Sprintf(", %d could be placed", most)
+		text += fmt.Sprintf(", %d could be placed", placeable)
 	}
 	code := v1.FailNotEnoughNodes
-	if len(reasons) > 0 && !slices.ContainsFunc(reasons, func(g *reason) bool { return g.code != CodeLayer }) {
+	if len(reasons) > 0 && !slices.ContainsFunc(reasons, func(g *rejectionGroup) bool { return g.code != CodeLayer }) {
 		code = v1.FailSatelliteDoesNotSupportLayer
 	}
 	f := apierror.New(code, "%s", text).Detail("%s", w.details(r, reasons))
-	if len(cands) > most {
-		f.Because("%s would serve, but %s %d together under the constraints", plural(int64(len(cands)), "pool"), limit, most)
+	if len(cands) > placeable {
+		f.Because("%s would be eligible, but the constraints allow %s %d together", plural(int64(len(cands)), "pool"), limit, placeable)
 	} else if len(reasons) > 0 {
-		// Whoever names nodes wants to know what is wrong with these, not that the rest was not named.
-		first := slices.IndexFunc(reasons, func(g *reason) bool { return g.code != CodeNotListed })
+		// A user who lists nodes wants to know what is wrong with those nodes, not that the others were not
+		// listed.
+		first := slices.IndexFunc(reasons, func(g *rejectionGroup) bool { return g.code != CodeNotListed })
 		f.Because("%s", reasons[max(first, 0)])
 	}
-	fix := w.advice(r, reasons, len(cands) > most, most)
+	fix := w.advice(r, reasons, len(cands) > placeable, placeable)
 	if singleFamily(cands) == 0 {
-		fix += " The pools that would serve are of unlike kinds: " + mixingTip + "."
+		fix += " The eligible pools are of different kinds: " + mixingTip + "."
 	}
 	f.Fix("%s", fix)
 	if w.q.Resource != "" {
@@ -59,51 +60,51 @@ func (w *world) failure(r *Result, cands []cand, decided bool) *apierror.Fault {
 	return f
 }
 
-// most finds how many replicas could be placed, for the message only: with few steps
-// per try, since it must not make a failure slow. sure is false if a try was left open.
-func (w *world) most(cands []cand, needed int) (n int, sure bool) {
-	sure = true
+// maxPlaceable returns how many replicas could be placed. The result is used only in the error message, so
+// each attempt has a small search budget. certain is false if an attempt was inconclusive.
+func (w *solver) maxPlaceable(cands []candidate, needed int) (n int, certain bool) {
+	certain = true
 	for n = min(needed-1, len(cands)); n > 0; n-- {
 		got := w.choose(cands, n, searchSteps/100)
 		if got.found {
 			break
 		}
-		sure = sure && got.decided
+		certain = certain && got.decided
 	}
-	return n, sure
+	return n, certain
 }
 
-// reason is one reason with the pools that it holds for.
-type reason struct {
-	text  string
-	pools []string
-	nodes []string
-	order int
-	whole bool // the reason concerns nodes rather than pools
-	code  Code
+// rejectionGroup is a rejection reason and the pools to which it applies.
+type rejectionGroup struct {
+	text    string
+	pools   []string
+	nodes   []string
+	order   int
+	perNode bool // the reason concerns nodes, not pools
+	code    Code
 }
 
-func (g *reason) String() string {
-	if g.whole {
+func (g *rejectionGroup) String() string {
+	if g.perNode {
 		return g.text + ": " + strings.Join(g.nodes, ", ")
 	}
 	return g.text + ": " + strings.Join(g.pools, ", ")
 }
 
-// reasons groups the rejections, most frequent first. Pools of the other class were
-// never meant and are left out.
-func (r *Result) reasons() []*reason {
-	index := map[string]*reason{}
-	var all []*reason
-	for i := range r.Verdicts {
-		v := &r.Verdicts[i]
+// groupRejections groups the rejections by reason, the most frequent first. It omits pools of the wrong class
+// (diskful or diskless), which were never candidates.
+func (r *Result) groupRejections() []*rejectionGroup {
+	index := map[string]*rejectionGroup{}
+	var all []*rejectionGroup
+	for i := range r.Decisions {
+		v := &r.Decisions[i]
 		if v.State != Rejected || v.Code == CodeWrongClass {
 			continue
 		}
 		text := v.Reason()
 		g := index[text]
 		if g == nil {
-			g = &reason{text: text, order: len(all), code: v.Code, whole: v.why.textNode() != ""}
+			g = &rejectionGroup{text: text, order: len(all), code: v.Code, perNode: v.cause.nodeText() != ""}
 			index[text] = g
 			all = append(all, g)
 		}
@@ -112,23 +113,23 @@ func (r *Result) reasons() []*reason {
 			g.nodes = append(g.nodes, v.Node)
 		}
 	}
-	slices.SortFunc(all, func(a, b *reason) int {
+	slices.SortFunc(all, func(a, b *rejectionGroup) int {
 		return cmp.Or(cmp.Compare(len(b.pools), len(a.pools)), cmp.Compare(a.order, b.order))
 	})
 	return all
 }
 
-// details lists the reasons and the filter that led to them.
-func (w *world) details(r *Result, reasons []*reason) string {
+// details lists the rejection reasons and the filter that caused them.
+func (w *solver) details(r *Result, reasons []*rejectionGroup) string {
 	var b strings.Builder
 	var eligible []string
-	for i := range r.Verdicts {
-		if v := &r.Verdicts[i]; v.State == Eligible {
+	for i := range r.Decisions {
+		if v := &r.Decisions[i]; v.State == Eligible {
 			eligible = append(eligible, v.Name+" on "+v.Node)
 		}
 	}
 	if len(eligible) > 0 {
-		fmt.Fprintf(&b, "Would serve: %s\n", strings.Join(eligible, ", "))
+		fmt.Fprintf(&b, "Eligible: %s\n", strings.Join(eligible, ", "))
 	}
 	if len(reasons) > 0 {
 		b.WriteString("Rejected:\n")
@@ -136,7 +137,7 @@ func (w *world) details(r *Result, reasons []*reason) string {
 			fmt.Fprintf(&b, "  %s\n", g)
 		}
 	} else if len(eligible) == 0 {
-		fmt.Fprintf(&b, "There is no storage pool for %s replicas.\n", w.q.word())
+		fmt.Fprintf(&b, "There is no storage pool for %s replicas.\n", w.q.className())
 	}
 	b.WriteString("Wanted:\n")
 	for _, line := range w.filterLines() {
@@ -145,8 +146,8 @@ func (w *world) details(r *Result, reasons []*reason) string {
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// notPlaceable tells whether Place failed for want of nodes.
-func notPlaceable(err error) bool {
+// isNotEnoughNodes reports whether Place failed because there are not enough suitable nodes.
+func isNotEnoughNodes(err error) bool {
 	f, ok := apierror.As(err)
 	return ok && f.Code == v1.FailNotEnoughNodes
 }

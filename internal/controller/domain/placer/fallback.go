@@ -2,37 +2,37 @@ package placer
 
 import "slices"
 
-// When the search runs out of steps, these decide what can be decided in polynomial
-// time:
+// When the search runs out of steps, the functions in this file decide the cases that can be decided in
+// polynomial time:
 //
-//   - Limits that nest (each node in one rack, each rack in one site) form a chain. Up
-//     to two chains are a flow problem, whose cheapest flow is the best placement.
-//   - With one key that must fill its values, a table over values and counts is exact.
-//   - With more, each pair of limits is a relaxation: if one pair alone allows less
-//     than n replicas, there is no placement.
+//   - Nested limits (each node in one rack, each rack in one site) form a chain. Up to two chains form a flow
+//     problem, whose minimum-cost flow is the best placement.
+//   - With a single key whose values must be filled, dynamic programming over values and counts gives the
+//     exact solution.
+//   - With more limits, each pair of limits is a relaxation: if one pair alone allows fewer than n replicas,
+//     no placement exists.
 //
-// What is still open then stays open: the caller is told so instead of being told
-// that there is no placement.
+// Any other problem remains undecided. The caller reports that instead of claiming that no placement exists.
 
-// outcome of a problem.
+// outcome is the result of solving a problem.
 type outcome int
 
 const (
 	impossible outcome = iota
 	solved
-	// good is a valid solution that may not be the best.
-	good
-	open
+	// feasible means that the solution is valid but may not be optimal.
+	feasible
+	undecided
 )
 
-// block is one limit: the group that each candidate belongs to, and what it takes.
+// limitSet is one limit. It holds the group of each candidate and the capacity of each group.
 type limitSet struct {
-	group []int32
-	room  []int
+	group    []int32
+	capacity []int
 }
 
-// settle decides a problem that the search did not finish.
-func settle(p *problem, best []int32, sum float64) ([]int32, float64, outcome) {
+// solveFallback solves a problem that the search did not finish.
+func solveFallback(p *problem, best []int32, sum float64) ([]int32, float64, outcome) {
 	if pick, total, ok := spreadTable(p); ok {
 		if pick == nil {
 			return nil, 0, impossible
@@ -40,28 +40,28 @@ func settle(p *problem, best []int32, sum float64) ([]int32, float64, outcome) {
 		return pick, total, solved
 	}
 	sets := p.limitSets()
-	exact := !p.fills()
+	exact := !p.requiresFilling()
 	if a, b, ok := twoChains(sets); ok {
-		pick, total, enough := cheapest(p, a, b)
+		pick, total, enough := minCostSelection(p, a, b)
 		switch {
 		case !enough:
 			return nil, 0, impossible
 		case exact:
 			return pick, total, solved
 		}
-	} else if best == nil && pairsForbid(p, sets) {
+	} else if best == nil && anyPairInfeasible(p, sets) {
 		return nil, 0, impossible
 	}
 	if best != nil {
-		return best, sum, good
+		return best, sum, feasible
 	}
-	return nil, 0, open
+	return nil, 0, undecided
 }
 
-func pairsForbid(p *problem, sets []limitSet) bool {
+func anyPairInfeasible(p *problem, sets []limitSet) bool {
 	for i := range sets {
 		for j := i + 1; j < len(sets); j++ {
-			if _, _, enough := cheapest(p, sets[i:i+1], sets[j:j+1]); !enough {
+			if _, _, enough := minCostSelection(p, sets[i:i+1], sets[j:j+1]); !enough {
 				return true
 			}
 		}
@@ -69,8 +69,8 @@ func pairsForbid(p *problem, sets []limitSet) bool {
 	return false
 }
 
-// fills tells whether a key demands that values are filled.
-func (p *problem) fills() bool {
+// requiresFilling reports whether any key requires its values to be filled.
+func (p *problem) requiresFilling() bool {
 	for k := range p.keys {
 		if p.keys[k].partial >= 0 {
 			return true
@@ -79,47 +79,47 @@ func (p *problem) fills() bool {
 	return false
 }
 
-// limitSets gives the limits that can bind.
+// limitSets returns the limits that can actually restrict the solution.
 func (p *problem) limitSets() []limitSet {
 	var out []limitSet
-	add := func(id func(c *cand) int32, room func(v int32) int) {
+	add := func(id func(c *candidate) int32, room func(v int32) int) {
 		set := limitSet{group: make([]int32, len(p.cands))}
 		ids := map[int32]int32{}
 		var members []int
 		for i := range p.cands {
 			v := id(&p.cands[i])
-			if v < 0 { // no group: one of its own
+			if v < 0 { // an ungrouped candidate forms its own group
 				v = -2 - int32(i)
 			}
 			g, ok := ids[v]
 			if !ok {
-				g = int32(len(set.room))
+				g = int32(len(set.capacity))
 				ids[v] = g
-				set.room = append(set.room, room(v))
+				set.capacity = append(set.capacity, room(v))
 				members = append(members, 0)
 			}
 			set.group[i] = g
 			members[g]++
 		}
 		for g, n := range members {
-			if n > set.room[g] {
+			if n > set.capacity[g] {
 				out = append(out, set)
 				return
 			}
 		}
 	}
 	one := func(int32) int { return 1 }
-	add(func(c *cand) int32 { return c.node }, one)
-	add(func(c *cand) int32 { return c.shared }, one)
+	add(func(c *candidate) int32 { return c.node }, one)
+	add(func(c *candidate) int32 { return c.shared }, one)
 	for k := range p.keys {
-		add(func(c *cand) int32 { return c.values[k] }, p.keys[k].remaining)
+		add(func(c *candidate) int32 { return c.values[k] }, p.keys[k].remaining)
 	}
 	return out
 }
 
-// refines tells whether every group of a lies within one group of b.
+// refines reports whether every group of a lies within one group of b.
 func refines(a, b *limitSet) bool {
-	in := make([]int32, len(a.room))
+	in := make([]int32, len(a.capacity))
 	for i := range in {
 		in[i] = -1
 	}
@@ -135,8 +135,8 @@ func refines(a, b *limitSet) bool {
 	return true
 }
 
-// twoChains orders the limits into at most two chains, coarse to fine. The limits are
-// few, so all divisions are tried.
+// twoChains arranges the limits in at most two chains, from coarse to fine. There are few limits, so it tries
+// all partitions.
 func twoChains(sets []limitSet) (a, b []limitSet, ok bool) {
 	if len(sets) > 8 {
 		return nil, nil, false
@@ -145,9 +145,9 @@ func twoChains(sets []limitSet) (a, b []limitSet, ok bool) {
 		a, b, ok = nil, nil, true
 		for i := range sets {
 			if mask>>i&1 == 0 {
-				a, ok = intoChain(a, sets[i])
+				a, ok = insertIntoChain(a, sets[i])
 			} else {
-				b, ok = intoChain(b, sets[i])
+				b, ok = insertIntoChain(b, sets[i])
 			}
 			if !ok {
 				break
@@ -160,7 +160,7 @@ func twoChains(sets []limitSet) (a, b []limitSet, ok bool) {
 	return nil, nil, false
 }
 
-func intoChain(chain []limitSet, s limitSet) ([]limitSet, bool) {
+func insertIntoChain(chain []limitSet, s limitSet) ([]limitSet, bool) {
 	at := len(chain)
 	for i := range chain {
 		if refines(&chain[i], &s) {
@@ -171,6 +171,6 @@ func intoChain(chain []limitSet, s limitSet) ([]limitSet, bool) {
 			return chain, false
 		}
 	}
-	// What lies behind refines chain[at], and so refines s too.
+	// The later sets refine chain[at], and therefore also refine s.
 	return slices.Insert(slices.Clone(chain), at, s), true
 }

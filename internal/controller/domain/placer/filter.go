@@ -9,102 +9,103 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-// judge runs a pool of the wanted class through the filters, in the order that users
-// know, and gives the first reason against it; an empty code means that the pool is a
+// evaluate applies the filters to a pool of the requested class, in the order that users are familiar with.
+// It returns the node index and the first reason to reject the pool. An empty code means that the pool is a
 // candidate.
-func (w *world) judge(p *Pool) (int32, why) {
+func (w *solver) evaluate(p *Pool) (int32, cause) {
 	i := w.find(p.Node)
 	if i < 0 {
-		return -1, why{code: CodeUnknownNode}
+		return -1, cause{code: CodeUnknownNode}
 	}
-	n, s := w.nodes[i], w.check(i)
+	n, s := w.nodes[i], w.evaluateNode(i)
 	if !n.Online {
-		return i, why{code: CodeOffline, found: n.WhyOffline}
+		return i, cause{code: CodeOffline, found: n.OfflineReason}
 	}
 	if !p.Diskless && w.q.MinIOSizeBytes > 0 && minIO(p) > w.q.MinIOSizeBytes {
-		return i, why{code: CodeMinIOSize, want: w.q.MinIOSizeBytes, have: minIO(p)}
+		return i, cause{code: CodeMinIOSize, want: w.q.MinIOSizeBytes, have: minIO(p)}
 	}
-	if s.placing != nil {
-		return i, *s.placing
+	if s.placement != nil {
+		return i, *s.placement
 	}
 	switch {
 	case p.NoAutoplace:
-		return i, why{code: CodeAutoplaceTarget, subject: "storage pool"}
-	case n.NoAutoplace && !w.q.ByHand:
-		return i, why{code: CodeAutoplaceTarget, subject: "node or the controller"}
+		return i, cause{code: CodeAutoplaceTarget, subject: "storage pool"}
+	case n.NoAutoplace && !w.q.ExplicitNode:
+		return i, cause{code: CodeAutoplaceTarget, subject: "node or the controller"}
 	case s.layers != nil:
 		return i, *s.layers
 	case !p.Diskless && !n.Providers[p.Kind]:
-		return i, why{code: CodeProvider, subject: string(p.Kind), found: n.UnsupportedWhy[string(p.Kind)]}
-	case s.others != nil:
-		return i, *s.others
+		return i, cause{code: CodeProvider, subject: string(p.Kind), found: n.UnsupportedReasons[string(p.Kind)]}
+	case s.neighbors != nil:
+		return i, *s.neighbors
 	}
-	return i, w.judgeStorage(p)
+	return i, w.evaluateStorage(p)
 }
 
-// judgeStorage runs the filters that look at the pool alone.
-func (w *world) judgeStorage(p *Pool) why {
+// evaluateStorage applies the filters that depend only on the pool.
+func (w *solver) evaluateStorage(p *Pool) cause {
 	if p.Diskless {
 		if len(w.q.DisklessPools) > 0 && !containsName(w.q.DisklessPools, p.Name) {
-			return why{code: CodePoolNotListed, subject: strings.Join(w.q.DisklessPools, ", ")}
+			return cause{code: CodePoolNotListed, subject: strings.Join(w.q.DisklessPools, ", ")}
 		}
-		return why{}
+		return cause{}
 	}
-	if y := w.judgeCapacity(p); y.code != "" {
+	if y := w.evaluateCapacity(p); y.code != "" {
 		return y
 	}
 	if len(w.q.StoragePools) > 0 && !containsName(w.q.StoragePools, p.Name) {
-		return why{code: CodePoolNotListed, subject: strings.Join(w.q.StoragePools, ", ")}
+		return cause{code: CodePoolNotListed, subject: strings.Join(w.q.StoragePools, ", ")}
 	}
 	if len(w.q.Providers) > 0 && !slices.Contains(w.q.Providers, p.Kind) {
-		return why{code: CodeKindNotListed, subject: string(p.Kind)}
+		return cause{code: CodeKindNotListed, subject: string(p.Kind)}
 	}
 	if p.SharedSpace != "" {
 		if node, used := w.sharedUsed[p.SharedSpace]; used {
-			return why{code: CodeSharedSpace, subject: p.SharedSpace, found: node}
+			return cause{code: CodeSharedSpace, subject: p.SharedSpace, found: node}
 		}
 	}
 	if w.familiesOf(p)&w.families == 0 {
-		return why{code: CodeMixing, subject: string(p.Kind), found: w.kinds}
+		return cause{code: CodeMixing, subject: string(p.Kind), found: w.kinds}
 	}
-	return why{}
+	return cause{}
 }
 
-func (w *world) judgeCapacity(p *Pool) why {
+func (w *solver) evaluateCapacity(p *Pool) cause {
 	if !p.CapacityKnown {
-		if w.needKiB > 0 {
-			return why{code: CodeNoCapacity}
+		if w.requiredKiB > 0 {
+			return cause{code: CodeNoCapacity}
 		}
-		return why{}
+		return cause{}
 	}
-	if have := UsableKiB(p); have < w.needKiB {
-		return why{code: CodeSpace, want: w.needKiB, have: have}
+	if have := UsableKiB(p); have < w.requiredKiB {
+		return cause{code: CodeSpace, want: w.requiredKiB, have: have}
 	}
 	if floor := p.MinThinFree.floorKiB(p.TotalKiB); p.Thin && p.FreeKiB < floor {
-		return why{code: CodeThinFree, want: floor, have: p.FreeKiB}
+		return cause{code: CodeThinFree, want: floor, have: p.FreeKiB}
 	}
-	return why{}
+	return cause{}
 }
 
-// familiesOf are the families of a pool's kind, by the query's and the node's view on mixing.
-func (w *world) familiesOf(p *Pool) capability.Families {
+// familiesOf returns the storage families of a pool's kind, taking into account whether the query and the
+// node allow mixing.
+func (w *solver) familiesOf(p *Pool) capability.Families {
 	mixed := false
 	if w.q.AllowMixing {
 		i := w.find(p.Node)
-		mixed = i >= 0 && w.nodes[i].MixesKinds
+		mixed = i >= 0 && w.nodes[i].SupportsMixing
 	}
 	return capability.FamiliesOf(p.Kind, mixed)
 }
 
-// check judges a node, once.
-func (w *world) check(i int32) *nodeState {
+// evaluateNode applies the node filters and caches the result.
+func (w *solver) evaluateNode(i int32) *nodeState {
 	s := &w.state[i]
 	if s.traits != nil {
 		return s
 	}
 	n := w.nodes[i]
-	s.traits = &w.plain
-	if len(w.keys)+len(w.sameOpen) > 0 {
+	s.traits = &w.noTraits
+	if len(w.keys)+len(w.sameUndecided) > 0 {
 		s.traits = &traits{}
 	}
 	if len(w.keys) > 0 {
@@ -113,64 +114,65 @@ func (w *world) check(i int32) *nodeState {
 			s.values[k] = w.keys[k].valueOf(n)
 		}
 	}
-	s.placing, s.layers = against(w.judgePlacing(n, s)), against(w.judgeLayers(n))
-	// Resources may be many: ask for them only if the answer can matter.
-	if n.Online && s.placing == nil && s.layers == nil {
-		s.others = against(w.judgeOthers(n, s))
+	s.placement, s.layers = rejectionOrNil(w.evaluatePlacement(n, s)), rejectionOrNil(w.evaluateLayers(n))
+	// A node may have many resources, so list them only if the result can matter.
+	if n.Online && s.placement == nil && s.layers == nil {
+		s.neighbors = rejectionOrNil(w.evaluateNeighbors(n, s))
 	}
-	for _, key := range w.sameOpen {
-		// Lengths keep values apart whatever they contain.
+	for _, key := range w.sameUndecided {
+		// The length prefix keeps the key unambiguous regardless of the values.
 		v := n.Props[key]
 		s.same += strconv.Itoa(len(v)) + ":" + v
 	}
 	return s
 }
 
-// against keeps a reason; most nodes have none, and take no memory for it.
-func against(y why) *why {
+// rejectionOrNil returns a pointer to a copy of y, or nil if y is empty. Most nodes are not rejected and need
+// no allocation.
+func rejectionOrNil(y cause) *cause {
 	if y.code == "" {
 		return nil
 	}
-	kept := y
-	return &kept
+	copied := y
+	return &copied
 }
 
-// judgePlacing runs the filters on where a node is and whether it may be used.
-func (w *world) judgePlacing(n *Node, s *nodeState) why {
+// evaluatePlacement applies the filters on the node's lifecycle state and location.
+func (w *solver) evaluatePlacement(n *Node, s *nodeState) cause {
 	switch {
 	case n.Deleting:
-		return why{code: CodeDeleting}
+		return cause{code: CodeDeleting}
 	case n.Evacuating:
-		return why{code: CodeEvacuating}
+		return cause{code: CodeEvacuating}
 	case n.Evicted:
-		return why{code: CodeEvicted}
+		return cause{code: CodeEvicted}
 	case w.listed != nil && !w.listed[fold(n.Name)]:
-		return why{code: CodeNotListed, subject: strings.Join(w.q.NodeNames, ", ")}
+		return cause{code: CodeNotListed, subject: strings.Join(w.q.NodeNames, ", ")}
 	}
 	for _, r := range w.same {
 		if v, ok := n.Props[r.Key]; !ok || v != r.Value {
-			return why{code: CodeSame, subject: r.String(), found: propText(r.Key, v, ok)}
+			return cause{code: CodeSame, subject: r.String(), found: propText(r.Key, v, ok)}
 		}
 	}
-	for _, key := range w.sameOpen {
+	for _, key := range w.sameUndecided {
 		if _, ok := n.Props[key]; !ok {
-			return why{code: CodeSame, subject: key, found: propText(key, "", false)}
+			return cause{code: CodeSame, subject: key, found: propText(key, "", false)}
 		}
 	}
 	for _, r := range w.forbidden {
 		if v, ok := n.Props[r.Key]; ok && v == r.Value {
-			return why{code: CodeForbiddenValue, subject: r.String()}
+			return cause{code: CodeForbiddenValue, subject: r.String()}
 		}
 	}
 	for k := range w.keys {
 		d := &w.keys[k]
 		if used := d.used[s.values[k]]; used >= d.limit && w.occupant(s) == "" {
 			v, ok := n.Props[d.key]
-			return why{code: CodeDifferent, subject: d.key, found: propText(d.key, v, ok),
+			return cause{code: CodeDifferent, subject: d.key, found: propText(d.key, v, ok),
 				want: int64(d.limit), have: int64(used)}
 		}
 	}
-	return why{}
+	return cause{}
 }
 
 func propText(key, value string, ok bool) string {
@@ -180,19 +182,19 @@ func propText(key, value string, ok bool) string {
 	return key + "=" + value
 }
 
-// judgeLayers finds a layer that the node does not support.
-func (w *world) judgeLayers(n *Node) why {
+// evaluateLayers rejects a node that does not support a required layer.
+func (w *solver) evaluateLayers(n *Node) cause {
 	for _, l := range neededLayers(w.q) {
 		if !n.Layers[l] {
-			return why{code: CodeLayer, subject: string(l), found: n.UnsupportedWhy[string(l)]}
+			return cause{code: CodeLayer, subject: string(l), found: n.UnsupportedReasons[string(l)]}
 		}
 	}
-	return why{}
+	return cause{}
 }
 
-// neededLayers gives the part of the stack that runs on the node: for an NVMe target
-// what is below the network, for an initiator what is above it, and for a replica
-// without disk only what does without one.
+// neededLayers returns the part of the stack that runs on the node: the layers below the network for an NVMe
+// target, the layers above it for an NVMe initiator, and only the layers that need no disk for a diskless
+// replica.
 func neededLayers(q *Query) []v1.LayerType {
 	stack := q.LayerStack
 	at := slices.Index(stack, v1.LayerTypeNvme)
@@ -207,23 +209,23 @@ func neededLayers(q *Query) []v1.LayerType {
 	return stack
 }
 
-// judgeOthers runs the filters on what else is on the node.
-func (w *world) judgeOthers(n *Node, s *nodeState) why {
+// evaluateNeighbors applies the filters on the resources that are already on the node.
+func (w *solver) evaluateNeighbors(n *Node, s *nodeState) cause {
 	if kind := w.occupant(s); kind != "" {
-		return why{code: CodeDeployed, subject: kind}
+		return cause{code: CodeDeployed, subject: kind}
 	}
-	if name, ok := w.avoided(n); ok {
-		return why{code: CodeNotWith, subject: name}
+	if name, ok := w.conflictingResource(n); ok {
+		return cause{code: CodeNotWith, subject: name}
 	}
 	if reason, ok := w.q.Veto[n.Name]; ok {
-		return why{code: CodeVeto, found: reason}
+		return cause{code: CodeVeto, found: reason}
 	}
-	return why{}
+	return cause{}
 }
 
-// occupant says what replica on the node leaves no room for another, if any. One
-// without disk may get a disk, and a tiebreaker may become an ordinary replica.
-func (w *world) occupant(s *nodeState) string {
+// occupant returns the kind of the existing replica that prevents a new replica on the node, or "". A
+// diskless replica can get a disk, and a tiebreaker can become an ordinary replica.
+func (w *solver) occupant(s *nodeState) string {
 	r := s.replica
 	switch {
 	case r == nil:
@@ -238,11 +240,11 @@ func (w *world) occupant(s *nodeState) string {
 	return ""
 }
 
-// avoided finds a resource on the node that the new one must keep away from. The
-// resource itself is no such: a replica without disk may get one.
-func (w *world) avoided(n *Node) (string, bool) {
+// conflictingResource returns a resource on the node with which the new replica must not be placed. The
+// resource being placed never conflicts with itself, because its diskless replica may get a disk.
+func (w *solver) conflictingResource(n *Node) (string, bool) {
 	for _, name := range w.q.NotWith {
-		if strings.EqualFold(name, w.q.Resource) || !w.q.has(n.Name, name) {
+		if strings.EqualFold(name, w.q.Resource) || !w.q.isOnNode(n.Name, name) {
 			continue
 		}
 		return name, true
@@ -255,7 +257,7 @@ func (w *world) avoided(n *Node) (string, bool) {
 		if strings.EqualFold(name, w.q.Resource) || !w.q.NotWithRegex.MatchString(name) {
 			continue
 		}
-		// The answer must not depend on the order of the resources.
+		// The result must not depend on the order of the resources.
 		if !found || compareNames(name, first) < 0 {
 			first, found = name, true
 		}
@@ -263,7 +265,7 @@ func (w *world) avoided(n *Node) (string, bool) {
 	return first, found
 }
 
-func (q *Query) has(node, resource string) bool {
+func (q *Query) isOnNode(node, resource string) bool {
 	switch {
 	case q.HasResource != nil:
 		return q.HasResource(node, resource)

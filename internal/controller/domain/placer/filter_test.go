@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Each case spoils node or pool a/p of a cluster in one way and names the verdict.
+// Each case makes node a or its pool p unsuitable in one way and checks the decision.
 func TestFilters(t *testing.T) {
 	type in struct {
 		n *Node
@@ -21,14 +21,14 @@ func TestFilters(t *testing.T) {
 	}
 	tests := []struct {
 		name   string
-		spoil  func(in)
+		modify func(in)
 		code   Code
 		reason string
 	}{
 		{"diskless pool", func(x in) { x.p.Diskless, x.p.Kind = true, v1.ProviderKindDiskless },
 			CodeWrongClass, "not a pool for diskful replicas"},
-		{"unknown node", func(x in) { x.n.Name = "z" }, CodeUnknownNode, "the node is not known"},
-		{"offline", func(x in) { x.n.Online, x.n.WhyOffline = false, "no answer for 5 s" },
+		{"unknown node", func(x in) { x.n.Name = "z" }, CodeUnknownNode, "the node is unknown"},
+		{"offline", func(x in) { x.n.Online, x.n.OfflineReason = false, "no answer for 5 s" },
 			CodeOffline, "the node is offline (no answer for 5 s)"},
 		{"min IO size", func(x in) { x.q.MinIOSizeBytes, x.p.MinIOSizeBytes = 512, 4096 },
 			CodeMinIOSize, "minimum IO size is 4096 bytes, the resource has been in use with 512"},
@@ -38,15 +38,15 @@ func TestFilters(t *testing.T) {
 		{"not listed", func(x in) { x.q.NodeNames = []string{"B", "c"} },
 			CodeNotListed, "the node is not in the list: B, c"},
 		{"same value", func(x in) { x.q.ReplicasOnSame, x.n.Props["s"] = []string{"s=1"}, "2" },
-			CodeSame, "replicas_on_same asks for s=1, the node has s=2"},
+			CodeSame, "replicas_on_same requires s=1, the node has s=2"},
 		{"same value missing", func(x in) { x.q.ReplicasOnSame = []string{"t=1"} },
-			CodeSame, "replicas_on_same asks for t=1, the node has no property t"},
+			CodeSame, "replicas_on_same requires t=1, the node has no property t"},
 		{"same key missing", func(x in) { x.q.ReplicasOnSame = []string{"t"} },
-			CodeSame, "replicas_on_same asks for t, the node has no property t"},
+			CodeSame, "replicas_on_same requires t, the node has no property t"},
 		{"same as deployed", func(x in) {
 			x.q.ReplicasOnSame, x.n.Props["s"] = []string{"s"}, "2"
 			*x.d = []Replica{replica("b")}
-		}, CodeSame, "replicas_on_same asks for s=1, the node has s=2"},
+		}, CodeSame, "replicas_on_same requires s=1, the node has s=2"},
 		{"forbidden value", func(x in) { x.q.ReplicasOnDifferent, x.n.Props["s"] = []string{"s=2"}, "2" },
 			CodeForbiddenValue, "replicas_on_different excludes nodes with s=2"},
 		{"value taken", func(x in) { x.q.ReplicasOnDifferent = []string{"s"}; *x.d = []Replica{replica("b")} },
@@ -57,13 +57,13 @@ func TestFilters(t *testing.T) {
 		}, CodeDifferent, "nodes with s=1 hold 2 replicas of at most 2"},
 		{"no value taken", func(x in) { x.q.ReplicasOnDifferent = []string{"t"}; *x.d = []Replica{replica("b")} },
 			CodeDifferent, "nodes with no property t hold 1 replica of at most 1"},
-		{"pool no target", func(x in) { x.p.NoAutoplace = true }, CodeAutoplaceTarget, "AutoplaceTarget is false for the storage pool"},
-		{"pool no target on a node named by hand", func(x in) { x.p.NoAutoplace, x.n.NoAutoplace, x.q.ByHand = true, true, true },
+		{"pool is not an autoplace target", func(x in) { x.p.NoAutoplace = true }, CodeAutoplaceTarget, "AutoplaceTarget is false for the storage pool"},
+		{"pool is not an autoplace target on an explicit node", func(x in) { x.p.NoAutoplace, x.n.NoAutoplace, x.q.ExplicitNode = true, true, true },
 			CodeAutoplaceTarget, "AutoplaceTarget is false for the storage pool"},
-		{"node no target", func(x in) { x.n.NoAutoplace = true }, CodeAutoplaceTarget, "AutoplaceTarget is false for the node or the controller"},
+		{"node is not an autoplace target", func(x in) { x.n.NoAutoplace = true }, CodeAutoplaceTarget, "AutoplaceTarget is false for the node or the controller"},
 		{"layer", func(x in) {
 			x.n.Layers = layers(v1.LayerTypeStorage)
-			x.n.UnsupportedWhy = map[string]string{"DRBD": "kernel module not loaded"}
+			x.n.UnsupportedReasons = map[string]string{"DRBD": "kernel module not loaded"}
 			x.q.LayerStack = []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
 		}, CodeLayer, "the node does not support DRBD (kernel module not loaded)"},
 		{"provider", func(x in) { x.n.Providers = nil }, CodeProvider, "the node does not support LVM"},
@@ -73,17 +73,17 @@ func TestFilters(t *testing.T) {
 		{"not with", func(x in) {
 			x.q.NotWith = []string{"other"}
 			x.q.Resources = func(string) iter.Seq[string] { return slices.Values([]string{"x", "OTHER"}) }
-		}, CodeNotWith, "the node has resource other, which is to be kept apart"},
+		}, CodeNotWith, "the node has resource other, which must not be on the same node"},
 		{"not with lookup", func(x in) {
 			x.q.NotWith = []string{"other"}
 			x.q.HasResource = func(node, name string) bool { return node == "a" && name == "other" }
-		}, CodeNotWith, "the node has resource other, which is to be kept apart"},
+		}, CodeNotWith, "the node has resource other, which must not be on the same node"},
 		{"not with regex", func(x in) {
 			x.q.NotWithRegex = regexp.MustCompile("(?i:b-)")
 			x.q.Resources = func(string) iter.Seq[string] { return slices.Values([]string{"x", "mydB-2", "mydb-1"}) }
-		}, CodeNotWith, "the node has resource mydb-1, which is to be kept apart"},
+		}, CodeNotWith, "the node has resource mydb-1, which must not be on the same node"},
 		{"veto", func(x in) { x.q.Veto = map[string]string{"a": "needs zstd"} }, CodeVeto, "needs zstd"},
-		{"capacity unknown", func(x in) { x.p.CapacityKnown = false }, CodeNoCapacity, "the capacity of the pool is not known"},
+		{"capacity unknown", func(x in) { x.p.CapacityKnown = false }, CodeNoCapacity, "the capacity of the pool is unknown"},
 		{"space", func(x in) { x.p.FreeKiB = 3*gib + gib/4 }, CodeSpace,
 			"needs 10 GiB, 3.25 GiB usable: free 3.25 GiB"},
 		{"space pending", func(x in) { x.p.FreeKiB, x.p.PendingKiB = 12*gib, 3*gib }, CodeSpace,
@@ -91,11 +91,11 @@ func TestFilters(t *testing.T) {
 		{"thin by free", func(x in) { *x.p = *thinPool("a", "p", 3, 100) }, CodeSpace,
 			"needs 10 GiB, 3 GiB usable: free 3 GiB × ratio 1.0"},
 		{"thin by total", func(x in) { *x.p = *thinPool("a", "p", 60, 100); x.p.ReservedKiB = 95 * gib }, CodeSpace,
-			"needs 10 GiB, 5 GiB usable: total 100 GiB × ratio 1.0 − promised 95 GiB"},
+			"needs 10 GiB, 5 GiB usable: total 100 GiB × ratio 1.0 − committed 95 GiB"},
 		{"thin low", func(x in) { *x.p = *thinPool("a", "p", 15, 200); x.p.MinThinFree = DefaultMinThinFree() }, CodeThinFree,
-			"thin pool has 15 GiB free, Autoplacer/MinThinFreeSpace demands 20 GiB (10% of 200 GiB)"},
+			"thin pool has 15 GiB free, Autoplacer/MinThinFreeSpace requires 20 GiB (10% of 200 GiB)"},
 		{"thin low size", func(x in) { *x.p = *thinPool("a", "p", 15, 200); x.p.MinThinFree = MinThinFree{KiB: 16 * gib} }, CodeThinFree,
-			"thin pool has 15 GiB free, Autoplacer/MinThinFreeSpace demands 16 GiB"},
+			"thin pool has 15 GiB free, Autoplacer/MinThinFreeSpace requires 16 GiB"},
 		{"pool list", func(x in) { x.q.StoragePools = []string{"ssd"} }, CodePoolNotListed, "the pool is not in the list: ssd"},
 		{"providers", func(x in) { x.q.Providers = []v1.ProviderKind{v1.ProviderKindZfs} }, CodeKindNotListed, "kind LVM is not in the list of providers"},
 		{"shared space", func(x in) {
@@ -108,7 +108,7 @@ func TestFilters(t *testing.T) {
 			r := replica("b")
 			r.Kind = v1.ProviderKindZfs
 			*x.d = []Replica{r}
-		}, CodeMixing, "kind LVM does not mix with what is deployed: ZFS on node b"},
+		}, CodeMixing, "kind LVM cannot be mixed with the deployed kinds: ZFS on node b"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -116,17 +116,17 @@ func TestFilters(t *testing.T) {
 			pools := []*Pool{pool("a", "p", 50), pool("b", "p", 50), pool("c", "p", 50)}
 			q := Query{PlaceCount: 1, Resource: "r", VolumeSizesKiB: []int64{6 * gib, 4 * gib}}
 			var d []Replica
-			good := mustPlace(t, nodes, pools, nil, q)
-			if v := verdict(t, good, "a", "p"); v.State == Rejected {
-				t.Fatalf("rejected before it was spoiled: %s", v.Reason())
+			baseline := mustPlace(t, nodes, pools, nil, q)
+			if v := decisionFor(t, baseline, "a", "p"); v.State == Rejected {
+				t.Fatalf("rejected before the modification: %s", v.Reason())
 			}
-			tt.spoil(in{nodes[0], pools[0], &q, &d})
-			q.PlaceCount = 0 // the verdict matters, not the outcome
+			tt.modify(in{nodes[0], pools[0], &q, &d})
+			q.PlaceCount = 0 // only the decision matters, not the placement
 			r, err := Place(nodes, pools, d, q)
 			if err != nil {
 				t.Fatal(err)
 			}
-			v := verdict(t, r, "a", "p")
+			v := decisionFor(t, r, "a", "p")
 			if v.State != Rejected || v.Code != tt.code || v.Reason() != tt.reason {
 				t.Errorf("got %s %s %q\nwant rejected %s %q", v.State, v.Code, v.Reason(), tt.code, tt.reason)
 			}
@@ -134,7 +134,7 @@ func TestFilters(t *testing.T) {
 	}
 }
 
-// What must not keep a pool out.
+// Each case is a condition that must not cause a pool to be rejected.
 func TestFiltersAdmit(t *testing.T) {
 	tests := []struct {
 		name string
@@ -149,7 +149,7 @@ func TestFiltersAdmit(t *testing.T) {
 		{"tiebreaker gets a disk", func(_ *Node, _ *Pool, _ *Query, d *[]Replica) {
 			*d = []Replica{{Node: "a", Diskless: true, Tiebreaker: true}}
 		}},
-		{"own name does not keep apart", func(_ *Node, _ *Pool, q *Query, _ *[]Replica) {
+		{"a resource does not conflict with itself", func(_ *Node, _ *Pool, q *Query, _ *[]Replica) {
 			q.NotWith, q.NotWithRegex = []string{"R"}, regexp.MustCompile(".*")
 			q.Resources = func(string) iter.Seq[string] { return slices.Values([]string{"r"}) }
 		}},
@@ -171,28 +171,28 @@ func TestFiltersAdmit(t *testing.T) {
 			n.Layers = layers(v1.LayerTypeNvme, v1.LayerTypeStorage)
 			q.LayerStack = []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeNvme, v1.LayerTypeStorage}
 		}},
-		{"no target, but named by hand", func(n *Node, _ *Pool, q *Query, _ *[]Replica) { n.NoAutoplace, q.ByHand = true, true }},
-		{"leaving replica of a zone does not block it", func(_ *Node, _ *Pool, q *Query, d *[]Replica) {
+		{"explicit node that is not an autoplace target", func(n *Node, _ *Pool, q *Query, _ *[]Replica) { n.NoAutoplace, q.ExplicitNode = true, true }},
+		{"an evacuating replica does not block its zone", func(_ *Node, _ *Pool, q *Query, d *[]Replica) {
 			q.ReplicasOnDifferent = []string{"s"}
 			*d = []Replica{replica("gone")}
 		}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			gone := node("gone", "s", "1")
-			gone.Evacuating = true
-			nodes, pools := []*Node{node("a", "s", "1"), gone}, []*Pool{pool("a", "p", 50)}
+			evacuating := node("gone", "s", "1")
+			evacuating.Evacuating = true
+			nodes, pools := []*Node{node("a", "s", "1"), evacuating}, []*Pool{pool("a", "p", 50)}
 			q := Query{PlaceCount: 1, Resource: "r", VolumeSizesKiB: []int64{gib}}
 			var d []Replica
 			tt.set(nodes[0], pools[0], &q, &d)
-			if r := mustPlace(t, nodes, pools, d, q); names(r) != "a/p" {
-				t.Errorf("chose %q", names(r))
+			if r := mustPlace(t, nodes, pools, d, q); chosenNames(r) != "a/p" {
+				t.Errorf("chose %q", chosenNames(r))
 			}
 		})
 	}
 }
 
-func TestUsable(t *testing.T) {
+func TestUsableKiB(t *testing.T) {
 	thin := func(free, total, reserved int64, rf, rt float64) Pool {
 		return Pool{Thin: true, CapacityKnown: true, FreeKiB: free, TotalKiB: total, ReservedKiB: reserved, RatioFree: rf, RatioTotal: rt}
 	}
@@ -219,7 +219,7 @@ func TestUsable(t *testing.T) {
 	p := thin(900, 1000, 800, 20, 1)
 	p.PendingKiB = 150
 	if got := UsableKiB(&p); got != 50 {
-		t.Errorf("pending is not taken off: %d", got)
+		t.Errorf("pending space was not subtracted: %d", got)
 	}
 }
 
@@ -231,11 +231,11 @@ func TestRuleErrors(t *testing.T) {
 	} {
 		_, err := Place(nodes, pools, nil, q)
 		if f := mustFail(t, err, v1.FailInvalidRequest); f.Correction == "" || !strings.Contains(f.Message, "replicas_on") {
-			t.Errorf("unhelpful: %+v", f)
+			t.Errorf("error is missing the field name or a correction: %+v", f)
 		}
 	}
 	if _, err := CompileNotWith("("); err == nil {
-		t.Error("bad expression accepted")
+		t.Error("invalid expression was accepted")
 	}
 	re, err := CompileNotWith("db-")
 	if err != nil || !re.MatchString("MyDB-1") {

@@ -2,7 +2,7 @@ package placer
 
 import "math"
 
-// flow is a network with costs, solved by successive cheapest paths.
+// flow is a minimum-cost flow network, solved by successive shortest paths.
 type flow struct {
 	head []int32 // first edge per vertex
 	edge []flowEdge
@@ -10,26 +10,26 @@ type flow struct {
 
 type flowEdge struct {
 	to, next int32
-	room     int
+	capacity int
 	cost     float64
 }
 
-func (f *flow) vertex() int32 {
+func (f *flow) addVertex() int32 {
 	f.head = append(f.head, -1)
 	return int32(len(f.head) - 1)
 }
 
-// connect adds an edge and its reverse, which is edge id^1.
+// connect adds an edge and its reverse edge, whose ID is id^1.
 func (f *flow) connect(from, to int32, room int, cost float64) int32 {
 	id := int32(len(f.edge))
 	f.edge = append(f.edge,
-		flowEdge{to: to, next: f.head[from], room: room, cost: cost},
+		flowEdge{to: to, next: f.head[from], capacity: room, cost: cost},
 		flowEdge{to: from, next: f.head[to], cost: -cost})
 	f.head[from], f.head[to] = id, id+1
 	return id
 }
 
-// push sends one unit along the cheapest path and tells whether there was one.
+// push sends one unit along the cheapest path and reports whether a path exists.
 func (f *flow) push(from, to int32) bool {
 	dist := make([]float64, len(f.head))
 	via := make([]int32, len(f.head))
@@ -44,8 +44,8 @@ func (f *flow) push(from, to int32) bool {
 		for e := f.head[v]; e >= 0; e = f.edge[e].next {
 			t := f.edge[e].to
 			d := dist[v] + f.edge[e].cost
-			// Without the margin rounding could make a cycle look cheap for ever.
-			if f.edge[e].room == 0 || d >= dist[t]-1e-12 {
+			// Without the margin, rounding errors could make a cycle look cheaper forever.
+			if f.edge[e].capacity == 0 || d >= dist[t]-1e-12 {
 				continue
 			}
 			dist[t], via[t] = d, e
@@ -58,21 +58,21 @@ func (f *flow) push(from, to int32) bool {
 		return false
 	}
 	for v := to; v != from; v = f.edge[via[v]^1].to {
-		f.edge[via[v]].room--
-		f.edge[via[v]^1].room++
+		f.edge[via[v]].capacity--
+		f.edge[via[v]^1].capacity++
 	}
 	return true
 }
 
-// cheapest picks p.n candidates with the highest sum of scores under two chains of
-// limits, each coarse to fine; enough is false if that many cannot be picked.
-func cheapest(p *problem, a, b []limitSet) (pick []int32, sum float64, enough bool) {
+// minCostSelection picks the p.n candidates with the highest total score under two chains of limits, each
+// ordered from coarse to fine. enough is false if that many candidates cannot be picked.
+func minCostSelection(p *problem, a, b []limitSet) (pick []int32, sum float64, enough bool) {
 	f := &flow{}
-	source, sink := f.vertex(), f.vertex()
+	source, sink := f.addVertex(), f.addVertex()
 	from := f.chain(a, len(p.cands), source, false)
 	to := f.chain(b, len(p.cands), sink, true)
 	edges := make([]int32, len(p.cands))
-	size := 1.0 // brings costs into −1…1, where the margin of push is right
+	size := 1.0 // scales costs to [-1, 1], which the margin in push assumes
 	for i := range p.cands {
 		size = max(size, math.Abs(p.cands[i].score))
 	}
@@ -85,7 +85,7 @@ func cheapest(p *problem, a, b []limitSet) (pick []int32, sum float64, enough bo
 		}
 	}
 	for i, e := range edges {
-		if f.edge[e].room == 0 {
+		if f.edge[e].capacity == 0 {
 			pick = append(pick, int32(i))
 			sum += p.cands[i].score
 		}
@@ -93,21 +93,21 @@ func cheapest(p *problem, a, b []limitSet) (pick []int32, sum float64, enough bo
 	return pick, sum, true
 }
 
-// chain adds the groups of a chain and gives the vertex at which each candidate hangs.
+// chain adds the groups of a chain to the network and returns the vertex to which each candidate is attached.
 func (f *flow) chain(sets []limitSet, n int, root int32, toRoot bool) []int32 {
 	at := make([]int32, n)
 	for i := range at {
 		at[i] = root
 	}
 	for s := range sets {
-		vertex := make([]int32, len(sets[s].room))
+		vertex := make([]int32, len(sets[s].capacity))
 		for i, g := range sets[s].group {
 			if vertex[g] == 0 { // 0 is the source, never a group
-				vertex[g] = f.vertex()
+				vertex[g] = f.addVertex()
 				if toRoot {
-					f.connect(vertex[g], at[i], sets[s].room[g], 0)
+					f.connect(vertex[g], at[i], sets[s].capacity[g], 0)
 				} else {
-					f.connect(at[i], vertex[g], sets[s].room[g], 0)
+					f.connect(at[i], vertex[g], sets[s].capacity[g], 0)
 				}
 			}
 			at[i] = vertex[g]

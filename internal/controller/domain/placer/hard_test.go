@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// large makes nodes with pools and three properties of so many values each. The values
-// follow different strides, so that the properties cut across each other.
-func large(nodes, poolsPerNode, values int) ([]*Node, []*Pool) {
+// largeCluster builds nodes with pools and three properties that each have the given number of values. The
+// values follow different strides, so that the properties cut across each other.
+func largeCluster(nodes, poolsPerNode, values int) ([]*Node, []*Pool) {
 	var ns []*Node
 	var ps []*Pool
 	for i := range nodes {
@@ -28,11 +28,11 @@ func large(nodes, poolsPerNode, values int) ([]*Node, []*Pool) {
 	return ns, ps
 }
 
-// hard are placements that make a plain search explode.
-func hard() map[string]instance {
+// hardInstances returns placement problems for which a naive search takes exponential time.
+func hardInstances() map[string]instance {
 	out := map[string]instance{}
 	add := func(name string, nodes, pools, values int, set func(in *instance)) {
-		ns, ps := large(nodes, pools, values)
+		ns, ps := largeCluster(nodes, pools, values)
 		in := instance{nodes: ns, pools: ps, q: Query{Resource: "r", VolumeSizesKiB: []int64{gib},
 			LayerStack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}}}
 		set(&in)
@@ -73,11 +73,10 @@ func hard() map[string]instance {
 	return out
 }
 
-// Every hard placement ends within the budget, and its answer obeys the rules. The work
-// is bounded in steps rather than time, which would make the test flaky; the benchmark
-// BenchmarkHard shows the time.
+// Every hard placement finishes within the budget, and its result satisfies the rules. The work is bounded in
+// steps rather than time, which would make the test flaky. BenchmarkHard measures the time.
 func TestHardPlacements(t *testing.T) {
-	for name, in := range hard() {
+	for name, in := range hardInstances() {
 		t.Run(name, func(t *testing.T) {
 			r, err := Place(in.nodes, in.pools, in.deployed, in.q)
 			if err != nil {
@@ -91,15 +90,15 @@ func TestHardPlacements(t *testing.T) {
 				set = append(set, v.Pool)
 			}
 			if unfilled, _ := in.unfilled(set); len(set) != in.q.PlaceCount || !in.valid(set) || unfilled {
-				t.Errorf("not valid: %s", names(r))
+				t.Errorf("invalid placement: %s", chosenNames(r))
 			}
 		})
 	}
 }
 
-// These are decided although the search cannot go through all combinations.
+// These problems are decided even though the search cannot try all combinations.
 func TestHardPlacementsAreDecided(t *testing.T) {
-	all := hard()
+	all := hardInstances()
 	for name, possible := range map[string]bool{
 		"one key, one value too few": false, "two keys": true, "two keys, one value too few": false, "filling values": true,
 	} {
@@ -114,16 +113,16 @@ func TestHardPlacementsAreDecided(t *testing.T) {
 	}
 }
 
-// Where nothing decides, the answer says so instead of claiming that there is no place.
-func TestUndecidedIsSaid(t *testing.T) {
-	nodes, pools := large(30, 1, 5)
+// An inconclusive search is reported as such, and not as proof that no placement exists.
+func TestUndecidedIsReported(t *testing.T) {
+	nodes, pools := largeCluster(30, 1, 5)
 	q := Query{Resource: "r", PlaceCount: 5, ReplicasOnDifferent: []string{"site", "rack", "room"}}
-	w := newWorld(nodes, &q)
+	w := newSolver(nodes, &q)
 	if err := w.prepare(nil); err != nil {
 		t.Fatal(err)
 	}
 	r := Result{Needed: 5, Wanted: 5}
-	cands := w.judgeAll(pools, &r)
+	cands := w.evaluateAll(pools, &r)
 	got := w.choose(cands, 5, 1)
 	if got.found || got.decided {
 		t.Fatalf("decided without a search: %+v", got)
@@ -139,7 +138,7 @@ func benchmarkPlace(b *testing.B, in instance) {
 }
 
 func BenchmarkPlace(b *testing.B) {
-	ns, ps := large(100, 5, 10)
+	ns, ps := largeCluster(100, 5, 10)
 	base := Query{Resource: "r", PlaceCount: 3, VolumeSizesKiB: []int64{gib},
 		LayerStack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}}
 	b.Run("plain", func(b *testing.B) { benchmarkPlace(b, instance{nodes: ns, pools: ps, q: base}) })
@@ -158,13 +157,13 @@ func BenchmarkPlace(b *testing.B) {
 }
 
 func BenchmarkHard(b *testing.B) {
-	for name, in := range hard() {
+	for name, in := range hardInstances() {
 		b.Run(name, func(b *testing.B) { benchmarkPlace(b, in) })
 	}
 }
 
 func BenchmarkMaxVolumeSize(b *testing.B) {
-	ns, ps := large(100, 5, 10)
+	ns, ps := largeCluster(100, 5, 10)
 	for b.Loop() {
 		_, _ = MaxVolumeSize(ns, ps, nil, Query{PlaceCount: 3})
 	}

@@ -20,9 +20,9 @@ func layers(l ...v1.LayerType) map[v1.LayerType]bool {
 	return m
 }
 
-// node makes a node that supports all that tests use; props are pairs of key and value.
+// node returns a node that supports all layers and providers that the tests use. props holds key-value pairs.
 func node(name string, props ...string) *Node {
-	n := &Node{Name: name, Online: true, MixesKinds: true, Props: map[string]string{},
+	n := &Node{Name: name, Online: true, SupportsMixing: true, Props: map[string]string{},
 		Layers: layers(v1.LayerTypeDrbd, v1.LayerTypeStorage),
 		Providers: map[v1.ProviderKind]bool{
 			v1.ProviderKindLvm: true, v1.ProviderKindLvmThin: true, v1.ProviderKindZfs: true,
@@ -34,7 +34,7 @@ func node(name string, props ...string) *Node {
 	return n
 }
 
-// pool makes a thick pool with so much free space.
+// pool returns a thick pool with the given free space.
 func pool(node, name string, freeGiB int64) *Pool {
 	return &Pool{Node: node, Name: name, Kind: v1.ProviderKindLvm, CapacityKnown: true,
 		FreeKiB: freeGiB * gib, TotalKiB: 1000 * gib}
@@ -53,7 +53,7 @@ func replica(node string) Replica {
 	return Replica{Node: node, Pool: "p", Kind: v1.ProviderKindLvm, UpToDate: true, Ready: true}
 }
 
-// cluster makes n nodes a, b, … with one pool p each, of falling size.
+// cluster returns n nodes named a, b and so on, each with one pool p, in order of decreasing free space.
 func cluster(n int) ([]*Node, []*Pool) {
 	var nodes []*Node
 	var pools []*Pool
@@ -65,7 +65,7 @@ func cluster(n int) ([]*Node, []*Pool) {
 	return nodes, pools
 }
 
-func names(r Result) string {
+func chosenNames(r Result) string {
 	var out []string
 	for _, v := range r.Chosen {
 		out = append(out, v.Node+"/"+v.Name)
@@ -73,21 +73,21 @@ func names(r Result) string {
 	return strings.Join(out, " ")
 }
 
-func verdict(t *testing.T, r Result, node, pool string) Verdict {
+func decisionFor(t *testing.T, r Result, node, pool string) Decision {
 	t.Helper()
-	i := slices.IndexFunc(r.Verdicts, func(v Verdict) bool { return v.Node == node && v.Name == pool })
+	i := slices.IndexFunc(r.Decisions, func(v Decision) bool { return v.Node == node && v.Name == pool })
 	if i < 0 {
-		t.Fatalf("no verdict on %s/%s", node, pool)
+		t.Fatalf("no decision for %s/%s", node, pool)
 	}
-	return r.Verdicts[i]
+	return r.Decisions[i]
 }
 
-// mustFail gives the fault of a placement that has to fail.
-func mustFail(t *testing.T, err error, code v1.Code) *apierror.Fault {
+// mustFail checks that err is an API error with the given code and returns it.
+func mustFail(t *testing.T, err error, code v1.Code) *apierror.Error {
 	t.Helper()
 	f, ok := apierror.As(err)
 	if !ok {
-		t.Fatalf("error is %v, want a fault", err)
+		t.Fatalf("error is %v, want an API error", err)
 	}
 	if f.Code != code {
 		t.Fatalf("code is %x (%v), want %x", uint64(f.Code), err, uint64(code))

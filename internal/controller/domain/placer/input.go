@@ -7,7 +7,7 @@ type Pool struct {
 	Node string
 	Name string
 	Kind v1.ProviderKind
-	// Thin pools give space as it is written and may be over-subscribed.
+	// Thin pools allocate space on write and may be oversubscribed.
 	Thin bool
 	// Diskless pools hold replicas without a disk.
 	Diskless bool
@@ -15,25 +15,25 @@ type Pool struct {
 	CapacityKnown bool
 	FreeKiB       int64
 	TotalKiB      int64
-	// ReservedKiB is what is promised: usable sizes of all volumes plus what
-	// snapshots occupy.
+	// ReservedKiB is the provisioned space: the usable sizes of all volumes plus the space that snapshots
+	// occupy.
 	ReservedKiB int64
-	// PendingKiB is promised by requests that neither FreeKiB nor ReservedKiB shows.
+	// PendingKiB is the space of pending requests, which neither FreeKiB nor ReservedKiB reflects yet.
 	PendingKiB int64
-	// RatioFree and RatioTotal limit over-subscription of thin pools; see Ratios.
+	// RatioFree and RatioTotal limit the oversubscription of thin pools. See Ratios.
 	RatioFree  float64
 	RatioTotal float64
-	// MinThinFree is what a thin pool must have left to be taken; the zero value
-	// asks for nothing. See DefaultMinThinFree.
+	// MinThinFree is the free space that a thin pool must have to be eligible. The zero value requires none.
+	// See DefaultMinThinFree.
 	MinThinFree MinThinFree
-	// MinIOSizeBytes is the smallest write of the backing devices; 0 counts as 512.
+	// MinIOSizeBytes is the minimum write size of the backing devices. Zero means 512.
 	MinIOSizeBytes int64
 	// SharedSpace names the storage that this pool shares with pools of other nodes.
 	SharedSpace string
-	// NoAutoplace is true where property AutoplaceTarget is false for this pool.
+	// NoAutoplace is true if the AutoplaceTarget property is false for this pool.
 	NoAutoplace bool
-	// MaxThroughput is what the pool can carry and UsedThroughput what the limits of
-	// its volumes add up to; the unit is the user's.
+	// MaxThroughput is the throughput capacity of the pool, and UsedThroughput is the sum of its volumes'
+	// limits. The user chooses the unit.
 	MaxThroughput  int64
 	UsedThroughput int64
 }
@@ -42,23 +42,22 @@ type Pool struct {
 type Node struct {
 	Name  string
 	Props map[string]string
-	// Online means connected and authenticated; WhyOffline tells the user otherwise.
-	Online     bool
-	WhyOffline string
-	Evacuating bool
-	Evicted    bool
-	Deleting   bool
-	// NoAutoplace is true where property AutoplaceTarget is false for the node or the
-	// whole cluster.
+	// Online means connected and authenticated. OfflineReason explains to the user why a node is not online.
+	Online        bool
+	OfflineReason string
+	Evacuating    bool
+	Evicted       bool
+	Deleting      bool
+	// NoAutoplace is true if the AutoplaceTarget property is false for the node or the entire cluster.
 	NoAutoplace bool
-	// Layers and Providers are what the satellite supports. UnsupportedWhy maps the
-	// kind of an unsupported one to the reason.
-	Layers         map[v1.LayerType]bool
-	Providers      map[v1.ProviderKind]bool
-	UnsupportedWhy map[string]string
-	// MixesKinds is true if the node's DRBD replicates between storage kinds that
-	// need mixing to be allowed.
-	MixesKinds bool
+	// Layers and Providers are the layers and providers that the satellite supports. UnsupportedReasons maps
+	// each unsupported kind to the reason.
+	Layers             map[v1.LayerType]bool
+	Providers          map[v1.ProviderKind]bool
+	UnsupportedReasons map[string]string
+	// SupportsMixing is true if the node's DRBD can replicate between storage kinds that require mixing to be
+	// allowed.
+	SupportsMixing bool
 	// ResourceCount is the number of resources on the node.
 	ResourceCount int
 }
@@ -69,20 +68,20 @@ type Replica struct {
 	Pool        string
 	Kind        v1.ProviderKind
 	SharedSpace string
-	// FurtherKinds are those of the pools of its further volumes, where they differ: a new
-	// replica has all its volumes in one pool, which has to go with each of them.
-	FurtherKinds []v1.ProviderKind
-	// Diskless replicas have no storage; Tiebreaker is one that only votes.
+	// OtherKinds lists the pool kinds of the replica's other volumes, if they differ from Kind. A new replica
+	// has all of its volumes in one pool, which must be compatible with each of these kinds.
+	OtherKinds []v1.ProviderKind
+	// Diskless replicas have no storage. A Tiebreaker is a diskless replica that only votes.
 	Diskless   bool
 	Tiebreaker bool
 	// SkipDisk means that the backing disk failed and is not in use.
 	SkipDisk bool
 	Deleting bool
-	// Leaving is a replica that counts as gone, but replicates until others are complete:
-	// the kind of its storage still matters.
+	// Leaving is set for a replica that no longer counts but keeps replicating until other replicas are in
+	// sync, so its storage kind still matters.
 	Leaving bool
-	// InUse, UpToDate, Ready (connected to its peers) and InGrace (too young to be
-	// moved) matter to Unplace only.
+	// InUse, UpToDate, Ready (connected to its peers) and InGrace (too new to be moved) are used only by
+	// Unplace.
 	InUse    bool
 	UpToDate bool
 	Ready    bool

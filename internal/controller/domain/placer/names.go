@@ -2,11 +2,11 @@ package placer
 
 import "strings"
 
-// Names of nodes, pools and resources ignore case; fold makes one comparable.
+// fold normalizes a name for comparison. Node, pool and resource names are case-insensitive.
 func fold(name string) string { return strings.ToLower(name) }
 
-// compareNames orders names without regard to case; names that differ in case only
-// are ordered too, so that every order is total.
+// compareNames orders names case-insensitively. Names that differ only in case are ordered too, so that the
+// order is total.
 func compareNames(a, b string) int {
 	for i := range min(len(a), len(b)) {
 		if x, y := lower(a[i]), lower(b[i]); x != y {

@@ -26,15 +26,15 @@ func TestScores(t *testing.T) {
 	}
 	for _, tt := range tests {
 		r := mustPlace(t, nodes, pools, nil, Query{PlaceCount: 1, Weights: &tt.w})
-		if a, b := r.Verdicts[0].Score, r.Verdicts[1].Score; a != tt.a || b != tt.b {
+		if a, b := r.Decisions[0].Score, r.Decisions[1].Score; a != tt.a || b != tt.b {
 			t.Errorf("%+v: %v %v, want %v %v", tt.w, a, b, tt.a, tt.b)
 		}
 	}
-	// Throughput below zero: the smaller overdraft is better.
+	// With negative remaining throughput, the smaller deficit wins.
 	pools[0].UsedThroughput, pools[1].UsedThroughput = 110, 700
 	r := mustPlace(t, nodes, pools, nil, Query{PlaceCount: 1, Weights: &Weights{MaxThroughput: 1}})
-	if names(r) != "a/p" {
-		t.Errorf("chose %s", names(r))
+	if chosenNames(r) != "a/p" {
+		t.Errorf("chose %s", chosenNames(r))
 	}
 }
 
@@ -54,39 +54,50 @@ func TestMaxVolumeSize(t *testing.T) {
 	if got := size(Query{PlaceCount: 3}, replica("a")); got != 80 {
 		t.Errorf("with a deployed replica: %d", got)
 	}
-	sites(nodes, "x", "x", "x", "y")
+	setSites(nodes, "x", "x", "x", "y")
 	if got := size(Query{PlaceCount: 2, ReplicasOnDifferent: []string{"site"}}); got != 70 {
-		t.Errorf("constraints matter: %d", got)
+		t.Errorf("with constraints: %d", got)
 	}
 	s, err := MaxVolumeSize(nodes, pools, nil, Query{PlaceCount: 2})
-	if err != nil || s.AvailableKiB != 170*gib || s.CapacityKiB != 2000*gib || s.AllThin || len(s.Next) != 2 {
+	sizesOK := s.AvailableKiB == 170*gib && s.CapacityKiB == 2000*gib
+	poolsOK := !s.AllThin && len(s.Next) == 2
+	if err != nil || !sizesOK || !poolsOK {
 		t.Errorf("%+v %v", s, err)
 	}
 	if _, err = MaxVolumeSize(nodes, pools, nil, Query{PlaceCount: 5}); err == nil {
-		t.Error("five of four nodes")
+		t.Error("five replicas were placed on four nodes")
 	}
 	pools = append(pools, thinPool("a", "thin", 50, 100), thinPool("b", "thin", 20, 100), pool("a", "single", 5))
 	all, err := MaxVolumeSizes(nodes, pools, nil, Query{PlaceCount: 2})
-	if err != nil || len(all) != 2 || all[0].Pool != "p" || all[1].Pool != "thin" ||
-		all[1].MaxVolumeSizeKiB != 20*gib || !all[1].AllThin || all[0].AllThin {
-		t.Errorf("%+v %v", all, err)
+	if err != nil || len(all) != 2 {
+		t.Fatalf("%+v %v", all, err)
+	}
+	if all[0].Pool != "p" || all[0].AllThin {
+		t.Errorf("first result = %+v, want the thick pool", all[0])
+	}
+	if all[1].Pool != "thin" || all[1].MaxVolumeSizeKiB != 20*gib || !all[1].AllThin {
+		t.Errorf("second result = %+v, want the thin pool with 20 GiB", all[1])
 	}
 }
 
-// TestRealSpace: what is available, and what pools of one name offer, is space that there
-// is; only the largest volume may be over-subscribed.
-func TestRealSpace(t *testing.T) {
+// The available space and the sizes per pool name are based on physical space. Only the maximum volume size
+// may be oversubscribed.
+func TestSizesUsePhysicalSpace(t *testing.T) {
 	nodes, _ := cluster(3)
 	pools := []*Pool{thinPool("a", "thin", 36, 40), thinPool("b", "thin", 30, 40), thinPool("c", "thin", 20, 40)}
 	for _, p := range pools {
 		p.RatioFree, p.RatioTotal = 20, 20
 	}
 	s, err := MaxVolumeSize(nodes, pools, nil, Query{PlaceCount: 2})
-	if err != nil || s.MaxVolumeSizeKiB != 600*gib || s.AvailableKiB != 36*gib || s.CapacityKiB != 40*gib {
+	physicalOK := s.AvailableKiB == 36*gib && s.CapacityKiB == 40*gib
+	if err != nil || s.MaxVolumeSizeKiB != 600*gib || !physicalOK {
 		t.Errorf("%+v %v", s, err)
 	}
 	all, err := MaxVolumeSizes(nodes, pools, nil, Query{PlaceCount: 2})
-	if err != nil || len(all) != 1 || all[0].MaxVolumeSizeKiB != 30*gib || all[0].PromisedKiB != 600*gib {
+	if err != nil || len(all) != 1 {
+		t.Fatalf("%+v %v", all, err)
+	}
+	if all[0].MaxVolumeSizeKiB != 30*gib || all[0].OversubscribedKiB != 600*gib {
 		t.Errorf("%+v %v", all, err)
 	}
 	full := []*Pool{pool("a", "p", 0), pool("b", "p", 0)}
@@ -102,32 +113,32 @@ func TestUnplace(t *testing.T) {
 		set  func(n []*Node, d []Replica, q *Query)
 		want string
 	}{
-		{"worst score goes", 1, nil, "d"},
-		{"two go", 2, nil, "d c"},
-		{"not up to date goes first", 1, func(_ []*Node, d []Replica, _ *Query) { d[0].UpToDate = false }, "a"},
+		{"worst score is removed", 1, nil, "d"},
+		{"two are removed", 2, nil, "d c"},
+		{"not up to date is removed first", 1, func(_ []*Node, d []Replica, _ *Query) { d[0].UpToDate = false }, "a"},
 		{"violations outweigh the score", 2, func(n []*Node, d []Replica, q *Query) {
-			sites(n, "x", "x", "y", "z")
+			setSites(n, "x", "x", "y", "z")
 			q.ReplicasOnDifferent = []string{"site"}
 		}, "b d"},
 		{"two violations outweigh one", 1, func(n []*Node, d []Replica, q *Query) {
 			q.StoragePools, d[1].Ready, d[0].Ready, d[0].Pool = []string{"p"}, false, false, "q"
 		}, "a"},
 		{"odd one out", 1, func(n []*Node, d []Replica, q *Query) {
-			sites(n, "x", "y", "x", "x")
+			setSites(n, "x", "y", "x", "x")
 			q.ReplicasOnSame = []string{"site"}
 		}, "b"},
-		{"never in use, in grace or diskless", 4, func(_ []*Node, d []Replica, _ *Query) {
+		{"never a replica that is in use, in its grace period or diskless", 4, func(_ []*Node, d []Replica, _ *Query) {
 			d[0].Diskless, d[1].InUse, d[2].InGrace = true, true, true
 		}, "d"},
-		{"never the last up to date", 4, func(_ []*Node, d []Replica, _ *Query) {
+		{"never the last up-to-date replica", 4, func(_ []*Node, d []Replica, _ *Query) {
 			d[1].UpToDate, d[2].UpToDate, d[3].UpToDate = false, false, false
 		}, "d c b"},
-		{"nothing goes while nothing is up to date", 4, func(_ []*Node, d []Replica, _ *Query) {
+		{"nothing is removed while no replica is up to date", 4, func(_ []*Node, d []Replica, _ *Query) {
 			for i := range d {
 				d[i].UpToDate = false
 			}
 		}, ""},
-		{"a replica being deleted is no safety", 4, func(_ []*Node, d []Replica, _ *Query) {
+		{"a replica being deleted provides no redundancy", 4, func(_ []*Node, d []Replica, _ *Query) {
 			d[0].Deleting, d[1].UpToDate, d[2].UpToDate = true, false, false
 		}, "c b"},
 	}
@@ -148,7 +159,7 @@ func TestUnplace(t *testing.T) {
 				if r.Remove {
 					got[r.Order-1] = r.Node
 				} else if r.Keep == "" && len(strings.Fields(tt.want)) < tt.n {
-					t.Errorf("%s stays without a reason", r.Node)
+					t.Errorf("%s is kept without a reason", r.Node)
 				}
 			}
 			if s := strings.TrimSpace(strings.Join(got, " ")); s != tt.want {
@@ -168,7 +179,7 @@ func TestExplain(t *testing.T) {
 	}
 	const want = `{"resource":"r","class":"diskful","wanted":1,"deployed":0,"needed":1,"found":1,"exact":true,"score_sum":1,"rows":[` +
 		`{"node_name":"b","storage_pool":"p","provider_kind":"LVM","decision":"chosen","code":"chosen","score":1,"usable_kib":94371840,"reason":"chosen"},` +
-		`{"node_name":"c","storage_pool":"p","provider_kind":"LVM","decision":"eligible","code":"lower_score","score":0.8888888888888888,"usable_kib":83886080,"reason":"would serve, but others score higher"},` +
+		`{"node_name":"c","storage_pool":"p","provider_kind":"LVM","decision":"eligible","code":"lower_score","score":0.8888888888888888,"usable_kib":83886080,"reason":"eligible, but other pools score higher"},` +
 		`{"node_name":"a","storage_pool":"p","provider_kind":"LVM","decision":"rejected","code":"offline","usable_kib":104857600,"reason":"the node is offline"},` +
 		`{"node_name":"b","storage_pool":"none","provider_kind":"DISKLESS","decision":"rejected","code":"wrong_class","reason":"not a pool for diskful replicas"}]}`
 	if diff := cmp.Diff(want, string(got)); diff != "" {

@@ -72,11 +72,11 @@ func FuzzParseRule(f *testing.F) {
 			return
 		}
 		if r.Key == "" || !r.HasValue && r.Value != "" {
-			t.Fatalf("%q gave %+v", s, r)
+			t.Fatalf("%q parsed as %+v", s, r)
 		}
-		again, err := ParseRule("replicas_on_same", r.String())
-		if err != nil || again != r {
-			t.Fatalf("%q gave %+v, read again %+v %v", s, r, again, err)
+		reparsed, err := ParseRule("replicas_on_same", r.String())
+		if err != nil || reparsed != r {
+			t.Fatalf("%q parsed as %+v, but the round trip returned %+v, %v", s, r, reparsed, err)
 		}
 	})
 }
@@ -86,8 +86,9 @@ func FuzzParseMinThinFree(f *testing.F) {
 	f.Add("50 GiB")
 	f.Fuzz(func(t *testing.T, s string) {
 		m, err := ParseMinThinFree(s)
-		if err == nil && (m.KiB < 0 || m.Percent < 0 || m.Percent > 100) {
-			t.Fatalf("%q gave %+v", s, m)
+		outOfRange := m.KiB < 0 || m.Percent < 0 || m.Percent > 100
+		if err == nil && outOfRange {
+			t.Fatalf("%q parsed as %+v", s, m)
 		}
 	})
 }

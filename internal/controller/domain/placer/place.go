@@ -6,12 +6,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-// Place picks the pools for what is still needed. Its result holds a verdict on every
-// pool, also where it fails and where nothing is needed. The error is a *fault.Fault:
-// FailNotEnoughNodes if there is no placement, FailUndecidableAutoplacment if the
-// constraints contradict what is deployed or are too entangled to decide.
+// Place picks pools for the replicas that are still needed. The result has a decision for every pool, even if
+// placement fails or no replica is needed. The error is an *apierror.Error with code FailNotEnoughNodes if no
+// placement exists, or FailUndecidableAutoplacment if the constraints contradict the deployed replicas or are
+// too complex to decide.
 func Place(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (Result, error) {
-	a, err := try(nodes, pools, deployed, &q)
+	a, err := tryPlace(nodes, pools, deployed, &q)
 	if err != nil {
 		return a.Result, err
 	}
@@ -21,16 +21,16 @@ func Place(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (Result, e
 	return a.Result, nil
 }
 
-// attempt is a placement before a failure is put into words.
+// attempt is the raw result of a placement, before a failure is turned into an error.
 type attempt struct {
 	Result
 	choice
-	w     *world
-	cands []cand
+	w     *solver
+	cands []candidate
 }
 
-func try(nodes []*Node, pools []*Pool, deployed []Replica, q *Query) (attempt, error) {
-	a := attempt{w: newWorld(nodes, q), Result: Result{Resource: q.Resource, Diskless: q.Diskless, Exact: true}}
+func tryPlace(nodes []*Node, pools []*Pool, deployed []Replica, q *Query) (attempt, error) {
+	a := attempt{w: newSolver(nodes, q), Result: Result{Resource: q.Resource, Diskless: q.Diskless, Exact: true}}
 	deployed = sortedReplicas(deployed)
 	if err := a.w.prepare(deployed); err != nil {
 		return a, err
@@ -41,46 +41,46 @@ func try(nodes []*Node, pools []*Pool, deployed []Replica, q *Query) (attempt, e
 	if q.Additional > 0 {
 		r.Wanted, r.Needed = r.Deployed+q.Additional, q.Additional
 	}
-	a.cands = a.w.judgeAll(pools, r)
+	a.cands = a.w.evaluateAll(pools, r)
 	if r.Needed <= 0 {
-		r.settleEligible(CodeNotNeeded)
+		r.setEligibleCode(CodeNotNeeded)
 		return a, nil
 	}
 	a.choice = a.w.choose(a.cands, r.Needed, searchSteps)
 	r.Exact = a.exact
 	if a.found {
-		r.take(a.w, a.cands, a.choice)
+		r.applyChoice(a.w, a.cands, a.choice)
 	} else {
-		r.settleEligible(CodeUnsatisfied)
+		r.setEligibleCode(CodeUnsatisfied)
 	}
 	return a, nil
 }
 
-// judgeAll makes the verdicts and gives the candidates with their scores.
-func (w *world) judgeAll(pools []*Pool, r *Result) []cand {
+// evaluateAll records a decision for every pool and returns the candidates with their scores.
+func (w *solver) evaluateAll(pools []*Pool, r *Result) []candidate {
 	sorted := sortedPools(pools)
-	r.Verdicts = make([]Verdict, len(sorted))
-	cands := make([]cand, 0, w.ofClass(sorted))
-	wrongClass := why{code: CodeWrongClass, subject: w.q.word()}
+	r.Decisions = make([]Decision, len(sorted))
+	cands := make([]candidate, 0, w.countOfClass(sorted))
+	wrongClass := cause{code: CodeWrongClass, subject: w.q.className()}
 	var sc scorer
 	var shared map[string]int32
 	for i, p := range sorted {
-		v := &r.Verdicts[i]
+		v := &r.Decisions[i]
 		v.Pool = p
 		if p.Diskless != w.q.Diskless {
-			// Half of all pools may be of the other class: they share one reason.
-			v.State, v.Code, v.why = Rejected, CodeWrongClass, &wrongClass
+			// Half of all pools may be of the other class, so they share one reason.
+			v.State, v.Code, v.cause = Rejected, CodeWrongClass, &wrongClass
 			continue
 		}
-		node, y := w.judge(p)
+		node, y := w.evaluate(p)
 		if y.code != "" {
 			v.reject(y)
 			continue
 		}
 		v.State = Eligible
-		c := cand{index: int32(i), node: node, shared: -1, fams: capability.AllFamilies(), traits: w.state[node].traits}
+		c := candidate{index: int32(i), node: node, shared: -1, families: capability.AllFamilies(), traits: w.state[node].traits}
 		if !p.Diskless {
-			c.fams = w.familiesOf(p) & w.families
+			c.families = w.familiesOf(p) & w.families
 			if w.q.MinIOSizeBytes == 0 {
 				c.minIO = minIO(p)
 			}
@@ -96,25 +96,25 @@ func (w *world) judgeAll(pools []*Pool, r *Result) []cand {
 			}
 			c.shared = id
 		}
-		sc.see(valuesOf(p, w.nodes[node]))
+		sc.observe(valuesOf(p, w.nodes[node]))
 		cands = append(cands, c)
 	}
 	weights := DefaultWeights()
 	if w.q.Weights != nil {
 		weights = *w.q.Weights
 	}
-	sc.ready(weights)
+	sc.finish(weights)
 	for i := range cands {
 		c := &cands[i]
-		v := &r.Verdicts[c.index]
+		v := &r.Decisions[c.index]
 		c.score = sc.score(valuesOf(v.Pool, w.nodes[c.node]))
 		v.Score = c.score
 	}
 	return cands
 }
 
-// ofClass counts the pools that the query is about.
-func (w *world) ofClass(pools []*Pool) int {
+// countOfClass returns the number of pools of the requested class (diskful or diskless).
+func (w *solver) countOfClass(pools []*Pool) int {
 	n := 0
 	for _, p := range pools {
 		if p.Diskless == w.q.Diskless {
@@ -124,66 +124,67 @@ func (w *world) ofClass(pools []*Pool) int {
 	return n
 }
 
-func (v *Verdict) reject(y why) {
+func (v *Decision) reject(y cause) {
 	v.State, v.Code = Rejected, y.code
-	v.keep(y)
+	v.setReason(y)
 }
 
-// keep stores the matter of a reason; a function of its own, so that only the
-// verdicts that need it pay for the memory.
-func (v *Verdict) keep(y why) { v.why = &y }
+// setReason stores the details of a reason. It is a separate function so that only the decisions that need
+// them allocate memory.
+func (v *Decision) setReason(y cause) { v.cause = &y }
 
-func (r *Result) settleEligible(code Code) {
-	for i := range r.Verdicts {
-		if r.Verdicts[i].State == Eligible {
-			r.Verdicts[i].Code = code
+func (r *Result) setEligibleCode(code Code) {
+	for i := range r.Decisions {
+		if r.Decisions[i].State == Eligible {
+			r.Decisions[i].Code = code
 		}
 	}
 }
 
-// take enters the choice into the result and tells the other candidates why not they.
-func (r *Result) take(w *world, cands []cand, got choice) {
-	slices.SortStableFunc(got.pick, func(a, b cand) int { return ahead(&a, &b) })
+// applyChoice records the chosen pools in the result, along with the reason why each other candidate was not
+// chosen.
+func (r *Result) applyChoice(w *solver, cands []candidate, got choice) {
+	slices.SortStableFunc(got.pick, func(a, b candidate) int { return compareCandidates(&a, &b) })
 	r.ScoreSum = got.sum
 	for i := range got.pick {
-		v := &r.Verdicts[got.pick[i].index]
+		v := &r.Decisions[got.pick[i].index]
 		v.State, v.Code = Chosen, CodeChosen
 		r.Chosen = append(r.Chosen, *v)
 	}
 	for i := range cands {
-		v := &r.Verdicts[cands[i].index]
+		v := &r.Decisions[cands[i].index]
 		if v.State == Eligible {
-			y := w.whyNot(&cands[i], got.pick, r.Verdicts)
+			y := w.reasonNotChosen(&cands[i], got.pick, r.Decisions)
 			v.Code = y.code
 			if y.code != CodeLowerScore {
-				v.keep(y)
+				v.setReason(y)
 			}
 		}
 	}
 }
 
-// whyNot finds what keeps a candidate from joining the chosen ones.
-func (w *world) whyNot(c *cand, pick []cand, verdicts []Verdict) why {
-	fams := c.fams
+// reasonNotChosen returns the reason why a candidate cannot be added to the chosen candidates.
+func (w *solver) reasonNotChosen(c *candidate, pick []candidate, decisions []Decision) cause {
+	fams := c.families
 	for i := range pick {
 		o := &pick[i]
-		other := &verdicts[o.index]
+		other := &decisions[o.index]
 		switch {
 		case o.node == c.node:
-			return why{code: CodeNodeTaken, subject: other.Name}
+			return cause{code: CodeNodeTaken, subject: other.Name}
 		case c.shared >= 0 && o.shared == c.shared:
-			return why{code: CodeNoFit, subject: "shares its storage with pool " + other.Name, found: other.Node}
+			return cause{code: CodeNoFit, subject: "shares its storage with pool " + other.Name, found: other.Node}
 		}
-		fams &= o.fams
+		fams &= o.families
 	}
-	lead := &verdicts[pick[0].index]
+	best := &decisions[pick[0].index]
 	switch {
 	case fams == 0:
-		return why{code: CodeNoFit, subject: "its kind does not mix with " + string(lead.Kind), found: lead.Node}
+		return cause{code: CodeNoFit, subject: "its kind does not mix with " + string(best.Kind), found: best.Node}
 	case c.minIO != pick[0].minIO:
-		return why{code: CodeNoFit, subject: "its minimum IO size differs", found: lead.Node}
+		return cause{code: CodeNoFit, subject: "its minimum IO size differs", found: best.Node}
 	case c.same != pick[0].same:
-		return why{code: CodeNoFit, subject: "it differs in a property of replicas_on_same", found: lead.Node}
+		return cause{code: CodeNoFit, subject: "it differs in a property of replicas_on_same", found: best.Node}
 	}
 	for k := range w.keys {
 		d := &w.keys[k]
@@ -195,8 +196,8 @@ func (w *world) whyNot(c *cand, pick []cand, verdicts []Verdict) why {
 		}
 		if n >= d.limit {
 			v := d.names[c.values[k]]
-			return why{code: CodeNoFit, subject: "enough replicas have " + propText(d.key, v, v != noValue)}
+			return cause{code: CodeNoFit, subject: "enough replicas have " + propText(d.key, v, v != noValue)}
 		}
 	}
-	return why{code: CodeLowerScore}
+	return cause{code: CodeLowerScore}
 }

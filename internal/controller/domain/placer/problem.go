@@ -7,58 +7,58 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-// cand is a pool that passed the filters.
-type cand struct {
-	index  int32 // of its verdict
-	node   int32
-	shared int32 // id of the shared space, −1 for none
-	fams   capability.Families
-	minIO  int64
-	score  float64
-	// Those of its node.
+// candidate is a pool that passed the filters.
+type candidate struct {
+	index    int32 // index into Result.Decisions
+	node     int32
+	shared   int32 // shared-space ID, or -1
+	families capability.Families
+	minIO    int64
+	score    float64
+	// traits holds the traits of the pool's node.
 	*traits
 }
 
-// ahead orders candidates: best score first, then by node and pool name.
-func ahead(a, b *cand) int {
+// compareCandidates orders candidates by descending score, then by node and pool name.
+func compareCandidates(a, b *candidate) int {
 	if c := cmp.Compare(b.score, a.score); c != 0 {
 		return c
 	}
 	return cmp.Compare(a.index, b.index)
 }
 
-// keyLimit is a diffKey as the search needs it.
+// keyLimit is the form of a diffKey that the search uses.
 type keyLimit struct {
 	limit int
-	used  []int // deployed, per value
-	// partial is how many values may end up with some replicas but less than limit;
-	// negative means any number.
+	used  []int // deployed replicas per value
+	// partial is the number of values that may end up with at least one replica but fewer than limit. A
+	// negative number means no restriction.
 	partial int
 }
 
-// problem is to pick n of the candidates. All of them can be combined in kind, minimum
-// IO size and same properties; what remains are at most one per node, at most one
-// per shared space, and the limits of the keys.
+// problem is the task of picking n candidates. All candidates are compatible in kind, minimum I/O size and
+// replicas-on-same properties. The remaining constraints are the limits of the keys and at most one replica
+// per node and per shared space.
 type problem struct {
 	n      int
-	cands  []cand
+	cands  []candidate
 	keys   []keyLimit
 	nodes  int
 	shared int
-	// last is the place of the newest candidate without shared space, for add.
+	// last is the index of the most recently added candidate without a shared space. It is used by add.
 	last int
 }
 
-// add takes a candidate in. Those of a node come one after the other, and of those
-// without shared space only the best can matter; see reduce.
-func (p *problem) add(c *cand) {
+// add adds a candidate. The candidates of a node must be added consecutively. Of those without a shared
+// space, only the best can matter; see reduce.
+func (p *problem) add(c *candidate) {
 	if c.shared >= 0 {
 		p.cands = append(p.cands, *c)
 		return
 	}
 	if p.last < len(p.cands) {
 		if old := &p.cands[p.last]; old.shared < 0 && old.node == c.node {
-			if ahead(c, old) < 0 {
+			if compareCandidates(c, old) < 0 {
 				*old = *c
 			}
 			return
@@ -68,17 +68,16 @@ func (p *problem) add(c *cand) {
 	p.cands = append(p.cands, *c)
 }
 
-// remaining is how many replicas a value can still take.
+// remaining returns how many more replicas a value can take.
 func (k *keyLimit) remaining(value int32) int { return k.limit - k.used[value] }
 
-// reduce leaves out candidates that no best solution needs, and sorts the rest.
+// reduce drops the candidates that no optimal solution needs and sorts the rest.
 //
-// On one node, a pool without shared space makes all lower-ranked pools pointless: it
-// can stand in for each of them. Among pools that are alike in every constraint but
-// the node, only the first n matter: a solution with a later one leaves one of the
-// first n nodes free, which could stand in.
+// On a given node, a pool without a shared space dominates all lower-ranked pools, because it can replace any
+// of them. Among pools that are equivalent in every constraint except the node, only the first n matter: a
+// solution that uses a later pool leaves one of the first n nodes free, and that node could replace it.
 func (p *problem) reduce() {
-	slices.SortFunc(p.cands, func(a, b cand) int { return ahead(&a, &b) })
+	slices.SortFunc(p.cands, func(a, b candidate) int { return compareCandidates(&a, &b) })
 	closed := make([]bool, p.nodes)
 	var seen map[[2]int32]bool
 	if p.shared > 0 {
@@ -86,7 +85,7 @@ func (p *problem) reduce() {
 	}
 	out := p.cands[:0]
 	for _, c := range p.cands {
-		if closed[c.node] || p.full(&c) {
+		if closed[c.node] || p.isAtLimit(&c) {
 			continue
 		}
 		if c.shared < 0 {
@@ -102,13 +101,13 @@ func (p *problem) reduce() {
 	}
 	p.cands = out
 	if len(p.keys) > 0 || p.shared > 0 {
-		p.reduceAlike()
+		p.reduceEquivalent()
 	} else if len(p.cands) > p.n {
 		p.cands = p.cands[:p.n]
 	}
 }
 
-func (p *problem) full(c *cand) bool {
+func (p *problem) isAtLimit(c *candidate) bool {
 	for k := range p.keys {
 		if p.keys[k].remaining(c.values[k]) <= 0 {
 			return true
@@ -117,7 +116,7 @@ func (p *problem) full(c *cand) bool {
 	return false
 }
 
-func (p *problem) reduceAlike() {
+func (p *problem) reduceEquivalent() {
 	count := map[string]int{}
 	var sig []byte
 	out := p.cands[:0]
@@ -139,8 +138,8 @@ func appendID(b []byte, id int32) []byte {
 	return append(b, byte(id), byte(id>>8), byte(id>>16), byte(id>>24))
 }
 
-// top is an upper bound of any solution: the sum of the n best scores.
-func (p *problem) top() float64 {
+// upperBound returns an upper bound of any solution: the sum of the n best scores.
+func (p *problem) upperBound() float64 {
 	sum := 0.0
 	for i := range min(p.n, len(p.cands)) {
 		sum += p.cands[i].score

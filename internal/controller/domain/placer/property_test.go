@@ -11,8 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// check looks at ten times as many instances as usual: most differ in what does not
-// matter.
+// check tests ten times as many instances as usual, because most instances differ only in irrelevant ways.
 func check(t *testing.T, prop func(t *rapid.T)) {
 	rapid.Check(t, func(t *rapid.T) {
 		for range 10 {
@@ -21,9 +20,9 @@ func check(t *testing.T, prop func(t *rapid.T)) {
 	})
 }
 
-// drawSound draws instances until one has deployed replicas that do not contradict
-// its rules; the last resort is one without any.
-func drawSound(t *rapid.T) instance {
+// drawConsistent draws instances until it finds one whose deployed replicas do not contradict its rules. As a
+// last resort, it returns an instance without deployed replicas.
+func drawConsistent(t *rapid.T) instance {
 	in := drawInstance(t)
 	for range 5 {
 		_, err := Place(in.nodes, in.pools, in.deployed, in.q)
@@ -36,7 +35,7 @@ func drawSound(t *rapid.T) instance {
 	return in
 }
 
-// place runs an instance that drawSound has made.
+// place runs Place on an instance from drawConsistent.
 func (in *instance) place(t *rapid.T) (Result, bool) {
 	r, err := Place(in.nodes, in.pools, in.deployed, in.q)
 	if err == nil {
@@ -44,25 +43,25 @@ func (in *instance) place(t *rapid.T) (Result, bool) {
 	}
 	f, ok := apierror.As(err)
 	if !ok {
-		t.Fatalf("not a fault: %v", err)
+		t.Fatalf("not an API error: %v", err)
 	}
 	if f.Code != v1.FailNotEnoughNodes || f.Correction == "" || f.Details == "" {
-		t.Fatalf("unhelpful: %+v", f)
+		t.Fatalf("wrong code, or correction or details missing: %+v", f)
 	}
 	return r, false
 }
 
-// A placement is as good as the best that trying everything finds, obeys all rules, and
-// fails only if there is none.
+// A placement scores as high as the best brute-force solution and satisfies all rules. Place fails only if no
+// solution exists.
 func TestPlaceIsBest(t *testing.T) {
 	check(t, func(t *rapid.T) {
-		in := drawSound(t)
+		in := drawConsistent(t)
 		r, ok := in.place(t)
 		score := map[[2]string]float64{}
-		for _, v := range r.Verdicts {
+		for _, v := range r.Decisions {
 			score[[2]string{v.Node, v.Name}] = v.Score
 		}
-		best := in.brute(func(p *Pool) float64 { return score[[2]string{p.Node, p.Name}] })
+		best := in.bruteForce(func(p *Pool) float64 { return score[[2]string{p.Node, p.Name}] })
 		if !ok {
 			if !math.IsInf(best, -1) {
 				t.Fatalf("there is a placement with sum %v", best)
@@ -74,24 +73,25 @@ func TestPlaceIsBest(t *testing.T) {
 			set = append(set, v.Pool)
 		}
 		if len(set) != in.q.Additional || !in.valid(set) {
-			t.Fatalf("not valid: %s", names(r))
+			t.Fatalf("invalid placement: %s", chosenNames(r))
 		}
 		if math.Abs(r.ScoreSum-best) > 1e-9 || !r.Exact {
-			t.Fatalf("sum %v of %s, best is %v", r.ScoreSum, names(r), best)
+			t.Fatalf("sum %v of %s, best is %v", r.ScoreSum, chosenNames(r), best)
 		}
 	})
 }
 
-func TestEveryPoolHasOneVerdict(t *testing.T) {
+func TestEveryPoolHasOneDecision(t *testing.T) {
 	check(t, func(t *rapid.T) {
-		in := drawSound(t)
+		in := drawConsistent(t)
 		r, _ := in.place(t)
 		seen := map[*Pool]int{}
 		chosen := 0
-		for i := range r.Verdicts {
-			v := &r.Verdicts[i]
+		for i := range r.Decisions {
+			v := &r.Decisions[i]
 			seen[v.Pool]++
-			if v.Code == "" || v.Reason() == "" || v.Reason() == string(v.Code) && v.Code != CodeChosen {
+			onlyCode := v.Reason() == string(v.Code) && v.Code != CodeChosen
+			if v.Code == "" || v.Reason() == "" || onlyCode {
 				t.Fatalf("no reason for %+v", v)
 			}
 			if v.State == Chosen {
@@ -100,18 +100,18 @@ func TestEveryPoolHasOneVerdict(t *testing.T) {
 		}
 		for i := range in.pools {
 			if seen[in.pools[i]] != 1 {
-				t.Fatalf("%d verdicts on %+v", seen[in.pools[i]], in.pools[i])
+				t.Fatalf("%d decisions for %+v", seen[in.pools[i]], in.pools[i])
 			}
 		}
-		if len(r.Verdicts) != len(in.pools) || chosen != len(r.Chosen) || len(Explain(&r).Rows) != len(in.pools) {
-			t.Fatal("verdicts do not match the pools")
+		if len(r.Decisions) != len(in.pools) || chosen != len(r.Chosen) || len(Explain(&r).Rows) != len(in.pools) {
+			t.Fatal("decisions do not match the pools")
 		}
 	})
 }
 
 func TestOrderDoesNotMatter(t *testing.T) {
 	check(t, func(t *rapid.T) {
-		in := drawSound(t)
+		in := drawConsistent(t)
 		r, ok := in.place(t)
 		other := instance{
 			nodes:    rapid.Permutation(in.nodes).Draw(t, "nodes"),
@@ -130,7 +130,7 @@ func TestOrderDoesNotMatter(t *testing.T) {
 
 func TestMorePoolsNeverHurt(t *testing.T) {
 	check(t, func(t *rapid.T) {
-		in := drawSound(t)
+		in := drawConsistent(t)
 		if len(in.pools) == 0 {
 			return
 		}
@@ -146,27 +146,28 @@ func TestMorePoolsNeverHurt(t *testing.T) {
 	})
 }
 
-// What settles a problem after the search gave up agrees with the search.
-func TestSettleAgrees(t *testing.T) {
+// The fallback solver agrees with the exhaustive search.
+func TestFallbackAgreesWithSearch(t *testing.T) {
 	check(t, func(t *rapid.T) {
-		in := drawSound(t)
-		w := newWorld(in.nodes, &in.q)
+		in := drawConsistent(t)
+		w := newSolver(in.nodes, &in.q)
 		if err := w.prepare(sortedReplicas(in.deployed)); err != nil {
 			t.Fatal(err)
 		}
-		cands := w.judgeAll(in.pools, &Result{})
+		cands := w.evaluateAll(in.pools, &Result{})
 		for _, p := range w.problems(cands, in.q.Additional, false) {
 			budget := searchSteps
-			pick, sum, complete := run(p, &budget, false, 0)
+			pick, sum, complete := runSearch(p, &budget, false, 0)
 			if !complete {
-				t.Fatal("small problems must be searched to the end")
+				t.Fatal("the search did not finish a small problem")
 			}
-			got, gotSum, result := settle(p, nil, 0)
+			got, gotSum, result := solveFallback(p, nil, 0)
 			if result == impossible && pick != nil {
-				t.Fatal("ruled out what exists")
+				t.Fatal("the fallback ruled out an existing solution")
 			}
-			if result == solved && (pick == nil || len(got) != p.n || math.Abs(sum-gotSum) > 1e-9) {
-				t.Fatalf("settled for %v %v, search found %v %v", got, gotSum, pick, sum)
+			differs := pick == nil || len(got) != p.n || math.Abs(sum-gotSum) > 1e-9
+			if result == solved && differs {
+				t.Fatalf("fallback found %v %v, search found %v %v", got, gotSum, pick, sum)
 			}
 		}
 	})
@@ -204,25 +205,28 @@ func TestUnplaceIsSafe(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		removed, left, had := 0, 0, 0
+		removed, upToDateAfter, upToDateBefore := 0, 0, 0
 		for _, r := range in.deployed {
 			i := slices.IndexFunc(out, func(x Removal) bool { return x.Node == r.Node })
-			gone := out[i].Remove
-			if gone && (r.Diskless || r.InUse || r.InGrace || r.Deleting) {
-				t.Fatalf("must stay: %+v", r)
+			picked := out[i].Remove
+			protected := r.Diskless || r.InUse || r.InGrace
+			if picked && (protected || r.Deleting) {
+				t.Fatalf("removed a replica that must be kept: %+v", r)
 			}
-			if gone {
+			if picked {
 				removed++
 			}
 			if r.UpToDate && !r.Diskless && !r.Deleting {
-				had++
-				if !gone {
-					left++
+				upToDateBefore++
+				if !picked {
+					upToDateAfter++
 				}
 			}
 		}
-		if removed > n || had > 0 && left == 0 || had == 0 && removed > 0 {
-			t.Fatalf("removed %d of at most %d, %d of %d up to date left", removed, n, left, had)
+		removedLastUpToDate := upToDateBefore > 0 && upToDateAfter == 0
+		removedWithoutUpToDate := upToDateBefore == 0 && removed > 0
+		if removed > n || removedLastUpToDate || removedWithoutUpToDate {
+			t.Fatalf("removed %d of at most %d, %d of %d up to date left", removed, n, upToDateAfter, upToDateBefore)
 		}
 	})
 }

@@ -8,29 +8,29 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// Query is what is wanted. Empty lists do not restrict.
+// Query describes the requested placement. An empty list means no restriction.
 type Query struct {
 	// Resource is the definition's name, for messages.
 	Resource string
-	// PlaceCount is the number of replicas to reach, deployed ones included.
-	// Additional above 0 asks for that many more instead.
+	// PlaceCount is the desired number of replicas, including deployed replicas. If Additional is positive,
+	// it requests that many additional replicas instead.
 	PlaceCount int
 	Additional int
-	// Diskless asks for replicas without a disk.
+	// Diskless requests diskless replicas.
 	Diskless  bool
 	NodeNames []string
-	// ByHand tells that a user has named the node, so that AutoplaceTarget, which is
-	// about automatic choices, does not count for it. The pool is still chosen.
-	ByHand bool
-	// StoragePools restricts diskful and DisklessPools diskless replicas.
+	// ExplicitNode is set if a user specified the node. The node's AutoplaceTarget property, which concerns
+	// only automatic placement, is then ignored. The placer still chooses the pool.
+	ExplicitNode bool
+	// StoragePools restricts the pools of diskful replicas, and DisklessPools those of diskless replicas.
 	StoragePools  []string
 	DisklessPools []string
-	// NotWith are resources whose nodes are avoided; NotWithRegex matches anywhere in
-	// their names. See CompileNotWith.
+	// NotWith lists resources whose nodes are avoided. NotWithRegex matches anywhere in a resource name. See
+	// CompileNotWith.
 	NotWith      []string
 	NotWithRegex *regexp.Regexp
-	// HasResource tells whether a resource is on a node. It may be nil; Resources, all
-	// names on a node, then answers instead. Both are asked only if the query needs them.
+	// HasResource reports whether a resource is on a node. If it is nil, the placer uses Resources, which
+	// lists all resources on a node. Both are called only if the query requires it.
 	HasResource func(node, resource string) bool
 	Resources   func(node string) iter.Seq[string]
 	// ReplicasOnSame and ReplicasOnDifferent hold "key" or "key=value";
@@ -42,22 +42,22 @@ type Query struct {
 	Providers            []v1.ProviderKind
 	// VolumeSizesKiB are the sizes of the backing volumes.
 	VolumeSizesKiB []int64
-	// MinIOSizeBytes is the block size that the definition's volumes keep: pools with a
-	// larger minimum IO size do not serve. It is 0 as long as it may still change; all new
-	// replicas then agree among themselves.
+	// MinIOSizeBytes is the fixed block size of the definition's volumes. Pools with a larger minimum I/O
+	// size are rejected. It is 0 while the block size can still change; all new replicas must then have the
+	// same minimum I/O size.
 	MinIOSizeBytes int64
-	// AllowMixing allows kinds of storage that differ more than thin from thick; see
-	// Node.MixesKinds.
+	// AllowMixing allows storage kinds that differ in more than thin versus thick provisioning. See
+	// Node.SupportsMixing.
 	AllowMixing bool
-	// Veto maps nodes to the reason why they do not serve, for needs that the placer
-	// does not know, such as the version of an external tool.
+	// Veto maps unsuitable nodes to the reason. It expresses requirements that the placer does not know
+	// about, such as the version of an external tool.
 	Veto map[string]string
-	// Weights are those of the scores; nil means DefaultWeights.
+	// Weights are the score weights. Nil means DefaultWeights.
 	Weights *Weights
 }
 
-// CompileNotWith compiles the expression for resources to keep away from. It matches
-// anywhere in a name and ignores case.
+// CompileNotWith compiles the expression that selects the resources to avoid. It matches anywhere in a name
+// and ignores case.
 func CompileNotWith(expr string) (*regexp.Regexp, error) {
 	if expr == "" {
 		return nil, nil
@@ -72,8 +72,8 @@ func CompileNotWith(expr string) (*regexp.Regexp, error) {
 	return re, nil
 }
 
-// needKiB is the space that one replica takes.
-func (q *Query) needKiB() int64 {
+// requiredKiB returns the space that one replica needs.
+func (q *Query) requiredKiB() int64 {
 	var sum int64
 	for _, s := range q.VolumeSizesKiB {
 		sum = addSat(sum, max(s, 0))
@@ -81,8 +81,8 @@ func (q *Query) needKiB() int64 {
 	return sum
 }
 
-// word names the class of replica in messages.
-func (q *Query) word() string {
+// className returns "diskless" or "diskful", for messages.
+func (q *Query) className() string {
 	if q.Diskless {
 		return "diskless"
 	}

@@ -9,52 +9,53 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// Property keys of the over-subscription ratios.
+// Property keys of the oversubscription ratios.
 const (
 	KeyRatio      = "MaxOversubscriptionRatio"
 	KeyRatioFree  = "MaxFreeCapacityOversubscriptionRatio"
 	KeyRatioTotal = "MaxTotalCapacityOversubscriptionRatio"
 )
 
-// DefaultRatio holds where no ratio is set.
+// DefaultRatio applies if no ratio is set.
 const DefaultRatio = 20.0
 
 const maxRatio = 1000.0
 
-// ParseRatio reads the ratio that a property holds.
+// ParseRatio parses the value of a ratio property.
 func ParseRatio(key, text string) (float64, error) {
 	r, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
-	if err != nil || math.IsNaN(r) || r < 0 || r > maxRatio {
-		return 0, apierror.New(v1.FailInvalidProp, "%s: %q is not an over-subscription ratio", key, text).
-			Fix("Give a number from 0 to 1000; 1 means no over-subscription.")
+	outOfRange := r < 0 || r > maxRatio
+	if err != nil || math.IsNaN(r) || outOfRange {
+		return 0, apierror.New(v1.FailInvalidProp, "%s: %q is not a valid oversubscription ratio", key, text).
+			Fix("Specify a number from 0 to 1000; 1 means no oversubscription.")
 	}
 	return r, nil
 }
 
-// Ratios finds the ratios for a pool. get looks a property up in the order storage
-// pool, storage pool definition, controller. The specific ratios default to the
-// general one, and that to DefaultRatio.
+// Ratios returns the oversubscription ratios of a pool. get looks up a property in the storage pool, the
+// storage pool definition and the controller, in that order. The specific ratios default to the general
+// ratio, which defaults to DefaultRatio.
 func Ratios(get func(key string) (string, bool)) (free, total float64, err error) {
-	one := func(key string, fallback float64) (float64, error) {
+	lookup := func(key string, fallback float64) (float64, error) {
 		text, ok := get(key)
 		if !ok {
 			return fallback, nil
 		}
 		return ParseRatio(key, text)
 	}
-	general, err := one(KeyRatio, DefaultRatio)
+	general, err := lookup(KeyRatio, DefaultRatio)
 	if err != nil {
 		return 0, 0, err
 	}
-	if free, err = one(KeyRatioFree, general); err != nil {
+	if free, err = lookup(KeyRatioFree, general); err != nil {
 		return 0, 0, err
 	}
-	total, err = one(KeyRatioTotal, general)
+	total, err = lookup(KeyRatioTotal, general)
 	return free, total, err
 }
 
-// UsableKiB is the space that new volumes may take in a pool: what is free and not
-// promised for thick pools, what the ratios allow for thin ones. It is never negative.
+// UsableKiB returns the space available to new volumes in a pool: the free space minus pending requests for a
+// thick pool, or the space that the ratios allow for a thin pool. It is never negative.
 func UsableKiB(p *Pool) int64 {
 	switch {
 	case p.Diskless:
@@ -65,11 +66,11 @@ func UsableKiB(p *Pool) int64 {
 		return max(p.FreeKiB-p.PendingKiB, 0)
 	}
 	byFree := scale(p.FreeKiB, p.RatioFree)
-	byTotal := scale(p.TotalKiB, p.RatioTotal) - p.promisedKiB()
+	byTotal := scale(p.TotalKiB, p.RatioTotal) - p.committedKiB()
 	return max(min(byFree, byTotal), 0)
 }
 
-// notOversubscribed is the pool as if it promised no more than is free.
+// notOversubscribed returns the pool with its free-space ratio limited to 1.
 func notOversubscribed(p *Pool) *Pool {
 	if !p.Thin || p.RatioFree <= 1 {
 		return p
@@ -79,15 +80,15 @@ func notOversubscribed(p *Pool) *Pool {
 	return &actual
 }
 
-// freeKiB is the space that new volumes may take without over-subscription.
+// freeKiB returns the space available to new volumes without oversubscription.
 func freeKiB(p *Pool) int64 { return UsableKiB(notOversubscribed(p)) }
 
-// promisedKiB is what the pool owes to volumes, snapshots and pending requests.
-func (p *Pool) promisedKiB() int64 {
+// committedKiB returns the space committed to volumes, snapshots and pending requests.
+func (p *Pool) committedKiB() int64 {
 	return addSat(max(p.ReservedKiB, 0), max(p.PendingKiB, 0))
 }
 
-// scale multiplies without overflow.
+// scale multiplies kib by ratio, saturating on overflow.
 func scale(kib int64, ratio float64) int64 {
 	if kib <= 0 || ratio <= 0 {
 		return 0
@@ -99,7 +100,7 @@ func scale(kib int64, ratio float64) int64 {
 	return int64(f)
 }
 
-// addSat adds two numbers that are not negative without overflow.
+// addSat adds two non-negative numbers, saturating on overflow.
 func addSat(a, b int64) int64 {
 	if a > math.MaxInt64-b {
 		return math.MaxInt64

@@ -5,42 +5,42 @@ import (
 	"strconv"
 )
 
-// Reason puts into words why the pool has its state.
-func (v *Verdict) Reason() string {
+// Reason explains why the pool has its state.
+func (v *Decision) Reason() string {
 	switch v.Code {
 	case CodeChosen:
 		return "chosen"
 	case CodeNotNeeded:
-		return "would serve, but no further replica is needed"
+		return "eligible, but no additional replica is needed"
 	case CodeUnsatisfied:
-		return "would serve, but not enough others would"
+		return "eligible, but there are not enough other eligible pools"
 	case CodeLowerScore:
-		return "would serve, but others score higher"
+		return "eligible, but other pools score higher"
 	case CodeNodeTaken:
-		return "pool " + v.why.subject + " of the same node was chosen"
+		return "pool " + v.cause.subject + " of the same node was chosen"
 	case CodeNoFit:
-		if v.why.found == "" {
-			return v.why.subject
+		if v.cause.found == "" {
+			return v.cause.subject
 		}
-		return v.why.subject + " of node " + v.why.found
+		return v.cause.subject + " of node " + v.cause.found
 	}
-	return v.why.text(v.Pool)
+	return v.cause.text(v.Pool)
 }
 
-// text puts a rejection into words.
-func (y *why) text(p *Pool) string {
-	if s := y.textNode(); s != "" {
+// text describes a rejection.
+func (y *cause) text(p *Pool) string {
+	if s := y.nodeText(); s != "" {
 		return s
 	}
 	switch y.code {
 	case CodeMinIOSize:
 		return fmt.Sprintf("minimum IO size is %d bytes, the resource has been in use with %d", y.have, y.want)
 	case CodeNoCapacity:
-		return "the capacity of the pool is not known"
+		return "the capacity of the pool is unknown"
 	case CodeSpace:
 		return "needs " + sizeText(y.want) + ", " + usableText(p)
 	case CodeThinFree:
-		return fmt.Sprintf("thin pool has %s free, %s demands %s", sizeText(y.have), KeyMinThinFree, minText(p, y.want))
+		return fmt.Sprintf("thin pool has %s free, %s requires %s", sizeText(y.have), KeyMinThinFree, minText(p, y.want))
 	case CodePoolNotListed:
 		return "the pool is not in the list: " + y.subject
 	case CodeKindNotListed:
@@ -48,20 +48,20 @@ func (y *why) text(p *Pool) string {
 	case CodeSharedSpace:
 		return "the replica on node " + y.found + " already uses shared space " + y.subject
 	case CodeMixing:
-		return "kind " + y.subject + " does not mix with what is deployed: " + y.found
+		return "kind " + y.subject + " cannot be mixed with the deployed kinds: " + y.found
 	}
 	return string(y.code)
 }
 
-// textNode puts a rejection that concerns the whole node into words.
-func (y *why) textNode() string {
+// nodeText describes a rejection that concerns the entire node. It returns "" for other rejections.
+func (y *cause) nodeText() string {
 	switch y.code {
 	case CodeUnknownNode:
-		return "the node is not known"
+		return "the node is unknown"
 	case CodeWrongClass:
 		return "not a pool for " + y.subject + " replicas"
 	case CodeOffline:
-		return "the node is offline" + inBrackets(y.found)
+		return "the node is offline" + inParentheses(y.found)
 	case CodeDeleting:
 		return "the node is being deleted"
 	case CodeEvacuating:
@@ -71,7 +71,7 @@ func (y *why) textNode() string {
 	case CodeNotListed:
 		return "the node is not in the list: " + y.subject
 	case CodeSame:
-		return "replicas_on_same asks for " + y.subject + ", the node has " + y.found
+		return "replicas_on_same requires " + y.subject + ", the node has " + y.found
 	case CodeForbiddenValue:
 		return "replicas_on_different excludes nodes with " + y.subject
 	case CodeDifferent:
@@ -79,21 +79,21 @@ func (y *why) textNode() string {
 	case CodeAutoplaceTarget:
 		return "AutoplaceTarget is false for the " + y.subject
 	case CodeLayer, CodeProvider:
-		return "the node does not support " + y.subject + inBrackets(y.found)
+		return "the node does not support " + y.subject + inParentheses(y.found)
 	case CodeDeployed:
 		if y.subject == "deleting" {
 			return "a replica on the node is still being deleted"
 		}
 		return "the node already has a " + y.subject + " replica"
 	case CodeNotWith:
-		return "the node has resource " + y.subject + ", which is to be kept apart"
+		return "the node has resource " + y.subject + ", which must not be on the same node"
 	case CodeVeto:
 		return y.found
 	}
 	return ""
 }
 
-// usableText shows how the usable space of a pool comes about.
+// usableText shows how the usable space of a pool is calculated.
 func usableText(p *Pool) string {
 	usable := sizeText(UsableKiB(p)) + " usable: "
 	if !p.Thin {
@@ -102,11 +102,11 @@ func usableText(p *Pool) string {
 		}
 		return usable + "free " + sizeText(p.FreeKiB)
 	}
-	if scale(p.FreeKiB, p.RatioFree) <= scale(p.TotalKiB, p.RatioTotal)-p.promisedKiB() {
+	if scale(p.FreeKiB, p.RatioFree) <= scale(p.TotalKiB, p.RatioTotal)-p.committedKiB() {
 		return usable + "free " + sizeText(p.FreeKiB) + " × ratio " + ratioText(p.RatioFree)
 	}
 	return usable + "total " + sizeText(p.TotalKiB) + " × ratio " + ratioText(p.RatioTotal) +
-		" − promised " + sizeText(p.promisedKiB())
+		" − committed " + sizeText(p.committedKiB())
 }
 
 func minText(p *Pool, floor int64) string {
@@ -125,7 +125,7 @@ func ratioText(r float64) string {
 	return s
 }
 
-// sizeText rounds down, so that a size that does not suffice never looks as if it did.
+// sizeText formats a size. It rounds down, so that an insufficient size never appears sufficient.
 func sizeText(kib int64) string {
 	const units = "KMGTP"
 	n, unit := float64(kib), 0
@@ -140,7 +140,7 @@ func sizeText(kib int64) string {
 	return strconv.FormatFloat(n, 'f', -1, 64) + " " + units[unit:unit+1] + "iB"
 }
 
-func inBrackets(s string) string {
+func inParentheses(s string) string {
 	if s == "" {
 		return ""
 	}

@@ -7,26 +7,25 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// Rule is an entry of replicas_on_same or replicas_on_different: a node property, and
-// maybe the value that it is about.
+// Rule is an entry of replicas_on_same or replicas_on_different: a node property key with an optional value.
 type Rule struct {
 	Key      string
 	Value    string
 	HasValue bool
 }
 
-// ParseRule reads "key" or "key=value". The value may be empty and may contain "=".
+// ParseRule parses "key" or "key=value". The value may be empty and may contain "=".
 func ParseRule(field, text string) (Rule, error) {
 	key, value, has := strings.Cut(text, "=")
 	r := Rule{Key: strings.TrimSpace(key), Value: strings.TrimSpace(value), HasValue: has}
 	if r.Key == "" {
-		return Rule{}, apierror.New(v1.FailInvalidRequest, "%s: entry %q names no property", field, text).
-			Fix("Write the key of a node property, for example Aux/site, or key=value.")
+		return Rule{}, apierror.New(v1.FailInvalidRequest, "%s: entry %q has no property key", field, text).
+			Fix("Specify the key of a node property, for example Aux/site, or key=value.")
 	}
 	return r, nil
 }
 
-// String writes the rule the way ParseRule reads it.
+// String formats the rule in the syntax that ParseRule accepts.
 func (r Rule) String() string {
 	if r.HasValue {
 		return r.Key + "=" + r.Value
@@ -34,7 +33,7 @@ func (r Rule) String() string {
 	return r.Key
 }
 
-// parseRules reads a list, leaving out what is repeated.
+// parseRules parses a list of rules and drops duplicates.
 func parseRules(field string, texts []string) ([]Rule, error) {
 	if len(texts) == 0 {
 		return nil, nil

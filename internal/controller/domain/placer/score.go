@@ -1,44 +1,44 @@
 package placer
 
-// values of the strategies for one pool, in the order of Weights.
+// values holds one pool's value for each strategy, in the order of the fields of Weights.
 type values [4]float64
 
 func valuesOf(p *Pool, n *Node) values {
 	return values{
 		float64(UsableKiB(p)),
-		float64(p.promisedKiB()),
+		float64(p.committedKiB()),
 		float64(n.ResourceCount),
 		float64(p.MaxThroughput - p.UsedThroughput),
 	}
 }
 
-// scorer turns values into scores. A value is divided by the highest of all
-// candidates, which makes the strategies comparable whatever their unit.
+// scorer converts values to scores. Each value is divided by the maximum across all candidates, which makes
+// the strategies comparable regardless of their units.
 type scorer struct {
-	weight values
-	top    values
-	low    values
+	weight  values
+	highest values
+	lowest  values
 }
 
-func (s *scorer) see(v values) {
+func (s *scorer) observe(v values) {
 	for i, x := range v {
-		s.top[i] = max(s.top[i], x)
-		s.low[i] = min(s.low[i], x)
+		s.highest[i] = max(s.highest[i], x)
+		s.lowest[i] = min(s.lowest[i], x)
 	}
 }
 
-// ready is called once all candidates were seen.
-func (s *scorer) ready(w Weights) {
+// finish must be called after all candidates have been observed.
+func (s *scorer) finish(w Weights) {
 	s.weight = values{w.MaxFreeSpace, -w.MinReservedSpace, -w.MinRscCount, w.MaxThroughput}
-	for i := range s.top {
+	for i := range s.highest {
 		switch {
-		case s.top[i] > 0:
-		case s.low[i] < 0:
-			// Nothing is above zero: divide by the size of the lowest, so that
-			// less below zero still is better.
-			s.top[i] = -s.low[i]
+		case s.highest[i] > 0:
+		case s.lowest[i] < 0:
+			// No value is positive. Divide by the magnitude of the lowest value, so that a less negative
+			// value still scores higher.
+			s.highest[i] = -s.lowest[i]
 		default:
-			s.top[i] = 1
+			s.highest[i] = 1
 		}
 	}
 }
@@ -46,7 +46,7 @@ func (s *scorer) ready(w Weights) {
 func (s *scorer) score(v values) float64 {
 	var sum float64
 	for i, x := range v {
-		sum += s.weight[i] * (x / s.top[i])
+		sum += s.weight[i] * (x / s.highest[i])
 	}
 	return sum
 }

@@ -1,28 +1,27 @@
 package placer
 
-// The search is exact branch and bound: it walks the candidates from the best one on
-// and turns back where even the best candidates that still fit cannot beat what was
-// found. In the common cases the first descent is the best solution and the bound ends
-// the search at once. Constraints on several properties can make any exact search
-// exponential, so the steps are limited; what the search leaves open then goes to
-// fallback.go.
+// The search is an exact branch and bound. It visits the candidates from best to worst and backtracks when
+// even the best remaining candidates cannot beat the best solution so far. In common cases, the first descent
+// finds the optimum and the bound ends the search immediately. Constraints on several properties can make any
+// exact search exponential, so the number of steps is limited. Problems that the search does not finish are
+// passed to fallback.go.
 
-// searchSteps limits the search, for all problems of one placement together. A step
-// is one look at a candidate, a few nanoseconds.
+// searchSteps is the search budget for all problems of one placement together. A step examines one candidate
+// and takes a few nanoseconds.
 const searchSteps = 2_000_000
 
-// tie is the difference of sums below which the earlier solution stays. It absorbs
-// rounding, and keeps equal solutions from depending on it.
-const tie = 1e-12
+// epsilon is the difference in total score below which the earlier solution is kept. It prevents rounding
+// errors from deciding between equal solutions.
+const epsilon = 1e-12
 
 type search struct {
 	p      *problem
 	budget *int
 	nodes  []bool
 	shared []bool
-	count  [][]int // replicas per key and value, deployed ones included
-	// tight is the key used in the bound, −1 for none; extra and stamp count what
-	// the bound took per value of that key.
+	count  [][]int // replicas per key and value, including deployed replicas
+	// tight is the key used in the bound, or -1. extra and stamp count the candidates that the bound has
+	// taken for each value of that key.
 	tight int
 	extra []int
 	stamp []int
@@ -35,11 +34,11 @@ type search struct {
 	floor float64
 }
 
-// run solves a problem. Solutions must beat floor where beat is set. complete is false
-// if the budget ended first.
-func run(p *problem, budget *int, beat bool, floor float64) (best []int32, sum float64, complete bool) {
+// runSearch solves a problem. If hasFloor is set, a solution must score higher than floor. complete is false
+// if the budget ran out.
+func runSearch(p *problem, budget *int, hasFloor bool, floor float64) (best []int32, sum float64, complete bool) {
 	s := &search{p: p, budget: budget, nodes: make([]bool, p.nodes), shared: make([]bool, p.shared),
-		found: beat, floor: floor, tight: p.tightest(), cur: make([]int32, 0, p.n)}
+		found: hasFloor, floor: floor, tight: p.tightestKey(), cur: make([]int32, 0, p.n)}
 	s.count = make([][]int, len(p.keys))
 	for k := range p.keys {
 		s.count[k] = append([]int(nil), p.keys[k].used...)
@@ -52,9 +51,9 @@ func run(p *problem, budget *int, beat bool, floor float64) (best []int32, sum f
 	return s.best, s.sum, *s.budget > 0
 }
 
-// tightest finds the key that leaves the least room.
-func (p *problem) tightest() int {
-	best, room := -1, 0
+// tightestKey returns the key with the least remaining capacity.
+func (p *problem) tightestKey() int {
+	best, capacity := -1, 0
 	for k := range p.keys {
 		avail := make([]int, len(p.keys[k].used))
 		sum := 0
@@ -65,8 +64,8 @@ func (p *problem) tightest() int {
 				sum++
 			}
 		}
-		if best < 0 || sum < room {
-			best, room = k, sum
+		if best < 0 || sum < capacity {
+			best, capacity = k, sum
 		}
 	}
 	return best
@@ -75,7 +74,7 @@ func (p *problem) tightest() int {
 func (s *search) walk(from int, sum float64) {
 	need := s.p.n - len(s.cur)
 	if need == 0 {
-		if !s.found || sum > s.floor+tie {
+		if !s.found || sum > s.floor+epsilon {
 			s.best = append(s.best[:0], s.cur...)
 			s.sum, s.floor, s.found = sum, sum, true
 		}
@@ -90,7 +89,7 @@ func (s *search) walk(from int, sum float64) {
 			continue
 		}
 		rest, ok := s.bound(j, need)
-		if !ok || s.found && sum+rest <= s.floor+tie {
+		if !ok || s.found && sum+rest <= s.floor+epsilon {
 			return
 		}
 		s.take(c, 1)
@@ -103,7 +102,7 @@ func (s *search) walk(from int, sum float64) {
 	}
 }
 
-func (s *search) fits(c *cand) bool {
+func (s *search) fits(c *candidate) bool {
 	if s.nodes[c.node] || c.shared >= 0 && s.shared[c.shared] {
 		return false
 	}
@@ -115,9 +114,9 @@ func (s *search) fits(c *cand) bool {
 	return true
 }
 
-// bound is what the next candidates can add at best: those that fit to the current
-// ones, with only the tightest key minded among themselves. ok is false if they are
-// too few.
+// bound returns the maximum score that the next candidates can add. It considers the candidates that are
+// compatible with the current selection, and enforces only the tightest key among them. ok is false if there
+// are too few.
 func (s *search) bound(from, need int) (sum float64, ok bool) {
 	s.round++
 	for j := from; j < len(s.p.cands); j++ {
@@ -144,25 +143,25 @@ func (s *search) bound(from, need int) (sum float64, ok bool) {
 	return 0, false
 }
 
-func (s *search) take(c *cand, by int) {
-	s.nodes[c.node] = by > 0
+func (s *search) take(c *candidate, delta int) {
+	s.nodes[c.node] = delta > 0
 	if c.shared >= 0 {
-		s.shared[c.shared] = by > 0
+		s.shared[c.shared] = delta > 0
 	}
 	for k, v := range c.values {
-		s.count[k][v] += by
+		s.count[k][v] += delta
 	}
 }
 
-// canFill tells whether the replicas that are left suffice to fill all partly filled
-// values but the allowed ones.
+// canFill reports whether the remaining replicas suffice to fill all partly filled values, except for the
+// number that may remain partly filled.
 func (s *search) canFill(left int) bool {
 	for k := range s.p.keys {
 		key := &s.p.keys[k]
 		if key.partial < 0 {
 			continue
 		}
-		var gaps [64]int // by size; larger limits than that are not checked early
+		var gaps [64]int // indexed by gap size; larger gaps are not checked early
 		open := 0
 		for _, n := range s.count[k] {
 			if n > 0 && n < key.limit {

@@ -8,51 +8,50 @@ import (
 	"sort"
 )
 
-// Sizes answers how large a volume can be.
+// Sizes describes how large a volume can be.
 type Sizes struct {
-	// MaxVolumeSizeKiB is the size of the largest backing volume that Place would
-	// find room for; 0 if it would not place any.
+	// MaxVolumeSizeKiB is the size of the largest backing volume that Place can place, or 0 if it cannot
+	// place any.
 	MaxVolumeSizeKiB int64 `json:"max_volume_size_kib"`
-	// AvailableKiB is what volumes could take of the space that is really free, and
-	// CapacityKiB of all space, if nothing else were in the pools that the query admits;
-	// the replicas of a volume count once.
+	// AvailableKiB is the total volume size that fits in the physically free space of the eligible pools, and
+	// CapacityKiB the total that would fit if those pools were empty. The replicas of a volume count once.
 	AvailableKiB int64 `json:"available_kib"`
 	CapacityKiB  int64 `json:"capacity_kib"`
-	// Next is where a volume of that size would go.
-	Next []Verdict `json:"-"`
-	// AllThin tells whether all of Next are thin pools.
+	// Next lists the pools in which a volume of the maximum size would be placed.
+	Next []Decision `json:"-"`
+	// AllThin reports whether all pools in Next are thin.
 	AllThin bool `json:"all_thin"`
 }
 
-// MaxVolumeSize finds the largest volume for a query, whose own sizes do not matter.
-// The error is that of Place for a volume of 1 KiB if not even that has room.
+// MaxVolumeSize returns the largest possible volume for a query. It ignores the volume sizes in the query. If
+// not even a 1 KiB volume fits, it returns the error from Place.
 func MaxVolumeSize(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (Sizes, error) {
-	q.VolumeSizesKiB = []int64{0} // so that full pools count for the capacity
-	all, _ := try(nodes, pools, deployed, &q)
-	out := Sizes{CapacityKiB: volumesIn(&all.Result, func(p *Pool) int64 { return p.TotalKiB })}
+	q.VolumeSizesKiB = []int64{0} // so that full pools count toward the capacity
+	all, _ := tryPlace(nodes, pools, deployed, &q)
+	out := Sizes{CapacityKiB: totalVolumeKiB(&all.Result, func(p *Pool) int64 { return p.TotalKiB })}
 	q.VolumeSizesKiB[0] = 1
 	first, err := Place(nodes, pools, deployed, q)
 	if err != nil {
 		return out, err
 	}
-	out.AvailableKiB = volumesIn(&all.Result, freeKiB)
+	out.AvailableKiB = totalVolumeKiB(&all.Result, freeKiB)
 	var steps []int64
-	for i := range first.Verdicts {
-		if v := &first.Verdicts[i]; v.State != Rejected {
+	for i := range first.Decisions {
+		if v := &first.Decisions[i]; v.State != Rejected {
 			steps = append(steps, v.UsableKiB())
 		}
 	}
 	if first.Needed <= 0 {
 		return out, nil
 	}
-	// Larger volumes have fewer candidates, so what has room is decided by the usable
-	// sizes of the pools: bisect them.
+	// Larger volumes have fewer candidates, and the candidates change only at the usable sizes of the pools.
+	// Bisect those sizes.
 	slices.Sort(steps)
 	steps = slices.Compact(steps)
 	best := first
 	i := sort.Search(len(steps), func(i int) bool {
 		q.VolumeSizesKiB[0] = steps[i]
-		a, _ := try(nodes, pools, deployed, &q) // the rules were fine before
+		a, _ := tryPlace(nodes, pools, deployed, &q) // the rules were validated above
 		if a.found {
 			best = a.Result
 		}
@@ -68,12 +67,12 @@ func MaxVolumeSize(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (S
 	return out, nil
 }
 
-// volumesIn adds up the volumes for which the admitted pools have space: each is as large
-// as the wanted number of replicas allows, one on a node and one in a shared space.
-func volumesIn(r *Result, space func(*Pool) int64) int64 {
+// totalVolumeKiB returns the total size of the volumes that fit in the eligible pools. Each volume is as
+// large as the desired replica count allows, with at most one replica per node and per shared space.
+func totalVolumeKiB(r *Result, space func(*Pool) int64) int64 {
 	in := map[string]int64{}
-	for i := range r.Verdicts {
-		v := &r.Verdicts[i]
+	for i := range r.Decisions {
+		v := &r.Decisions[i]
 		switch {
 		case v.State == Rejected || v.Diskless:
 		case v.SharedSpace != "":
@@ -98,17 +97,17 @@ func volumesIn(r *Result, space func(*Pool) int64) int64 {
 	return sum
 }
 
-// NamedSizes is what pools of one name offer.
+// NamedSizes holds the Sizes for all pools with the same name.
 type NamedSizes struct {
 	Pool string `json:"storage_pool"`
 	Sizes
-	// PromisedKiB is MaxVolumeSizeKiB with over-subscription, in the same pools.
-	PromisedKiB int64 `json:"promised_kib"`
+	// OversubscribedKiB is like MaxVolumeSizeKiB, but allows oversubscription of the same pools.
+	OversubscribedKiB int64 `json:"promised_kib"`
 }
 
-// MaxVolumeSizes answers for each pool name alone, largest size first, and without
-// over-subscription: no more than is really free. Names that have no room for the wanted
-// replicas are left out.
+// MaxVolumeSizes returns the sizes for each pool name separately, largest first. It does not allow
+// oversubscription, so no size exceeds the physically free space. Names whose pools cannot hold the desired
+// replicas are omitted.
 func MaxVolumeSizes(nodes []*Node, pools []*Pool, deployed []Replica, q Query) ([]NamedSizes, error) {
 	var names []string
 	byName := map[string][]*Pool{}
@@ -130,14 +129,14 @@ func MaxVolumeSizes(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (
 			actual[i] = notOversubscribed(p)
 		}
 		s, err := MaxVolumeSize(nodes, actual, deployed, q)
-		if err != nil && notPlaceable(err) {
+		if err != nil && isNotEnoughNodes(err) {
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
 		if len(s.Next) > 0 {
-			out = append(out, NamedSizes{Pool: s.Next[0].Name, Sizes: s, PromisedKiB: promised(byName[name], s.Next)})
+			out = append(out, NamedSizes{Pool: s.Next[0].Name, Sizes: s, OversubscribedKiB: oversubscribedKiB(byName[name], s.Next)})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b NamedSizes) int {
@@ -146,11 +145,11 @@ func MaxVolumeSizes(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (
 	return out, nil
 }
 
-// promised is the largest volume that all the chosen pools of one name would take.
-func promised(pools []*Pool, chosen []Verdict) int64 {
+// oversubscribedKiB returns the largest volume that all the chosen pools with one name would accept.
+func oversubscribedKiB(pools []*Pool, chosen []Decision) int64 {
 	least := int64(math.MaxInt64)
 	for _, p := range pools {
-		if slices.ContainsFunc(chosen, func(v Verdict) bool { return v.Node == p.Node }) {
+		if slices.ContainsFunc(chosen, func(v Decision) bool { return v.Node == p.Node }) {
 			least = min(least, UsableKiB(p))
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// spreadTable solves problems whose only limits are one key: a table over the values
-// of the key, the replicas picked so far and the partly filled values so far. ok is
-// false for other problems; pick is nil if there is no solution.
+// spreadTable solves a problem whose only limit is a single key. It uses dynamic programming over the values
+// of the key, the number of replicas picked and the number of partly filled values. ok is false for other
+// problems, and pick is nil if there is no solution.
 func spreadTable(p *problem) (pick []int32, sum float64, ok bool) {
 	if len(p.keys) != 1 || p.keys[0].partial < 0 || p.shared > 0 {
 		return nil, 0, false
@@ -25,16 +25,16 @@ func spreadTable(p *problem) (pick []int32, sum float64, ok bool) {
 		table[i] = math.Inf(-1)
 	}
 	table[0] = 0
-	choice := make([][]int, len(members)) // per value and cell: how many were taken
+	choice := make([][]int, len(members)) // replicas taken, per value and cell
 	for v := range members {
 		next := make([]float64, len(table))
 		choice[v] = make([]int, len(table))
 		for i := range next {
 			next[i] = math.Inf(-1)
 		}
-		most := min(key.remaining(int32(v)), len(members[v]), p.n)
+		maxTake := min(key.remaining(int32(v)), len(members[v]), p.n)
 		gain := 0.0
-		for take := 0; take <= max(most, 0); take++ {
+		for take := 0; take <= max(maxTake, 0); take++ {
 			if take > 0 {
 				gain += p.cands[members[v][take-1]].score
 			}
@@ -50,10 +50,10 @@ func spreadTable(p *problem) (pick []int32, sum float64, ok bool) {
 		}
 		table = next
 	}
-	return unroll(p, key, members, choice, table, cell)
+	return backtrack(p, key, members, choice, table, cell)
 }
 
-// isPartial is 1 if a value with take more replicas is partly filled.
+// isPartial returns 1 if the value is partly filled after adding take replicas, and 0 otherwise.
 func (k *keyLimit) isPartial(value, take int) int {
 	if n := k.used[value] + take; n > 0 && n < k.limit {
 		return 1
@@ -61,8 +61,8 @@ func (k *keyLimit) isPartial(value, take int) int {
 	return 0
 }
 
-// unroll follows the choices back from the best end.
-func unroll(p *problem, key *keyLimit, members [][]int32, choice [][]int, table []float64,
+// backtrack reconstructs the solution from the best final cell.
+func backtrack(p *problem, key *keyLimit, members [][]int32, choice [][]int, table []float64,
 	cell func(n, part int) int) ([]int32, float64, bool) {
 	n, part := p.n, 0
 	for u := 1; u <= key.partial; u++ {

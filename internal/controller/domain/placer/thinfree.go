@@ -10,25 +10,25 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// KeyMinThinFree is the property for MinThinFree; storage pool before node before
-// controller.
+// KeyMinThinFree is the property that sets MinThinFree. It is looked up in the storage pool, the node and the
+// controller, in that order.
 const KeyMinThinFree = "Autoplacer/MinThinFreeSpace"
 
-// MinThinFree is the free space below which a thin pool is not taken, because its
-// volumes would soon meet a full pool. One of the fields is set, or none.
+// MinThinFree is the free space below which a thin pool is rejected, because it would soon be full. At most
+// one of the fields is set.
 type MinThinFree struct {
 	Percent float64
 	KiB     int64
 }
 
-// DefaultMinThinFree holds where the property is not set.
+// DefaultMinThinFree returns the value that applies if the property is not set.
 func DefaultMinThinFree() MinThinFree { return MinThinFree{Percent: 10} }
 
-var minThinFreeForm = regexp.MustCompile(`^(\d+(?:\.\d+)?)\s*([kmgt](?:ib|b)?|b|s|%|)$`)
+var minThinFreePattern = regexp.MustCompile(`^(\d+(?:\.\d+)?)\s*([kmgt](?:ib|b)?|b|s|%|)$`)
 
-// ParseMinThinFree reads "10%", "50GB", "2 GiB" or a number of KiB.
+// ParseMinThinFree parses "10%", "50GB", "2 GiB" or a number of KiB.
 func ParseMinThinFree(text string) (MinThinFree, error) {
-	m := minThinFreeForm.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text)))
+	m := minThinFreePattern.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text)))
 	if m == nil {
 		return MinThinFree{}, badMinThinFree(text)
 	}
@@ -49,8 +49,8 @@ func ParseMinThinFree(text string) (MinThinFree, error) {
 	return MinThinFree{KiB: int64(kib)}, nil
 }
 
-// bytesPer is the number of bytes in a unit: powers of 1000 for kB, MB and so on,
-// powers of 1024 for k, KiB and so on, 512 for a sector; no unit means KiB.
+// bytesPer returns the number of bytes in a unit: powers of 1000 for kB, MB and so on, powers of 1024 for k,
+// KiB and so on, and 512 for a sector. The default unit is KiB.
 func bytesPer(unit string) float64 {
 	switch unit {
 	case "":
@@ -67,12 +67,12 @@ func bytesPer(unit string) float64 {
 	return math.Pow(base, float64(strings.IndexByte("kmgt", unit[0])+1))
 }
 
-func badMinThinFree(text string) *apierror.Fault {
-	return apierror.New(v1.FailInvalidProp, "%s: %q is neither a share nor a size", KeyMinThinFree, text).
-		Fix("Give a share up to 100%% such as 10%%, or a size such as 50GiB; a bare number is KiB.")
+func badMinThinFree(text string) *apierror.Error {
+	return apierror.New(v1.FailInvalidProp, "%s: %q is neither a percentage nor a size", KeyMinThinFree, text).
+		Fix("Specify a percentage up to 100%% such as 10%%, or a size such as 50GiB. A number without a unit is in KiB.")
 }
 
-// floorKiB is the free space that the rule asks of a pool.
+// floorKiB returns the minimum free space for a pool of the given size.
 func (m MinThinFree) floorKiB(totalKiB int64) int64 {
 	return max(m.KiB, int64(math.Ceil(float64(max(totalKiB, 0))*m.Percent/100)))
 }

@@ -2,26 +2,26 @@ package placer
 
 import "cmp"
 
-// Removal is the judgement on one replica that might be surplus.
+// Removal is the decision for one potentially surplus replica.
 type Removal struct {
 	Node string `json:"node_name"`
 	Pool string `json:"storage_pool"`
-	// Remove is set on the replicas to remove; Order counts them from 1.
+	// Remove is set for the replicas to remove. Order is the removal order, starting at 1.
 	Remove bool `json:"remove"`
 	Order  int  `json:"order,omitempty"`
-	// Keep says why the replica must stay, whatever speaks against it.
+	// Keep is the reason why the replica must be kept regardless of its violations.
 	Keep string `json:"keep,omitempty"`
-	// Against lists what speaks against the replica: constraints that it breaks, and
-	// that it is not up to date or not ready.
-	Against []string `json:"against,omitempty"`
-	Score   float64  `json:"score"`
+	// Violations lists the reasons to prefer removing the replica: the constraints that it violates, and
+	// whether it is not UpToDate or not ready.
+	Violations []string `json:"against,omitempty"`
+	Score      float64  `json:"score"`
 }
 
-// Unplace picks up to n diskful replicas to remove, one after the other: the one that
-// most speaks against, of several such the one in the pool with the worst score, then
-// the last by name. It never picks a replica that is diskless, in use, in its grace
-// period or already going, nor the last one that is up to date. All replicas get a
-// judgement, by node name; fewer than n are picked if the others must stay.
+// Unplace picks up to n diskful replicas to remove, one at a time. It picks the replica with the most
+// violations, and breaks ties by the worst pool score and then by the last name. It never picks a replica
+// that is diskless, in use, in its grace period or already being deleted, or the last UpToDate replica. The
+// result has a decision for every replica, sorted by node name. Fewer than n are picked if the others must be
+// kept.
 func Unplace(nodes []*Node, pools []*Pool, deployed []Replica, q Query, n int) ([]Removal, error) {
 	q.Diskless = false
 	replicas := sortedReplicas(deployed)
@@ -32,14 +32,14 @@ func Unplace(nodes []*Node, pools []*Pool, deployed []Replica, q Query, n int) (
 	for i := range replicas {
 		u.out[i] = Removal{Node: replicas[i].Node, Pool: replicas[i].Pool, Score: u.score[i]}
 	}
-	u.judge()
+	u.reevaluate()
 	for order := 1; order <= n; order++ {
 		worst := u.worst()
 		if worst < 0 {
 			break
 		}
 		u.out[worst].Remove, u.out[worst].Order = true, order
-		u.judge()
+		u.reevaluate()
 	}
 	return u.out, nil
 }
@@ -51,7 +51,7 @@ type unplacer struct {
 	out      []Removal
 	score    []float64
 	pool     []*Pool
-	w        *world
+	w        *solver
 	same     []Rule
 }
 
@@ -60,7 +60,7 @@ func (u *unplacer) prepare(pools []*Pool) error {
 	if u.same, err = parseRules("replicas_on_same", u.q.ReplicasOnSame); err != nil {
 		return err
 	}
-	u.w = newWorld(u.nodes, u.q)
+	u.w = newSolver(u.nodes, u.q)
 	if err := u.w.prepareDifferent(); err != nil {
 		return err
 	}
@@ -68,8 +68,7 @@ func (u *unplacer) prepare(pools []*Pool) error {
 	return nil
 }
 
-// scorePools scores the pools of the replicas against each other. A pool that is not
-// known scores below all others.
+// scorePools scores the replicas' pools against each other. An unknown pool scores below all others.
 func (u *unplacer) scorePools(pools []*Pool) {
 	type key struct{ node, pool string }
 	index := make(map[key]*Pool, len(pools))
@@ -88,13 +87,13 @@ func (u *unplacer) scorePools(pools []*Pool) {
 			continue
 		}
 		u.pool[i], vals[i] = p, valuesOf(p, u.nodes[node])
-		sc.see(vals[i])
+		sc.observe(vals[i])
 	}
 	weights := DefaultWeights()
 	if u.q.Weights != nil {
 		weights = *u.q.Weights
 	}
-	sc.ready(weights)
+	sc.finish(weights)
 	low := 0.0
 	for i, p := range u.pool {
 		if p != nil {
@@ -109,8 +108,8 @@ func (u *unplacer) scorePools(pools []*Pool) {
 	}
 }
 
-// judge renews the judgement on the replicas that are still there.
-func (u *unplacer) judge() {
+// reevaluate updates the decisions for the replicas that have not been picked.
+func (u *unplacer) reevaluate() {
 	upToDate := 0
 	for i := range u.replicas {
 		if r := &u.replicas[i]; u.remains(i) && !r.Diskless && r.UpToDate {
@@ -121,18 +120,17 @@ func (u *unplacer) judge() {
 		if u.out[i].Remove {
 			continue
 		}
-		u.out[i].Keep = keep(&u.replicas[i], upToDate)
+		u.out[i].Keep = reasonToKeep(&u.replicas[i], upToDate)
 		if !u.replicas[i].Diskless {
-			u.out[i].Against = u.against(i)
+			u.out[i].Violations = u.violations(i)
 		}
 	}
 }
 
-// remains tells whether a replica stays if nothing more is picked. One that is being
-// deleted does not.
+// remains reports whether a replica is neither picked for removal nor already being deleted.
 func (u *unplacer) remains(i int) bool { return !u.out[i].Remove && !u.replicas[i].Deleting }
 
-func keep(r *Replica, upToDate int) string {
+func reasonToKeep(r *Replica, upToDate int) string {
 	switch {
 	case r.Diskless:
 		return "diskless"
@@ -150,7 +148,7 @@ func keep(r *Replica, upToDate int) string {
 	return ""
 }
 
-// worst finds the replica to remove next, −1 if none may go.
+// worst returns the index of the next replica to remove, or -1 if none may be removed.
 func (u *unplacer) worst() int {
 	worst := -1
 	for i := range u.out {
@@ -165,8 +163,8 @@ func (u *unplacer) worst() int {
 	return worst
 }
 
-// compare is above 0 if a is to go before b; replicas are sorted by name.
+// compare returns a positive number if a should be removed before b. The replicas are sorted by name.
 func (u *unplacer) compare(a, b int) int {
 	x, y := &u.out[a], &u.out[b]
-	return cmp.Or(cmp.Compare(len(x.Against), len(y.Against)), cmp.Compare(y.Score, x.Score))
+	return cmp.Or(cmp.Compare(len(x.Violations), len(y.Violations)), cmp.Compare(y.Score, x.Score))
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// against lists what speaks against a replica, given those that remain.
-func (u *unplacer) against(i int) []string {
+// violations lists the reasons to remove a replica, given the replicas that remain.
+func (u *unplacer) violations(i int) []string {
 	r := &u.replicas[i]
 	var out []string
 	if !r.UpToDate {
@@ -19,18 +19,18 @@ func (u *unplacer) against(i int) []string {
 	if r.SkipDisk {
 		out = append(out, "its disk failed")
 	}
-	out = append(out, u.againstPool(i)...)
+	out = append(out, u.poolViolations(i)...)
 	node := u.w.find(r.Node)
 	if node < 0 {
-		return append(out, "the node is not known")
+		return append(out, "the node is unknown")
 	}
 	n := u.nodes[node]
-	out = append(out, u.againstNode(n)...)
-	out = append(out, u.againstSame(n)...)
-	return append(out, u.againstDifferent(n)...)
+	out = append(out, u.nodeViolations(n)...)
+	out = append(out, u.sameViolations(n)...)
+	return append(out, u.differentViolations(n)...)
 }
 
-func (u *unplacer) againstPool(i int) (out []string) {
+func (u *unplacer) poolViolations(i int) (out []string) {
 	r := &u.replicas[i]
 	if len(u.q.StoragePools) > 0 && !containsName(u.q.StoragePools, r.Pool) {
 		out = append(out, "the pool is not in the list: "+strings.Join(u.q.StoragePools, ", "))
@@ -49,7 +49,7 @@ func (u *unplacer) againstPool(i int) (out []string) {
 	return out
 }
 
-func (u *unplacer) againstNode(n *Node) (out []string) {
+func (u *unplacer) nodeViolations(n *Node) (out []string) {
 	switch {
 	case n.Evicted:
 		out = append(out, "the node is evicted")
@@ -59,8 +59,8 @@ func (u *unplacer) againstNode(n *Node) (out []string) {
 	if len(u.q.NodeNames) > 0 && !containsName(u.q.NodeNames, n.Name) {
 		out = append(out, "the node is not in the list: "+strings.Join(u.q.NodeNames, ", "))
 	}
-	if name, ok := u.w.avoided(n); ok {
-		out = append(out, "the node has resource "+name+", which is to be kept apart")
+	if name, ok := u.w.conflictingResource(n); ok {
+		out = append(out, "the node has resource "+name+", which must not be on the same node")
 	}
 	for _, f := range u.w.forbidden {
 		if v, ok := n.Props[f.Key]; ok && v == f.Value {
@@ -70,30 +70,29 @@ func (u *unplacer) againstNode(n *Node) (out []string) {
 	return out
 }
 
-// againstSame compares with the value asked for or, where none is, with the one that
-// most replicas have; if no value has the majority alone, nobody is in the wrong more
-// than another.
-func (u *unplacer) againstSame(n *Node) (out []string) {
+// sameViolations compares the node's value with the requested value or, if none was requested, with the most
+// common value among the replicas. If several values are equally common, all of them count as violations.
+func (u *unplacer) sameViolations(n *Node) (out []string) {
 	for _, r := range u.same {
 		v, ok := n.Props[r.Key]
 		if r.HasValue {
 			if !ok || v != r.Value {
-				out = append(out, "replicas_on_same asks for "+r.String()+", the node has "+propText(r.Key, v, ok))
+				out = append(out, "replicas_on_same requires "+r.String()+", the node has "+propText(r.Key, v, ok))
 			}
 			continue
 		}
-		own, others := 0, map[string]int{}
+		matching, others := 0, map[string]int{}
 		for j := range u.replicas {
-			if value, ok2, there := u.valueAt(j, r.Key); there {
+			if value, ok2, counted := u.valueAt(j, r.Key); counted {
 				if ok2 == ok && value == v {
-					own++
+					matching++
 				} else {
 					others[propText(r.Key, value, ok2)]++
 				}
 			}
 		}
 		for _, count := range others {
-			if count >= own {
+			if count >= matching {
 				out = append(out, "other replicas differ in "+r.Key+", the node has "+propText(r.Key, v, ok))
 				break
 			}
@@ -102,8 +101,8 @@ func (u *unplacer) againstSame(n *Node) (out []string) {
 	return out
 }
 
-// valueAt gives the property of the node of a diskful replica that remains.
-func (u *unplacer) valueAt(j int, key string) (value string, ok, there bool) {
+// valueAt returns the node property of replica j. counted is false unless the replica is diskful and remains.
+func (u *unplacer) valueAt(j int, key string) (value string, ok, counted bool) {
 	node := u.w.find(u.replicas[j].Node)
 	if node < 0 || !u.remains(j) || u.replicas[j].Diskless {
 		return "", false, false
@@ -112,14 +111,14 @@ func (u *unplacer) valueAt(j int, key string) (value string, ok, there bool) {
 	return value, ok, true
 }
 
-// againstDifferent finds values that more replicas have than allowed.
-func (u *unplacer) againstDifferent(n *Node) (out []string) {
+// differentViolations reports the values that are shared by more replicas than allowed.
+func (u *unplacer) differentViolations(n *Node) (out []string) {
 	for k := range u.w.keys {
 		key := &u.w.keys[k]
 		v, ok := n.Props[key.key]
 		count := 0
 		for j := range u.replicas {
-			if value, ok2, there := u.valueAt(j, key.key); there && ok2 == ok && value == v {
+			if value, ok2, counted := u.valueAt(j, key.key); counted && ok2 == ok && value == v {
 				count++
 			}
 		}

@@ -9,23 +9,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// KeyWeights is the namespace of the weights; a strategy's name follows.
+// KeyWeights is the property namespace of the weights. It is followed by the name of a strategy.
 const KeyWeights = "Autoplacer/Weights/"
 
-// Weights say how much each strategy adds to a score. A weight may be negative.
+// Weights determine how much each strategy contributes to a score. A weight may be negative.
 type Weights struct {
-	// MaxFreeSpace prefers much usable space.
+	// MaxFreeSpace prefers pools with more usable space.
 	MaxFreeSpace float64
-	// MinReservedSpace prefers little promised space.
+	// MinReservedSpace prefers pools with less committed space.
 	MinReservedSpace float64
 	// MinRscCount prefers nodes with few resources.
 	MinRscCount float64
-	// MaxThroughput prefers much throughput that is not taken by limits of volumes.
+	// MaxThroughput prefers pools with more throughput that is not reserved by volume limits.
 	MaxThroughput float64
 }
 
-// DefaultWeights hold where no property says otherwise: free space decides, and of
-// pools alike in that the emptier node.
+// DefaultWeights returns the weights that apply if no property overrides them. Free space decides, and the
+// node with fewer resources wins a tie.
 func DefaultWeights() Weights { return Weights{MaxFreeSpace: 1, MinRscCount: 0.00001} }
 
 // WeightsFrom reads the weights from the controller's properties.
@@ -44,8 +44,8 @@ func WeightsFrom(get func(key string) (string, bool)) (Weights, error) {
 		}
 		n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
 		if err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
-			return Weights{}, apierror.New(v1.FailInvalidProp, "%s: %q is not a weight", KeyWeights+f.name, text).
-				Fix("Give a decimal number such as 0.5; 0 turns the strategy off.")
+			return Weights{}, apierror.New(v1.FailInvalidProp, "%s: %q is not a valid weight", KeyWeights+f.name, text).
+				Fix("Specify a decimal number such as 0.5; 0 disables the strategy.")
 		}
 		*f.to = n
 	}

@@ -1,6 +1,5 @@
-// Package quota keeps the volumes of resource groups within what their properties allow, so
-// that one tenant cannot take all the space. It holds for whoever makes a change; only
-// administrators can change the quota itself.
+// Package quota limits the volumes of a resource group according to its quota properties, so that one tenant
+// cannot use all the space. The quota applies to every user, and only administrators can change it.
 package quota
 
 import (
@@ -13,13 +12,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// use is what the volumes of a group take together.
-type use struct{ volumes, kib int64 }
+// usage is the total number and size of a group's volumes.
+type usage struct{ volumes, kib int64 }
 
 const kibPerGiB = 1 << 20
 
-// Check refuses a change that makes or enlarges volumes beyond their group's quota. What is
-// above it already stays, and may be made smaller.
+// Check rejects a change that creates or grows volumes beyond their group's quota. Volumes that already
+// exceed the quota remain and may shrink.
 func Check(tx *model.Tx) error {
 	seen := map[string]bool{}
 	for _, name := range tx.Touched().Definitions {
@@ -32,36 +31,37 @@ func Check(tx *model.Tx) error {
 		if !ok {
 			continue
 		}
-		if err := check(tx, g); err != nil {
+		if err := checkGroup(tx, g); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func check(tx *model.Tx, g *model.Group) error {
-	volumes, limited := limit(g, prop.KeyQuotaVolumes)
-	gib, sized := limit(g, prop.KeyQuotaSize)
-	if !limited && !sized {
+func checkGroup(tx *model.Tx, g *model.Group) error {
+	volumes, hasVolumeLimit := limit(g, prop.KeyQuotaVolumes)
+	gib, hasSizeLimit := limit(g, prop.KeyQuotaSize)
+	if !hasVolumeLimit && !hasSizeLimit {
 		return nil
 	}
-	before, now := inUse(tx.Base(), g.Name), inUse(tx.World, g.Name)
-	if limited && now.volumes > before.volumes && now.volumes > volumes {
-		return refuse(g, prop.KeyQuotaVolumes, fmt.Sprintf("it may have %d volumes, and would have %d", volumes, now.volumes))
+	before, after := usageOf(tx.Base(), g.Name), usageOf(tx.World, g.Name)
+	if hasVolumeLimit && after.volumes > before.volumes && after.volumes > volumes {
+		return quotaError(g, prop.KeyQuotaVolumes, fmt.Sprintf("it may have at most %d volumes, but would have %d", volumes, after.volumes))
 	}
-	if sized && now.kib > before.kib && now.kib > gib*kibPerGiB {
-		return refuse(g, prop.KeyQuotaSize, fmt.Sprintf("its volumes may have %d GiB together, and would have %.1f GiB", gib, float64(now.kib)/kibPerGiB))
+	if hasSizeLimit && after.kib > before.kib && after.kib > gib*kibPerGiB {
+		return quotaError(g, prop.KeyQuotaSize, fmt.Sprintf("its volumes may total at most %d GiB, but would total %.1f GiB", gib, float64(after.kib)/kibPerGiB))
 	}
 	return nil
 }
 
-// limit reads a quota; what cannot be read was never accepted.
+// limit returns a quota and whether it is set. Invalid values are rejected when the property is set, so they
+// cannot occur.
 func limit(g *model.Group, key string) (int64, bool) {
 	n, err := strconv.ParseInt(g.Props[key], 10, 64)
 	return n, err == nil
 }
 
-func inUse(w *model.World, group string) (u use) {
+func usageOf(w *model.World, group string) (u usage) {
 	for d := range w.DefinitionsOf(group) {
 		if d.Deleting != nil && d.Rollback == nil {
 			continue
@@ -75,7 +75,7 @@ func inUse(w *model.World, group string) (u use) {
 	return u
 }
 
-func refuse(g *model.Group, key, why string) error {
-	return apierror.New(v1.FailNotEnoughFreeSpace, "The quota of resource group '%s' does not allow this.", g.Name).Because("%s", why).
-		Fix("Delete volumes that are not needed, or ask an administrator to raise the property %s of the resource group.", key).Ref("RscGrp", g.Name)
+func quotaError(g *model.Group, key, cause string) error {
+	return apierror.New(v1.FailNotEnoughFreeSpace, "The quota of resource group '%s' does not allow this.", g.Name).Because("%s", cause).
+		Fix("Delete volumes that are not needed, or ask an administrator to increase the property %s of the resource group.", key).Ref("RscGrp", g.Name)
 }

@@ -19,18 +19,18 @@ func TestQuota(t *testing.T) {
 	tests := map[string]struct {
 		volumes, size string
 		before, after []model.VolumeDefinition
-		refused       bool
+		rejected      bool
 	}{
-		"up to the size":           {size: "10", before: volumes(4), after: volumes(4, 6)},
-		"beyond the size":          {size: "10", before: volumes(4), after: volumes(4, 7), refused: true},
-		"grown beyond it":          {size: "10", before: volumes(4), after: volumes(11), refused: true},
-		"shrunk, still beyond it":  {size: "10", before: volumes(20), after: volumes(15)},
-		"up to the number":         {volumes: "2", before: volumes(1), after: volumes(1, 1)},
-		"beyond the number":        {volumes: "2", before: volumes(1, 1), after: volumes(1, 1, 1), refused: true},
-		"none at all":              {volumes: "0", after: volumes(1), refused: true},
-		"no quota":                 {after: volumes(1 << 30)},
-		"other changes beyond it":  {size: "1", before: volumes(4), after: volumes(4)},
-		"fewer, larger than quota": {volumes: "1", before: volumes(1, 1, 1), after: volumes(1, 1)},
+		"up to the size":                             {size: "10", before: volumes(4), after: volumes(4, 6)},
+		"beyond the size":                            {size: "10", before: volumes(4), after: volumes(4, 7), rejected: true},
+		"grown beyond the size":                      {size: "10", before: volumes(4), after: volumes(11), rejected: true},
+		"shrunk, but still beyond the size":          {size: "10", before: volumes(20), after: volumes(15)},
+		"up to the number":                           {volumes: "2", before: volumes(1), after: volumes(1, 1)},
+		"beyond the number":                          {volumes: "2", before: volumes(1, 1), after: volumes(1, 1, 1), rejected: true},
+		"quota of zero volumes":                      {volumes: "0", after: volumes(1), rejected: true},
+		"no quota":                                   {after: volumes(1 << 30)},
+		"unrelated change while beyond the quota":    {size: "1", before: volumes(4), after: volumes(4)},
+		"fewer volumes, but still beyond the number": {volumes: "1", before: volumes(1, 1, 1), after: volumes(1, 1)},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -46,11 +46,13 @@ func TestQuota(t *testing.T) {
 			tx := first.World.Begin(model.Env{})
 			tx.PutDefinition(&model.Definition{Name: "web", Group: "Shop", Volumes: tt.after})
 			err := quota.Check(tx)
-			if (err != nil) != tt.refused {
-				t.Fatalf("refused: %v", err)
+			if (err != nil) != tt.rejected {
+				t.Fatalf("unexpected result: %v", err)
 			}
-			if f, ok := apierror.As(err); tt.refused && (!ok || f.RC().Cause == "" || f.RC().Correction == "") {
-				t.Errorf("the refusal does not say why or what to do: %v", err)
+			f, ok := apierror.As(err)
+			explained := ok && f.RC().Cause != "" && f.RC().Correction != ""
+			if tt.rejected && !explained {
+				t.Errorf("the error has no cause or no correction: %v", err)
 			}
 		})
 	}

@@ -16,31 +16,33 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// New is what a replica is made from.
-type New struct {
+// Spec describes a replica to be created.
+type Spec struct {
 	Definition string
 	Node       string
-	// Pool is the storage pool; empty means the pool that the properties name. Where they name none it is
-	// Otherwise, and without that the default pool.
-	Pool, Otherwise string
+	// Pool is the storage pool. If it is empty, the pool is taken from the properties, then from
+	// FallbackPool, and finally the default pool is used.
+	Pool, FallbackPool string
 
-	Diskless model.Disklessness
+	Diskless model.DisklessKind
 	Stack    []v1.LayerType
 	Props    map[string]string
 	Inactive bool
-	// AtService tells that a storage service does the work of the layers, which the node then need not have.
-	AtService bool
-	// EBSInitiator attaches the volumes of the EBS target instead of making volumes.
+	// ServiceProvidesLayers is set if a storage service implements the layers, so the node does not have to
+	// support them.
+	ServiceProvidesLayers bool
+	// EBSInitiator makes the replica attach the volumes of the EBS target instead of creating volumes.
 	EBSInitiator bool
-	// DRBD is what is wanted of the DRBD layer.
+	// DRBD holds the requested settings of the DRBD layer.
 	DRBD drbdalloc.Request
-	// From has by number the volumes that are made from snapshots, with pool and keys.
-	From map[int]model.Volume
+	// Restored holds the volumes that are restored from snapshots, with their pools and keys, by volume
+	// number.
+	Restored map[int]model.Volume
 }
 
-// Add places a replica and answers what was done. A replica that is already there is no error; a
-// replica that is being deleted is taken back.
-func Add(tx *model.Tx, in New) ([]v1.ApiCallRc, error) {
+// Add creates a replica and returns the API responses. It is not an error if the replica already exists. If
+// the replica is being deleted, the deletion is canceled.
+func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 	d, ok := tx.Definitions.Get(in.Definition)
 	if !ok {
 		return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(in.Definition), "RscDfn", in.Definition)
@@ -53,9 +55,9 @@ func Add(tx *model.Tx, in New) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	if old, ok := tx.Resources.Get(d.Name, n.Name); ok {
-		return existing(tx, d, n, old)
+		return addExisting(tx, d, n, old)
 	}
-	if err := CheckLayers(tx.World, n.Name, layersetup.Local(in.Stack, in.Diskless)); err != nil && !in.AtService {
+	if err := CheckLayers(tx.World, n.Name, layersetup.LocalLayers(in.Stack, in.Diskless)); err != nil && !in.ServiceProvidesLayers {
 		return nil, err
 	}
 	r := &model.Resource{Definition: d.Name, Node: n.Name, UUID: tx.NewUUID(), Props: in.Props, Stack: in.Stack,
@@ -64,14 +66,14 @@ func Add(tx *model.Tx, in New) ([]v1.ApiCallRc, error) {
 		if vd.Deleting != nil {
 			continue
 		}
-		own, at := in.From[vd.Number], in
-		at.Pool = cmp.Or(own.Pool, in.Pool)
-		pool, err := choosePool(tx.World, d, vd, n, at)
+		volume, volumeSpec := in.Restored[vd.Number], in
+		volumeSpec.Pool = cmp.Or(volume.Pool, in.Pool)
+		pool, err := choosePool(tx.World, d, vd, n, volumeSpec)
 		if err != nil {
 			return nil, err
 		}
-		own.Number, own.UUID, own.Pool = vd.Number, tx.NewUUID(), pool.Name
-		r.Volumes = append(r.Volumes, own)
+		volume.Number, volume.UUID, volume.Pool = vd.Number, tx.NewUUID(), pool.Name
+		r.Volumes = append(r.Volumes, volume)
 	}
 	d, err := complete(tx, d, r, in.DRBD)
 	if err != nil {
@@ -97,84 +99,84 @@ func checkNode(n *model.Node, d *model.Definition) error {
 	switch {
 	case d.Deleting != nil:
 		return apierror.New(v1.FailInUse, "Resource definition '%s' is being deleted.", d.Name).
-			Because("its deletion has begun and is not taken back").Fix("Use another one.").Ref("RscDfn", d.Name)
+			Because("its deletion has started and cannot be canceled").Fix("Use another resource definition.").Ref("RscDfn", d.Name)
 	case !n.Type.HasSatellite():
-		return apierror.New(v1.FailInvalidNodeType, "Node '%s' has no satellite and can hold no resource.", n.Name).
+		return apierror.New(v1.FailInvalidNodeType, "Node '%s' has no satellite and cannot host resources.", n.Name).
 			Because("its type is %s", n.Type).Fix("Choose a satellite or combined node.").Ref("Node", n.Name)
 	case n.Evacuating:
-		return apierror.New(v1.FailEvacuating, "Node '%s' is being evacuated and takes no new resource.", n.Name).
+		return apierror.New(v1.FailEvacuating, "Node '%s' is being evacuated and does not accept new resources.", n.Name).
 			Because("it was marked with 'node evacuate'").
-			Fix("Choose another node, or 'node restore %s'.", n.Name).Ref("Node", n.Name)
+			Fix("Choose another node, or run 'node restore %s'.", n.Name).Ref("Node", n.Name)
 	case n.Evicted:
-		return apierror.New(v1.FailInUse, "Node '%s' takes no new resource.", n.Name).
-			Because("it is evicted").Fix("Choose another node, or 'node restore %s'.", n.Name).Ref("Node", n.Name)
+		return apierror.New(v1.FailInUse, "Node '%s' does not accept new resources.", n.Name).
+			Because("it is evicted").Fix("Choose another node, or run 'node restore %s'.", n.Name).Ref("Node", n.Name)
 	case n.Deleting != nil:
-		return beingDeleted(n)
+		return nodeDeletingError(n)
 	}
 	return nil
 }
 
-func beingDeleted(n *model.Node) error {
-	return apierror.New(v1.FailInUse, "Node '%s' takes no new resource.", n.Name).
-		Because("it is being deleted, which is not taken back").
-		Fix("Choose another node, or create this node anew once it is gone.").Ref("Node", n.Name)
+func nodeDeletingError(n *model.Node) error {
+	return apierror.New(v1.FailInUse, "Node '%s' does not accept new resources.", n.Name).
+		Because("it is being deleted, and the deletion cannot be canceled").
+		Fix("Choose another node, or create this node again after it has been deleted.").Ref("Node", n.Name)
 }
 
-func existing(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource) ([]v1.ApiCallRc, error) {
-	inline := describe.ResourceName(old.Definition, old.Node)
+func addExisting(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource) ([]v1.ApiCallRc, error) {
+	description := describe.ResourceName(old.Definition, old.Node)
 	refs := map[string]string{"RscDfn": old.Definition, "Node": old.Node, "UUID": old.UUID}
 	if old.Deleting == nil {
-		return []v1.ApiCallRc{{RetCode: v1.InfoResourceAlreadyExists, Message: "The " + inline + " already exists.", ObjRefs: refs}}, nil
+		return []v1.ApiCallRc{{RetCode: v1.InfoResourceAlreadyExists, Message: "The " + description + " already exists.", ObjRefs: refs}}, nil
 	}
-	next, err := takenBack(tx, d, n, old)
+	next, err := withDeletionCanceled(tx, d, n, old)
 	if err != nil {
 		return nil, err
 	}
 	tx.PutResource(next)
-	return []v1.ApiCallRc{{RetCode: v1.Created, Message: "The deletion of " + inline + " was taken back.", ObjRefs: refs}}, nil
+	return []v1.ApiCallRc{{RetCode: v1.Created, Message: "The deletion of " + description + " was canceled.", ObjRefs: refs}}, nil
 }
 
-// TakeBack is a replica as it is when its deletion is taken back; storing it is up to the
-// caller. On a node that is being deleted only the last copy is taken back, so that its data can
-// move to another node.
-func TakeBack(tx *model.Tx, d *model.Definition, old *model.Resource) (*model.Resource, error) {
+// CancelDeletion returns a copy of the replica with its deletion canceled. The caller must store it. On a
+// node that is being deleted, this is allowed only for the last diskful replica, so that its data can be
+// moved to another node.
+func CancelDeletion(tx *model.Tx, d *model.Definition, old *model.Resource) (*model.Resource, error) {
 	n, ok := tx.Nodes.Get(old.Node)
 	if !ok {
 		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(old.Node), "Node", old.Node)
 	}
-	if n.Deleting != nil && !lastCopy(tx.World, old) {
-		return nil, beingDeleted(n)
+	if n.Deleting != nil && !isLastDiskful(tx.World, old) {
+		return nil, nodeDeletingError(n)
 	}
-	return takenBack(tx, d, n, old)
+	return withDeletionCanceled(tx, d, n, old)
 }
 
-// lastCopy tells whether a replica has a disk, and no other replica has a disk that is meant to stay.
-func lastCopy(w *model.World, r *model.Resource) bool {
+// isLastDiskful reports whether r is diskful and no other replica has an active disk.
+func isLastDiskful(w *model.World, r *model.Resource) bool {
 	for o := range w.Resources.Under(r.Definition) {
-		if model.Key(o.Node) != model.Key(r.Node) && HasDisk(o) {
+		if model.Key(o.Node) != model.Key(r.Node) && HasActiveDisk(o) {
 			return false
 		}
 	}
 	return r.Diskless == model.Diskful
 }
 
-func takenBack(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource) (*model.Resource, error) {
+func withDeletionCanceled(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource) (*model.Resource, error) {
 	next := *old
 	next.Deleting = nil
-	// The satellite may have destroyed volumes already; they may be made again.
+	// The satellite may already have destroyed the volumes, so allow it to create them again.
 	next.Volumes = slices.Clone(old.Volumes)
-	in := New{Diskless: old.Diskless, Props: old.Props}
+	in := Spec{Diskless: old.Diskless, Props: old.Props}
 	for i, v := range next.Volumes {
 		next.Volumes[i].Created = false
 		if vd, ok := d.Volume(v.Number); ok {
-			next.Volumes[i].Start = drbdalloc.Again(vd, v)
+			next.Volumes[i].Start = drbdalloc.RecreateStartMode(vd, v)
 		}
 		in.Pool = v.Pool
 	}
 	if err := mixing.CheckAll(tx.World, d, &next); err != nil {
 		return nil, err
 	}
-	// It has no part of volumes that were defined while it was going.
+	// Add the volumes that were defined while the replica was being deleted.
 	for _, vd := range d.Volumes {
 		if _, has := old.Volume(vd.Number); has || vd.Deleting != nil {
 			continue
@@ -192,7 +194,8 @@ func takenBack(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Reso
 	return &next, nil
 }
 
-// CheckLayers checks that a node's satellite can drive a stack, as far as it is known.
+// CheckLayers checks that a node's satellite supports all layers of a stack. It succeeds if the node has not
+// reported its capabilities.
 func CheckLayers(w *model.World, node string, stack []v1.LayerType) error {
 	st, ok := w.NodeStatus.Get(node)
 	if !ok || st.Host == nil {
@@ -202,18 +205,18 @@ func CheckLayers(w *model.World, node string, stack []v1.LayerType) error {
 		if model.HasLayer(st.Host.Layers, l) {
 			continue
 		}
-		why := strings.Join(st.Host.UnsupportedLayers[string(l)], "; ")
-		if why == "" {
-			why = "the satellite does not know the layer"
+		reason := strings.Join(st.Host.UnsupportedLayers[string(l)], "; ")
+		if reason == "" {
+			reason = "the satellite does not recognize the layer"
 		}
 		return apierror.New(v1.FailSatelliteDoesNotSupportLayer, "Node '%s' does not support layer %s.", node, l).
-			Because("%s", why).Fix("Install what is missing and reconnect the node, or choose another layer list, such as --layer-list storage.").
+			Because("%s", reason).Fix("Install the missing software and reconnect the node, or choose another layer list, such as --layer-list storage.").
 			Ref("Node", node)
 	}
 	return nil
 }
 
-func choosePool(w *model.World, d *model.Definition, vd model.VolumeDefinition, n *model.Node, in New) (*model.Pool, error) {
+func choosePool(w *model.World, d *model.Definition, vd model.VolumeDefinition, n *model.Node, in Spec) (*model.Pool, error) {
 	name := in.Pool
 	if in.Diskless != model.Diskful {
 		if name == "" {
@@ -227,29 +230,31 @@ func choosePool(w *model.World, d *model.Definition, vd model.VolumeDefinition, 
 		f := apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(n.Name, name), "Node", n.Name, "StorPoolDfn", name)
 		if name == model.DefaultPool {
 			f.Code = v1.FailNotFoundDefaultStoragePool
-			f.Because("no storage pool was named, and node '%s' has none that could be chosen", n.Name).
-				Fix("Create one with 'storage-pool create', or choose another node; 'storage-pool list -n %s' shows what is there.", n.Name)
+			f.Because("no storage pool was specified, and node '%s' has no suitable pool", n.Name).
+				Fix("Create a pool with 'storage-pool create', or choose another node. 'storage-pool list -n %s' lists the existing pools.", n.Name)
 		}
 		return nil, f
 	}
 	if p.Diskless() != (in.Diskless != model.Diskful) {
-		return nil, apierror.New(v1.FailInvalidStoragePoolName, "Storage pool '%s' on node '%s' does not fit.", p.Name, n.Name).
-			Because("it is of kind %s", p.Kind).Fix("Choose a pool with storage for a diskful replica, a DISKLESS one for a diskless replica.")
+		return nil, apierror.New(v1.FailInvalidStoragePoolName, "Storage pool '%s' on node '%s' cannot be used for this replica.", p.Name, n.Name).
+			Because("it is of kind %s", p.Kind).Fix("Choose a pool with storage for a diskful replica, or a DISKLESS pool for a diskless replica.")
 	}
 	return p, nil
 }
 
-// poolProperty finds the pool's name: the closest object that names one wins.
-func poolProperty(w *model.World, d *model.Definition, vd model.VolumeDefinition, n *model.Node, in New) string {
+// poolProperty returns the pool name from the properties. The most specific object that sets a pool takes
+// precedence.
+func poolProperty(w *model.World, d *model.Definition, vd model.VolumeDefinition, n *model.Node, in Spec) string {
 	for _, l := range w.AddReplica(w.VolumeScope(d, &vd), n.Name, in.Props).PoolChoice() {
 		if l.Props[model.KeyPool] != "" {
 			return l.Props[model.KeyPool]
 		}
 	}
-	return cmp.Or(in.Otherwise, model.DefaultPool)
+	return cmp.Or(in.FallbackPool, model.DefaultPool)
 }
 
-// Stack is the layer stack in effect: request, definition, group, default.
+// Stack returns the effective layer stack. In order of precedence, it comes from the request, the definition,
+// the group or the default.
 func Stack(w *model.World, d *model.Definition, requested []v1.LayerType) []v1.LayerType {
 	switch {
 	case len(requested) > 0:
@@ -267,8 +272,8 @@ func Stack(w *model.World, d *model.Definition, requested []v1.LayerType) []v1.L
 	return name.ChooseStack(nil, nil, nil, slices.ContainsFunc(d.Volumes, func(v model.VolumeDefinition) bool { return v.Encrypted }))
 }
 
-// PoolFor finds the pool that a volume of a new replica would be in.
-func PoolFor(w *model.World, d *model.Definition, vd model.VolumeDefinition, in New) (*model.Pool, error) {
+// PoolFor returns the pool in which a volume of a new replica would be created.
+func PoolFor(w *model.World, d *model.Definition, vd model.VolumeDefinition, in Spec) (*model.Pool, error) {
 	n, ok := w.Nodes.Get(in.Node)
 	if !ok {
 		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(in.Node), "Node", in.Node)

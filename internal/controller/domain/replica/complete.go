@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// complete gives a new replica, whose volumes have their pools, all that its node needs to make
-// it. It answers the definition as it is now.
+// complete fills in everything that a node needs to create a new replica, whose volumes must already have
+// their pools. It returns the updated definition.
 func complete(tx *model.Tx, d *model.Definition, r *model.Resource, in drbdalloc.Request) (*model.Definition, error) {
 	if err := layersetup.CheckStack(tx.World, d, r); err != nil {
 		return nil, err
@@ -18,38 +18,38 @@ func complete(tx *model.Tx, d *model.Definition, r *model.Resource, in drbdalloc
 	if err := sharedpool.Join(tx.World, r); err != nil {
 		return nil, err
 	}
-	d, err := drbdalloc.Replica(tx, d, r, in)
+	d, err := drbdalloc.PrepareReplica(tx, d, r, in)
 	if err != nil {
 		return nil, err
 	}
 	for _, v := range r.Volumes {
-		if d, err = CompleteVolume(tx, d, r, v.Number, in.With...); err != nil {
+		if d, err = CompleteVolume(tx, d, r, v.Number, in.AddedNodes...); err != nil {
 			return nil, err
 		}
 	}
-	if drbdalloc.Late(tx, d, r) {
-		r.DRBD.Membership.Stage = model.StageOut
+	if drbdalloc.JoinsExistingData(tx, d, r) {
+		r.DRBD.Membership.Stage = model.StageExcluded
 	}
-	// Also a replica without volumes is refused where the master key is not there.
-	return d, volumekey.Give(tx, d, r)
+	// This also rejects a replica without volumes if the master key is not available.
+	return d, volumekey.AssignKeys(tx, d, r)
 }
 
-// CompleteVolume gives a volume all that its node needs to make it. All new volumes pass here: those
-// of a new replica, of a new volume definition, of a diskless replica that gets a disk, and of a
-// replica whose deletion is taken back. r is the caller's own copy of the replica, with the
-// volume and its pool; the caller stores it. with are the nodes that get a replica in the same
-// step. The answer is the definition as it is now.
+// CompleteVolume fills in everything that a node needs to create a volume. It is called for every new volume:
+// for a new replica, a new volume definition, a diskless replica that gets a disk, and a replica whose
+// deletion is canceled. r is the caller's private copy of the replica and already contains the volume and its
+// pool; the caller stores it. addedNodes are the nodes that get a replica in the same operation.
+// CompleteVolume returns the updated definition.
 //
-// Each step needs what the steps before it have decided:
+// Each step depends on the decisions of the previous steps:
 //
-//  1. The storage has to go together with that of the other replicas; otherwise all else is in vain.
-//  2. DRBD's metadata begins as valid, as equal to the valid copy, or as empty. That depends on the
-//     storage, and decides where the metadata lies.
-//  3. Cache layers get their devices. A file system is made only where DRBD's metadata begins as
-//     valid (2).
-//  4. The volume gets its key. It is random, so it is made for a volume that nothing stands in the
-//     way of any more.
-func CompleteVolume(tx *model.Tx, d *model.Definition, r *model.Resource, number int, with ...string) (*model.Definition, error) {
+//  1. The storage must be compatible with that of the other replicas. Otherwise the remaining steps are
+//     pointless.
+//  2. The DRBD metadata is initialized as valid, as identical to the valid replica, or as empty. This
+//     depends on the storage and determines where the metadata is located.
+//  3. Cache layers get their devices. A file system is created only where step 2 initialized the metadata as
+//     valid.
+//  4. The volume gets its key. The key is random, so it is generated only after all checks have passed.
+func CompleteVolume(tx *model.Tx, d *model.Definition, r *model.Resource, number int, addedNodes ...string) (*model.Definition, error) {
 	vd, defined := d.Volume(number)
 	v := volumeOf(r, number)
 	if !defined || v == nil {
@@ -61,19 +61,19 @@ func CompleteVolume(tx *model.Tx, d *model.Definition, r *model.Resource, number
 	if err := sharedpool.Check(tx.World, r); err != nil {
 		return nil, err
 	}
-	// The replica counts as diskful here, also while its peers have yet to hear of the disk.
+	// The replica counts as diskful here, even if its peers do not know about the disk yet.
 	disk := *r
 	if disk.Toggle == model.ToggleAddRequested {
 		disk.Toggle = model.ToggleAdding
 	}
-	d, err := drbdalloc.Volume(tx, d, &disk, v, with)
+	d, err := drbdalloc.PrepareVolume(tx, d, &disk, v, addedNodes)
 	if err != nil {
 		return nil, err
 	}
-	if err := layersetup.Volume(tx.World, d, vd, &disk, v); err != nil {
+	if err := layersetup.PrepareVolume(tx.World, d, vd, &disk, v); err != nil {
 		return nil, err
 	}
-	return d, volumekey.Give(tx, d, r)
+	return d, volumekey.AssignKeys(tx, d, r)
 }
 
 func volumeOf(r *model.Resource, number int) *model.Volume {

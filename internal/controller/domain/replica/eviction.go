@@ -10,7 +10,7 @@ import (
 // KeyWasInactive marks a replica that was already inactive when its node was evicted.
 const KeyWasInactive = "Internal/InactiveBeforeEviction"
 
-// Properties of automatic eviction.
+// Properties that control automatic eviction.
 const (
 	keyEvictAllow = "DrbdOptions/AutoEvictAllowEviction"
 	keyEvictAfter = "DrbdOptions/AutoEvictAfterTime"
@@ -21,7 +21,7 @@ const (
 // EvictionTime returns when an offline node will be evicted unless it reconnects. It returns false if
 // no eviction is scheduled.
 func EvictionTime(w *model.World, n *model.Node) (time.Time, bool) {
-	if w.Guard().HeldBack != "" {
+	if w.ControllerStatus().SafeModeReason != "" {
 		return time.Time{}, false // in safe mode, the node may be offline only because of the controller
 	}
 	st, ok := w.NodeStatus.Get(n.Name)

@@ -7,16 +7,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Marked is a volume of two connected, UpToDate replicas with blocks that are marked out of sync.
-type Marked struct {
-	// A and B are in the order of their node names.
+// MarkedPair is a volume of two connected, IsUpToDate replicas that has blocks marked as out of sync.
+type MarkedPair struct {
+	// A and B are sorted by node name.
 	A, B   *model.Resource
 	Volume int
 	KiB    int64
 	Marks  link.Marks
 }
 
-// HasMarks reports whether a replica has out-of-sync marks of one of the given kinds towards a peer.
+// HasMarks reports whether a replica has out-of-sync marks of one of the given kinds toward a peer.
 func HasMarks(st *model.ResourceStatus, kinds ...link.Marks) bool {
 	if st == nil || st.DRBD == nil {
 		return false
@@ -32,8 +32,8 @@ func HasMarks(st *model.ResourceStatus, kinds ...link.Marks) bool {
 }
 
 // MarkedPairs lists the out-of-sync marks that the online nodes of a resource report, once for each pair.
-func MarkedPairs(w *model.World, definition string, online func(*model.World, string) bool) []Marked {
-	var out []Marked
+func MarkedPairs(w *model.World, definition string, online func(*model.World, string) bool) []MarkedPair {
+	var out []MarkedPair
 	for r := range w.Resources.Under(definition) {
 		st, ok := w.ResourceStatus.Get(definition, r.Node)
 		if !ok || st.DRBD == nil || !online(w, r.Node) {
@@ -45,7 +45,7 @@ func MarkedPairs(w *model.World, definition string, online func(*model.World, st
 					continue
 				}
 				if peer, known := w.Resources.Get(definition, l.Peer); known {
-					out = mergeMarked(out, Marked{A: r, B: peer, Volume: v.Number, KiB: v.OutOfSyncKiB, Marks: v.Marks})
+					out = mergeMarked(out, MarkedPair{A: r, B: peer, Volume: v.Number, KiB: v.OutOfSyncKiB, Marks: v.Marks})
 				}
 			}
 		}
@@ -53,12 +53,12 @@ func MarkedPairs(w *model.World, definition string, online func(*model.World, st
 	return out
 }
 
-// mergeMarked adds the report of one end of a connection to that of the other end.
-func mergeMarked(all []Marked, m Marked) []Marked {
+// mergeMarked merges the report from one end of a connection with the report from the other end.
+func mergeMarked(all []MarkedPair, m MarkedPair) []MarkedPair {
 	if m.A.Node > m.B.Node {
 		m.A, m.B = m.B, m.A
 	}
-	i := slices.IndexFunc(all, func(o Marked) bool { return o.A == m.A && o.B == m.B && o.Volume == m.Volume })
+	i := slices.IndexFunc(all, func(o MarkedPair) bool { return o.A == m.A && o.B == m.B && o.Volume == m.Volume })
 	if i < 0 {
 		return append(all, m)
 	}

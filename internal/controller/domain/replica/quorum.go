@@ -7,31 +7,31 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Members describes the replicas of a definition to the rules about quorum.
+// Members returns the replicas of a definition in the form that the quorum policy expects.
 func Members(w *model.World, definition string) []drbd.Member {
 	var out []drbd.Member
 	for _, r := range Replicas(w, definition) {
-		m := drbd.Member{Node: r.Node, Deleting: r.Deleting != nil, Inactive: r.Inactive || membership.Joining(r),
-			InUse: InUse(w, r), Online: w.Online(r.Node), Client: r.DRBD != nil && r.DRBD.Client}
+		m := drbd.Member{Node: r.Node, Deleting: r.Deleting != nil, Inactive: r.Inactive || membership.IsJoining(r),
+			InUse: IsInUse(w, r), Online: w.Online(r.Node), Client: r.DRBD != nil && r.DRBD.Client}
 		switch {
-		case Removing(r):
-			m.Diskless, m.Leaving, m.Tiebreaker = true, true, r.ToggleTo == model.Tiebreaker
+		case IsRemovingDisk(r):
+			m.Diskless, m.RemovingDisk, m.Tiebreaker = true, true, r.ToggleTo == model.Tiebreaker
 		case r.Diskless != model.Diskful:
-			// A replica that gets a disk is a plain voter until it has the disk.
+			// A replica that is getting a disk is an ordinary diskless voter until the disk is added.
 			m.Diskless, m.Tiebreaker = true, r.Diskless == model.Tiebreaker && r.Toggle == model.ToggleNone
-			m.Leaving = r.FormerDisk
+			m.RemovingDisk = r.FormerDisk
 		}
-		if PutOff(w, r) {
-			m.Staying, m.Leaving = true, m.Leaving || m.Diskless && !membership.Stays(r)
+		if IsDeletionBlocked(w, r) {
+			m.DeletionDeferred, m.RemovingDisk = true, m.RemovingDisk || m.Diskless && !membership.IsDeletionDeferred(r)
 		}
 		if st, ok := w.NodeStatus.Get(r.Node); ok && st.Host != nil {
 			m.Kernel = drbd.ToolsOf(st.Host.Versions).Kernel
 		}
 		if n, ok := w.Nodes.Get(r.Node); ok && n.Evicted {
-			m.Inactive, m.Staying = true, false
+			m.Inactive, m.DeletionDeferred = true, false
 		}
-		if m.Deleting && GivenUp(w, r.Node) {
-			// It must not be kept on a node that is being emptied.
+		if m.Deleting && IsNodeVacating(w, r.Node) {
+			// A deleted replica must not be retained on a node that is being vacated.
 			m.Inactive = true
 		}
 		out = append(out, m)
@@ -39,8 +39,8 @@ func Members(w *model.World, definition string) []drbd.Member {
 	return out
 }
 
-// Quorum is what the rules about quorum go by for a definition.
-func Quorum(w *model.World, d *model.Definition) drbd.QuorumInput {
+// QuorumInput returns the input of the quorum policy for a definition.
+func QuorumInput(w *model.World, d *model.Definition) drbd.QuorumInput {
 	in := drbd.QuorumInput{Resource: d.Name, Members: Members(w, d.Name), SetBy: drbd.QuorumByRules,
 		Current: d.Props[KeyQuorum], AutoTiebreaker: true}
 	levels := w.Scope(d).DefinitionOptions()

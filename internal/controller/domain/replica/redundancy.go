@@ -26,16 +26,16 @@ func SameData(w *model.World, a, b *model.Resource) bool {
 // Unreplicated returns the nodes on which a resource has disks, if these disks do not all hold the
 // same data. It returns nil for a replicated resource and for a resource with a single disk.
 func Unreplicated(w *model.World, definition string) []string {
-	var room [8]*model.Resource
-	return UnreplicatedAmong(w.Resources.AppendUnder(room[:0], definition))
+	var buf [8]*model.Resource
+	return UnreplicatedAmong(w.Resources.AppendUnder(buf[:0], definition))
 }
 
-// UnreplicatedAmong is Unreplicated for callers that have looked the replicas up already.
+// UnreplicatedAmong is like Unreplicated, for callers that have already looked up the replicas.
 func UnreplicatedAmong(replicas []*model.Resource) []string {
 	if !slices.ContainsFunc(replicas, func(r *model.Resource) bool { return !replicates(r.Stack) }) {
 		return nil
 	}
-	var disks disks
+	var disks diskSet
 	for _, r := range replicas {
 		// A standby and an EBS initiator use the storage of another replica.
 		ownStorage := r.Diskless == model.Diskful && r.Standby == "" && !r.EBSInitiator
@@ -46,9 +46,9 @@ func UnreplicatedAmong(replicas []*model.Resource) []string {
 	return disks.unreplicated()
 }
 
-// UnreplicatedSnapshot is Unreplicated for the nodes that hold a snapshot.
+// UnreplicatedSnapshot is like Unreplicated, for the nodes that hold a snapshot.
 func UnreplicatedSnapshot(s *model.SnapshotDefinition) []string {
-	var disks disks
+	var disks diskSet
 	for _, n := range s.Nodes {
 		if n.Deleting == nil {
 			disks.add(n.Node, n.Stack)
@@ -57,15 +57,15 @@ func UnreplicatedSnapshot(s *model.SnapshotDefinition) []string {
 	return disks.unreplicated()
 }
 
-// NodeRequired is the error of an operation that has to read one of several unreplicated disks and
-// was not told which. option is how the command line names the node.
-func NodeRequired(definition string, nodes []string, option string) *apierror.Fault {
-	return apierror.New(v1.FailInvalidRequest, "Resource '%s' is not replicated, so a node has to be named.", definition).
+// NodeRequired returns the error for an operation that must read one of several unreplicated disks when the
+// request does not select one. option is the command-line option that selects the node.
+func NodeRequired(definition string, nodes []string, option string) *apierror.Error {
+	return apierror.New(v1.FailInvalidRequest, "Resource '%s' is not replicated, so a node must be specified.", definition).
 		Because("its layer list has no DRBD: %s each have different data", describe.NodeNames(nodes)).
-		Fix("Name the node that has the data with %s.", option).Ref("RscDfn", definition)
+		Fix("Specify the node that has the data with %s.", option).Ref("RscDfn", definition)
 }
 
-// CanReplicate reports whether a further disk of a resource would be a replica of its other disks.
+// CanReplicate reports whether an additional disk of a resource would be a replica of its other disks.
 func CanReplicate(w *model.World, d *model.Definition) bool { return replicates(Stack(w, d, nil)) }
 
 // PlaceCommand returns the command that creates empty disks for a resource that has none.
@@ -77,7 +77,7 @@ func PlaceCommand(w *model.World, d *model.Definition) string {
 	return "resource create " + d.Name + " --auto-place " + strconv.Itoa(count)
 }
 
-// warnUnreplicated warns when a new disk is no replica of the resource's other disks.
+// warnUnreplicated adds a warning if a new disk is not a replica of the resource's other disks.
 func warnUnreplicated(tx *model.Tx, r *model.Resource) {
 	if !slices.Contains(Unreplicated(tx.World, r.Definition), r.Node) {
 		return
@@ -92,18 +92,18 @@ func warnUnreplicated(tx *model.Tx, r *model.Resource) {
 
 func replicates(stack []v1.LayerType) bool { return model.HasLayer(stack, v1.LayerTypeDrbd) }
 
-// disks collects the nodes that have a disk of one resource or snapshot.
-type disks struct {
+// diskSet collects the nodes that have a disk of one resource or snapshot.
+type diskSet struct {
 	nodes []string
 	// separate is set if one of the disks has no replication layer.
 	separate bool
 }
 
-func (d *disks) add(node string, stack []v1.LayerType) {
+func (d *diskSet) add(node string, stack []v1.LayerType) {
 	d.nodes, d.separate = append(d.nodes, node), d.separate || !replicates(stack)
 }
 
-func (d *disks) unreplicated() []string {
+func (d *diskSet) unreplicated() []string {
 	if !d.separate || len(d.nodes) < 2 {
 		return nil
 	}

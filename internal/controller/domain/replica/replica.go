@@ -1,10 +1,10 @@
-// Package replica adds, changes and removes the replicas of a resource, and says what the
-// state means for them: which copies are good, which stay, which are in use, and what
-// DRBD's quorum makes of them. Rules, calls, background tasks and explanations share it, so
-// that they never disagree about which copy may go.
+// Package replica adds, modifies and removes the replicas of a resource, and interprets their state: which
+// replicas are IsUpToDate, which will remain, which are in use, and how they count toward DRBD quorum. The
+// rules, the API handlers, background tasks and 'explain' all use this package, so that they never disagree
+// about which replica may be removed.
 //
-// Invariant: what is not known counts as bad; a copy on a node that is offline, or
-// that has not reported since its satellite was restarted, protects nobody.
+// Invariant: an unknown state is treated as unsafe. A replica provides no redundancy if its node is offline
+// or has not reported since its satellite restarted.
 package replica
 
 import (
@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Keys of properties that the flows of replicated resources read and write.
+// Property keys that the workflows of replicated resources read and write.
 const (
 	KeyQuorum      = "DrbdOptions/Resource/quorum"
 	KeyQuorumSetBy = "Internal/Drbd/QuorumSetBy"
@@ -30,7 +30,7 @@ const (
 	KeyPool        = model.KeyPool
 )
 
-// Who gave a replica its disk, as property DiskfulBy says.
+// Values of the DiskfulBy property, which records what made a replica diskful.
 const (
 	ByUser          = "user"
 	ByAutoPlacer    = "auto-placer"
@@ -38,64 +38,67 @@ const (
 	ByMakeAvailable = "make-available"
 )
 
-// Replicated tells whether a definition's replicas are joined by DRBD.
-func Replicated(d *model.Definition) bool { return replicates(d.Stack) }
+// IsReplicated reports whether the replicas of a definition are connected by DRBD.
+func IsReplicated(d *model.Definition) bool { return replicates(d.Stack) }
 
-// Replicas lists the DRBD replicas of a definition; the state may change while the
-// caller walks over the list.
+// Replicas returns the DRBD replicas of a definition. The caller may modify the state while it iterates over
+// the result.
 func Replicas(w *model.World, definition string) []*model.Resource {
-	var room [8]*model.Resource
-	all := w.Resources.AppendUnder(room[:0], definition)
+	var buf [8]*model.Resource
+	all := w.Resources.AppendUnder(buf[:0], definition)
 	return append([]*model.Resource(nil), slices.DeleteFunc(all, func(r *model.Resource) bool { return !model.HasLayer(r.Stack, v1.LayerTypeDrbd) })...)
 }
 
-// Removing tells whether a replica is about to lose its disk.
-func Removing(r *model.Resource) bool {
+// IsRemovingDisk reports whether the disk of r is being removed or its removal has been requested.
+func IsRemovingDisk(r *model.Resource) bool {
 	return r.Toggle == model.ToggleRemoveRequested || r.Toggle == model.ToggleRemoving
 }
 
-// Adding tells whether a replica is about to get a disk.
-func Adding(r *model.Resource) bool {
+// IsAddingDisk reports whether a disk is being added to r or has been requested.
+func IsAddingDisk(r *model.Resource) bool {
 	return r.Toggle == model.ToggleAddRequested || r.Toggle == model.ToggleAdding
 }
 
-// HasMetadata tells whether a replica has DRBD metadata, or will have it in the end.
-func HasMetadata(r *model.Resource) bool {
+// NeedsMetadata reports whether r has DRBD metadata or will eventually have it.
+func NeedsMetadata(r *model.Resource) bool {
 	return model.HasLayer(r.Stack, v1.LayerTypeDrbd) && (r.Diskless == model.Diskful || r.Toggle != model.ToggleNone)
 }
 
-// HasDisk tells whether a replica has a disk that is meant to stay.
-func HasDisk(r *model.Resource) bool {
-	return r.Diskless == model.Diskful && r.Deleting == nil && !r.Inactive && !Removing(r)
+// HasActiveDisk reports whether r is diskful, active, and neither being deleted nor losing its disk.
+func HasActiveDisk(r *model.Resource) bool {
+	active := r.Deleting == nil && !r.Inactive
+	return r.Diskless == model.Diskful && active && !IsRemovingDisk(r)
 }
 
-// VolumeDisks are the replicas that have a disk of a replicated volume and are not being deleted,
-// inactive replicas included.
+// VolumeDisks returns the replicas that have a disk for a replicated volume and are not being deleted. It
+// includes inactive replicas.
 func VolumeDisks(w *model.World, definition string, number int) []*model.Resource {
 	return slices.DeleteFunc(Replicas(w, definition), func(r *model.Resource) bool {
 		_, has := r.Volume(number)
-		return !has || r.DRBD == nil || r.Deleting != nil || membership.Diskless(r)
+		diskful := r.DRBD != nil && !membership.IsDiskless(r)
+		return !has || !diskful || r.Deleting != nil
 	})
 }
 
-// ActiveDisks are the replicas of VolumeDisks that take part in a change of size now.
+// ActiveDisks returns the active replicas among VolumeDisks, which participate in a resize immediately.
 func ActiveDisks(w *model.World, definition string, number int) []*model.Resource {
 	return slices.DeleteFunc(VolumeDisks(w, definition, number), func(r *model.Resource) bool { return r.Inactive })
 }
 
-// DisksAway lists the nodes that have an active disk of a resource and are not online.
-func DisksAway(w *model.World, definition string) []string {
+// OfflineDiskfulNodes returns the offline nodes that have an active diskful replica of a resource.
+func OfflineDiskfulNodes(w *model.World, definition string) []string {
 	var out []string
 	for _, r := range Replicas(w, definition) {
-		if r.Deleting == nil && !r.Inactive && !membership.Diskless(r) && !w.Online(r.Node) {
+		active := r.Deleting == nil && !r.Inactive
+		if active && !membership.IsDiskless(r) && !w.Online(r.Node) {
 			out = append(out, r.Node)
 		}
 	}
 	return out
 }
 
-// NetKiB is the size of DRBD's device that all active disks of a volume report; 0 where a disk reports
-// no size, or the sizes differ.
+// NetKiB returns the size of the DRBD device as reported by all active diskful replicas of a volume. It
+// returns 0 if a replica reports no size or the sizes differ.
 func NetKiB(w *model.World, definition string, number int) int64 {
 	out := int64(0)
 	for _, r := range ActiveDisks(w, definition, number) {
@@ -110,8 +113,8 @@ func NetKiB(w *model.World, definition string, number int) int64 {
 	return out
 }
 
-// BelowKiB is the size of the device below DRBD, as the node has reported it.
-func BelowKiB(r *model.Resource, vs model.VolumeStatus) int64 {
+// BackingKiB returns the reported size of the device below the DRBD layer.
+func BackingKiB(r *model.Resource, vs model.VolumeStatus) int64 {
 	for i, l := range r.Stack {
 		if l == v1.LayerTypeDrbd && i+1 < len(r.Stack) {
 			return LayerKiB(vs, r.Stack[i+1])
@@ -120,7 +123,7 @@ func BelowKiB(r *model.Resource, vs model.VolumeStatus) int64 {
 	return 0
 }
 
-// LayerKiB is the size of the device that a layer gives, as the node has reported it.
+// LayerKiB returns the reported size of the device that a layer provides.
 func LayerKiB(vs model.VolumeStatus, layer v1.LayerType) int64 {
 	for _, l := range vs.Layers {
 		if l.Layer == layer && l.Suffix == "" {
@@ -130,33 +133,37 @@ func LayerKiB(vs model.VolumeStatus, layer v1.LayerType) int64 {
 	return 0
 }
 
-// GivenUp tells whether a node is evicted, evacuated or being deleted: nothing new
-// goes there, and what is there does not count as staying.
-func GivenUp(w *model.World, node string) bool {
+// IsNodeVacating reports whether a node is evicted, is being evacuated or deleted, or does not exist. Such a
+// node gets no new replicas, and its existing replicas are not expected to remain.
+func IsNodeVacating(w *model.World, node string) bool {
 	n, ok := w.Nodes.Get(node)
-	return !ok || n.Evicted || n.Evacuating || n.Deleting != nil
+	if !ok {
+		return true
+	}
+	return n.Evicted || n.Evacuating || n.Deleting != nil
 }
 
-// Stays tells whether a replica will have a disk once all that is under way is done.
-func Stays(w *model.World, r *model.Resource) bool {
-	return (HasDisk(r) || Adding(r) && r.Deleting == nil) && !GivenUp(w, r.Node)
+// WillBeDiskful reports whether r will have a disk once all pending operations have completed.
+func WillBeDiskful(w *model.World, r *model.Resource) bool {
+	gettingDisk := IsAddingDisk(r) && r.Deleting == nil
+	return (HasActiveDisk(r) || gettingDisk) && !IsNodeVacating(w, r.Node)
 }
 
-// Staying counts the replicas that will have a disk once all that is under way is
-// done: sources of migrations do not count, their targets do.
-func Staying(w *model.World, definition string) int {
+// EventualDiskfulCount returns the number of replicas that will have a disk once all pending operations have
+// completed. It counts the targets of migrations but not their sources.
+func EventualDiskfulCount(w *model.World, definition string) int {
 	rs := Replicas(w, definition)
 	n := 0
 	for _, r := range rs {
-		if Stays(w, r) && MigratesTo(rs, r.Node) == nil {
+		if WillBeDiskful(w, r) && MigrationTarget(rs, r.Node) == nil {
 			n++
 		}
 	}
 	return n
 }
 
-// MigratesTo finds the replica that takes over the data of a node's replica, if any.
-func MigratesTo(rs []*model.Resource, node string) *model.Resource {
+// MigrationTarget returns the replica to which the data on a node is being migrated, or nil.
+func MigrationTarget(rs []*model.Resource, node string) *model.Resource {
 	for _, r := range rs {
 		if from := r.Props[KeyMigrateFrom]; from != "" && model.Key(from) == model.Key(node) && r.Deleting == nil {
 			return r
@@ -165,16 +172,18 @@ func MigratesTo(rs []*model.Resource, node string) *model.Resource {
 	return nil
 }
 
-// InUse tells whether the device of a replica is known to be in use.
-func InUse(w *model.World, r *model.Resource) bool {
+// IsInUse reports whether the device of r is known to be in use.
+func IsInUse(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && st.InUse != nil && *st.InUse && w.Online(r.Node)
+	reportedInUse := ok && st.InUse != nil && *st.InUse
+	return reportedInUse && w.Online(r.Node)
 }
 
-// UpToDate tells whether a replica is known to have all data on its disk now.
-func UpToDate(w *model.World, r *model.Resource) bool {
+// IsUpToDate reports whether all disks of r are currently known to be IsUpToDate.
+func IsUpToDate(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	if !ok || r.Diskless != model.Diskful || len(r.Volumes) == 0 || !w.Online(r.Node) || st.Progress == model.ProgressWorking {
+	settled := ok && w.Online(r.Node) && st.Progress != model.ProgressWorking
+	if !settled || r.Diskless != model.Diskful || len(r.Volumes) == 0 {
 		return false
 	}
 	for _, v := range r.Volumes {
@@ -185,71 +194,76 @@ func UpToDate(w *model.World, r *model.Resource) bool {
 	return true
 }
 
-// OtherUpToDate finds a copy that is up to date and stays, besides the copy on a node. As long as that
-// copy exists, the copy on the node may go. A peer that the node says it has no connection with may
-// lack what was written since, whatever it says of itself; not so where the node's own copy is
-// unfinished, since DRBD writes on an Inconsistent disk only what a peer has too.
+// OtherUpToDate returns an IsUpToDate replica with an active disk on a node other than the given node, or nil.
+// As long as such a replica exists, the replica on the given node may be removed. A peer from which the node
+// reports being disconnected does not qualify, because it may have missed writes regardless of its own disk
+// state. The exception is a node whose own disks are Inconsistent, since DRBD writes to an Inconsistent disk
+// only data that a peer also has.
 func OtherUpToDate(w *model.World, definition, node string) *model.Resource {
-	unfinished := unfinished(w, definition, node)
+	inconsistent := isAllInconsistent(w, definition, node)
 	for _, r := range Replicas(w, definition) {
-		if model.Key(r.Node) != model.Key(node) && HasDisk(r) && UpToDate(w, r) && (unfinished || !Apart(w, definition, node, r.Node)) {
+		candidate := model.Key(r.Node) != model.Key(node) && HasActiveDisk(r) && IsUpToDate(w, r)
+		if candidate && (inconsistent || !IsDisconnected(w, definition, node, r.Node)) {
 			return r
 		}
 	}
 	return nil
 }
 
-// OtherHolds tells whether another replica has all data of a replica. Without a volume there is
-// no data.
-func OtherHolds(w *model.World, r *model.Resource) bool {
+// HasDataElsewhere reports whether another replica has all the data of r. A replica without volumes has no
+// data.
+func HasDataElsewhere(w *model.World, r *model.Resource) bool {
 	return len(r.Volumes) == 0 || OtherUpToDate(w, r.Definition, r.Node) != nil
 }
 
-// unfinished tells whether a node says now that none of its disks has ever got all data.
-func unfinished(w *model.World, definition, node string) bool {
+// isAllInconsistent reports whether an online node reports all of its disks as Inconsistent.
+func isAllInconsistent(w *model.World, definition, node string) bool {
 	st, ok := w.ResourceStatus.Get(definition, node)
-	return ok && len(st.Volumes) > 0 && w.Online(node) &&
+	reported := ok && len(st.Volumes) > 0 && w.Online(node)
+	return reported &&
 		!slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState != drbd.DiskInconsistent })
 }
 
-// Apart tells whether a node is known to have no connection with a peer. While its satellite is
-// away its last word counts, if it could be written to without that peer.
-func Apart(w *model.World, definition, node, peer string) bool {
+// IsDisconnected reports whether a node is known to be disconnected from a peer. For an offline node the last
+// report counts, provided that the node could accept writes without that peer.
+func IsDisconnected(w *model.World, definition, node, peer string) bool {
 	st, ok := w.ResourceStatus.Get(definition, node)
 	if !ok || st.DRBD == nil {
 		return false
 	}
 	if !w.Online(node) {
-		return !connected(st, peer) && st.DRBD.Role != "" && !slices.ContainsFunc(st.Volumes, powerless)
+		return !reportsConnected(st, peer) && st.DRBD.Role != "" && !slices.ContainsFunc(st.Volumes, isVolumeWithoutQuorum)
 	}
 	return slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
 		return model.Key(l.Peer) == model.Key(peer) && l.State != drbd.Connected
 	})
 }
 
-// Unmet tells whether the kernel of a node is there and not known to be connected with a peer,
-// which it may not even have heard of.
-func Unmet(w *model.World, definition, node, peer string) bool {
+// IsUpWithoutPeer reports whether DRBD is running on an online node and is not known to be connected to the
+// peer. The node may not even have the peer in its configuration.
+func IsUpWithoutPeer(w *model.World, definition, node, peer string) bool {
 	st, ok := w.ResourceStatus.Get(definition, node)
-	return ok && st.DRBD != nil && w.Online(node) && !Linked(w, definition, node, peer)
+	running := ok && st.DRBD != nil && w.Online(node)
+	return running && !IsConnected(w, definition, node, peer)
 }
 
-// Linked tells whether a node says that its kernel is connected with a peer now.
-func Linked(w *model.World, definition, node, peer string) bool {
+// IsConnected reports whether an online node reports a DRBD connection to the peer.
+func IsConnected(w *model.World, definition, node, peer string) bool {
 	st, ok := w.ResourceStatus.Get(definition, node)
-	return ok && st.DRBD != nil && w.Online(node) && connected(st, peer)
+	running := ok && st.DRBD != nil && w.Online(node)
+	return running && reportsConnected(st, peer)
 }
 
-// connected tells whether a node has said that its kernel is connected with a peer.
-func connected(st *model.ResourceStatus, peer string) bool {
+// reportsConnected reports whether st shows a DRBD connection to the peer.
+func reportsConnected(st *model.ResourceStatus, peer string) bool {
 	return slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
 		return model.Key(l.Peer) == model.Key(peer) && l.State == drbd.Connected
 	})
 }
 
-// Reported is the status of a replica if it is about the present instruction. A report about an
-// earlier instruction, or about an earlier replica of that name, says nothing of the present state.
-func Reported(w *model.World, r *model.Resource) (*model.ResourceStatus, bool) {
+// CurrentStatus returns the status of r if it refers to the current instruction. A status for an earlier
+// instruction, or for an earlier replica with the same name, says nothing about the current state.
+func CurrentStatus(w *model.World, r *model.Resource) (*model.ResourceStatus, bool) {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	if !ok || st.Fingerprint != desired.Resource(w, r).Fingerprint {
 		return nil, false
@@ -257,65 +271,69 @@ func Reported(w *model.World, r *model.Resource) (*model.ResourceStatus, bool) {
 	return st, true
 }
 
-// Settled is the status of a replica if it is about the present instruction and says
-// that nothing is being done any more.
-func Settled(w *model.World, r *model.Resource) (*model.ResourceStatus, bool) {
+// SettledStatus returns the status of r if it refers to the current instruction and no work is in progress.
+func SettledStatus(w *model.World, r *model.Resource) (*model.ResourceStatus, bool) {
 	if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); !ok || st.Progress == model.ProgressWorking {
 		return nil, false
 	}
-	return Reported(w, r)
+	return CurrentStatus(w, r)
 }
 
-// Unsettled lists the nodes whose replicas have not reported on their newest instruction yet; replicas
-// that are being deleted or gone do not count. A node whose satellite is away while its kernel goes on
-// is not gone: it would refuse what it was not told of, and cut the connection.
-func Unsettled(w *model.World, definition, except string) []string {
+// UnsettledNodes returns the nodes that have not yet applied their latest instruction. It ignores replicas
+// that are being deleted, and offline nodes that no peer is connected to. An offline node whose DRBD is still
+// connected is included, because it would reject a change that it does not know about and drop the
+// connection.
+func UnsettledNodes(w *model.World, definition, except string) []string {
 	var out []string
 	for _, r := range Replicas(w, definition) {
 		if r.Deleting != nil || model.Key(r.Node) == model.Key(except) {
 			continue
 		}
-		if !w.Online(r.Node) && !reached(w, r) {
+		if !w.Online(r.Node) && !isConnectedToAnyPeer(w, r) {
 			continue
 		}
-		if !Follows(w, r) || !w.Online(r.Node) {
+		if !HasAppliedInstruction(w, r) || !w.Online(r.Node) {
 			out = append(out, r.Node)
 		}
 	}
 	return out
 }
 
-// PutOff tells whether a replica that is to be deleted stays until a peer has its data, or until its
-// vote is not needed any more.
-func PutOff(w *model.World, r *model.Resource) bool {
-	if membership.Stays(r) {
+// IsDeletionBlocked reports whether the deletion of r is waiting until a peer has its data or its vote is no
+// longer needed. Unlike membership.IsDeletionDeferred, it also considers whether the satellite reports that
+// it has retained the disk.
+func IsDeletionBlocked(w *model.World, r *model.Resource) bool {
+	if membership.IsDeletionDeferred(r) {
 		return true
 	}
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && r.Deleting != nil && st.DRBD != nil && st.DRBD.DiskKept
+	diskRetained := ok && st.DRBD != nil && st.DRBD.DiskKept
+	return r.Deleting != nil && diskRetained
 }
 
-// Follows tells whether a replica has done all it was told, but for what waits for peers: otherwise
-// the replica and a peer could wait for each other.
-func Follows(w *model.World, r *model.Resource) bool {
-	if _, settled := Settled(w, r); settled || keeps(w, r) {
+// HasAppliedInstruction reports whether r has applied its current instruction, except for steps that wait for
+// peers. Without that exception, the replica and a peer could wait for each other.
+func HasAppliedInstruction(w *model.World, r *model.Resource) bool {
+	if _, settled := SettledStatus(w, r); settled || isRetainingDisk(w, r) {
 		return true
 	}
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && st.DRBD != nil && st.DRBD.ConfigApplied && st.Fingerprint == desired.Resource(w, r).Fingerprint
+	configApplied := ok && st.DRBD != nil && st.DRBD.ConfigApplied
+	return configApplied && st.Fingerprint == desired.Resource(w, r).Fingerprint
 }
 
-// keeps tells whether a replica has done all there is to do but to let go of its disk, which waits
-// until peers have the data.
-func keeps(w *model.World, r *model.Resource) bool {
+// isRetainingDisk reports whether r has applied its current instruction except for releasing its disk, which
+// waits until its peers have the data.
+func isRetainingDisk(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && st.DRBD != nil && st.DRBD.DiskKept && st.Fingerprint == desired.Resource(w, r).Fingerprint
+	diskRetained := ok && st.DRBD != nil && st.DRBD.DiskKept
+	return diskRetained && st.Fingerprint == desired.Resource(w, r).Fingerprint
 }
 
-// Unreached tells whether peers say of a replica that their kernels have no connection with it. Where
-// nobody can tell, it is not known.
-func Unreached(w *model.World, r *model.Resource) bool {
-	if reached(w, r) {
+// IsConfirmedDisconnected reports whether at least one peer has reported its DRBD state and no peer is
+// connected to r. It returns false if no peer can report.
+func IsConfirmedDisconnected(w *model.World, r *model.Resource) bool {
+	if isConnectedToAnyPeer(w, r) {
 		return false
 	}
 	for _, o := range Replicas(w, r.Definition) {
@@ -329,12 +347,12 @@ func Unreached(w *model.World, r *model.Resource) bool {
 	return false
 }
 
-// reached tells whether the kernel of a node has a connection with a peer whose satellite tells of it.
-func reached(w *model.World, r *model.Resource) bool {
-	return slices.ContainsFunc(Replicas(w, r.Definition), func(o *model.Resource) bool { return Linked(w, o.Definition, o.Node, r.Node) })
+// isConnectedToAnyPeer reports whether any online peer reports a DRBD connection to r.
+func isConnectedToAnyPeer(w *model.World, r *model.Resource) bool {
+	return slices.ContainsFunc(Replicas(w, r.Definition), func(o *model.Resource) bool { return IsConnected(w, o.Definition, o.Node, r.Node) })
 }
 
-// WithProp gives a copy of properties with one of them set, or taken out if empty.
+// WithProp returns a copy of props with key set to value, or with key removed if value is empty.
 func WithProp(props map[string]string, key, value string) map[string]string {
 	out := make(map[string]string, len(props)+1)
 	maps.Copy(out, props)
@@ -346,7 +364,7 @@ func WithProp(props map[string]string, key, value string) map[string]string {
 	return out
 }
 
-// SetProp sets a property of a replica, or takes it out if the value is empty.
+// SetProp sets a property of a replica, or removes the property if value is empty.
 func SetProp(tx *model.Tx, r *model.Resource, key, value string) *model.Resource {
 	if r.Props[key] == value {
 		return r
@@ -357,7 +375,7 @@ func SetProp(tx *model.Tx, r *model.Resource, key, value string) *model.Resource
 	return &next
 }
 
-// Delete orders the deletion of a replica.
+// Delete marks a replica for deletion.
 func Delete(tx *model.Tx, r *model.Resource) {
 	if r.Deleting != nil {
 		return
@@ -368,17 +386,16 @@ func Delete(tx *model.Tx, r *model.Resource) {
 	tx.PutResource(&next)
 }
 
-// Wanted is the number of diskful replicas that the definition's group asks for, 0
-// where it says nothing.
-func Wanted(w *model.World, d *model.Definition) int {
+// DesiredCount returns the place count of the definition's resource group, or 0 if the group has none.
+func DesiredCount(w *model.World, d *model.Definition) int {
 	if g, ok := w.Groups.Get(d.Group); ok {
 		return max(0, g.PlaceCount())
 	}
 	return 0
 }
 
-// withVolumes gives a copy of a replica whose volumes may be changed.
-func withVolumes(r *model.Resource) *model.Resource {
+// cloneWithVolumes returns a copy of r whose volumes may be modified.
+func cloneWithVolumes(r *model.Resource) *model.Resource {
 	next := *r
 	next.Volumes = slices.Clone(r.Volumes)
 	return &next

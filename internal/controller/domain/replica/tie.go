@@ -6,11 +6,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// BreaksTie lists the nodes that have quorum only because of the vote of a replica without a
-// disk, and would lose it if that went.
-func BreaksTie(w *model.World, r *model.Resource) []string {
+// NodesNeedingVote returns the nodes that have quorum only because of the vote of the diskless replica r, and
+// would lose quorum if r were removed.
+func NodesNeedingVote(w *model.World, r *model.Resource) []string {
 	d, ok := w.Definitions.Get(r.Definition)
-	if !ok || !votesWithoutDisk(r) {
+	if !ok || !isDisklessVoter(r) {
 		return nil
 	}
 	if quorum, _ := w.Prop(d, KeyQuorum); quorum != drbd.QuorumMajority {
@@ -19,57 +19,62 @@ func BreaksTie(w *model.World, r *model.Resource) []string {
 	rs := Replicas(w, r.Definition)
 	var out []string
 	for _, o := range rs {
-		if o != r && membership.Votes(o) && joined(w, o, r) && !lacksQuorum(w, o) && votesOf(w, d, rs, o).tied() {
+		connectedVoter := o != r && membership.HasDiskVote(o) && areConnected(w, o, r)
+		if connectedVoter && !isWithoutQuorum(w, o) && countVotes(w, d, rs, o).needsTiebreaker() {
 			out = append(out, o.Node)
 		}
 	}
 	return out
 }
 
-// votesWithoutDisk tells whether DRBD counts a replica among the diskless voters that can break a tie.
-func votesWithoutDisk(r *model.Resource) bool {
-	return r.DRBD != nil && !r.DRBD.Client && !membership.Out(r) && !r.Inactive && membership.Diskless(r) && !membership.Votes(r)
+// isDisklessVoter reports whether DRBD counts r among the diskless voters that can break a tie.
+func isDisklessVoter(r *model.Resource) bool {
+	if r.DRBD == nil || r.DRBD.Client {
+		return false
+	}
+	participates := !membership.IsExcluded(r) && !r.Inactive
+	return participates && membership.IsDiskless(r) && !membership.HasDiskVote(r)
 }
 
-// joined tells whether one of two nodes says that their kernels are connected.
-func joined(w *model.World, a, b *model.Resource) bool {
-	return Linked(w, a.Definition, a.Node, b.Node) || Linked(w, a.Definition, b.Node, a.Node)
+// areConnected reports whether either of the two nodes reports a DRBD connection to the other.
+func areConnected(w *model.World, a, b *model.Resource) bool {
+	return IsConnected(w, a.Definition, a.Node, b.Node) || IsConnected(w, a.Definition, b.Node, a.Node)
 }
 
-// votes are what DRBD on one node goes by: the votes of diskful and of diskless members.
-type votes struct{ disks, disksHere, others, othersHere int }
+// voteCount holds the total and present votes of diskful and diskless members as seen by DRBD on one node.
+type voteCount struct{ diskful, diskfulPresent, diskless, disklessPresent int }
 
-// votesOf counts the votes as the kernel of a node does. A former replica counts as missing
-// until it is forgotten there. So does a replica on an offline node, even if it is still reported as
-// connected: the controller notices a power failure several seconds before DRBD does.
-func votesOf(w *model.World, d *model.Definition, rs []*model.Resource, o *model.Resource) votes {
-	n := votes{disks: 1, disksHere: 1}
-	add := func(disk, here bool) {
-		total, present := &n.others, &n.othersHere
+// countVotes counts the votes as DRBD on the node of o does. A former replica counts as absent until that
+// node has forgotten it. So does a replica on an offline node, even if it is still reported as connected,
+// because the controller detects a power failure several seconds before DRBD does.
+func countVotes(w *model.World, d *model.Definition, rs []*model.Resource, o *model.Resource) voteCount {
+	n := voteCount{diskful: 1, diskfulPresent: 1}
+	add := func(disk, isPresent bool) {
+		total, present := &n.diskless, &n.disklessPresent
 		if disk {
-			total, present = &n.disks, &n.disksHere
+			total, present = &n.diskful, &n.diskfulPresent
 		}
 		*total++
-		if here {
+		if isPresent {
 			*present++
 		}
 	}
 	for _, p := range rs {
-		if p != o && (membership.Votes(p) || votesWithoutDisk(p)) {
-			add(membership.Votes(p), joined(w, o, p) && w.Online(p.Node))
+		if p != o && (membership.HasDiskVote(p) || isDisklessVoter(p)) {
+			add(membership.HasDiskVote(p), areConnected(w, o, p) && w.Online(p.Node))
 		}
 	}
-	st, told := w.ResourceStatus.Get(o.Definition, o.Node)
-	for _, f := range d.DRBD.Former {
-		if !told || st.DRBD == nil || st.DRBD.Forgotten[f.NodeID] != f.Order {
-			add(f.Disk, false)
+	st, reported := w.ResourceStatus.Get(o.Definition, o.Node)
+	for _, f := range d.DRBD.FormerPeers {
+		if !reported || st.DRBD == nil || st.DRBD.Forgotten[f.NodeID] != f.Sequence {
+			add(f.HadDisk, false)
 		}
 	}
 	return n
 }
 
-// tied tells whether no majority of the disks is there, and with one diskless voter fewer no majority
-// of the diskless voters would be there either.
-func (n votes) tied() bool {
-	return 2*n.disksHere <= n.disks && 2*(n.othersHere-1) <= n.others
+// needsTiebreaker reports whether there is no majority of diskful voters, and there would be no majority of
+// diskless voters either if one of them were removed.
+func (n voteCount) needsTiebreaker() bool {
+	return 2*n.diskfulPresent <= n.diskful && 2*(n.disklessPresent-1) <= n.diskless
 }

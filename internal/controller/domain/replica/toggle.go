@@ -8,27 +8,27 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Disk is the disk that a replica shall get.
+// Disk describes a disk to be added to a replica.
 type Disk struct {
-	// Pool is empty for the pool that the properties name, and Otherwise counts where they name none; see
-	// New.
-	Pool, Otherwise string
-	// Stack is nil for the layer stack that the replica has.
+	// Pool and FallbackPool select the storage pool as in Spec.
+	Pool, FallbackPool string
+	// Stack is the new layer stack. If it is nil, the replica keeps its stack.
 	Stack []v1.LayerType
-	// By says who asked for it, as property DiskfulBy names it.
+	// By identifies the requester and is stored in the DiskfulBy property.
 	By string
-	// MigrateFrom is the node whose replica goes once the new disk is complete.
+	// MigrateFrom is the node whose replica is deleted once the new disk is IsUpToDate.
 	MigrateFrom string
 }
 
-// BeginAdd orders a disk for a diskless replica. Peers learn of it first; rules take it from there.
-// Calling it again for a disk that is being added changes nothing but what can still be changed.
-func BeginAdd(tx *model.Tx, d *model.Definition, r *model.Resource, disk Disk) (*model.Resource, error) {
+// StartAddDisk requests a disk for a diskless replica. The peers learn about the disk first, and the rules
+// drive the remaining steps. Calling it again while the disk is being added updates only the settings that
+// can still be changed.
+func StartAddDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk Disk) (*model.Resource, error) {
 	if r.Toggle == model.ToggleRemoveRequested {
 		return abortRemove(tx, r, disk), nil
 	}
 	if r.Toggle == model.ToggleAdding {
-		return again(tx, r, disk)
+		return repeatAdd(tx, r, disk)
 	}
 	stack := r.Stack
 	if disk.Stack != nil {
@@ -40,7 +40,7 @@ func BeginAdd(tx *model.Tx, d *model.Definition, r *model.Resource, disk Disk) (
 	if err := CheckPeerSlots(tx.World, d, r.Node); err != nil {
 		return nil, err
 	}
-	next := withVolumes(r)
+	next := cloneWithVolumes(r)
 	next.Stack, next.Toggle, next.ToggleTo = stack, model.ToggleAddRequested, model.Diskful
 	next.Diskless = model.DRBDDiskless
 	next.FormerDisk = r.FormerDisk || r.Toggle == model.ToggleRemoving
@@ -59,12 +59,12 @@ func BeginAdd(tx *model.Tx, d *model.Definition, r *model.Resource, disk Disk) (
 		if !ok || vd.Deleting != nil {
 			continue
 		}
-		p, err := PoolFor(tx.World, d, vd, New{Node: r.Node, Pool: disk.Pool, Otherwise: disk.Otherwise, Props: next.Props})
+		p, err := PoolFor(tx.World, d, vd, Spec{Node: r.Node, Pool: disk.Pool, FallbackPool: disk.FallbackPool, Props: next.Props})
 		if err != nil {
 			return nil, err
 		}
 		if model.Key(v.Pool) != model.Key(p.Name) {
-			if err := leftIn(r, v.Pool, p.Name); err != nil {
+			if err := checkPoolChange(r, v.Pool, p.Name); err != nil {
 				return nil, err
 			}
 		}
@@ -77,27 +77,27 @@ func BeginAdd(tx *model.Tx, d *model.Definition, r *model.Resource, disk Disk) (
 	return next, nil
 }
 
-// leftIn refuses another pool where storage may be in the former pool: nothing would remove it any
-// more. That is also so before the peers have heard of the disk: it may be the disk of a copy which
-// was to take part with its disk at first.
-func leftIn(r *model.Resource, pool, asked string) error {
+// checkPoolChange rejects a different pool if storage may still exist in the previous pool, because nothing
+// would ever remove that storage. This applies even before the peers know about the disk, since the replica
+// may originally have been created as diskful.
+func checkPoolChange(r *model.Resource, pool, requested string) error {
 	switch r.Toggle {
 	case model.ToggleRemoving:
-		return stillRemoving(r, pool)
+		return diskRemovingError(r, pool)
 	case model.ToggleAddRequested:
-		return beingMade(r, pool, asked)
+		return diskCreatingError(r, pool, requested)
 	}
 	return nil
 }
 
-func stillRemoving(r *model.Resource, pool string) error {
+func diskRemovingError(r *model.Resource, pool string) error {
 	return apierror.New(v1.FailInUse, "The disk of resource '%s' on node '%s' is still being removed.", r.Definition, r.Node).
-		Because("its storage in pool '%s' is not gone yet, and a disk in another pool is asked for", pool).
-		Fix("Name pool '%s', or repeat the command when the removal is done.", pool).
+		Because("its storage in pool '%s' has not been deleted yet, and a disk in a different pool was requested", pool).
+		Fix("Specify pool '%s', or repeat the command after the removal has completed.", pool).
 		Ref("RscDfn", r.Definition).Ref("Node", r.Node)
 }
 
-// abortRemove takes back a removal that has touched nothing yet.
+// abortRemove cancels a disk removal that has not changed anything yet.
 func abortRemove(tx *model.Tx, r *model.Resource, disk Disk) *model.Resource {
 	next := *r
 	next.Toggle, next.ToggleTo = model.ToggleNone, model.Diskful
@@ -108,52 +108,51 @@ func abortRemove(tx *model.Tx, r *model.Resource, disk Disk) *model.Resource {
 	return &next
 }
 
-// again repeats the order for a disk whose storage may exist already.
-func again(tx *model.Tx, r *model.Resource, disk Disk) (*model.Resource, error) {
+// repeatAdd handles a repeated request for a disk whose storage may already exist.
+func repeatAdd(tx *model.Tx, r *model.Resource, disk Disk) (*model.Resource, error) {
 	for _, v := range r.Volumes {
 		if disk.Pool != "" && model.Key(disk.Pool) != model.Key(v.Pool) {
-			return nil, beingMade(r, v.Pool, disk.Pool)
+			return nil, diskCreatingError(r, v.Pool, disk.Pool)
 		}
 	}
 	return SetProp(tx, r, KeyMigrateFrom, disk.MigrateFrom), nil
 }
 
-func beingMade(r *model.Resource, pool, asked string) error {
-	return apierror.New(v1.FailInUse, "The disk of resource '%s' on node '%s' is being made in pool '%s'.", r.Definition, r.Node, pool).
-		Because("its storage may exist there already, and pool '%s' is asked for", asked).
-		Fix("Take the disk back first ('resource toggle-disk --diskless'), or name pool '%s'.", pool).
+func diskCreatingError(r *model.Resource, pool, requested string) error {
+	return apierror.New(v1.FailInUse, "The disk of resource '%s' on node '%s' is being created in pool '%s'.", r.Definition, r.Node, pool).
+		Because("its storage may already exist there, and pool '%s' was requested", requested).
+		Fix("Remove the disk first ('resource toggle-disk --diskless'), or specify pool '%s'.", pool).
 		Ref("RscDfn", r.Definition).Ref("Node", r.Node)
 }
 
 func checkStack(w *model.World, d *model.Definition, r *model.Resource, stack []v1.LayerType) error {
 	if len(stack) == 0 || stack[0] != v1.LayerTypeDrbd {
-		return apierror.New(v1.FailInvalidLayerStack, "Resource '%s' on node '%s' cannot get that layer list.", d.Name, r.Node).
+		return apierror.New(v1.FailInvalidLayerStack, "Resource '%s' on node '%s' cannot use this layer list.", d.Name, r.Node).
 			Because("field 'layer_list': DRBD must be the first layer, as on the other nodes").
-			Fix("Start the list with DRBD, or leave it out.").Ref("RscDfn", d.Name).Ref("Node", r.Node)
+			Fix("Start the list with DRBD, or omit the list.").Ref("RscDfn", d.Name).Ref("Node", r.Node)
 	}
 	return CheckLayers(w, r.Node, stack)
 }
 
-// BeginRemove orders that a replica loses its disk and stays diskless. Whether the last good copy
-// would go is watched by the rule that carries it out; here it is only refused where no other disk is
-// there at all.
-func BeginRemove(tx *model.Tx, r *model.Resource, to model.Disklessness) (*model.Resource, error) {
-	next := withVolumes(r)
-	// A migration to this replica ends here: its source counts as a copy that stays again.
+// StartRemoveDisk requests that a replica become diskless. It rejects the request only if no other online
+// node has a disk. The rule that performs the removal protects the last IsUpToDate replica.
+func StartRemoveDisk(tx *model.Tx, r *model.Resource, to model.DisklessKind) (*model.Resource, error) {
+	next := cloneWithVolumes(r)
+	// This cancels any migration to this replica, so the source counts as a remaining replica again.
 	next.Props = WithProp(next.Props, KeyMigrateFrom, "")
 	switch r.Toggle {
 	case model.ToggleRemoveRequested, model.ToggleRemoving:
 		next.ToggleTo = to
 	case model.ToggleAddRequested, model.ToggleAdding:
-		// Even before anything was made there may be what an earlier removal, taken back
-		// half-way, has left.
+		// Even if nothing has been created yet, an earlier removal that was canceled halfway may have left
+		// storage behind.
 		next.Toggle, next.ToggleTo = model.ToggleRemoving, to
 		next.Removals++
 	default:
-		if len(otherDisks(tx.World, r)) == 0 {
-			return nil, apierror.New(v1.FailInsufficientReplicaCount, "The disk of resource '%s' on node '%s' is not taken away.", r.Definition, r.Node).
-				Because("no other online node has a disk of the resource: the data would be lost").
-				Fix("Create another diskful replica first, or bring the other nodes back.").
+		if len(otherDiskfulNodes(tx.World, r)) == 0 {
+			return nil, apierror.New(v1.FailInsufficientReplicaCount, "Cannot remove the disk of resource '%s' on node '%s'.", r.Definition, r.Node).
+				Because("no other online node has a diskful replica, so the data would be lost").
+				Fix("Create another diskful replica first, or bring the other nodes back online.").
 				Ref("RscDfn", r.Definition).Ref("Node", r.Node)
 		}
 		next.Toggle, next.ToggleTo = model.ToggleRemoveRequested, to
@@ -162,25 +161,25 @@ func BeginRemove(tx *model.Tx, r *model.Resource, to model.Disklessness) (*model
 	return next, nil
 }
 
-// otherDisks lists the nodes that have a disk of the resource and are online.
-func otherDisks(w *model.World, r *model.Resource) []string {
+// otherDiskfulNodes returns the other online nodes that have an active disk of the resource.
+func otherDiskfulNodes(w *model.World, r *model.Resource) []string {
 	var out []string
 	for _, o := range Replicas(w, r.Definition) {
-		if model.Key(o.Node) != model.Key(r.Node) && HasDisk(o) && w.Online(o.Node) {
+		if model.Key(o.Node) != model.Key(r.Node) && HasActiveDisk(o) && w.Online(o.Node) {
 			out = append(out, o.Node)
 		}
 	}
 	return out
 }
 
-// Dropped makes a diskless replica of a replica whose storage is gone.
-func Dropped(tx *model.Tx, r *model.Resource) {
-	next := withVolumes(r)
+// FinishRemoveDisk makes a replica diskless after its storage has been deleted.
+func FinishRemoveDisk(tx *model.Tx, r *model.Resource) {
+	next := cloneWithVolumes(r)
 	toDiskless(next, r.ToggleTo)
 	tx.PutResource(next)
 }
 
-func toDiskless(r *model.Resource, to model.Disklessness) {
+func toDiskless(r *model.Resource, to model.DisklessKind) {
 	if to == model.Diskful {
 		to = model.DRBDDiskless
 	}
@@ -194,37 +193,39 @@ func toDiskless(r *model.Resource, to model.Disklessness) {
 	}
 }
 
-// CheckPeerSlots refuses a further disk for which the metadata of the other replicas
-// has no slot.
+// CheckPeerSlots rejects an additional disk if the metadata of the other replicas has no peer slot for it.
 func CheckPeerSlots(w *model.World, d *model.Definition, node string) error {
 	disks := 1
-	var tight []string
+	var outOfSlots []string
 	rs := Replicas(w, d.Name)
 	for _, r := range rs {
-		if model.Key(r.Node) != model.Key(node) && r.Deleting == nil && (HasDisk(r) || Adding(r)) {
+		diskful := HasActiveDisk(r) || IsAddingDisk(r)
+		if model.Key(r.Node) != model.Key(node) && r.Deleting == nil && diskful {
 			disks++
 		}
 	}
 	for _, r := range rs {
-		if model.Key(r.Node) != model.Key(node) && HasDisk(r) && r.DRBD != nil && r.DRBD.PeerSlots > 0 && r.DRBD.PeerSlots < disks-1 {
-			tight = append(tight, r.Node)
+		tooFewSlots := r.DRBD != nil && r.DRBD.PeerSlots > 0 && r.DRBD.PeerSlots < disks-1
+		if model.Key(r.Node) != model.Key(node) && HasActiveDisk(r) && tooFewSlots {
+			outOfSlots = append(outOfSlots, r.Node)
 		}
 	}
-	if len(tight) == 0 {
+	if len(outOfSlots) == 0 {
 		return nil
 	}
-	slices.Sort(tight)
-	return apierror.New(v1.FailInsufficientPeerSlots, "Resource '%s' cannot get %d disks.", d.Name, disks).
-		Because("DRBD's metadata on node '%s' was made with too few peer slots", tight[0]).
-		Fix("Replace that replica after raising the peer slots of the resource definition, or remove another replica first.").
-		Ref("RscDfn", d.Name).Ref("Node", tight[0])
+	slices.Sort(outOfSlots)
+	return apierror.New(v1.FailInsufficientPeerSlots, "Resource '%s' cannot have %d diskful replicas.", d.Name, disks).
+		Because("the DRBD metadata on node '%s' was created with too few peer slots", outOfSlots[0]).
+		Fix("Increase the peer slots of the resource definition and recreate that replica, or remove another replica first.").
+		Ref("RscDfn", d.Name).Ref("Node", outOfSlots[0])
 }
 
-// OtherRemoving tells whether another replica of the resource is letting go of its disk at the moment.
-// An inactive replica goes on with that when it is active again.
-func OtherRemoving(w *model.World, r *model.Resource) bool {
+// IsPeerRemovingDisk reports whether another replica of the resource is currently removing its disk. Inactive
+// replicas do not count, because they resume the removal only when they are reactivated.
+func IsPeerRemovingDisk(w *model.World, r *model.Resource) bool {
 	for _, o := range Replicas(w, r.Definition) {
-		if o.Toggle == model.ToggleRemoving && o.Deleting == nil && !o.Inactive && model.Key(o.Node) != model.Key(r.Node) {
+		active := o.Deleting == nil && !o.Inactive
+		if o.Toggle == model.ToggleRemoving && active && model.Key(o.Node) != model.Key(r.Node) {
 			return w.Online(o.Node)
 		}
 	}

@@ -9,11 +9,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// keyVerify is the algorithm by which replicas are compared, as a user sets it.
+// keyVerify is the property with which a user sets the online verification algorithm.
 const keyVerify = "DrbdOptions/Net/verify-alg"
 
-// CheckVerify refuses a verify algorithm that a node with a replica is known not to
-// have: DRBD could not connect there any more. override is what a user sets.
+// CheckVerify rejects a verify algorithm that a node with a replica is known not to support, because DRBD on
+// that node could no longer connect. override holds the properties that the user is setting.
 func CheckVerify(w *model.World, d *model.Definition, override map[string]string) error {
 	alg := override[keyVerify]
 	if alg == "" {
@@ -21,19 +21,20 @@ func CheckVerify(w *model.World, d *model.Definition, override map[string]string
 	}
 	for _, r := range Replicas(w, d.Name) {
 		st, ok := w.NodeStatus.Get(r.Node)
-		if !ok || st.Host == nil || st.Host.Crypto == nil || r.Deleting != nil || slices.Contains(st.Host.Crypto, alg) {
+		known := ok && st.Host != nil && st.Host.Crypto != nil
+		if !known || r.Deleting != nil || slices.Contains(st.Host.Crypto, alg) {
 			continue
 		}
-		return apierror.New(v1.FailInvalidProp, "'%s' cannot be the verify algorithm of resource definition '%s'.", alg, d.Name).
-			Because("property '%s': the kernel of node '%s' does not have it", keyVerify, r.Node).
-			Fix("Use one that all its nodes have, such as %s.", strings.Join(common(w, d), ", ")).Ref("RscDfn", d.Name).Ref("Node", r.Node)
+		return apierror.New(v1.FailInvalidProp, "Cannot use '%s' as the verify algorithm of resource definition '%s'.", alg, d.Name).
+			Because("property '%s': the kernel of node '%s' does not support it", keyVerify, r.Node).
+			Fix("Use an algorithm that all nodes of the resource support, such as %s.", strings.Join(commonAlgorithms(w, d), ", ")).Ref("RscDfn", d.Name).Ref("Node", r.Node)
 	}
 	return nil
 }
 
-// common are some algorithms that all nodes of a definition have.
-func common(w *model.World, d *model.Definition) []string {
-	const enough = 5
+// commonAlgorithms returns a few algorithms that all nodes of a definition support.
+func commonAlgorithms(w *model.World, d *model.Definition) []string {
+	const limit = 5
 	var all []string
 	for i, r := range Replicas(w, d.Name) {
 		st, ok := w.NodeStatus.Get(r.Node)
@@ -45,5 +46,5 @@ func common(w *model.World, d *model.Definition) []string {
 			all = slices.DeleteFunc(all, func(a string) bool { return !slices.Contains(st.Host.Crypto, a) })
 		}
 	}
-	return all[:min(len(all), enough)]
+	return all[:min(len(all), limit)]
 }

@@ -32,15 +32,15 @@ type metas struct {
 type described struct {
 	changed time.Time
 	bytes   int64
-	meta    backupmanifest.Meta
+	meta    backupmanifest.Manifest
 }
 
 // Catalogue reads what backups there are at a remote.
-func (s *Shipper) Catalogue(ctx context.Context, name string) (*backupmanifest.Catalogue, error) {
+func (s *Shipper) Catalogue(ctx context.Context, name string) (*backupmanifest.Catalog, error) {
 	w := s.cfg.Engine.World()
 	if _, err := remote.Find(w, name, model.RemoteLinstor); err == nil {
 		// What was sent to another cluster is a resource there.
-		return &backupmanifest.Catalogue{Progress: s.Progress()}, nil
+		return &backupmanifest.Catalog{Progress: s.Progress()}, nil
 	}
 	store, err := s.open(w, name)
 	if err != nil {
@@ -54,12 +54,12 @@ func (s *Shipper) Catalogue(ctx context.Context, name string) (*backupmanifest.C
 }
 
 // read reads the backups whose objects begin with a prefix.
-func (s *Shipper) read(ctx context.Context, name string, store shipping.Store, prefix string) (*backupmanifest.Catalogue, error) {
+func (s *Shipper) read(ctx context.Context, name string, store shipping.Store, prefix string) (*backupmanifest.Catalog, error) {
 	objects, listed := map[string]int64{}, time.Now()
 	var metas []shipping.Object
 	err := store.List(ctx, prefix, func(o shipping.Object) bool {
 		objects[o.Key] = o.Bytes
-		if _, is := backupmanifest.ParseMeta(o.Key); is {
+		if _, is := backupmanifest.ParseManifestKey(o.Key); is {
 			metas = append(metas, o)
 		}
 		return true
@@ -78,7 +78,7 @@ func (s *Shipper) read(ctx context.Context, name string, store shipping.Store, p
 			}
 			s.metas.mu.Lock()
 			defer s.metas.mu.Unlock()
-			s.metas.known[name+"/"+o.Key], read[o.Key] = described{o.Changed, o.Bytes, m}, m
+			s.metas.known[name+"/"+o.Key], read[o.Key] = described{o.Modified, o.Bytes, m}, m
 			return nil
 		})
 	}
@@ -92,12 +92,12 @@ func (s *Shipper) read(ctx context.Context, name string, store shipping.Store, p
 }
 
 // recall gives those descriptions that have been read already, and the objects of the others.
-func (m *metas) recall(remote string, objects []shipping.Object) (read map[string]backupmanifest.Meta, missing []shipping.Object) {
+func (m *metas) recall(remote string, objects []shipping.Object) (read map[string]backupmanifest.Manifest, missing []shipping.Object) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	read = map[string]backupmanifest.Meta{}
+	read = map[string]backupmanifest.Manifest{}
 	for _, o := range objects {
-		if d, ok := m.known[remote+"/"+o.Key]; ok && d.changed.Equal(o.Changed) && d.bytes == o.Bytes {
+		if d, ok := m.known[remote+"/"+o.Key]; ok && d.changed.Equal(o.Modified) && d.bytes == o.Bytes {
 			read[o.Key] = d.meta
 		} else {
 			missing = append(missing, o)
@@ -108,8 +108,8 @@ func (m *metas) recall(remote string, objects []shipping.Object) (read map[strin
 
 // describedAt reads the description of a backup. One that is no description counts as missing:
 // it is somebody else's object.
-func describedAt(ctx context.Context, store shipping.Store, key string) (m backupmanifest.Meta, there bool, err error) {
-	err = quick().Try(ctx, func() error {
+func describedAt(ctx context.Context, store shipping.Store, key string) (m backupmanifest.Manifest, there bool, err error) {
+	err = quick().Do(ctx, func() error {
 		r, err := store.Open(ctx, key, 0)
 		if err != nil {
 			return err

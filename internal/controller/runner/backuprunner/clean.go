@@ -31,8 +31,8 @@ func (s *Shipper) released(w *model.World, t *model.Transfer) bool {
 }
 
 // quick is how often one look tries; the next look goes on.
-func quick() shipping.Patience {
-	return shipping.Patience{Tries: 2, First: time.Second, Longest: time.Second}
+func quick() shipping.RetryPolicy {
+	return shipping.RetryPolicy{MaxAttempts: 2, InitialDelay: time.Second, MaxDelay: time.Second}
 }
 
 // clean removes what a transfer that has failed has left at its remote.
@@ -55,10 +55,10 @@ func (s *Shipper) wipe(ctx context.Context, t *model.Transfer) bool {
 	}
 	for _, key := range t.Objects {
 		if err == nil {
-			err = shipping.Abandon(ctx, store, quick(), key)
+			err = shipping.AbortUploads(ctx, store, quick(), key)
 		}
 		if err == nil {
-			err = quick().Try(ctx, func() error { return store.Delete(ctx, key) })
+			err = quick().Do(ctx, func() error { return store.Delete(ctx, key) })
 		}
 	}
 	if err == nil {
@@ -78,7 +78,7 @@ func (s *Shipper) keepComplete(ctx context.Context, store shipping.Store, t *mod
 	if err != nil || !exists || m.SnapshotUUID != t.SnapshotUUID {
 		return false, err
 	}
-	if err := quick().Try(ctx, func() error { return store.Delete(ctx, backup.Claim(t)) }); err != nil {
+	if err := quick().Do(ctx, func() error { return store.Delete(ctx, backup.Claim(t)) }); err != nil {
 		s.cfg.Log.Warn("the claim of a complete backup was not deleted", "object", backup.Claim(t), "err", err)
 	}
 	s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Stored(tx, t, m.Bytes()); return nil })
@@ -91,7 +91,7 @@ func (s *Shipper) remove(ctx context.Context, t *model.Transfer) {
 	store, err := s.open(w, t.Remote)
 	for _, key := range t.Objects {
 		if err == nil {
-			err = shipping.Patience{Tries: 5, First: time.Second, Longest: 8 * time.Second}.Try(ctx, func() error { return store.Delete(ctx, key) })
+			err = shipping.RetryPolicy{MaxAttempts: 5, InitialDelay: time.Second, MaxDelay: 8 * time.Second}.Do(ctx, func() error { return store.Delete(ctx, key) })
 		}
 	}
 	if ctx.Err() != nil || err != nil && errors.Is(s.later(w, t, err), errNotYet) {

@@ -95,7 +95,7 @@ func (s *Shipper) acknowledge(ctx context.Context, t *model.Transfer) {
 	defer cancel()
 	from, err := s.linstor(t)
 	if err == nil {
-		err = from.LinstorDone(ctx, v1.LinstorDone{Responses: []byte("[]"), LinstorRemoteName: t.From.Linstor.Remote, StltRemoteName: t.From.Linstor.Call})
+		err = from.LinstorDone(ctx, v1.LinstorDone{Responses: []byte("[]"), LinstorRemoteName: t.From.Linstor.Remote, StltRemoteName: t.From.Linstor.CallbackID})
 	}
 	if err != nil {
 		s.cfg.Log.Warn("another cluster was not told that its snapshot has arrived", "res", t.Definition, "remote", t.Remote, "err", err)

@@ -137,7 +137,7 @@ func (s *Shipper) job(ctx context.Context, t *model.Transfer) (wire.ShipJob, err
 
 // prepare reads what there is at the remote of a transfer, and makes sure of a place for a new
 // backup.
-func (s *Shipper) prepare(ctx context.Context, w *model.World, t *model.Transfer) (*backupmanifest.Catalogue, error) {
+func (s *Shipper) prepare(ctx context.Context, w *model.World, t *model.Transfer) (*backupmanifest.Catalog, error) {
 	switch {
 	case t.To != nil:
 		return nil, nil
@@ -159,7 +159,7 @@ func (s *Shipper) prepare(ctx context.Context, w *model.World, t *model.Transfer
 func (s *Shipper) later(w *model.World, t *model.Transfer, err error) error {
 	_, unlocked := w.MasterKey()
 	f, named := apierror.As(err)
-	temporary := !errors.Is(err, shipping.ErrLasting) && !errors.Is(err, shipping.ErrNotFound) && (!named || f.Err != nil)
+	temporary := !errors.Is(err, shipping.ErrPermanent) && !errors.Is(err, shipping.ErrNotFound) && (!named || f.Err != nil)
 	if errors.Is(err, errNotYet) || !unlocked && w.Crypt() != nil || temporary && s.failingFor(t) < patience {
 		s.cfg.Log.Debug("work for a backup waits", "res", t.Definition, "err", err)
 		return errNotYet
@@ -219,13 +219,13 @@ func (s *Shipper) take(ctx context.Context, t *model.Transfer, r wire.ShipReport
 	}
 	switch {
 	case r.Problem != nil:
-		why := words(&apierror.Fault{Message: r.Problem.Message, Cause: r.Problem.Cause, Correction: r.Problem.Correction})
+		why := words(&apierror.Error{Message: r.Problem.Message, Cause: r.Problem.Cause, Correction: r.Problem.Correction})
 		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
 			backup.FailOnNode(tx, t, why, r.Problem)
 			return nil
 		})
 	case !r.Done || t.To != nil:
-	case t.Kind == model.TransferVerify || t.Kind == model.TransferDrill:
+	case t.Kind == model.TransferVerify || t.Kind == model.TransferRestoreTest:
 		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Proven(tx, t, r); return nil })
 	case t.Kind == model.TransferRestore:
 		s.acknowledge(ctx, t)
@@ -253,11 +253,11 @@ func (s *Shipper) describe(ctx context.Context, t *model.Transfer, r wire.ShipRe
 		key, m := backup.Describe(w, t, r, time.Now())
 		var data []byte
 		if data, err = json.Marshal(m); err == nil {
-			err = shipping.Patience{Tries: 3, First: time.Second, Longest: time.Second}.Try(ctx, func() error { return store.Put(ctx, key, data) })
+			err = shipping.RetryPolicy{MaxAttempts: 3, InitialDelay: time.Second, MaxDelay: time.Second}.Do(ctx, func() error { return store.Put(ctx, key, data) })
 		}
 	}
 	if err == nil {
-		err = quick().Try(ctx, func() error { return store.Delete(ctx, backup.Claim(t)) })
+		err = quick().Do(ctx, func() error { return store.Delete(ctx, backup.Claim(t)) })
 	}
 	if err != nil {
 		if err = s.later(w, t, err); !errors.Is(err, errNotYet) {

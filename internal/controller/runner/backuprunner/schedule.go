@@ -55,7 +55,7 @@ func (s *Shipper) retain(ctx context.Context, t *model.Transfer) {
 	if t.Schedule == "" {
 		return
 	}
-	var c *backupmanifest.Catalogue
+	var c *backupmanifest.Catalog
 	var err error
 	if t.To == nil { // another cluster keeps its own order
 		c, err = s.Catalogue(ctx, t.Remote)

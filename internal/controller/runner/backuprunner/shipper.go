@@ -133,14 +133,14 @@ func (s *Shipper) due(ctx context.Context) []func(context.Context) {
 			}
 		case t.Phase == model.TransferReplacing:
 			out = append(out, s.once(t, s.replace))
-		case t.Phase == model.TransferMoving && t.Kind == model.TransferDelete:
+		case t.Phase == model.TransferRunning && t.Kind == model.TransferDelete:
 			out = append(out, s.once(t, s.remove))
-		case t.Phase == model.TransferMoving:
+		case t.Phase == model.TransferRunning:
 			byNode[t.Node] = append(byNode[t.Node], t)
 			if t.To != nil {
 				out = append(out, s.once(t, s.handOver))
 			}
-			if t.From != nil && t.From.Linstor != nil && !t.From.Linstor.Told {
+			if t.From != nil && t.From.Linstor != nil && !t.From.Linstor.Notified {
 				out = append(out, s.once(t, s.invite))
 			}
 		}

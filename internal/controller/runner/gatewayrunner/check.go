@@ -125,5 +125,5 @@ func (k *Keeper) lacksDRBD(node string) string {
 	if !ok || st.Host == nil {
 		return ""
 	}
-	return st.Host.UnsupportedWhy[string(v1.LayerTypeDrbd)]
+	return st.Host.UnsupportedReasons[string(v1.LayerTypeDrbd)]
 }

@@ -221,7 +221,7 @@ func (k *Keeper) tell(ctx context.Context, n *node, name string, peer link.Peer,
 // holds mu.
 func (k *Keeper) settled(w *model.World) bool {
 	for t := range w.Targets.All {
-		if t.Deleting != nil || t.Serves() != (k.serving(w, t) != "") {
+		if t.Deleting != nil || t.ShouldRun() != (k.serving(w, t) != "") {
 			return false
 		}
 	}
@@ -246,7 +246,7 @@ func (k *Keeper) released(w *model.World, t *model.Target) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for r := range w.Resources.Under(t.Definition) {
-		if snapshotting.MayWrite(w, r) {
+		if snapshotting.MayBePrimary(w, r) {
 			return false // its peers still see it as Primary
 		}
 		if _, online := k.cfg.Peer(r.Node); !online {
@@ -272,7 +272,7 @@ func (k *Keeper) Problems(t *model.Target) map[string]string {
 			out[name] = why
 		} else if n.failed != nil && placed {
 			out[name] = "its satellite could not be told of the target; is it as new as the controller? " + n.failed.Error()
-		} else if missing := n.Local[path]; missing != "" && t.Serves() {
+		} else if missing := n.Local[path]; missing != "" && t.ShouldRun() {
 			out[name] = missing + " does not run yet; the log of the satellite says why: journalctl -u holdfast-satellite"
 		}
 	}

@@ -26,7 +26,7 @@ func (k *Keeper) Settle(ctx context.Context, kind model.TargetKind, id string) e
 		if !there || k.asWanted(w, t) {
 			return nil
 		}
-		if t.Serves() && k.refusedByAll(w, t) {
+		if t.ShouldRun() && k.refusedByAll(w, t) {
 			return k.unsettled(t, "no node can serve it")
 		}
 		select {
@@ -59,7 +59,7 @@ func (k *Keeper) unsettled(t *model.Target, why string) error {
 	case t.Stopped:
 		what = "has not stopped yet"
 	}
-	if on := gateway.Active(k.cfg.Engine.World(), t); on != "" && !t.Serves() {
+	if on := gateway.Active(k.cfg.Engine.World(), t); on != "" && !t.ShouldRun() {
 		why += "; node '" + on + "' still uses its resource, and the log of that satellite says which service does not stop"
 	}
 	problems := k.Problems(t)

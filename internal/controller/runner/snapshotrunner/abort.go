@@ -16,8 +16,8 @@ import (
 // decide by the state whether anything is left to undo.
 func (t *Taker) Abort(ctx context.Context, group string, undo func(*model.Tx) error) {
 	t.storeAbort(context.WithoutCancel(ctx), func(tx *model.Tx) error {
-		for _, s := range snapshotting.Grouped(tx.World, group) {
-			snapshotting.Abandon(tx, s)
+		for _, s := range snapshotting.InGroup(tx.World, group) {
+			snapshotting.Abort(tx, s)
 		}
 		if undo == nil {
 			return nil

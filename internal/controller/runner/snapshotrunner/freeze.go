@@ -18,7 +18,7 @@ const keyFreeze = "Snapshot/FreezeFileSystem"
 func (t *Taker) freeze(ctx context.Context, group string, inUse map[string][]string) (cause string) {
 	w := t.cfg.Engine.World()
 	nodes := map[string][]string{}
-	for _, s := range snapshotting.Grouped(w, group) {
+	for _, s := range snapshotting.InGroup(w, group) {
 		if !freezes(w, s.Definition) {
 			continue
 		}

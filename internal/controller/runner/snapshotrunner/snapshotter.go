@@ -78,13 +78,13 @@ func (t *Taker) Recover(ctx context.Context) error {
 	_, err := t.cfg.Engine.Do(ctx, "controller", func(tx *model.Tx) error {
 		for _, s := range slices.Collect(tx.Snapshots.All) {
 			if s.Group != "" {
-				snapshotting.Abandon(tx, s)
+				snapshotting.Abort(tx, s)
 			} else {
 				rollback.DiscardUnused(tx, s)
 			}
 		}
 		for _, d := range slices.Collect(tx.Definitions.All) {
-			cloning.Abandon(tx, d.Name)
+			cloning.Abort(tx, d.Name)
 		}
 		return nil
 	})
@@ -100,8 +100,8 @@ func (t *Taker) Take(ctx context.Context, group string) (routes.Taken, error) {
 		return taken, err
 	}
 	_, err = t.cfg.Engine.Do(ctx, "controller", func(tx *model.Tx) error {
-		for _, s := range snapshotting.Grouped(tx.World, group) {
-			snapshotting.Complete(tx, s)
+		for _, s := range snapshotting.InGroup(tx.World, group) {
+			snapshotting.MarkComplete(tx, s)
 		}
 		return nil
 	})
@@ -148,7 +148,7 @@ func (t *Taker) take(ctx context.Context, group string) (out routes.Taken, err e
 // those of others.
 func torn(w *model.World, group string, loose map[string][]string) []string {
 	var out []string
-	all := snapshotting.Grouped(w, group)
+	all := snapshotting.InGroup(w, group)
 	for _, s := range all {
 		if len(loose[model.Key(s.Definition)]) > 0 && (len(all) > 1 || len(s.Volumes) > 1) {
 			out = append(out, s.Definition)
@@ -161,7 +161,7 @@ func torn(w *model.World, group string, loose map[string][]string) []string {
 // any of their resources.
 func limit(w *model.World, group string) time.Duration {
 	out := time.Duration(0)
-	for _, s := range snapshotting.Grouped(w, group) {
+	for _, s := range snapshotting.InGroup(w, group) {
 		own := usual
 		if d, ok := w.Definitions.Get(s.Definition); ok {
 			text, _ := w.Prop(d, keyLimit)
@@ -213,9 +213,9 @@ type answers struct {
 
 // copiesWhole tells whether a node has to copy all data of a volume for a snapshot.
 func copiesWhole(w *model.World, group string) bool {
-	for _, s := range snapshotting.Grouped(w, group) {
+	for _, s := range snapshotting.InGroup(w, group) {
 		for _, n := range s.Nodes {
-			if r, ok := w.Resources.Get(s.Definition, n.Node); ok && snapshotting.CopiesWhole(w, r) != "" {
+			if r, ok := w.Resources.Get(s.Definition, n.Node); ok && snapshotting.FullCopyReason(w, r) != "" {
 				return true
 			}
 		}
@@ -250,11 +250,11 @@ func (t *Taker) assure(ctx context.Context, group string, nodes map[string][]str
 func (t *Taker) known(ctx context.Context, group string) error {
 	ctx, cancel := context.WithTimeout(ctx, told)
 	defer cancel()
-	err := t.cfg.Engine.Await(ctx, func(w *model.World) bool { return len(snapshotting.Unheard(w, group)) == 0 })
+	err := t.cfg.Engine.Await(ctx, func(w *model.World) bool { return len(snapshotting.UnacknowledgedNodes(w, group)) == 0 })
 	if err == nil {
 		return nil
 	}
-	missing := snapshotting.Unheard(t.cfg.Engine.World(), group)
+	missing := snapshotting.UnacknowledgedNodes(t.cfg.Engine.World(), group)
 	return apierror.New(v1.FailNotConnected, "The snapshot was not made.").
 		Because("the satellites of %s have not answered for %s", strings.Join(missing, ", "), told).
 		Fix("See 'node list'; leave these nodes out with the option for nodes, or repeat the command when they answer.")
@@ -268,7 +268,7 @@ func concerned(w *model.World, group string) (map[string][]string, error) {
 			out[node] = append(out[node], resource)
 		}
 	}
-	for _, s := range snapshotting.Grouped(w, group) {
+	for _, s := range snapshotting.InGroup(w, group) {
 		for _, n := range s.Nodes {
 			add(n.Node, s.Definition)
 		}
@@ -276,8 +276,8 @@ func concerned(w *model.World, group string) (map[string][]string, error) {
 			if r.Inactive {
 				continue
 			}
-			if _, takes := s.On(r.Node); !takes && !snapshotting.Reachable(w, r) {
-				if snapshotting.MayWrite(w, r) {
+			if _, takes := s.On(r.Node); !takes && !snapshotting.IsReachable(w, r) {
+				if snapshotting.MayBePrimary(w, r) {
 					return nil, apierror.New(v1.FailNotConnected, "The snapshot was not made.").
 						Because("node '%s' uses resource '%s', and its satellite cannot be told to hold back writes", r.Node, r.Definition).
 						Fix("Bring the satellite of '%s' back, or stop using the resource there.", r.Node).Ref("Node", r.Node).Ref("RscDfn", r.Definition)
@@ -293,7 +293,7 @@ func concerned(w *model.World, group string) (map[string][]string, error) {
 // alike refuses snapshots of copies that do not hold the same data: which of them is right
 // could not be told any more. same is by node and resource.
 func alike(w *model.World, group string, same map[string][]string) error {
-	for _, s := range snapshotting.Grouped(w, group) {
+	for _, s := range snapshotting.InGroup(w, group) {
 		for _, n := range s.Nodes {
 			if !model.HasLayer(n.Stack, v1.LayerTypeDrbd) {
 				continue

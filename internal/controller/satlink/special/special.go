@@ -14,26 +14,26 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 )
 
-// specialSatellite is the process that drives the storage service of a special node. It is the
-// satellite's program, so that the controller has no code that changes storage.
+// specialSatellite is the process that drives the storage service of a special node. It runs the satellite
+// binary, so that the controller contains no code that changes storage.
 type specialSatellite struct {
 	link.Peer
 	process *exec.Cmd
-	folder  string
+	dir     string
 }
 
-// Start starts the satellite of a special node, on a socket in a private folder.
+// Start starts the satellite of a special node, on a socket in a private directory.
 func Start(node string) (link.Peer, error) {
-	folder, err := os.MkdirTemp("", "holdfast-")
+	dir, err := os.MkdirTemp("", "holdfast-")
 	if err != nil {
-		return nil, fmt.Errorf("make a folder for the special satellite: %w", err)
+		return nil, fmt.Errorf("cannot create a directory for the special satellite: %w", err)
 	}
-	socket := filepath.Join(folder, "link")
+	socket := filepath.Join(dir, "link")
 	process, err := spawnSpecial(node, socket)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("start the special satellite (the controller's host needs the package holdfast-satellite): %w", err), os.RemoveAll(folder))
+		return nil, errors.Join(fmt.Errorf("cannot start the special satellite (the package holdfast-satellite must be installed on the controller's host): %w", err), os.RemoveAll(dir))
 	}
-	return &specialSatellite{satlink.LocalPeer(socket), process, folder}, nil
+	return &specialSatellite{satlink.LocalPeer(socket), process, dir}, nil
 }
 
 func spawnSpecial(node, socket string) (*exec.Cmd, error) {
@@ -50,17 +50,17 @@ func spawnSpecial(node, socket string) (*exec.Cmd, error) {
 	defer file.Close()
 	process := exec.Command("holdfast-satellite", "special-satellite", node)
 	process.ExtraFiles, process.Stderr = []*os.File{file}, os.Stderr
-	// The satellite ends with its input, and so also with a controller that is killed.
+	// The satellite exits when its standard input closes, which also happens if the controller is killed.
 	if _, err := process.StdinPipe(); err != nil {
 		return nil, err
 	}
 	return process, process.Start()
 }
 
-// Close ends the satellite; its successor completes the step that it was at.
+// Close kills the satellite. The next satellite process completes any step that was interrupted.
 func (s *specialSatellite) Close() {
 	s.Peer.Close()
 	_ = s.process.Process.Kill()
 	_ = s.process.Wait()
-	_ = os.RemoveAll(s.folder)
+	_ = os.RemoveAll(s.dir)
 }

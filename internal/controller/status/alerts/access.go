@@ -7,45 +7,46 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// withoutGoodCopy returns the state of a resource of which no replica is known to be good. It is
-// unreachable only if there is evidence: a stopped satellite does not stop I/O, and neither does a
-// change that a satellite has failed to apply.
-func withoutGoodCopy(h Health) State {
+// stateWithoutUsableReplica returns the state of a resource of which no replica is known to be usable. The
+// resource is unreachable only if there is evidence for that: a stopped satellite does not stop I/O, and
+// neither does a change that a satellite has failed to apply.
+func stateWithoutUsableReplica(h Health) State {
 	state := StateUnreachable
 	for _, m := range h.members {
-		switch c := h.Copies[m.Node]; {
-		case c == CopyFailed && m.hasData():
+		switch c := h.Replicas[m.Node]; {
+		case c == ReplicaFailed && m.hasData():
 			return StateDegraded
-		case c == CopySilent && !seenDown(h.members, m.Node), c == CopyAwaited:
+		case c == ReplicaOffline && !isSeenDown(h.members, m.Node), c == ReplicaPending:
 			state = StateUnknown
 		}
 	}
 	return state
 }
 
-// hasData reports whether a replica's last report shows a device with good data.
+// hasData reports whether a replica's last report shows a device with valid data.
 func (m member) hasData() bool {
 	return slices.ContainsFunc(m.status.Volumes, func(v model.VolumeStatus) bool {
 		if m.DRBD != nil {
 			return v.DiskState == drbd.DiskUpToDate
 		}
-		own, _ := m.Volume(v.Number)
-		return own.Created && v.DevicePath != ""
+		volume, _ := m.Volume(v.Number)
+		return volume.Created && v.DevicePath != ""
 	})
 }
 
-// seenDown reports whether an online node has a DRBD link to a node. The caller knows that no link
-// shows good data there, so that the link is evidence that the node does not provide any.
-func seenDown(members []member, node string) bool {
+// isSeenDown reports whether an online node has a DRBD link to the given node. The caller knows that no link
+// shows UpToDate data on that node, so any link is evidence that the node provides none.
+func isSeenDown(members []member, node string) bool {
 	return slices.ContainsFunc(members, func(m member) bool {
 		_, ok := m.linkState(node)
 		return ok
 	})
 }
 
-// linkState returns the state of the DRBD connection to a peer, if the node is online and has one.
+// linkState returns the state of the DRBD connection to a peer, if the node is online and has such a
+// connection.
 func (m member) linkState(peer string) (state string, ok bool) {
-	if !m.reports() {
+	if !m.isReporting() {
 		return "", false
 	}
 	for i := range m.status.DRBD.Links {
@@ -56,9 +57,10 @@ func (m member) linkState(peer string) (state string, ok bool) {
 	return "", false
 }
 
-// reports reports whether a replica is active and its node currently reports DRBD's state.
-func (m member) reports() bool {
-	return m.online && m.Deleting == nil && !m.Inactive && m.status != nil && m.status.DRBD != nil
+// isReporting reports whether a replica is active and its node currently reports the DRBD state.
+func (m member) isReporting() bool {
+	active := m.online && m.Deleting == nil && !m.Inactive
+	return active && m.status != nil && m.status.DRBD != nil
 }
 
 // blockedBy returns DRBD's reasons for suspending or failing I/O on a node.
@@ -73,18 +75,18 @@ func (m member) blockedBy() []string {
 	return reasons
 }
 
-// blocked returns the nodes on which suspended or failing I/O affects users: the nodes that use the
-// resource, or all of them if no node can write. A Secondary that is still connecting has no quorum
-// either, and a snapshot suspends I/O on purpose.
-func blocked(w *model.World, d *model.Definition, h Health) []string {
+// suspendedNodes returns the nodes on which suspended or failing I/O affects users: the nodes that use the
+// resource, or all nodes if none can write. The other cases are ignored, because a Secondary that is still
+// connecting has no quorum either, and a snapshot suspends I/O on purpose.
+func suspendedNodes(w *model.World, d *model.Definition, h Health) []string {
 	var all, inUse []string
 	writable := false
 	for _, m := range h.members {
-		if !m.reports() {
+		if !m.isReporting() {
 			continue
 		}
 		reasons := m.blockedBy()
-		if len(reasons) == 0 || slices.Equal(reasons, []string{"user"}) && takingSnapshot(w, d) {
+		if len(reasons) == 0 || slices.Equal(reasons, []string{"user"}) && isTakingSnapshot(w, d) {
 			writable = true
 			continue
 		}
@@ -93,16 +95,16 @@ func blocked(w *model.World, d *model.Definition, h Health) []string {
 			inUse = append(inUse, m.Node)
 		}
 	}
-	if writable || !slices.ContainsFunc(h.members, member.linkOverdue) {
+	if writable || !slices.ContainsFunc(h.members, member.isLinkOverdue) {
 		return inUse
 	}
 	return all
 }
 
-// linkOverdue reports whether an online replica has been disconnected from a peer for too long.
-func (m member) linkOverdue() bool { return m.reports() && m.status.LinkDownOverdue }
+// isLinkOverdue reports whether an online replica has been disconnected from a peer for too long.
+func (m member) isLinkOverdue() bool { return m.isReporting() && m.status.LinkDownOverdue }
 
-func takingSnapshot(w *model.World, d *model.Definition) bool {
+func isTakingSnapshot(w *model.World, d *model.Definition) bool {
 	for s := range w.Snapshots.Under(d.Name) {
 		if s.Group != "" {
 			return true
@@ -111,11 +113,11 @@ func takingSnapshot(w *model.World, d *model.Definition) bool {
 	return false
 }
 
-// disconnected returns the online nodes that have no connection to an online peer. Offline nodes and
-// connections that DRBD has given up have their own alerts.
-func disconnected(h Health) (nodes []string) {
+// disconnectedNodes returns the online nodes that have no connection to an online peer. Offline nodes and
+// StandAlone connections have their own alerts.
+func disconnectedNodes(h Health) (nodes []string) {
 	for _, m := range h.members {
-		if !m.linkOverdue() {
+		if !m.isLinkOverdue() {
 			continue
 		}
 		for i := range m.status.DRBD.Links {
@@ -123,7 +125,7 @@ func disconnected(h Health) (nodes []string) {
 			if l.State == drbd.Connected || l.State == drbd.StandAlone {
 				continue
 			}
-			peer := func(o member) bool { return model.Key(o.Node) == model.Key(l.Peer) && o.linkOverdue() }
+			peer := func(o member) bool { return model.Key(o.Node) == model.Key(l.Peer) && o.isLinkOverdue() }
 			if slices.ContainsFunc(h.members, peer) {
 				nodes = append(nodes, m.Node)
 				break

@@ -10,19 +10,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// unsnapped finds resources whose automatic snapshots are not taken.
-func (f *finder) unsnapped(d *model.Definition) {
-	if d.Unsnapped == nil {
+// failedAutoSnapshots reports a resource whose automatic snapshots are failing.
+func (f *collector) failedAutoSnapshots(d *model.Definition) {
+	if d.AutoSnapshotFailure == nil {
 		return
 	}
-	f.add("unsnapped "+d.Unsnapped.Why, d.Name, func() v1.Alert {
-		return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Message: "Automatic snapshots are not taken.", Cause: d.Unsnapped.Why,
-			Correction: "Mend the cause; they go on by themselves.", Command: "linstor snapshot list", Since: d.Unsnapped.Since.UnixMilli()}
+	f.add("auto snapshot "+d.AutoSnapshotFailure.Reason, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Message: "Automatic snapshots are failing.", Cause: d.AutoSnapshotFailure.Reason,
+			Correction: "Fix the cause; the snapshots then resume automatically.", Command: "linstor snapshot list", Since: d.AutoSnapshotFailure.Since.UnixMilli()}
 	})
 }
 
-// lostSnapshots finds those that have vanished from the storage of a node.
-func (f *finder) lostSnapshots() {
+// lostSnapshots reports snapshots that are missing from the storage of a node.
+func (f *collector) lostSnapshots() {
 	for s := range f.w.Snapshots.All {
 		d, ok := f.w.Definitions.Get(s.Definition)
 		if !ok || d.Deleting != nil {
@@ -33,23 +33,25 @@ func (f *finder) lostSnapshots() {
 				continue
 			}
 			f.add("lost snapshot "+s.Name+" "+model.Key(n.Node), d.Name, func() v1.Alert {
-				return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Node: n.Node, Message: "Snapshot " + s.Name + " has vanished from the storage of node " + n.Node + ".",
-					Cause: "something other than Holdfast removed it, or its storage was replaced", Correction: "Bring the storage back, or delete what is lost of the snapshot.",
+				return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Node: n.Node, Message: "Snapshot " + s.Name + " is missing from the storage of node " + n.Node + ".",
+					Cause: "something other than Holdfast removed it, or its storage was replaced", Correction: "Restore the storage, or delete the snapshot on that node.",
 					Command: "linstor snapshot delete " + d.Name + " " + s.Name + " -n " + n.Node}
 			})
 		}
 	}
 }
 
-// backups finds those that have failed, and nothing of their kind has succeeded since.
-func (f *finder) backups() {
+// failedBackups reports failed backups, verifications and restore tests that have not been followed by a
+// success of the same kind.
+func (f *collector) failedBackups() {
 	newest := map[string]*model.Transfer{}
 	for t := range f.w.Transfers.All {
-		if t.Kind != model.TransferBackup && t.Kind != model.TransferVerify && t.Kind != model.TransferDrill || t.Ended == nil || t.Aborted {
+		monitored := t.Kind == model.TransferBackup || t.Kind == model.TransferVerify || t.Kind == model.TransferRestoreTest
+		if !monitored || t.Ended == nil || t.Aborted {
 			continue
 		}
 		key := model.Key(string(t.Kind), t.Remote, t.Definition)
-		if old := newest[key]; old == nil || t.Begun.After(old.Begun) {
+		if old := newest[key]; old == nil || t.Requested.After(old.Requested) {
 			newest[key] = t
 		}
 	}
@@ -57,31 +59,31 @@ func (f *finder) backups() {
 		if t.Problem == "" || t.FoundDamage {
 			continue
 		}
-		need := v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Message: "The last backup of " + t.Definition + " to " + t.Remote + " has failed.", Cause: t.Problem,
-			Correction: "Mend the cause and make a new backup.", Command: "linstor backup create " + t.Remote + " " + t.Definition, Since: t.Begun.UnixMilli()}
+		alert := v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Message: "The last backup of " + t.Definition + " to " + t.Remote + " failed.", Cause: t.Problem,
+			Correction: "Fix the cause and create a new backup.", Command: "linstor backup create " + t.Remote + " " + t.Definition, Since: t.Requested.UnixMilli()}
 		if replica.Unreplicated(f.w, t.Definition) != nil {
-			need.Command += " --node " + cmp.Or(t.Wanted, "NODE")
+			alert.Command += " --node " + cmp.Or(t.PreferredNode, "NODE")
 		}
 		if t.To != nil || t.Remote == model.LocalRemote {
-			need.Command = "linstor backup list " + t.Remote
+			alert.Command = "linstor backup list " + t.Remote
 		}
 		if t.Kind != model.TransferBackup {
-			need.Message = "A backup of " + t.Definition + " at " + t.Remote + " could not be restored on trial, or read back."
-			need.Command = "linstor backup list " + t.Remote
+			alert.Message = "A backup of " + t.Definition + " at " + t.Remote + " failed its restore test or verification."
+			alert.Command = "linstor backup list " + t.Remote
 		}
-		f.add("backup "+key, t.Definition, func() v1.Alert { return need })
+		f.add("backup "+key, t.Definition, func() v1.Alert { return alert })
 	}
 }
 
 // failedSnapshots reports snapshots that a satellite cannot create or delete.
-func (f *finder) failedSnapshots() {
+func (f *collector) failedSnapshots() {
 	for st := range f.w.SnapshotStatus.All {
 		p := st.Problem
 		if st.Progress != model.ProgressFailed || p == nil || !f.w.Online(st.Node) {
 			continue
 		}
 		if slices.ContainsFunc(st.Snapshots, func(r link.SnapshotReport) bool { return r.Lost }) {
-			continue // See lostSnapshots.
+			continue // reported by lostSnapshots
 		}
 		f.add("failed snapshot "+st.Node+" "+p.Cause, st.Definition, func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertFailed, Severity: v1.AlertWarning, Node: st.Node, Message: sentence(p.Message),

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// BenchmarkStatus judges 30,000 replicas, as every change does while a page is open.
+// BenchmarkStatus evaluates 30,000 replicas, as happens on every change while the web UI is open.
 func BenchmarkStatus(b *testing.B) {
 	w := cluster(func(c *tx) {
 		r, _ := c.Resources.Get("web", "n1")

@@ -5,14 +5,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// controllers reports faults that reduce the high availability of the controller.
-func (f *finder) controllers() {
-	c := f.w.Guard().Controllers
-	if c.Unannounced != "" {
+// controllers reports problems that reduce the high availability of the controller.
+func (f *collector) controllers() {
+	c := f.w.ControllerStatus().HA
+	if c.AnnounceError != "" {
 		f.add("unannounced", "", func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertController, Severity: v1.AlertWarning,
 				Message: "The leader cannot announce its address, so standby controllers cannot forward requests.",
-				Cause:   c.Unannounced, Command: "systemctl cat holdfast-controller",
+				Cause:   c.AnnounceError, Command: "systemctl cat holdfast-controller",
 				Correction: "Fix the cause on the leader's host. Under systemd, RestrictAddressFamilies must " +
 					"include AF_NETLINK."}
 		})
@@ -20,16 +20,15 @@ func (f *finder) controllers() {
 	}
 	for _, name := range c.Unreachable {
 		remove := "linstor key-value-store modify " + model.ControllerRegistry + " " + name
-		if c.Members {
+		if c.EmbeddedDB {
 			remove = "holdfast-controller member remove " + name
 		}
 		f.add("controller "+name, "", func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertController, Severity: v1.AlertWarning,
-				Message: "Controller " + name + " is unreachable.",
-				Cause:   "it is not running, or cannot reach the database or the leader's API port",
-				Correction: "Start the controller on that host, or repair its network. If it is gone for good, " +
-					"run '" + remove + "'.",
-				Command: "systemctl status holdfast-controller"}
+				Message:    "Controller " + name + " is unreachable.",
+				Cause:      "it is not running, or it cannot reach the database or the leader's API port",
+				Correction: "Start the controller on that host, or repair its network. If the host is permanently lost, run '" + remove + "'.",
+				Command:    "systemctl status holdfast-controller"}
 		})
 	}
 }

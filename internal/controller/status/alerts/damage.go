@@ -5,7 +5,7 @@ import (
 )
 
 // damagedBackups reports every backup that is known to be damaged, until it is deleted or passes a check.
-func (f *finder) damagedBackups() {
+func (f *collector) damagedBackups() {
 	for r := range f.w.Remotes.All {
 		for _, d := range r.Damage {
 			resource := ""
@@ -13,7 +13,7 @@ func (f *finder) damagedBackups() {
 				resource = d.Resource
 			}
 			f.add("damage "+r.Name+" "+d.Backup, resource, func() v1.Alert {
-				return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Cause: d.Why, Since: d.Since.UnixMilli(),
+				return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Cause: d.Reason, Since: d.Since.UnixMilli(),
 					Message: "Backup " + d.Backup + " at " + r.Name + " is damaged, and so are its incrementals.",
 					Correction: "Create a new backup; it will not be based on the damaged one. Then delete the " +
 						"damaged backup, or repair it and run 'backup verify'.",

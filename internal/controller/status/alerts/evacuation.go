@@ -7,13 +7,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// evacuation tells which resources stay on a node that is to be empty. The controller tries
-// again by itself, but may do so for ever: what is missing is space, a node, or that somebody
-// lets go of a volume.
-func (f *finder) evacuation(n *model.Node) {
-	f.stayingSnapshots(n)
+// evacuation reports the resources that remain on an evacuating node. The controller retries automatically,
+// but may never succeed without more space, another node, or a user releasing the volume.
+func (f *collector) evacuation(n *model.Node) {
+	f.remainingSnapshots(n)
 	for r := range f.w.ResourcesOn(n.Name) {
-		if d, ok := f.w.Definitions.Get(r.Definition); !ok || d.Deleting != nil || r.Deleting != nil || leaving(f.w, r) {
+		d, ok := f.w.Definitions.Get(r.Definition)
+		deleting := !ok || d.Deleting != nil || r.Deleting != nil
+		if deleting || isMovingAway(f.w, r) {
 			continue
 		}
 		if !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
@@ -21,18 +22,18 @@ func (f *finder) evacuation(n *model.Node) {
 			continue
 		}
 		f.add("evacuation "+n.Name, r.Definition, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name, Message: "Node " + n.Name + " is being evacuated, and does not get empty.",
-				Cause:      "there is no place for what is left on it, or it is in use there",
-				Correction: "Add storage or a node, or use the volumes elsewhere; the evacuation then goes on by itself.", Command: "holdfast explain resource " + r.Definition}
+			return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name, Message: "The evacuation of node " + n.Name + " is blocked.",
+				Cause:      "there is no target for its remaining replicas, or they are in use there",
+				Correction: "Add storage or a node, or use the volumes on other nodes; the evacuation then continues automatically.", Command: "holdfast explain resource " + r.Definition}
 		})
 	}
 }
 
-// immovable reports a resource without DRBD on a node that is evacuated: it is never moved.
-func (f *finder) immovable(n *model.Node, r *model.Resource) {
+// immovable reports a resource without DRBD on an evacuating node. Such a resource is never moved.
+func (f *collector) immovable(n *model.Node, r *model.Resource) {
 	f.add("evacuation unreplicated "+n.Name, r.Definition, func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name,
-			Message: "Node " + n.Name + " is being evacuated, and has volumes that cannot be moved.",
+			Message: "Node " + n.Name + " is being evacuated, but has volumes that cannot be moved.",
 			Cause:   "their layer list has no DRBD, so an evacuation cannot copy their data",
 			Correction: "Copy the data to another node, for example with 'backup ship @local RESOURCE NEW " +
 				"--source-node " + n.Name + " --target-node NODE', then delete the resource on " + n.Name + ".",
@@ -40,34 +41,33 @@ func (f *finder) immovable(n *model.Node, r *model.Resource) {
 	})
 }
 
-// leaving tells whether a replica is on its way from its node.
-func leaving(w *model.World, r *model.Resource) bool {
-	return r.Toggle != model.ToggleNone || replica.MigratesTo(replica.Replicas(w, r.Definition), r.Node) != nil
+// isMovingAway reports whether a replica is being toggled or migrated to another node.
+func isMovingAway(w *model.World, r *model.Resource) bool {
+	return r.Toggle != model.ToggleNone || replica.MigrationTarget(replica.Replicas(w, r.Definition), r.Node) != nil
 }
 
-// stayingSnapshots reports the snapshots on a node that is evacuated: they are not moved.
-func (f *finder) stayingSnapshots(n *model.Node) {
-	for _, s := range snapshotting.KeptOn(f.w, n.Name) {
+// remainingSnapshots reports the snapshots on an evacuating node. They are not moved.
+func (f *collector) remainingSnapshots(n *model.Node) {
+	for _, s := range snapshotting.LiveOnNode(f.w, n.Name) {
 		f.add("evacuation snapshots "+n.Name, "", func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name,
-				Message: "Node " + n.Name + " is being evacuated, and still has snapshots.",
-				Cause:   "snapshots such as " + s.Name + " of " + s.Definition + " are not moved",
-				Correction: "Back up those that you need, then delete them with 'snapshot delete RESOURCE SNAPSHOT " +
-					"-n " + n.Name + "'.",
-				Command: "linstor snapshot list -n " + n.Name}
+				Message:    "Node " + n.Name + " is being evacuated, but still has snapshots.",
+				Cause:      "snapshots such as " + s.Name + " of " + s.Definition + " are not moved",
+				Correction: "Back up the snapshots that you need, then delete them with 'snapshot delete RESOURCE SNAPSHOT -n " + n.Name + "'.",
+				Command:    "linstor snapshot list -n " + n.Name}
 		})
 	}
 }
 
-// migrations reports a migration, such as that of an evacuation, that has copied all data and cannot
-// finish because the source is in use.
-func (f *finder) migrations(d *model.Definition, h Health) {
+// blockedMigrations reports a migration, for example during an evacuation, that has copied all data but
+// cannot finish because the source is in use.
+func (f *collector) blockedMigrations(d *model.Definition, h Health) {
 	for _, m := range h.members {
 		from := m.Props[replica.KeyMigrateFrom]
-		if from == "" || h.Copies[m.Node] != CopyGood {
+		if from == "" || h.Replicas[m.Node] != ReplicaHealthy {
 			continue
 		}
-		if source, ok := f.w.Resources.Get(d.Name, from); !ok || !replica.InUse(f.w, source) {
+		if source, ok := f.w.Resources.Get(d.Name, from); !ok || !replica.IsInUse(f.w, source) {
 			continue
 		}
 		f.add("migration "+model.Key(from), d.Name, func() v1.Alert {

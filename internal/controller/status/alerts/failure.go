@@ -8,53 +8,55 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Failure is what would follow if a node failed now. Each resource is named once, where it
-// is worst.
-type Failure struct {
-	// NoData resources have their only good copy there, or have a disk there and no good copy in reach.
+// FailureImpact describes the consequences if a node failed now. Each resource appears in only the most
+// severe of NoData, NoQuorum and LastReplica.
+type FailureImpact struct {
+	// NoData lists the resources whose only usable replica is on the node, or that have a disk there and no
+	// usable replica anywhere.
 	NoData []string
-	// NoQuorum resources have good copies elsewhere that could not be written to: too few
-	// nodes would see each other.
+	// NoQuorum lists the resources that have usable replicas on other nodes but would lose quorum, so that
+	// writes would stop.
 	NoQuorum []string
-	// LastCopy resources would be left with one good copy.
-	LastCopy []string
-	// InUse resources are in use there: what uses them has to be started elsewhere.
+	// LastReplica lists the resources that would be left with a single usable replica.
+	LastReplica []string
+	// InUse lists the resources that are in use on the node. Their applications would have to be started
+	// elsewhere.
 	InUse []string
 }
 
-// IfFails says what would follow if a node failed now.
-func IfFails(w *model.World, node string) Failure {
-	var out Failure
+// ImpactOfFailure returns the consequences if a node failed now.
+func ImpactOfFailure(w *model.World, node string) FailureImpact {
+	var out FailureImpact
 	for r := range w.ResourcesOn(node) {
 		d, ok := w.Definitions.Get(r.Definition)
 		if !ok || d.Deleting != nil || r.Deleting != nil {
 			continue
 		}
-		if replica.InUse(w, r) {
+		if replica.IsInUse(w, r) {
 			out.InUse = append(out.InUse, d.Name)
 		}
-		switch lossOf(w, d, Judge(w, d), r) {
+		switch lossOf(w, d, HealthOf(w, d), r) {
 		case lossData:
 			out.NoData = append(out.NoData, d.Name)
 		case lossQuorum:
 			out.NoQuorum = append(out.NoQuorum, d.Name)
-		case lossSpare:
-			out.LastCopy = append(out.LastCopy, d.Name)
+		case lossRedundancy:
+			out.LastReplica = append(out.LastReplica, d.Name)
 		case lossNone:
 		}
 	}
 	return out
 }
 
-// Risk counts the resources that would stop if a node failed now; see Failure.
+// Risk counts the resources that would stop if a node failed now. See FailureImpact.
 type Risk struct{ NoData, NoQuorum int }
 
-// Risks gives the risk of all nodes by their keys, from what Look has answered.
+// Risks returns the Risk of each node by node key. healths is the second result of Evaluate.
 func Risks(w *model.World, healths map[*model.Definition]Health) map[string]Risk {
 	out := map[string]Risk{}
 	for d, h := range healths {
-		if 2*(h.Good-1) > len(h.Copies) {
-			// A majority of good copies is left, whichever node fails.
+		if 2*(h.Usable-1) > len(h.Replicas) {
+			// A majority of usable replicas remains regardless of which node fails.
 			continue
 		}
 		for _, m := range h.members {
@@ -75,69 +77,69 @@ func Risks(w *model.World, healths map[*model.Definition]Health) map[string]Risk
 	return out
 }
 
-// loss is what a resource loses with one of its replicas.
+// loss is what a resource loses when one of its replicas fails.
 type loss int
 
 const (
 	lossNone loss = iota
-	// lossSpare leaves one good copy.
-	lossSpare
+	// lossRedundancy means that a single usable replica remains.
+	lossRedundancy
 	lossQuorum
 	lossData
 )
 
 func lossOf(w *model.World, d *model.Definition, h Health, r *model.Resource) loss {
-	left := h.Good
-	if h.Copies[r.Node] == CopyGood {
-		left--
+	remaining := h.Usable
+	if h.Replicas[r.Node] == ReplicaHealthy {
+		remaining--
 	}
 	switch {
 	case slices.Contains(h.Unreplicated, r.Node):
 		return lossData
-	case h.Good == 0 && r.Diskless == model.Diskful:
-		// It cannot be used now, and this disk may be its only way back.
+	case h.Usable == 0 && r.Diskless == model.Diskful:
+		// The resource is unusable now, and this disk may be the only way to recover it.
 		return lossData
-	case h.Good == 0:
-		// It cannot be used now, whatever this node does.
+	case h.Usable == 0:
+		// The resource is unusable regardless of this node.
 		return lossNone
-	case left == 0:
+	case remaining == 0:
 		return lossData
-	case outvoted(h, r) && needsMajority(w, d):
+	case losesQuorum(h, r) && needsMajority(w, d):
 		return lossQuorum
-	case left == 1 && h.Good > 1:
-		return lossSpare
+	case remaining == 1 && h.Usable > 1:
+		return lossRedundancy
 	}
 	return lossNone
 }
 
 func needsMajority(w *model.World, d *model.Definition) bool {
-	if !replica.Replicated(d) {
+	if !replica.IsReplicated(d) {
 		return false
 	}
 	quorum, _ := w.Prop(d, replica.KeyQuorum)
 	return quorum == drbd.QuorumMajority
 }
 
-// outvoted tells whether the other replicas would have no majority. With exactly half of the
-// disks, the replicas without a disk decide.
-func outvoted(h Health, without *model.Resource) bool {
-	disks, left, helpers, helping := 0, 0, 0, 0
+// losesQuorum reports whether the other replicas would have no majority without the failed replica. With
+// exactly half of the diskful votes, the diskless replicas decide.
+func losesQuorum(h Health, failed *model.Resource) bool {
+	disks, disksPresent, diskless, disklessPresent := 0, 0, 0, 0
 	for _, m := range h.members {
 		if m.Deleting != nil || m.Inactive {
 			continue
 		}
-		there := m.Node != without.Node && (m.online || h.Copies[m.Node] == CopyGood)
-		if replica.HasDisk(m.Resource) {
+		present := m.Node != failed.Node && (m.online || h.Replicas[m.Node] == ReplicaHealthy)
+		if replica.HasActiveDisk(m.Resource) {
 			disks++
-			if there {
-				left++
+			if present {
+				disksPresent++
 			}
 			continue
 		}
-		helpers++
-		if there {
-			helping++
+		diskless++
+		if present {
+			disklessPresent++
 		}
 	}
-	return 2*left < disks || 2*left == disks && 2*helping <= helpers
+	return 2*disksPresent < disks || (2*disksPresent == disks && 2*disklessPresent <= diskless)
 }

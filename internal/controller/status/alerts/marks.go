@@ -10,26 +10,26 @@ import (
 )
 
 // outOfSync raises an alert for blocks that are marked out of sync between connected, UpToDate replicas.
-func (f *finder) outOfSync(d *model.Definition) {
+func (f *collector) outOfSync(d *model.Definition) {
 	for _, m := range replica.MarkedPairs(f.w, d.Name, (*model.World).Online) {
 		nodes := m.A.Node + " and " + m.B.Node
-		need := v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Command: "holdfast doctor " + d.Name,
+		alert := v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Command: "holdfast doctor " + d.Name,
 			Message: "The replicas on " + nodes + " have blocks that are marked out of sync."}
 		switch m.Marks {
 		case link.MarksVerifying:
-			need.Cause = "a resync can leave stale marks; the replicas are being compared"
-			need.Correction = "Wait: the marks are cleared automatically if the data is equal."
+			alert.Cause = "a resync can leave stale marks; the replicas are being compared"
+			alert.Correction = "No action is needed: the marks are cleared automatically if the data is equal."
 		case link.MarksUnresolved:
-			need.Cause = "the marks could not be verified or cleared automatically"
-			need.Correction = "Compare the replicas with the commands that the doctor prints."
+			alert.Cause = "the marks could not be verified or cleared automatically"
+			alert.Correction = "Compare the replicas with the commands that 'holdfast doctor' prints."
 		case link.MarksDiffer:
-			need.Severity, need.Message = v1.AlertCritical, "The replicas on "+nodes+" have different data."
-			need.Cause = "an online verification has found blocks that are out of sync"
-			need.Correction = "Choose the replica whose data is kept; the doctor prints the commands."
+			alert.Severity, alert.Message = v1.AlertCritical, "The replicas on "+nodes+" have different data."
+			alert.Cause = "an online verification found blocks that are out of sync"
+			alert.Correction = "Choose the replica whose data should be kept; 'holdfast doctor' prints the commands."
 		}
 		key := "marks " + nodes + " " + string(m.Marks)
-		if old := f.groups[key]; old == nil || !slices.Contains(old.Resources, d.Name) {
-			f.add(key, d.Name, func() v1.Alert { return need })
+		if old := f.byKey[key]; old == nil || !slices.Contains(old.Resources, d.Name) {
+			f.add(key, d.Name, func() v1.Alert { return alert })
 		}
 	}
 }

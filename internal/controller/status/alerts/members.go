@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// member is a replica with what is known of it.
+// member is a replica together with its reported state.
 type member struct {
 	*model.Resource
 	// status is nil before the first report.
@@ -24,8 +24,8 @@ func membersOf(w *model.World, definition string) []member {
 	return out
 }
 
-// allMembers gives the replicas of all resources, by how the first of each spells its definition.
-// Replicas and reports have the same order: walking beside each other saves a search for each.
+// allMembers returns the replicas of all resources, keyed by the definition name as the first replica spells
+// it. Replicas and statuses have the same order, so iterating over both together avoids a lookup per replica.
 func allMembers(w *model.World) map[string][]member {
 	reports := make([]*model.ResourceStatus, 0, w.ResourceStatus.Len())
 	for st := range w.ResourceStatus.All {
@@ -52,7 +52,7 @@ func allMembers(w *model.World) map[string][]member {
 	return out
 }
 
-// nextReport finds the report of a replica, and answers the reports that come after it.
+// nextReport returns the status of a replica and the statuses that follow it.
 func nextReport(w *model.World, r *model.Resource, reports []*model.ResourceStatus) (*model.ResourceStatus, []*model.ResourceStatus) {
 	if len(reports) > 0 && reports[0].Definition == r.Definition && reports[0].Node == r.Node {
 		return reports[0], reports[1:]

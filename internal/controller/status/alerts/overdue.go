@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// connectGrace is how long DRBD may take to connect before that is an alert. Every new replica begins
+// connectGrace is how long DRBD may take to connect before an alert is raised. Every new replica starts
 // disconnected, and DRBD retries every 10 seconds by default.
 const connectGrace = 30 * time.Second
 

@@ -9,15 +9,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// Fill levels of a pool, in percent, from which somebody should look. A thin pool that is
-// full stops all writes to it, so there is a second level; the volumes of others have
-// their space already.
+// Fill levels of a thin pool, in percent, at which an alert is raised. A full thin pool blocks all writes to
+// it, so there is also a critical level. Thick pools need no alert, because their volumes are fully
+// allocated.
 const (
 	FillWarning  = 85
 	FillCritical = 95
 )
 
-func (f *finder) pools() {
+func (f *collector) pools() {
 	for p := range f.w.Pools.All {
 		st, ok := f.w.PoolStatus.Get(p.Node, p.Name)
 		if !ok || p.Diskless() || !f.w.Online(p.Node) {
@@ -31,28 +31,29 @@ func (f *finder) pools() {
 			f.add("degraded pool "+model.Key(p.Node, p.Name), "", func() v1.Alert {
 				return v1.Alert{Kind: v1.AlertPool, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
 					Message: "Storage pool " + p.Name + " on " + p.Node + " is degraded.",
-					Cause:   "it works, but one of its disks has failed", Correction: st.Degraded}
+					Cause:   "it still works, but one of its disks has failed", Correction: st.Degraded}
 			})
 		}
 		if p.Thin() {
-			f.space(p, st)
+			f.poolSpace(p, st)
 		}
 	}
 }
 
-// poolAlert reports a pool that cannot be used. A full pool is critical: it stops writes to its volumes.
+// poolAlert returns the alert for a pool that cannot be used. A full pool is critical, because it stops
+// writes to its volumes.
 func poolAlert(p *model.Pool, problem *v1.ApiCallRc) v1.Alert {
-	need := v1.Alert{Kind: v1.AlertPool, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
+	alert := v1.Alert{Kind: v1.AlertPool, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
 		Message: sentence(problem.Message), Cause: problem.Cause, Correction: problem.Correction,
 		Command: "linstor storage-pool list -n " + p.Node}
 	if problem.RetCode.Number() == v1.FailNotEnoughFreeSpace.Number() {
-		need.Severity, need.Message = v1.AlertCritical, fmt.Sprintf("Storage pool %s on %s is full.", p.Name, p.Node)
-		need.Correction += " Then follow 'holdfast doctor' for replicas that have lost their disks."
+		alert.Severity, alert.Message = v1.AlertCritical, fmt.Sprintf("Storage pool %s on %s is full.", p.Name, p.Node)
+		alert.Correction += " Then run 'holdfast doctor' for the replicas that have lost their disks."
 	}
-	return need
+	return alert
 }
 
-// Fill is how full a pool is, in percent: its data, or its metadata where that is fuller.
+// Fill returns how full a pool is, in percent: the usage of its data or of its metadata, whichever is higher.
 func Fill(st *model.PoolStatus) (percent float64, metadata bool) {
 	if st == nil || !st.Known || st.TotalKiB <= 0 {
 		return 0, false
@@ -64,46 +65,46 @@ func Fill(st *model.PoolStatus) (percent float64, metadata bool) {
 	return data, false
 }
 
-// What is said of a pool that fills up: not before this much is used, nor earlier than so many
-// days ahead.
+// A pool that is filling up raises an alert only if it is at least forecastMinPercent full and is expected to
+// be full within forecastMaxDays.
 const (
-	fillingFrom = 50
-	fillingDays = 21
+	forecastMinPercent = 50
+	forecastMaxDays    = 21
 )
 
-// fillsUp tells of a thin pool that will be full soon, while there is time to order disks.
-func (f *finder) fillsUp(p *model.Pool, fill float64) {
-	if fill < fillingFrom {
+// spaceForecast reports a thin pool that will be full soon, while there is still time to add disks.
+func (f *collector) spaceForecast(p *model.Pool, fill float64) {
+	if fill < forecastMinPercent {
 		return
 	}
-	ahead, known := space.Ahead(f.w, p.Node, p.Name)
-	if !known || ahead.FullInDays == 0 || ahead.FullInDays > fillingDays {
+	forecast, known := space.Forecast(f.w, p.Node, p.Name)
+	if !known || forecast.FullInDays == 0 || forecast.FullInDays > forecastMaxDays {
 		return
 	}
 	f.add("space "+model.Key(p.Node, p.Name), "", func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertSpace, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
-			Message: fmt.Sprintf("Storage pool %s on %s will be full in about %d days.", p.Name, p.Node, ahead.FullInDays),
-			Cause:   fmt.Sprintf("it grows by %s a day, as in the last weeks", name.FormatKiB(ahead.DailyKiB)), Correction: "Add space to it, or move volumes to other nodes.",
+			Message: fmt.Sprintf("Storage pool %s on %s will be full in about %d days.", p.Name, p.Node, forecast.FullInDays),
+			Cause:   fmt.Sprintf("it has grown by %s a day over the last weeks", name.FormatKiB(forecast.DailyKiB)), Correction: "Add space to it, or move volumes to other nodes.",
 			Command: "linstor space-reporting query"}
 	})
 }
 
-func (f *finder) space(p *model.Pool, st *model.PoolStatus) {
+func (f *collector) poolSpace(p *model.Pool, st *model.PoolStatus) {
 	fill, meta := Fill(st)
 	if fill < FillWarning {
-		f.fillsUp(p, fill)
+		f.spaceForecast(p, fill)
 		return
 	}
-	need := v1.Alert{Kind: v1.AlertSpace, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
+	alert := v1.Alert{Kind: v1.AlertSpace, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
 		Message: fmt.Sprintf("Storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill),
-		Cause:   "a thin pool that is full holds up all writes to it", Correction: "Add space to it, or move volumes to other nodes.",
+		Cause:   "a full thin pool blocks all writes to it", Correction: "Add space to it, or move volumes to other nodes.",
 		Command: "linstor storage-pool list -n " + p.Node}
 	if meta {
-		need.Message = fmt.Sprintf("The metadata of storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill)
-		need.Correction = "Extend the pool's metadata volume."
+		alert.Message = fmt.Sprintf("The metadata of storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill)
+		alert.Correction = "Extend the pool's metadata volume."
 	}
 	if fill >= FillCritical {
-		need.Severity = v1.AlertCritical
+		alert.Severity = v1.AlertCritical
 	}
-	f.add("space "+model.Key(p.Node, p.Name), "", func() v1.Alert { return need })
+	f.add("space "+model.Key(p.Node, p.Name), "", func() v1.Alert { return alert })
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// references reports settings that name a node, a storage pool or a resource group that does not exist.
-func (f *finder) references() {
+// references reports settings that refer to a node, a storage pool or a resource group that does not exist.
+func (f *collector) references() {
 	pools := map[string]bool{}
 	for p := range f.w.Pools.All {
 		pools[model.Key(p.Name)] = true
@@ -18,12 +18,12 @@ func (f *finder) references() {
 		owner, modify := "Resource group "+g.Name, "linstor resource-group modify "+g.Name
 		for _, pool := range slices.Concat(g.Filter.StoragePoolList, g.Filter.StoragePoolDisklessList) {
 			if !pools[model.Key(pool)] {
-				f.dangling(owner, "storage pool "+pool, "Create the pool, or choose others with '"+modify+"'.")
+				f.danglingReference(owner, "storage pool "+pool, "Create the pool, or choose others with '"+modify+"'.")
 			}
 		}
 		for _, node := range g.Filter.NodeNameList {
 			if _, ok := f.w.Nodes.Get(node); !ok {
-				f.dangling(owner, "node "+node, "Create the node, or choose others with '"+modify+"'.")
+				f.danglingReference(owner, "node "+node, "Create the node, or choose others with '"+modify+"'.")
 			}
 		}
 		f.propReferences("Resource group ", g.Name, g.Props, pools)
@@ -35,14 +35,14 @@ func (f *finder) references() {
 	for t := range f.w.Tokens.All {
 		for _, group := range t.Groups {
 			if _, ok := f.w.Groups.Get(group); !ok && t.Revoked == nil {
-				f.dangling("Token '"+t.Description+"'", "resource group "+group,
+				f.danglingReference("Token '"+t.Description+"'", "resource group "+group,
 					"Create the group, or revoke the token.")
 			}
 		}
 	}
 }
 
-func (f *finder) propReferences(kind, name string, props map[string]string, pools map[string]bool) {
+func (f *collector) propReferences(kind, name string, props map[string]string, pools map[string]bool) {
 	for key, value := range props {
 		missing := ""
 		switch {
@@ -60,7 +60,7 @@ func (f *finder) propReferences(kind, name string, props map[string]string, pool
 		if strings.HasPrefix(key, "Schedule/") {
 			fix = "Repeat 'backup schedule enable' with another --node, or without one."
 		}
-		f.dangling(kind+name, missing+value, fix)
+		f.danglingReference(kind+name, missing+value, fix)
 	}
 }
 
@@ -70,10 +70,10 @@ func namesNode(key string) bool {
 	return scheduled || key == "SnapshotShipping/SourceNode" || key == "SnapshotShipping/TargetNode"
 }
 
-func (f *finder) dangling(owner, missing, fix string) {
+func (f *collector) danglingReference(owner, missing, fix string) {
 	f.add("reference "+owner+" "+missing, "", func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertConfig, Severity: v1.AlertWarning, Correction: fix,
 			Message: owner + " refers to " + missing + ", which does not exist.",
-			Cause:   "it was deleted, or not created yet"}
+			Cause:   "it was deleted or has not been created yet"}
 	})
 }

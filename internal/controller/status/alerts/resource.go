@@ -13,11 +13,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-func (f *finder) resource(d *model.Definition, h Health) {
+func (f *collector) resource(d *model.Definition, h Health) {
 	f.healths[d] = h
-	tally(&f.out.Resources, h.State)
+	countState(&f.out.Resources, h.State)
 	if h.failed {
-		f.failed(d)
+		f.satelliteFailures(d)
 	}
 	if h.marked {
 		f.outOfSync(d)
@@ -25,22 +25,22 @@ func (f *finder) resource(d *model.Definition, h Health) {
 	if h.Unreplicated != nil {
 		f.unreplicated(d)
 	}
-	if h.Apart {
-		f.split(d)
+	if h.StandAlone {
+		f.standAlone(d)
 	}
 	if len(h.Suspended) > 0 {
 		f.suspended(d, h)
 	}
-	f.migrations(d, h)
+	f.blockedMigrations(d, h)
 	if h.State == StateEmpty {
-		f.empty(d)
+		f.noReplica(d)
 	}
-	if h.State == StateWhole || h.State == StateEmpty {
+	if h.State == StateHealthy || h.State == StateEmpty {
 		return
 	}
-	for node, c := range h.Copies {
-		if c == CopySilent && h.State != StateUnknown {
-			f.lacking[model.Key(node)]++
+	for node, c := range h.Replicas {
+		if c == ReplicaOffline && h.State != StateUnknown {
+			f.offlineReplicas[model.Key(node)]++
 		}
 	}
 	switch h.State {
@@ -50,71 +50,72 @@ func (f *finder) resource(d *model.Definition, h Health) {
 		f.unknown(d, h)
 	case StateDegraded:
 		f.degraded(d, h)
-	case StateWhole, StateUnreplicated, StateAwaited, StateMaking, StateSyncing, StateEmpty:
+	case StateHealthy, StateUnreplicated, StatePending, StateCreating, StateSyncing, StateEmpty:
 	}
 }
 
-// empty tells of volumes that no node has: the last copy went with its node, or none was made.
-func (f *finder) empty(d *model.Definition) {
+// noReplica reports a resource whose volumes have no diskful replica, because the last one was removed with
+// its node or none was created.
+func (f *collector) noReplica(d *model.Definition) {
 	if !slices.ContainsFunc(d.Volumes, func(v model.VolumeDefinition) bool { return v.Deleting == nil }) {
 		return
 	}
 	f.add("empty", d.Name, func() v1.Alert {
-		return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Message: "No node has a copy of the data.", Cause: "the last copy is gone, or none was made yet",
-			Correction: "Restore a backup or a snapshot, or have new, empty copies made; or delete the resource.",
+		return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Message: "No node has a diskful replica.", Cause: "the last replica was removed, or none was created yet",
+			Correction: "Restore a backup or a snapshot, create new, empty replicas, or delete the resource.",
 			Command:    "linstor " + replica.PlaceCommand(f.w, d)}
 	})
 }
 
-// on lists the nodes whose copies have a state.
-func (h Health) on(c Copy) []string {
+// nodesIn returns the nodes whose replicas are in the given state.
+func (h Health) nodesIn(c ReplicaState) []string {
 	var out []string
-	for _, node := range slices.Sorted(maps.Keys(h.Copies)) {
-		if h.Copies[node] == c {
+	for _, node := range slices.Sorted(maps.Keys(h.Replicas)) {
+		if h.Replicas[node] == c {
 			out = append(out, node)
 		}
 	}
 	return out
 }
 
-func (f *finder) unreachable(d *model.Definition, h Health) {
-	silent := h.on(CopySilent)
-	need := v1.Alert{Kind: v1.AlertUnreachable, Severity: v1.AlertCritical, Message: "No copy of the data can be used.", Command: "holdfast explain resource " + d.Name}
+func (f *collector) unreachable(d *model.Definition, h Health) {
+	offline := h.nodesIn(ReplicaOffline)
+	alert := v1.Alert{Kind: v1.AlertUnreachable, Severity: v1.AlertCritical, Message: "No replica of the data is usable.", Command: "holdfast explain resource " + d.Name}
 	if h.Unreplicated != nil {
-		need.Message = "An unreplicated disk cannot be used."
+		alert.Message = "An unreplicated disk cannot be used."
 	}
 	switch {
 	case d.DataLost != nil:
-		need.Message, need.Cause = "The data is lost: no node has a disk any more.", "the last disk was deleted or lost"
-		need.Correction = "Restore a backup or a snapshot, or delete the resource definition."
-		need.Command, need.Since = "linstor snapshot list -r "+d.Name, d.DataLost.UnixMilli()
-	case len(silent) > 0:
-		need.Cause = "copies are on " + describe.List(silent) + ", not heard from"
-		need.Correction = "Bring back " + describe.List(silent) + ". The data is there unless the disks are lost."
-		need.Since = f.silentSince(silent)
-	case len(h.on(CopyFailed)) > 0:
-		need.Cause = "the satellites of " + describe.List(h.on(CopyFailed)) + " could not bring it up"
-		need.Correction = "See what they report, and mend that."
+		alert.Message, alert.Cause = "The data is lost: no node has a disk anymore.", "the last disk was deleted or lost"
+		alert.Correction = "Restore a backup or a snapshot, or delete the resource definition."
+		alert.Command, alert.Since = "linstor snapshot list -r "+d.Name, d.DataLost.UnixMilli()
+	case len(offline) > 0:
+		alert.Cause = "replicas are on offline nodes: " + describe.List(offline)
+		alert.Correction = "Bring " + describe.List(offline) + " back online. The data is intact unless the disks are lost."
+		alert.Since = f.offlineSince(offline)
+	case len(h.nodesIn(ReplicaFailed)) > 0:
+		alert.Cause = "the satellites on " + describe.List(h.nodesIn(ReplicaFailed)) + " could not bring the resource up"
+		alert.Correction = "Check the errors that they report and fix the cause."
 	default:
-		need.Cause = "no copy on " + describe.List(h.on(CopyStale)) + " is up to date"
-		need.Correction = "Ask the doctor what is safe to do."
-		need.Command = "holdfast doctor " + d.Name
+		alert.Cause = "no replica on " + describe.List(h.nodesIn(ReplicaStale)) + " is UpToDate"
+		alert.Correction = "Run 'holdfast doctor' to see which actions are safe."
+		alert.Command = "holdfast doctor " + d.Name
 	}
-	f.add("unreachable "+need.Cause, d.Name, func() v1.Alert { return need })
+	f.add("unreachable "+alert.Cause, d.Name, func() v1.Alert { return alert })
 }
 
 // unknown reports a resource whose replicas are all on nodes with an offline satellite.
-func (f *finder) unknown(d *model.Definition, h Health) {
-	offline := slices.Concat(h.on(CopySilent), h.on(CopyAwaited))
+func (f *collector) unknown(d *model.Definition, h Health) {
+	offline := slices.Concat(h.nodesIn(ReplicaOffline), h.nodesIn(ReplicaPending))
 	f.add("unknown "+describe.List(offline), d.Name, func() v1.Alert {
-		return v1.Alert{Kind: v1.AlertUnknown, Severity: v1.AlertWarning, Since: f.silentSince(offline),
-			Message:    "It is not known whether the data can be used.",
-			Cause:      "no satellite answers on " + describe.List(offline) + "; I/O continues if only the satellite has stopped",
-			Correction: "Start the satellite, or the host, of " + describe.List(offline) + ".", Command: "linstor node list"}
+		return v1.Alert{Kind: v1.AlertUnknown, Severity: v1.AlertWarning, Since: f.offlineSince(offline),
+			Message:    "It is unknown whether the data is usable.",
+			Cause:      "the satellite is offline on " + describe.List(offline) + "; I/O continues if only the satellite has stopped",
+			Correction: "Start the satellite or the host of " + describe.List(offline) + ".", Command: "linstor node list"}
 	})
 }
 
-func (f *finder) silentSince(nodes []string) int64 {
+func (f *collector) offlineSince(nodes []string) int64 {
 	var first int64
 	for _, n := range nodes {
 		if st, ok := f.w.NodeStatus.Get(n); ok && (first == 0 || st.Since.UnixMilli() < first) {
@@ -124,12 +125,13 @@ func (f *finder) silentSince(nodes []string) int64 {
 	return first
 }
 
-// degraded names what no other need tells: silent nodes and failures have their own.
-func (f *finder) degraded(d *model.Definition, h Health) {
-	if stale := h.on(CopyStale); len(stale) > 0 && !h.Apart {
+// degraded reports the causes of degradation that have no alert of their own, unlike offline nodes and
+// satellite failures.
+func (f *collector) degraded(d *model.Definition, h Health) {
+	if stale := h.nodesIn(ReplicaStale); len(stale) > 0 && !h.StandAlone {
 		f.add("stale "+describe.List(stale), d.Name, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Message: "A copy on " + describe.List(stale) + " is not up to date.",
-				Cause: "nothing brings it up to date now", Correction: "Ask the doctor what holds it up.", Command: "holdfast doctor " + d.Name}
+			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Message: "The replica on " + describe.List(stale) + " is not UpToDate.",
+				Cause: "no resync is running", Correction: "Run 'holdfast doctor' to see what blocks the resync.", Command: "holdfast doctor " + d.Name}
 		})
 	}
 	if nodes := describe.List(h.Disconnected); nodes != "" {
@@ -144,31 +146,32 @@ func (f *finder) degraded(d *model.Definition, h Health) {
 		f.add("stalled "+nodes, d.Name, func() v1.Alert {
 			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning,
 				Message:    "Replication is stalled on " + nodes + ".",
-				Cause:      "a handshake or resync of DRBD makes no progress",
-				Correction: "The satellite reconnects as soon as that is safe. If the alert stays, run the doctor.",
+				Cause:      "a DRBD handshake or resync makes no progress",
+				Correction: "The satellite reconnects as soon as that is safe. If the alert persists, run 'holdfast doctor'.",
 				Command:    "holdfast doctor " + d.Name}
 		})
 	}
-	if missing := h.Want - len(h.Copies); missing > 0 {
+	if missing := h.Desired - len(h.Replicas); missing > 0 {
 		f.add("few "+d.Group, d.Name, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, ResourceGroup: d.Group, Message: fmt.Sprintf("There are fewer copies than resource group %s asks for.", d.Group),
-				Cause:      fmt.Sprintf("it asks for %d", h.Want),
-				Correction: "Place the missing ones; the plan says if there is room.", Command: "linstor resource-group adjust " + d.Group}
+			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, ResourceGroup: d.Group, Message: fmt.Sprintf("There are fewer replicas than resource group %s requires.", d.Group),
+				Cause:      fmt.Sprintf("its place count is %d", h.Desired),
+				Correction: "Place the missing replicas; the plan shows whether there is enough space.", Command: "linstor resource-group adjust " + d.Group}
 		})
 	}
 }
 
-// split reports StandAlone connections. The wording leaves open whether the data has diverged,
-// because only the doctor, which queries the nodes, can determine that.
-func (f *finder) split(d *model.Definition) {
+// standAlone reports StandAlone connections. The wording leaves open whether the data has diverged, because
+// only the doctor, which queries the nodes, can determine that.
+func (f *collector) standAlone(d *model.Definition) {
 	var first time.Time
 	nodes := map[string]bool{}
 	for r := range f.w.Resources.Under(d.Name) {
 		st, ok := f.w.ResourceStatus.Get(d.Name, r.Node)
-		if !ok || r.Deleting != nil || r.Inactive || !f.w.Online(r.Node) {
+		active := r.Deleting == nil && !r.Inactive
+		if !ok || !active || !f.w.Online(r.Node) {
 			continue
 		}
-		for peer, since := range st.Apart {
+		for peer, since := range st.StandAloneSince {
 			nodes[r.Node], nodes[peer] = true, true
 			if first.IsZero() || since.Before(first) {
 				first = since
@@ -179,35 +182,36 @@ func (f *finder) split(d *model.Definition) {
 	f.add("split "+d.Name, d.Name, func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertSplit, Severity: v1.AlertCritical, Message: fmt.Sprintf("%s no longer replicate to each other.", names),
 			Cause: "DRBD is disconnected (StandAlone); this may be a split brain", Since: first.UnixMilli(),
-			Correction: "Run the doctor: it shows whether the data has diverged, and how to reconnect.",
+			Correction: "Run 'holdfast doctor' to see whether the data has diverged and how to reconnect.",
 			Command:    "holdfast doctor " + d.Name}
 	})
 }
 
-func (f *finder) suspended(d *model.Definition, h Health) {
+func (f *collector) suspended(d *model.Definition, h Health) {
 	nodes, reasons := h.Suspended, map[string]bool{}
 	for _, m := range h.members {
 		if !slices.Contains(nodes, m.Node) {
 			continue
 		}
-		for _, why := range m.blockedBy() {
-			reasons[why] = true
+		for _, reason := range m.blockedBy() {
+			reasons[reason] = true
 		}
 	}
-	why := strings.Join(slices.Sorted(maps.Keys(reasons)), ", ")
-	f.add("suspended "+describe.List(nodes)+why, d.Name, func() v1.Alert {
-		return v1.Alert{Kind: v1.AlertSuspended, Severity: v1.AlertCritical, Message: "Writes are held on " + describe.List(nodes) + ".",
-			Cause:      "DRBD gives as reason: " + why,
-			Correction: "Ask the doctor: the cause can be offline nodes, failed disks or a full pool.",
+	reason := strings.Join(slices.Sorted(maps.Keys(reasons)), ", ")
+	f.add("suspended "+describe.List(nodes)+reason, d.Name, func() v1.Alert {
+		return v1.Alert{Kind: v1.AlertSuspended, Severity: v1.AlertCritical, Message: "I/O is suspended on " + describe.List(nodes) + ".",
+			Cause:      "reason reported by DRBD: " + reason,
+			Correction: "Run 'holdfast doctor'. Possible causes are offline nodes, failed disks or a full pool.",
 			Command:    "holdfast doctor " + d.Name}
 	})
 }
 
-// failed tells of what satellites could not do.
-func (f *finder) failed(d *model.Definition) {
+// satelliteFailures reports the instructions that satellites could not apply.
+func (f *collector) satelliteFailures(d *model.Definition) {
 	for r := range f.w.Resources.Under(d.Name) {
 		st, ok := f.w.ResourceStatus.Get(d.Name, r.Node)
-		if !ok || st.Progress != model.ProgressFailed || st.Problem == nil || !f.w.Online(r.Node) {
+		hasFailure := ok && st.Progress == model.ProgressFailed && st.Problem != nil
+		if !hasFailure || !f.w.Online(r.Node) {
 			continue
 		}
 		p := st.Problem

@@ -7,37 +7,37 @@ import (
 )
 
 // blockedRollback raises an alert for a rollback that cannot create its replicas.
-func (f *finder) blockedRollback(d *model.Definition) {
+func (f *collector) blockedRollback(d *model.Definition) {
 	if d.Rollback != nil && d.Deleting != nil {
 		// Such a resource is not evaluated, because it has no replicas for the moment.
-		state := StateMaking
+		state := StateCreating
 		if d.Rollback.Blocked != "" {
 			state = StateUnreachable
 		}
-		tally(&f.out.Resources, state)
+		countState(&f.out.Resources, state)
 	}
-	why := rollback.Blocked(f.w, d)
-	if why == "" {
+	cause := rollback.BlockedReason(f.w, d)
+	if cause == "" {
 		return
 	}
-	alert := v1.Alert{Kind: v1.AlertFailed, Severity: v1.AlertWarning, Cause: why,
+	alert := v1.Alert{Kind: v1.AlertFailed, Severity: v1.AlertWarning, Cause: cause,
 		Message:    "The rollback of " + d.Name + " to snapshot " + d.Rollback.Snapshot + " is waiting.",
 		Correction: "Fix the cause; the rollback then continues automatically.",
 		Command:    "holdfast explain resource " + d.Name}
 	if d.Deleting != nil {
 		alert.Kind, alert.Severity, alert.Since = v1.AlertUnreachable, v1.AlertCritical, d.Deleting.UnixMilli()
 	}
-	if rollback.Reversible(d) {
-		alert.Correction += " To cancel it and get the previous data back, roll back to the safety snapshot."
+	if rollback.IsReversible(d) {
+		alert.Correction += " To cancel it and restore the previous data, roll back to the safety snapshot."
 		alert.Command = "linstor snapshot rollback " + d.Name + " " + d.Rollback.Safety
 	}
 	f.add("rollback "+d.Name, d.Name, func() v1.Alert { return alert })
 }
 
 // failedRollbacks raises an alert for each failed rollback, until its safety snapshot is deleted.
-func (f *finder) failedRollbacks() {
+func (f *collector) failedRollbacks() {
 	for s := range f.w.Snapshots.All {
-		if !rollback.Failed(s) || s.Deleting != nil {
+		if !rollback.HasFailed(s) || s.Deleting != nil {
 			continue
 		}
 		f.add("failed rollback "+s.UUID, s.Definition, func() v1.Alert {

@@ -11,27 +11,27 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
-// services reports the gateway targets and promoter services that run on no node.
-func (f *finder) services() {
-	wanted := map[string]bool{}
+// services reports the gateway targets and promoter services that are not running on any node.
+func (f *collector) services() {
+	shouldRun := map[string]bool{}
 	for st := range f.w.NodeStatus.All {
 		for _, resource := range st.Services {
-			wanted[model.Key(resource)] = wanted[model.Key(resource)] || f.w.Online(st.Node)
+			shouldRun[model.Key(resource)] = shouldRun[model.Key(resource)] || f.w.Online(st.Node)
 		}
 	}
 	for t := range f.w.Targets.All {
 		ready := !slices.ContainsFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == 0 && !v.Ready })
-		wanted[model.Key(t.Definition)] = t.Serves() && ready
+		shouldRun[model.Key(t.Definition)] = t.ShouldRun() && ready
 		f.ioPolicy(t)
 	}
-	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+	for _, name := range slices.Sorted(maps.Keys(shouldRun)) {
 		d, ok := f.w.Definitions.Get(name)
-		if !wanted[name] || !ok || !f.runsNowhere(d) {
+		if !shouldRun[name] || !ok || !f.runsNowhere(d) {
 			continue
 		}
 		f.add("service", d.Name, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertService, Severity: v1.AlertCritical, Message: "The service runs on no node.",
-				Cause: "a node needs quorum, up-to-date data and services that start",
+			return v1.Alert{Kind: v1.AlertService, Severity: v1.AlertCritical, Message: "The service is not running on any node.",
+				Cause: "no node has quorum, UpToDate data and services that start successfully",
 				Correction: "See 'journalctl -u holdfast-satellite' on its nodes, and 'holdfast doctor " + d.Name +
 					"'.",
 				Command: "holdfast explain resource " + d.Name}
@@ -39,19 +39,19 @@ func (f *finder) services() {
 	}
 }
 
-// runsNowhere reports whether a resource is known to be promoted on no node.
-func (f *finder) runsNowhere(d *model.Definition) bool {
+// runsNowhere reports whether a resource is known not to be Primary on any node.
+func (f *collector) runsNowhere(d *model.Definition) bool {
 	h, ok := f.healths[d]
-	if !ok || slices.Contains([]State{StateAwaited, StateUnknown, StateMaking}, h.State) {
+	if !ok || slices.Contains([]State{StatePending, StateUnknown, StateCreating}, h.State) {
 		return false
 	}
 	return !slices.ContainsFunc(h.members, func(m member) bool {
-		return replica.InUse(f.w, m.Resource) || snapshotting.MayWrite(f.w, m.Resource)
+		return replica.IsInUse(f.w, m.Resource) || snapshotting.MayBePrimary(f.w, m.Resource)
 	})
 }
 
 // ioPolicy reports a target whose clients would get I/O errors in a failover.
-func (f *finder) ioPolicy(t *model.Target) {
+func (f *collector) ioPolicy(t *model.Target) {
 	d, ok := f.w.Definitions.Get(t.Definition)
 	if !ok || t.Deleting != nil || gatewayconf.SuspendsIO(f.w, d) {
 		return
@@ -66,16 +66,16 @@ func (f *finder) ioPolicy(t *model.Target) {
 	})
 }
 
-// files reports the target files and external files that a node does not have as configured.
-func (f *finder) files(n *model.Node) {
+// files reports the target files and external files that a node could not apply.
+func (f *collector) files(n *model.Node) {
 	st, ok := f.w.NodeStatus.Get(n.Name)
 	if !ok || !f.w.Online(n.Name) {
 		return
 	}
 	add := func(kind string, problems map[string]string, command string) {
-		for path, why := range problems {
+		for path, cause := range problems {
 			f.add("file "+n.Name+" "+path, "", func() v1.Alert {
-				return v1.Alert{Kind: kind, Severity: v1.AlertWarning, Node: n.Name, Cause: why, Command: command,
+				return v1.Alert{Kind: kind, Severity: v1.AlertWarning, Node: n.Name, Cause: cause, Command: command,
 					Message:    "Node " + n.Name + " cannot apply " + path + ".",
 					Correction: "Fix the cause; the satellite retries automatically."}
 			})

@@ -6,33 +6,33 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// discountUnreplicated corrects the health of a resource whose disks have different data. They are not
-// replicas of each other, so that the resource is only as available as its worst disk.
-func (h *Health) discountUnreplicated() {
-	var room [8]*model.Resource
-	replicas := room[:0]
+// adjustForUnreplicated corrects the health of a resource whose disks have different data. They are not
+// replicas of each other, so the resource is only as available as its worst disk.
+func (h *Health) adjustForUnreplicated() {
+	var buf [8]*model.Resource
+	replicas := buf[:0]
 	for _, m := range h.members {
 		replicas = append(replicas, m.Resource)
 	}
 	if h.Unreplicated = replica.UnreplicatedAmong(replicas); h.Unreplicated == nil || h.State == StateEmpty {
 		return
 	}
-	for _, node := range h.on(CopyGood) {
-		h.Copies[node] = CopyUnreplicated
+	for _, node := range h.nodesIn(ReplicaHealthy) {
+		h.Replicas[node] = ReplicaUnreplicated
 	}
-	h.Want, h.Good = 1, min(h.Good, 1)
+	h.Desired, h.Usable = 1, min(h.Usable, 1)
 	switch h.State {
-	case StateWhole:
+	case StateHealthy:
 		h.State = StateUnreplicated
 	case StateSyncing:
-		h.State = StateMaking
+		h.State = StateCreating
 	case StateDegraded:
-		h.State = withoutGoodCopy(*h)
-	case StateUnreplicated, StateAwaited, StateMaking, StateUnreachable, StateUnknown, StateEmpty:
+		h.State = stateWithoutUsableReplica(*h)
+	case StateUnreplicated, StatePending, StateCreating, StateUnreachable, StateUnknown, StateEmpty:
 	}
 }
 
-func (f *finder) unreplicated(d *model.Definition) {
+func (f *collector) unreplicated(d *model.Definition) {
 	f.add("unreplicated", d.Name, func() v1.Alert {
 		return v1.Alert{Kind: v1.AlertUnreplicated, Severity: v1.AlertWarning,
 			Message: "The disks on different nodes are not replicated.",

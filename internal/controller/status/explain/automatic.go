@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Keys of what happens by itself.
+// Property keys of the automatic actions.
 const (
 	keyAutoDiskful = "DrbdOptions/auto-diskful"
 	keyVerify      = "DrbdOptions/Net/verify-alg"
@@ -23,13 +23,15 @@ const (
 	keyFreezeBlock = "Linstor/Drbd/freeze-block-size"
 )
 
-// moment writes a point in time as people read it.
-func moment(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
+// formatTime formats a time for display.
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
-// gettingDisk says when a diskless replica in use gets a disk by itself.
-func gettingDisk(w *model.World, d *model.Definition, r *model.Resource) (missing, why, fix string) {
+// explainAutoDiskful explains when a diskless replica that is in use automatically gets a disk.
+func explainAutoDiskful(w *model.World, d *model.Definition, r *model.Resource) (missing, reason, fix string) {
 	st, ok := w.ResourceStatus.Get(d.Name, r.Node)
-	if !ok || st.InUseSince == nil || r.Diskless == model.Diskful || r.Toggle != model.ToggleNone || r.Deleting != nil || !replica.InUse(w, r) {
+	diskless := r.Diskless != model.Diskful && r.Toggle == model.ToggleNone && r.Deleting == nil
+	inUse := ok && st.InUseSince != nil && replica.IsInUse(w, r)
+	if !diskless || !inUse {
 		return "", "", ""
 	}
 	v, _ := prop.Get(keyAutoDiskful, w.AddReplica(w.Scope(d), r.Node, r.Props).AutoDiskfulOptions()...)
@@ -38,71 +40,71 @@ func gettingDisk(w *model.World, d *model.Definition, r *model.Resource) (missin
 		return "", "", ""
 	}
 	at := st.InUseSince.Add(time.Duration(minutes) * time.Minute)
-	return "it gets a disk once it has been in use until " + moment(at),
-		"property " + keyAutoDiskful + " is " + v + " minutes", "If it stays diskless after that, 'explain placement' shows why the node has no place for it."
+	return "it gets a disk if it remains in use until " + formatTime(at),
+		"property " + keyAutoDiskful + " is " + v + " minutes", "If it remains diskless after that, 'explain placement' shows why the disk cannot be placed on the node."
 }
 
-// givingUp says when the node of a replica is given up, and the replica made elsewhere.
-func givingUp(w *model.World, _ *model.Definition, r *model.Resource) (missing, why, fix string) {
+// explainEviction explains when the node of a replica is evicted and the replica is replaced elsewhere.
+func explainEviction(w *model.World, _ *model.Definition, r *model.Resource) (missing, reason, fix string) {
 	n, ok := w.Nodes.Get(r.Node)
 	if !ok {
 		return "", "", ""
 	}
 	if n.Evicted {
-		return "the node was evicted", "it stayed away for too long; missing replicas are made on other nodes",
-			"Use 'node restore " + n.Name + "' when it is back, or 'node lost " + n.Name + "' if it never will be."
+		return "the node was evicted", "it was offline for too long; missing replicas are created on other nodes",
+			"Use 'node restore " + n.Name + "' when it is back online, or 'node lost " + n.Name + "' if it will not return."
 	}
-	at, armed := replica.EvictionTime(w, n)
-	if !armed || r.Deleting != nil {
+	at, scheduled := replica.EvictionTime(w, n)
+	if !scheduled || r.Deleting != nil {
 		return "", "", ""
 	}
-	return "the node is given up if it stays away until " + moment(at),
-		"automatic eviction is on, unless other nodes still have a DRBD connection to it or too many nodes are away",
-		"Start the satellite there; property DrbdOptions/AutoEvictAllowEviction of the node switches eviction off."
+	return "the node will be evicted if it remains offline until " + formatTime(at),
+		"automatic eviction is enabled; it is skipped while other nodes still have a DRBD connection to the node or too many nodes are offline",
+		"Start the satellite on the node. To disable eviction, set the node's property DrbdOptions/AutoEvictAllowEviction to false."
 }
 
-// warned has what DRBD's layer says of a replica that works all the same.
-func warned(w *model.World, d *model.Definition, r *model.Resource) (missing, why, fix string) {
+// explainWarnings returns the DRBD layer's warnings about a replica that is otherwise working.
+func explainWarnings(w *model.World, d *model.Definition, r *model.Resource) (missing, reason, fix string) {
 	st, ok := w.ResourceStatus.Get(d.Name, r.Node)
 	if !ok || st.DRBD == nil {
 		return "", "", ""
 	}
 	var out []string
-	for _, said := range st.DRBD.Warnings {
-		if !strings.Contains(said, replica.KeySkipDisk) {
-			out = append(out, strings.TrimSuffix(said, "."))
+	for _, warning := range st.DRBD.Warnings {
+		if !strings.Contains(warning, replica.KeySkipDisk) {
+			out = append(out, strings.TrimSuffix(warning, "."))
 		}
 	}
 	if len(out) == 0 {
 		return "", "", ""
 	}
-	return "not all settings are in force", strings.Join(out, "; "), ""
+	return "some settings are not in effect", strings.Join(out, "; "), ""
 }
 
-// verify says with which algorithm replicas are compared.
-func verify(w *model.World, d *model.Definition) []v1.Explanation {
+// explainVerifyAlg explains which algorithm is used for online verification.
+func explainVerifyAlg(w *model.World, d *model.Definition) []v1.Explanation {
 	e := v1.Explanation{Object: "verify algorithm of " + describe.DefinitionName(d.Name), Observed: "none"}
-	off, _ := w.Prop(d, keyVerifyOff)
+	disabled, _ := w.Prop(d, keyVerifyOff)
 	user, byUser := w.Prop(d, keyVerify)
 	switch {
 	case byUser:
 		e.Observed, e.Reason = user, "a user has set property "+keyVerify
-	case prop.IsTrue(off):
-		e.Reason = "property " + keyVerifyOff + " leaves it to the user"
+	case prop.IsTrue(disabled):
+		e.Reason = "property " + keyVerifyOff + " disables the automatic choice"
 	case d.Props[keyAutoVerify] != "":
-		e.Observed, e.Reason = d.Props[keyAutoVerify], "the first allowed algorithm that the kernels of all nodes have"
+		e.Observed, e.Reason = d.Props[keyAutoVerify], "the first allowed algorithm that the kernels of all nodes support"
 	default:
-		e.Reason = "no allowed algorithm is known to be in the kernels of all nodes"
-		e.Correction = "Set " + keyVerify + ", or allow more with DrbdOptions/auto-verify-algo-allowed-user-list."
-		if untold := untoldCrypto(w, d); len(untold) > 0 {
-			e.Reason, e.Correction = "it is not known which algorithms "+describe.NodeNames(untold)+" can use", ""
+		e.Reason = "no allowed algorithm is known to be supported by the kernels of all nodes"
+		e.Correction = "Set " + keyVerify + ", or allow more algorithms with DrbdOptions/auto-verify-algo-allowed-user-list."
+		if unknown := nodesWithUnknownCrypto(w, d); len(unknown) > 0 {
+			e.Reason, e.Correction = "it is unknown which algorithms "+describe.NodeNames(unknown)+" can use", ""
 		}
 	}
 	return []v1.Explanation{e}
 }
 
-// untoldCrypto lists the nodes that have not told what their kernels have.
-func untoldCrypto(w *model.World, d *model.Definition) []string {
+// nodesWithUnknownCrypto returns the nodes that have not reported which algorithms their kernels support.
+func nodesWithUnknownCrypto(w *model.World, d *model.Definition) []string {
 	var out []string
 	for r := range w.Resources.Under(d.Name) {
 		if st, ok := w.NodeStatus.Get(r.Node); !ok || st.Host == nil || st.Host.Crypto == nil {
@@ -112,29 +114,30 @@ func untoldCrypto(w *model.World, d *model.Definition) []string {
 	return out
 }
 
-// balance says why the number of replicas is not as wanted, and when that changes by
-// itself.
-func balance(w *model.World, d *model.Definition) []v1.Explanation {
-	want, have := replica.Wanted(w, d), replica.Staying(w, d.Name)
-	if want == 0 || have == want || d.Deleting != nil || !replica.Replicated(d) {
+// explainBalancing explains why the replica count differs from the place count, and when balancing will
+// correct it.
+func explainBalancing(w *model.World, d *model.Definition) []v1.Explanation {
+	want, have := replica.DesiredCount(w, d), replica.EventualDiskfulCount(w, d.Name)
+	differs := want != 0 && have != want
+	if !differs || d.Deleting != nil || !replica.IsReplicated(d) {
 		return nil
 	}
-	e := v1.Explanation{Object: "balancing of " + describe.DefinitionName(d.Name), Desired: plural(want), Observed: plural(have)}
-	if !placement.Balances(w, d) {
-		e.Reason, e.Correction = "property BalanceResourcesEnabled is false", "Set it to true, or place and delete replicas by hand."
+	e := v1.Explanation{Object: "balancing of " + describe.DefinitionName(d.Name), Desired: diskfulReplicas(want), Observed: diskfulReplicas(have)}
+	if !placement.IsBalanced(w, d) {
+		e.Reason, e.Correction = "property BalanceResourcesEnabled is false", "Set it to true, or place and delete replicas manually."
 		return []v1.Explanation{e}
 	}
-	why, notBefore := placement.BalanceWaits(w, d.Name)
-	e.Missing = "balancing looks every " + placement.BalanceInterval(w).String() + " and goes on once all is calm"
+	reason, notBefore := placement.BalanceBlockers(w, d.Name)
+	e.Missing = "balancing runs every " + placement.BalanceInterval(w).String() + " and acts once the resource is stable"
 	if !notBefore.IsZero() {
-		why = append(why, "replicas are left alone until "+moment(notBefore)+", as property BalanceResourcesGracePeriod says")
+		reason = append(reason, "replicas are not changed until "+formatTime(notBefore)+", according to property BalanceResourcesGracePeriod")
 	}
-	e.Reason = strings.Join(why, "; ")
+	e.Reason = strings.Join(reason, "; ")
 	return []v1.Explanation{e}
 }
 
-// blockSizes says where the block sizes of volumes come from, where they are not DRBD's.
-func blockSizes(d *model.Definition) []v1.Explanation {
+// explainBlockSizes explains the block sizes of the volumes that do not use DRBD's default.
+func explainBlockSizes(d *model.Definition) []v1.Explanation {
 	var out []v1.Explanation
 	for _, vd := range d.Volumes {
 		size := vd.Props[keyBlockSize]
@@ -142,9 +145,9 @@ func blockSizes(d *model.Definition) []v1.Explanation {
 			continue
 		}
 		e := v1.Explanation{Object: "block size of " + describe.VolumeDefinitionName(d.Name, vd.Number), Observed: size + " bytes",
-			Reason: "no storage below may have larger blocks"}
+			Reason: "no backing storage may have larger blocks"}
 		if prop.IsTrue(vd.Props[keyFreezeBlock]) {
-			e.Reason += "; it stays, as the volume has been in use"
+			e.Reason += "; it is frozen because the volume has been used"
 		}
 		out = append(out, e)
 	}

@@ -5,8 +5,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Definition renders a resource definition, with its volumes where asked.
-func Definition(w *model.World, d *model.Definition, volumes bool) v1.ResourceDefinition {
+// Definition renders a resource definition, optionally with its volume definitions.
+func Definition(w *model.World, d *model.Definition, withVolumes bool) v1.ResourceDefinition {
 	out := v1.ResourceDefinition{Name: d.Name, ExternalName: d.ExternalName, Props: Props(d.Props), UUID: d.UUID,
 		ResourceGroupName: groupName(w, d), LayerData: definitionLayers(w, d)}
 	switch {
@@ -22,7 +22,7 @@ func Definition(w *model.World, d *model.Definition, volumes bool) v1.ResourceDe
 	case d.Clone.Snapshot != "":
 		out.Flags = append(out.Flags, "CLONING")
 	}
-	if volumes {
+	if withVolumes {
 		for _, v := range d.Volumes {
 			out.VolumeDefinitions = append(out.VolumeDefinitions, VolumeDefinition(d, v))
 		}

@@ -1,4 +1,3 @@
-// Package render renders state as the API's bodies and as the words of its answers.
-// It is pure; every list and every single GET of an object goes through it, so
-// that an object looks the same wherever it appears.
+// Package render converts the cluster state to API response bodies and status text. It is pure. Every list
+// and every GET of a single object uses it, so that an object looks the same wherever it appears.
 package render

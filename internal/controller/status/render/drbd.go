@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// defaultTransport is what replicas are connected by where nobody has chosen.
+// defaultTransport is the DRBD transport that is used if none is configured.
 const defaultTransport = "IP"
 
 func drbdDefinition(w *model.World, d *model.Definition) *v1.DrbdResourceDefinitionLayer {
@@ -25,7 +25,7 @@ func drbdDefinition(w *model.World, d *model.Definition) *v1.DrbdResourceDefinit
 		AlStripeSizeKiB: drbd.DefaultALStripeSizeKiB, Port: port, TransportType: cmp.Or(d.DRBD.Transport, defaultTransport)}
 }
 
-// drbdResource is the DRBD layer of a replica with what its satellite reported.
+// drbdResource renders the DRBD layer of a replica with the state that its satellite reported.
 func drbdResource(w *model.World, d *model.Definition, r *model.Resource, st *model.ResourceStatus) *v1.DrbdResource {
 	def := drbdDefinition(w, d)
 	out := &v1.DrbdResource{DRBDResourceDefinition: def, PeerSlots: def.PeerSlots, AlStripes: drbd.DefaultALStripes, AlSize: drbd.DefaultALStripeSizeKiB,
@@ -53,7 +53,7 @@ func drbdResource(w *model.World, d *model.Definition, r *model.Resource, st *mo
 	return out
 }
 
-// connectionMessage is a connection's state in the words that clients know.
+// connectionMessage maps a connection state to a value that clients recognize.
 func connectionMessage(state string) string {
 	if slices.Contains(drbd.ConnectionStates(), state) {
 		return state
@@ -66,11 +66,11 @@ func drbdFlags(d *model.Definition, r *model.Resource) []string {
 	if r.Deleting != nil {
 		out = append(out, "DELETE")
 	}
-	if membership.Diskless(r) {
+	if membership.IsDiskless(r) {
 		out = append(out, "DISKLESS")
 	}
 	out = append(out, toggleFlags(r.Toggle)...)
-	if len(r.Volumes) > 0 && !membership.Diskless(r) && !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
+	if len(r.Volumes) > 0 && !membership.IsDiskless(r) && !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
 		vd, ok := d.Volume(v.Number)
 		return ok && !vd.Initialized
 	}) {
@@ -82,7 +82,7 @@ func drbdFlags(d *model.Definition, r *model.Resource) []string {
 	return out
 }
 
-// toggleFlags name how far a change between diskful and diskless has come.
+// toggleFlags returns the flags that show the phase of a toggle between diskful and diskless.
 func toggleFlags(t model.Toggle) []string {
 	switch t {
 	case model.ToggleNone:
@@ -111,7 +111,7 @@ func drbdVolume(d *model.Definition, v model.Volume, vs model.VolumeStatus) v1.D
 	return out
 }
 
-// replicationStates is how a volume is in step with each peer.
+// replicationStates returns the replication state of a volume toward each peer.
 func replicationStates(report *link.DRBDReport, number int) map[string]*v1.ReplicationState {
 	if report == nil {
 		return nil
@@ -136,7 +136,7 @@ func replicationStates(report *link.DRBDReport, number int) map[string]*v1.Repli
 	return out
 }
 
-// volumeFlags are those of one volume of a replica.
+// volumeFlags returns the flags of one volume of a replica.
 func volumeFlags(d *model.Definition, r *model.Resource, v model.Volume, vs model.VolumeStatus) []string {
 	vd, ok := d.Volume(v.Number)
 	if !ok {
@@ -146,11 +146,11 @@ func volumeFlags(d *model.Definition, r *model.Resource, v model.Volume, vs mode
 	if vd.Deleting != nil {
 		out = append(out, "DELETE")
 	}
-	if r.Deleting != nil || membership.Diskless(r) && model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
+	if r.Deleting != nil || membership.IsDiskless(r) && model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return out
 	}
-	short := !vd.Gross && vs.UsableKiB > 0 && vs.UsableKiB < vd.SizeKiB
-	if vd.Resize != nil || short {
+	tooSmall := !vd.Gross && vs.UsableKiB > 0 && vs.UsableKiB < vd.SizeKiB
+	if vd.Resize != nil || tooSmall {
 		out = append(out, "RESIZE")
 	}
 	if vd.Resize != nil && vd.Resize.Node != "" && model.Key(vd.Resize.Node) == model.Key(r.Node) {

@@ -6,11 +6,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// keySkipDisk keeps DRBD away from the disks of a replica.
+// keySkipDisk is the property that prevents DRBD from attaching the disks of a replica.
 const keySkipDisk = "DrbdOptions/SkipDisk"
 
-// effectiveProps are the inherited properties of a replica that clients look at: the
-// value that counts, and the objects further away that have one, too.
+// effectiveProps returns the inherited properties of a replica that clients read: the effective value, and
+// the overridden values from higher levels.
 func effectiveProps(w *model.World, d *model.Definition, r *model.Resource) map[string]*v1.EffectivePropertiesMapValue {
 	if d == nil || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return nil

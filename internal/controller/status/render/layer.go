@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// layerObject renders the stack as the tree that clients walk. Further devices of a
-// layer are children beside the data's.
+// layerObject renders the layer stack as the tree that clients traverse. The auxiliary devices of a layer are
+// children next to the data device.
 func layerObject(w *model.World, d *model.Definition, r *model.Resource) *v1.ResourceLayer {
 	if d == nil {
 		return nil
@@ -47,7 +47,7 @@ func layerNode(w *model.World, d *model.Definition, r *model.Resource, st *model
 	return node
 }
 
-// partLayers are the further devices that a layer has.
+// partLayers renders the auxiliary devices of a layer.
 func partLayers(r *model.Resource, st *model.ResourceStatus, layer v1.LayerType) []v1.ResourceLayer {
 	var out []v1.ResourceLayer
 	row, _ := capability.LayerOf(layer)
@@ -92,7 +92,7 @@ func layerStatus(vs model.VolumeStatus, kind v1.LayerType, suffix string) model.
 	return model.LayerStatus{Layer: kind}
 }
 
-// volumeLayers is the flat list of a volume's layers, top first.
+// volumeLayers renders a volume's layers as a flat list, top first.
 func volumeLayers(d *model.Definition, r *model.Resource, v model.Volume, vs model.VolumeStatus) []v1.VolumeLayer {
 	var out []v1.VolumeLayer
 	for _, kind := range r.Stack {

@@ -16,10 +16,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
-// TestReplicatedResource: what clients see of a replica that resyncs, with its metadata
-// on a device of its own.
+// TestReplicatedResource checks how clients see a replica that is resyncing and has external metadata.
 func TestReplicatedResource(t *testing.T) {
 	stack := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeLuks, v1.LayerTypeStorage}
 	yes, no := true, false
@@ -27,7 +26,7 @@ func TestReplicatedResource(t *testing.T) {
 	tx.PutNode(&model.Node{Name: "a", UUID: "a", Type: model.NodeSatellite})
 	tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOnline})
 	tx.PutPool(&model.Pool{Node: "a", Name: "p", Kind: v1.ProviderKindLvmThin})
-	// The secret must not be found in the answer.
+	// The secret must not appear in the response.
 	tx.PutDefinition(&model.Definition{Name: "web", UUID: "d", Stack: stack, DRBD: model.DRBDDefinition{Secret: "c2VjcmV0"},
 		Volumes: []model.VolumeDefinition{{Number: 0, UUID: "vd", SizeKiB: 2048, Minor: 1000, Initialized: true, Resize: &model.Resize{FromKiB: 1024, Node: "a"}}}})
 	r := &model.Resource{Definition: "web", Node: "a", UUID: "r", Stack: stack, DRBD: &model.ReplicaDRBD{NodeID: 1, Ports: []int{7000}, PeerSlots: 7},
@@ -63,14 +62,14 @@ func TestReplicatedResource(t *testing.T) {
 	}
 }
 
-// TestJoiningReplica: what clients see of a copy that takes no part yet is not its storage.
+// For a replica that has not joined yet, clients must not see the state or path of its backing storage.
 func TestJoiningReplica(t *testing.T) {
 	stack := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
 	tx := model.NewWorld().Begin(model.Env{Now: time.Unix(1, 0)})
 	tx.PutNode(&model.Node{Name: "a", UUID: "a", Type: model.NodeSatellite})
 	tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOnline})
 	tx.PutDefinition(&model.Definition{Name: "web", UUID: "d", Stack: stack, Volumes: []model.VolumeDefinition{{Number: 0, UUID: "vd", SizeKiB: 2048, Minor: 1000, Initialized: true}}})
-	r := &model.Resource{Definition: "web", Node: "a", UUID: "r", Stack: stack, DRBD: &model.ReplicaDRBD{NodeID: 1, Ports: []int{7000}, PeerSlots: 7, Membership: model.Membership{Stage: model.StageOut}},
+	r := &model.Resource{Definition: "web", Node: "a", UUID: "r", Stack: stack, DRBD: &model.ReplicaDRBD{NodeID: 1, Ports: []int{7000}, PeerSlots: 7, Membership: model.Membership{Stage: model.StageExcluded}},
 		Volumes: []model.Volume{{Number: 0, UUID: "v", Pool: "p"}}}
 	tx.PutResource(r)
 	tx.SetResourceStatus(&model.ResourceStatus{Definition: "web", Node: "a", Progress: model.ProgressReady,

@@ -7,24 +7,24 @@ import (
 	"github.com/holdfast-storage/holdfast/api/link/v1"
 )
 
-// named is how many leftovers are named; more are counted.
-const named = 8
+// maxListed is the number of leftovers that are listed by name. The rest are only counted.
+const maxListed = 8
 
-// Leftovers says what can be done about DRBD resources of a host that the cluster has no replica
-// for; empty where there are none.
+// Leftovers returns advice about DRBD resources on a host for which the cluster has no replica, or "" if
+// there are none.
 func Leftovers(rs []link.DRBDRunning) string {
 	if len(rs) == 0 {
 		return ""
 	}
 	var names []string
-	for _, r := range rs[:min(len(rs), named)] {
+	for _, r := range rs[:min(len(rs), maxListed)] {
 		names = append(names, r.Name)
 	}
 	text := strings.Join(names, ", ")
-	if more := len(rs) - named; more > 0 {
+	if more := len(rs) - maxListed; more > 0 {
 		text += " and " + strconv.Itoa(more) + " more"
 	}
-	return "DRBD runs resources here that the cluster has no replica for: " + text + ". They are left alone, and new volumes get other minor numbers and ports. " +
-		"They may hold data that nothing else has, above all after an old copy of the controller's database was restored: look into them " +
-		"before you stop one with 'drbdsetup down'; reconnect the node afterwards."
+	return "DRBD is running resources on this node for which the cluster has no replica: " + text + ". Holdfast does not touch them, and new volumes get other minor numbers and ports. " +
+		"They may hold data that exists nowhere else, especially after an old backup of the controller's database was restored. Inspect them " +
+		"before you stop one with 'drbdsetup down', and reconnect the node afterwards."
 }

@@ -8,31 +8,31 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Node renders a node with its connection.
+// Node renders a node with its connection state.
 func Node(w *model.World, n *model.Node) v1.Node {
 	out := v1.Node{Name: n.Name, Type: string(n.Type), Props: Props(NodeProps(n)), UUID: n.UUID, Flags: nodeFlags(n), Platform: "LINUX"}
 	for _, i := range n.Interfaces {
 		out.NetInterfaces = append(out.NetInterfaces, Interface(n, i))
 	}
 	st, ok := w.NodeStatus.Get(n.Name)
-	out.ConnectionStatus = string(connection(n, st, ok))
+	out.ConnectionStatus = string(connectionState(n, st, ok))
 	if ok && st.Host != nil {
 		out.StorageProviders, out.ResourceLayers = st.Host.Providers, st.Host.Layers
 		out.UnsupportedProviders, out.UnsupportedLayers = st.Host.UnsupportedProviders, st.Host.UnsupportedLayers
 		out.OsVariant, out.Warnings = st.Host.OS, st.Host.Warnings
-		out.Unauthenticated = st.Host.Plain
+		out.Unauthenticated = st.Host.Plaintext
 		out.Versions = withProp(st.Host.Versions, "satellite", st.Host.Version)
 	}
-	out.OpenAPI = w.Guard().Open
+	out.OpenAPI = w.ControllerStatus().Unauthenticated
 	if a := w.Authority(); a != nil && n.Identity != "" {
 		out.Identity, out.Cluster = n.Identity, a.Cluster
 	}
-	if at, armed := replica.EvictionTime(w, n); armed {
+	if at, scheduled := replica.EvictionTime(w, n); scheduled {
 		out.EvictionTimestamp = at.UnixMilli()
 	}
 	if ok && st.State != model.ConnOnline {
 		since := st.Since.UnixMilli()
-		out.ConnectionReason, out.ConnectionSince = st.Why, &since
+		out.ConnectionReason, out.ConnectionSince = st.Reason, &since
 	} else if ok {
 		since := st.Since.UnixMilli()
 		out.ConnectionSince = &since
@@ -40,16 +40,16 @@ func Node(w *model.World, n *model.Node) v1.Node {
 	return out
 }
 
-// KeyActive is the property that names the interface by which a satellite is reached.
+// KeyActive is the property that names the interface through which a satellite is reached.
 const KeyActive = "CurStltConnName"
 
-// NodeProps are the properties of a node together with the one that follows from its
-// interfaces.
+// NodeProps returns the properties of a node, including the property that is derived from its active
+// interface.
 func NodeProps(n *model.Node) map[string]string {
 	return withProp(n.Props, KeyActive, n.Active)
 }
 
-// withProp is a set of properties with a further one; an empty value adds none.
+// withProp returns props with one additional property. An empty value adds nothing.
 func withProp(props map[string]string, key, value string) map[string]string {
 	if value == "" {
 		return props
@@ -60,10 +60,10 @@ func withProp(props map[string]string, key, value string) map[string]string {
 	return out
 }
 
-func connection(n *model.Node, st *model.NodeStatus, known bool) model.ConnState {
+func connectionState(n *model.Node, st *model.NodeStatus, known bool) model.ConnState {
 	switch {
 	case !n.Type.HasSatellite():
-		// The clients show a node without a satellite as online.
+		// Clients expect a node without a satellite to be shown as online.
 		return model.ConnOnline
 	case n.Active == "":
 		return model.ConnNoSatellite
@@ -87,7 +87,7 @@ func nodeFlags(n *model.Node) []string {
 	return flags
 }
 
-// Interface renders a net interface.
+// Interface renders a network interface.
 func Interface(n *model.Node, i model.NetInterface) v1.NetInterface {
 	active := model.Key(n.Active) == model.Key(i.Name)
 	out := v1.NetInterface{Name: i.Name, Address: i.Address, UUID: i.UUID, SatelliteEncryptionType: i.Encryption, IsActive: &active}

@@ -8,9 +8,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// What brings a node back depends on what keeps it away.
-func TestBackOnline(t *testing.T) {
-	for state, says := range map[model.ConnState]string{
+// The correction for an offline node depends on why it is offline.
+func TestOfflineCorrection(t *testing.T) {
+	for state, want := range map[model.ConnState]string{
 		model.ConnOffline:         "Start the satellite",
 		model.ConnVersionMismatch: "Upgrade the older",
 		model.ConnOtherController: "Stop the other controller",
@@ -19,11 +19,11 @@ func TestBackOnline(t *testing.T) {
 	} {
 		tx := model.NewWorld().Begin(model.Env{})
 		tx.SetNodeStatus(&model.NodeStatus{Node: "n1", State: state})
-		if got := describe.BackOnline(tx.World, "n1"); !strings.Contains(got, says) {
-			t.Errorf("%s: %q, want %q", state, got, says)
+		if got := describe.OfflineCorrection(tx.World, "n1"); !strings.Contains(got, want) {
+			t.Errorf("%s: %q, want %q", state, got, want)
 		}
 	}
-	if got := describe.BackOnline(model.NewWorld(), "n1"); !strings.Contains(got, "Start the satellite") {
+	if got := describe.OfflineCorrection(model.NewWorld(), "n1"); !strings.Contains(got, "Start the satellite") {
 		t.Errorf("never connected: %q", got)
 	}
 }

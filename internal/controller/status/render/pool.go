@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Pool renders a storage pool with its space.
+// Pool renders a storage pool with its capacity.
 func Pool(w *model.World, p *model.Pool) v1.StoragePool {
 	out := v1.StoragePool{StoragePoolName: p.Name, NodeName: p.Node, ProviderKind: p.Kind, Props: Props(p.Props), UUID: p.UUID,
 		StaticTraits: traits(p), SupportsSnapshots: capability.Of(p.Kind).Has(capability.Snapshots), FreeSpaceMgrName: spaceName(p),
@@ -31,8 +31,8 @@ func Pool(w *model.World, p *model.Pool) v1.StoragePool {
 
 func poolReports(w *model.World, p *model.Pool, st *model.PoolStatus) []v1.ApiCallRc {
 	if !w.Online(p.Node) {
-		f := apierror.New(v1.WarnNotConnected, "No active connection to satellite '%s'; its free space is the last one known.", p.Node).
-			Because("%s", describe.WhyOffline(w, p.Node)).Fix("See 'node list'; the controller connects again by itself.")
+		f := apierror.New(v1.WarnNotConnected, "No active connection to satellite '%s'; the free space shown is the last known value.", p.Node).
+			Because("%s", describe.OfflineReason(w, p.Node)).Fix("See 'node list'. The controller reconnects automatically.")
 		return []v1.ApiCallRc{f.RC()}
 	}
 	if st != nil && st.Problem != nil {

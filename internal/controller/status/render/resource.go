@@ -22,7 +22,7 @@ func Resource(w *model.World, r *model.Resource) v1.Resource {
 		out.CreateTimestamp = r.Created.UnixMilli()
 	}
 	if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok && w.Online(r.Node) {
-		out.State = &v1.ResourceState{InUse: st.InUse, NoQuorum: slices.ContainsFunc(st.Volumes, noQuorum)}
+		out.State = &v1.ResourceState{InUse: st.InUse, NoQuorum: slices.ContainsFunc(st.Volumes, hasNoQuorum)}
 		if st.DRBD != nil {
 			out.State.Suspended = st.DRBD.Suspended
 		}
@@ -30,8 +30,8 @@ func Resource(w *model.World, r *model.Resource) v1.Resource {
 	return out
 }
 
-// ResourceProps are the properties of a replica together with the storage pool it is in,
-// which clients look for there, also where nobody has named it.
+// ResourceProps returns the properties of a replica, including its storage pool. Clients expect that property
+// even if no user has set it.
 func ResourceProps(r *model.Resource) map[string]string {
 	if r.Props[model.KeyPool] != "" {
 		return r.Props
@@ -39,7 +39,7 @@ func ResourceProps(r *model.Resource) map[string]string {
 	return withProp(r.Props, model.KeyPool, onlyPool(r))
 }
 
-// onlyPool is the pool of all volumes of a replica; empty where they are in several.
+// onlyPool returns the pool that holds all volumes of a replica, or "" if they are in several pools.
 func onlyPool(r *model.Resource) string {
 	switch {
 	case len(r.Volumes) > 0:
@@ -57,12 +57,12 @@ func onlyPool(r *model.Resource) string {
 	return pool
 }
 
-func noQuorum(v model.VolumeStatus) bool {
+func hasNoQuorum(v model.VolumeStatus) bool {
 	return v.DRBD != nil && v.DRBD.Quorum != nil && !*v.DRBD.Quorum
 }
 
-// resourceFlags are those of a replica, in the order in which clients know them. Each
-// flag comes with those that it implies.
+// resourceFlags returns the flags of a replica in the order that clients expect. Each flag is accompanied by
+// the flags that it implies.
 func resourceFlags(w *model.World, r *model.Resource) []string {
 	var flags []string
 	if r.Deleting != nil {
@@ -86,7 +86,8 @@ func resourceFlags(w *model.World, r *model.Resource) []string {
 		flags = append(flags, "INACTIVE")
 	}
 	n, ok := w.Nodes.Get(r.Node)
-	if ok && n.Evicted && r.Inactive && model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
+	evicted := ok && n.Evicted && r.Inactive
+	if evicted && model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		flags = append(flags, "EVICTED")
 		if r.Props[replica.KeyWasInactive] != "" {
 			flags = append(flags, "INACTIVE_BEFORE_EVICTION")
@@ -104,7 +105,7 @@ func resourceFlags(w *model.World, r *model.Resource) []string {
 	return flags
 }
 
-// ResourceWithVolumes renders a replica as views show it.
+// ResourceWithVolumes renders a replica with its volumes, as the view endpoints return it.
 func ResourceWithVolumes(w *model.World, r *model.Resource) v1.ResourceWithVolumes {
 	out := v1.ResourceWithVolumes{Resource: Resource(w, r)}
 	d, ok := w.Definitions.Get(r.Definition)
@@ -128,7 +129,7 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	out.LayerDataList = volumeLayers(d, r, v, vs)
 	out.Flags = volumeFlags(d, r, v, vs)
 	if v.From != nil && r.DRBD == nil && w.Online(r.Node) {
-		// The device may exist before all data of the snapshot is on it.
+		// The device may exist before all of the snapshot's data has been written to it.
 		out.State = &v1.VolumeState{DiskState: v1.DiskStateRestoring}
 		if st != nil && st.Problem != nil {
 			out.Reports = []v1.ApiCallRc{*st.Problem}
@@ -143,9 +144,11 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	out.AllocatedSizeKiB, out.UsableSizeKiB = &allocated, &usable
 	online := w.Online(r.Node)
 	disk := vs.DiskState
-	// The report of a replica that has just joined or was just activated is still that of its storage.
-	storageOnly := r.DRBD != nil && !r.Inactive && r.Standby == "" && disk == "Created" && vs.DevicePath == ""
-	if membership.Joining(r) || storageOnly {
+	// For a replica that has just joined or was just activated, the report still describes the backing
+	// storage.
+	activeDRBD := r.DRBD != nil && !r.Inactive && r.Standby == ""
+	storageOnly := activeDRBD && disk == "Created" && vs.DevicePath == ""
+	if membership.IsJoining(r) || storageOnly {
 		disk, out.DevicePath = attaching, ""
 	}
 	if online && disk != "" {
@@ -154,7 +157,7 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	if online && st.Problem != nil {
 		out.Reports = []v1.ApiCallRc{*st.Problem}
 	}
-	if locked(w, r, vs) {
+	if isLocked(w, r, vs) {
 		f := apierror.New(v1.WarnNotFoundCryptKey, "Volume %d of resource '%s' on node '%s' is locked.", v.Number, r.Definition, r.Node).
 			Because("the master passphrase has not been entered since the controller was started").
 			Fix("Enter it with 'encryption enter-passphrase'.")
@@ -163,29 +166,34 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 	return out
 }
 
-// attaching is DRBD's word for a disk that takes no part yet.
+// attaching is DRBD's state for a disk that does not participate yet.
 const attaching = "Attaching"
 
-// locked tells whether a volume waits for the master passphrase.
-func locked(w *model.World, r *model.Resource, vs model.VolumeStatus) bool {
+// isLocked reports whether a volume is waiting for the master passphrase.
+func isLocked(w *model.World, r *model.Resource, vs model.VolumeStatus) bool {
 	_, unlocked := w.MasterKey()
-	return !unlocked && w.Crypt() != nil && model.HasLayer(r.Stack, v1.LayerTypeLuks) && w.Online(r.Node) &&
-		!membership.Diskless(r) && !r.Inactive && !membership.Joining(r) && !layerStatus(vs, v1.LayerTypeLuks, "").Opened
+	keyMissing := !unlocked && w.Crypt() != nil
+	if !keyMissing || !model.HasLayer(r.Stack, v1.LayerTypeLuks) || !w.Online(r.Node) {
+		return false
+	}
+	activeDisk := !membership.IsDiskless(r) && !r.Inactive && !membership.IsJoining(r)
+	return activeDisk && !layerStatus(vs, v1.LayerTypeLuks, "").Opened
 }
 
-// Pending says what a replica still waits for; empty when it is as wanted.
+// Pending describes what a replica is still waiting for. It returns "" if the replica is in its desired
+// state.
 func Pending(w *model.World, r *model.Resource) string {
 	if !w.Online(r.Node) {
-		return "node '" + r.Node + "' is not online: " + describe.WhyOffline(w, r.Node)
+		return "node '" + r.Node + "' is offline: " + describe.OfflineReason(w, r.Node)
 	}
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	if !ok || st.Fingerprint != desired.Resource(w, r).Fingerprint {
-		return "the satellite has not reported on the newest change yet"
+		return "the satellite has not reported on the latest change yet"
 	}
 	switch st.Progress {
-	case model.ProgressReady, model.ProgressGone:
-		if users := desired.Initiators(w, r); r.Deleting != nil && len(users) > 0 {
-			return "it is the NVMe target of " + strings.Join(users, ", ") + ", and is deleted after them"
+	case model.ProgressReady, model.ProgressDeleted:
+		if initiators := desired.Initiators(w, r); r.Deleting != nil && len(initiators) > 0 {
+			return "it is the NVMe target of " + strings.Join(initiators, ", ") + " and is deleted after them"
 		}
 		return ""
 	case model.ProgressFailed:
@@ -193,5 +201,5 @@ func Pending(w *model.World, r *model.Resource) string {
 			return st.Problem.Message
 		}
 	}
-	return st.Doing
+	return st.Activity
 }

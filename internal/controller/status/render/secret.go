@@ -6,8 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Props are the properties of an object without those that must not be shown; the given
-// map stays as it is.
+// Props returns the properties of an object without the secret properties. It does not modify props.
 func Props(props map[string]string) map[string]string {
 	out := props
 	for key := range props {

@@ -5,7 +5,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// flagFailed marks a snapshot, or a node's part of it, whose data is not there.
+// flagFailed marks a snapshot, or a node's part of it, whose data is missing.
 const flagFailed = "FAILED_DEPLOYMENT"
 
 // Snapshot renders a snapshot.
@@ -15,7 +15,7 @@ func Snapshot(w *model.World, s *model.SnapshotDefinition) v1.Snapshot {
 	if d, ok := w.Definitions.Get(s.Definition); ok {
 		out.ResourceName, out.ResourceDefinitionProps = d.Name, Props(d.Props)
 	}
-	made, lost := len(s.Nodes) > 0, 0
+	taken, lost := len(s.Nodes) > 0, 0
 	for _, n := range s.Nodes {
 		part := snapshotNode(s, n)
 		if w.SnapshotLost(s, n) {
@@ -24,14 +24,14 @@ func Snapshot(w *model.World, s *model.SnapshotDefinition) v1.Snapshot {
 		}
 		out.Nodes = append(out.Nodes, n.Node)
 		out.Snapshots = append(out.Snapshots, part)
-		made = made && n.Created != nil
+		taken = taken && n.Created != nil
 	}
 	switch {
-	case !made || s.Group != "":
+	case !taken || s.Group != "":
 	case lost == len(s.Nodes):
 		out.Flags = append(out.Flags, flagFailed)
 	default:
-		// It can be restored from the other nodes.
+		// The snapshot can be restored from the nodes that still have it.
 		out.Flags = append(out.Flags, "SUCCESSFUL")
 	}
 	if s.Deleting != nil {

@@ -11,28 +11,28 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// Report is a text about what storage pools use now and by when they will be full, and what all
-// of them have used month by month.
+// Report returns a text report of each storage pool's current usage and when it will be full, followed by the
+// total usage of all pools per month.
 func Report(w *model.World, now time.Time) string {
 	if w.SpaceDays.Len() == 0 {
-		return "Nothing is known yet of the space that storage pools use; it is written down once an hour."
+		return "No space usage has been recorded yet. The usage of storage pools is recorded once an hour."
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "Space used in storage pools, %s\n\n", now.UTC().Format("2006-01-02 15:04 UTC"))
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	line := func(cells ...string) {
-		// A string builder takes everything.
+		// Writing to a strings.Builder cannot fail.
 		_, _ = fmt.Fprintln(t, strings.Join(cells, "\t"))
 	}
-	line("Node", "Pool", "Size", "Used", "A day", "Full")
+	line("Node", "Pool", "Size", "Used", "Per day", "Full")
 	for p := range w.Pools.All {
-		d := last(w, p.Node, p.Name)
+		d := lastDay(w, p.Node, p.Name)
 		if d == nil {
 			continue
 		}
 		daily, full := "", ""
-		if o, ok := Ahead(w, p.Node, p.Name); ok {
-			daily = grown(o.DailyKiB)
+		if o, ok := Forecast(w, p.Node, p.Name); ok {
+			daily = formatGrowth(o.DailyKiB)
 			if o.FullInDays > 0 {
 				full = fmt.Sprintf("in about %d days", o.FullInDays)
 			}
@@ -40,16 +40,16 @@ func Report(w *model.World, now time.Time) string {
 		line(p.Node, p.Name, name.FormatKiB(d.TotalKiB), name.FormatKiB(d.UsedKiB[len(d.UsedKiB)-1]), daily, full)
 	}
 	line()
-	line("Month", "Used on average", "At most")
+	line("Month", "Average used", "Peak")
 	for _, m := range months(w) {
-		line(m.name, name.FormatKiB(m.average()), name.FormatKiB(m.most))
+		line(m.name, name.FormatKiB(m.average()), name.FormatKiB(m.peak))
 	}
 	_ = t.Flush()
-	return strings.TrimRight(trimmed(b.String()), "\n")
+	return strings.TrimRight(trimLines(b.String()), "\n")
 }
 
-// trimmed takes the spaces away that end lines whose last cells are empty.
-func trimmed(text string) string {
+// trimLines removes the trailing spaces that empty cells leave at the end of a line.
+func trimLines(text string) string {
 	lines := strings.Split(text, "\n")
 	for i := range lines {
 		lines[i] = strings.TrimRight(lines[i], " ")
@@ -57,23 +57,23 @@ func trimmed(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-func grown(kib int64) string {
+func formatGrowth(kib int64) string {
 	if kib < 0 {
 		return "-" + name.FormatKiB(-kib)
 	}
 	return "+" + name.FormatKiB(kib)
 }
 
-// month is what all pools together have used in a month.
+// month is the total usage of all pools in one month.
 type month struct {
 	name      string
-	sum, most int64
+	sum, peak int64
 	hours     int64
 }
 
 func (m month) average() int64 { return m.sum / max(1, m.hours) }
 
-// months adds up the pools hour by hour, oldest first.
+// months sums the usage of all pools for each hour and returns it by month, oldest first.
 func months(w *model.World) []month {
 	hours := map[int]int64{}
 	for d := range w.SpaceDays.All {
@@ -91,7 +91,7 @@ func months(w *model.World) []month {
 			m = &month{name: key}
 			found[key] = m
 		}
-		m.sum, m.hours, m.most = m.sum+kib, m.hours+1, max(m.most, kib)
+		m.sum, m.hours, m.peak = m.sum+kib, m.hours+1, max(m.peak, kib)
 	}
 	var out []month
 	for _, m := range found {

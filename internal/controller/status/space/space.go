@@ -1,7 +1,7 @@
-// Package space keeps a record of how full storage pools are, and tells from it what was used
-// and when a pool will be full.
+// Package space records the usage history of storage pools, and derives from it usage reports and forecasts
+// of when a pool will be full.
 //
-// Invariant: an hour is written down once, with what was known of the pool then.
+// Invariant: each hour is recorded once, with the usage that was known at that time.
 package space
 
 import (
@@ -12,38 +12,38 @@ import (
 )
 
 const (
-	// keepDays is how long the record goes back.
+	// keepDays is the number of days of history that are kept.
 	keepDays = 400
-	// unknown stands for an hour in which nobody knew what was used.
+	// unknown marks an hour for which the usage is not known.
 	unknown = -1
 )
 
-// moment is an hour in UTC as the record counts it.
-func moment(at time.Time) (day, hour int) {
+// dayAndHour returns the UTC day number and hour under which a time is recorded.
+func dayAndHour(at time.Time) (day, hour int) {
 	at = at.UTC()
 	return int(at.Unix() / (24 * 3600)), at.Hour()
 }
 
-// Due tells whether a pool's present hour has yet to be written down.
-func Due(w *model.World, now time.Time) bool {
+// IsDue reports whether the current hour has yet to be recorded for any pool.
+func IsDue(w *model.World, now time.Time) bool {
 	for p := range w.Pools.All {
-		if noted(w, p, now) == nil {
+		if recordedDay(w, p, now) == nil {
 			return true
 		}
 	}
 	return false
 }
 
-// Note writes down what is used in all pools that are known now, and forgets what is too old.
-func Note(tx *model.Tx) {
+// Record records the usage of all pools whose usage is currently known, and deletes expired history.
+func Record(tx *model.Tx) {
 	for _, p := range slices.Collect(tx.Pools.All) {
-		if noted(tx.World, p, tx.Now) != nil {
+		if recordedDay(tx.World, p, tx.Now) != nil {
 			continue
 		}
 		st, _ := tx.PoolStatus.Get(p.Node, p.Name)
-		day, hour := moment(tx.Now)
+		day, hour := dayAndHour(tx.Now)
 		next := model.SpaceDay{Node: p.Node, Pool: p.Name, Day: day, First: hour}
-		if old := last(tx.World, p.Node, p.Name); old != nil && old.Day == day {
+		if old := lastDay(tx.World, p.Node, p.Name); old != nil && old.Day == day {
 			next.First, next.UsedKiB = old.First, slices.Clone(old.UsedKiB)
 		}
 		for next.First+len(next.UsedKiB) < hour {
@@ -55,25 +55,30 @@ func Note(tx *model.Tx) {
 	}
 }
 
-// nothing stands for a pool of which there is nothing to write down.
-var nothing = &model.SpaceDay{}
+// nothingToRecord is returned by recordedDay for a pool that has no usage to record.
+var nothingToRecord = &model.SpaceDay{}
 
-// noted is the day in which the present hour of a pool is written down; nil where it has yet to
-// be. Pools that nobody knows anything of now are left out.
-func noted(w *model.World, p *model.Pool, now time.Time) *model.SpaceDay {
+// recordedDay returns the day in which the current hour of a pool is recorded, or nil if it has yet to be
+// recorded. It returns nothingToRecord for a pool whose usage is currently unknown.
+func recordedDay(w *model.World, p *model.Pool, now time.Time) *model.SpaceDay {
 	st, ok := w.PoolStatus.Get(p.Node, p.Name)
-	if !ok || !st.Known || st.TotalKiB <= 0 || p.Diskless() || !w.Online(p.Node) {
-		return nothing
+	known := ok && st.Known && st.TotalKiB > 0
+	if !known || p.Diskless() || !w.Online(p.Node) {
+		return nothingToRecord
 	}
-	day, hour := moment(now)
-	// A clock that was set back writes nothing down twice.
-	if d := last(w, p.Node, p.Name); d != nil && (d.Day > day || d.Day == day && d.First+len(d.UsedKiB) > hour) {
+	day, hour := dayAndHour(now)
+	// If the clock was set back, do not record an hour twice.
+	d := lastDay(w, p.Node, p.Name)
+	if d == nil {
+		return nil
+	}
+	if d.Day > day || (d.Day == day && d.First+len(d.UsedKiB) > hour) {
 		return d
 	}
 	return nil
 }
 
-// last is the newest day of a pool's record; nil without one.
-func last(w *model.World, node, pool string) *model.SpaceDay {
+// lastDay returns the most recent day in a pool's history, or nil.
+func lastDay(w *model.World, node, pool string) *model.SpaceDay {
 	return w.LastSpaceDay(node, pool)
 }

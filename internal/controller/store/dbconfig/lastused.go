@@ -21,8 +21,8 @@ const (
 func lastUsedFile(c *config.Controller) string { return c.DB.Path + ".last-used" }
 
 func databaseName(c *config.Controller) string {
-	if c.DB.Remote() {
-		return c.DB.Shown()
+	if c.DB.IsRemote() {
+		return c.DB.RedactedURL()
 	}
 	if MemberDir(c).Present() {
 		return membersDatabase

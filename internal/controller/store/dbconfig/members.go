@@ -16,8 +16,8 @@ import (
 // InitMembers takes the cluster from the file of SQLite into a new folder, which gets its name last: no
 // controller starts on a part of the cluster. An empty address is the host's name.
 func InitMembers(ctx context.Context, c *config.Controller, address string) (string, error) {
-	if c.DB.Remote() {
-		return "", fmt.Errorf("it uses %s; 'db move' it to the file first", c.DB.Shown())
+	if c.DB.IsRemote() {
+		return "", fmt.Errorf("it uses %s; 'db move' it to the file first", c.DB.RedactedURL())
 	}
 	name, err := os.Hostname()
 	if err != nil {

@@ -18,8 +18,8 @@ var ErrDamaged = errors.New("the database is not sound")
 
 // Move copies the database of the settings c to the database of next, and has c name that.
 func Move(ctx context.Context, c, next *config.Controller, want string, force bool) (string, error) {
-	from := c.DB.Shown()
-	if to := next.DB.Shown(); to == from || to != want {
+	from := c.DB.RedactedURL()
+	if to := next.DB.RedactedURL(); to == from || to != want {
 		return "", apierror.New(v1.FailInvalidRequest, "Nothing was moved.").Because("it uses %s already, its settings name %s and the command's settings %s", from, to, want).
 			Fix("Name the new database in the section [db] of the controller's own linstor.toml, and do not restart the controller.")
 	}

@@ -25,7 +25,7 @@ func Opener(c *config.Controller, log *slog.Logger) (all.Opener, error) {
 	switch {
 	case c.DB.InMemory:
 		return all.Memory(), nil
-	case c.DB.Remote():
+	case c.DB.IsRemote():
 	case MemberDir(c).Present():
 		return all.Members(MemberDir(c), log), nil
 	default:
@@ -34,7 +34,7 @@ func Opener(c *config.Controller, log *slog.Logger) (all.Opener, error) {
 	from := store.Source{URL: c.DB.URL, User: c.DB.User, Password: c.DB.Password, Prefix: c.DB.EtcdPrefix}
 	if pem := c.DB.PEM; pem != (config.Certificates{}) {
 		var err error
-		from.TLS, err = certs.Database(certs.Files{Certificate: c.InDir(pem.Certificate), Key: c.InDir(pem.Key), CA: c.InDir(pem.CA)}, c.DB.KeyPassword)
+		from.TLS, err = certs.Database(certs.Files{Certificate: c.ResolvePath(pem.Certificate), Key: c.ResolvePath(pem.Key), CA: c.ResolvePath(pem.CA)}, c.DB.KeyPassword)
 		if err != nil {
 			return nil, err
 		}
@@ -52,10 +52,10 @@ func quietly() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 // Open opens the database that the settings name; done closes it.
 func Open(ctx context.Context, c *config.Controller) (place dbadmin.Place, done func(), err error) {
-	if f := MemberDir(c); !c.DB.Remote() && f.Present() {
+	if f := MemberDir(c); !c.DB.IsRemote() && f.Present() {
 		return placeOfMember(ctx, c, f)
 	}
-	if !c.DB.Remote() {
+	if !c.DB.IsRemote() {
 		return dbadmin.File(c.DB.Path), func() {}, nil
 	}
 	open, err := Opener(c, slog.New(slog.DiscardHandler))
@@ -68,9 +68,9 @@ func Open(ctx context.Context, c *config.Controller) (place dbadmin.Place, done 
 	}
 	shared, ok := db.(store.Shared)
 	if !ok {
-		return nil, nil, errors.Join(fmt.Errorf("%s cannot be looked after with this command", c.DB.Shown()), db.Close())
+		return nil, nil, errors.Join(fmt.Errorf("%s cannot be looked after with this command", c.DB.RedactedURL()), db.Close())
 	}
-	return dbadmin.Server{Name: c.DB.Shown(), Store: shared, Copies: filepath.Dir(c.DB.Path), Former: c.DB.Path}, func() { _ = db.Close() }, nil
+	return dbadmin.Server{Name: c.DB.RedactedURL(), Store: shared, Copies: filepath.Dir(c.DB.Path), Former: c.DB.Path}, func() { _ = db.Close() }, nil
 }
 
 // placeOfMember is the database of the controllers, through the one that runs on this host.

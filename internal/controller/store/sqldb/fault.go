@@ -90,7 +90,7 @@ func (d *DB) fault(err error) error {
 	return err
 }
 
-func (d *DB) refused(err error) *apierror.Fault {
+func (d *DB) refused(err error) *apierror.Error {
 	return apierror.New(v1.FailSQL, "The controller's database does not take the change.").Because("%s: %v", d.product, err).Wrap(err)
 }
 

@@ -1,4 +1,4 @@
-// Package all lists the changes in phases. A new flow is one folder and one line here.
+// Package all lists the workflows. A new workflow needs its own directory and one line in this list.
 package all
 
 import (
@@ -22,49 +22,50 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Flows are all changes in phases, in the order in which explanations name them.
-func Flows() []workflow.Flow { return slices.Clone(flows()) }
+// Workflows returns all workflows, in the order in which explanations list them.
+func Workflows() []workflow.Workflow { return slices.Clone(workflows()) }
 
-var flows = sync.OnceValue(func() []workflow.Flow {
-	return []workflow.Flow{
-		joining.Flow(),
-		toggling.Flow(),
-		migrating.Flow(),
-		initialsync.Flow(),
-		resizing.Flow(),
-		formatting.Flow(),
-		snapshotting.Flow(),
-		restoring.Flow(),
-		cloning.Flow(),
-		rollback.Flow(),
-		backingup.Flow(),
-		repair.Flow(),
-		handover.Flow(),
+var workflows = sync.OnceValue(func() []workflow.Workflow {
+	return []workflow.Workflow{
+		joining.Workflow(),
+		toggling.Workflow(),
+		migrating.Workflow(),
+		initialsync.Workflow(),
+		resizing.Workflow(),
+		formatting.Workflow(),
+		snapshotting.Workflow(),
+		restoring.Workflow(),
+		cloning.Workflow(),
+		rollback.Workflow(),
+		backingup.Workflow(),
+		repair.Workflow(),
+		handover.Workflow(),
 	}
 })
 
-// Waits says what is not over yet of all changes of a definition.
+// Waits returns the pending phases of all workflows for a definition.
 func Waits(w *model.World, d *model.Definition) []workflow.Wait {
 	var out []workflow.Wait
-	for _, f := range flows() {
+	for _, f := range workflows() {
 		out = append(out, f.Waits(w, d)...)
 	}
 	return out
 }
 
-// Foresee takes one step of each flow of some definitions, as if all nodes had reported well. Nil
-// means that nothing waits. It is for plans that are shown to a user, and is never stored.
-func Foresee(w *model.World, definitions []string) *model.World {
+// Simulate takes one step of each workflow for the given definitions, as if all nodes had reported success.
+// It returns nil if no step is pending. The result is used for plans that are shown to a user and is never
+// stored.
+func Simulate(w *model.World, definitions []string) *model.World {
 	tx := w.Begin(model.Env{})
-	moved := false
+	advanced := false
 	for _, name := range definitions {
-		for _, f := range flows() {
-			if d, ok := tx.Definitions.Get(name); ok && d.Deleting == nil && f.Foresee != nil {
-				moved = f.Foresee(tx, d) || moved
+		for _, f := range workflows() {
+			if d, ok := tx.Definitions.Get(name); ok && d.Deleting == nil && f.Simulate != nil {
+				advanced = f.Simulate(tx, d) || advanced
 			}
 		}
 	}
-	if !moved {
+	if !advanced {
 		return nil
 	}
 	return tx.World

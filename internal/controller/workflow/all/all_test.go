@@ -17,14 +17,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// folder is the folder of a flow.
-func folder(f workflow.Flow) string {
+// packageDir returns the name of the directory that implements a workflow.
+func packageDir(f workflow.Workflow) string {
 	name := runtime.FuncForPC(reflect.ValueOf(f.Waits).Pointer()).Name()
 	return strings.Split(path.Base(name), ".")[0]
 }
 
-// TestOneFolderEach: each flow has a folder of its own, and each folder is in the list.
-func TestOneFolderEach(t *testing.T) {
+// Each workflow has its own directory, and each directory is in the list.
+func TestEachWorkflowHasOneDirectory(t *testing.T) {
 	entries, err := os.ReadDir("..")
 	if err != nil {
 		t.Fatal(err)
@@ -35,28 +35,28 @@ func TestOneFolderEach(t *testing.T) {
 			want = append(want, e.Name())
 		}
 	}
-	for _, f := range all.Flows() {
-		got = append(got, folder(f))
+	for _, f := range all.Workflows() {
+		got = append(got, packageDir(f))
 	}
 	slices.Sort(got)
 	if !slices.Equal(got, want) {
-		t.Errorf("the list has %v, the folders are %v", got, want)
+		t.Errorf("the list has %v, but the directories are %v", got, want)
 	}
 }
 
-// situation has the resource "r" with a disk on the nodes a and b, and what a flow has begun.
-type situation struct {
-	flow string
-	// off are nodes whose satellites are away.
-	off    []string
-	change func(tx *model.Tx, d *model.Definition, a, b *model.Resource)
-	// want are words of what is missing, and fix tells whether a user can do something about it.
+// scenario is a workflow in progress for the resource "r", which has disks on nodes a and b.
+type scenario struct {
+	dir string
+	// offline lists the nodes whose satellites are offline.
+	offline []string
+	change  func(tx *model.Tx, d *model.Definition, a, b *model.Resource)
+	// want is a substring of Wait.Missing. fix is set if the wait should have a correction.
 	want string
 	fix  bool
 	soon bool
 }
 
-func situations() []situation {
+func scenarios() []scenario {
 	now := time.Unix(1, 0)
 	snapshot := func(tx *model.Tx) {
 		tx.PutSnapshot(&model.SnapshotDefinition{Definition: "r", Name: "s", UUID: "s", Nodes: []model.SnapshotNode{{Node: "a"}}})
@@ -64,53 +64,53 @@ func situations() []situation {
 	grow := func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
 		d.Volumes[0].Resize = &model.Resize{FromKiB: 1024, Step: link.GrowZeroing}
 	}
-	return []situation{
-		{flow: "joining", want: "the replica waits for node 'b'", fix: true, soon: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
-			a.DRBD.Membership.Stage = model.StageOut
+	return []scenario{
+		{dir: "joining", want: "the replica is waiting for node 'b'", fix: true, soon: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+			a.DRBD.Membership.Stage = model.StageExcluded
 		}},
-		{flow: "toggling", want: "the disk", fix: true, soon: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+		{dir: "toggling", want: "the disk", fix: true, soon: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 			a.Diskless, a.Toggle = model.DRBDDiskless, model.ToggleAddRequested
 		}},
-		{flow: "toggling", want: "the disk stays", fix: true, soon: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+		{dir: "toggling", want: "the disk is retained", fix: true, soon: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 			a.Toggle, a.ToggleTo = model.ToggleRemoveRequested, model.DRBDDiskless
 		}},
-		{flow: "migrating", want: "data moves here", change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+		{dir: "migrating", want: "data is being migrated here", change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 			a.Props = map[string]string{"MigrateFrom": "b"}
 		}},
-		{flow: "beginning", want: "a new volume", soon: true, change: withNewVolume},
-		{flow: "beginning", off: []string{"b"}, want: "a new volume", fix: true, change: withNewVolume},
-		{flow: "growing", want: "the size", soon: true, change: grow},
-		{flow: "growing", off: []string{"b"}, want: "the size", fix: true, change: grow},
-		{flow: "formatting", want: "the file system", soon: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true }},
-		{flow: "formatting", off: []string{"b"}, want: "the file system", fix: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true }},
-		{flow: "snapshotting", off: []string{"a"}, want: "the snapshot", fix: true, change: func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) { snapshot(tx) }},
-		{flow: "restoring", want: "the data of snapshot", change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+		{dir: "initialsync", want: "a new volume", soon: true, change: withNewVolume},
+		{dir: "initialsync", offline: []string{"b"}, want: "a new volume", fix: true, change: withNewVolume},
+		{dir: "resizing", want: "the size", soon: true, change: grow},
+		{dir: "resizing", offline: []string{"b"}, want: "the size", fix: true, change: grow},
+		{dir: "formatting", want: "the file system", soon: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true }},
+		{dir: "formatting", offline: []string{"b"}, want: "the file system", fix: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true }},
+		{dir: "snapshotting", offline: []string{"a"}, want: "the snapshot", fix: true, change: func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) { snapshot(tx) }},
+		{dir: "restoring", want: "the data of snapshot", change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 			a.Volumes[0].From = &model.Origin{Definition: "o", Snapshot: "s"}
 		}},
-		{flow: "cloning", want: "the data", change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
+		{dir: "cloning", want: "the data", change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
 			d.Clone = &model.Clone{Source: "o", Snapshot: "s", Copying: true}
 		}},
-		{flow: "rollback", want: "the replicas on node 'c'", fix: true, change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
-			d.Rollback = &model.Rollback{Snapshot: "s", Lacking: []model.Resource{{Definition: "r", Node: "c"}}}
+		{dir: "rollback", want: "the replicas on node 'c'", fix: true, change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
+			d.Rollback = &model.Rollback{Snapshot: "s", Missing: []model.Resource{{Definition: "r", Node: "c"}}}
 		}},
-		{flow: "rollback", want: "the end of the former replicas", change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
+		{dir: "rollback", want: "the deletion of the old replicas", change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
 			d.Deleting, d.Rollback = &now, &model.Rollback{Snapshot: "s", Safety: "t"}
 		}},
-		{flow: "shipping", want: "its end", fix: true, change: func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) {
+		{dir: "backingup", want: "its completion", fix: true, change: func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) {
 			tx.PutTransfer(&model.Transfer{ID: "1", Kind: model.TransferBackup, Definition: "r", Remote: "s3", Phase: model.TransferQueued})
 		}},
-		{flow: "handover", want: "the shared volumes", fix: true, soon: true, change: func(tx *model.Tx, _ *model.Definition, a, b *model.Resource) {
+		{dir: "handover", want: "the shared volumes", fix: true, soon: true, change: func(tx *model.Tx, _ *model.Definition, a, b *model.Resource) {
 			tx.PutPool(&model.Pool{Node: "a", Name: "san", SharedSpace: "array"})
 			a.Volumes[0].Pool, a.Inactive, b.Standby = "san", true, "array"
 		}},
-		{flow: "healing", want: "its data is given up", fix: true, change: func(tx *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+		{dir: "repair", want: "its data will be discarded", fix: true, change: func(tx *model.Tx, _ *model.Definition, a, _ *model.Resource) {
 			snapshot(tx)
-			a.DRBD.Yield = &model.Yield{To: []string{"b"}, Snapshot: "s"}
+			a.DRBD.PendingDiscard = &model.PendingDiscard{Survivors: []string{"b"}, Snapshot: "s"}
 		}},
 	}
 }
 
-// withNewVolume gives the resource a volume that the diskless replica on a is not told of yet.
+// withNewVolume adds a volume that is still withheld from the diskless replica on a.
 func withNewVolume(_ *model.Tx, d *model.Definition, a, b *model.Resource) {
 	d.Volumes = append(d.Volumes, model.VolumeDefinition{Number: 1, SizeKiB: 1024, Minor: 1001})
 	a.Diskless = model.DRBDDiskless
@@ -118,7 +118,7 @@ func withNewVolume(_ *model.Tx, d *model.Definition, a, b *model.Resource) {
 	b.Volumes = append(b.Volumes, model.Volume{Number: 1})
 }
 
-func (s situation) world() *model.World {
+func (s scenario) world() *model.World {
 	tx := model.NewWorld().Begin(model.Env{Now: time.Unix(1, 0)})
 	stack := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
 	d := &model.Definition{Name: "r", UUID: "r", Stack: stack, Volumes: []model.VolumeDefinition{{Number: 0, SizeKiB: 2048, Minor: 1000, Initialized: true}}}
@@ -126,7 +126,7 @@ func (s situation) world() *model.World {
 	for i, n := range []string{"a", "b"} {
 		tx.PutNode(&model.Node{Name: n, UUID: n, Type: model.NodeSatellite})
 		state := model.ConnOnline
-		if slices.Contains(s.off, n) {
+		if slices.Contains(s.offline, n) {
 			state = model.ConnOffline
 		}
 		tx.SetNodeStatus(&model.NodeStatus{Node: n, State: state})
@@ -142,35 +142,35 @@ func (s situation) world() *model.World {
 	return tx.World
 }
 
-// TestWaysOn: what a flow waits for has a reason, or goes on soon; where a node is away or a user
-// has to decide, the text says what to do. Each flow has a situation here.
-func TestWaysOn(t *testing.T) {
+// Every wait either has a reason or ends soon. If a node is offline or a user has to decide, it has a
+// correction. Each workflow has at least one scenario.
+func TestWaitsAreExplained(t *testing.T) {
 	seen := map[string]bool{}
-	for _, s := range situations() {
-		seen[s.flow] = true
-		t.Run(s.flow+": "+s.want+" "+strings.Join(s.off, ","), func(t *testing.T) {
+	for _, s := range scenarios() {
+		seen[s.dir] = true
+		t.Run(s.dir+": "+s.want+" "+strings.Join(s.offline, ","), func(t *testing.T) {
 			w := s.world()
 			d, _ := w.Definitions.Get("r")
-			i := slices.IndexFunc(all.Flows(), func(f workflow.Flow) bool { return folder(f) == s.flow })
+			i := slices.IndexFunc(all.Workflows(), func(f workflow.Workflow) bool { return packageDir(f) == s.dir })
 			if i < 0 {
-				t.Fatalf("there is no flow %s", s.flow)
+				t.Fatalf("there is no workflow %s", s.dir)
 			}
-			waits := all.Flows()[i].Waits(w, d)
+			waits := all.Workflows()[i].Waits(w, d)
 			if len(waits) != 1 {
-				t.Fatalf("it waits for %+v, want one thing", waits)
+				t.Fatalf("got waits %+v, want exactly one", waits)
 			}
 			got := waits[0]
-			if !strings.Contains(got.Missing, s.want) || got.Soon != s.soon || (got.Fix != "") != s.fix {
-				t.Errorf("it waits for %+v, want %q, soon %v, a correction %v", got, s.want, s.soon, s.fix)
+			if !strings.Contains(got.Missing, s.want) || got.Soon != s.soon || (got.Correction != "") != s.fix {
+				t.Errorf("got wait %+v, want %q, soon %v, correction %v", got, s.want, s.soon, s.fix)
 			}
-			if got.Why == "" && !got.Soon {
-				t.Errorf("%+v gives no reason", got)
+			if got.Reason == "" && !got.Soon {
+				t.Errorf("%+v has no reason", got)
 			}
 		})
 	}
-	for _, f := range all.Flows() {
-		if !seen[folder(f)] {
-			t.Errorf("flow %s has no situation here", folder(f))
+	for _, f := range all.Workflows() {
+		if !seen[packageDir(f)] {
+			t.Errorf("workflow %s has no scenario", packageDir(f))
 		}
 	}
 }

@@ -1,6 +1,6 @@
-// Package formatting is the flow by which a new volume gets a file system. The satellite makes it once
-// the device can be used; the grant to do so ends with its report, so that a file system is
-// made once.
+// Package formatting is the workflow that creates a file system on a new volume. The satellite creates it
+// once the device is usable. The grant to do so ends when the satellite reports the file system, so that it
+// is created only once.
 package formatting
 
 import (
@@ -14,21 +14,21 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Flow is the flow, for the list of all.
-func Flow() workflow.Flow {
-	return workflow.Flow{Name: "record file systems", Advance: advance, Waits: waits}
+// Workflow returns the workflow for registration in package all.
+func Workflow() workflow.Workflow {
+	return workflow.Workflow{Name: "record file systems", Advance: advance, Waits: waits}
 }
 
 func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	var out []workflow.Wait
 	for _, r := range replica.Replicas(w, d.Name) {
-		if !desired.Formats(w, r) {
+		if !desired.NeedsFormat(w, r) {
 			continue
 		}
-		wait := workflow.Wait{Node: r.Node, Missing: "the file system of a new volume", Why: "it is made once the device can be used"}
-		// Without the other nodes the device may have no quorum.
-		if away := replica.DisksAway(w, d.Name); len(away) > 0 {
-			wait.Why, wait.Fix = wait.Why+", and "+describe.NodeNames(away)+" cannot be reached", "Start the satellites there."
+		wait := workflow.Wait{Node: r.Node, Missing: "the file system of a new volume", Reason: "it is created once the device is usable"}
+		// Without the other nodes, the device may have no quorum.
+		if offline := replica.OfflineDiskfulNodes(w, d.Name); len(offline) > 0 {
+			wait.Reason, wait.Correction = wait.Reason+", and "+describe.NodeNames(offline)+" cannot be reached", "Start the satellites on those nodes."
 		} else {
 			wait.Soon = !prop.IsTrue(r.Props[replica.KeySkipDisk])
 		}
@@ -37,13 +37,13 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	return out
 }
 
-// advance ends the grant to make a file system once there is one.
+// advance ends the grant to create a file system once the file system exists.
 func advance(tx *model.Tx, d *model.Definition) {
 	for _, r := range slices.Collect(tx.Resources.Under(d.Name)) {
 		if !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.Format }) {
 			continue
 		}
-		st, ok := replica.Reported(tx.World, r)
+		st, ok := replica.CurrentStatus(tx.World, r)
 		if !ok {
 			continue
 		}

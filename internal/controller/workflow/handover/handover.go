@@ -1,7 +1,7 @@
-// Package handover is the flow by which the volumes in a shared pool go from their owner to a standby
-// replica: when the standby is activated, and when the owner is deleted or lost.
+// Package handover is the workflow that transfers the volumes in a shared pool from their owner to a standby
+// replica. It runs when the standby is activated, and when the owner is deleted or lost.
 //
-// Invariant: no satellite is told to destroy volumes that a standby replica still has.
+// Invariant: no satellite is instructed to destroy volumes that a standby replica still has.
 package handover
 
 import (
@@ -14,17 +14,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Flow is the flow, for the list of all.
-func Flow() workflow.Flow {
-	return workflow.Flow{Name: "hand shared volumes over", Advance: advance, Online: true, Waits: waits}
+// Workflow returns the workflow for registration in package all.
+func Workflow() workflow.Workflow {
+	return workflow.Workflow{Name: "hand over shared volumes", Advance: advance, DependsOnOnline: true, Waits: waits}
 }
 
 func waits(w *model.World, d *model.Definition) (out []workflow.Wait) {
 	for r := range w.Resources.Under(d.Name) {
 		if owner := sharedpool.Owner(w, d.Name, r.Standby); owner != nil && !r.Inactive && r.Deleting == nil {
-			st, ok := replica.Reported(w, owner)
-			out = append(out, workflow.Wait{Node: r.Node, Missing: "the shared volumes", Why: describe.NodeName(owner.Node) + " has not deactivated them yet",
-				Fix: "Stop what uses them there.", Soon: !ok || st.Problem == nil})
+			st, ok := replica.CurrentStatus(w, owner)
+			out = append(out, workflow.Wait{Node: r.Node, Missing: "the shared volumes", Reason: describe.NodeName(owner.Node) + " has not deactivated them yet",
+				Correction: "Stop using the volumes on that node.", Soon: !ok || st.Problem == nil})
 		}
 	}
 	return out
@@ -32,26 +32,26 @@ func waits(w *model.World, d *model.Definition) (out []workflow.Wait) {
 
 func advance(tx *model.Tx, d *model.Definition) {
 	for _, r := range slices.Collect(tx.Resources.Under(d.Name)) {
-		if r.Standby != "" && r.Deleting == nil && step(tx, r) {
-			return // the other replicas are looked at in the next round
+		if r.Standby != "" && r.Deleting == nil && promoteStandby(tx, r) {
+			return // the next round handles the other replicas
 		}
 	}
 }
 
-// step makes a standby replica the owner if that is due, and tells whether it has.
-func step(tx *model.Tx, r *model.Resource) bool {
-	owner, before := sharedpool.Owner(tx.World, r.Definition, r.Standby), sharedpool.Owner(tx.Base(), r.Definition, r.Standby)
+// promoteStandby makes a standby replica the owner if that is due, and reports whether it did.
+func promoteStandby(tx *model.Tx, r *model.Resource) bool {
+	owner, previousOwner := sharedpool.Owner(tx.World, r.Definition, r.Standby), sharedpool.Owner(tx.Base(), r.Definition, r.Standby)
 	switch {
 	case owner != nil && owner.Deleting == nil:
-		if r.Inactive || !released(tx.World, owner) {
+		if r.Inactive || !hasReleased(tx.World, owner) {
 			return false
 		}
-		exchange(tx, owner, r)
-	case before != nil && before.Deleting == nil:
-		// This very change takes the owner away; no satellite has heard of it.
-		exchange(tx, before, r)
+		swapOwnership(tx, owner, r)
+	case previousOwner != nil && previousOwner.Deleting == nil:
+		// This same transaction deletes the owner, so no satellite knows about the deletion yet.
+		swapOwnership(tx, previousOwner, r)
 	case owner == nil:
-		// The volumes were destroyed before the deletion of the standby was taken back.
+		// The volumes were destroyed before the deletion of the standby was canceled.
 		next := *r
 		next.Standby = ""
 		tx.PutResource(&next)
@@ -61,19 +61,20 @@ func step(tx *model.Tx, r *model.Resource) bool {
 	return true
 }
 
-// released tells whether an owner has let go. For a node that cannot be asked lvmlockd decides.
-func released(w *model.World, owner *model.Resource) bool {
-	st, ok := replica.Reported(w, owner)
-	return owner.Inactive && (!w.Online(owner.Node) || ok && st.Progress == model.ProgressReady)
+// hasReleased reports whether an owner has deactivated its volumes. For an offline node, lvmlockd decides.
+func hasReleased(w *model.World, owner *model.Resource) bool {
+	st, ok := replica.CurrentStatus(w, owner)
+	confirmed := ok && st.Progress == model.ProgressReady
+	return owner.Inactive && (!w.Online(owner.Node) || confirmed)
 }
 
-// exchange gives a standby replica the identities and grants of the owner's volumes, and the other way round.
-func exchange(tx *model.Tx, owner, standby *model.Resource) {
-	heir := withIdentities(standby, owner)
-	heir.Standby = ""
-	tx.PutResource(heir)
-	if now, ok := tx.Resources.Get(owner.Definition, owner.Node); ok {
-		former := withIdentities(now, standby)
+// swapOwnership exchanges the volume identities and grants of the owner and a standby replica.
+func swapOwnership(tx *model.Tx, owner, standby *model.Resource) {
+	newOwner := withIdentities(standby, owner)
+	newOwner.Standby = ""
+	tx.PutResource(newOwner)
+	if current, ok := tx.Resources.Get(owner.Definition, owner.Node); ok {
+		former := withIdentities(current, standby)
 		former.Standby, former.Inactive = standby.Standby, true
 		tx.PutResource(former)
 	}

@@ -1,8 +1,8 @@
-// Package joining is the flow by which a replica begins to take part in replication: a further copy of
-// data, or a replica that is activated again. Every connected node must have it in its DRBD
-// configuration first, since a kernel sends writes to the peers in its own configuration alone.
+// Package joining is the workflow in which a replica starts to participate in replication, either as an
+// additional replica of existing data or after reactivation. Every connected node must first have the replica
+// in its DRBD configuration, because DRBD sends writes only to the peers in its local configuration.
 //
-// The rule about membership takes the step, as it decides about all peers at once.
+// The membership rule takes the step, because it decides for all peers at once.
 package joining
 
 import (
@@ -13,59 +13,60 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Flow is the flow, for the list of all.
-func Flow() workflow.Flow {
-	return workflow.Flow{Name: "let replicas join", Waits: waits, Foresee: foresee}
+// Workflow returns the workflow for registration in package all.
+func Workflow() workflow.Workflow {
+	return workflow.Workflow{Name: "join replicas", Waits: waits, Simulate: simulate}
 }
 
-// MayCome tells whether a copy that is about to take part waits for nobody any more.
-func MayCome(w *model.World, r *model.Resource) bool {
-	if !membership.Announced(r) {
+// MayJoin reports whether a new diskful replica no longer has to wait for any node.
+func MayJoin(w *model.World, r *model.Resource) bool {
+	if !membership.IsDiskAnnounced(r) {
 		return false
 	}
-	untold, powerless := replica.Awaited(w, r)
-	return len(untold)+len(powerless) == 0
+	unaware, withoutQuorum := replica.BlockingNodes(w, r)
+	return len(unaware)+len(withoutQuorum) == 0
 }
 
 func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	var out []workflow.Wait
 	for _, r := range replica.Replicas(w, d.Name) {
-		if !membership.Joining(r) {
+		if !membership.IsJoining(r) {
 			continue
 		}
-		wait := workflow.Wait{Node: r.Node, Missing: "the replica is about to take part", Soon: true}
-		if missing, why, fix := Awaits(w, r); missing != "" {
-			wait.Missing, wait.Why, wait.Fix = "the replica "+missing, why, fix
+		wait := workflow.Wait{Node: r.Node, Missing: "the replica is about to join", Soon: true}
+		if missing, reason, fix := DescribeBlockers(w, r); missing != "" {
+			wait.Missing, wait.Reason, wait.Correction = "the replica "+missing, reason, fix
 		}
 		out = append(out, wait)
 	}
 	return out
 }
 
-// Awaits says which nodes a copy that is about to take part waits for; empty for none.
-func Awaits(w *model.World, r *model.Resource) (missing, why, fix string) {
-	untold, powerless := replica.Awaited(w, r)
+// DescribeBlockers describes the nodes that a new diskful replica is waiting for. All results are empty if
+// there are none.
+func DescribeBlockers(w *model.World, r *model.Resource) (missing, reason, fix string) {
+	unaware, withoutQuorum := replica.BlockingNodes(w, r)
 	switch {
-	case len(powerless) > 0:
-		return "waits for a quorum of " + describe.NodeNames(powerless), "too few nodes see each other there, so the data may be old, and the vote of a new copy must not make it usable",
-			"Bring the other nodes, or the network between them, back; it goes on by itself. Use 'node lost' for nodes that will never come back."
-	case len(untold) > 0:
-		return "waits for " + describe.NodeNames(untold), "what is written on a node that does not know of it yet would not reach it",
-			"Start the satellites there; it goes on by itself."
+	case len(withoutQuorum) > 0:
+		return "is waiting for quorum on " + describe.NodeNames(withoutQuorum), "too few nodes are connected there, so the data may be stale, and the vote of a new replica must not give it quorum",
+			"Bring the other nodes back or repair the network between them; the operation then continues automatically. Use 'node lost' for nodes that are permanently lost."
+	case len(unaware) > 0:
+		return "is waiting for " + describe.NodeNames(unaware), "writes on a node that does not know about the replica yet would not reach it",
+			"Start the satellites on those nodes; the operation then continues automatically."
 	}
 	return "", "", ""
 }
 
-func foresee(tx *model.Tx, d *model.Definition) bool {
-	moved := false
+func simulate(tx *model.Tx, d *model.Definition) bool {
+	advanced := false
 	for _, r := range replica.Replicas(tx.World, d.Name) {
-		if !membership.Joining(r) {
+		if !membership.IsJoining(r) {
 			continue
 		}
-		next, own := *r, *r.DRBD
-		own.Membership.Stage, next.DRBD = model.StageMember, &own
+		next, drbdState := *r, *r.DRBD
+		drbdState.Membership.Stage, next.DRBD = model.StageMember, &drbdState
 		tx.PutResource(&next)
-		moved = true
+		advanced = true
 	}
-	return moved
+	return advanced
 }

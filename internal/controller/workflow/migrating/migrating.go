@@ -1,6 +1,6 @@
-// Package migrating is the flow by which the data of a replica moves to another node: a new replica
-// syncs from all copies, and the source is removed once the new copy is up to date and nobody uses
-// the source. A node that is evacuated is emptied that way.
+// Package migrating is the workflow that moves a replica to another node. A new replica syncs from its peers,
+// and the source is deleted once the new replica is UpToDate and the source is not in use. Evacuation uses it
+// to empty a node.
 package migrating
 
 import (
@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Flow is the flow, for the list of all.
-func Flow() workflow.Flow {
-	return workflow.Flow{Name: "finish migrations", Advance: advance, Online: true, Waits: waits}
+// Workflow returns the workflow for registration in package all.
+func Workflow() workflow.Workflow {
+	return workflow.Workflow{Name: "finish migrations", Advance: advance, DependsOnOnline: true, Waits: waits}
 }
 
 func waits(w *model.World, d *model.Definition) []workflow.Wait {
@@ -22,43 +22,46 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 			continue
 		}
 		if from := r.Props[replica.KeyMigrateFrom]; from != "" {
-			wait := toHere(w, r, from)
+			wait := migrationWait(w, r, from)
 			wait.Node = r.Node
 			out = append(out, wait)
-		} else if n, ok := w.Nodes.Get(r.Node); ok && (n.Evacuating || n.Deleting != nil) && replica.MigratesTo(rs, r.Node) == nil {
-			out = append(out, offNode(n))
+			continue
+		}
+		n, ok := w.Nodes.Get(r.Node)
+		vacating := ok && (n.Evacuating || n.Deleting != nil)
+		if vacating && replica.MigrationTarget(rs, r.Node) == nil {
+			out = append(out, evacuationWait(n))
 		}
 	}
 	return out
 }
 
-// offNode says what a replica waits for whose node is to be emptied.
-func offNode(n *model.Node) workflow.Wait {
-	const why, fix = ", and no place was found or the replica is in use", "Add a node or storage; it is tried again by itself."
-	wait := workflow.Wait{Node: n.Name, Missing: "to be moved off node '" + n.Name + "'", Why: "the node is being deleted" + why, Fix: fix}
+// evacuationWait describes what a replica on an evacuating or deleted node is waiting for.
+func evacuationWait(n *model.Node) workflow.Wait {
+	const reason, fix = ", and either no target was found or the replica is in use", "Add a node or storage; the migration is retried automatically."
+	wait := workflow.Wait{Node: n.Name, Missing: "to be moved off node '" + n.Name + "'", Reason: "the node is being deleted" + reason, Correction: fix}
 	if n.Deleting == nil {
-		wait.Why, wait.Fix = "the node is being evacuated"+why, fix+" 'node restore "+n.Name+"' ends the evacuation."
+		wait.Reason, wait.Correction = "the node is being evacuated"+reason, fix+" 'node restore "+n.Name+"' cancels the evacuation."
 	}
 	return wait
 }
 
-// toHere says what a migration to a replica waits for.
-func toHere(w *model.World, r *model.Resource, from string) workflow.Wait {
+// migrationWait describes what a migration to r is waiting for.
+func migrationWait(w *model.World, r *model.Resource, from string) workflow.Wait {
 	source, ok := w.Resources.Get(r.Definition, from)
-	stays := "the replica on node '" + from + "' still stays"
+	sourceRemains := "the replica on node '" + from + "' has not been removed yet"
 	switch {
-	case !ok || !replica.UpToDate(w, r):
-	case replica.InUse(w, source):
-		return workflow.Wait{Missing: stays, Why: "it is in use", Fix: "Use the resource on another node."}
+	case !ok || !replica.IsUpToDate(w, r):
+	case replica.IsInUse(w, source):
+		return workflow.Wait{Missing: sourceRemains, Reason: "it is in use", Correction: "Use the resource on another node."}
 	case replica.OtherUpToDate(w, r.Definition, from) == nil:
-		return workflow.Wait{Missing: stays, Why: "no other replica that it was last connected with is up to date, so it may have the newest data",
-			Fix: "Bring its node and those of the others together; 'node lost " + from + "' gives that data up."}
+		return workflow.Wait{Missing: sourceRemains, Reason: "none of the replicas that it was last connected to is UpToDate, so it may have the latest data",
+			Correction: "Reconnect its node to the other nodes. 'node lost " + from + "' discards that data."}
 	}
-	return workflow.Wait{Missing: "data moves here from node '" + from + "'", Why: "the replica there is removed once this one is up to date"}
+	return workflow.Wait{Missing: "data is being migrated here from node '" + from + "'", Reason: "the source replica is removed once this replica is UpToDate"}
 }
 
-// advance removes the source of a migration once its target has all data
-// and nobody uses the source.
+// advance deletes the source of a migration once the target has all the data and the source is not in use.
 func advance(tx *model.Tx, d *model.Definition) {
 	if d.Deleting != nil {
 		return
@@ -73,14 +76,15 @@ func advance(tx *model.Tx, d *model.Definition) {
 func advanceReplica(tx *model.Tx, d *model.Definition, r *model.Resource) {
 	from := r.Props[replica.KeyMigrateFrom]
 	source, ok := tx.Resources.Get(d.Name, from)
+	syncing := len(r.Volumes) > 0 && !replica.IsUpToDate(tx.World, r)
 	switch {
-	case !ok || source.Deleting != nil || !replica.HasDisk(source):
-		// There is nothing to migrate from any more.
+	case !ok || source.Deleting != nil || !replica.HasActiveDisk(source):
+		// There is no source to migrate from anymore.
 		replica.SetProp(tx, r, replica.KeyMigrateFrom, "")
-	case !replica.HasDisk(r) || r.Toggle != model.ToggleNone || len(r.Volumes) > 0 && !replica.UpToDate(tx.World, r):
-		// It is still being filled.
-	case replica.InUse(tx.World, source) || !replica.OtherHolds(tx.World, source):
-		// Its turn comes when it is let go.
+	case !replica.HasActiveDisk(r) || r.Toggle != model.ToggleNone || syncing:
+		// The target is still syncing.
+	case replica.IsInUse(tx.World, source) || !replica.HasDataElsewhere(tx.World, source):
+		// The source is deleted once it is unused and another replica has its data.
 	default:
 		replica.Delete(tx, source)
 		replica.SetProp(tx, r, replica.KeyMigrateFrom, "")

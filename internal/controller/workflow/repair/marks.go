@@ -18,21 +18,21 @@ func outOfSync(w *model.World, d *model.Definition) []v1.DoctorFinding {
 		}
 		f := v1.DoctorFinding{Kind: v1.DoctorOutOfSync, Nodes: []string{m.A.Node, m.B.Node}, OutOfSyncKiB: &m.KiB}
 		volume := fmt.Sprintf("Volume %d on %s and %s", m.Volume, m.A.Node, m.B.Node)
-		choices := []v1.DoctorAdvice{keepData(d, m.A, m.B, m.Volume), keepData(d, m.B, m.A, m.Volume)}
+		choices := []v1.DoctorAdvice{keepDataAdvice(d, m.A, m.B, m.Volume), keepDataAdvice(d, m.B, m.A, m.Volume)}
 		switch m.Marks {
 		case link.MarksVerifying:
-			f.Message = volume + " has blocks that are marked out of sync. Holdfast is comparing the replicas, " +
+			f.Message = volume + " has blocks that are marked out of sync. Holdfast is comparing the replicas " +
 				"and clears the marks if the data is equal."
 		case link.MarksDiffer:
-			f.Message, f.Advice = volume+" has different data, as an online verification has found. DRBD cannot know "+
-				"which is correct: look for disk errors on both nodes, or verify both against a third replica.", choices
+			f.Message, f.Advice = volume+" has different data according to an online verification. DRBD cannot determine "+
+				"which replica is correct: check both nodes for disk errors, or verify both against a third replica.", choices
 		case link.MarksUnresolved:
 			f.Message = volume + " has blocks that are marked out of sync, and Holdfast could not verify or clear them."
 			f.Advice = append([]v1.DoctorAdvice{{
 				Node: m.A.Node,
-				Text: "Compare the replicas on " + m.A.Node + "; this needs DrbdOptions/Net/verify-alg. " +
-					"If dmesg then has no line 'Out of sync: start=', the data is equal, and either of the " +
-					"next commands is safe.",
+				Text: "Compare the replicas on " + m.A.Node + "; this requires DrbdOptions/Net/verify-alg. " +
+					"If dmesg then shows no line 'Out of sync: start=', the data is equal, and either of the " +
+					"following commands is safe.",
 				Command: fmt.Sprintf("drbdsetup verify %s %d %d --start=0", d.Name, m.B.DRBD.NodeID, m.Volume),
 			}}, choices...)
 		}
@@ -41,8 +41,8 @@ func outOfSync(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	return out
 }
 
-// keepData is the advice to overwrite the marked blocks of target with those of source.
-func keepData(d *model.Definition, source, target *model.Resource, volume int) v1.DoctorAdvice {
+// keepDataAdvice returns the advice to overwrite the marked blocks of target with those of source.
+func keepDataAdvice(d *model.Definition, source, target *model.Resource, volume int) v1.DoctorAdvice {
 	return v1.DoctorAdvice{
 		Node: source.Node,
 		Text: fmt.Sprintf("To keep the data of %s, stop using the volume on %s and run on %[1]s:",

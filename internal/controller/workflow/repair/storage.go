@@ -40,8 +40,8 @@ func poolsOf(r *model.Resource) []string {
 	return slices.Compact(out)
 }
 
-// detachedDisks reports replicas whose disks are not used after I/O errors, with the steps that attach
-// them again.
+// detachedDisks reports replicas whose disks were detached after I/O errors, with the steps to attach them
+// again.
 func detachedDisks(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	var nodes []string
 	var attach []v1.DoctorAdvice
@@ -57,29 +57,28 @@ func detachedDisks(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	if len(nodes) == 0 {
 		return nil
 	}
-	return []v1.DoctorFinding{{Kind: v1.DoctorDisk, Nodes: nodes, Advice: append(closeDevices(w, d), attach...),
-		Message: fmt.Sprintf("Property %s is set on %s, as it is after I/O errors from a failed disk or a full pool. "+
-			"If no replica is UpToDate, attach all disks before you use the volume: any may have the newest data.",
+	return []v1.DoctorFinding{{Kind: v1.DoctorDisk, Nodes: nodes, Advice: append(closeDeviceAdvice(w, d), attach...),
+		Message: fmt.Sprintf("Property %s is set on %s, which happens after I/O errors from a failed disk or a full pool. If no replica is UpToDate, attach all disks before you use the volume, because any of them may have the latest data.",
 			replica.KeySkipDisk, describe.NodeNames(nodes))}}
 }
 
-// closeDevices is the advice for users of a resource without any UpToDate replica: DRBD attaches no disk
-// below a Primary that may have seen newer data.
-func closeDevices(w *model.World, d *model.Definition) []v1.DoctorAdvice {
+// closeDeviceAdvice returns the advice to close the devices of a resource that has no UpToDate replica. DRBD
+// does not attach a disk below a Primary that may have seen newer data.
+func closeDeviceAdvice(w *model.World, d *model.Definition) []v1.DoctorAdvice {
 	all := members(w, d.Name)
-	if slices.ContainsFunc(all, func(r *model.Resource) bool { return replica.UpToDate(w, r) }) {
+	if slices.ContainsFunc(all, func(r *model.Resource) bool { return replica.IsUpToDate(w, r) }) {
 		return nil
 	}
 	var out []v1.DoctorAdvice
 	for _, r := range all {
-		if !replica.InUse(w, r) {
+		if !replica.IsInUse(w, r) {
 			continue
 		}
 		out = append(out,
 			v1.DoctorAdvice{Node: r.Node, Command: "drbdsetup secondary " + d.Name + " --force=yes",
-				Text: "No replica is UpToDate, and DRBD attaches no disk while the device is open. On " + r.Node +
-					", make the writes fail that are still waiting; none of them was acknowledged:"},
-			v1.DoctorAdvice{Node: r.Node, Text: "Close the device on " + r.Node + ": stop its users and unmount it."})
+				Text: "No replica is UpToDate, and DRBD does not attach a disk while the device is open. On " + r.Node +
+					", fail the pending writes; none of them was acknowledged:"},
+			v1.DoctorAdvice{Node: r.Node, Text: "Close the device on " + r.Node + ": stop the applications that use it and unmount it."})
 	}
 	return out
 }

@@ -9,18 +9,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// WarnGroup warns if a resource that is made from a snapshot does not get the storage pool or the
-// layers of its resource group. pool and stack are those that it gets.
-func WarnGroup(tx *model.Tx, d *model.Definition, pool string, stack []v1.LayerType) {
+// WarnGroupMismatch adds a warning if a resource that is created from a snapshot does not get the storage
+// pool or the layers of its resource group. pool and stack are the values that it does get.
+func WarnGroupMismatch(tx *model.Tx, d *model.Definition, pool string, stack []v1.LayerType) {
 	g, ok := tx.Groups.Get(d.Group)
 	if !ok {
 		return
 	}
-	warn := func(what, have, want, fix string) {
+	warn := func(setting, have, want, fix string) {
 		tx.Note(v1.ApiCallRc{RetCode: v1.WarnInvalidConfig, Correction: fix,
-			Message: fmt.Sprintf("Resource '%s' gets the %s '%s', although resource group '%s' asks for '%s'.",
-				d.Name, what, have, g.Name, want),
-			Cause:   "A clone or a restored resource has the " + what + " of its snapshot.",
+			Message: fmt.Sprintf("Resource '%s' uses the %s '%s', although resource group '%s' specifies '%s'.",
+				d.Name, setting, have, g.Name, want),
+			Cause:   "A clone or a restored resource has the " + setting + " of its snapshot.",
 			ObjRefs: map[string]string{"RscDfn": d.Name, "RscGrp": g.Name}})
 	}
 	pools := g.Filter.StoragePoolList
@@ -32,10 +32,10 @@ func WarnGroup(tx *model.Tx, d *model.Definition, pool string, stack []v1.LayerT
 			"'resource toggle-disk NODE %s --storage-pool %s --migrate-from OLD_NODE'. "+
 			"Otherwise restore a backup with --storpool-rename %s=%s.", d.Name, pools[0], pool, pools[0]))
 	}
-	// The storage layer is implied where a list leaves it out.
-	upper := func(list string) string { return strings.TrimSuffix(strings.ToLower(list), ",storage") }
-	if want := strings.Join(g.Filter.LayerStack, ","); want != "" && upper(want) != upper(joined(stack)) {
-		warn("layer list", joined(stack), strings.ToLower(want),
+	// The storage layer is implied if a list omits it.
+	normalize := func(list string) string { return strings.TrimSuffix(strings.ToLower(list), ",storage") }
+	if want := strings.Join(g.Filter.LayerStack, ","); want != "" && normalize(want) != normalize(formatStack(stack)) {
+		warn("layer list", formatStack(stack), strings.ToLower(want),
 			"To add or remove DRBD, clone the resource with --layer-list. Other layers cannot be changed.")
 	}
 }

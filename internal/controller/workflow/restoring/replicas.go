@@ -18,22 +18,22 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Request says which replicas are made from a snapshot.
+// Request describes the replicas to be created from a snapshot.
 type Request struct {
 	Snapshot *model.SnapshotDefinition
-	// To is the resource definition; it has no replicas yet.
+	// To is the target resource definition. It must not have replicas yet.
 	To *model.Definition
-	// Nodes narrows it down to some of those that hold a part; empty is all that can.
+	// Nodes restricts the restore to some of the nodes that hold the snapshot. Empty means all usable nodes.
 	Nodes []string
-	// Pools has new names for the storage pools of the snapshot.
+	// Pools maps the snapshot's storage pools to new names.
 	Pools map[string]string
-	// Passphrases are new ones for encrypted volumes, in the order of the volumes.
+	// Passphrases lists new passphrases for encrypted volumes, in volume order.
 	Passphrases []string
 }
 
-// Replicas makes replicas with the data of a snapshot on the nodes that hold it. Volume
-// definitions are made where there are none.
-func Replicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
+// CreateReplicas creates replicas with the data of a snapshot on the nodes that hold it. It also creates the
+// volume definitions if there are none.
+func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 	s := in.Snapshot
 	if err := checkEmpty(tx.World, in.To); err != nil {
 		return nil, err
@@ -47,11 +47,11 @@ func Replicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 	}
 	var out []v1.ApiCallRc
 	if len(in.To.Volumes) == 0 {
-		made, err := volumes(tx, s, in.To, keys)
+		created, err := createVolumeDefinitions(tx, s, in.To, keys)
 		if err != nil {
 			return nil, err
 		}
-		out = made
+		out = created
 	}
 	d, _ := tx.Definitions.Get(in.To.Name)
 	if err := CheckVolumes(s, d); err != nil {
@@ -60,12 +60,12 @@ func Replicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 	if err := CheckRenamed(s, in.Pools); err != nil {
 		return nil, err
 	}
-	parts, notes, err := Holders(tx.World, s, in.Nodes)
+	parts, notes, err := UsableParts(tx.World, s, in.Nodes)
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range parts {
-		rcs, err := Replica(tx, in, n, Nodes(parts), keys, nil)
+		rcs, err := CreateReplica(tx, in, n, NodeNames(parts), keys, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -74,26 +74,26 @@ func Replicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 	if source, ok := tx.Definitions.Get(s.Definition); ok && model.Key(source.Group) != model.Key(d.Group) {
 		for r := range tx.Resources.Under(d.Name) {
 			for _, v := range r.Volumes {
-				WarnGroup(tx, d, v.Pool, r.Stack)
+				WarnGroupMismatch(tx, d, v.Pool, r.Stack)
 			}
 		}
 	}
 	return append(out, notes...), nil
 }
 
-// checkUnreplicated refuses to guess which disk of an unreplicated snapshot is meant. DRBD cannot join
-// several of them: it would overwrite all but one.
+// checkUnreplicated refuses to guess which disk of an unreplicated snapshot is meant. DRBD cannot combine
+// several such disks, because it would overwrite all but one.
 func checkUnreplicated(in Request) error {
 	nodes := replica.UnreplicatedSnapshot(in.Snapshot)
-	ambiguous := len(in.Nodes) == 0 || len(in.Nodes) > 1 && replica.Replicated(in.To)
+	ambiguous := len(in.Nodes) == 0 || len(in.Nodes) > 1 && replica.IsReplicated(in.To)
 	if nodes == nil || !ambiguous {
 		return nil
 	}
 	return replica.NodeRequired(in.Snapshot.Definition, nodes, "'snapshot resource restore … NODE' (one node)")
 }
 
-// Nodes are the nodes of some parts of a snapshot.
-func Nodes(parts []model.SnapshotNode) []string {
+// NodeNames returns the node names of the given snapshot parts.
+func NodeNames(parts []model.SnapshotNode) []string {
 	var out []string
 	for _, n := range parts {
 		out = append(out, n.Node)
@@ -101,16 +101,16 @@ func Nodes(parts []model.SnapshotNode) []string {
 	return out
 }
 
-// Replica makes the replica of one node, with properties of its own. with are all nodes that get a
-// replica from the snapshot in the same step.
-func Replica(tx *model.Tx, in Request, n model.SnapshotNode, with []string, keys map[int]string, props map[string]string) ([]v1.ApiCallRc, error) {
+// CreateReplica creates the replica on one node, with the given properties. addedNodes lists all nodes that
+// get a replica from the snapshot in the same transaction.
+func CreateReplica(tx *model.Tx, in Request, n model.SnapshotNode, addedNodes []string, keys map[int]string, props map[string]string) ([]v1.ApiCallRc, error) {
 	d, _ := tx.Definitions.Get(in.To.Name)
 	stack, err := StackFor(in.Snapshot, d, n)
 	if err != nil {
 		return nil, err
 	}
-	nr := replica.New{Definition: d.Name, Node: n.Node, Stack: stack, Props: props, From: map[int]model.Volume{}}
-	nr.DRBD = drbdalloc.Request{PeerSlots: n.PeerSlots, With: with}
+	spec := replica.Spec{Definition: d.Name, Node: n.Node, Stack: stack, Props: props, Restored: map[int]model.Volume{}}
+	spec.DRBD = drbdalloc.Request{PeerSlots: n.PeerSlots, AddedNodes: addedNodes}
 	for _, dev := range n.Devices {
 		vd, _ := d.Volume(dev.Number)
 		pool, err := poolFor(tx.World, n.Node, dev.Pool, in.Pools)
@@ -119,30 +119,30 @@ func Replica(tx *model.Tx, in Request, n model.SnapshotNode, with []string, keys
 		}
 		v := model.Volume{Pool: pool.Name, Key: dev.Key, FormerKey: dev.FormerKey, From: &model.Origin{
 			Definition: in.Snapshot.Definition, Snapshot: in.Snapshot.Name, UUID: dev.UUID, Source: dev.Source,
-			Same: same(in.Snapshot, vd, n, pool), MetaApart: slices.ContainsFunc(dev.Parts, func(p model.VolumePart) bool { return p.Suffix == capability.DRBDMeta })}}
+			DataID: dataID(in.Snapshot, vd, n, pool), ExternalMetadata: slices.ContainsFunc(dev.Parts, func(p model.VolumePart) bool { return p.Suffix == capability.DRBDMeta })}}
 		if k := keys[dev.Number]; k != "" {
 			v.Key, v.FormerKey = k, dev.Key
 		}
-		nr.From[dev.Number] = v
+		spec.Restored[dev.Number] = v
 	}
-	return replica.Add(tx, nr)
+	return replica.Add(tx, spec)
 }
 
-// newKeys encrypts new passphrases for the volumes of a snapshot, by volume number.
+// newKeys encrypts new passphrases for the volumes of a snapshot and returns them by volume number.
 func newKeys(tx *model.Tx, s *model.SnapshotDefinition, passphrases []string) (map[int]string, error) {
 	if len(passphrases) == 0 {
 		return nil, nil
 	}
-	bad := apierror.New(v1.FailInvalidCryptPassphrase, "The copy of resource '%s' cannot get new passphrases.", s.Definition).Ref("RscDfn", s.Definition)
+	invalid := apierror.New(v1.FailInvalidCryptPassphrase, "Cannot set new passphrases for the copy of resource '%s'.", s.Definition).Ref("RscDfn", s.Definition)
 	if len(passphrases) > len(s.Volumes) {
-		return nil, bad.Because("field 'volume_passphrases' has %d, and there are %d volumes", len(passphrases), len(s.Volumes)).Fix("Give one for each volume, or none.")
+		return nil, invalid.Because("field 'volume_passphrases' has %d entries, but there are %d volumes", len(passphrases), len(s.Volumes)).Fix("Specify one passphrase for each volume, or none.")
 	}
 	for _, n := range s.Nodes {
 		if !model.HasLayer(n.Stack, v1.LayerTypeLuks) {
-			return nil, bad.Because("field 'volume_passphrases': the volumes on node '%s' are not encrypted", n.Node).Fix("Leave it out.")
+			return nil, invalid.Because("field 'volume_passphrases': the volumes on node '%s' are not encrypted", n.Node).Fix("Omit the field.")
 		}
 		if slices.ContainsFunc(n.Devices, func(d model.SnapshotDevice) bool { return d.FormerKey != "" }) {
-			return nil, bad.Because("a change of passphrase was under way on node '%s'", n.Node).Fix("Repeat the command in a moment.")
+			return nil, invalid.Because("a passphrase change was in progress on node '%s'", n.Node).Fix("Repeat the command in a moment.")
 		}
 	}
 	out := map[int]string{}
@@ -156,28 +156,31 @@ func newKeys(tx *model.Tx, s *model.SnapshotDefinition, passphrases []string) (m
 	return out, nil
 }
 
-// same names the data of a copy where that on other nodes is known to be the same: DRBD had
-// made it so, and all of it lies where it was.
-func same(s *model.SnapshotDefinition, vd model.VolumeDefinition, n model.SnapshotNode, p *model.Pool) string {
+// dataID returns an identifier that is equal for restored volumes whose data is known to be identical: DRBD
+// had the snapshot's replicas in sync, and the layout of the data is unchanged. Otherwise it returns "".
+func dataID(s *model.SnapshotDefinition, vd model.VolumeDefinition, n model.SnapshotNode, p *model.Pool) string {
 	i := slices.IndexFunc(s.Volumes, func(v model.SnapshotVolume) bool { return v.Number == vd.Number })
-	if i < 0 || !s.Same || s.Volumes[i].Resizing || s.Volumes[i].SizeKiB != vd.SizeKiB || !model.HasLayer(n.Stack, v1.LayerTypeDrbd) {
+	if i < 0 || !s.InSync || !model.HasLayer(n.Stack, v1.LayerTypeDrbd) {
 		return ""
 	}
-	return fmt.Sprintf("%s/%s/%d/%s", s.UUID, joined(n.Stack), n.PeerSlots, p.Kind)
+	if s.Volumes[i].Resizing || s.Volumes[i].SizeKiB != vd.SizeKiB {
+		return ""
+	}
+	return fmt.Sprintf("%s/%s/%d/%s", s.UUID, formatStack(n.Stack), n.PeerSlots, p.Kind)
 }
 
-// Holders are the nodes that get a replica. Of those that were not asked for by name some
-// may be left out, which is told.
-func Holders(w *model.World, s *model.SnapshotDefinition, nodes []string) ([]model.SnapshotNode, []v1.ApiCallRc, error) {
+// UsableParts returns the snapshot parts from which replicas are created. If no nodes are specified, it skips
+// unusable parts and returns a warning for each.
+func UsableParts(w *model.World, s *model.SnapshotDefinition, nodes []string) ([]model.SnapshotNode, []v1.ApiCallRc, error) {
 	var out []model.SnapshotNode
 	for _, name := range nodes {
 		n, ok := s.On(name)
 		if !ok {
 			return nil, nil, apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is not on node '%s'.", s.Name, s.Definition, name).
-				Because("a copy is made where the data is, and that is on %s", strings.Join(names(s), ", ")).
-				Fix("Restore it there; then add node '%s' with 'resource create'.", name).Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", name)
+				Because("a snapshot can be restored only where its data is, which is on %s", strings.Join(quotedNodes(s), ", ")).
+				Fix("Restore it there, then add node '%s' with 'resource create'.", name).Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", name)
 		}
-		if f := unusable(w, s, n); f != nil {
+		if f := checkUsable(w, s, n); f != nil {
 			return nil, nil, f
 		}
 		if !slices.ContainsFunc(out, func(o model.SnapshotNode) bool { return o.Node == n.Node }) {
@@ -188,9 +191,9 @@ func Holders(w *model.World, s *model.SnapshotDefinition, nodes []string) ([]mod
 		return out, nil, nil
 	}
 	var notes []v1.ApiCallRc
-	var first *apierror.Fault
+	var first *apierror.Error
 	for _, n := range s.Nodes {
-		f := unusable(w, s, n)
+		f := checkUsable(w, s, n)
 		if f == nil {
 			out = append(out, n)
 			continue
@@ -207,7 +210,7 @@ func Holders(w *model.World, s *model.SnapshotDefinition, nodes []string) ([]mod
 	return out, notes, nil
 }
 
-func names(s *model.SnapshotDefinition) []string {
+func quotedNodes(s *model.SnapshotDefinition) []string {
 	var out []string
 	for _, n := range s.Nodes {
 		out = append(out, "'"+n.Node+"'")
@@ -215,62 +218,62 @@ func names(s *model.SnapshotDefinition) []string {
 	return out
 }
 
-// unusable says why no replica can be made from a node's part of a snapshot; nil where it can.
-func unusable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode) *apierror.Fault {
-	bad := func(code v1.Code, why, fix string) *apierror.Fault {
+// checkUsable returns the reason why no replica can be created from a node's part of a snapshot, or nil.
+func checkUsable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode) *apierror.Error {
+	reject := func(code v1.Code, cause, fix string) *apierror.Error {
 		return apierror.New(code, "Snapshot '%s' of resource '%s' cannot be restored on node '%s'.", s.Name, s.Definition, n.Node).
-			Because("%s", why).Fix("%s", fix).Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", n.Node)
+			Because("%s", cause).Fix("%s", fix).Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", n.Node)
 	}
-	node, known := w.Nodes.Get(n.Node)
 	switch {
 	case n.Deleting != nil:
-		return bad(v1.FailNotFoundSnapshot, "it is being deleted there", "Choose another node, or another snapshot.")
+		return reject(v1.FailNotFoundSnapshot, "it is being deleted there", "Choose another node or another snapshot.")
 	case n.Created == nil || s.Group != "":
-		return bad(v1.FailNotFoundSnapshot, "it has not been taken there yet", "Wait until 'snapshot list' shows it as Successful.")
+		return reject(v1.FailNotFoundSnapshot, "it has not been taken there yet", "Wait until 'snapshot list' shows it as Successful.")
 	case w.SnapshotLost(s, n):
-		return bad(v1.FailNotFoundSnapshot, "its storage has vanished there", "Bring the storage back, or choose another node, or another snapshot.")
+		return reject(v1.FailNotFoundSnapshot, "its storage is missing there", "Restore the storage, or choose another node or another snapshot.")
 	case len(n.Stack) == 0:
-		return bad(v1.FailInvalidLayerStack, "it was taken by an earlier version, which did not note the layers of its volumes", "Take a new snapshot.")
-	case !known || node.Evacuating || node.Evicted || node.Deleting != nil:
-		return bad(v1.FailEvacuating, "the node is to be empty, or has been given up", "Choose another node, or take this one back with 'node restore'.")
+		return reject(v1.FailInvalidLayerStack, "it was taken by an earlier version, which did not record the layers of its volumes", "Take a new snapshot.")
+	case replica.IsNodeVacating(w, n.Node):
+		return reject(v1.FailEvacuating, "the node is being evacuated or deleted, or has been evicted", "Choose another node, or return this node to service with 'node restore'.")
 	case !w.Online(n.Node):
-		return bad(v1.FailNotConnected, "the node is not online: "+describe.WhyOffline(w, n.Node), "Bring its satellite back, or choose another node.")
+		return reject(v1.FailNotConnected, "the node is offline: "+describe.OfflineReason(w, n.Node), "Bring its satellite back online, or choose another node.")
 	}
 	return nil
 }
 
-// StackFor is the layer stack of a copy. DRBD may come or go, as it leaves the data where it
-// is; whether the data is encrypted lies in the data.
+// StackFor returns the layer stack of a restored replica. DRBD may be added or removed, because it does not
+// move the data. The other layers must match, because they determine the format of the data, for example its
+// encryption.
 func StackFor(s *model.SnapshotDefinition, d *model.Definition, n model.SnapshotNode) ([]v1.LayerType, error) {
 	if len(d.Stack) == 0 {
 		return n.Stack, nil
 	}
-	plain := func(stack []v1.LayerType) []v1.LayerType {
+	withoutDRBD := func(stack []v1.LayerType) []v1.LayerType {
 		return slices.DeleteFunc(slices.Clone(stack), func(l v1.LayerType) bool { return l == v1.LayerTypeDrbd })
 	}
-	if !slices.Equal(plain(d.Stack), plain(n.Stack)) {
+	if !slices.Equal(withoutDRBD(d.Stack), withoutDRBD(n.Stack)) {
 		return nil, apierror.New(v1.FailInvalidLayerStack, "Snapshot '%s' cannot be restored into resource '%s'.", s.Name, d.Name).
-			Because("the resource definition has the layers %s, and the data of the snapshot was written with %s", joined(d.Stack), joined(n.Stack)).
-			Fix("Create the resource definition without a layer list, or with --layer-list %s.", joined(n.Stack)).Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
+			Because("the resource definition has the layers %s, but the snapshot's data was written with %s", formatStack(d.Stack), formatStack(n.Stack)).
+			Fix("Create the resource definition without a layer list, or with --layer-list %s.", formatStack(n.Stack)).Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 	}
 	return d.Stack, nil
 }
 
-// CheckRenamed refuses new names for storage pools that the snapshot is not in.
+// CheckRenamed rejects renames of storage pools that the snapshot does not use.
 func CheckRenamed(s *model.SnapshotDefinition, pools map[string]string) error {
 	for _, old := range slices.Sorted(maps.Keys(pools)) {
 		if !slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
 			return slices.ContainsFunc(n.Devices, func(d model.SnapshotDevice) bool { return model.Key(d.Pool) == model.Key(old) })
 		}) {
 			return apierror.New(v1.FailInvalidStoragePoolName, "Storage pool '%s' cannot be renamed.", old).
-				Because("field 'stor_pool_rename': snapshot '%s' of resource '%s' is in no storage pool of that name", s.Name, s.Definition).
-				Fix("Leave it out, or name a storage pool of the snapshot as the old one.").Ref("StorPoolDfn", old)
+				Because("field 'stor_pool_rename': snapshot '%s' of resource '%s' does not use a storage pool with that name", s.Name, s.Definition).
+				Fix("Omit the field, or specify one of the snapshot's storage pools as the old name.").Ref("StorPoolDfn", old)
 		}
 	}
 	return nil
 }
 
-// poolFor is the storage pool of a copy, which shares its blocks with the snapshot.
+// poolFor returns the storage pool of a restored volume, which shares its blocks with the snapshot.
 func poolFor(w *model.World, node, old string, renamed map[string]string) (*model.Pool, error) {
 	name := old
 	for from, to := range renamed {
@@ -283,16 +286,16 @@ func poolFor(w *model.World, node, old string, renamed map[string]string) (*mode
 		return nil, apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(node, name), "Node", node, "StorPoolDfn", name)
 	}
 	source, ok := w.Pools.Get(node, old)
-	if !ok || family(p) != family(source) {
+	if !ok || backingStorage(p) != backingStorage(source) {
 		return nil, apierror.New(v1.FailInvalidStoragePoolName, "The snapshot cannot be restored into storage pool '%s' on node '%s'.", p.Name, node).
-			Because("a copy shares its blocks with the snapshot, which is in storage pool '%s' on other storage", old).
-			Fix("Restore it without a new name for the pool. Then add a replica in '%s' on another node, or move it there with 'resource toggle-disk'.", p.Name).
+			Because("a restored volume shares its blocks with the snapshot, which is in storage pool '%s' on different storage", old).
+			Fix("Restore it without renaming the pool. Then add a replica in '%s' on another node, or move it there with 'resource toggle-disk'.", p.Name).
 			Ref("Node", node).Ref("StorPoolDfn", p.Name)
 	}
 	return p, nil
 }
 
-// family names the storage that a pool lies on, whether its volumes are thin or not.
-func family(p *model.Pool) string {
+// backingStorage identifies the storage that backs a pool, regardless of thin or thick provisioning.
+func backingStorage(p *model.Pool) string {
 	return strings.TrimSuffix(string(p.Kind), "_THIN") + " " + p.Props[model.KeyPoolBacking]
 }

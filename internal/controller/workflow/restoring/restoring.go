@@ -1,7 +1,7 @@
-// Package restoring makes volume definitions and replicas out of a snapshot.
+// Package restoring creates volume definitions and replicas from a snapshot.
 //
-// Invariant: a volume that is to begin as a copy says of which snapshot until its satellite
-// has reported it; that snapshot is not deleted before.
+// Invariant: a volume that is being restored refers to its snapshot until its satellite has reported the
+// volume, and the snapshot is not deleted before then.
 package restoring
 
 import (
@@ -23,35 +23,37 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Volumes makes the volume definitions that a resource had when the snapshot was taken.
-func Volumes(tx *model.Tx, s *model.SnapshotDefinition, d *model.Definition) ([]v1.ApiCallRc, error) {
-	return volumes(tx, s, d, nil)
+// CreateVolumeDefinitions creates the volume definitions that a resource had when the snapshot was taken.
+func CreateVolumeDefinitions(tx *model.Tx, s *model.SnapshotDefinition, d *model.Definition) ([]v1.ApiCallRc, error) {
+	return createVolumeDefinitions(tx, s, d, nil)
 }
 
-// volumes makes the volume definitions; keys has new passphrases by volume number, sealed.
-func volumes(tx *model.Tx, s *model.SnapshotDefinition, d *model.Definition, keys map[int]string) ([]v1.ApiCallRc, error) {
+// createVolumeDefinitions implements CreateVolumeDefinitions. keys holds new encrypted passphrases by volume
+// number.
+func createVolumeDefinitions(tx *model.Tx, s *model.SnapshotDefinition, d *model.Definition, keys map[int]string) ([]v1.ApiCallRc, error) {
 	if err := checkEmpty(tx.World, d); err != nil {
 		return nil, err
 	}
 	var out []v1.ApiCallRc
 	for _, v := range s.Volumes {
-		made, err := definition.Volume(tx, d.Name, definition.NewVolume{Number: &v.Number, SizeKiB: v.SizeKiB, Gross: v.Gross, Encrypted: v.Encrypted,
-			Props: OwnProps(prop.VolumeDefinition, v.Props), Sealed: cmp.Or(keys[v.Number], v.Props[volumekey.PropPassphrase])})
+		created, err := definition.CreateVolume(tx, d.Name, definition.VolumeSpec{Number: &v.Number, SizeKiB: v.SizeKiB, Gross: v.Gross, Encrypted: v.Encrypted,
+			Props: CopyableProps(prop.VolumeDefinition, v.Props), Sealed: cmp.Or(keys[v.Number], v.Props[volumekey.PropPassphrase])})
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, apicall.Created(describe.VolumeDefinitionName(d.Name, v.Number), made.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number)))
+		out = append(out, apicall.Created(describe.VolumeDefinitionName(d.Name, v.Number), created.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number)))
 	}
 	return out, nil
 }
 
-// OwnProps are the properties of an object that say something of its copy, too: not those
-// about its first data, nor those that only the system gives.
-func OwnProps(class prop.Class, props map[string]string) map[string]string {
+// CopyableProps returns the properties of an object that also apply to its copy. It omits the properties
+// about the initial data and those that only the system sets.
+func CopyableProps(class prop.Class, props map[string]string) map[string]string {
 	out := map[string]string{}
 	for k, v := range props {
 		p, known := prop.Find(class, k)
-		if known && p.ReadOnly == "" && p.Refused == "" && !slices.Contains(history, k) {
+		settable := known && p.ReadOnly == "" && p.Rejected == ""
+		if settable && !slices.Contains(historyProps, k) {
 			out[k] = v
 		}
 	}
@@ -61,51 +63,51 @@ func OwnProps(class prop.Class, props map[string]string) map[string]string {
 	return out
 }
 
-// history has the properties that tell how an object came to be what it is.
-var history = []string{drbdalloc.KeyWinner, definition.KeyCurrentGI, volumekey.PropPassphrase, "AutoSnapshot/NextAutoId"}
+// historyProps lists the properties that record the history of an object.
+var historyProps = []string{drbdalloc.KeyWinner, definition.KeyCurrentGI, volumekey.PropPassphrase, "AutoSnapshot/NextAutoId"}
 
-// checkEmpty refuses a definition that has replicas: they have data of their own.
+// checkEmpty rejects a definition that has replicas, because they have their own data.
 func checkEmpty(w *model.World, d *model.Definition) error {
 	if d.Deleting != nil {
 		return apierror.New(v1.FailInUse, "Resource definition '%s' is being deleted.", d.Name).
-			Because("its deletion has begun and is not taken back").Fix("Restore into another one.").Ref("RscDfn", d.Name)
+			Because("its deletion has started and cannot be canceled").Fix("Restore into another resource definition.").Ref("RscDfn", d.Name)
 	}
 	for r := range w.Resources.Under(d.Name) {
 		return apierror.New(v1.FailExistsResource, "The snapshot cannot be restored into resource '%s'.", d.Name).
-			Because("the resource is on node '%s' already, with data of its own", r.Node).
-			Fix("Restore into a new resource definition. To take the resource back to one of its own snapshots, use 'snapshot rollback'.").
+			Because("the resource already exists on node '%s' and has its own data", r.Node).
+			Fix("Restore into a new resource definition. To revert the resource to one of its own snapshots, use 'snapshot rollback'.").
 			Ref("RscDfn", d.Name).Ref("Node", r.Node)
 	}
 	return nil
 }
 
-// CheckVolumes refuses volume definitions that the data of the snapshot does not fit in.
+// CheckVolumes rejects volume definitions that cannot hold the data of the snapshot.
 func CheckVolumes(s *model.SnapshotDefinition, d *model.Definition) error {
-	bad := func(why string, args ...any) error {
-		return apierror.New(v1.FailInvalidVolumeSize, "The volume definitions of resource '%s' do not fit to snapshot '%s'.", d.Name, s.Name).Because(why, args...).
-			Fix("Make them with 'snapshot volume-definition restore', in a resource definition without volume definitions.").Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
+	mismatch := func(cause string, args ...any) error {
+		return apierror.New(v1.FailInvalidVolumeSize, "The volume definitions of resource '%s' do not match snapshot '%s'.", d.Name, s.Name).Because(cause, args...).
+			Fix("Create them with 'snapshot volume-definition restore' in a resource definition that has no volume definitions.").Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 	}
 	for _, vd := range d.Volumes {
 		if !slices.ContainsFunc(s.Volumes, func(v model.SnapshotVolume) bool { return v.Number == vd.Number }) {
-			return bad("the snapshot has no volume %d", vd.Number)
+			return mismatch("the snapshot has no volume %d", vd.Number)
 		}
 	}
 	for _, v := range s.Volumes {
 		vd, ok := d.Volume(v.Number)
 		switch {
 		case !ok || vd.Deleting != nil:
-			return bad("volume %d of the snapshot is missing", v.Number)
+			return mismatch("volume %d of the snapshot is missing", v.Number)
 		case vd.SizeKiB < v.SizeKiB:
-			return bad("volume %d has %d KiB, in the snapshot it has %d KiB", v.Number, vd.SizeKiB, v.SizeKiB)
+			return mismatch("volume %d has %d KiB, but %d KiB in the snapshot", v.Number, vd.SizeKiB, v.SizeKiB)
 		case vd.Gross != v.Gross:
-			return bad("the size of volume %d counts with the metadata in one of them, and without it in the other", v.Number)
+			return mismatch("volume %d has a gross size in one of them and a net size in the other", v.Number)
 		}
 	}
 	return nil
 }
 
-// Copying finds a replica that has yet to be made from the part of a snapshot on a node.
-func Copying(w *model.World, s *model.SnapshotDefinition, node string) (*model.Resource, bool) {
+// RestoringReplica returns a replica that has yet to be created from a node's part of a snapshot.
+func RestoringReplica(w *model.World, s *model.SnapshotDefinition, node string) (*model.Resource, bool) {
 	for r := range w.ResourcesOn(node) {
 		if r.Deleting == nil && slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
 			return v.From != nil && model.Key(v.From.Definition) == model.Key(s.Definition) && model.Key(v.From.Snapshot) == model.Key(s.Name)
@@ -116,10 +118,10 @@ func Copying(w *model.World, s *model.SnapshotDefinition, node string) (*model.R
 	return nil, false
 }
 
-func joined(stack []v1.LayerType) string {
-	var words []string
+func formatStack(stack []v1.LayerType) string {
+	var names []string
 	for _, l := range stack {
-		words = append(words, strings.ToLower(string(l)))
+		names = append(names, strings.ToLower(string(l)))
 	}
-	return strings.Join(words, ",")
+	return strings.Join(names, ",")
 }

@@ -12,31 +12,31 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Continue creates the replicas of a rollback as far as is possible now. If they cannot be created,
-// it stores the reason, and a later call retries. The messages contain an error only if the rollback
-// has failed permanently; that outcome is stored too, so the transaction must be committed.
+// Continue creates as many of a rollback's replicas as is currently possible. If they cannot be created, it
+// stores the reason, and a later call retries. The messages contain an error only if the rollback has failed
+// permanently. That outcome is stored too, so the transaction must be committed.
 func Continue(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 	d, ok := tx.Definitions.Get(definition)
 	if !ok || d.Rollback == nil {
 		return nil, nil
 	}
-	_, err := refill(tx.Trial(), definition)
+	_, err := recreateReplicas(tx.Trial(), definition)
 	if err == nil {
 		setBlocked(tx, d, "")
-		return refill(tx, definition)
+		return recreateReplicas(tx, definition)
 	}
-	if Reversible(d) && d.Deleting != nil && !recoverable(tx.World, d) {
-		failure := fail(tx, d, reason(err))
+	if IsReversible(d) && d.Deleting != nil && !isRecoverable(tx.World, d) {
+		failure := fail(tx, d, errorText(err))
 		more, err := Continue(tx, definition)
 		return append([]v1.ApiCallRc{failure}, more...), err
 	}
-	setBlocked(tx, d, reason(err))
+	setBlocked(tx, d, errorText(err))
 	return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "The rollback of resource '" + d.Name + "' is waiting.",
-		Cause: reason(err), Correction: "It continues automatically once the cause is fixed; see 'holdfast status'."}}, nil
+		Cause: errorText(err), Correction: "It continues automatically once the cause is fixed; see 'holdfast status'."}}, nil
 }
 
-// Reversible reports whether a rollback is in progress that can still return to its safety snapshot.
-func Reversible(d *model.Definition) bool {
+// IsReversible reports whether a rollback is in progress that can still return to its safety snapshot.
+func IsReversible(d *model.Definition) bool {
 	return d.Rollback != nil && d.Rollback.Safety != "" && d.Rollback.Snapshot != d.Rollback.Safety
 }
 
@@ -44,8 +44,8 @@ func Reversible(d *model.Definition) bool {
 // already has the target's data is in use.
 func Cancel(tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition) error {
 	for r := range tx.Resources.Under(d.Name) {
-		if r.Deleting == nil && replica.InUse(tx.World, r) {
-			return refused(d, safety, v1.FailInUse, "it is in use on node '"+r.Node+"'", "Unmount it or stop what uses it.")
+		if r.Deleting == nil && replica.IsInUse(tx.World, r) {
+			return rollbackError(d, safety, v1.FailInUse, "it is in use on node '"+r.Node+"'", "Unmount it or stop the application that uses it.")
 		}
 	}
 	reverse(tx, d)
@@ -53,11 +53,11 @@ func Cancel(tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition)
 }
 
 func reverse(tx *model.Tx, d *model.Definition) {
-	deleteReplicas(tx, d, model.Rollback{Snapshot: d.Rollback.Safety, Safety: d.Rollback.Safety, Lacking: d.Rollback.Lacking})
+	deleteReplicas(tx, d, model.Rollback{Snapshot: d.Rollback.Safety, Safety: d.Rollback.Safety, Missing: d.Rollback.Missing})
 }
 
-// Blocked returns why a rollback does not proceed; it is empty if nothing is known to block it.
-func Blocked(w *model.World, d *model.Definition) string {
+// BlockedReason returns why a rollback cannot proceed, or "" if nothing is known to block it.
+func BlockedReason(w *model.World, d *model.Definition) string {
 	if d.Rollback == nil {
 		return ""
 	}
@@ -67,10 +67,11 @@ func Blocked(w *model.World, d *model.Definition) string {
 	for r := range w.Resources.Under(d.Name) {
 		restoring := slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil })
 		st, reported := w.ResourceStatus.Get(d.Name, r.Node)
+		failed := reported && st.Progress == model.ProgressFailed && st.Problem != nil
 		switch online := w.Online(r.Node); {
 		case restoring && !online && r.Deleting == nil:
-			return "node '" + r.Node + "' is not online"
-		case online && reported && st.Progress == model.ProgressFailed && st.Problem != nil:
+			return "node '" + r.Node + "' is offline"
+		case online && failed:
 			return "on node '" + r.Node + "': " + strings.TrimSuffix(st.Problem.Message, ".") + ": " + st.Problem.Cause
 		}
 	}
@@ -87,52 +88,53 @@ func hasRestoredReplica(w *model.World, d *model.Definition) bool {
 	return false
 }
 
-// Failed reports whether a snapshot is the record of a failed rollback.
-func Failed(s *model.SnapshotDefinition) bool { return s.Safety != nil && s.Safety.Failure != "" }
+// HasFailed reports whether a snapshot is the safety snapshot of a failed rollback.
+func HasFailed(s *model.SnapshotDefinition) bool { return s.Safety != nil && s.Safety.Failure != "" }
 
-// DiscardUnused deletes a safety snapshot whose rollback never began.
+// DiscardUnused deletes a safety snapshot whose rollback never started.
 func DiscardUnused(tx *model.Tx, s *model.SnapshotDefinition) {
-	if s.Safety != nil && s.Deleting == nil && !Failed(s) && !Needed(tx.World, s) {
-		snapshotting.Abandon(tx, s)
+	liveSafety := s.Safety != nil && s.Deleting == nil && !HasFailed(s)
+	if liveSafety && !IsSnapshotNeeded(tx.World, s) {
+		snapshotting.Abort(tx, s)
 	}
 }
 
 // clearFailures ends the alerts of earlier failures, which a new rollback supersedes.
 func clearFailures(tx *model.Tx, definition string) {
 	for _, s := range slices.Collect(tx.Snapshots.Under(definition)) {
-		if !Failed(s) {
+		if !HasFailed(s) {
 			continue
 		}
-		// The user may have a use for the data by now, so only the alert ends.
+		// The user may need the data by now, so only the alert is cleared.
 		next := *s
 		next.Safety = nil
 		tx.PutSnapshot(&next)
 	}
 }
 
-// recordFailure stores why a rollback has failed in its safety snapshot, which is then kept.
-func recordFailure(tx *model.Tx, d *model.Definition, why string) {
+// recordFailure stores the reason for a failed rollback in its safety snapshot, which is then kept.
+func recordFailure(tx *model.Tx, d *model.Definition, cause string) {
 	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.Safety)
-	if !ok || Failed(s) {
+	if !ok || HasFailed(s) {
 		return
 	}
 	next := *s
-	next.Safety = &model.Safety{Target: d.Rollback.Snapshot, Failure: why, FailedAt: tx.Now}
+	next.Safety = &model.Safety{Target: d.Rollback.Snapshot, Failure: cause, FailedAt: tx.Now}
 	tx.PutSnapshot(&next)
 }
 
 // fail records the failure of a rollback and returns to its safety snapshot.
-func fail(tx *model.Tx, d *model.Definition, why string) v1.ApiCallRc {
-	recordFailure(tx, d, why)
+func fail(tx *model.Tx, d *model.Definition, cause string) v1.ApiCallRc {
+	recordFailure(tx, d, cause)
 	reverse(tx, d)
 	return apierror.New(v1.FailNotFoundSnapshot, "The rollback of resource '%s' to snapshot '%s' failed.", d.Name, d.Rollback.Snapshot).
-		Because("%s", why).Fix("The resource gets its previous data back. Roll back to another snapshot, or restore a backup.").
+		Because("%s", cause).Fix("The resource is reverted to its previous data. Roll back to another snapshot, or restore a backup.").
 		Ref("RscDfn", d.Name).Ref("Snapshot", d.Rollback.Snapshot).RC()
 }
 
-// recoverable reports whether the target snapshot can still provide the data, now or when an offline
-// node returns. With DRBD one former disk suffices; without it each disk needs its own snapshot.
-func recoverable(w *model.World, d *model.Definition) bool {
+// isRecoverable reports whether the target snapshot can still provide the data, now or when an offline node
+// returns. With DRBD, one former disk suffices. Without DRBD, each disk needs its own snapshot.
+func isRecoverable(w *model.World, d *model.Definition) bool {
 	s, ok := w.Snapshots.Get(d.Name, d.Rollback.Snapshot)
 	if !ok {
 		return false
@@ -140,7 +142,7 @@ func recoverable(w *model.World, d *model.Definition) bool {
 	found := false
 	for _, r := range formerDisks(w, d) {
 		_, held := s.On(r.Node)
-		_, _, err := restoring.Holders(w, s, []string{r.Node})
+		_, _, err := restoring.UsableParts(w, s, []string{r.Node})
 		usable := held && (err == nil || !w.Online(r.Node))
 		if !usable && r.DRBD == nil {
 			return false
@@ -152,23 +154,23 @@ func recoverable(w *model.World, d *model.Definition) bool {
 
 // formerDisks returns the diskful replicas that a rollback replaces, on nodes that still exist.
 func formerDisks(w *model.World, d *model.Definition) []model.Resource {
-	return slices.DeleteFunc(slices.Clone(d.Rollback.Lacking), func(r model.Resource) bool {
+	return slices.DeleteFunc(slices.Clone(d.Rollback.Missing), func(r model.Resource) bool {
 		_, exists := w.Nodes.Get(r.Node)
 		return !exists || r.Diskless != model.Diskful
 	})
 }
 
-func setBlocked(tx *model.Tx, d *model.Definition, why string) {
-	if d.Rollback.Blocked == why {
+func setBlocked(tx *model.Tx, d *model.Definition, cause string) {
+	if d.Rollback.Blocked == cause {
 		return
 	}
 	next, rollback := *d, *d.Rollback
-	rollback.Blocked = why
+	rollback.Blocked = cause
 	next.Rollback = &rollback
 	tx.PutDefinition(&next)
 }
 
-func reason(err error) string {
+func errorText(err error) string {
 	if f, ok := apierror.As(err); ok && f.Cause != "" {
 		return strings.TrimSuffix(f.Message, ".") + ": " + f.Cause
 	}

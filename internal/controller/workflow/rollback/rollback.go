@@ -1,15 +1,15 @@
-// Package rollback is the flow by which a resource goes back to one of its snapshots:
+// Package rollback is the workflow that reverts a resource to one of its snapshots:
 //
-//  1. A safety snapshot keeps what is there.
-//  2. All replicas are removed.
-//  3. Replicas are made from the snapshot on the nodes that hold it; other replicas sync from them.
-//  4. The safety snapshot goes once all new replicas have their data.
+//  1. A safety snapshot saves the current data.
+//  2. All replicas are deleted.
+//  3. Replicas are created from the snapshot on the nodes that hold it, and the other replicas sync from
+//     them.
+//  4. The safety snapshot is deleted once the new replicas have their data.
 //
-// Replicas on nodes that are away get their successors when the nodes are back. Until then
-// nothing holds the rest up.
+// Replicas on offline nodes are recreated when the nodes return. They do not block the rest of the rollback.
 //
-// Invariant: an accepted rollback takes effect, waits with a stored reason, or is recorded as failed.
-// The safety snapshot is deleted only when a replica that was created from a snapshot is complete.
+// Invariants: an accepted rollback takes effect, waits with a stored reason, or is recorded as failed. The
+// safety snapshot is deleted only when a replica that was created from a snapshot is complete.
 package rollback
 
 import (
@@ -28,15 +28,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Check says why a resource cannot be taken back to a snapshot now; nil where it can.
+// Check returns the reason why a resource cannot be rolled back to a snapshot now, or nil.
 func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) error {
 	if d.Deleting != nil || d.Rollback != nil {
-		return refused(d, s, v1.FailInUse, "a deletion or another rollback of the resource is under way", "Wait until it is done; 'explain resource "+d.Name+"' says what it waits for.")
+		return rollbackError(d, s, v1.FailInUse, "a deletion or another rollback of the resource is in progress", "Wait until it has completed; 'explain resource "+d.Name+"' shows what it is waiting for.")
 	}
 	if err := restoring.CheckVolumes(s, d); err != nil {
 		return err
 	}
-	parts, _, err := restoring.Holders(w, s, nil)
+	parts, _, err := restoring.UsableParts(w, s, nil)
 	if err != nil {
 		return err
 	}
@@ -53,65 +53,66 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 		}
 	}
 	if !placed {
-		return refused(d, s, v1.FailNotFoundResource, "the resource is on no node", "Use 'snapshot resource restore' to make it anew.")
+		return rollbackError(d, s, v1.FailNotFoundResource, "the resource has no replicas", "Use 'snapshot resource restore' to recreate it.")
 	}
 	if !slices.ContainsFunc(parts, func(n model.SnapshotNode) bool {
 		r, ok := w.Resources.Get(d.Name, n.Node)
 		return ok && r.Diskless == model.Diskful
 	}) {
-		return withoutDisk(d, s, parts)
+		return noDiskError(d, s, parts)
 	}
 	return nil
 }
 
-// withoutDisk refuses a snapshot that no replica would be made from: all would begin empty.
-func withoutDisk(d *model.Definition, s *model.SnapshotDefinition, parts []model.SnapshotNode) error {
-	return refused(d, s, v1.FailNotFoundResource, "the snapshot is on "+describe.NodeNames(restoring.Nodes(parts))+", where the resource has no replica with a disk",
-		"Create a replica there first; or restore the snapshot into a new resource.")
+// noDiskError returns the error for a snapshot from which no replica would be created, so that all replicas
+// would start empty.
+func noDiskError(d *model.Definition, s *model.SnapshotDefinition, parts []model.SnapshotNode) error {
+	return rollbackError(d, s, v1.FailNotFoundResource, "the snapshot is on "+describe.NodeNames(restoring.NodeNames(parts))+", where the resource has no diskful replica",
+		"Create a replica there first, or restore the snapshot into a new resource.")
 }
 
-func refused(d *model.Definition, s *model.SnapshotDefinition, code v1.Code, why, fix string) *apierror.Fault {
-	return apierror.New(code, "Resource '%s' is not taken back to snapshot '%s'.", d.Name, s.Name).Because("%s", why).Fix("%s", fix).
+func rollbackError(d *model.Definition, s *model.SnapshotDefinition, code v1.Code, cause, fix string) *apierror.Error {
+	return apierror.New(code, "Cannot roll back resource '%s' to snapshot '%s'.", d.Name, s.Name).Because("%s", cause).Fix("%s", fix).
 		Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 }
 
-// checkReplica says why a replica does not let its resource be taken back.
+// checkReplica returns the reason why a replica prevents the rollback of its resource, or nil.
 func checkReplica(w *model.World, d *model.Definition, s *model.SnapshotDefinition, r *model.Resource) error {
-	_, kept := s.On(r.Node)
+	_, hasSnapshot := s.On(r.Node)
 	switch {
-	case replica.InUse(w, r), snapshotting.MayWrite(w, r):
-		return refused(d, s, v1.FailInUse, "it is in use on node '"+r.Node+"'", "Unmount it or stop what uses it; or restore the snapshot into a new resource.").Ref("Node", r.Node)
+	case replica.IsInUse(w, r), snapshotting.MayBePrimary(w, r):
+		return rollbackError(d, s, v1.FailInUse, "it is in use on node '"+r.Node+"'", "Unmount it or stop the application that uses it, or restore the snapshot into a new resource.").Ref("Node", r.Node)
 	case r.Deleting != nil || r.Inactive || r.Toggle != model.ToggleNone:
-		return refused(d, s, v1.FailInUse, "its replica on node '"+r.Node+"' is inactive, or about to change", "Activate it, or wait until 'resource list -r "+d.Name+"' shows no change.").Ref("Node", r.Node)
+		return rollbackError(d, s, v1.FailInUse, "its replica on node '"+r.Node+"' is inactive or is being changed", "Activate it, or wait until 'resource list -r "+d.Name+"' shows no pending change.").Ref("Node", r.Node)
 	case slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil }):
-		return refused(d, s, v1.FailInUse, "its replica on node '"+r.Node+"' is still being made from a snapshot", "Repeat the command in a moment.").Ref("Node", r.Node)
-	case r.DRBD == nil && !kept:
-		return refused(d, s, v1.FailNotFoundSnapshot, "without DRBD each node has data of its own, and the snapshot is not on node '"+r.Node+"'",
-			"Restore the snapshot into a new resource; or delete the disk on that node if its data is not needed.").Ref("Node", r.Node)
+		return rollbackError(d, s, v1.FailInUse, "its replica on node '"+r.Node+"' is still being created from a snapshot", "Repeat the command in a moment.").Ref("Node", r.Node)
+	case r.DRBD == nil && !hasSnapshot:
+		return rollbackError(d, s, v1.FailNotFoundSnapshot, "without DRBD, each node has its own data, and the snapshot is not on node '"+r.Node+"'",
+			"Restore the snapshot into a new resource, or delete the disk on that node if its data is not needed.").Ref("Node", r.Node)
 	case r.DRBD == nil && !w.Online(r.Node):
-		return refused(d, s, v1.FailNotConnected, "without DRBD each node has data of its own, and node '"+r.Node+"' is not online",
-			"Bring the node back; or restore the snapshot into a new resource.").Ref("Node", r.Node)
+		return rollbackError(d, s, v1.FailNotConnected, "without DRBD, each node has its own data, and node '"+r.Node+"' is offline",
+			"Bring the node back online, or restore the snapshot into a new resource.").Ref("Node", r.Node)
 	}
-	if held := snapshotting.Holding(w, r); held != nil {
-		return refused(d, s, v1.FailExistsSnapshot, "property "+snapshotting.KeyDeleteStrategy+" is Delete, and snapshots depend on the volume on node '"+r.Node+"'",
+	if blocking := snapshotting.BlockingDeletion(w, r); blocking != nil {
+		return rollbackError(d, s, v1.FailExistsSnapshot, "property "+snapshotting.KeyDeleteStrategy+" is Delete, and snapshots depend on the volume on node '"+r.Node+"'",
 			"Set it to Dynamic for the resource definition.").Ref("Node", r.Node)
 	}
 	return nil
 }
 
-// Begin has all replicas of a resource removed, after the safety snapshot was taken. used are the
-// nodes where it was in use then.
-func Begin(tx *model.Tx, d *model.Definition, s, safety *model.SnapshotDefinition, used []string) error {
+// Start deletes all replicas of a resource after the safety snapshot has been taken. inUse lists the nodes on
+// which the resource was in use at that time.
+func Start(tx *model.Tx, d *model.Definition, s, safety *model.SnapshotDefinition, inUse []string) error {
 	if err := Check(tx.World, d, s); err != nil {
 		return err
 	}
-	if len(used) > 0 {
-		return refused(d, s, v1.FailInUse, "it is in use on "+describe.NodeNames(used), "Unmount it or stop what uses it; or restore the snapshot into a new resource.").Ref("Node", used[0])
+	if len(inUse) > 0 {
+		return rollbackError(d, s, v1.FailInUse, "it is in use on "+describe.NodeNames(inUse), "Unmount it or stop the application that uses it, or restore the snapshot into a new resource.").Ref("Node", inUse[0])
 	}
 	for _, n := range safety.Nodes {
 		st, _ := tx.SnapshotStatus.Get(d.Name, n.Node)
 		if rep, _ := st.Snapshot(n.UUID); rep.InUse {
-			return refused(d, s, v1.FailInUse, "it has been used on node '"+n.Node+"' since the command began", "Unmount it or stop what uses it.").Ref("Node", n.Node)
+			return rollbackError(d, s, v1.FailInUse, "it has been used on node '"+n.Node+"' since the command started", "Unmount it or stop the application that uses it.").Ref("Node", n.Node)
 		}
 	}
 	clearFailures(tx, d.Name)
@@ -119,27 +120,28 @@ func Begin(tx *model.Tx, d *model.Definition, s, safety *model.SnapshotDefinitio
 	return nil
 }
 
-// deleteReplicas starts a rollback's first phase, and notes the replicas that are to be recreated.
+// deleteReplicas starts the first phase of a rollback and records the replicas that must be recreated.
 func deleteReplicas(tx *model.Tx, d *model.Definition, rollback model.Rollback) {
 	next, now := *d, tx.Now
-	rollback.Lacking = slices.Clone(rollback.Lacking)
+	rollback.Missing = slices.Clone(rollback.Missing)
 	for _, r := range slices.Collect(tx.Resources.Under(d.Name)) {
 		if r.Deleting != nil {
 			continue
 		}
 		if r.Diskless != model.Tiebreaker {
-			rollback.Lacking = append(rollback.Lacking, *r)
+			rollback.Missing = append(rollback.Missing, *r)
 		}
-		going := *r
-		going.Deleting = &now
-		tx.PutResource(&going)
+		deleted := *r
+		deleted.Deleting = &now
+		tx.PutResource(&deleted)
 	}
 	next.Deleting, next.Rollback = cmp.Or(d.Deleting, &now), &rollback
 	tx.PutDefinition(&next)
 }
 
-// Needed tells whether a rollback that is under way takes its data from a snapshot, or may yet.
-func Needed(w *model.World, s *model.SnapshotDefinition) bool {
+// IsSnapshotNeeded reports whether a rollback in progress takes its data from the snapshot or may still do
+// so.
+func IsSnapshotNeeded(w *model.World, s *model.SnapshotDefinition) bool {
 	d, ok := w.Definitions.Get(s.Definition)
 	if !ok || d.Rollback == nil || d.Rollback.Safety == "" {
 		return false
@@ -147,9 +149,8 @@ func Needed(w *model.World, s *model.SnapshotDefinition) bool {
 	return model.Key(s.Name) == model.Key(d.Rollback.Snapshot) || model.Key(s.Name) == model.Key(d.Rollback.Safety)
 }
 
-// Cleared tells whether the former replicas of a rollback are gone, but for those on nodes
-// that are away.
-func Cleared(w *model.World, definition string) bool {
+// OldReplicasRemoved reports whether the old replicas of a rollback have been removed from all online nodes.
+func OldReplicasRemoved(w *model.World, definition string) bool {
 	for r := range w.Resources.Under(definition) {
 		if w.Online(r.Node) {
 			return false
@@ -158,39 +159,39 @@ func Cleared(w *model.World, definition string) bool {
 	return true
 }
 
-// refill makes the replicas from the snapshot once the former ones are gone, and later the
-// successors of those that were away. It is repeated until nothing is lacking.
-func refill(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
+// recreateReplicas creates the replicas from the snapshot once the old replicas are gone, and later the
+// replicas on nodes that were offline. It is called repeatedly until no replica is missing.
+func recreateReplicas(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 	d, ok := tx.Definitions.Get(definition)
 	switch {
 	case !ok || d.Rollback == nil:
 		return nil, nil
 	case d.Deleting == nil:
-		return succeed(tx, d)
-	case !Cleared(tx.World, definition):
+		return addRemainingReplicas(tx, d)
+	case !OldReplicasRemoved(tx.World, definition):
 		return nil, nil
 	}
 	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.Snapshot)
 	if !ok {
 		return nil, apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(d.Name, d.Rollback.Snapshot), "RscDfn", d.Name, "Snapshot", d.Rollback.Snapshot)
 	}
-	parts, notes, err := restoring.Holders(tx.World, s, nil)
+	parts, notes, err := restoring.UsableParts(tx.World, s, nil)
 	if err != nil {
 		return nil, err
 	}
 	if err := checkUnreplicated(tx.World, d, s); err != nil {
 		return nil, err
 	}
-	d = anew(tx, d)
+	d = resetGeneration(tx, d)
 	var restored []string
 	for _, n := range parts {
-		i := slices.IndexFunc(d.Rollback.Lacking, func(r model.Resource) bool {
+		i := slices.IndexFunc(d.Rollback.Missing, func(r model.Resource) bool {
 			return model.Key(r.Node) == model.Key(n.Node) && r.Diskless == model.Diskful
 		})
 		if i < 0 {
-			continue // It had no disk there.
+			continue // the node had no disk
 		}
-		rcs, err := restoring.Replica(tx, restoring.Request{Snapshot: s, To: d}, n, restoring.Nodes(parts), nil, d.Rollback.Lacking[i].Props)
+		rcs, err := restoring.CreateReplica(tx, restoring.Request{Snapshot: s, To: d}, n, restoring.NodeNames(parts), nil, d.Rollback.Missing[i].Props)
 		if err != nil {
 			return nil, err
 		}
@@ -198,91 +199,91 @@ func refill(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		notes, restored = append(notes, rcs...), append(restored, r.UUID)
 	}
 	if len(restored) == 0 {
-		return nil, withoutDisk(d, s, parts)
+		return nil, noDiskError(d, s, parts)
 	}
 	d, _ = tx.Definitions.Get(definition)
 	next, rollback := *d, *d.Rollback
 	rollback.Restored, next.Rollback = restored, &rollback
 	tx.PutDefinition(&next)
-	rcs, err := succeed(tx, &next)
+	rcs, err := addRemainingReplicas(tx, &next)
 	return append(notes, rcs...), err
 }
 
-// checkUnreplicated makes a resource without DRBD wait for all its nodes: a disk that is not
-// restored from its own snapshot has no peer to synchronize from, and would be empty.
+// checkUnreplicated makes a resource without DRBD wait for all of its nodes. A disk that is not restored from
+// its own snapshot has no peer to sync from and would be empty.
 func checkUnreplicated(w *model.World, d *model.Definition, s *model.SnapshotDefinition) error {
 	for _, r := range formerDisks(w, d) {
 		if r.DRBD != nil {
 			continue
 		}
-		if _, _, err := restoring.Holders(w, s, []string{r.Node}); err != nil {
+		if _, _, err := restoring.UsableParts(w, s, []string{r.Node}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// anew lets a definition begin like a new one: nobody has data, and what nodes that are away
-// still have is nothing that the new data descends from.
-func anew(tx *model.Tx, d *model.Definition) *model.Definition {
+// resetGeneration resets a definition to the state of a new definition: its volumes have no data, and they
+// get a new DRBD current UUID that is unrelated to the data on offline nodes.
+func resetGeneration(tx *model.Tx, d *model.Definition) *model.Definition {
 	next := *d
-	next.Deleting, next.DRBD.Former, next.Volumes = nil, nil, slices.Clone(d.Volumes)
+	next.Deleting, next.DRBD.FormerPeers, next.Volumes = nil, nil, slices.Clone(d.Volumes)
 	for i := range next.Volumes {
 		v := &next.Volumes[i]
 		v.Initialized, v.Resize = false, nil
 		v.Props = replica.WithProp(v.Props, drbdalloc.KeyWinner, "")
-		v.Props = replica.WithProp(v.Props, definition.KeyCurrentGI, definition.CurrentGI(tx))
+		v.Props = replica.WithProp(v.Props, definition.KeyCurrentGI, definition.NewCurrentGI(tx))
 	}
 	tx.PutDefinition(&next)
 	for _, r := range replica.Replicas(tx.World, d.Name) {
-		// It goes by its name alone: the new replicas know nothing of it.
-		away := *r
-		away.DRBD = nil
-		tx.PutResource(&away)
+		// The old replica is deleted by name only. The new replicas do not know about it.
+		old := *r
+		old.DRBD = nil
+		tx.PutResource(&old)
 	}
 	return &next
 }
 
-// succeed adds the replicas that get their data from others, or have none, where the former
-// ones are gone.
-func succeed(tx *model.Tx, d *model.Definition) ([]v1.ApiCallRc, error) {
-	var left []model.Resource
+// addRemainingReplicas adds the replicas that sync from their peers or are diskless, on the nodes where the
+// old replica is gone.
+func addRemainingReplicas(tx *model.Tx, d *model.Definition) ([]v1.ApiCallRc, error) {
+	var stillMissing []model.Resource
 	var out []v1.ApiCallRc
-	for _, was := range d.Rollback.Lacking {
-		now, there := tx.Resources.Get(d.Name, was.Node)
-		if there && now.Deleting == nil {
+	for _, old := range d.Rollback.Missing {
+		current, exists := tx.Resources.Get(d.Name, old.Node)
+		if exists && current.Deleting == nil {
 			continue
 		}
-		if _, known := tx.Nodes.Get(was.Node); !known {
+		if _, known := tx.Nodes.Get(old.Node); !known {
 			continue
 		}
-		if there || !tx.Online(was.Node) {
-			left = append(left, was)
+		if exists || !tx.Online(old.Node) {
+			stillMissing = append(stillMissing, old)
 			continue
 		}
-		nr := replica.New{Definition: d.Name, Node: was.Node, Stack: was.Stack, Diskless: was.Diskless, Props: was.Props, From: map[int]model.Volume{}}
-		nr.DRBD.Client = was.DRBD != nil && was.DRBD.Client
-		for _, v := range was.Volumes {
-			nr.From[v.Number] = model.Volume{Pool: v.Pool}
+		spec := replica.Spec{Definition: d.Name, Node: old.Node, Stack: old.Stack, Diskless: old.Diskless, Props: old.Props, Restored: map[int]model.Volume{}}
+		spec.DRBD.Client = old.DRBD != nil && old.DRBD.Client
+		for _, v := range old.Volumes {
+			spec.Restored[v.Number] = model.Volume{Pool: v.Pool}
 		}
-		rcs, err := replica.Add(tx, nr)
+		rcs, err := replica.Add(tx, spec)
 		if err != nil {
 			return nil, err
 		}
 		out = append(out, rcs...)
 	}
-	now, _ := tx.Definitions.Get(d.Name)
-	if len(left) != len(now.Rollback.Lacking) {
-		next, rollback := *now, *now.Rollback
-		rollback.Lacking = left
+	current, _ := tx.Definitions.Get(d.Name)
+	if len(stillMissing) != len(current.Rollback.Missing) {
+		next, rollback := *current, *current.Rollback
+		rollback.Missing = stillMissing
 		next.Rollback = &rollback
 		tx.PutDefinition(&next)
 	}
 	return out, nil
 }
 
-// advance gives up the safety snapshot once the new replicas have all data, and ends
-// the rollback when nothing is lacking.
+// advance deletes the safety snapshot once the new replicas have all the data, and ends the rollback when no
+// replica is missing.
 func advance(tx *model.Tx, d *model.Definition) {
 	if d.Rollback == nil || d.Deleting != nil {
 		return
@@ -295,27 +296,27 @@ func advance(tx *model.Tx, d *model.Definition) {
 		return
 	}
 	if rollback.Safety != "" {
-		if !restored(tx.World, d) {
+		if !isRestored(tx.World, d) {
 			return
 		}
-		if s, ok := tx.Snapshots.Get(d.Name, rollback.Safety); ok && !Failed(s) {
-			snapshotting.Abandon(tx, s)
+		if s, ok := tx.Snapshots.Get(d.Name, rollback.Safety); ok && !HasFailed(s) {
+			snapshotting.Abort(tx, s)
 		}
 		rollback.Safety = ""
-	} else if len(rollback.Lacking) > 0 {
+	} else if len(rollback.Missing) > 0 {
 		return
 	}
 	next.Rollback = &rollback
-	if len(rollback.Lacking) == 0 {
+	if len(rollback.Missing) == 0 {
 		next.Rollback = nil
 	}
 	tx.PutDefinition(&next)
 }
 
-// restored tells whether no replica has to be made from the snapshot any more, and one can be
-// used.
-func restored(w *model.World, d *model.Definition) bool {
-	good := false
+// isRestored reports whether no replica remains to be created from the snapshot and at least one replica is
+// usable.
+func isRestored(w *model.World, d *model.Definition) bool {
+	usable := false
 	for r := range w.Resources.Under(d.Name) {
 		if r.Deleting != nil || r.Diskless != model.Diskful {
 			continue
@@ -323,7 +324,9 @@ func restored(w *model.World, d *model.Definition) bool {
 		if slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil }) {
 			return false
 		}
-		good = good || r.Created != nil && (r.DRBD == nil || replica.UpToDate(w, r))
+		if r.Created != nil && (r.DRBD == nil || replica.IsUpToDate(w, r)) {
+			usable = true
+		}
 	}
-	return good
+	return usable
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Grouped are the snapshots that are being taken together.
-func Grouped(w *model.World, group string) []*model.SnapshotDefinition {
+// InGroup returns the snapshots that are being taken together as the given group.
+func InGroup(w *model.World, group string) []*model.SnapshotDefinition {
 	var out []*model.SnapshotDefinition
 	for s := range w.Snapshots.All {
 		if s.Group == group {
@@ -20,11 +20,11 @@ func Grouped(w *model.World, group string) []*model.SnapshotDefinition {
 	return out
 }
 
-// Unheard are the nodes that are to take a part of a group's snapshots and have not said yet
-// that they know of it.
-func Unheard(w *model.World, group string) []string {
+// UnacknowledgedNodes returns the nodes that should take a part of a group's snapshots and have not
+// acknowledged that instruction yet.
+func UnacknowledgedNodes(w *model.World, group string) []string {
 	var out []string
-	for _, s := range Grouped(w, group) {
+	for _, s := range InGroup(w, group) {
 		for _, n := range s.Nodes {
 			in, _ := desired.Snapshots(w, s.Definition, n.Node)
 			st, ok := w.SnapshotStatus.Get(s.Definition, n.Node)
@@ -36,10 +36,10 @@ func Unheard(w *model.World, group string) []string {
 	return out
 }
 
-// Complete notes that all parts of a snapshot have been taken at one moment.
-func Complete(tx *model.Tx, s *model.SnapshotDefinition) {
+// MarkComplete records that all parts of a snapshot have been taken at the same point in time.
+func MarkComplete(tx *model.Tx, s *model.SnapshotDefinition) {
 	next := *s
-	next.Group, next.Same, next.Nodes = "", true, slices.Clone(s.Nodes)
+	next.Group, next.InSync, next.Nodes = "", true, slices.Clone(s.Nodes)
 	now := tx.Now
 	for i := range next.Nodes {
 		if next.Nodes[i].Deleting == nil {
@@ -49,23 +49,24 @@ func Complete(tx *model.Tx, s *model.SnapshotDefinition) {
 	tx.PutSnapshot(&next)
 }
 
-// Abandon gives up a snapshot that could not be taken at one moment on all its nodes.
-func Abandon(tx *model.Tx, s *model.SnapshotDefinition) {
+// Abort deletes a snapshot on all of its nodes, for example because it could not be taken on all of them at
+// the same point in time.
+func Abort(tx *model.Tx, s *model.SnapshotDefinition) {
 	next := *s
 	next.Group = ""
 	var nodes []string
 	for _, n := range s.Nodes {
 		nodes = append(nodes, n.Node)
 	}
-	GiveUp(tx, &next, nodes...)
+	Delete(tx, &next, nodes...)
 }
 
-// Reachable tells whether the satellite of a replica can be asked.
-func Reachable(w *model.World, r *model.Resource) bool { return w.Online(r.Node) }
+// IsReachable reports whether the satellite of a replica is online.
+func IsReachable(w *model.World, r *model.Resource) bool { return w.Online(r.Node) }
 
-// MayWrite tells whether a replica whose satellite is away may be in use: a node that reaches
-// its kernel says that it is primary there.
-func MayWrite(w *model.World, r *model.Resource) bool {
+// MayBePrimary reports whether a replica whose satellite is offline may be in use: an online peer is
+// connected to it and does not see it as Secondary.
+func MayBePrimary(w *model.World, r *model.Resource) bool {
 	for _, o := range replica.Replicas(w, r.Definition) {
 		st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
 		if !ok || st.DRBD == nil || !w.Online(o.Node) {

@@ -2,11 +2,12 @@ package snapshotting
 
 import "github.com/holdfast-storage/holdfast/internal/shared/model"
 
-// Shipping is the transfer of a backup that needs a snapshot; nil for none.
-func Shipping(w *model.World, s *model.SnapshotDefinition) *model.Transfer {
+// TransferUsing returns the backup transfer that needs a snapshot, or nil.
+func TransferUsing(w *model.World, s *model.SnapshotDefinition) *model.Transfer {
 	for t := range w.Transfers.Under(s.Definition) {
-		base := t.Phase == model.TransferMoving && t.BaseSnapshot != "" && model.Key(t.BaseSnapshot) == model.Key(s.Name)
-		if t.Active() && t.Phase != model.TransferCleaning && (t.SnapshotUUID == s.UUID || base) {
+		isBase := t.Phase == model.TransferRunning && t.BaseSnapshot != "" && model.Key(t.BaseSnapshot) == model.Key(s.Name)
+		inProgress := t.Active() && t.Phase != model.TransferCleaning
+		if inProgress && (t.SnapshotUUID == s.UUID || isBase) {
 			return t
 		}
 	}

@@ -1,8 +1,8 @@
-// Package snapshotting is what calls, rules and explanations share about snapshots:
-// where they can be taken, how one is asked for and given up, and how far it is.
+// Package snapshotting holds the snapshot logic that the API handlers, the rules and 'explain' share: where
+// snapshots can be taken, how they are requested and deleted, and how far they have progressed.
 //
-// Invariant: a snapshot is asked for by what is stored, and has been made only when the
-// satellite said so of its very identity; its record goes when nothing of it is left.
+// Invariants: a snapshot is requested by storing it. It counts as taken only after the satellite has reported
+// that exact snapshot identity. Its record is removed once no part of it is left.
 package snapshotting
 
 import (
@@ -21,18 +21,17 @@ import (
 // KeySequence is the property that orders the snapshots of a definition.
 const KeySequence = "SequenceNumber"
 
-// Impossible says why no snapshot can be taken of a replica; empty where it can, as far
-// as is known.
-func Impossible(w *model.World, r *model.Resource) string {
+// UnsupportedReason returns why a replica cannot be snapshotted, or "" if no obstacle is known.
+func UnsupportedReason(w *model.World, r *model.Resource) string {
 	if r.Diskless != model.Diskful {
 		return "it has no disk there"
 	}
 	for _, l := range r.Stack {
 		if l == v1.LayerTypeNvme {
-			return "its storage is reached over NVMe"
+			return "its storage is accessed over NVMe"
 		}
-		if row, known := capability.LayerOf(l); !known || row.Caches() {
-			return fmt.Sprintf("the layer %s keeps data beside the storage", l)
+		if row, known := capability.LayerOf(l); !known || row.IsCache() {
+			return fmt.Sprintf("the layer %s keeps data outside the backing storage", l)
 		}
 	}
 	if len(r.Volumes) == 0 {
@@ -44,57 +43,57 @@ func Impossible(w *model.World, r *model.Resource) string {
 			pools = append(pools, p.Pool)
 		}
 		for _, p := range pools {
-			if why := poolCannot(w, r.Node, p); why != "" {
-				return why
+			if reason := poolUnsupportedReason(w, r.Node, p); reason != "" {
+				return reason
 			}
 		}
 	}
 	return ""
 }
 
-func poolCannot(w *model.World, node, pool string) string {
+func poolUnsupportedReason(w *model.World, node, pool string) string {
 	p, ok := w.Pools.Get(node, pool)
 	if !ok {
-		return fmt.Sprintf("storage pool '%s' is not known", pool)
+		return fmt.Sprintf("storage pool '%s' is unknown", pool)
 	}
 	if !capability.Of(p.Kind).Has(capability.Snapshots) {
-		return fmt.Sprintf("storage pool '%s' is of kind %s, which takes no snapshots", p.Name, p.Kind)
+		return fmt.Sprintf("storage pool '%s' is of kind %s, which does not support snapshots", p.Name, p.Kind)
 	}
 	return ""
 }
 
-// CopiesWhole says why a snapshot of a replica is a copy of all its data, which takes long and
-// counts only if nobody writes meanwhile; empty where it is not.
-func CopiesWhole(w *model.World, r *model.Resource) string {
+// FullCopyReason returns why a snapshot of a replica is a full copy of its data, or "" if it is not. Such a
+// snapshot is slow and is consistent only if there are no concurrent writes.
+func FullCopyReason(w *model.World, r *model.Resource) string {
 	for _, v := range r.Volumes {
-		if st, ok := w.PoolStatus.Get(r.Node, v.Pool); ok && st.CopiesWhole != "" {
-			return fmt.Sprintf("storage pool '%s' on node '%s': %s", v.Pool, r.Node, st.CopiesWhole)
+		if st, ok := w.PoolStatus.Get(r.Node, v.Pool); ok && st.FullCopyReason != "" {
+			return fmt.Sprintf("storage pool '%s' on node '%s': %s", v.Pool, r.Node, st.FullCopyReason)
 		}
 	}
 	return ""
 }
 
-// FreeName is a name that no snapshot of a definition has: the wanted one, or that with
-// a number. One that is too long loses its end.
-func FreeName(w *model.World, definition, wanted string) string {
-	free := wanted[:min(len(wanted), name.MaxSnapshot)]
+// FreeName returns an unused snapshot name for a definition: the requested name, followed by a number if
+// necessary. A name that is too long is truncated.
+func FreeName(w *model.World, definition, requested string) string {
+	free := requested[:min(len(requested), name.MaxSnapshot)]
 	for i := 2; ; i++ {
 		if _, taken := w.Snapshots.Get(definition, free); !taken {
 			return free
 		}
 		number := "-" + strconv.Itoa(i)
-		free = wanted[:min(len(wanted), name.MaxSnapshot-len(number))] + number
+		free = requested[:min(len(requested), name.MaxSnapshot-len(number))] + number
 	}
 }
 
-// Stamp is a moment as names of snapshots have it, in UTC.
-func Stamp(at time.Time) string { return at.UTC().Format("20060102-150405") }
+// Timestamp formats a time for use in a snapshot name, in UTC.
+func Timestamp(at time.Time) string { return at.UTC().Format("20060102-150405") }
 
-// Ask orders a snapshot of a definition's replicas on some nodes. The name must be free
-// and the replicas able to have one.
-func Ask(tx *model.Tx, d *model.Definition, name string, replicas []*model.Resource) *model.SnapshotDefinition {
+// Request requests a snapshot of the given replicas of a definition. The name must be unused, and the
+// replicas must support snapshots.
+func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.Resource) *model.SnapshotDefinition {
 	s := &model.SnapshotDefinition{Definition: d.Name, Name: name, UUID: tx.NewUUID(),
-		Props: map[string]string{KeySequence: strconv.Itoa(sequence(tx.World, d.Name))}}
+		Props: map[string]string{KeySequence: strconv.Itoa(nextSequence(tx.World, d.Name))}}
 	for _, vd := range d.Volumes {
 		if vd.Deleting == nil {
 			s.Volumes = append(s.Volumes, model.SnapshotVolume{Number: vd.Number, UUID: tx.NewUUID(), SizeKiB: vd.SizeKiB,
@@ -118,14 +117,14 @@ func Ask(tx *model.Tx, d *model.Definition, name string, replicas []*model.Resou
 	return s
 }
 
-// Expect stores a snapshot whose content is fetched from elsewhere.
-func Expect(tx *model.Tx, s *model.SnapshotDefinition) {
-	s.Props = map[string]string{KeySequence: strconv.Itoa(sequence(tx.World, s.Definition))}
+// AddIncoming stores a snapshot whose content is received from elsewhere.
+func AddIncoming(tx *model.Tx, s *model.SnapshotDefinition) {
+	s.Props = map[string]string{KeySequence: strconv.Itoa(nextSequence(tx.World, s.Definition))}
 	tx.PutSnapshot(s)
 }
 
-// sequence is the next number in the order of a definition's snapshots.
-func sequence(w *model.World, definition string) int {
+// nextSequence returns the next sequence number for a definition's snapshots.
+func nextSequence(w *model.World, definition string) int {
 	last := 0
 	for s := range w.Snapshots.Under(definition) {
 		if n, err := strconv.Atoi(s.Props[KeySequence]); err == nil {
@@ -135,52 +134,53 @@ func sequence(w *model.World, definition string) int {
 	return last + 1
 }
 
-// GiveUp orders that nodes destroy their part of a snapshot. A part of which no
-// satellite can have been told stays as a tombstone, too: only its satellite knows.
-func GiveUp(tx *model.Tx, s *model.SnapshotDefinition, nodes ...string) {
+// Delete requests that the given nodes destroy their parts of a snapshot. Even a part that no satellite can
+// have received yet remains as a tombstone, because only its satellite can confirm that it does not exist.
+func Delete(tx *model.Tx, s *model.SnapshotDefinition, nodes ...string) {
 	next := *s
 	next.Nodes = slices.Clone(s.Nodes)
 	now := tx.Now
-	left := false
+	anyLeft := false
 	for i, n := range next.Nodes {
 		if n.Deleting == nil && slices.ContainsFunc(nodes, func(name string) bool { return model.Key(name) == model.Key(n.Node) }) {
 			next.Nodes[i].Deleting = &now
 		}
-		left = left || next.Nodes[i].Deleting == nil
+		anyLeft = anyLeft || next.Nodes[i].Deleting == nil
 	}
-	if !left && next.Deleting == nil {
+	if !anyLeft && next.Deleting == nil {
 		next.Deleting = &now
 	}
 	tx.PutSnapshot(&next)
 }
 
-// note writes down which parts of a snapshot were reported made, and forgets those that
-// were reported gone.
-func note(tx *model.Tx, s *model.SnapshotDefinition) {
+// recordReports records the parts of a snapshot that were reported as taken, and drops the parts that were
+// reported as deleted.
+func recordReports(tx *model.Tx, s *model.SnapshotDefinition) {
 	next := *s
 	next.Nodes = nil
 	changed := false
 	for _, n := range s.Nodes {
 		st, _ := tx.SnapshotStatus.Get(s.Definition, n.Node)
-		rep, told := st.Snapshot(n.UUID)
+		rep, reported := st.Snapshot(n.UUID)
+		taken := reported && n.Deleting == nil && rep.Created
 		switch {
-		case told && n.Deleting != nil && rep.Deleted:
+		case reported && n.Deleting != nil && rep.Deleted:
 			changed = true
 			continue
-		case told && n.Deleting == nil && n.Created == nil && s.Group == "" && rep.Created:
+		case taken && n.Created == nil && s.Group == "":
 			now := tx.Now
 			n.Created, n.TakeOver, changed = &now, false, true
-		case told && n.Deleting == nil && n.TakeOver && rep.Created:
+		case taken && n.TakeOver:
 			n.TakeOver, changed = false, true
 		}
 		next.Nodes = append(next.Nodes, n)
 	}
 	if changed {
-		put(tx, &next)
+		storeOrRemove(tx, &next)
 	}
 }
 
-// ForgetNode forgets the parts of all snapshots on a node that will never come back.
+// ForgetNode drops the parts of all snapshots on a permanently lost node.
 func ForgetNode(tx *model.Tx, node string) {
 	for _, s := range slices.Collect(tx.Snapshots.All) {
 		if _, has := s.On(node); !has {
@@ -188,12 +188,12 @@ func ForgetNode(tx *model.Tx, node string) {
 		}
 		next := *s
 		next.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n model.SnapshotNode) bool { return model.Key(n.Node) == model.Key(node) })
-		put(tx, &next)
+		storeOrRemove(tx, &next)
 	}
 }
 
-// put stores a snapshot of which parts may have gone: it goes with the last of them.
-func put(tx *model.Tx, s *model.SnapshotDefinition) {
+// storeOrRemove stores a snapshot that may have lost parts, or removes it if no part is left.
+func storeOrRemove(tx *model.Tx, s *model.SnapshotDefinition) {
 	old, _ := tx.Snapshots.Get(s.Definition, s.Name)
 	if len(s.Nodes) == 0 {
 		tx.DeleteSnapshot(s.Definition, s.Name)
@@ -201,14 +201,14 @@ func put(tx *model.Tx, s *model.SnapshotDefinition) {
 		tx.PutSnapshot(s)
 	}
 	for _, n := range old.Nodes {
-		if _, still := s.On(n.Node); !still && len(On(tx.World, n.Node, s.Definition)) == 0 {
+		if _, still := s.On(n.Node); !still && len(OnNode(tx.World, n.Node, s.Definition)) == 0 {
 			tx.DropSnapshotStatus(s.Definition, n.Node)
 		}
 	}
 }
 
-// On lists the snapshots of which a node holds a part; with a definition, only of that.
-func On(w *model.World, node string, definition ...string) []*model.SnapshotDefinition {
+// OnNode returns the snapshots of which a node holds a part, optionally restricted to one definition.
+func OnNode(w *model.World, node string, definition ...string) []*model.SnapshotDefinition {
 	walk := w.Snapshots.All
 	if len(definition) > 0 {
 		walk = w.Snapshots.Under(definition[0])
@@ -222,16 +222,17 @@ func On(w *model.World, node string, definition ...string) []*model.SnapshotDefi
 	return out
 }
 
-// KeptOn lists the snapshots that a node holds and is not deleting.
-func KeptOn(w *model.World, node string) []*model.SnapshotDefinition {
-	return slices.DeleteFunc(On(w, node), func(s *model.SnapshotDefinition) bool {
+// LiveOnNode returns the snapshots that a node holds and is not deleting.
+func LiveOnNode(w *model.World, node string) []*model.SnapshotDefinition {
+	return slices.DeleteFunc(OnNode(w, node), func(s *model.SnapshotDefinition) bool {
 		n, _ := s.On(node)
 		return n.Deleting != nil
 	})
 }
 
-// refusesDeletion tells whether ZFS volumes of a definition with snapshots must stay.
-func refusesDeletion(w *model.World, definition string) bool {
+// hasDeleteStrategy reports whether the definition's ZFS delete strategy is Delete, in which case volumes
+// with snapshots cannot be removed.
+func hasDeleteStrategy(w *model.World, definition string) bool {
 	d, ok := w.Definitions.Get(definition)
 	if !ok {
 		return false
@@ -240,10 +241,10 @@ func refusesDeletion(w *model.World, definition string) bool {
 	return strings.EqualFold(strategy, "Delete")
 }
 
-// In counts the snapshots that have devices in a pool.
-func In(w *model.World, node, pool string) int {
+// CountInPool returns the number of snapshots that have devices in a pool.
+func CountInPool(w *model.World, node, pool string) int {
 	n := 0
-	for _, s := range On(w, node) {
+	for _, s := range OnNode(w, node) {
 		part, _ := s.On(node)
 		if slices.ContainsFunc(part.Devices, func(d model.SnapshotDevice) bool {
 			return model.Key(d.Pool) == model.Key(pool) ||
@@ -255,23 +256,23 @@ func In(w *model.World, node, pool string) int {
 	return n
 }
 
-// KeyDeleteStrategy is the property that says whether a ZFS volume that has snapshots
-// may be put aside when it is to go.
+// KeyDeleteStrategy is the property that determines whether a deleted ZFS volume that has snapshots may be
+// set aside instead of being destroyed.
 const KeyDeleteStrategy = "StorDriver/Zfs/DeleteStrategy"
 
-// Holding finds a snapshot that keeps a replica's volumes from being removed; nil for
-// none. ZFS has snapshots depend on their volume, which is put aside for them unless the
-// user has ruled that out.
-func Holding(w *model.World, r *model.Resource) *model.SnapshotDefinition {
-	if !refusesDeletion(w, r.Definition) {
+// BlockingDeletion returns a snapshot that prevents the removal of a replica's volumes, or nil. ZFS snapshots
+// depend on their volume, which is set aside for them unless the user has disabled that.
+func BlockingDeletion(w *model.World, r *model.Resource) *model.SnapshotDefinition {
+	if !hasDeleteStrategy(w, r.Definition) {
 		return nil
 	}
-	for _, s := range On(w, r.Node, r.Definition) {
+	for _, s := range OnNode(w, r.Node, r.Definition) {
 		part, _ := s.On(r.Node)
 		for _, d := range part.Devices {
 			p, ok := w.Pools.Get(r.Node, d.Pool)
-			v, same := r.Volume(d.Number)
-			if ok && same && v.UUID == d.Source && capability.Of(p.Kind).Has(capability.HeldBySnapshots) {
+			v, hasVolume := r.Volume(d.Number)
+			isSource := hasVolume && v.UUID == d.Source
+			if ok && isSource && capability.Of(p.Kind).Has(capability.HeldBySnapshots) {
 				return s
 			}
 		}

@@ -5,26 +5,26 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// foresee takes the next phase of each change between diskful and diskless.
-func foresee(tx *model.Tx, d *model.Definition) bool {
-	moved := false
+// simulate moves each toggle between diskful and diskless to its next phase.
+func simulate(tx *model.Tx, d *model.Definition) bool {
+	advanced := false
 	for _, r := range replica.Replicas(tx.World, d.Name) {
 		if r.Toggle == model.ToggleNone || r.Deleting != nil {
 			continue
 		}
-		moved = true
+		advanced = true
 		switch r.Toggle {
 		case model.ToggleAddRequested:
 			next := *r
 			next.Toggle = model.ToggleAdding
 			tx.PutResource(&next)
 		case model.ToggleAdding:
-			tx.PutResource(diskful(r))
+			tx.PutResource(asDiskful(r))
 		case model.ToggleRemoveRequested:
-			tx.PutResource(removing(r))
+			tx.PutResource(asRemoving(r))
 		case model.ToggleRemoving:
-			replica.Dropped(tx, r)
+			replica.FinishRemoveDisk(tx, r)
 		}
 	}
-	return moved
+	return advanced
 }

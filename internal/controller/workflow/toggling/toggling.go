@@ -1,17 +1,16 @@
-// Package toggling is the flow by which a replica gets a disk, or loses its disk.
+// Package toggling is the workflow that adds a disk to a replica or removes its disk. Adding a disk goes
+// through the phases "add requested" and "adding", and removing a disk through "remove requested" and
+// "removing".
 //
-//	diskless: add requested -> adding   -> diskful
-//	diskful:  remove requested -> removing -> diskless
-//
-// A disk is made only after its peers expect it, and removed only while another copy is up to
-// date, one replica at a time.
+// A disk is created only after its peers expect it. Disks are removed one at a time, and only while another
+// replica is UpToDate.
 package toggling
 
 import (
 	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
 )
 
-// Flow is the flow, for the list of all.
-func Flow() workflow.Flow {
-	return workflow.Flow{Name: "add and remove disks", Advance: advance, Online: true, Waits: waits, Foresee: foresee}
+// Workflow returns the workflow for registration in package all.
+func Workflow() workflow.Workflow {
+	return workflow.Workflow{Name: "add and remove disks", Advance: advance, DependsOnOnline: true, Waits: waits, Simulate: simulate}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// takeBack says that every phase of the change can be undone.
-const takeBack = "The change can be taken back with 'resource toggle-disk'."
+// howToCancel tells the user that the change can be undone in every phase.
+const howToCancel = "The change can be canceled with 'resource toggle-disk'."
 
 func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	var out []workflow.Wait
@@ -27,22 +27,22 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 func waitOf(w *model.World, r *model.Resource) workflow.Wait {
 	switch r.Toggle {
 	case model.ToggleAddRequested:
-		if missing, why, _ := joining.Awaits(w, r); missing != "" {
-			return workflow.Wait{Missing: "the disk " + missing, Why: why, Fix: takeBack}
+		if missing, reason, _ := joining.DescribeBlockers(w, r); missing != "" {
+			return workflow.Wait{Missing: "the disk " + missing, Reason: reason, Correction: howToCancel}
 		}
-		if few := replica.Outvoted(w, r); len(few) > 0 && !membership.Announced(r) {
-			return workflow.Wait{Missing: "the disk waits until the replica is connected with " + describe.NodeNames(few),
-				Why: "too few others are there: the vote of a disk that is not there yet would take the quorum away", Fix: takeBack}
+		if atRisk := replica.NodesLosingQuorum(w, r); len(atRisk) > 0 && !membership.IsDiskAnnounced(r) {
+			return workflow.Wait{Missing: "the disk is waiting until the replica is connected to " + describe.NodeNames(atRisk),
+				Reason: "too few other nodes are connected, so counting a disk that is not present yet would cause a loss of quorum", Correction: howToCancel}
 		}
-		return workflow.Wait{Missing: "the disk is about to be made", Fix: takeBack}
+		return workflow.Wait{Missing: "the disk is about to be created", Correction: howToCancel}
 	case model.ToggleAdding:
-		return workflow.Wait{Missing: "the disk is being made", Why: "DRBD does not use it yet", Fix: takeBack}
+		return workflow.Wait{Missing: "the disk is being created", Reason: "DRBD has not attached it yet", Correction: howToCancel}
 	case model.ToggleRemoveRequested:
 		if replica.OtherUpToDate(w, r.Definition, r.Node) == nil {
-			return workflow.Wait{Missing: "the disk stays for now", Why: "no other replica is up to date: it may be the only good copy",
-				Fix: "It goes on by itself when another replica is up to date. " + takeBack}
+			return workflow.Wait{Missing: "the disk is retained for now", Reason: "no other replica is UpToDate, so this may be the only replica with valid data",
+				Correction: "The removal continues automatically once another replica is UpToDate. " + howToCancel}
 		}
-		return workflow.Wait{Missing: "the disk stays for now", Why: "another replica is letting go of its disk, and they go one after the other"}
+		return workflow.Wait{Missing: "the disk is retained for now", Reason: "another replica is removing its disk, and disks are removed one at a time"}
 	}
-	return workflow.Wait{Missing: "the storage is being removed", Why: "the satellite has not reported it gone yet"}
+	return workflow.Wait{Missing: "the storage is being removed", Reason: "the satellite has not reported its deletion yet"}
 }

@@ -104,7 +104,7 @@ func TestUpWriteDown(t *testing.T) {
 // TestCrashAtEveryStep checks that, after a crash or power loss at any step, no written data is lost and the
 // layer reaches the desired state.
 func TestCrashAtEveryStep(t *testing.T) {
-	for name, kind := range map[string]simhost.Kind{"crash": simhost.Crash, "power": simhost.Power, "hang": simhost.Hang, "unknown": simhost.Half} {
+	for name, kind := range map[string]simhost.Kind{"crash": simhost.Crash, "power": simhost.Power, "hang": simhost.Hang, "unknown": simhost.UnknownOutcome} {
 		for n := range 8 {
 			b := newFixture(t)
 			b.b.Udev = n%2 == 1

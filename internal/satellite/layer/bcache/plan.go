@@ -60,7 +60,7 @@ func (p *planner) wait(format string, args ...any) {
 	p.out.Waiting = append(p.out.Waiting, fmt.Sprintf(format, args...))
 }
 
-func (p *planner) stateError(v *link.Volume, format string, args ...any) *apierror.Fault {
+func (p *planner) stateError(v *link.Volume, format string, args ...any) *apierror.Error {
 	return apierror.New(v1.FailInvalidResourceState, "Cannot use the BCACHE layer of volume %d of resource '%s'.", v.Number, p.in.Resource.Name).
 		Because(format, args...).Ref("RscDfn", p.in.Resource.Name)
 }

@@ -246,7 +246,7 @@ func findOrphanBackingDevice(ctx context.Context, h hostio.Host, lower layer.Dev
 	if err != nil || len(all) == 0 || !lowerExists {
 		return "", err
 	}
-	r, err := hostio.Must(ctx, h, hostio.Command("stat", "--dereference", "--format=%t:%T", lower.Path))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command("stat", "--dereference", "--format=%t:%T", lower.Path))
 	if err != nil {
 		return "", fmt.Errorf("cannot determine the device number of %s: %w", lower.Path, err)
 	}

@@ -50,7 +50,7 @@ type Device struct {
 // It runs three commands.
 func Scan(ctx context.Context, h hostio.Host, target string) (map[string]Device, error) {
 	out := map[string]Device{}
-	r, err := hostio.Must(ctx, h, hostio.Command("dmsetup", "info", "-c", "--noheadings", "--separator", "|", "-o", "name,uuid,open,suspended"))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "info", "-c", "--noheadings", "--separator", "|", "-o", "name,uuid,open,suspended"))
 	if err != nil {
 		return nil, fmt.Errorf("cannot list device-mapper devices: %w", err)
 	}
@@ -76,7 +76,7 @@ func Scan(ctx context.Context, h hostio.Host, target string) (map[string]Device,
 
 // readDetails runs a dmsetup command and parses lines such as "name: 0 2048 cache ...".
 func readDetails(ctx context.Context, h hostio.Host, out map[string]Device, target string, put func(*Device, int64, []string), argv ...string) error {
-	r, err := hostio.Must(ctx, h, hostio.Command(argv...))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command(argv...))
 	if err != nil {
 		return fmt.Errorf("cannot read the state of %s devices: %w", target, err)
 	}
@@ -107,7 +107,7 @@ func ReadHeader(ctx context.Context, h hostio.Host, path string, sector int64) (
 	if sector > 0 {
 		argv = append(argv, "skip="+strconv.FormatInt(sector/8, 10))
 	}
-	r, err := hostio.Must(ctx, h, hostio.Command(argv...))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command(argv...))
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the header of %s: %w", path, err)
 	}
@@ -166,6 +166,6 @@ func remove(name string) provider.Step {
 // Flush returns a step that writes a cache back. The command returns once all data has been written.
 func Flush(name string) provider.Step {
 	s := step(provider.EffectModify, "write back the cache of "+name, "dmsetup", "message", name, "0", "flush")
-	s.Cmd.Patience = flushTimeout
+	s.Cmd.Timeout = flushTimeout
 	return s
 }

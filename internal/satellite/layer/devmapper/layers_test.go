@@ -124,7 +124,7 @@ func TestUpWriteDown(t *testing.T) {
 // TestCrashAtEveryStep checks that, after a crash or power loss at any step, no written data is lost and the
 // layer reaches the desired state.
 func TestCrashAtEveryStep(t *testing.T) {
-	for name, kind := range map[string]simhost.Kind{"crash": simhost.Crash, "power": simhost.Power, "hang": simhost.Hang, "unknown": simhost.Half} {
+	for name, kind := range map[string]simhost.Kind{"crash": simhost.Crash, "power": simhost.Power, "hang": simhost.Hang, "unknown": simhost.UnknownOutcome} {
 		forEachLayer(t, func(t *testing.T, fresh *fixture) {
 			for n := range 6 {
 				b := fixtures()[strings.Split(fresh.top, "_")[1]](t)

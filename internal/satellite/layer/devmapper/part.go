@@ -42,7 +42,7 @@ func PartKiB(props map[string]string, key, fallback string, volumeKiB, minKiB in
 }
 
 // BadProperty returns the error for a property with an invalid value. expected describes the valid values.
-func BadProperty(key, value, expected string) *apierror.Fault {
+func BadProperty(key, value, expected string) *apierror.Error {
 	return apierror.New(v1.FailInvalidProp, "The property '%s' is invalid.", key).
 		Because("its value is '%s'", value).Fix("Set it to %s.", expected)
 }

@@ -126,7 +126,7 @@ func (p *planner) wait(format string, args ...any) {
 
 func (p *planner) uuid(v *link.Volume) string { return p.UUIDPrefix + v.UUID }
 
-func (p *planner) stateError(v *link.Volume, format string, args ...any) *apierror.Fault {
+func (p *planner) stateError(v *link.Volume, format string, args ...any) *apierror.Error {
 	return apierror.New(v1.FailInvalidResourceState, "Cannot use the %s layer of volume %d of resource '%s'.", p.Layer, v.Number, p.in.Resource.Name).
 		Because(format, args...).Ref("RscDfn", p.in.Resource.Name)
 }

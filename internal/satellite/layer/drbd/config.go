@@ -163,7 +163,7 @@ func (w *writer) options(s drbd.Section, opts []Option) []string {
 			}
 			continue
 		}
-		info, reason := w.tools.Take(s, o.Name, o.Value)
+		info, reason := w.tools.CheckOption(s, o.Name, o.Value)
 		if reason != "" {
 			w.skip(s, o, reason)
 			continue

@@ -10,7 +10,8 @@
 //     the planner never guesses.
 //   - A resource file lists a disk only after the metadata of that disk is complete. The file therefore
 //     proves that the metadata was once created on this node.
-//   - The layer never changes a role and never removes a device that is in use.
+//   - The layer never removes a device that is in use. It changes a role only briefly, to force a replica
+//     UpToDate (see forceUpToDate).
 //   - The shared secret appears only in the resource file, never in a step description, a warning or an
 //     error. Redact removes it from the output of the DRBD tools.
 package drbd

@@ -44,7 +44,7 @@ func NewTree() *Tree { return &Tree{Resources: map[string]State{}} }
 // Empty lines are skipped. A line about an unknown object type is returned as an event but does not change
 // the tree.
 func (t *Tree) Apply(line string) (Event, error) {
-	e, err := parseEvent(line)
+	e, err := ParseEvent(line)
 	if err != nil || e.Action == "" {
 		return e, err
 	}
@@ -66,7 +66,9 @@ func (t *Tree) Apply(line string) (Event, error) {
 	return e, nil
 }
 
-func parseEvent(line string) (Event, error) {
+// ParseEvent parses one line of drbdsetup events2, with or without a timestamp. It returns the zero Event for
+// an empty line.
+func ParseEvent(line string) (Event, error) {
 	tokens := strings.Fields(line)
 	if len(tokens) > 0 && tokens[0] != "" && isDigit(tokens[0][0]) {
 		tokens = tokens[1:] // Skip the timestamp.
@@ -123,7 +125,7 @@ func (f *fields) text(key string, to *string) {
 	}
 }
 
-func (f *fields) truth(key string, to *drbd.Truth) {
+func (f *fields) truth(key string, to *drbd.Tristate) {
 	switch f.m[key] {
 	case "yes":
 		*to = drbd.Yes

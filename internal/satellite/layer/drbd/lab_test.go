@@ -106,7 +106,7 @@ func (n *labNode) mustRun(argv ...string) {
 	if strings.HasPrefix(argv[0], "lv") {
 		argv = slices.Insert(argv, 1, "--config", `devices { filter=["r|^/dev/drbd.*|"] }`)
 	}
-	if _, err := hostio.Must(context.Background(), n.m.Observer(), hostio.Command(argv...)); err != nil {
+	if _, err := hostio.RunChecked(context.Background(), n.m.Observer(), hostio.Command(argv...)); err != nil {
 		n.lab.t.Fatal(err)
 	}
 }

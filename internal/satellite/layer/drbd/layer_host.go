@@ -180,7 +180,7 @@ func (n *hostInfo) createDirs(ctx context.Context, h hostio.Host) error {
 		if len(found) > 0 {
 			continue
 		}
-		if _, err := hostio.Must(ctx, h, hostio.Command("mkdir", "-p", dir)); err != nil {
+		if _, err := hostio.RunChecked(ctx, h, hostio.Command("mkdir", "-p", dir)); err != nil {
 			return fmt.Errorf("cannot create directory %s: %w", dir, err)
 		}
 	}

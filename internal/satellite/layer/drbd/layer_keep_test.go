@@ -47,7 +47,7 @@ func TestLayerKeepsLastDiskAcrossReboot(t *testing.T) {
 	if out.Released[0] || len(out.Waiting) == 0 || len(n.drbd.Running()) != 1 {
 		t.Errorf("the last UpToDate disk was released after a reboot: released %v, waiting %q", out.Released, out.Waiting)
 	}
-	if got := n.drbd.Look("web", 0).Disk; got == "Diskless" || got == "" {
+	if got := n.drbd.Inspect("web", 0).Disk; got == "Diskless" || got == "" {
 		t.Errorf("the disk is %q, so no peer could sync from it", got)
 	}
 	l.net.HealAll()
@@ -266,7 +266,7 @@ func TestLayerDelaysReattachWithoutUpToDatePeer(t *testing.T) {
 	n.spec.DRBD.Nodes[0].Diskless, n.spec.DRBD.MayKeepDisk = false, false
 	for range 2 { // The second time, the third node is back with stale data.
 		out := n.settle()
-		if got := n.drbd.Look("web", 0).Disk; got != "Diskless" || len(out.Waiting) == 0 || !strings.Contains(out.Waiting[0], "repair its disk") {
+		if got := n.drbd.Inspect("web", 0).Disk; got != "Diskless" || len(out.Waiting) == 0 || !strings.Contains(out.Waiting[0], "repair its disk") {
 			t.Errorf("the disk is %q, waiting for %q", got, out.Waiting)
 		}
 		l.net.HealAll()
@@ -274,7 +274,7 @@ func TestLayerDelaysReattachWithoutUpToDatePeer(t *testing.T) {
 	l.nodes[1].mustRun("drbdadm", "adjust", "web")
 	l.nodes[2].mustRun("drbdadm", "adjust", "web")
 	n.settle()
-	if got := n.drbd.Look("web", 0); got.Disk != "UpToDate" || got.Data != "newer" {
+	if got := n.drbd.Inspect("web", 0); got.Disk != "UpToDate" || got.Data != "newer" {
 		t.Errorf("after the peer's disk is back, the state is %+v", got)
 	}
 }
@@ -295,12 +295,12 @@ func TestLayerReattachesWhenAllPeersAreOutdated(t *testing.T) {
 	other.mustRun("drbdsetup", "outdate", "1000")
 	n.spec.Diskless, n.spec.Volumes[0].Drop = false, false
 	n.spec.DRBD.Nodes[0].Diskless, n.spec.DRBD.MayKeepDisk = false, false
-	if out := n.settle(); n.drbd.Look("web", 0).Disk != "Diskless" || len(out.Waiting) == 0 {
-		t.Fatalf("the disk was attached while the peer is offline: %+v, %+v", n.drbd.Look("web", 0), out)
+	if out := n.settle(); n.drbd.Inspect("web", 0).Disk != "Diskless" || len(out.Waiting) == 0 {
+		t.Fatalf("the disk was attached while the peer is offline: %+v, %+v", n.drbd.Inspect("web", 0), out)
 	}
 	l.net.HealAll()
 	n.settle()
-	if got := n.drbd.Look("web", 0); got.Disk != "Outdated" || n.m.Mark(labLower, simhost.MarkData) != "newer" {
+	if got := n.drbd.Inspect("web", 0); got.Disk != "Outdated" || n.m.Mark(labLower, simhost.MarkData) != "newer" {
 		t.Errorf("the state is %+v, with data %q on the disk", got, n.m.Mark(labLower, simhost.MarkData))
 	}
 }
@@ -340,7 +340,7 @@ func TestLayerReattachesLastDisk(t *testing.T) {
 	if out := n.settle(); out.Released[0] || len(out.Waiting) == 0 {
 		t.Fatalf("the last UpToDate disk was released: %+v", out)
 	}
-	if got := n.drbd.Look("web", 0); got.Disk != "UpToDate" || got.Data != "newer" {
+	if got := n.drbd.Inspect("web", 0); got.Disk != "UpToDate" || got.Data != "newer" {
 		t.Errorf("the state is %+v, so no peer could sync from it", got)
 	}
 	other.mustRun("drbdadm", "adjust", "web")
@@ -356,7 +356,7 @@ func TestLayerReattachesLastDiskAfterCanceledRemoval(t *testing.T) {
 	n.spec.Diskless, n.spec.Volumes[0].Drop = false, false
 	n.spec.DRBD.Nodes[0].Diskless, n.spec.DRBD.MayKeepDisk = false, false
 	n.settle()
-	if got := n.drbd.Look("web", 0); got.Disk != "UpToDate" || got.Data != "newer" {
+	if got := n.drbd.Inspect("web", 0); got.Disk != "UpToDate" || got.Data != "newer" {
 		t.Errorf("the state is %+v, so no peer could sync from it", got)
 	}
 }
@@ -370,8 +370,8 @@ func TestLayerWaitsForPeersThatWereInSync(t *testing.T) {
 	n.detachWithRace(func() {})
 	l.net.Isolate("n1")
 	out := n.settle()
-	if out.Released[0] || len(out.Waiting) == 0 || n.drbd.Look("web", 0).Disk != "Diskless" {
-		t.Errorf("the disk is %q, released %v, waiting for %q", n.drbd.Look("web", 0).Disk, out.Released, out.Waiting)
+	if out.Released[0] || len(out.Waiting) == 0 || n.drbd.Inspect("web", 0).Disk != "Diskless" {
+		t.Errorf("the disk is %q, released %v, waiting for %q", n.drbd.Inspect("web", 0).Disk, out.Released, out.Waiting)
 	}
 	l.net.HealAll()
 	if out = n.settle(); !out.Released[0] {
@@ -407,7 +407,7 @@ func TestLayerDelaysReattachAfterCrash(t *testing.T) {
 	l.net.Isolate("n2")
 	nodes := l.spec.Nodes
 	l.each(func(d *link.DRBD) { d.Nodes = []link.DRBDNode{nodes[0], nodes[2]} })
-	if out := n.settle(); n.drbd.Look("web", 0).Disk != "Diskless" || len(out.Waiting) == 0 {
-		t.Errorf("the disk is %q, waiting for %q", n.drbd.Look("web", 0).Disk, out.Waiting)
+	if out := n.settle(); n.drbd.Inspect("web", 0).Disk != "Diskless" || len(out.Waiting) == 0 {
+		t.Errorf("the disk is %q, waiting for %q", n.drbd.Inspect("web", 0).Disk, out.Waiting)
 	}
 }

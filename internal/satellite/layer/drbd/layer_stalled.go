@@ -79,7 +79,7 @@ func transientStates(s State) map[Stall]bool {
 	}
 	for id, l := range s.Connections {
 		for n, p := range l.Volumes {
-			if l.Connection == drbd.Connected && drbd.Negotiates(p.Replication) {
+			if l.Connection == drbd.Connected && drbd.IsStartingSync(p.Replication) {
 				out[Stall{Volume: n, Peer: id}] = true
 			}
 		}

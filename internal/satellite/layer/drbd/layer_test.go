@@ -69,7 +69,7 @@ func TestLayerBringsUpWithResync(t *testing.T) {
 
 // After a crash or power loss at any change, scanning and planning again reaches the desired state.
 func TestLayerSurvivesCrashes(t *testing.T) {
-	for _, kind := range []simhost.Kind{simhost.Crash, simhost.Half, simhost.Power} {
+	for _, kind := range []simhost.Kind{simhost.Crash, simhost.UnknownOutcome, simhost.Power} {
 		for n := 1; ; n++ {
 			l := newLab(t, 2, 2, true)
 			first := l.nodes[0]
@@ -173,8 +173,8 @@ func TestLayerGrows(t *testing.T) {
 		}
 	}
 	for i, n := range l.nodes {
-		if size := n.m.DeviceSize(labDevice) >> 10; n.drbd.Look("web", 0).Differs || size < 2*labNetKiB {
-			t.Errorf("n%d has %d KiB: %+v", i+1, size, n.drbd.Look("web", 0))
+		if size := n.m.DeviceSize(labDevice) >> 10; n.drbd.Inspect("web", 0).Differs || size < 2*labNetKiB {
+			t.Errorf("n%d has %d KiB: %+v", i+1, size, n.drbd.Inspect("web", 0))
 		}
 	}
 }

@@ -120,7 +120,7 @@ func notMemberError(r *link.Resource, uname string) error {
 
 // missingSettingsError returns the error for a replica that has DRBD in its layer stack but no stored DRBD
 // settings.
-func missingSettingsError(r *link.Resource) *apierror.Fault {
+func missingSettingsError(r *link.Resource) *apierror.Error {
 	return apierror.New(v1.FailImplError, "Cannot start DRBD for resource '%s'.", r.Name).
 		Fix("If 'resource list -r %s' shows another replica that is UpToDate, run 'resource delete' and then 'resource create' for this node. The replica then gets new DRBD settings and syncs its data from the other replica. Otherwise, restore the controller's database from a backup ('holdfast-controller db import'), because only the original settings match the data. Nothing was changed on the node.", r.Name).Ref("RscDfn", r.Name)
 }

@@ -37,7 +37,7 @@ var sectionOf = map[string]string{"Handlers": "handlers", "Resource": "options",
 func TestOptionsKnown(t *testing.T) {
 	for _, f := range optionFacts(t) {
 		parts := strings.Split(f.key, "/")
-		got, problem := newest.Take(drbd.Section(sectionOf[parts[1]]), parts[2], "")
+		got, problem := newest.CheckOption(drbd.Section(sectionOf[parts[1]]), parts[2], "")
 		if problem != "" && !drbd.Reserved(f.name) {
 			t.Errorf("%s is rejected: %s", f.key, problem)
 		}

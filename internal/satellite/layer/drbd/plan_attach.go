@@ -52,7 +52,7 @@ func (p *planner) adjustSkipDiskCommand() []string {
 // setAttachTimeout marks the last step as a disk attach, which may stall.
 func (p *planner) setAttachTimeout() {
 	last := &p.out.Steps[len(p.out.Steps)-1]
-	last.Cmd.Patience, last.ContinuesAfterTimeout = attachTimeout, true
+	last.Cmd.Timeout, last.ContinuesAfterTimeout = attachTimeout, true
 }
 
 // restoreIOPolicy restores the configured behavior on loss of data or quorum after attachInUse has overridden

@@ -53,7 +53,7 @@ func TestLayerAttachesInUse(t *testing.T) {
 	l.settle()
 	n := l.nodes[1]
 	suspendsIO := func() bool {
-		r, err := hostio.Must(context.Background(), n.m.Observer(), hostio.Command("drbdsetup", "show", "--json", "web"))
+		r, err := hostio.RunChecked(context.Background(), n.m.Observer(), hostio.Command("drbdsetup", "show", "--json", "web"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -22,7 +22,7 @@ func TestForceUpToDate(t *testing.T) {
 			o.State.Connections[id] = l
 		}
 	}
-	disk := func(state string, open drbd.Truth) func(*drbdlayer.Observed) {
+	disk := func(state string, open drbd.Tristate) func(*drbdlayer.Observed) {
 		return func(o *drbdlayer.Observed) {
 			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: state, Open: open}
 		}

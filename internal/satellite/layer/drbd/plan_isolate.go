@@ -53,7 +53,7 @@ func (p *planner) isIsolated(n Node) bool {
 		return false
 	}
 	// Accept any loopback address, because an earlier version wrote different placeholders.
-	placeholder := fmt.Sprintf(`host %s address ipv4 127\.[0-9.]+:%d;`, regexp.QuoteMeta(host), drbd.PortNowhere)
+	placeholder := fmt.Sprintf(`host %s address ipv4 127\.[0-9.]+:%d;`, regexp.QuoteMeta(host), drbd.PlaceholderPort)
 	found, _ := regexp.Match(placeholder, p.o.File)
 	return found
 }
@@ -68,9 +68,9 @@ func (p *planner) wasDetached(volume int) bool {
 // withIsolatedConnection replaces the connection between two nodes with one whose placeholder addresses can
 // never connect.
 func withIsolatedConnection(all []Connection, me, peer Node, c Connection) []Connection {
-	local := Endpoint{Addr: netip.MustParseAddr(drbd.NearNowhere), Port: me.Endpoint.Port}
-	remote := Endpoint{Addr: netip.MustParseAddr(drbd.FarNowhere(peer.NodeID, int(local.Port))), Port: drbd.PortNowhere}
-	c.Proxy, c.Paths = false, []Path{{Name: drbd.PathNowhere, A: local, B: remote}}
+	local := Endpoint{Addr: netip.MustParseAddr(drbd.PlaceholderLocalAddress), Port: me.Endpoint.Port}
+	remote := Endpoint{Addr: netip.MustParseAddr(drbd.PlaceholderPeerAddress(peer.NodeID, int(local.Port))), Port: drbd.PlaceholderPort}
+	c.Proxy, c.Paths = false, []Path{{Name: drbd.PlaceholderPath, A: local, B: remote}}
 	others := slices.DeleteFunc(slices.Clone(all), func(o Connection) bool {
 		forward := o.A == me.Name && o.B == peer.Name
 		reverse := o.B == me.Name && o.A == peer.Name

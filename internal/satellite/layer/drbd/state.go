@@ -22,7 +22,7 @@ type State struct {
 	Suspended      Suspended
 	ForceIOFailure bool
 	WriteOrdering  string
-	MayPromote     drbd.Truth
+	MayPromote     drbd.Tristate
 	PromotionScore int
 	// Devices is keyed by volume number.
 	Devices map[int]Device
@@ -34,9 +34,9 @@ type State struct {
 type Device struct {
 	Minor     int
 	Disk      string
-	Client    drbd.Truth
-	Open      drbd.Truth
-	Quorum    drbd.Truth
+	Client    drbd.Tristate
+	Open      drbd.Tristate
+	Quorum    drbd.Tristate
 	Backing   string
 	SizeKiB   int64
 	Read      int64
@@ -52,7 +52,7 @@ type Link struct {
 	Name       string
 	Connection string
 	PeerRole   string
-	Congested  drbd.Truth
+	Congested  drbd.Tristate
 	APInFlight int64
 	RSInFlight int64
 	// Volumes is keyed by volume number.
@@ -68,7 +68,7 @@ type PathKey struct{ Local, Peer string }
 type PeerDevice struct {
 	Replication     string
 	Disk            string
-	Client          drbd.Truth
+	Client          drbd.Tristate
 	ResyncSuspended string
 	// DonePercent is the progress of a resync or verification, or -1 if none is running.
 	DonePercent float64

@@ -124,14 +124,14 @@ func (in *statusResource) state() State {
 	s.Role, s.WriteOrdering, s.ForceIOFailure = in.Role, in.WriteOrdering, in.ForceIOFailures
 	s.Suspended = Suspended{User: in.SuspendedUser, NoData: in.SuspendedNoData, Fencing: in.SuspendedFencing, Quorum: in.SuspendedQuorum}
 	for _, d := range in.Devices {
-		s.Devices[d.Volume] = Device{Minor: d.Minor, Disk: d.Disk, Client: drbd.TruthOf(d.Client), Open: drbd.TruthOf(d.Open), Quorum: drbd.TruthOf(d.Quorum),
+		s.Devices[d.Volume] = Device{Minor: d.Minor, Disk: d.Disk, Client: drbd.TristateOf(d.Client), Open: drbd.TristateOf(d.Open), Quorum: drbd.TristateOf(d.Quorum),
 			SizeKiB: d.Size, Read: d.Read.value(), Written: d.Written.value(), ALWrites: d.ALWrites.value(),
 			BMWrites: d.BMWrites.value(), UpperPend: d.UpperPend.value(), LowerPend: d.LowerPend.value()}
 	}
 	for i := range in.Connections {
 		c := &in.Connections[i]
 		l := newLink()
-		l.Name, l.Connection, l.PeerRole, l.Congested = c.Name, c.Connection, c.PeerRole, drbd.TruthOf(c.Congested)
+		l.Name, l.Connection, l.PeerRole, l.Congested = c.Name, c.Connection, c.PeerRole, drbd.TristateOf(c.Congested)
 		l.APInFlight, l.RSInFlight = c.APInFlight.value(), c.RSInFlight.value()
 		for j := range c.Devices {
 			l.Volumes[c.Devices[j].Volume] = c.Devices[j].peerDevice()
@@ -145,7 +145,7 @@ func (in *statusResource) state() State {
 }
 
 func (in *statusPeerDevice) peerDevice() PeerDevice {
-	d := PeerDevice{Replication: in.Replication, Disk: in.Disk, Client: drbd.TruthOf(in.Client), ResyncSuspended: in.ResyncSuspended, DonePercent: -1,
+	d := PeerDevice{Replication: in.Replication, Disk: in.Disk, Client: drbd.TristateOf(in.Client), ResyncSuspended: in.ResyncSuspended, DonePercent: -1,
 		ReceivedKiB: in.Received.value(), SentKiB: in.Sent.value(),
 		OutOfSyncKiB: parseOutOfSync(cmp.Or(string(in.OutOfSync), "0")),
 		Pending:      in.Pending.value(), Unacked: in.Unacked.value()}

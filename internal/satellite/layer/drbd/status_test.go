@@ -25,7 +25,7 @@ func applyEvents(t testing.TB, text string) *drbdlayer.Tree {
 // commonFields clears the fields that are not reported by both drbdsetup status and the event stream.
 func commonFields(in map[string]drbdlayer.State) map[string]drbdlayer.State {
 	for name, s := range in {
-		s.NodeID, s.MayPromote, s.PromotionScore = -1, drbd.Untold, 0
+		s.NodeID, s.MayPromote, s.PromotionScore = -1, drbd.Unknown, 0
 		for n, d := range s.Devices {
 			d.Backing = ""
 			s.Devices[n] = d

@@ -39,7 +39,7 @@ func (l *Layer) Freezes(ctx context.Context, h hostio.Host) bool {
 //
 // identical lists the nodes whose disks then hold the same data, according to their kernels.
 func (l *Layer) Quiesced(ctx context.Context, h hostio.Host, r *link.Resource) (quiesced bool, identical []string, err error) {
-	res, err := hostio.Must(ctx, h, hostio.Command("drbdsetup", "status", r.Name, "--json", "--verbose", "--statistics"))
+	res, err := hostio.RunChecked(ctx, h, hostio.Command("drbdsetup", "status", r.Name, "--json", "--verbose", "--statistics"))
 	if err != nil {
 		return false, nil, err
 	}

@@ -23,7 +23,7 @@ type verifyLog struct {
 
 // kernelLog returns the kernel's log buffer.
 func kernelLog(ctx context.Context, h hostio.Host) (string, error) {
-	r, err := hostio.Must(ctx, h, hostio.Command("dmesg"))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command("dmesg"))
 	if err != nil {
 		return "", fmt.Errorf("cannot read the kernel log: %w", err)
 	}

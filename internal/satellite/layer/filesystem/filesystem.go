@@ -173,7 +173,7 @@ func Plan(resource string, v *link.Volume, top layer.Device, st *State) ([]layer
 			argv = append(argv, "-p", proto)
 		}
 	}
-	c := hostio.Command(append(append(argv, params.Words()...), top.Path)...)
+	c := hostio.Command(append(append(argv, params.Args()...), top.Path)...)
 	add(provider.Step{Cmd: &c, Why: why, Effect: provider.EffectCreate, Destructive: true})
 	return steps, "", nil
 }

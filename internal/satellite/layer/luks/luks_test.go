@@ -232,7 +232,7 @@ func TestLostHeader(t *testing.T) {
 
 // TestCrash interrupts every operation after each of its changes and checks that the next run completes it.
 func TestCrash(t *testing.T) {
-	faults := map[string]simhost.Fault{"killed": {Kind: simhost.Crash}, "lost reply": {Kind: simhost.Half}, "hung": {Kind: simhost.Hang},
+	faults := map[string]simhost.Fault{"killed": {Kind: simhost.Crash}, "lost reply": {Kind: simhost.UnknownOutcome}, "hung": {Kind: simhost.Hang},
 		"power loss": {Kind: simhost.Power}, "power loss, newest change lost": {Kind: simhost.Power, Lost: 1}}
 	operations := map[string]struct{ before, change func(b *fixture) }{
 		"create": {func(*fixture) {}, func(*fixture) {}},

@@ -48,7 +48,7 @@ func formatOptions(props map[string]string) (formatArgs, error) {
 	if !specified {
 		fixed = append(fixed, "--offset", strconv.Itoa(defaultHeader/512))
 	}
-	return formatArgs{args: append(fixed, opts.Words()...), headerKiB: bytes / 1024}, nil
+	return formatArgs{args: append(fixed, opts.Args()...), headerKiB: bytes / 1024}, nil
 }
 
 // headerBytes returns the data offset that results from the user's options. specified reports whether the
@@ -91,7 +91,7 @@ func openOptions(props map[string]string) (args []string, discards bool, err err
 	if err != nil {
 		return nil, false, err
 	}
-	args, discards = opts.Words(), opts.Has("--allow-discards")
+	args, discards = opts.Args(), opts.Has("--allow-discards")
 	if !discards && strings.EqualFold(props[keyDiscards], "true") {
 		args, discards = append([]string{"--allow-discards"}, args...), true
 	}
@@ -107,7 +107,7 @@ func userOptions(props map[string]string, key string, tool *toolopt.Grammar) (to
 	return opts, nil
 }
 
-func badOption(key, cause, fix string) *apierror.Fault {
+func badOption(key, cause, fix string) *apierror.Error {
 	return apierror.New(v1.FailInvalidProp, "The property '%s' is invalid.", key).Because("%s", cause).Fix("%s", fix)
 }
 

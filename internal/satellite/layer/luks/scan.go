@@ -29,7 +29,7 @@ type scanResult map[string]mapping
 // Scan implements layer.Layer. It runs two commands.
 func (Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 	out := scanResult{}
-	r, err := hostio.Must(ctx, h, hostio.Command("dmsetup", "info", "-c", "--noheadings", "--separator", "|", "-o", "open,uuid,name"))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "info", "-c", "--noheadings", "--separator", "|", "-o", "open,uuid,name"))
 	if err != nil {
 		return nil, fmt.Errorf("cannot list device-mapper devices: %w", err)
 	}
@@ -44,7 +44,7 @@ func (Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 		}
 		out[f[2]] = mapping{open: open, uuid: cryptUUID(f[1])}
 	}
-	if r, err = hostio.Must(ctx, h, hostio.Command("dmsetup", "table", "--target", "crypt")); err != nil {
+	if r, err = hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "table", "--target", "crypt")); err != nil {
 		return nil, fmt.Errorf("cannot list the dm-crypt tables: %w", err)
 	}
 	for line := range strings.Lines(string(r.Stdout)) {
@@ -149,7 +149,8 @@ func readHeader(ctx context.Context, h hostio.Host, device string) (header, erro
 	switch {
 	case err != nil:
 		return header{}, fmt.Errorf("cannot probe %s for signatures: %w", device, err)
-	case r.ExitCode == blkidNoSignature:
+	case r.ExitCode == blkidNoSignature && len(r.Stderr) == 0:
+		// blkid uses the same exit code if it cannot read the device, which must not be formatted then.
 		return header{}, nil
 	case r.ExitCode == blkidAmbiguous:
 		return header{kind: "several signatures"}, nil
@@ -180,7 +181,7 @@ func readHeader(ctx context.Context, h hostio.Host, device string) (header, erro
 
 // hasNoKey reports whether a LUKS header has no keys, which is the result of an interrupted luksFormat.
 func hasNoKey(ctx context.Context, h hostio.Host, device string) (bool, error) {
-	r, err := hostio.Must(ctx, h, hostio.Command("cryptsetup", "luksDump", "--dump-json-metadata", device))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command("cryptsetup", "luksDump", "--dump-json-metadata", device))
 	if err != nil {
 		return false, fmt.Errorf("cannot read the LUKS header of %s: %w", device, err)
 	}

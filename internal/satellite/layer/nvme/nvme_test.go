@@ -105,7 +105,7 @@ func TestReadAndWriteOverTheNetwork(t *testing.T) {
 
 // TestCrashAtEveryStep checks that the next round completes or removes whatever a crash has left.
 func TestCrashAtEveryStep(t *testing.T) {
-	for _, kind := range []simhost.Kind{simhost.Crash, simhost.Power, simhost.Half} {
+	for _, kind := range []simhost.Kind{simhost.Crash, simhost.Power, simhost.UnknownOutcome} {
 		for n := range 20 {
 			p := newPair(t)
 			settleWithFault := func(m *simhost.Machine, in layer.Input) {

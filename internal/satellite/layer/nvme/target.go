@@ -211,7 +211,7 @@ func (p *planner) targetDown() error {
 		for _, v := range p.in.Volumes {
 			p.namespaceDown(v.Number, sub.namespaces[nsid(v.Number)])
 		}
-		if p.in.EntireResource && len(p.out.Steps) == 0 || p.in.Preview {
+		if p.in.EntireResource && (len(p.out.Steps) == 0 || p.in.Preview) {
 			p.subsystemDown(sub)
 		}
 		if len(p.out.Steps) > 0 {

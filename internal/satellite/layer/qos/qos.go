@@ -136,7 +136,7 @@ func (s *State) resolveNumbers(ctx context.Context, h hostio.Host, targets []Tar
 	if targets = existing; len(targets) == 0 {
 		return nil
 	}
-	r, err := hostio.Must(ctx, h, hostio.Command(argv...))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command(argv...))
 	if err != nil {
 		return fmt.Errorf("cannot determine device numbers: %w", err)
 	}

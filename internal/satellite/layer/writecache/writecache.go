@@ -144,7 +144,7 @@ func options(props map[string]string) ([]string, error) {
 		return nil, devmapper.BadProperty("Writecache/Options/Additional", props["Writecache/Options/Additional"],
 			toolopt.Writecache().Allowed()+" ("+err.Error()+")")
 	}
-	return append(out, extra.Words()...), nil
+	return append(out, extra.Args()...), nil
 }
 
 // parseStatus parses the fields ERRORS BLOCKS FREE at the start of a device's status.

@@ -1,4 +1,4 @@
-// Package logged writes the commands of a machine to a log.
+// Package logged wraps a hostio.Host to log the commands that it runs.
 package logged
 
 import (
@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Host is a host whose commands are written to a log at debug level, with how long
-// they took and how they ended; what they read and wrote is not.
+// Host returns a host that logs each command at debug level with its duration and result. Input and output
+// are never logged.
 func Host(h hostio.Host, log *slog.Logger) hostio.Host {
 	l := host{Host: h, log: log}
 	if s, ok := h.(hostio.Streamer); ok {
@@ -25,14 +25,14 @@ type host struct {
 	log *slog.Logger
 }
 
-// Run runs one command to its end.
+// Run runs a command and logs it.
 func (l host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	if !l.log.Enabled(ctx, slog.LevelDebug) {
 		return l.Host.Run(ctx, c)
 	}
-	begin := time.Now()
+	start := time.Now()
 	r, err := l.Host.Run(ctx, c)
-	attrs := []slog.Attr{slog.String("command", c.String()), slog.Duration("took", time.Since(begin)), slog.Int("exit", r.ExitCode)}
+	attrs := []slog.Attr{slog.String("command", c.String()), slog.Duration("took", time.Since(start)), slog.Int("exit", r.ExitCode)}
 	if err != nil {
 		attrs = append(attrs, slog.String("err", err.Error()))
 	}
@@ -45,11 +45,11 @@ type streamingHost struct {
 	streamer hostio.Streamer
 }
 
-// Stream follows a command that does not end.
+// Stream runs a long-lived command and logs when it exits.
 func (l streamingHost) Stream(ctx context.Context, c hostio.Cmd, line func(string)) error {
 	err := l.streamer.Stream(ctx, c, line)
 	if !errors.Is(err, context.Canceled) {
-		l.log.DebugContext(ctx, "followed command ended", "command", c.String(), "err", err)
+		l.log.DebugContext(ctx, "streaming command exited", "command", c.String(), "err", err)
 	}
 	return err
 }

@@ -2,14 +2,14 @@ package ctl
 
 import "context"
 
-// Active is the node that has the services of the named files; empty where none is seen.
-func Active(ctx context.Context, m Machine, names []string) string {
-	c := &call{Machine: m, ctx: ctx}
+// Active returns the node that runs the services of the named files, or "" if none is known.
+func Active(ctx context.Context, env Env, names []string) string {
+	c := &invocation{Env: env, ctx: ctx}
 	var err error
-	if c.files, err = find(ctx, m.Host, names); err != nil {
+	if c.files, err = findFiles(ctx, env.Host, names); err != nil {
 		return ""
 	}
-	resources, err := c.wanted(false)
+	resources, err := c.configuredResources(false)
 	if err != nil || len(resources) == 0 {
 		return ""
 	}

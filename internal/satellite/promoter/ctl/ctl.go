@@ -1,9 +1,9 @@
-// Package ctl is what users do with the services of their node: look at them, move them
-// away, switch their configuration files on and off. Its grammar is that of drbd-reactorctl.
+// Package ctl implements the commands that manage the services of a node: showing their status, evicting
+// them, and enabling or disabling their configuration files. The syntax is that of drbd-reactorctl.
 //
-// Invariant: but for start-until it starts and stops nothing itself. It changes files, which the satellite
-// follows, and waits until that has acted. Where drbd-reactor works on the node it passes
-// the command on to drbd-reactorctl.
+// Invariant: except for start-until, it never starts or stops a service itself. It changes the files that the
+// satellite watches and waits for the satellite to act. If drbd-reactor is active on the node, commands are
+// forwarded to drbd-reactorctl.
 package ctl
 
 import (
@@ -21,77 +21,77 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Usage tells the commands.
+// Usage is the help text.
 const Usage = `usage: reactor COMMAND [options] [CONFIG ...]
 
-A CONFIG is the name of a file in /etc/drbd-reactor.d, with or without .toml; none means all.
+CONFIG is the name of a file in /etc/drbd-reactor.d, with or without .toml. The default is all files.
 
-  ls                                list the files and what they ask for
+  ls                                list the files and their services
   status [--json] [--verbose] [-r RESOURCE]
-                                    where services run, and which do not
+                                    show where services run and which are stopped
   cat                               print the files
-  enable, disable [--now]           follow the files, or no longer; --now stops their services
-  restart [--with-targets]          read the files again; with targets, start the services anew
-  edit [-t TYPE] CONFIG             change or make a file in $EDITOR; a file with a mistake is not stored
+  enable, disable [--now]           enable or disable the files; --now also stops their services
+  restart [--with-targets]          reload the files; --with-targets also restarts the services
+  edit [-t TYPE] CONFIG             edit or create a file in $EDITOR; an invalid file is not saved
   start-until UNIT|NUMBER CONFIG    start the first services of a disabled file, for debugging
   rm [--force]                      remove files
   evict [--delay SECONDS] [--force] [--keep-masked | --unmask]
-                                    let another node take the services over
+                                    move the services to another node
 
-With --nodes A,B the commands status, evict, enable, disable and restart go to these nodes through the controller.
+With --nodes A,B, the controller runs status, evict, enable, disable or restart on those nodes.
 `
 
-// UsageError is a command line that nobody can obey.
-type UsageError struct{ What string }
+// UsageError is returned for an invalid command line.
+type UsageError struct{ Message string }
 
-// Error tells what is wrong.
-func (e *UsageError) Error() string { return e.What }
+// Error implements the error interface.
+func (e *UsageError) Error() string { return e.Message }
 
-// ErrUnsuccessful means that the output tells what did not work.
-var ErrUnsuccessful = errors.New("not everything was done")
+// ErrUnsuccessful is returned if a command failed and the details are in its output.
+var ErrUnsuccessful = errors.New("the command did not complete successfully")
 
-// Machine is the node that the commands are about.
-type Machine struct {
+// Env is the node and the terminal that a command operates on.
+type Env struct {
 	Host hostio.Host
-	// Sleep waits, or until the context ends.
+	// Sleep waits for a duration or until the context is canceled.
 	Sleep    func(context.Context, time.Duration)
 	Out, Err io.Writer
-	// Edit lets the user change a file; nil without a terminal.
+	// Edit lets the user edit a file. It is nil if there is no terminal.
 	Edit func(ctx context.Context, file string) error
 }
 
-type call struct {
-	Machine
+type invocation struct {
+	Env
 	ctx context.Context
 
-	json, verbose, now, targets, force, keep, unmask, disabled bool
-	delay                                                      int
-	resources                                                  []string
+	json, verbose, now, withTargets, force, keepMasked, unmask, disabled bool
+	delay                                                                int
+	resources                                                            []string
 	// until is the last entry to start, by name or number.
 	until string
-	// plugin is the section that a new file begins with.
+	// plugin is the section with which a new file starts.
 	plugin string
-	// names are the files that were asked for; given tells whether any were.
-	files []file
-	given bool
+	// files are the selected files. hasNames is true if they were selected by name.
+	files    []file
+	hasNames bool
 }
 
-// defaultDelay is how long an eviction waits for another node, in seconds.
+// defaultDelay is how long an eviction waits for another node to take over, in seconds.
 const defaultDelay = 20
 
 // Run runs one command.
-func Run(ctx context.Context, m Machine, args []string) error {
+func Run(ctx context.Context, env Env, args []string) error {
 	if len(args) == 0 || slices.Contains([]string{"-h", "--help", "help"}, args[0]) {
-		fmt.Fprint(m.Out, Usage)
+		fmt.Fprint(env.Out, Usage)
 		return nil
 	}
-	verbs := map[string]func(*call) error{"ls": (*call).list, "status": (*call).status, "cat": (*call).cat, "enable": (*call).enable,
-		"disable": (*call).disable, "restart": (*call).restart, "rm": (*call).remove, "evict": (*call).evict, "start-until": (*call).startUntil}
-	do, known := verbs[args[0]]
+	verbs := map[string]func(*invocation) error{"ls": (*invocation).list, "status": (*invocation).status, "cat": (*invocation).cat, "enable": (*invocation).enable,
+		"disable": (*invocation).disable, "restart": (*invocation).restart, "rm": (*invocation).remove, "evict": (*invocation).evict, "start-until": (*invocation).startUntil}
+	run, known := verbs[args[0]]
 	if !known && args[0] != "edit" {
-		return &UsageError{fmt.Sprintf("there is no command %q\n%s", args[0], Usage)}
+		return &UsageError{fmt.Sprintf("unknown command %q\n%s", args[0], Usage)}
 	}
-	c := &call{Machine: m, ctx: ctx}
+	c := &invocation{Env: env, ctx: ctx}
 	names, err := c.parse(args[0], args[1:])
 	if err != nil {
 		return err
@@ -102,19 +102,19 @@ func Run(ctx context.Context, m Machine, args []string) error {
 	if args[0] == "start-until" && len(names) > 0 {
 		c.until, names = names[0], names[1:]
 	}
-	if reactor, err := promoter.ReactorWorks(ctx, m.Host); err != nil {
+	if active, err := promoter.IsReactorActive(ctx, env.Host); err != nil {
 		return err
-	} else if reactor {
-		return c.pass(args)
+	} else if active {
+		return c.forward(args)
 	}
-	c.given = len(names) > 0
-	if c.files, err = find(ctx, m.Host, names); err != nil {
+	c.hasNames = len(names) > 0
+	if c.files, err = findFiles(ctx, env.Host, names); err != nil {
 		return err
 	}
-	return do(c)
+	return run(c)
 }
 
-func (c *call) parse(verb string, args []string) (names []string, err error) {
+func (c *invocation) parse(verb string, args []string) (names []string, err error) {
 	f := flag.NewFlagSet(verb, flag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	switch verb {
@@ -128,7 +128,7 @@ func (c *call) parse(verb string, args []string) (names []string, err error) {
 	case "disable":
 		f.BoolVar(&c.now, "now", false, "")
 	case "restart":
-		f.BoolVar(&c.targets, "with-targets", false, "")
+		f.BoolVar(&c.withTargets, "with-targets", false, "")
 	case "edit":
 		f.StringVar(&c.plugin, "type", "promoter", "")
 		f.StringVar(&c.plugin, "t", "promoter", "")
@@ -142,12 +142,12 @@ func (c *call) parse(verb string, args []string) (names []string, err error) {
 		f.IntVar(&c.delay, "d", defaultDelay, "")
 		f.BoolVar(&c.force, "force", false, "")
 		f.BoolVar(&c.force, "f", false, "")
-		f.BoolVar(&c.keep, "keep-masked", false, "")
-		f.BoolVar(&c.keep, "k", false, "")
+		f.BoolVar(&c.keepMasked, "keep-masked", false, "")
+		f.BoolVar(&c.keepMasked, "k", false, "")
 		f.BoolVar(&c.unmask, "unmask", false, "")
 		f.BoolVar(&c.unmask, "u", false, "")
 	}
-	// Options may come after names.
+	// Options may follow the file names.
 	for {
 		if err := f.Parse(args); err != nil {
 			return nil, &UsageError{verb + ": " + err.Error()}
@@ -157,17 +157,17 @@ func (c *call) parse(verb string, args []string) (names []string, err error) {
 		}
 		names, args = append(names, f.Arg(0)), f.Args()[1:]
 	}
-	if c.delay < 0 || c.keep && c.unmask {
-		return nil, &UsageError{verb + ": give a delay of 0 seconds or more, and only one of --keep-masked and --unmask"}
+	if c.delay < 0 || c.keepMasked && c.unmask {
+		return nil, &UsageError{verb + ": --delay must not be negative, and --keep-masked and --unmask are mutually exclusive"}
 	}
 	return names, nil
 }
 
-// pass lets drbd-reactor's own program do it.
-func (c *call) pass(args []string) error {
-	r, err := c.Host.Run(c.ctx, hostio.Cmd{Argv: append([]string{"drbd-reactorctl"}, args...), Patience: 5 * time.Minute})
+// forward runs the command with drbd-reactorctl.
+func (c *invocation) forward(args []string) error {
+	r, err := c.Host.Run(c.ctx, hostio.Cmd{Argv: append([]string{"drbd-reactorctl"}, args...), Timeout: 5 * time.Minute})
 	if err != nil {
-		return fmt.Errorf("drbd-reactor works on this node: %w", err)
+		return fmt.Errorf("drbd-reactor is active on this node: %w", err)
 	}
 	_, errOut := c.Out.Write(r.Stdout)
 	_, errErr := c.Err.Write(r.Stderr)
@@ -177,37 +177,37 @@ func (c *call) pass(args []string) error {
 	return errors.Join(errOut, errErr)
 }
 
-// off is the ending of files that are not followed.
-const off = ".disabled"
+// disabledSuffix is the suffix of disabled files.
+const disabledSuffix = ".disabled"
 
 // file is a configuration file.
 type file struct {
-	// path is where it is when it is followed.
+	// path is the file's path when it is enabled.
 	path    string
 	enabled bool
 }
 
-func (f file) now() string {
+func (f file) currentPath() string {
 	if f.enabled {
 		return f.path
 	}
-	return f.path + off
+	return f.path + disabledSuffix
 }
 
-// find gives the files with some names, or all.
-func find(ctx context.Context, h hostio.Host, names []string) ([]file, error) {
-	folder, err := promoter.FolderOf(ctx, h)
+// findFiles returns the named files, or all files if names is empty.
+func findFiles(ctx context.Context, h hostio.Host, names []string) ([]file, error) {
+	dir, err := promoter.ConfigDir(ctx, h)
 	if err != nil {
 		return nil, err
 	}
 	var all []file
-	for _, pattern := range []string{"/*.toml", "/*.toml" + off} {
-		found, err := h.Glob(ctx, folder+pattern)
+	for _, pattern := range []string{"/*.toml", "/*.toml" + disabledSuffix} {
+		found, err := h.Glob(ctx, dir+pattern)
 		if err != nil {
-			return nil, fmt.Errorf("list %s: %w", folder, err)
+			return nil, fmt.Errorf("list %s: %w", dir, err)
 		}
 		for _, p := range found {
-			p, disabled := strings.CutSuffix(p, off)
+			p, disabled := strings.CutSuffix(p, disabledSuffix)
 			all = append(all, file{p, !disabled})
 		}
 	}
@@ -216,10 +216,10 @@ func find(ctx context.Context, h hostio.Host, names []string) ([]file, error) {
 	}
 	var out []file
 	for _, name := range names {
-		base := strings.TrimSuffix(strings.TrimSuffix(path.Base(name), off), ".toml") + ".toml"
+		base := strings.TrimSuffix(strings.TrimSuffix(path.Base(name), disabledSuffix), ".toml") + ".toml"
 		i := slices.IndexFunc(all, func(f file) bool { return path.Base(f.path) == base })
 		if i < 0 {
-			return nil, &UsageError{fmt.Sprintf("there is no file %s in %s; 'reactor ls' shows those that are there", base, folder)}
+			return nil, &UsageError{fmt.Sprintf("no file %s in %s; 'reactor ls' lists the files", base, dir)}
 		}
 		out = append(out, all[i])
 	}

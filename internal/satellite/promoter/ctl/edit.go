@@ -12,23 +12,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// edit lets the user change a copy of a file, so that the promoter never reads half a change.
-func (c *call) edit(names []string) error {
+// edit lets the user edit a copy of a file, so that the promoter never reads an incomplete change.
+func (c *invocation) edit(names []string) error {
 	if len(names) != 1 || c.Edit == nil {
-		return &UsageError{"edit: name a single file, in a terminal of the node"}
+		return &UsageError{"edit: specify exactly one file, and run the command in a terminal on the node"}
 	}
-	folder, err := promoter.FolderOf(c.ctx, c.Host)
+	dir, err := promoter.ConfigDir(c.ctx, c.Host)
 	if err != nil {
 		return err
 	}
-	name := folder + "/" + strings.TrimSuffix(path.Base(names[0]), ".toml") + ".toml"
-	if found, err := find(c.ctx, c.Host, names); err == nil {
-		name = found[0].now()
+	name := dir + "/" + strings.TrimSuffix(path.Base(names[0]), ".toml") + ".toml"
+	if found, err := findFiles(c.ctx, c.Host, names); err == nil {
+		name = found[0].currentPath()
 	}
 	text, err := c.Host.ReadFile(c.ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		text = []byte("[[" + c.plugin + "]]\n")
-		_, err = hostio.Must(c.ctx, c.Host, hostio.Command("mkdir", "-p", folder))
+		_, err = hostio.RunChecked(c.ctx, c.Host, hostio.Command("mkdir", "-p", dir))
 	}
 	if err != nil {
 		return fmt.Errorf("read %s: %w", name, err)
@@ -41,7 +41,7 @@ func (c *call) edit(names []string) error {
 		return err
 	}
 	if _, text, err = c.read(file{draft, true}); err != nil {
-		return fmt.Errorf("%w; nothing was changed, and the next edit goes on with this draft", err)
+		return fmt.Errorf("%w; nothing was changed, and the next edit continues with this draft", err)
 	}
 	if err := c.Host.WriteFile(c.ctx, hostio.File{Path: name, Data: text}); err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
@@ -49,9 +49,9 @@ func (c *call) edit(names []string) error {
 	return c.Host.Remove(c.ctx, draft)
 }
 
-func (c *call) startUntil() error {
-	if !c.given || len(c.files) != 1 || c.files[0].enabled {
-		return &UsageError{"start-until: name a unit or a number, and a file that is disabled; use 'disable --now' on all nodes first"}
+func (c *invocation) startUntil() error {
+	if !c.hasNames || len(c.files) != 1 || c.files[0].enabled {
+		return &UsageError{"start-until: specify a unit or a number, and a disabled file; run 'disable --now' on all nodes first"}
 	}
 	parsed, _, err := c.read(c.files[0])
 	if err != nil {

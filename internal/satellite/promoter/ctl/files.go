@@ -12,54 +12,54 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
 )
 
-func (c *call) read(f file) (snippet.File, []byte, error) {
-	text, err := c.Host.ReadFile(c.ctx, f.now())
+func (c *invocation) read(f file) (snippet.File, []byte, error) {
+	text, err := c.Host.ReadFile(c.ctx, f.currentPath())
 	if err != nil {
-		return snippet.File{}, nil, fmt.Errorf("read %s: %w", f.now(), err)
+		return snippet.File{}, nil, fmt.Errorf("read %s: %w", f.currentPath(), err)
 	}
-	s, err := snippet.Parse(f.now(), text)
+	s, err := snippet.Parse(f.currentPath(), text)
 	return s, text, err
 }
 
-func state(f file) string {
+func disabledLabel(f file) string {
 	if f.enabled {
 		return ""
 	}
 	return " (disabled)"
 }
 
-func (c *call) list() error {
+func (c *invocation) list() error {
 	for _, f := range c.files {
-		fmt.Fprintf(c.Out, "%s:\n", f.now())
+		fmt.Fprintf(c.Out, "%s:\n", f.currentPath())
 		s, _, err := c.read(f)
 		if err != nil {
 			fmt.Fprintf(c.Out, "- Error: %v\n", err)
 			continue
 		}
 		for _, r := range s.Services {
-			fmt.Fprintf(c.Out, "- Promoter: %s%s; starts", r.Resource, state(f))
+			fmt.Fprintf(c.Out, "- Promoter: %s%s; starts", r.Resource, disabledLabel(f))
 			for _, e := range r.Start {
 				fmt.Fprintf(c.Out, " %s", e.Name(r.Resource))
 			}
 			fmt.Fprintln(c.Out)
 		}
 		for _, e := range s.Exporters {
-			fmt.Fprintf(c.Out, "- Prometheus: %s%s\n", e.Address, state(f))
+			fmt.Fprintf(c.Out, "- Prometheus: %s%s\n", e.Address, disabledLabel(f))
 		}
-		for _, name := range s.Others {
-			fmt.Fprintf(c.Out, "- %s: only drbd-reactor itself does this\n", name)
+		for _, name := range s.OtherPlugins {
+			fmt.Fprintf(c.Out, "- %s: supported only by drbd-reactor\n", name)
 		}
 	}
 	return nil
 }
 
-func (c *call) cat() error {
+func (c *invocation) cat() error {
 	for _, f := range c.files {
-		text, err := c.Host.ReadFile(c.ctx, f.now())
+		text, err := c.Host.ReadFile(c.ctx, f.currentPath())
 		if err != nil {
-			return fmt.Errorf("read %s: %w", f.now(), err)
+			return fmt.Errorf("read %s: %w", f.currentPath(), err)
 		}
-		fmt.Fprintf(c.Err, "Displaying %s...\n", f.now())
+		fmt.Fprintf(c.Err, "Displaying %s...\n", f.currentPath())
 		if _, err := c.Out.Write(text); err != nil {
 			return err
 		}
@@ -67,63 +67,65 @@ func (c *call) cat() error {
 	return nil
 }
 
-func (c *call) enable() error { return c.move(true) }
+func (c *invocation) enable() error { return c.setEnabled(true) }
 
-func (c *call) disable() error {
+func (c *invocation) disable() error {
 	if !c.now {
-		return c.move(false)
+		return c.setEnabled(false)
 	}
-	// Kept off this node until the file is gone, so that nothing is started in between.
-	return c.without(func() error { return c.move(false) })
+	// Keep the services off this node until the file is disabled, so that they are not restarted in between.
+	return c.whileEvicted(func() error { return c.setEnabled(false) })
 }
 
-// move renames files. The new name is there before the old one goes.
-func (c *call) move(enable bool) error {
+// setEnabled enables or disables the files by renaming them. The new name is created before the old name is
+// removed.
+func (c *invocation) setEnabled(enable bool) error {
 	for i, f := range c.files {
 		if f.enabled == enable {
 			continue
 		}
 		to := file{f.path, enable}
-		text, err := c.Host.ReadFile(c.ctx, f.now())
+		text, err := c.Host.ReadFile(c.ctx, f.currentPath())
 		if err != nil {
-			return fmt.Errorf("read %s: %w", f.now(), err)
+			return fmt.Errorf("read %s: %w", f.currentPath(), err)
 		}
-		err = c.Host.WriteFile(c.ctx, hostio.File{Path: to.now(), Data: text, Exclusive: true})
+		err = c.Host.WriteFile(c.ctx, hostio.File{Path: to.currentPath(), Data: text, Exclusive: true})
 		if errors.Is(err, fs.ErrExist) {
-			return &UsageError{fmt.Sprintf("both %s and %s are there; remove the one that is not wanted", f.now(), to.now())}
+			return &UsageError{fmt.Sprintf("both %s and %s exist; remove one of them", f.currentPath(), to.currentPath())}
 		}
 		if err != nil {
-			return fmt.Errorf("write %s: %w", to.now(), err)
+			return fmt.Errorf("write %s: %w", to.currentPath(), err)
 		}
-		if err := c.Host.Remove(c.ctx, f.now()); err != nil {
-			return fmt.Errorf("remove %s: %w", f.now(), err)
+		if err := c.Host.Remove(c.ctx, f.currentPath()); err != nil {
+			return fmt.Errorf("remove %s: %w", f.currentPath(), err)
 		}
 		c.files[i] = to
 	}
 	return nil
 }
 
-func (c *call) restart() error {
-	if !c.targets {
-		return nil // the satellite follows its files
+func (c *invocation) restart() error {
+	if !c.withTargets {
+		return nil // the satellite reloads the files automatically
 	}
-	return c.without(func() error { return nil })
+	return c.whileEvicted(func() error { return nil })
 }
 
-func (c *call) remove() error {
-	if !c.given || !c.force {
-		return &UsageError{"rm: name the files, and add --force; services that run go on unless their file says otherwise"}
+func (c *invocation) remove() error {
+	if !c.hasNames || !c.force {
+		return &UsageError{"rm: specify the files and --force; running services keep running unless their configuration says otherwise"}
 	}
 	for _, f := range c.files {
-		if err := c.Host.Remove(c.ctx, f.now()); err != nil {
-			return fmt.Errorf("remove %s: %w", f.now(), err)
+		if err := c.Host.Remove(c.ctx, f.currentPath()); err != nil {
+			return fmt.Errorf("remove %s: %w", f.currentPath(), err)
 		}
 	}
 	return nil
 }
 
-// wanted are the resources of the files; with single a file must have one only.
-func (c *call) wanted(single bool) (names []string, err error) {
+// configuredResources returns the resources of the selected files. If single is true, a file with several
+// resources is an error.
+func (c *invocation) configuredResources(single bool) (names []string, err error) {
 	for _, f := range c.files {
 		s, _, err := c.read(f)
 		if err != nil {
@@ -139,53 +141,53 @@ func (c *call) wanted(single bool) (names []string, err error) {
 	return names, nil
 }
 
-// stopLimit is how long services may take to stop.
-const stopLimit = 5 * time.Minute
+// stopTimeout is how long services may take to stop.
+const stopTimeout = 5 * time.Minute
 
-// without does something while the services of the files are kept off this node.
-func (c *call) without(do func() error) error {
-	names, err := c.wanted(false)
+// whileEvicted runs fn while the services of the selected files are kept off this node.
+func (c *invocation) whileEvicted(fn func() error) error {
+	names, err := c.configuredResources(false)
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.keepOff(names, do), c.letBack(names))
+	return errors.Join(c.evictAndRun(names, fn), c.clearEviction(names))
 }
 
-func (c *call) keepOff(names []string, do func() error) error {
+func (c *invocation) evictAndRun(names []string, fn func() error) error {
 	for _, name := range names {
 		if err := c.Host.WriteFile(c.ctx, hostio.File{Path: promoter.EvictedFile(name)}); err != nil {
-			return fmt.Errorf("keep the services of %s off this node: %w", name, err)
+			return fmt.Errorf("evict the services of %s: %w", name, err)
 		}
 	}
 	for waited := time.Duration(0); ; waited += time.Second {
-		here := slices.DeleteFunc(slices.Clone(names), func(n string) bool {
-			on, err := promoter.Primary(c.ctx, c.Host, n)
-			return err == nil && on != c.node()
+		stillPrimary := slices.DeleteFunc(slices.Clone(names), func(n string) bool {
+			primary, err := promoter.Primary(c.ctx, c.Host, n)
+			return err == nil && primary != c.node()
 		})
 		switch {
-		case len(here) == 0:
-			return do()
-		case waited >= stopLimit || c.ctx.Err() != nil:
-			return fmt.Errorf("the services of %v do not stop; the satellite's log says why: journalctl -u holdfast-satellite", here)
+		case len(stillPrimary) == 0:
+			return fn()
+		case waited >= stopTimeout || c.ctx.Err() != nil:
+			return fmt.Errorf("the services of %v did not stop; see the satellite's log: journalctl -u holdfast-satellite", stillPrimary)
 		}
 		c.Sleep(c.ctx, time.Second)
 	}
 }
 
-func (c *call) letBack(names []string) (err error) {
+func (c *invocation) clearEviction(names []string) (err error) {
 	for _, name := range names {
 		err = errors.Join(err, c.Host.Remove(c.ctx, promoter.EvictedFile(name)))
 	}
 	return err
 }
 
-func (c *call) evict() error {
-	names, err := c.wanted(!c.force)
+func (c *invocation) evict() error {
+	names, err := c.configuredResources(!c.force)
 	if err != nil {
 		return err
 	}
 	if c.unmask {
-		return c.letBack(names)
+		return c.clearEviction(names)
 	}
 	for _, name := range names {
 		if err := c.evictOne(name); err != nil {
@@ -195,19 +197,19 @@ func (c *call) evict() error {
 	return nil
 }
 
-func (c *call) evictOne(name string) (err error) {
+func (c *invocation) evictOne(name string) (err error) {
 	fmt.Fprintf(c.Out, "Evicting %s\n", name)
-	if on := c.primary(name); on != c.node() {
-		fmt.Fprintf(c.Out, "Active on '%s', nothing to do on this node, ignoring\n", on)
+	if primary := c.primary(name); primary != c.node() {
+		fmt.Fprintf(c.Out, "Active on '%s', nothing to do on this node, ignoring\n", primary)
 		return nil
 	}
-	if !c.keep {
-		defer func() { err = errors.Join(err, c.letBack([]string{name})) }()
+	if !c.keepMasked {
+		defer func() { err = errors.Join(err, c.clearEviction([]string{name})) }()
 	}
-	return c.keepOff([]string{name}, func() error {
+	return c.evictAndRun([]string{name}, func() error {
 		for range c.delay {
-			if on := c.primary(name); on != "" {
-				fmt.Fprintf(c.Out, "Node '%s' took over\n", on)
+			if primary := c.primary(name); primary != "" {
+				fmt.Fprintf(c.Out, "Node '%s' took over\n", primary)
 				return nil
 			}
 			c.Sleep(c.ctx, time.Second)

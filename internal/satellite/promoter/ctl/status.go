@@ -12,11 +12,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
 )
 
-// report is the JSON of drbd-reactorctl's status.
+// report is the JSON format of drbd-reactorctl status.
 type report struct {
 	Promoter   []promoterStatus   `json:"promoter"`
 	Prometheus []snippet.Exporter `json:"prometheus"`
-	// The satellite has none of the other plugins.
+	// The satellite does not implement the other plugins.
 	Debugger []any `json:"debugger"`
 	UMH      []any `json:"umh"`
 	AgentX   []any `json:"agentx"`
@@ -26,7 +26,7 @@ type promoterStatus struct {
 	Resource string `json:"drbd_resource"`
 	Path     string `json:"path"`
 	Enabled  bool   `json:"enabled"`
-	// PrimaryOn is a node, or "unknown".
+	// PrimaryOn is a node name or "unknown".
 	PrimaryOn    string `json:"primary_on"`
 	Target       unit   `json:"target"`
 	Dependencies []unit `json:"dependencies"`
@@ -39,35 +39,35 @@ type unit struct {
 	Freezer string `json:"freezer"`
 }
 
-const nowhere = "unknown"
+const unknownNode = "unknown"
 
-func active(on bool) string {
-	if on {
+func unitStatus(running bool) string {
+	if running {
 		return "active"
 	}
 	return "inactive"
 }
 
-func (c *call) node() string { return promoter.NodeName(c.ctx, c.Host) }
+func (c *invocation) node() string { return promoter.NodeName(c.ctx, c.Host) }
 
-// primary is the node where a resource is promoted; empty for none.
-func (c *call) primary(resource string) string {
-	on, err := promoter.Primary(c.ctx, c.Host, resource)
+// primary returns the node on which a resource is Primary, or "".
+func (c *invocation) primary(resource string) string {
+	node, err := promoter.Primary(c.ctx, c.Host, resource)
 	if err != nil {
 		fmt.Fprintln(c.Err, err)
 	}
-	return on
+	return node
 }
 
-func (c *call) status() error {
+func (c *invocation) status() error {
 	out := report{Promoter: []promoterStatus{}, Prometheus: []snippet.Exporter{}, Debugger: []any{}, UMH: []any{}, AgentX: []any{}}
-	var failed error
+	var result error
 	for _, f := range c.files {
 		s, _, err := c.read(f)
 		if err != nil {
-			// One file that is wrong hides no other.
+			// An invalid file must not hide the other files.
 			fmt.Fprintln(c.Err, err)
-			failed = ErrUnsuccessful
+			result = ErrUnsuccessful
 			continue
 		}
 		out.Prometheus = append(out.Prometheus, s.Exporters...)
@@ -78,54 +78,54 @@ func (c *call) status() error {
 		}
 	}
 	if c.json {
-		return errors.Join(json.NewEncoder(c.Out).Encode(out), failed)
+		return errors.Join(json.NewEncoder(c.Out).Encode(out), result)
 	}
 	for _, p := range out.Promoter {
 		c.show(p)
 	}
-	return failed
+	return result
 }
 
-func (c *call) statusOf(f file, r reactor.Service) promoterStatus {
-	on, here := c.primary(r.Resource), c.node()
-	p := promoterStatus{Resource: r.Resource, Path: f.now(), Enabled: f.enabled, PrimaryOn: on}
-	if on == "" {
-		p.PrimaryOn = nowhere
+func (c *invocation) statusOf(f file, r reactor.Service) promoterStatus {
+	primary, local := c.primary(r.Resource), c.node()
+	p := promoterStatus{Resource: r.Resource, Path: f.currentPath(), Enabled: f.enabled, PrimaryOn: primary}
+	if primary == "" {
+		p.PrimaryOn = unknownNode
 	}
-	all := on == here
-	p.Dependencies = []unit{{Name: "drbd-promote@" + r.Resource + ".service", Status: active(on == here), Freezer: "running"}}
+	allRunning := primary == local
+	p.Dependencies = []unit{{Name: "drbd-promote@" + r.Resource + ".service", Status: unitStatus(primary == local), Freezer: "running"}}
 	for _, e := range r.Start {
-		runs, err := promoter.Runs(c.ctx, c.Host, e, r.Resource)
+		running, err := promoter.IsRunning(c.ctx, c.Host, e, r.Resource)
 		if err != nil {
 			fmt.Fprintln(c.Err, err)
 		}
-		all = all && runs
-		p.Dependencies = append(p.Dependencies, unit{Name: e.Name(r.Resource), Status: active(runs), Freezer: "running"})
+		allRunning = allRunning && running
+		p.Dependencies = append(p.Dependencies, unit{Name: e.Name(r.Resource), Status: unitStatus(running), Freezer: "running"})
 	}
-	p.Status = active(all)
+	p.Status = unitStatus(allRunning)
 	p.Target = unit{Name: "drbd-services@" + r.Resource + ".target", Status: p.Status, Freezer: "running"}
 	return p
 }
 
-func (c *call) show(p promoterStatus) {
-	where := "node '" + p.PrimaryOn + "'"
+func (c *invocation) show(p promoterStatus) {
+	location := "node '" + p.PrimaryOn + "'"
 	switch p.PrimaryOn {
-	case nowhere:
-		where = "no node that this one sees"
+	case unknownNode:
+		location = "no node visible from this node"
 	case c.node():
-		where = "this node"
+		location = "this node"
 	}
-	fmt.Fprintf(c.Out, "%s:\nPromoter: Resource %s%s currently active on %s\n", strings.TrimSuffix(p.Path, off), p.Resource, state(file{enabled: p.Enabled}), where)
+	fmt.Fprintf(c.Out, "%s:\nPromoter: Resource %s%s currently active on %s\n", strings.TrimSuffix(p.Path, disabledSuffix), p.Resource, disabledLabel(file{enabled: p.Enabled}), location)
 	if !p.Enabled {
 		return
 	}
-	mark := map[string]string{"active": "●", "inactive": "○"}
-	fmt.Fprintf(c.Out, "%s %s\n", mark[p.Status], p.Target.Name)
+	symbol := map[string]string{"active": "●", "inactive": "○"}
+	fmt.Fprintf(c.Out, "%s %s\n", symbol[p.Status], p.Target.Name)
 	for i, d := range p.Dependencies {
 		branch := "├─"
 		if i == len(p.Dependencies)-1 {
 			branch = "└─"
 		}
-		fmt.Fprintf(c.Out, "%s %s %s\n", mark[d.Status], branch, d.Name)
+		fmt.Fprintf(c.Out, "%s %s %s\n", symbol[d.Status], branch, d.Name)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
 )
 
-// check finds out what is in the way of a target on this node.
+// check finds anything that would prevent a target from running on this node.
 func (p Placer) check(ctx context.Context, c link.ServiceCheck) (out link.ServiceFindings) {
 	var entries []reactor.Entry
 	for _, line := range c.Entries {
@@ -23,11 +23,11 @@ func (p Placer) check(ctx context.Context, c link.ServiceCheck) (out link.Servic
 		entries = append(entries, e)
 		out.Clients = append(out.Clients, portblock.Clients(ctx, p.host, e.Agent)...)
 	}
-	if err := promoter.Equipped(ctx, p.host, entries); err != nil {
+	if err := promoter.CheckRequirements(ctx, p.host, entries); err != nil {
 		out.Missing = err.Error()
 	}
 	for _, text := range c.Probe {
-		if ip, err := netip.ParseAddr(text); err == nil && ipaddr.Answers(ctx, p.host, ip) {
+		if ip, err := netip.ParseAddr(text); err == nil && ipaddr.IsInUse(ctx, p.host, ip) {
 			out.InUse = append(out.InUse, text)
 		}
 	}

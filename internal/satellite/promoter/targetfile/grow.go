@@ -10,16 +10,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
-// grownPrefix begins the names of the files that say for which size a target's file systems were grown.
+// grownPrefix is the path prefix of the files that record the size to which a target's file systems were
+// grown.
 const grownPrefix = "/run/holdfast-grown."
 
-// grow makes the mounted file systems of a target as large as their volumes, once for each size.
+// grow resizes the mounted file systems of a target to fill their volumes, once for each size.
 func (p Placer) grow(ctx context.Context, f link.ServiceFile, s reactor.Service) error {
 	if f.ExportedKiB == 0 {
 		return nil
 	}
-	note := hostio.File{Path: grownPrefix + s.Resource, Data: fmt.Appendln(nil, gatewayconf.Checksum(f.Text), f.ExportedKiB)}
-	if done, err := p.host.ReadFile(ctx, note.Path); err == nil && string(done) == string(note.Data) {
+	marker := hostio.File{Path: grownPrefix + s.Resource, Data: fmt.Appendln(nil, gatewayconf.Checksum(f.Text), f.ExportedKiB)}
+	if recorded, err := p.host.ReadFile(ctx, marker.Path); err == nil && string(recorded) == string(marker.Data) {
 		return nil
 	}
 	for _, e := range s.Start {
@@ -30,9 +31,9 @@ func (p Placer) grow(ctx context.Context, f link.ServiceFile, s reactor.Service)
 		if e.Agent.Param("fstype") == "xfs" {
 			grow = hostio.Command("xfs_growfs", "--", e.Agent.Param("directory"))
 		}
-		if _, err := hostio.Must(ctx, p.host, grow); err != nil {
+		if _, err := hostio.RunChecked(ctx, p.host, grow); err != nil {
 			return fmt.Errorf("grow the file system at %s: %w", e.Agent.Param("directory"), err)
 		}
 	}
-	return p.host.WriteFile(ctx, note)
+	return p.host.WriteFile(ctx, marker)
 }

@@ -1,8 +1,8 @@
-// Package targetfile puts the files of the gateway's targets into the folder that the
-// satellite's promoter, or drbd-reactor, follows.
+// Package targetfile installs the configuration files of gateway targets in the directory that the
+// satellite's promoter, or drbd-reactor, watches.
 //
-// Invariant: a file that Holdfast did not write, or that somebody has changed since, is
-// neither written nor removed, unless the controller names it by its checksum.
+// Invariant: a file that Holdfast did not write, or that has been modified since, is neither overwritten nor
+// removed, unless the controller identifies it by its checksum.
 package targetfile
 
 import (
@@ -20,16 +20,16 @@ import (
 
 var errForeign = errors.New("was not written by Holdfast")
 
-// Placer works on one machine.
+// Placer installs target files on one host.
 type Placer struct{ host hostio.Host }
 
-// New makes a placer.
+// New returns a Placer.
 func New(h hostio.Host) Placer { return Placer{h} }
 
-// Place writes and removes files; what cannot be done to one does not keep the others back.
+// Place writes and removes files. A failure for one file does not affect the others.
 func (p Placer) Place(ctx context.Context, req link.ServicesRequest) link.ServicesResponse {
 	out := link.ServicesResponse{Problems: map[string]string{}, Local: map[string]string{}, Findings: map[string]link.ServiceFindings{}}
-	note := func(path string, err error) {
+	recordProblem := func(path string, err error) {
 		if err != nil {
 			out.Problems[path] = err.Error()
 		}
@@ -37,37 +37,37 @@ func (p Placer) Place(ctx context.Context, req link.ServicesRequest) link.Servic
 	for _, f := range req.Files {
 		err := p.write(ctx, f, req.Replaces[f.Path])
 		if err == nil {
-			err = p.look(ctx, f, out.Local)
+			err = p.inspect(ctx, f, out.Local)
 		}
-		note(f.Path, err)
+		recordProblem(f.Path, err)
 	}
 	for _, path := range req.Remove {
-		note(path, p.remove(ctx, path, req.Replaces[path]))
+		recordProblem(path, p.remove(ctx, path, req.Replaces[path]))
 	}
 	for name, c := range req.Checks {
 		out.Findings[name] = p.check(ctx, c)
 	}
 	var err error
 	out.Services, err = promoter.Configured(ctx, p.host)
-	note(promoter.MainFile, err)
+	recordProblem(promoter.MainFile, err)
 	return out
 }
 
-// look finds out whether the services of a file run here.
-func (p Placer) look(ctx context.Context, f link.ServiceFile, here map[string]string) error {
+// inspect determines whether the services of a file are running on this node.
+func (p Placer) inspect(ctx context.Context, f link.ServiceFile, local map[string]string) error {
 	parsed, err := snippet.Parse(f.Path, []byte(f.Text))
 	if err != nil {
 		return err
 	}
 	for _, s := range parsed.Services {
-		on, err := promoter.Primary(ctx, p.host, s.Resource)
-		if err != nil || on != promoter.NodeName(ctx, p.host) {
+		primary, err := promoter.Primary(ctx, p.host, s.Resource)
+		if err != nil || primary != promoter.NodeName(ctx, p.host) {
 			return err
 		}
-		here[f.Path] = ""
+		local[f.Path] = ""
 		for _, e := range s.Start {
-			if runs, err := promoter.Runs(ctx, p.host, e, s.Resource); err != nil || !runs {
-				here[f.Path] = e.Name(s.Resource)
+			if running, err := promoter.IsRunning(ctx, p.host, e, s.Resource); err != nil || !running {
+				local[f.Path] = e.Name(s.Resource)
 				return err
 			}
 		}
@@ -78,10 +78,11 @@ func (p Placer) look(ctx context.Context, f link.ServiceFile, here map[string]st
 	return nil
 }
 
-// present reads a file of a target; known is false where there is none.
-func (p Placer) present(ctx context.Context, path, replaces string) (text string, known bool, err error) {
+// readOwned reads a target's file and reports whether it exists. It returns an error for a file that Holdfast
+// must not change.
+func (p Placer) readOwned(ctx context.Context, path, replaces string) (text string, exists bool, err error) {
 	if !gatewayconf.IsPath(path) {
-		return "", false, fmt.Errorf("%s is no path of a target's file", path)
+		return "", false, fmt.Errorf("%s is not the path of a target file", path)
 	}
 	data, err := p.host.ReadFile(ctx, path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -91,17 +92,17 @@ func (p Placer) present(ctx context.Context, path, replaces string) (text string
 		return "", false, fmt.Errorf("read %s: %w", path, err)
 	}
 	switch text := string(data); {
-	case gatewayconf.Ours(text), gatewayconf.Checksum(text) == replaces:
+	case gatewayconf.IsUnmodified(text), gatewayconf.Checksum(text) == replaces:
 		return text, true, nil
-	case gatewayconf.WasOurs(text):
-		return "", true, fmt.Errorf("somebody has changed %s; move it away if the target's settings are to count", path)
+	case gatewayconf.IsGenerated(text):
+		return "", true, fmt.Errorf("%s has been modified; move it away to apply the target's settings", path)
 	}
-	return "", true, fmt.Errorf("%s %w; move it away if the target's settings are to count", path, errForeign)
+	return "", true, fmt.Errorf("%s %w; move it away to apply the target's settings", path, errForeign)
 }
 
 func (p Placer) write(ctx context.Context, f link.ServiceFile, replaces string) error {
-	text, known, err := p.present(ctx, f.Path, replaces)
-	if err != nil || known && text == f.Text {
+	text, exists, err := p.readOwned(ctx, f.Path, replaces)
+	if err != nil || exists && text == f.Text {
 		return err
 	}
 	parsed, err := snippet.Parse(f.Path, []byte(f.Text))
@@ -109,20 +110,20 @@ func (p Placer) write(ctx context.Context, f link.ServiceFile, replaces string) 
 		return err
 	}
 	for _, s := range parsed.Services {
-		if err := promoter.Equipped(ctx, p.host, s.Start); err != nil {
+		if err := promoter.CheckRequirements(ctx, p.host, s.Start); err != nil {
 			return err
 		}
 	}
-	// A file that was switched off with 'reactor disable' stays off.
-	if off, err := p.host.Glob(ctx, f.Path+".disabled"); !known && (err != nil || len(off) > 0) {
+	// A file that was disabled with 'reactor disable' stays disabled.
+	if disabled, err := p.host.Glob(ctx, f.Path+".disabled"); !exists && (err != nil || len(disabled) > 0) {
 		return errors.Join(fmt.Errorf("%s is disabled; use 'holdfast reactor enable'", f.Path), err)
 	}
-	file := hostio.File{Path: f.Path, Data: []byte(f.Text), Exclusive: !known}
+	file := hostio.File{Path: f.Path, Data: []byte(f.Text), Exclusive: !exists}
 	err = p.host.WriteFile(ctx, file)
 	if errors.Is(err, fs.ErrNotExist) {
-		// Only the packages of drbd-reactor bring the folder.
-		if _, err := hostio.Must(ctx, p.host, hostio.Command("mkdir", "-p", gatewayconf.Folder)); err != nil {
-			return fmt.Errorf("make the folder for targets: %w", err)
+		// The directory exists only if a drbd-reactor package is installed.
+		if _, err := hostio.RunChecked(ctx, p.host, hostio.Command("mkdir", "-p", gatewayconf.Dir)); err != nil {
+			return fmt.Errorf("create the directory for target files: %w", err)
 		}
 		err = p.host.WriteFile(ctx, file)
 	}
@@ -132,10 +133,11 @@ func (p Placer) write(ctx context.Context, f link.ServiceFile, replaces string) 
 	return nil
 }
 
-// remove leaves a file that never was a target's: nothing of the target is there then.
+// remove removes a target's file. A file that Holdfast never wrote is left alone, because the target does not
+// exist on this node then.
 func (p Placer) remove(ctx context.Context, path, replaces string) error {
-	_, known, err := p.present(ctx, path, replaces)
-	if errors.Is(err, errForeign) || err == nil && !known {
+	_, exists, err := p.readOwned(ctx, path, replaces)
+	if errors.Is(err, errForeign) || err == nil && !exists {
 		return nil
 	}
 	if err != nil {

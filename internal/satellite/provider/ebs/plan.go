@@ -82,7 +82,7 @@ func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provi
 
 func step(pool provider.Pool, want provider.Volume, e provider.Effect, why, verb string, args ...string) provider.Step {
 	c := command(pool, verb, append([]string{"--name", want.Name, "--uuid", want.UUID}, args...)...)
-	c.Patience = changeTimeout
+	c.Timeout = changeTimeout
 	return provider.Step{Cmd: &c, Why: why, Effect: e}
 }
 

@@ -92,7 +92,7 @@ var loopCommand = hostio.Command("losetup", "--list", "--json", "--output",
 	"NAME,BACK-FILE,BACK-INO,BACK-MAJ:MIN,OFFSET,SIZELIMIT,AUTOCLEAR,RO")
 
 func listLoops(ctx context.Context, h hostio.Host) ([]loopDevice, error) {
-	res, err := hostio.Must(ctx, h, loopCommand)
+	res, err := hostio.RunChecked(ctx, h, loopCommand)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list loop devices: %w", err)
 	}

@@ -43,7 +43,7 @@ func dirOf(p provider.Pool) (string, error) {
 	if !path.IsAbs(p.Backing) || strings.ContainsFunc(p.Backing, unicode.IsControl) {
 		return "", invalidBackingError(p)
 	}
-	if toolopt.SystemDirectory(p.Backing) {
+	if toolopt.IsSystemDirectory(p.Backing) {
 		return "", systemDirectoryError(p)
 	}
 	return path.Clean(p.Backing), nil

@@ -63,13 +63,8 @@ func TestRealFileSystems(t *testing.T) {
 				}
 				p.converge(volume0(5000), true)
 			}
-			p := newRealPool(t, v1.ProviderKindFileThin, dir)
-			got, err := CanReflink(t.Context(), p.h, dir)
-			if err != nil || got != fs.reflink {
-				t.Errorf("CanReflink = %v, %v", got, err)
-			}
-			if got {
-				p.snapshot()
+			if fs.reflink {
+				newRealPool(t, v1.ProviderKindFileThin, dir).snapshot()
 			}
 		})
 	}

@@ -315,23 +315,6 @@ func TestSnapshot(t *testing.T) {
 	})
 }
 
-func TestCanReflink(t *testing.T) {
-	for _, supported := range []bool{false, true} {
-		n := newNode(t, simhost.FileSystem{Type: "xfs", Reflink: supported})
-		got, err := CanReflink(context.Background(), n.m, poolDir)
-		if err != nil || got != supported {
-			t.Errorf("CanReflink = %v, %v, want %v", got, err, supported)
-		}
-		left, err := n.m.Glob(context.Background(), poolDir+"/.*")
-		if err != nil || len(left) != 0 {
-			t.Errorf("left behind: %v, %v", left, err)
-		}
-	}
-	if _, err := CanReflink(context.Background(), simhost.NewMachine("n"), "/missing"); err == nil {
-		t.Error("want an error for a missing directory")
-	}
-}
-
 // BenchmarkScan measures one scan of a node with thirty volumes.
 func BenchmarkScan(b *testing.B) {
 	m := simhost.NewMachine("n1")

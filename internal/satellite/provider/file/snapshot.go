@@ -1,12 +1,10 @@
 package file
 
 import (
-	"context"
 	"fmt"
-	"path"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
@@ -202,24 +200,4 @@ func (v volume) checkComplete(have *provider.Observed) (image, error) {
 func incompleteError(v volume, why string) error {
 	return apierror.New(v1.FailInvalidResourceState, "Cannot copy %s.", v.img).
 		Because("%s", why).Fix("Wait until it has been created, then repeat the command.")
-}
-
-// CanReflink tests whether the file system of a pool directory can share blocks between files. It removes its
-// test files.
-func CanReflink(ctx context.Context, h hostio.Host, dir string) (bool, error) {
-	probe := path.Join(dir, ".holdfast-reflink-probe")
-	clone := probe + "-copy"
-	if err := h.WriteFile(ctx, hostio.File{Path: probe, Data: make([]byte, 4096)}); err != nil {
-		return false, fmt.Errorf("cannot probe %s for reflinks: %w", dir, err)
-	}
-	res, err := h.Run(ctx, hostio.Command("cp", "--reflink=always", "--no-target-directory", probe, clone))
-	for _, p := range []string{clone, probe} {
-		if rmErr := h.Remove(ctx, p); err == nil && rmErr != nil {
-			err = rmErr
-		}
-	}
-	if err != nil {
-		return false, fmt.Errorf("cannot probe %s for reflinks: %w", dir, err)
-	}
-	return res.ExitCode == 0, nil
 }

@@ -90,7 +90,7 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 	var steps []provider.Step
 	if !have.Exists {
 		argv := []string{"-qq", "--addtag", tagPool + want.Name}
-		argv = append(append(argv, args.pv.Words()...), args.vg.Words()...)
+		argv = append(append(argv, args.pv.Args()...), args.vg.Args()...)
 		argv = append(argv, b.vg)
 		for _, d := range want.Devices {
 			argv = append(argv, d.Path)
@@ -120,7 +120,7 @@ func createThinPool(want provider.DevicePool, opts toolopt.Options, b backing) p
 	if n := stripeCount(want.Devices); n > 1 && !opts.Has("--stripes", "--stripesize", "--mirrors") {
 		args = append(args, "--stripes", strconv.Itoa(n), "--stripesize", "64k")
 	}
-	args = append(append(args, opts.Words()...), b.vg)
+	args = append(append(args, opts.Args()...), b.vg)
 	return step(provider.EffectCreate, fmt.Sprintf("create thin pool %s", b.lv(b.thin)), command("lvcreate", args...))
 }
 

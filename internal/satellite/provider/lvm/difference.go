@@ -30,14 +30,14 @@ func (*Provider) Differences(ctx context.Context, h hostio.Host, pool provider.P
 		return nil, err
 	}
 	target := "/dev/mapper/" + mapperName(b.vg) + "-" + mapperName(b.thin) + "-tpool"
-	if _, err := hostio.Must(ctx, h, hostio.Command("dmsetup", "message", target, "0", "reserve_metadata_snap")); err != nil {
+	if _, err := hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "message", target, "0", "reserve_metadata_snap")); err != nil {
 		return nil, fmt.Errorf("cannot reserve a metadata snapshot of thin pool %s; if no other process is using it, release it with 'dmsetup message %s 0 release_metadata_snap': %w", b.lv(b.thin), target, err)
 	}
 	defer func() {
-		_, releaseErr := hostio.Must(context.WithoutCancel(ctx), h, hostio.Command("dmsetup", "message", target, "0", "release_metadata_snap"))
+		_, releaseErr := hostio.RunChecked(context.WithoutCancel(ctx), h, hostio.Command("dmsetup", "message", target, "0", "release_metadata_snap"))
 		err = errors.Join(err, releaseErr)
 	}()
-	r, err := hostio.Must(ctx, h, tool)
+	r, err := hostio.RunChecked(ctx, h, tool)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the metadata of thin pool %s: %w", b.lv(b.thin), err)
 	}
@@ -58,7 +58,7 @@ func differenceCommand(ctx context.Context, h hostio.Host, b backing, snap, base
 
 // thinID returns the device ID of a volume in its thin pool.
 func thinID(ctx context.Context, h hostio.Host, b backing, v *provider.Observed) (string, error) {
-	r, err := hostio.Must(ctx, h, command("lvs", "--noheadings", "-o", "thin_id", "--select", selectByUUID(v.UUID), b.lv(v.Name)))
+	r, err := hostio.RunChecked(ctx, h, command("lvs", "--noheadings", "-o", "thin_id", "--select", selectByUUID(v.UUID), b.lv(v.Name)))
 	if err != nil {
 		return "", err
 	}

@@ -19,7 +19,7 @@ func (*Provider) PollHealth(ctx context.Context, h hostio.Host, pools []provider
 	if !slices.ContainsFunc(pools, func(p provider.Pool) bool { return p.Kind == v1.ProviderKindLvmThin }) {
 		return "", nil
 	}
-	r, err := hostio.Must(ctx, h, hostio.Command("dmsetup", "status", "--noflush", "--target", "thin-pool"))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "status", "--noflush", "--target", "thin-pool"))
 	if err != nil {
 		return "", fmt.Errorf("cannot poll thin pools: %w", err)
 	}

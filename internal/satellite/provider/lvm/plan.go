@@ -65,7 +65,7 @@ func create(pool provider.Pool, b backing, state provider.PoolState, want provid
 	args := []string{"--yes", "--addtag", tagUUID + want.UUID, "--name", want.Name}
 	if b.thin != "" {
 		args = append(args, "--virtualsize", kib(sizeKiB), "--thinpool", b.thin)
-		args = append(append(args, opts.Words()...), b.vg)
+		args = append(append(args, opts.Args()...), b.vg)
 		return []provider.Step{step(provider.EffectCreate,
 			fmt.Sprintf("create thin volume %s of %d KiB in %s", want.Name, sizeKiB, b.lv(b.thin)), command("lvcreate", args...))}, nil
 	}
@@ -84,7 +84,7 @@ func create(pool provider.Pool, b backing, state provider.PoolState, want provid
 	if typ != "" && !opts.Has("--type") {
 		args = append(args, "--type", typ)
 	}
-	args = append(append(args, "--size", kib(sizeKiB)), opts.Words()...)
+	args = append(append(args, "--size", kib(sizeKiB)), opts.Args()...)
 	args = append(append(args, b.vg), strings.Fields(state.Notes[notePVs])...)
 	return []provider.Step{step(provider.EffectCreate,
 		fmt.Sprintf("create volume %s of %d KiB in %s", want.Name, sizeKiB, b.vg), command("lvcreate", args...))}, nil

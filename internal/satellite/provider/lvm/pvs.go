@@ -25,7 +25,7 @@ func readSelections(ctx context.Context, h hostio.Host, pools []provider.Pool, f
 			continue // poolState reports the error for every affected pool.
 		}
 		c := command("pvs", append([]string{"--reportformat", "json", "-o", "pv_name,vg_name"}, args...)...)
-		r, err := hostio.Must(ctx, h, c)
+		r, err := hostio.RunChecked(ctx, h, c)
 		if err != nil {
 			return fmt.Errorf("cannot list physical volumes by %s: %w", KeyPVSelection, err)
 		}
@@ -44,7 +44,7 @@ func selectionArgs(line string) ([]string, error) {
 	if err != nil {
 		return nil, badProperty(KeyPVSelection, err.Error(), "Use only --sort FIELD and --select 'CRITERIA'.")
 	}
-	return opts.Words(), nil
+	return opts.Args(), nil
 }
 
 // choosePVs returns the space-separated PVs for a new thick volume: the PVs that the property selects, or

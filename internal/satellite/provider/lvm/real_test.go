@@ -51,7 +51,7 @@ func needReal(t *testing.T) {
 
 func sh(t *testing.T, argv ...string) string {
 	t.Helper()
-	r, err := hostio.Must(context.Background(), realHost{}, hostio.Command(argv...))
+	r, err := hostio.RunChecked(context.Background(), realHost{}, hostio.Command(argv...))
 	if err != nil {
 		t.Fatal(err)
 	}

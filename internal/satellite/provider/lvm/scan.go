@@ -102,7 +102,7 @@ func readState(ctx context.Context, h hostio.Host, names []string) (scanResult, 
 	if len(known) == 0 {
 		return f, nil
 	}
-	r, err = hostio.Must(ctx, h, command("lvs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", lvFields}, known...)...))
+	r, err = hostio.RunChecked(ctx, h, command("lvs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", lvFields}, known...)...))
 	if err != nil {
 		return f, fmt.Errorf("cannot list logical volumes: %w", err)
 	}

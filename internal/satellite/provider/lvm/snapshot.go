@@ -54,7 +54,7 @@ func (*Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, sour
 	if err != nil {
 		return nil, err
 	}
-	args := append([]string{"--yes", "--snapshot", "--setactivationskip", "y", "--addtag", tagUUID + snap.UUID, "--name", snap.Name}, opts.Words()...)
+	args := append([]string{"--yes", "--snapshot", "--setactivationskip", "y", "--addtag", tagUUID + snap.UUID, "--name", snap.Name}, opts.Args()...)
 	return []provider.Step{step(provider.EffectCreate, fmt.Sprintf("take snapshot %s of volume %s", snap.Name, b.lv(source.Name)),
 		command("lvcreate", append(args, b.lv(source.Name))...))}, nil
 }

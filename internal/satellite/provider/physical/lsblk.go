@@ -34,7 +34,7 @@ type node struct {
 
 // scan lists all block devices, whether they are used or not.
 func scan(ctx context.Context, h hostio.Host) ([]Disk, error) {
-	r, err := hostio.Must(ctx, h, hostio.Command("lsblk", "--json", "--bytes", "--output", columns))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command("lsblk", "--json", "--bytes", "--output", columns))
 	if err != nil {
 		return nil, fmt.Errorf("cannot list block devices: %w", err)
 	}

@@ -188,6 +188,6 @@ func unavailableDeviceError(p string, d *Disk) error {
 	return f.Fix("Specify another device. If nothing on this device is needed, unmount and remove everything on top of it, then clear it with wipefs -a %s.", p)
 }
 
-func badDevice(p, cause string) *apierror.Fault {
+func badDevice(p, cause string) *apierror.Error {
 	return apierror.New(v1.FailInvalidRequest, "cannot use device %s in device_paths", p).Because("%s", cause)
 }

@@ -174,7 +174,7 @@ func TestCreateAndUse(t *testing.T) {
 
 func TestCrash(t *testing.T) {
 	for _, kind := range kinds() {
-		for name, f := range map[string]simhost.Fault{"killed": {Kind: simhost.Crash}, "power loss": {Kind: simhost.Power, Lost: -1}, "lost reply": {Kind: simhost.Half}} {
+		for name, f := range map[string]simhost.Fault{"killed": {Kind: simhost.Crash}, "power loss": {Kind: simhost.Power, Lost: -1}, "lost reply": {Kind: simhost.UnknownOutcome}} {
 			t.Run(string(kind)+" "+name, func(t *testing.T) {
 				for k := range 3 {
 					m := newMachine()

@@ -54,7 +54,7 @@ func splitArgs(req v1.PhysicalStorageCreate) (provider.DevicePoolArgs, error) {
 		{"zpool_create_arguments", req.ZpoolCreateArguments, &a.Zpool},
 	} {
 		for _, line := range f.from {
-			words, err := toolopt.Words(line)
+			words, err := toolopt.SplitWords(line)
 			if err != nil {
 				return a, apierror.New(v1.FailInvalidRequest, "field %s is invalid", f.field).
 					Because("%s", err).Fix("Fix the quoting of %q.", line)

@@ -14,7 +14,7 @@ import (
 func testCrash(t *testing.T, h Harness) {
 	faults := map[string]simhost.Fault{
 		"killed":                         {Kind: simhost.Crash},
-		"lost reply":                     {Kind: simhost.Half},
+		"lost reply":                     {Kind: simhost.UnknownOutcome},
 		"hung":                           {Kind: simhost.Hang},
 		"power loss":                     {Kind: simhost.Power},
 		"power loss, newest change lost": {Kind: simhost.Power, Lost: 1},

@@ -128,7 +128,7 @@ func (b *fixture) wantUndisturbed() {
 }
 
 // wantAPIError checks that err is an API error with a message, a cause and a correction.
-func wantAPIError(t *testing.T, err error) *apierror.Fault {
+func wantAPIError(t *testing.T, err error) *apierror.Error {
 	t.Helper()
 	f, ok := apierror.As(err)
 	if !ok {

@@ -84,7 +84,7 @@ func Run(t *testing.T, h Harness) {
 func testTraits(t *testing.T, h Harness) {
 	for _, k := range h.Provider.Kinds() {
 		if k.Kind == h.Kind {
-			if !capability.Of(k.Kind).Has(capability.Driven) {
+			if !capability.Of(k.Kind).Has(capability.Implemented) {
 				t.Errorf("the capability catalog does not list %s as supported by a provider", k.Kind)
 			}
 			return

@@ -13,7 +13,7 @@ func newLinstorFixture(t *testing.T, h Harness) *fixture {
 	t.Helper()
 	b := newFixture(t, h)
 	for _, c := range h.Linstor(b.pool, "r_00000", smallKiB) {
-		if _, err := hostio.Must(t.Context(), b.m, c); err != nil {
+		if _, err := hostio.RunChecked(t.Context(), b.m, c); err != nil {
 			t.Fatal(err)
 		}
 	}

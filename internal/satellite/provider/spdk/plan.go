@@ -60,7 +60,7 @@ func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provi
 func step(pool provider.Pool, want provider.Volume, e provider.Effect, verb string, args ...string) provider.Step {
 	name := want.Name[:min(len(want.Name), maxNamePrefix)] + "@" + want.UUID
 	c := command(pool, verb, append([]string{"--name", name}, args...)...)
-	c.Patience = changeTimeout
+	c.Timeout = changeTimeout
 	return provider.Step{Cmd: &c, Why: verb + " volume " + want.Name, Effect: e}
 }
 

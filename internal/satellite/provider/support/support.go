@@ -72,7 +72,7 @@ type versionOutput struct {
 
 func runVersionCommand(ctx context.Context, h hostio.Host, t provider.Tool) (versionOutput, error) {
 	r, err := h.Run(ctx, hostio.Command(t.Argv...))
-	if hostio.NotInstalled(err) {
+	if hostio.IsNotInstalled(err) {
 		return versionOutput{missing: true}, nil
 	}
 	if err != nil {

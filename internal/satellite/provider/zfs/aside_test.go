@@ -182,7 +182,7 @@ func TestSweepKeepsVolumeWithNewSnapshot(t *testing.T) {
 	b.z.Snapshot("tank/r_00000", "s")
 	b.remove(v, 9)
 	aside := "tank/_deleted_r_00000_" + uuidA
-	if _, err := hostio.Must(context.Background(), b.m, hostio.Command("zfs", "destroy", aside+"@s")); err != nil {
+	if _, err := hostio.RunChecked(context.Background(), b.m, hostio.Command("zfs", "destroy", aside+"@s")); err != nil {
 		t.Fatal(err)
 	}
 	plan := zfs.New().PlanSweep([]provider.Pool{b.pool}, b.scan())

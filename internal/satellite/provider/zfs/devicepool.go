@@ -41,7 +41,7 @@ func (*Provider) ScanDevicePool(ctx context.Context, h hostio.Host, _ v1.Provide
 			s.Devices = append(s.Devices, f[0])
 		}
 	}
-	r, err = hostio.Must(ctx, h, hostio.Command("zfs", "list", "-H", "-d", "0", "-o", propPool, name))
+	r, err = hostio.RunChecked(ctx, h, hostio.Command("zfs", "list", "-H", "-d", "0", "-o", propPool, name))
 	if err != nil {
 		return s, fmt.Errorf("cannot read the ownership property of ZFS pool %s: %w", name, err)
 	}
@@ -70,7 +70,7 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 	if !hasMountPoint(opts) {
 		args = append(args, "-m", "none")
 	}
-	args = append(append(append(args, opts.Words()...), want.Name), layout...)
+	args = append(append(append(args, opts.Args()...), want.Name), layout...)
 	for _, d := range want.Devices {
 		args = append(args, d.Path)
 	}
@@ -80,7 +80,7 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 
 // hasMountPoint reports whether the user's options specify a mount point for the pool.
 func hasMountPoint(opts toolopt.Options) bool {
-	return slices.ContainsFunc(opts, func(o toolopt.Given) bool { return o.Name == "-m" || strings.HasPrefix(o.Value, "mountpoint=") })
+	return slices.ContainsFunc(opts, func(o toolopt.Option) bool { return o.Name == "-m" || strings.HasPrefix(o.Value, "mountpoint=") })
 }
 
 var (

@@ -75,7 +75,7 @@ func create(pool provider.Pool, state provider.PoolState, want provider.Volume, 
 	if pool.Kind == v1.ProviderKindZfsThin {
 		args, noun = append(args, "-s"), "thin volume"
 	}
-	args = append(append(args, opts.Words()...), "-V", strconv.FormatInt(size, 10), dataset(pool, want))
+	args = append(append(args, opts.Args()...), "-V", strconv.FormatInt(size, 10), dataset(pool, want))
 	createStep := step(provider.EffectCreate, fmt.Sprintf("create %s %s of %d KiB", noun, dataset(pool, want), size>>10), args...)
 	// zfs exits before udev has created the device link, which the next layer opens.
 	waitStep := settle(provider.EffectCreate, fmt.Sprintf("wait for the device of %s", dataset(pool, want)),

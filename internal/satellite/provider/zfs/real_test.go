@@ -64,7 +64,7 @@ func testRealLifecycle(t *testing.T, kind v1.ProviderKind) {
 	}
 	name := "hft" + uuid.NewString()[:8]
 	t.Cleanup(func() {
-		if _, err := hostio.Must(ctx, h, hostio.Command("zpool", "destroy", name)); err != nil {
+		if _, err := hostio.RunChecked(ctx, h, hostio.Command("zpool", "destroy", name)); err != nil {
 			t.Error(err)
 		}
 	})
@@ -100,7 +100,7 @@ func testRealLifecycle(t *testing.T, kind v1.ProviderKind) {
 		t.Errorf("a volume with a different UUID would be removed: %v", steps)
 	}
 	testRealSnapshot(t, h, p, pool, want)
-	if _, err := hostio.Must(ctx, h, hostio.Command("zfs", "snapshot", name+"/r_00000@s")); err != nil {
+	if _, err := hostio.RunChecked(ctx, h, hostio.Command("zfs", "snapshot", name+"/r_00000@s")); err != nil {
 		t.Fatal(err)
 	}
 	kept := want
@@ -116,11 +116,11 @@ func testRealLifecycle(t *testing.T, kind v1.ProviderKind) {
 	if steps, err := sweep(); err != nil || len(steps) > 0 {
 		t.Errorf("a volume with a snapshot would be swept: %v, %v", steps, err)
 	}
-	if _, err := hostio.Must(ctx, h, hostio.Command("zfs", "destroy", name+"/_deleted_r_00000_"+want.UUID+"@s")); err != nil {
+	if _, err := hostio.RunChecked(ctx, h, hostio.Command("zfs", "destroy", name+"/_deleted_r_00000_"+want.UUID+"@s")); err != nil {
 		t.Fatal(err)
 	}
 	settle(t, h, sweep)
-	r, err := hostio.Must(ctx, h, hostio.Command("zfs", "list", "-H", "-o", "name", "-r", name))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command("zfs", "list", "-H", "-o", "name", "-r", name))
 	if err != nil || strings.Contains(string(r.Stdout), "r_00000") {
 		t.Errorf("left behind: %s, %v", r.Stdout, err)
 	}
@@ -145,7 +145,7 @@ func testRealSnapshot(t *testing.T, h hostio.Host, p *zfs.Provider, pool provide
 	}
 	snap := provider.Volume{Name: p.SnapshotName(source.Name, "before-heal-20261121-191500"), UUID: uuid.NewString()}
 	settle(t, h, snapshot(snap, false))
-	r, err := hostio.Must(ctx, h, hostio.Command("zfs", "list", "-H", "-t", "snapshot", "-o", "name,holdfast:uuid", "-r", pool.Backing))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command("zfs", "list", "-H", "-t", "snapshot", "-o", "name,holdfast:uuid", "-r", pool.Backing))
 	if err != nil || strings.TrimSpace(string(r.Stdout)) != pool.Backing+"/"+snap.Name+"\t"+snap.UUID {
 		t.Errorf("unexpected snapshot list %q, %v", r.Stdout, err)
 	}
@@ -154,13 +154,13 @@ func testRealSnapshot(t *testing.T, h hostio.Host, p *zfs.Provider, pool provide
 	}
 	settle(t, h, snapshot(snap, true))
 	foreign := provider.Volume{Name: p.SnapshotName(source.Name, "foreign"), UUID: source.UUID}
-	if _, err := hostio.Must(ctx, h, hostio.Command("zfs", "snapshot", pool.Backing+"/"+foreign.Name)); err != nil {
+	if _, err := hostio.RunChecked(ctx, h, hostio.Command("zfs", "snapshot", pool.Backing+"/"+foreign.Name)); err != nil {
 		t.Fatal(err)
 	}
 	if steps, err := snapshot(foreign, true)(); err == nil {
 		t.Errorf("a foreign snapshot would be removed: %v", steps)
 	}
-	if _, err := hostio.Must(ctx, h, hostio.Command("zfs", "destroy", pool.Backing+"/"+foreign.Name)); err != nil {
+	if _, err := hostio.RunChecked(ctx, h, hostio.Command("zfs", "destroy", pool.Backing+"/"+foreign.Name)); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -44,7 +44,7 @@ func (*Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, sour
 	if err != nil {
 		return nil, err
 	}
-	args := append([]string{"zfs", "snapshot", "-o", propUUID + "=" + snap.UUID}, opts.Words()...)
+	args := append([]string{"zfs", "snapshot", "-o", propUUID + "=" + snap.UUID}, opts.Args()...)
 	return []provider.Step{step(provider.EffectCreate, fmt.Sprintf("take snapshot %s", dataset(pool, snap)), append(args, dataset(pool, snap))...)}, nil
 }
 

@@ -11,8 +11,7 @@ import (
 	"time"
 )
 
-// Certificates carry their role as a name, such as holdfast:controller:7 for the
-// controller of the seventh epoch.
+// A certificate carries its role as a URI name, such as holdfast:controller:7 for the controller of epoch 7.
 const (
 	scheme         = "holdfast"
 	roleController = "controller"
@@ -30,7 +29,7 @@ func controllerName(epoch uint64) *url.URL {
 
 func satelliteName() *url.URL { return roleName(roleSatellite) }
 
-// role reads the role of a certificate and what follows it.
+// role returns the role of a certificate and the remaining parts of its name.
 func role(c *x509.Certificate) (role string, rest []string) {
 	if len(c.URIs) != 1 || c.URIs[0].Scheme != scheme {
 		return "", nil
@@ -39,87 +38,87 @@ func role(c *x509.Certificate) (role string, rest []string) {
 	return parts[0], parts[1:]
 }
 
-// Caller is a controller as its certificate shows it.
-type Caller struct {
-	// Cluster is the fingerprint of the authority that vouches for the controller.
+// ControllerInfo is the identity of a controller according to its certificate.
+type ControllerInfo struct {
+	// Cluster is the fingerprint of the CA that signed the certificate.
 	Cluster string
-	// Epoch is that of the lease under which the certificate was made.
+	// Epoch is the epoch of the lease under which the certificate was issued.
 	Epoch uint64
 }
 
-// Controller reads the certificates that a caller has shown: its own, and that of the
-// authority. Whether the authority is the right one is for the satellite to say.
-func Controller(shown []*x509.Certificate, now time.Time) (Caller, error) {
-	if len(shown) != 2 {
-		return Caller{}, errors.New("the caller has shown no certificate of a cluster")
+// IdentifyController verifies the chain that a client has presented: its own certificate and the CA
+// certificate. The satellite must check separately that the CA is the expected CA.
+func IdentifyController(chain []*x509.Certificate, now time.Time) (ControllerInfo, error) {
+	if len(chain) != 2 {
+		return ControllerInfo{}, errors.New("the client did not present a cluster certificate")
 	}
-	own, authority := shown[0], shown[1]
-	if err := own.CheckSignatureFrom(authority); err != nil {
-		return Caller{}, fmt.Errorf("the caller's certificate is not by the authority that it names: %w", err)
+	leaf, authority := chain[0], chain[1]
+	if err := leaf.CheckSignatureFrom(authority); err != nil {
+		return ControllerInfo{}, fmt.Errorf("the client certificate is not signed by the CA in its chain: %w", err)
 	}
-	// One that is not valid yet only shows that a clock is wrong.
-	if now.After(own.NotAfter) {
-		return Caller{}, fmt.Errorf("the caller's certificate has expired at %s; this host's clock says %s",
-			own.NotAfter.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
+	// A certificate that is not valid yet is accepted, because that only indicates a wrong clock.
+	if now.After(leaf.NotAfter) {
+		return ControllerInfo{}, fmt.Errorf("the client certificate expired at %s; the time on this host is %s",
+			leaf.NotAfter.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	}
-	what, rest := role(own)
-	if what != roleController || len(rest) != 1 || !slices.Contains(own.ExtKeyUsage, x509.ExtKeyUsageClientAuth) {
-		return Caller{}, errors.New("the caller's certificate is not that of a controller")
+	certRole, rest := role(leaf)
+	if certRole != roleController || len(rest) != 1 || !slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageClientAuth) {
+		return ControllerInfo{}, errors.New("the client certificate is not a controller certificate")
 	}
 	epoch, err := strconv.ParseUint(rest[0], 10, 64)
 	if err != nil {
-		return Caller{}, errors.New("the caller's certificate names no epoch")
+		return ControllerInfo{}, errors.New("the client certificate contains no epoch")
 	}
-	return Caller{Cluster: Fingerprint(authority), Epoch: epoch}, nil
+	return ControllerInfo{Cluster: Fingerprint(authority), Epoch: epoch}, nil
 }
 
-// Standing is what a machine belongs to, as its certificate shows.
-type Standing int
+// Affiliation says which cluster a satellite belongs to, according to its certificate.
+type Affiliation int
 
-// Standings of a machine.
+// Affiliations of a satellite.
 const (
-	// Free machines belong to no cluster.
-	Free Standing = iota
-	// Ours have a certificate of the authority.
-	Ours
-	// Foreign machines belong to another cluster.
+	// Unclaimed means that the satellite belongs to no cluster.
+	Unclaimed Affiliation = iota
+	// Member means that the satellite has a certificate from this cluster's CA.
+	Member
+	// Foreign means that the satellite belongs to another cluster.
 	Foreign
 )
 
-// Machine is a satellite as its certificate shows it.
-type Machine struct {
-	// Identity is the fingerprint of the machine's own key, which it keeps for good.
-	Identity string
-	Standing Standing
-	// Cluster is the fingerprint of the authority that a foreign machine names.
+// SatelliteInfo is the identity of a satellite according to its certificate.
+type SatelliteInfo struct {
+	// Identity is the fingerprint of the satellite's key, which never changes.
+	Identity    string
+	Affiliation Affiliation
+	// Cluster is the fingerprint of the CA that a foreign satellite presents.
 	Cluster string
-	// Renew tells that the certificate should be made anew.
+	// Renew is set if the certificate is due for renewal.
 	Renew bool
-	// Certificate is what the machine has shown.
+	// Certificate is the certificate that the satellite presented.
 	Certificate *x509.Certificate
 }
 
-// Machine reads the certificates that a satellite has shown. An expired one still shows
-// whose machine it is, for the key is what counts: a host that was off for years comes back.
-func (a Authority) Machine(shown []*x509.Certificate, now time.Time) (Machine, error) {
-	if len(shown) == 0 {
-		return Machine{}, errors.New("the satellite has shown no certificate")
+// IdentifySatellite evaluates the chain that a satellite has presented. An expired certificate is accepted,
+// because the key identifies the satellite and a host that was powered off for years must be able to rejoin.
+func (a Authority) IdentifySatellite(chain []*x509.Certificate, now time.Time) (SatelliteInfo, error) {
+	if len(chain) == 0 {
+		return SatelliteInfo{}, errors.New("the satellite did not present a certificate")
 	}
-	own := shown[0]
-	m := Machine{Identity: Fingerprint(own), Certificate: own}
-	what, _ := role(own)
+	leaf := chain[0]
+	m := SatelliteInfo{Identity: Fingerprint(leaf), Certificate: leaf}
+	certRole, _ := role(leaf)
 	switch {
-	case what == roleCandidate:
-		m.Standing = Free
-	case what != roleSatellite:
-		return Machine{}, errors.New("what answers has a certificate, but not that of a satellite")
-	case own.CheckSignatureFrom(a.cert) != nil:
-		m.Standing = Foreign
-		if len(shown) > 1 {
-			m.Cluster = Fingerprint(shown[1])
+	case certRole == roleCandidate:
+		m.Affiliation = Unclaimed
+	case certRole != roleSatellite:
+		return SatelliteInfo{}, errors.New("the server's certificate is not a satellite certificate")
+	case leaf.CheckSignatureFrom(a.cert) != nil:
+		m.Affiliation = Foreign
+		if len(chain) > 1 {
+			m.Cluster = Fingerprint(chain[1])
 		}
 	default:
-		m.Standing, m.Renew = Ours, now.After(own.NotBefore.Add(early+renewAfter))
+		m.Affiliation, m.Renew = Member, now.After(leaf.NotBefore.Add(backdate+renewAfter))
 	}
 	return m, nil
 }

@@ -17,22 +17,22 @@ import (
 	"time"
 )
 
-// Token invites one machine to be one node of a cluster. It names the cluster, so that
-// the machine lets no other one in, and has a secret, so that the cluster takes no other
-// machine. Nothing is stored for it: the secret follows from the authority's key.
+// Token is a join token: it allows one host to become a specific node of a cluster. It identifies the
+// cluster, so that the host accepts no other cluster, and contains a secret, so that the cluster accepts no
+// other host. Tokens are not stored, because the secret is derived from the CA key.
 type Token struct {
-	// Cluster is the fingerprint of the cluster's authority.
+	// Cluster is the fingerprint of the cluster's CA.
 	Cluster string
 	until   uint32
 	secret  []byte
 }
 
-const tokenStart = "hfjoin1-"
+const tokenPrefix = "hfjoin1-"
 
-var tokenText = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
+var tokenEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 
-// Invite makes the token for a node, by its UUID, that can be used until a time.
-func (a Authority) Invite(node string, until time.Time) (string, error) {
+// NewJoinToken returns a join token for the node with the given UUID that is valid until the given time.
+func (a Authority) NewJoinToken(node string, until time.Time) (string, error) {
 	cluster, err := hex.DecodeString(a.Cluster())
 	if err != nil {
 		return "", fmt.Errorf("encode the fingerprint: %w", err)
@@ -43,7 +43,7 @@ func (a Authority) Invite(node string, until time.Time) (string, error) {
 		return "", err
 	}
 	data := binary.BigEndian.AppendUint32(cluster, minute)
-	return tokenStart + tokenText.EncodeToString(append(data, secret...)), nil
+	return tokenPrefix + tokenEncoding.EncodeToString(append(data, secret...)), nil
 }
 
 func (a Authority) secret(node string, minute uint32) ([]byte, error) {
@@ -51,41 +51,41 @@ func (a Authority) secret(node string, minute uint32) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return seal(key, "join "+node+" "+strconv.FormatUint(uint64(minute), 10)), nil
+	return mac(key, "join "+node+" "+strconv.FormatUint(uint64(minute), 10)), nil
 }
 
-func seal(key []byte, text string) []byte {
+func mac(key []byte, text string) []byte {
 	h := hmac.New(sha256.New, key)
 	h.Write([]byte(text))
 	return h.Sum(nil)[:16]
 }
 
-// ReadToken reads what Invite made.
+// ReadToken parses a token that NewJoinToken returned.
 func ReadToken(text string) (Token, error) {
-	coded, ok := strings.CutPrefix(strings.ToLower(strings.TrimSpace(text)), tokenStart)
-	data, err := tokenText.DecodeString(coded)
+	encoded, ok := strings.CutPrefix(strings.ToLower(strings.TrimSpace(text)), tokenPrefix)
+	data, err := tokenEncoding.DecodeString(encoded)
 	if !ok || err != nil || len(data) != 36 {
-		return Token{}, errors.New("this is no complete join token; copy all of it, from " + tokenStart + " on")
+		return Token{}, errors.New("the join token is incomplete; copy all of it, including the " + tokenPrefix + " prefix")
 	}
 	return Token{Cluster: hex.EncodeToString(data[:16]), until: binary.BigEndian.Uint32(data[16:20]), secret: data[20:]}, nil
 }
 
-// Candidate makes the certificate (DER) that a machine shows while it belongs to no
-// cluster. With a token it proves that the machine has it, without telling it.
-func Candidate(key *ecdsa.PrivateKey, t *Token, now time.Time) ([]byte, error) {
+// CandidateCertificate creates the self-signed certificate (DER) that a satellite presents while it belongs
+// to no cluster. If t is not nil, the certificate proves possession of the token without revealing it.
+func CandidateCertificate(key *ecdsa.PrivateKey, t *Token, now time.Time) ([]byte, error) {
 	name := roleName(roleCandidate)
 	if t != nil {
 		identity, err := keyFingerprint(key)
 		if err != nil {
 			return nil, err
 		}
-		name = roleName(roleCandidate, strconv.FormatUint(uint64(t.until), 10), hex.EncodeToString(seal(t.secret, identity)))
+		name = roleName(roleCandidate, strconv.FormatUint(uint64(t.until), 10), hex.EncodeToString(mac(t.secret, identity)))
 	}
-	tmpl := &x509.Certificate{URIs: []*url.URL{name}, NotBefore: now.Add(-early), NotAfter: now.Add(lifetime),
+	tmpl := &x509.Certificate{URIs: []*url.URL{name}, NotBefore: now.Add(-backdate), NotAfter: now.Add(lifetime),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("make a certificate for this machine: %w", err)
+		return nil, fmt.Errorf("create a certificate for this host: %w", err)
 	}
 	return der, nil
 }
@@ -98,26 +98,27 @@ func keyFingerprint(key *ecdsa.PrivateKey) (string, error) {
 	return Fingerprint(&x509.Certificate{RawSubjectPublicKeyInfo: der}), nil
 }
 
-// Invited tells whether a machine has proved that it has a token for the node.
-func (a Authority) Invited(m Machine, node string, now time.Time) error {
-	what, rest := role(m.Certificate)
-	if what != roleCandidate || len(rest) != 2 {
-		return errors.New("the machine has no join token")
+// VerifyJoinToken returns an error unless the satellite has proved that it has a valid join token for the
+// node.
+func (a Authority) VerifyJoinToken(m SatelliteInfo, node string, now time.Time) error {
+	certRole, rest := role(m.Certificate)
+	if certRole != roleCandidate || len(rest) != 2 {
+		return errors.New("the host has no join token")
 	}
 	minute, err := strconv.ParseUint(rest[0], 10, 32)
 	if err != nil {
-		return errors.New("the machine's join token cannot be read")
+		return errors.New("the host's join token is malformed")
 	}
 	if now.Unix()/60 > int64(minute) {
-		return errors.New("the machine's join token has expired")
+		return errors.New("the host's join token has expired")
 	}
 	secret, err := a.secret(node, uint32(minute))
 	if err != nil {
 		return err
 	}
 	proof, err := hex.DecodeString(rest[1])
-	if err != nil || !hmac.Equal(proof, seal(secret, m.Identity)) {
-		return errors.New("the machine's join token is for another node")
+	if err != nil || !hmac.Equal(proof, mac(secret, m.Identity)) {
+		return errors.New("the host's join token is for another node")
 	}
 	return nil
 }

@@ -1,8 +1,6 @@
-// Package name has the rules of what objects may be called and which numbers they
-// may have: names, external names, numbers, ranges, sizes, addresses, layer stacks
-// and the mixing of storage providers.
+// Package name validates and parses the basic values of the object model: names, external names, numbers,
+// ranges, sizes, addresses, layer stacks and combinations of storage providers.
 //
-// Invariant: everything here is a pure function of its arguments. A refusal names
-// the field, the rule that is broken and what would be right. The package must not
-// know any object's state.
+// All functions are pure and must not depend on the state of any object. A validation error names the field,
+// the violated rule and a valid alternative.
 package name

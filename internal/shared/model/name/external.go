@@ -6,21 +6,21 @@ import (
 )
 
 const (
-	// maxCounter ends the search for a free name.
+	// maxCounter limits the search for an unused name.
 	maxCounter = 1 << 20
 )
 
-// FromExternal makes a resource name out of an external one. Characters that a
-// resource name cannot have become '_', and a counter is appended when the name is
-// taken. It is empty only if taken refuses a million names.
+// FromExternal derives a resource name from an external name. Invalid characters are replaced with '_', and a
+// counter is appended if the name is taken. The result is empty only if about a million candidates are all
+// taken.
 func FromExternal(external string, taken func(string) bool) string {
-	base := sanitise(external)
-	if resourceShape.broken(base) == "" && !taken(base) {
+	base := sanitize(external)
+	if resourceSyntax.problem(base) == "" && !taken(base) {
 		return base
 	}
 	for n := 1; n <= maxCounter; n++ {
 		suffix := "_" + strconv.Itoa(n)
-		candidate := base[:min(len(base), resourceShape.max-len(suffix))] + suffix
+		candidate := base[:min(len(base), resourceSyntax.max-len(suffix))] + suffix
 		if !taken(candidate) {
 			return candidate
 		}
@@ -28,17 +28,17 @@ func FromExternal(external string, taken func(string) bool) string {
 	return ""
 }
 
-// sanitise gives a base that is a valid name once a suffix is appended.
-func sanitise(external string) string {
+// sanitize returns a base name that is valid once a suffix is appended.
+func sanitize(external string) string {
 	var b strings.Builder
-	letter := false
+	hasLetter := false
 	for _, c := range external {
-		if b.Len() >= resourceShape.max {
+		if b.Len() >= resourceSyntax.max {
 			break
 		}
 		switch {
 		case isLetter(c):
-			letter = true
+			hasLetter = true
 			b.WriteRune(c)
 		case isDigit(c) || c == '-':
 			if b.Len() == 0 {
@@ -50,12 +50,12 @@ func sanitise(external string) string {
 		}
 	}
 	out := b.String()
-	if !letter {
+	if !hasLetter {
 		out = "rsc" + out
 	}
-	// A letter near the end would be lost when a suffix takes its place.
-	if cut := out[:min(len(out), resourceShape.max-len("_")-len(strconv.Itoa(maxCounter)))]; !strings.ContainsFunc(cut, isLetter) {
+	// If the only letters are near the end, a suffix could replace them.
+	if cut := out[:min(len(out), resourceSyntax.max-len("_")-len(strconv.Itoa(maxCounter)))]; !strings.ContainsFunc(cut, isLetter) {
 		out = "rsc" + out
 	}
-	return out[:min(len(out), resourceShape.max)]
+	return out[:min(len(out), resourceSyntax.max)]
 }

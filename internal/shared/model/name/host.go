@@ -13,35 +13,34 @@ const (
 	minHostName  = 2
 	maxHostName  = 255
 	maxHostLabel = 63
-	hostRule     = "2 to 255 letters, digits, '-' and '.' by the rules of host names: labels between dots have 1 to 63 " +
-		"characters and neither start nor end with '-'"
-	maxFilePath = 1024
+	hostRule     = "2 to 255 letters, digits, '-' and '.' that form a valid host name: each label has 1 to 63 characters and neither starts nor ends with '-'"
+	maxFilePath  = 1024
 )
 
-// CheckNode checks the name of a node.
-func CheckNode(s string) *apierror.Fault {
+// CheckNode validates the name of a node.
+func CheckNode(s string) *apierror.Error {
 	return checkHost(v1.FailInvalidNodeName, "node name", "name", "node-1.example.com", s)
 }
 
-// CheckRemote checks the name of a remote.
-func CheckRemote(s string) *apierror.Fault {
+// CheckRemote validates the name of a remote.
+func CheckRemote(s string) *apierror.Error {
 	return checkHost(v1.FailInvalidRemoteName, "remote name", "remote_name", "backup-site", s)
 }
 
-// CheckSchedule checks the name of a schedule.
-func CheckSchedule(s string) *apierror.Fault {
+// CheckSchedule validates the name of a schedule.
+func CheckSchedule(s string) *apierror.Error {
 	return checkHost(v1.FailInvalidScheduleName, "schedule name", "schedule_name", "nightly", s)
 }
 
-// checkHost checks names that follow the rules of host names.
-func checkHost(code v1.Code, what, field, example, s string) *apierror.Fault {
-	if why := brokenHost(s); why != "" {
-		return refuse(code, what, field, s, why, hostRule, example)
+// checkHost validates a name that must follow the rules for host names.
+func checkHost(code v1.Code, kind, field, example, s string) *apierror.Error {
+	if reason := hostNameProblem(s); reason != "" {
+		return invalidName(code, kind, field, s, reason, hostRule, example)
 	}
 	return nil
 }
 
-func brokenHost(s string) string {
+func hostNameProblem(s string) string {
 	switch {
 	case s == "":
 		return "it is empty"
@@ -51,7 +50,8 @@ func brokenHost(s string) string {
 		return "it is longer than 255 characters"
 	}
 	for _, c := range s {
-		if !isLetter(c) && !isDigit(c) && c != '-' && c != '.' {
+		alphanumeric := isLetter(c) || isDigit(c)
+		if !alphanumeric && c != '-' && c != '.' {
 			return "it contains " + quote(c)
 		}
 	}
@@ -74,39 +74,39 @@ func brokenHost(s string) string {
 	return ""
 }
 
-// CheckExternalFile checks the path of a file that is kept for satellites.
-func CheckExternalFile(s string) *apierror.Fault {
-	why := ""
+// CheckExternalFile validates the path of an external file.
+func CheckExternalFile(s string) *apierror.Error {
+	reason := ""
 	switch {
 	case s == "":
-		why = "it is empty"
+		reason = "it is empty"
 	case len(s) > maxFilePath:
-		why = "it is longer than 1024 bytes"
+		reason = "it is longer than 1024 bytes"
 	case s[0] != '/':
-		why = "it does not start with '/'"
+		reason = "it does not start with '/'"
 	case strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }):
-		why = "it contains a character that cannot be printed"
+		reason = "it contains a character that cannot be printed"
 	case s == "/" || strings.HasSuffix(s, "/"):
-		why = "it ends with '/', so it names a directory"
+		reason = "it ends with '/', so it names a directory"
 	}
-	if why == "" {
+	if reason == "" {
 		for part := range strings.SplitSeq(s[1:], "/") {
 			if part == "" {
-				why = "it contains '//', so that one file would have two names"
+				reason = "it contains '//', so that one file would have two names"
 			}
 			if part == ".." || part == "." {
-				why = "it contains the part '" + part + "'"
+				reason = "it contains the part '" + part + "'"
 			}
 		}
 	}
-	if why == "" {
+	if reason == "" {
 		return nil
 	}
-	return refuse(v1.FailInvalidExternalFileName, "external file name", "path", s, why,
+	return invalidName(v1.FailInvalidExternalFileName, "external file name", "path", s, reason,
 		"the absolute path of a file without '.' and '..' parts, at most 1024 bytes long", "/etc/example/app.conf")
 }
 
-// count says a number with its noun, which gets an s unless the number is 1.
+// count formats n followed by noun, in the plural unless n is 1.
 func count(n int, noun string) string {
 	out := strconv.Itoa(n)
 	switch {

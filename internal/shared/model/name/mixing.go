@@ -6,20 +6,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-// Mixing tells whether replicas of one resource may lie on two provider kinds.
+// Mixing describes whether replicas of one resource may be placed on two given provider kinds.
 type Mixing int
 
 const (
-	// MixNever pairs cannot hold replicas of one resource.
+	// MixNever means that the two kinds cannot hold replicas of the same resource.
 	MixNever Mixing = iota
-	// MixAllowed pairs need AllowMixingStoragePoolDriver and a DRBD that copes with
-	// replicas of unlike granularity.
+	// MixAllowed means that mixing requires AllowMixingStoragePoolDriver and a DRBD version that supports
+	// replicas with different granularity.
 	MixAllowed
-	// MixFree pairs are always fine.
+	// MixFree means that the two kinds can always be mixed.
 	MixFree
 )
 
-// Mix tells whether replicas may lie on a and b.
+// Mix returns whether replicas of one resource may be placed on provider kinds a and b.
 func Mix(a, b v1.ProviderKind) Mixing {
 	switch {
 	case a == b, capability.FamiliesOf(a, false)&capability.FamiliesOf(b, false) != 0:
@@ -30,25 +30,26 @@ func Mix(a, b v1.ProviderKind) Mixing {
 	return MixNever
 }
 
-// CheckMix checks the provider kinds of all replicas of a resource. allowed is the
-// effective AllowMixingStoragePoolDriver; capable tells whether the DRBD of every
-// node copes (see drbd.Version.MixesStorage).
-func CheckMix(kinds []v1.ProviderKind, allowed, capable bool) *apierror.Fault {
+// CheckMix validates the provider kinds of all replicas of a resource. allowed is the effective value of
+// AllowMixingStoragePoolDriver. capable is whether the DRBD version on every node supports mixing (see
+// drbd.Version.MixesStorage).
+func CheckMix(kinds []v1.ProviderKind, allowed, capable bool) *apierror.Error {
 	for i, a := range kinds {
 		for _, b := range kinds[i+1:] {
 			m := Mix(a, b)
-			if m == MixFree || m == MixAllowed && allowed && capable {
+			enabled := allowed && capable
+			if m == MixFree || m == MixAllowed && enabled {
 				continue
 			}
-			f := apierror.New(v1.FailStoragePoolMixingNotAllowed, "Replicas of one resource cannot lie on %s and %s.", a, b)
+			f := apierror.New(v1.FailStoragePoolMixingNotAllowed, "Replicas of one resource cannot be placed on both %s and %s.", a, b)
 			switch {
 			case m == MixNever:
-				return f.Because("the two lay out data differently").Fix("Use storage pools of one kind, such as %s.", a)
+				return f.Because("the two providers lay out data differently").Fix("Use storage pools of one kind, such as %s.", a)
 			case !allowed:
 				return f.Because("property 'AllowMixingStoragePoolDriver' is not true").
 					Fix("Use storage pools of one kind, or set the property on the resource definition, its group or the controller.")
 			}
-			return f.Because("a node has a DRBD that cannot mix them").Fix("Use DRBD 9.1.18 or later of 9.1, or 9.2.7 or later, on every node.")
+			return f.Because("the DRBD version on a node does not support mixing them").Fix("Use DRBD 9.1.18 or a later 9.1 release, or 9.2.7 or later, on every node.")
 		}
 	}
 	return nil

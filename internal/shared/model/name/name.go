@@ -9,70 +9,70 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// shape is the rule of one kind of name: its length in bytes and the characters
-// besides ASCII letters and digits.
-type shape struct {
+// syntax defines the valid names of one kind of object: their length in bytes and the characters that are
+// allowed in addition to ASCII letters and digits.
+type syntax struct {
 	code       v1.Code
-	what       string
+	kind       string
 	field      string
 	min, max   int
-	first      string
+	firstChars string
 	digitFirst bool
-	others     string
+	otherChars string
 	reserved   []string
 	example    string
 }
 
-// MaxSnapshot is the greatest length of a snapshot's name, in characters.
+// MaxSnapshot is the maximum length of a snapshot name, in characters.
 const MaxSnapshot = 48
 
 var (
-	resourceShape = shape{code: v1.FailInvalidResourceName, what: "resource name", field: "name", min: 2, max: 48,
-		first: "_", others: "_-", reserved: []string{"all", "proxy"}, example: "web-data"}
-	groupShape = shape{code: v1.FailInvalidResourceGroupName, what: "resource group name", field: "name", min: 2, max: 48,
-		first: "_", others: "_-", example: "fast-group"}
-	snapshotShape = shape{code: v1.FailInvalidSnapshotName, what: "snapshot name", field: "name", min: 2, max: MaxSnapshot,
-		first: "_", others: "_-", example: "before-upgrade"}
-	keyValueShape = shape{code: v1.FailInvalidKVSName, what: "key-value store name", field: "name", min: 2, max: 48,
-		first: "_", others: "_-", example: "my-settings"}
-	poolShape = shape{code: v1.FailInvalidStoragePoolName, what: "storage pool name", field: "storage_pool_name", min: 3, max: 48,
-		first: "_", others: "_-", example: "ssd-pool"}
-	netInterfaceShape = shape{code: v1.FailInvalidNetName, what: "net interface name", field: "name", min: 3, max: 32,
-		first: "_", digitFirst: true, others: "_-", example: "default"}
-	sharedSpaceShape = shape{code: v1.FailInvalidFreeSpaceMgrName, what: "shared space name", field: "shared_space", min: 1, max: 48,
-		first: "_", digitFirst: true, others: "_-.", example: "san-1"}
+	resourceSyntax = syntax{code: v1.FailInvalidResourceName, kind: "resource name", field: "name", min: 2, max: 48,
+		firstChars: "_", otherChars: "_-", reserved: []string{"all", "proxy"}, example: "web-data"}
+	groupSyntax = syntax{code: v1.FailInvalidResourceGroupName, kind: "resource group name", field: "name", min: 2, max: 48,
+		firstChars: "_", otherChars: "_-", example: "fast-group"}
+	snapshotSyntax = syntax{code: v1.FailInvalidSnapshotName, kind: "snapshot name", field: "name", min: 2, max: MaxSnapshot,
+		firstChars: "_", otherChars: "_-", example: "before-upgrade"}
+	keyValueSyntax = syntax{code: v1.FailInvalidKVSName, kind: "key-value store name", field: "name", min: 2, max: 48,
+		firstChars: "_", otherChars: "_-", example: "my-settings"}
+	poolSyntax = syntax{code: v1.FailInvalidStoragePoolName, kind: "storage pool name", field: "storage_pool_name", min: 3, max: 48,
+		firstChars: "_", otherChars: "_-", example: "ssd-pool"}
+	netInterfaceSyntax = syntax{code: v1.FailInvalidNetName, kind: "net interface name", field: "name", min: 3, max: 32,
+		firstChars: "_", digitFirst: true, otherChars: "_-", example: "default"}
+	sharedSpaceSyntax = syntax{code: v1.FailInvalidFreeSpaceMgrName, kind: "shared space name", field: "shared_space", min: 1, max: 48,
+		firstChars: "_", digitFirst: true, otherChars: "_-.", example: "san-1"}
 )
 
-// CheckResource checks the name of a resource definition.
-func CheckResource(s string) *apierror.Fault { return resourceShape.check(s) }
+// CheckResource validates the name of a resource definition.
+func CheckResource(s string) *apierror.Error { return resourceSyntax.check(s) }
 
-// CheckResourceGroup checks the name of a resource group.
-func CheckResourceGroup(s string) *apierror.Fault { return groupShape.check(s) }
+// CheckResourceGroup validates the name of a resource group.
+func CheckResourceGroup(s string) *apierror.Error { return groupSyntax.check(s) }
 
-// CheckSnapshot checks the name of a snapshot.
-func CheckSnapshot(s string) *apierror.Fault { return snapshotShape.check(s) }
+// CheckSnapshot validates the name of a snapshot.
+func CheckSnapshot(s string) *apierror.Error { return snapshotSyntax.check(s) }
 
-// CheckKeyValueStore checks the name of a key-value store instance.
-func CheckKeyValueStore(s string) *apierror.Fault { return keyValueShape.check(s) }
+// CheckKeyValueStore validates the name of a key-value store.
+func CheckKeyValueStore(s string) *apierror.Error { return keyValueSyntax.check(s) }
 
-// CheckStoragePool checks the name of a storage pool.
-func CheckStoragePool(s string) *apierror.Fault { return poolShape.check(s) }
+// CheckStoragePool validates the name of a storage pool.
+func CheckStoragePool(s string) *apierror.Error { return poolSyntax.check(s) }
 
-// CheckNetInterface checks the name of a net interface.
-func CheckNetInterface(s string) *apierror.Fault { return netInterfaceShape.check(s) }
+// CheckNetInterface validates the name of a network interface.
+func CheckNetInterface(s string) *apierror.Error { return netInterfaceSyntax.check(s) }
 
-// CheckSharedSpace checks the name of storage that several nodes reach.
-func CheckSharedSpace(s string) *apierror.Fault { return sharedSpaceShape.check(s) }
+// CheckSharedSpace validates the name of storage that is shared by several nodes.
+func CheckSharedSpace(s string) *apierror.Error { return sharedSpaceSyntax.check(s) }
 
-func (r *shape) check(s string) *apierror.Fault {
-	if why := r.broken(s); why != "" {
-		return refuse(r.code, r.what, r.field, s, why, r.rule(), r.example)
+func (r *syntax) check(s string) *apierror.Error {
+	if reason := r.problem(s); reason != "" {
+		return invalidName(r.code, r.kind, r.field, s, reason, r.rule(), r.example)
 	}
 	return nil
 }
 
-// broken says which part of the rule a name breaks; empty when it is fine.
-func (r *shape) broken(s string) string {
+// problem returns why s is invalid, or "" if it is valid.
+func (r *syntax) problem(s string) string {
 	switch {
 	case s == "":
 		return "it is empty"
@@ -81,54 +81,55 @@ func (r *shape) broken(s string) string {
 	case len(s) > r.max:
 		return "it is longer than " + count(r.max, "character")
 	}
-	letter := false
+	hasLetter := false
 	for i, c := range s {
 		switch {
 		case isLetter(c):
-			letter = true
+			hasLetter = true
 		case isDigit(c):
 			if i == 0 && !r.digitFirst {
 				return "it starts with the digit " + quote(c)
 			}
-		case i == 0 && !strings.ContainsRune(r.first, c):
+		case i == 0 && !strings.ContainsRune(r.firstChars, c):
 			return "it starts with " + quote(c)
-		case !strings.ContainsRune(r.others, c):
+		case !strings.ContainsRune(r.otherChars, c):
 			return "it contains " + quote(c)
 		}
 	}
-	if !letter {
+	if !hasLetter {
 		return "it has no letter"
 	}
 	for _, word := range r.reserved {
 		if strings.EqualFold(s, word) {
-			return "the word is reserved"
+			return "the name is reserved"
 		}
 	}
 	return ""
 }
 
-func (r *shape) rule() string {
+func (r *syntax) rule() string {
 	first := "a letter or '_'"
 	if r.digitFirst {
 		first = "a letter, a digit or '_'"
 	}
-	others := make([]string, 0, len(r.others))
-	for _, c := range r.others {
+	others := make([]string, 0, len(r.otherChars))
+	for _, c := range r.otherChars {
 		others = append(others, "'"+string(c)+"'")
 	}
 	return count(r.min, "") + " to " + count(r.max, "character") + ": letters, digits, " + strings.Join(others, ", ") +
-		"; the first " + first + ", at least one letter"
+		"; starting with " + first + " and containing at least one letter"
 }
 
-// refuse is the fault that all names share.
-func refuse(code v1.Code, what, field, s, why, rule, example string) *apierror.Fault {
-	return apierror.New(code, "'%s' is not a valid %s.", shown(s), what).
-		Because("field '%s': %s", field, why).
+// invalidName returns the error for an invalid name of any kind.
+func invalidName(code v1.Code, kind, field, s, reason, rule, example string) *apierror.Error {
+	return apierror.New(code, "'%s' is not a valid %s.", printable(s), kind).
+		Because("field '%s': %s", field, reason).
 		Fix("Use %s, such as '%s'.", rule, example)
 }
 
-// shown keeps a message readable whatever was sent as a name.
-func shown(s string) string {
+// printable truncates s and replaces unprintable characters, so that arbitrary input can be quoted in a
+// message.
+func printable(s string) string {
 	const limit = 80
 	clean := strings.Map(func(c rune) rune {
 		if c == utf8.RuneError || !unicode.IsPrint(c) {
@@ -152,6 +153,10 @@ func quote(c rune) string {
 	return "'" + string(c) + "'"
 }
 
-func isLetter(c rune) bool { return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' }
+func isLetter(c rune) bool {
+	lower := c >= 'a' && c <= 'z'
+	upper := c >= 'A' && c <= 'Z'
+	return lower || upper
+}
 
 func isDigit(c rune) bool { return c >= '0' && c <= '9' }

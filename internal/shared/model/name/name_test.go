@@ -13,11 +13,11 @@ import (
 func TestNames(t *testing.T) {
 	long := func(n int) string { return strings.Repeat("a", n) }
 	for _, tt := range []struct {
-		what  string
-		check func(string) *apierror.Fault
-		code  v1.Code
-		good  []string
-		bad   map[string]string // name → what the cause must tell
+		kind    string
+		check   func(string) *apierror.Error
+		code    v1.Code
+		valid   []string
+		invalid map[string]string // name → expected substring of the cause
 	}{
 		{"resource", CheckResource, v1.FailInvalidResourceName,
 			[]string{"ab", "_a", "a-b_c9", long(48), "ALLx"},
@@ -40,19 +40,20 @@ func TestNames(t *testing.T) {
 		{"address", CheckAddress, v1.FailInvalidNetAddr, []string{"192.0.2.1", "2001:db8::1", "127.0.0.1"},
 			map[string]string{"": "empty", "host": "neither", "192.0.2.256": "neither", "0.0.0.0": "every", "::": "every", "fe80::1%eth0": "zone", "224.0.0.1": "multicast"}},
 	} {
-		for _, s := range tt.good {
+		for _, s := range tt.valid {
 			if f := tt.check(s); f != nil {
-				t.Errorf("%s %q: %v", tt.what, s, f)
+				t.Errorf("%s %q: %v", tt.kind, s, f)
 			}
 		}
-		for s, cause := range tt.bad {
+		for s, cause := range tt.invalid {
 			f := tt.check(s)
 			if f == nil {
-				t.Errorf("%s %q is accepted", tt.what, s)
+				t.Errorf("%s %q is accepted, want an error", tt.kind, s)
 				continue
 			}
-			if f.Code != tt.code || !strings.Contains(f.Cause, cause) || !strings.HasPrefix(f.Cause, "field '") || f.Correction == "" {
-				t.Errorf("%s %q: %x %q %q", tt.what, s, f.Code, f.Cause, f.Correction)
+			causeMatches := strings.Contains(f.Cause, cause) && strings.HasPrefix(f.Cause, "field '")
+			if f.Code != tt.code || !causeMatches || f.Correction == "" {
+				t.Errorf("%s %q: %x %q %q", tt.kind, s, f.Code, f.Cause, f.Correction)
 			}
 		}
 	}
@@ -65,28 +66,28 @@ func TestFromExternal(t *testing.T) {
 		"é": "rsc_", "-a": "_-a",
 	} {
 		if got := FromExternal(external, free); got != want {
-			t.Errorf("%q gives %q, want %q", external, got, want)
+			t.Errorf("FromExternal(%q) = %q, want %q", external, got, want)
 		}
 	}
 	if got := FromExternal("web", func(s string) bool { return s == "web" || s == "web_1" }); got != "web_2" {
-		t.Errorf("a taken name gives %q", got)
+		t.Errorf("FromExternal with a taken name = %q, want web_2", got)
 	}
 	if got := FromExternal("web", func(string) bool { return true }); got != "" {
-		t.Errorf("no free name gives %q", got)
+		t.Errorf("FromExternal with all names taken = %q, want an empty name", got)
 	}
 }
 
-// A generated name is valid and free, whatever the external one is.
+// TestFromExternalIsValid checks that a generated name is valid and unused for any external name.
 func TestFromExternalIsValid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		external := rapid.String().Draw(t, "external")
 		if rapid.Bool().Draw(t, "long") {
 			external = strings.Repeat("1", rapid.IntRange(30, 60).Draw(t, "digits")) + external
 		}
-		refusals := rapid.IntRange(0, 1200).Draw(t, "refusals")
-		got := FromExternal(external, func(string) bool { refusals--; return refusals >= 0 })
+		collisions := rapid.IntRange(0, 1200).Draw(t, "refusals")
+		got := FromExternal(external, func(string) bool { collisions--; return collisions >= 0 })
 		if f := CheckResource(got); f != nil {
-			t.Fatalf("%q gives %q: %v", external, got, f)
+			t.Fatalf("FromExternal(%q) = %q: %v", external, got, f)
 		}
 	})
 }
@@ -95,9 +96,13 @@ func FuzzNames(f *testing.F) {
 	f.Add("a-b")
 	f.Add("node.example.com")
 	f.Fuzz(func(t *testing.T, s string) {
-		for _, check := range []func(string) *apierror.Fault{CheckResource, CheckNode, CheckSharedSpace, CheckExternalFile, CheckAddress} {
-			if refused := check(s); refused != nil && (refused.Cause == "" || refused.Correction == "" || len(refused.Message) > 600) {
-				t.Fatalf("%q is refused without help: %+v", s, refused)
+		for _, check := range []func(string) *apierror.Error{CheckResource, CheckNode, CheckSharedSpace, CheckExternalFile, CheckAddress} {
+			rejection := check(s)
+			if rejection == nil {
+				continue
+			}
+			if rejection.Cause == "" || rejection.Correction == "" || len(rejection.Message) > 600 {
+				t.Fatalf("error for %q has no cause or correction, or is too long: %+v", s, rejection)
 			}
 		}
 		if f := CheckResource(FromExternal(s, func(string) bool { return false })); f != nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
 )
 
-// Limits of numbers, and what is used where nobody said otherwise.
+// Upper limits of numbers.
 const (
 	MaxVolumeNumber = drbd.MaxVolumeNumber
 	MaxMinor        = drbd.MaxMinor
@@ -15,45 +15,45 @@ const (
 	MaxPeerSlots    = drbd.MaxPeers
 )
 
-// DefaultMinors is MinorNrAutoRange where it is not set.
+// DefaultMinors returns the default of MinorNrAutoRange.
 func DefaultMinors() Ranges { return Ranges{{Min: 1000, Max: 49999}} }
 
-// DefaultPorts is TcpPortAutoRange where it is not set.
+// DefaultPorts returns the default of TcpPortAutoRange.
 func DefaultPorts() Ranges { return Ranges{{Min: 7000, Max: 7999}} }
 
-// DefaultShippingPorts is SnapshotShipping/TcpPortRange where it is not set.
+// DefaultShippingPorts returns the default of SnapshotShipping/TcpPortRange.
 func DefaultShippingPorts() Ranges { return Ranges{{Min: 12000, Max: 12999}} }
 
-// CheckVolumeNumber checks the number of a volume.
-func CheckVolumeNumber(n int) *apierror.Fault {
-	return between(v1.FailInvalidVolumeNumber, "volume number", "volume_number", n, 0, MaxVolumeNumber)
+// CheckVolumeNumber validates a volume number.
+func CheckVolumeNumber(n int) *apierror.Error {
+	return checkRange(v1.FailInvalidVolumeNumber, "volume number", "volume_number", n, 0, MaxVolumeNumber)
 }
 
-// CheckMinor checks a DRBD minor number.
-func CheckMinor(n int) *apierror.Fault {
-	return between(v1.FailInvalidMinorNumber, "DRBD minor number", "minor_number", n, 0, MaxMinor)
+// CheckMinor validates a DRBD minor number.
+func CheckMinor(n int) *apierror.Error {
+	return checkRange(v1.FailInvalidMinorNumber, "DRBD minor number", "minor_number", n, 0, MaxMinor)
 }
 
-// CheckPort checks the TCP port of a DRBD resource.
-func CheckPort(n int) *apierror.Fault {
-	return between(v1.FailInvalidTCPPort, "TCP port", "drbd_port", n, 1, MaxPort)
+// CheckPort validates the TCP port of a DRBD resource.
+func CheckPort(n int) *apierror.Error {
+	return checkRange(v1.FailInvalidTCPPort, "TCP port", "drbd_port", n, 1, MaxPort)
 }
 
-// CheckNodeID checks a DRBD node id.
-func CheckNodeID(n int) *apierror.Fault {
-	return between(v1.FailInvalidNodeID, "DRBD node id", "node_id", n, 0, MaxNodeID)
+// CheckNodeID validates a DRBD node ID.
+func CheckNodeID(n int) *apierror.Error {
+	return checkRange(v1.FailInvalidNodeID, "DRBD node id", "node_id", n, 0, MaxNodeID)
 }
 
-// CheckPeerSlots checks how many peers a replica's metadata has room for.
-func CheckPeerSlots(n int) *apierror.Fault {
-	return between(v1.FailInvalidRequest, "number of peer slots", "peer_slots", n, 1, MaxPeerSlots)
+// CheckPeerSlots validates the number of peer slots in a replica's metadata.
+func CheckPeerSlots(n int) *apierror.Error {
+	return checkRange(v1.FailInvalidRequest, "number of peer slots", "peer_slots", n, 1, MaxPeerSlots)
 }
 
-func between(code v1.Code, what, field string, n, low, high int) *apierror.Fault {
+func checkRange(code v1.Code, kind, field string, n, low, high int) *apierror.Error {
 	if n >= low && n <= high {
 		return nil
 	}
-	return apierror.New(code, "%d is not a valid %s.", n, what).
+	return apierror.New(code, "%d is not a valid %s.", n, kind).
 		Because("field '%s': it is not between %d and %d", field, low, high).
 		Fix("Use a number from %d to %d.", low, high)
 }

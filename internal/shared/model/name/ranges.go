@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// Range is the whole numbers from Min to Max, both included.
+// Range is the integers from Min to Max, inclusive.
 type Range struct{ Min, Max int }
 
-// String writes 7000-7999, or one number alone.
+// String formats the range as "7000-7999", or as a single number if Min equals Max.
 func (r Range) String() string {
 	if r.Min == r.Max {
 		return strconv.Itoa(r.Min)
@@ -19,12 +19,12 @@ func (r Range) String() string {
 	return strconv.Itoa(r.Min) + "-" + strconv.Itoa(r.Max)
 }
 
-// Ranges is a set of numbers. ParseRanges and Simplify keep it sorted, and its
-// members neither overlap nor touch.
+// Ranges is a set of numbers. The results of ParseRanges and Simplify are sorted and contain no overlapping
+// or adjacent ranges.
 type Ranges []Range
 
-// ParseRanges reads numbers and ranges such as "7000-7999, 8100", separated by
-// commas or spaces, all of them between low and high.
+// ParseRanges parses numbers and ranges that are separated by commas or spaces, such as "7000-7999, 8100".
+// All numbers must be between low and high.
 func ParseRanges(text string, low, high int) (Ranges, error) {
 	var out Ranges
 	rest := strings.TrimSpace(text)
@@ -45,12 +45,12 @@ func ParseRanges(text string, low, high int) (Ranges, error) {
 		}
 	}
 	if len(out) == 0 {
-		return nil, fmt.Errorf("it names no number")
+		return nil, fmt.Errorf("it contains no number")
 	}
 	return out.Simplify(), nil
 }
 
-// cutRange takes one number, or two with '-' between them, off the text.
+// cutRange parses a leading number or range and returns the rest of s.
 func cutRange(s string) (Range, string, error) {
 	first, s, err := cutNumber(s)
 	if err != nil {
@@ -76,16 +76,16 @@ func cutNumber(s string) (int, string, error) {
 		if s == "" {
 			return 0, "", fmt.Errorf("a number is missing at the end")
 		}
-		return 0, "", fmt.Errorf("'%s' is where a number should be", shown(s))
+		return 0, "", fmt.Errorf("expected a number at '%s'", printable(s))
 	}
 	n, err := strconv.ParseInt(s[:end], 10, 32)
 	if err != nil {
-		return 0, "", fmt.Errorf("%s is too large", shown(s[:end]))
+		return 0, "", fmt.Errorf("%s is too large", printable(s[:end]))
 	}
 	return int(n), s[end:], nil
 }
 
-// cutSeparator takes spaces with at most one comma off the text.
+// cutSeparator removes leading spaces and at most one comma from s.
 func cutSeparator(s string) (string, error) {
 	rest := strings.TrimLeft(s, " \t")
 	if rest == "" {
@@ -98,12 +98,12 @@ func cutSeparator(s string) (string, error) {
 		return after, nil
 	}
 	if len(rest) == len(s) {
-		return "", fmt.Errorf("'%s' is where a comma should be", shown(s))
+		return "", fmt.Errorf("expected a comma at '%s'", printable(s))
 	}
 	return rest, nil
 }
 
-// String writes the form that ParseRanges reads back to the same set.
+// String formats the set in the syntax that ParseRanges accepts.
 func (rs Ranges) String() string {
 	parts := make([]string, len(rs))
 	for i, r := range rs {
@@ -112,7 +112,7 @@ func (rs Ranges) String() string {
 	return strings.Join(parts, ",")
 }
 
-// Simplify sorts the set and joins members that overlap or touch.
+// Simplify returns the set sorted, with overlapping and adjacent ranges merged.
 func (rs Ranges) Simplify() Ranges {
 	sorted := slices.Clone(rs)
 	slices.SortFunc(sorted, func(a, b Range) int { return cmp.Compare(a.Min, b.Min) })
@@ -127,7 +127,7 @@ func (rs Ranges) Simplify() Ranges {
 	return out
 }
 
-// Contains tells whether a number is in the set.
+// Contains reports whether n is in the set.
 func (rs Ranges) Contains(n int) bool {
 	for _, r := range rs {
 		if n >= r.Min && n <= r.Max {
@@ -137,7 +137,7 @@ func (rs Ranges) Contains(n int) bool {
 	return false
 }
 
-// Count is how many numbers are in the set.
+// Count returns the number of integers in the set.
 func (rs Ranges) Count() int {
 	total := 0
 	for _, r := range rs {
@@ -146,8 +146,7 @@ func (rs Ranges) Count() int {
 	return total
 }
 
-// LowestFree is the smallest number of the set that is neither used nor blocked;
-// used may be nil.
+// LowestFree returns the smallest number in the set that is neither used nor blocked. used may be nil.
 func (rs Ranges) LowestFree(used func(int) bool, blocked Ranges) (int, bool) {
 	for _, r := range rs {
 		for n := r.Min; n <= r.Max; n++ {
@@ -163,7 +162,7 @@ func (rs Ranges) LowestFree(used func(int) bool, blocked Ranges) (int, bool) {
 	return 0, false
 }
 
-// endOf is the last number of the member that holds n.
+// endOf returns the last number of the range that contains n.
 func (rs Ranges) endOf(n int) (int, bool) {
 	for _, r := range rs {
 		if n >= r.Min && n <= r.Max {

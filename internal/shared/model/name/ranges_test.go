@@ -16,16 +16,16 @@ func TestParseRanges(t *testing.T) {
 	} {
 		got, err := ParseRanges(text, 1, 65535)
 		if err != nil || got.String() != want {
-			t.Errorf("%q gives %q, %v", text, got, err)
+			t.Errorf("ParseRanges(%q) = %q, %v", text, got, err)
 		}
 	}
 	for text, want := range map[string]string{
-		"": "no number", " ": "no number", "a": "'a' is where a number", "1-": "missing at the end", "-1": "where a number should be", "1-2-3": "where a comma",
-		"2-1": "ends before", "0": "not between", "65536": "not between", "1,": "after the last comma", "1,,2": "where a number", "1;2": "comma should be",
+		"": "no number", " ": "no number", "a": "expected a number at 'a'", "1-": "missing at the end", "-1": "expected a number", "1-2-3": "expected a comma",
+		"2-1": "ends before", "0": "not between", "65536": "not between", "1,": "after the last comma", "1,,2": "expected a number", "1;2": "expected a comma",
 		"99999999999": "too large",
 	} {
 		if got, err := ParseRanges(text, 1, 65535); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q gives %v, %v", text, got, err)
+			t.Errorf("ParseRanges(%q) = %v, %v", text, got, err)
 		}
 	}
 }
@@ -55,46 +55,46 @@ func TestLowestFree(t *testing.T) {
 }
 
 func drawRanges(t *rapid.T, label string) Ranges {
-	one := rapid.Custom(func(t *rapid.T) Range {
+	rangeGen := rapid.Custom(func(t *rapid.T) Range {
 		low := rapid.IntRange(1, 60).Draw(t, "low")
 		return Range{low, low + rapid.IntRange(0, 9).Draw(t, "more")}
 	})
-	return rapid.SliceOfN(one, 1, 6).Draw(t, label)
+	return rapid.SliceOfN(rangeGen, 1, 6).Draw(t, label)
 }
 
-// Reading what was written gives the same set, in its simplest form.
-func TestRangesAreStable(t *testing.T) {
+// TestRangesRoundTrip checks that parsing a formatted set returns the same set in simplified form.
+func TestRangesRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		raw := drawRanges(t, "ranges")
 		parsed, err := ParseRanges(raw.String(), 1, 100)
 		if err != nil {
 			t.Fatal(err)
 		}
-		again, err := ParseRanges(parsed.String(), 1, 100)
-		if err != nil || cmp.Diff(parsed, again) != "" {
-			t.Fatalf("%s gives %s, %v", parsed, again, err)
+		reparsed, err := ParseRanges(parsed.String(), 1, 100)
+		if err != nil || cmp.Diff(parsed, reparsed) != "" {
+			t.Fatalf("%s was parsed as %s, %v", parsed, reparsed, err)
 		}
 		members := 0
 		for n := range 101 {
 			if raw.Contains(n) != parsed.Contains(n) {
-				t.Fatalf("%d is lost or found", n)
+				t.Fatalf("the sets disagree on %d", n)
 			}
 			if parsed.Contains(n) {
 				members++
 			}
 		}
 		if members != parsed.Count() {
-			t.Fatalf("%s has %d members, not %d", parsed, members, parsed.Count())
+			t.Fatalf("%s has %d members, but Count returns %d", parsed, members, parsed.Count())
 		}
 		for i := 1; i < len(parsed); i++ {
 			if parsed[i].Min <= parsed[i-1].Max+1 {
-				t.Fatalf("%s is not simple", parsed)
+				t.Fatalf("%s is not simplified", parsed)
 			}
 		}
 	})
 }
 
-func TestLowestFreeIsTheLowest(t *testing.T) {
+func TestLowestFreeMatchesLinearSearch(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rs, blocked := drawRanges(t, "ranges").Simplify(), drawRanges(t, "blocked")
 		taken := rapid.MapOf(rapid.IntRange(1, 70), rapid.Just(true)).Draw(t, "taken")
@@ -112,14 +112,14 @@ func TestLowestFreeIsTheLowest(t *testing.T) {
 }
 
 func TestNumbers(t *testing.T) {
-	for what, ok := range map[string]bool{
+	for label, ok := range map[string]bool{
 		"volume low": CheckVolumeNumber(0) == nil, "volume high": CheckVolumeNumber(65534) == nil, "volume over": CheckVolumeNumber(65535) != nil,
 		"volume under": CheckVolumeNumber(-1) != nil, "minor": CheckMinor(1048575) == nil, "minor over": CheckMinor(1048576) != nil,
 		"port": CheckPort(65535) == nil, "port 0": CheckPort(0) != nil, "id": CheckNodeID(31) == nil, "id over": CheckNodeID(32) != nil,
 		"slots": CheckPeerSlots(31) == nil, "no slots": CheckPeerSlots(0) != nil,
 	} {
 		if !ok {
-			t.Errorf("%s is wrong", what)
+			t.Errorf("wrong result for case %s", label)
 		}
 	}
 	if f := CheckPort(0); !strings.Contains(f.Cause, "drbd_port") || !strings.Contains(f.Correction, "1 to 65535") {
@@ -139,9 +139,9 @@ func FuzzParseRanges(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again, err := ParseRanges(got.String(), 0, 1<<20)
-		if err != nil || cmp.Diff(got, again) != "" {
-			t.Fatalf("%q gives %q, then %q, %v", s, got, again, err)
+		reparsed, err := ParseRanges(got.String(), 0, 1<<20)
+		if err != nil || cmp.Diff(got, reparsed) != "" {
+			t.Fatalf("%q was parsed as %q and reparsed as %q, %v", s, got, reparsed, err)
 		}
 	})
 }

@@ -15,8 +15,7 @@ const (
 	MaxDRBDVolumeKiB = 1 << 40
 )
 
-// unitBytes gives the bytes of a unit of sizes on input; K, M, G, T and P alone are
-// binary.
+// unitBytes returns the number of bytes in a unit. K, M, G, T and P without a suffix are binary units.
 func unitBytes(unit string) (uint64, bool) {
 	switch strings.ToUpper(unit) {
 	case "B":
@@ -47,8 +46,8 @@ func unitBytes(unit string) (uint64, bool) {
 	return 0, false
 }
 
-// ParseSizeKiB reads a size such as 10G or 512MiB and gives KiB, rounded up.
-// defaultUnit is used where the text has no unit.
+// ParseSizeKiB parses a size such as 10G or 512MiB and returns it in KiB, rounded up. defaultUnit applies if
+// text has no unit.
 func ParseSizeKiB(text, defaultUnit string) (int64, error) {
 	text = strings.TrimSpace(text)
 	end := strings.IndexFunc(text, func(c rune) bool { return !isDigit(c) })
@@ -56,40 +55,40 @@ func ParseSizeKiB(text, defaultUnit string) (int64, error) {
 		end = len(text)
 	}
 	if end == 0 {
-		return 0, fmt.Errorf("'%s' is not a size: write a whole number with a unit, such as 500M or 10GiB", shown(text))
+		return 0, fmt.Errorf("'%s' is not a size: use an integer with a unit, such as 500M or 10GiB", printable(text))
 	}
 	unit := strings.TrimSpace(text[end:])
 	if unit == "" {
 		unit = defaultUnit
 	}
-	per, ok := unitBytes(unit)
+	factor, ok := unitBytes(unit)
 	if !ok {
-		return 0, fmt.Errorf("'%s' is not a unit of size: use B, S, K, kB, KiB, M, MB, MiB, G, GB, GiB, T, TB, TiB, P, PB or PiB", shown(unit))
+		return 0, fmt.Errorf("'%s' is not a unit of size: use B, S, K, kB, KiB, M, MB, MiB, G, GB, GiB, T, TB, TiB, P, PB or PiB", printable(unit))
 	}
 	n, err := strconv.ParseUint(text[:end], 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("'%s' is too large", shown(text))
+		return 0, fmt.Errorf("'%s' is too large", printable(text))
 	}
-	high, low := bits.Mul64(n, per)
+	high, low := bits.Mul64(n, factor)
 	low, carry := bits.Add64(low, 1023, 0)
 	high += carry
 	kib := high<<54 | low>>10
 	if high>>10 != 0 || kib > math.MaxInt64 {
-		return 0, fmt.Errorf("'%s' is too large", shown(text))
+		return 0, fmt.Errorf("'%s' is too large", printable(text))
 	}
 	return int64(kib), nil
 }
 
-// FormatKiB is a size for people: a whole number where it is exact in its unit,
-// else two decimals.
+// FormatKiB formats a size for display: as an integer if it is an exact multiple of the unit, and with two
+// decimals otherwise.
 func FormatKiB(kib int64) string {
 	units := [...]string{"KiB", "MiB", "GiB", "TiB", "PiB"}
-	unit, per := 0, int64(1)
-	for unit < len(units)-1 && kib/per >= 1024 {
-		unit, per = unit+1, per*1024
+	unit, factor := 0, int64(1)
+	for unit < len(units)-1 && kib/factor >= 1024 {
+		unit, factor = unit+1, factor*1024
 	}
-	if kib%per == 0 {
-		return fmt.Sprintf("%d %s", kib/per, units[unit])
+	if kib%factor == 0 {
+		return fmt.Sprintf("%d %s", kib/factor, units[unit])
 	}
-	return fmt.Sprintf("%.2f %s", float64(kib)/float64(per), units[unit])
+	return fmt.Sprintf("%.2f %s", float64(kib)/float64(factor), units[unit])
 }

@@ -15,12 +15,12 @@ func TestParseSize(t *testing.T) {
 		"1 TiB": 1 << 30, "2pb": 1953125000000, " 7k ": 7, "0": 0,
 	} {
 		if got, err := ParseSizeKiB(text, "GiB"); err != nil || got != want {
-			t.Errorf("%q gives %d, %v, want %d", text, got, err, want)
+			t.Errorf("ParseSizeKiB(%q) = %d, %v, want %d", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"", "G", "-1G", "1.5G", "1X", "1GiBB", "99999999999999999999", "9223372036854775807P"} {
 		if got, err := ParseSizeKiB(text, "GiB"); err == nil || !strings.Contains(err.Error(), "'") {
-			t.Errorf("%q gives %d, %v", text, got, err)
+			t.Errorf("ParseSizeKiB(%q) = %d, %v, want an error", text, got, err)
 		}
 	}
 }
@@ -28,12 +28,12 @@ func TestParseSize(t *testing.T) {
 func TestFormatSize(t *testing.T) {
 	for kib, want := range map[int64]string{0: "0 KiB", 1023: "1023 KiB", 1024: "1 MiB", 1536: "1.50 MiB", 10 << 20: "10 GiB", 1 << 50: "1024 PiB"} {
 		if got := FormatKiB(kib); got != want {
-			t.Errorf("%d gives %s, want %s", kib, got, want)
+			t.Errorf("FormatKiB(%d) = %s, want %s", kib, got, want)
 		}
 	}
 }
 
-// Sizes are rounded up to whole KiB, however large the number.
+// TestParseSizeRoundsUp checks that sizes of any magnitude are rounded up to a multiple of 1 KiB.
 func TestParseSizeRoundsUp(t *testing.T) {
 	units := map[string]int64{"B": 1, "S": 512, "kB": 1000, "K": 1024, "GB": 1e9, "PiB": 1 << 50}
 	rapid.Check(t, func(t *rapid.T) {
@@ -44,12 +44,12 @@ func TestParseSizeRoundsUp(t *testing.T) {
 		got, err := ParseSizeKiB(strconv.FormatUint(n, 10)+unit, "B")
 		if !want.IsInt64() {
 			if err == nil {
-				t.Fatalf("%d%s gives %d", n, unit, got)
+				t.Fatalf("ParseSizeKiB(%d%s) = %d, want an overflow error", n, unit, got)
 			}
 			return
 		}
 		if err != nil || got != want.Int64() {
-			t.Fatalf("%d%s gives %d, %v, want %s", n, unit, got, err, want)
+			t.Fatalf("ParseSizeKiB(%d%s) = %d, %v, want %s", n, unit, got, err, want)
 		}
 	})
 }
@@ -59,8 +59,8 @@ func FuzzParseSize(f *testing.F) {
 	f.Add("1 PiB")
 	f.Fuzz(func(t *testing.T, s string) {
 		if got, err := ParseSizeKiB(s, "KiB"); err == nil {
-			if again, err := ParseSizeKiB(strconv.FormatInt(got, 10)+"KiB", "GiB"); err != nil || again != got {
-				t.Fatalf("%q gives %d, then %d, %v", s, got, again, err)
+			if reparsed, err := ParseSizeKiB(strconv.FormatInt(got, 10)+"KiB", "GiB"); err != nil || reparsed != got {
+				t.Fatalf("%q was parsed as %d and reparsed as %d, %v", s, got, reparsed, err)
 			}
 		}
 	})

@@ -9,10 +9,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-// CheckStack checks a layer stack, top first. A stack without STORAGE gets it at
-// the bottom, with a warning; an empty list stays empty and means that none was
-// asked for.
-func CheckStack(stack []v1.LayerType) ([]v1.LayerType, []v1.ApiCallRc, *apierror.Fault) {
+// CheckStack validates and normalizes a layer stack, top layer first. If STORAGE is missing, it is added at
+// the bottom with a warning. An empty stack stays empty and means that no stack was specified.
+func CheckStack(stack []v1.LayerType) ([]v1.LayerType, []v1.ApiCallRc, *apierror.Error) {
 	if len(stack) == 0 {
 		return nil, nil, nil
 	}
@@ -20,7 +19,7 @@ func CheckStack(stack []v1.LayerType) ([]v1.LayerType, []v1.ApiCallRc, *apierror
 	for i, l := range stack {
 		out[i] = v1.LayerType(strings.ToUpper(string(l)))
 		if _, known := capability.LayerOf(out[i]); !known {
-			return nil, nil, apierror.New(v1.FailInvalidLayerKind, "'%s' is not a layer.", shown(string(l))).
+			return nil, nil, apierror.New(v1.FailInvalidLayerKind, "'%s' is not a layer.", printable(string(l))).
 				Because("field 'layer_stack' has an unknown value").
 				Fix("Use %s, top to bottom.", capability.LayerNames())
 		}
@@ -31,7 +30,7 @@ func CheckStack(stack []v1.LayerType) ([]v1.LayerType, []v1.ApiCallRc, *apierror
 		warnings = append(warnings, v1.ApiCallRc{RetCode: v1.WarnStorageKindAdded,
 			Message:    "The layer STORAGE was added at the bottom of the layer stack.",
 			Cause:      "Every stack ends with the layer STORAGE.",
-			Correction: "Name STORAGE last in the layer list."})
+			Correction: "Specify STORAGE last in the layer list."})
 	}
 	if f := checkOrder(out); f != nil {
 		return nil, nil, f
@@ -39,31 +38,31 @@ func CheckStack(stack []v1.LayerType) ([]v1.LayerType, []v1.ApiCallRc, *apierror
 	return out, warnings, nil
 }
 
-func checkOrder(stack []v1.LayerType) *apierror.Fault {
+func checkOrder(stack []v1.LayerType) *apierror.Error {
 	for i, l := range stack {
 		if slices.Contains(stack[:i], l) {
-			return badStack(stack, "the layer %s is named twice", "Name every layer once.", l)
+			return invalidStack(stack, "the layer %s is listed twice", "List each layer only once.", l)
 		}
 	}
 	for i, l := range stack[:len(stack)-1] {
-		row, _ := capability.LayerOf(l)
-		if len(row.Below) == 0 {
-			return badStack(stack, "the layer %s is not the last one", "Put it at the end.", l)
+		layer, _ := capability.LayerOf(l)
+		if len(layer.Below) == 0 {
+			return invalidStack(stack, "the layer %s is not the last one", "Put it at the end.", l)
 		}
-		if next := stack[i+1]; !slices.Contains(row.Below, next) {
-			f := badStack(stack, "the layer "+string(next)+" cannot lie directly below %s", "", l)
-			return f.Fix("Below %s use one of: %s.", l, JoinLayers(row.Below, ", "))
+		if next := stack[i+1]; !slices.Contains(layer.Below, next) {
+			f := invalidStack(stack, "the layer "+string(next)+" cannot be directly below %s", "", l)
+			return f.Fix("Below %s use one of: %s.", l, JoinLayers(layer.Below, ", "))
 		}
 	}
 	return nil
 }
 
-func badStack(stack []v1.LayerType, why, fix string, l v1.LayerType) *apierror.Fault {
-	return apierror.New(v1.FailInvalidLayerStack, "The layer stack %s is not possible.", JoinLayers(stack, ",")).
-		Because("field 'layer_stack': "+why, l).Fix("%s", fix)
+func invalidStack(stack []v1.LayerType, reason, correction string, l v1.LayerType) *apierror.Error {
+	return apierror.New(v1.FailInvalidLayerStack, "The layer stack %s is invalid.", JoinLayers(stack, ",")).
+		Because("field 'layer_stack': "+reason, l).Fix("%s", correction)
 }
 
-// JoinLayers writes a stack, top first.
+// JoinLayers formats a stack, top layer first, with sep between the layers.
 func JoinLayers(stack []v1.LayerType, sep string) string {
 	parts := make([]string, len(stack))
 	for i, l := range stack {
@@ -72,9 +71,8 @@ func JoinLayers(stack []v1.LayerType, sep string) string {
 	return strings.Join(parts, sep)
 }
 
-// ChooseStack is the stack that counts: that of the request, else of the
-// definition, else of the group, else the default, which has LUKS where a volume
-// is to be encrypted.
+// ChooseStack returns the effective layer stack: the first non-empty stack of the request, the definition and
+// the group. If all are empty, it returns the default stack, which includes LUKS if encrypted is set.
 func ChooseStack(request, definition, group []v1.LayerType, encrypted bool) []v1.LayerType {
 	for _, s := range [][]v1.LayerType{request, definition, group} {
 		if len(s) > 0 {

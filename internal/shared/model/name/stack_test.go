@@ -26,19 +26,20 @@ func TestCheckStack(t *testing.T) {
 	} {
 		got, warnings, f := CheckStack(layers(in))
 		if f != nil || JoinLayers(got, ",") != want {
-			t.Errorf("%s gives %v, %v", in, got, f)
+			t.Errorf("CheckStack(%s) = %v, %v", in, got, f)
 		}
 		if added := want != "" && !strings.Contains(strings.ToUpper(in), "STORAGE"); added != (len(warnings) == 1) {
-			t.Errorf("%s warns %v", in, warnings)
+			t.Errorf("CheckStack(%s): unexpected warnings %v", in, warnings)
 		}
 	}
 	for in, want := range map[string]string{
-		"DRBD,DRBD,STORAGE": "named twice", "STORAGE,DRBD": "STORAGE is not the last", "LUKS,DRBD,STORAGE": "DRBD cannot lie directly below LUKS",
-		"NVME,DRBD,STORAGE": "DRBD cannot", "LUKS,CACHE,STORAGE": "CACHE cannot", "WRITECACHE,DRBD": "DRBD cannot", "STORAGE,STORAGE": "named twice",
+		"DRBD,DRBD,STORAGE": "listed twice", "STORAGE,DRBD": "STORAGE is not the last", "LUKS,DRBD,STORAGE": "DRBD cannot be directly below LUKS",
+		"NVME,DRBD,STORAGE": "DRBD cannot", "LUKS,CACHE,STORAGE": "CACHE cannot", "WRITECACHE,DRBD": "DRBD cannot", "STORAGE,STORAGE": "listed twice",
 	} {
 		_, _, f := CheckStack(layers(in))
-		if f == nil || f.Code != v1.FailInvalidLayerStack || !strings.Contains(f.Cause, want) || f.Correction == "" {
-			t.Errorf("%s gives %+v", in, f)
+		rejected := f != nil && f.Code == v1.FailInvalidLayerStack
+		if !rejected || !strings.Contains(f.Cause, want) || f.Correction == "" {
+			t.Errorf("CheckStack(%s) = %+v", in, f)
 		}
 	}
 	if _, _, f := CheckStack(layers("DRBD,TAPE")); f == nil || f.Code != v1.FailInvalidLayerKind || !strings.Contains(f.Message, "TAPE") {
@@ -46,11 +47,11 @@ func TestCheckStack(t *testing.T) {
 	}
 }
 
-func TestCheckStackKeepsItsArgument(t *testing.T) {
+func TestCheckStackDoesNotModifyArgument(t *testing.T) {
 	in := make([]v1.LayerType, 1, 4)
 	in[0] = "drbd"
 	if _, _, f := CheckStack(in); f != nil || in[0] != "drbd" || in[:2][1] != "" {
-		t.Error("the given list was changed", in[:2], f)
+		t.Error("CheckStack modified its argument:", in[:2], f)
 	}
 }
 
@@ -58,7 +59,7 @@ func TestChooseStack(t *testing.T) {
 	a, b, c := layers("STORAGE"), layers("LUKS,STORAGE"), layers("NVME,STORAGE")
 	for i, got := range [][]v1.LayerType{ChooseStack(a, b, c, true), ChooseStack(nil, b, c, false), ChooseStack(nil, nil, c, false)} {
 		if want := [][]v1.LayerType{a, b, c}[i]; !slices.Equal(got, want) {
-			t.Errorf("%d gives %v", i, got)
+			t.Errorf("case %d: got %v", i, got)
 		}
 	}
 	if got := JoinLayers(ChooseStack(nil, nil, nil, true), ","); got != "DRBD,LUKS,STORAGE" {
@@ -76,7 +77,7 @@ func TestMixing(t *testing.T) {
 	} {
 		a, b, _ := strings.Cut(pair, " ")
 		if Mix(v1.ProviderKind(a), v1.ProviderKind(b)) != want || Mix(v1.ProviderKind(b), v1.ProviderKind(a)) != want {
-			t.Errorf("%s is not %d", pair, want)
+			t.Errorf("Mix(%s) is not %d", pair, want)
 		}
 	}
 	mixed := []v1.ProviderKind{v1.ProviderKindLvm, v1.ProviderKindDiskless, v1.ProviderKindZfs}
@@ -92,8 +93,9 @@ func TestMixing(t *testing.T) {
 		{nil, false, false, ""},
 	} {
 		f := CheckMix(tt.kinds, tt.allowed, tt.capable)
-		if (f == nil) != (tt.cause == "") || f != nil && (!strings.Contains(f.Cause, tt.cause) || f.Correction == "") {
-			t.Errorf("%v gives %v", tt.kinds, f)
+		wrongDetails := f != nil && (!strings.Contains(f.Cause, tt.cause) || f.Correction == "")
+		if (f == nil) != (tt.cause == "") || wrongDetails {
+			t.Errorf("CheckMix(%v) = %v", tt.kinds, f)
 		}
 	}
 }

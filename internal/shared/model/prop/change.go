@@ -7,28 +7,28 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Op is what happened to a property.
+// Op is the kind of a property change.
 type Op int
 
-// What can happen to a property.
+// Kinds of property changes.
 const (
 	Set Op = iota
 	Replaced
 	Deleted
-	// Deprecated is no change but advice about a key that was given.
+	// Deprecated is not a change but a warning about a key in the request.
 	Deprecated
 )
 
-// Change is what a modification did to one property.
+// Change is the effect of a modification on one property.
 type Change struct {
 	Op  Op
 	Key string
-	// Old and New are empty where there was or is no value.
+	// Old and New are empty if the property was not set before or is not set afterwards.
 	Old, New string
 	advice   string
 }
 
-// RC is the change as an entry of an API answer. It does not show values.
+// RC returns the change as an entry of an API response. It never includes values.
 func (c Change) RC() v1.ApiCallRc {
 	switch c.Op {
 	case Deprecated:
@@ -41,7 +41,7 @@ func (c Change) RC() v1.ApiCallRc {
 	return v1.ApiCallRc{RetCode: v1.Modified, Message: "Property '" + c.Key + "' set."}
 }
 
-// diff lists what makes old into next, sorted by key.
+// diff returns the changes from old to next, sorted by key.
 func diff(old, next map[string]string) []Change {
 	keys := make([]string, 0, len(next))
 	for key, value := range next {

@@ -7,72 +7,73 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// Check tells whether a user may set a property on an object, and gives the value
-// in the form in which it is kept.
-func Check(class Class, key, value string) (string, *apierror.Fault) {
-	key, f := NormalKey(key)
+// Check validates that a user may set the property on the given class, and returns the value in the
+// normalized form in which it is stored.
+func Check(class Class, key, value string) (string, *apierror.Error) {
+	key, f := NormalizeKey(key)
 	if f != nil {
 		return "", f
 	}
 	p, ok := Find(class, key)
 	if !ok {
-		return "", unknown(class, key)
+		return "", unknownKeyError(class, key)
 	}
 	if p.ReadOnly != "" {
-		return "", readOnly(p, class, key)
+		return "", readOnlyError(p, class, key)
 	}
-	kept, f := p.check(key, value)
-	if f == nil && p.Refused != "" && (p.Only == "" || !strings.EqualFold(kept, p.Only)) {
-		return "", apierror.New(v1.FailInvalidProp, "Property '%s' cannot be set to '%s'.", key, brief(value)).
-			Because("what that stands for is not done here").Fix("%s", p.Refused)
+	normalized, f := p.check(key, value)
+	isException := p.Only != "" && strings.EqualFold(normalized, p.Only)
+	if f == nil && p.Rejected != "" && !isException {
+		return "", apierror.New(v1.FailInvalidProp, "Property '%s' cannot be set to '%s'.", key, printable(value)).
+			Because("Holdfast does not implement this behavior").Fix("%s", p.Rejected)
 	}
-	return kept, f
+	return normalized, f
 }
 
-func (p *Property) check(key, value string) (string, *apierror.Fault) {
-	if rest, below := strings.CutPrefix(key, p.Key); below && p.shape != nil {
-		if why := p.shape(rest); why != "" {
-			return "", apierror.New(v1.FailInvalidProp, "'%s' is not a valid property key.", brief(key)).
-				Because("%s", why).Fix("%s", p.Help)
+func (p *Property) check(key, value string) (string, *apierror.Error) {
+	if rest, inNamespace := strings.CutPrefix(key, p.Key); inNamespace && p.checkSubkey != nil {
+		if problem := p.checkSubkey(rest); problem != "" {
+			return "", apierror.New(v1.FailInvalidProp, "'%s' is not a valid property key.", printable(key)).
+				Because("%s", problem).Fix("%s", p.Help)
 		}
 	}
-	kept, why := p.Rule.accept(value)
-	if why == "" {
-		return kept, nil
+	normalized, problem := p.Rule.accept(value)
+	if problem == "" {
+		return normalized, nil
 	}
-	shown := "'" + brief(value) + "'"
+	quoted := "'" + printable(value) + "'"
 	if p.Secret {
-		shown = "The given value"
+		quoted = "The given value"
 	}
-	words := p.Rule.Words()
+	expected := p.Rule.Description()
 	if inUnits := p.Rule.Scale == 'k' || p.Rule.Scale == 's'; p.Unit != "" && !inUnits {
-		words += " (" + p.Unit + ")"
+		expected += " (" + p.Unit + ")"
 	}
-	return "", apierror.New(v1.FailInvalidProp, "%s is not a valid value for property '%s'.", shown, key).
-		Because("%s", why).Fix("Use %s.", words)
+	return "", apierror.New(v1.FailInvalidProp, "%s is not a valid value for property '%s'.", quoted, key).
+		Because("%s", problem).Fix("Use %s.", expected)
 }
 
-func readOnly(p *Property, class Class, key string) *apierror.Fault {
-	return apierror.New(v1.FailInvalidProp, "Property '%s' of %s cannot be changed.", key, class.Words()).
-		Because("the system itself keeps it").Fix("%s", p.ReadOnly)
+func readOnlyError(p *Property, class Class, key string) *apierror.Error {
+	return apierror.New(v1.FailInvalidProp, "Property '%s' of %s cannot be changed.", key, class.DisplayName()).
+		Because("it is managed by the system").Fix("%s", p.ReadOnly)
 }
 
-func unknown(class Class, key string) *apierror.Fault {
-	f := apierror.New(v1.FailInvalidProp, "Property '%s' cannot be set on %s.", brief(key), class.Words())
-	if p, ok := index().anywhere[key]; ok && p.ReadOnly == "" {
-		return f.Because("it is for other objects only").Fix("Set it on %s.", orList(wordsOf(p.Classes())))
+func unknownKeyError(class Class, key string) *apierror.Error {
+	f := apierror.New(v1.FailInvalidProp, "Property '%s' cannot be set on %s.", printable(key), class.DisplayName())
+	if p, ok := index().byKey[key]; ok && p.ReadOnly == "" {
+		return f.Because("it applies to other objects only").Fix("Set it on %s.", orList(displayNames(p.Classes())))
 	}
 	f.Because("the key is not known for this object")
-	if near := nearest(class, key); near != "" {
-		return f.Fix("Did you mean '%s'? For data of your own use a key below 'Aux/', such as 'Aux/%s'.", near, brief(key))
+	if suggestion := suggestKey(class, key); suggestion != "" {
+		return f.Fix("Did you mean '%s'? To store your own data, use a key below 'Aux/', such as 'Aux/%s'.", suggestion, printable(key))
 	}
-	return f.Fix("For data of your own use a key below 'Aux/', such as 'Aux/%s'.", brief(key))
+	return f.Fix("To store your own data, use a key below 'Aux/', such as 'Aux/%s'.", printable(key))
 }
 
-func wordsOf(classes []Class) []string {
+func displayNames(classes []Class) []string {
 	out := make([]string, len(classes))
 	for i, c := range classes {
-		out[i] = c.Words()
+		out[i] = c.DisplayName()
 	}
 	return out
 }

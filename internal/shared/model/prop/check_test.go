@@ -9,8 +9,8 @@ import (
 
 func TestCheckAccepts(t *testing.T) {
 	for _, tt := range []struct {
-		class            Class
-		key, value, kept string
+		class                  Class
+		key, value, normalized string
 	}{
 		{Controller, "DrbdOptions/auto-add-quorum-tiebreaker", "True", "true"},
 		{ResourceDefinition, "DrbdOptions/ExactSize", "no", "false"},
@@ -45,52 +45,52 @@ func TestCheckAccepts(t *testing.T) {
 		{Controller, "BackupShipping/MaxConcurrentBackupsPerNode", "-1", "-1"},
 	} {
 		kept, f := Check(tt.class, tt.key, tt.value)
-		if f != nil || kept != tt.kept {
-			t.Errorf("%s %s=%q gives %q, %v", tt.class, tt.key, tt.value, kept, f)
+		if f != nil || kept != tt.normalized {
+			t.Errorf("Check(%s, %s, %q) = %q, %v", tt.class, tt.key, tt.value, kept, f)
 		}
 	}
 }
 
-func TestCheckRefuses(t *testing.T) {
+func TestCheckRejects(t *testing.T) {
 	for _, tt := range []struct {
 		class      Class
 		key, value string
-		// what the answer must tell
+		// Expected substrings of the error.
 		message, cause, correction string
 	}{
 		{ResourceDefinition, "DrbdOptions/Net/protcol", "C", "protcol", "not known", "DrbdOptions/Net/protocol"},
 		{ResourceDefinition, "quorum", "off", "quorum", "not known", "DrbdOptions/Resource/quorum"},
 		{ResourceDefinition, "my-own", "x", "a resource definition", "not known", "Aux/my-own"},
 		{Node, "DrbdOptions/Net/protocol", "C", "a node", "other objects", "a resource connection"},
-		{Node, "NodeUname", "x", "NodeUname", "system", "Leave it out"},
-		{Volume, "Satellite/Device/Symlinks/0", "/dev/x", "Symlinks", "system", "Leave"},
+		{Node, "NodeUname", "x", "NodeUname", "system", "Omit it"},
+		{Volume, "Satellite/Device/Symlinks/0", "/dev/x", "Symlinks", "system", "Omit"},
 		{Controller, "DrbdOptions/Net/ping-int", "121", "'121'", "out of range", "1 to 120"},
-		{Controller, "DrbdOptions/Net/ping-int", "1d", "'1d'", "not a whole number", "(seconds)"},
+		{Controller, "DrbdOptions/Net/ping-int", "1d", "'1d'", "not an integer", "(seconds)"},
 		{Controller, "DrbdOptions/PeerDevice/c-max-rate", "5G", "'5G'", "out of range", "in KiB"},
 		{Controller, "DrbdOptions/PeerDevice/c-max-rate", "1kk", "'1kk'", "more than one unit", ""},
-		{Controller, "DrbdOptions/Net/sndbuf-size", "99999999999999999999G", "", "not a whole number", ""},
+		{Controller, "DrbdOptions/Net/sndbuf-size", "99999999999999999999G", "", "not an integer", ""},
 		{Controller, "DrbdOptions/Net/sndbuf-size", "9000000000000000000G", "", "out of range", ""},
-		{Controller, "DrbdOptions/Net/sndbuf-size", "-1", "", "not a whole number", ""},
+		{Controller, "DrbdOptions/Net/sndbuf-size", "-1", "", "not an integer", ""},
 		{Controller, "DrbdOptions/Resource/quorum", "33", "'33'", "out of range", "1 to 32, or off, majority or all"},
-		{Controller, "DrbdOptions/Net/protocol", "D", "'D'", "none of the known words", "A, B or C"},
+		{Controller, "DrbdOptions/Net/protocol", "D", "'D'", "not one of the allowed values", "A, B or C"},
 		{Controller, "DrbdOptions/auto-verify-algo-disable", "maybe", "'maybe'", "neither true nor false", "true or false"},
 		{Controller, "TcpPortAutoRange", "7999-7000", "", "ends before it starts", "7000-7999"},
 		{Controller, "TcpPortAutoRange", "0-10", "", "between 1 and 65535", ""},
 		{Controller, "MinorNrAutoRange", "1-2,5-6", "", "more than one range", ""},
 		{Controller, "MaxOversubscriptionRatio", "NaN", "", "out of range", "0 to 1000"},
 		{Controller, "MaxOversubscriptionRatio", "lots", "", "not a number", ""},
-		{StoragePool, "StorDriver/StorPoolName", "-vg", "'-vg'", "right form", "not '-'"},
+		{StoragePool, "StorDriver/StorPoolName", "-vg", "'-vg'", "expected format", "not starting with '-'"},
 		{Controller, "DrbdOptions/Handlers/fence-peer", "a\nb", "", "control character", ""},
 		{ResourceConnection, "Paths/p1", "eth0", "", "node is missing", "Paths/<path>/<node>"},
 		{ResourceConnection, "Paths/p1/a/b", "eth0", "", "form Paths/<path>/<node>", ""},
-		{ResourceDefinition, "files/etc/../shadow", "true", "", "path of a file", ""},
+		{ResourceDefinition, "files/etc/../shadow", "true", "", "not a valid file path", ""},
 		{Controller, strings.Repeat("x", 257), "1", "", "longer than 256", ""},
 		{Controller, "//", "1", "", "empty", ""},
 		{Controller, "Aux", "1", "", "not known", ""},
 	} {
 		_, f := Check(tt.class, tt.key, tt.value)
 		if f == nil {
-			t.Errorf("%s %s=%q is accepted", tt.class, tt.key, tt.value)
+			t.Errorf("%s %s=%q is accepted, want an error", tt.class, tt.key, tt.value)
 			continue
 		}
 		if f.Code != v1.FailInvalidProp || f.Correction == "" {
@@ -111,14 +111,14 @@ func TestSecretsAreNotShown(t *testing.T) {
 			}
 			_, f := Check(class, p.Key, secret)
 			if f == nil {
-				t.Errorf("%s takes a control character", p.Key)
+				t.Errorf("%s accepts a control character", p.Key)
 				continue
 			}
 			if strings.Contains(f.Error()+f.Correction+f.Details, "hunter2") {
-				t.Errorf("%s shows its value: %v", p.Key, f)
+				t.Errorf("the error for %s reveals its value: %v", p.Key, f)
 			}
 			if !IsSecret(p.Key) {
-				t.Errorf("%s is not known as a secret", p.Key)
+				t.Errorf("IsSecret(%s) = false, want true", p.Key)
 			}
 		}
 	}
@@ -138,15 +138,15 @@ func FuzzCheck(f *testing.F) {
 	f.Add("//Aux/x", "é")
 	f.Fuzz(func(t *testing.T, key, value string) {
 		for _, class := range Classes() {
-			kept, refused := Check(class, key, value)
-			if refused != nil {
-				if refused.Correction == "" || refused.Cause == "" || refused.Message == "" {
-					t.Fatalf("%q=%q is refused without help: %+v", key, value, refused)
+			normalized, rejection := Check(class, key, value)
+			if rejection != nil {
+				if rejection.Correction == "" || rejection.Cause == "" || rejection.Message == "" {
+					t.Fatalf("error for %q=%q has no message, cause or correction: %+v", key, value, rejection)
 				}
 				continue
 			}
-			if again, refused := Check(class, key, kept); refused != nil || again != kept {
-				t.Fatalf("%q=%q is kept as %q, which gives %q, %v", key, value, kept, again, refused)
+			if again, rejection := Check(class, key, normalized); rejection != nil || again != normalized {
+				t.Fatalf("%q=%q is normalized to %q, and that to %q, %v", key, value, normalized, again, rejection)
 			}
 		}
 	})

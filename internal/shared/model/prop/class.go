@@ -1,6 +1,6 @@
 package prop
 
-// Class is the kind of object that a property is set on, as the API spells it.
+// Class is the kind of object on which a property is set. The values are those of the API.
 type Class string
 
 // Classes of objects with properties.
@@ -25,13 +25,12 @@ const (
 	DRBDProxyZstd         Class = "DRBD_PROXY_ZSTD"
 )
 
-// set is a set of classes.
-type set uint32
+// classSet is a bit set of classes.
+type classSet uint32
 
-// Sets by which the tables say where a property belongs. A group takes what its
-// definitions take.
+// Class sets for use in the property tables. A group accepts the same properties as its definitions.
 const (
-	ctrl set = 1 << iota
+	ctrl classSet = 1 << iota
 	node
 	pool
 	poolDef
@@ -56,15 +55,15 @@ const (
 	objects = ctrl | node | pool | poolDef | def | volume | res | vol | conn | snap
 )
 
-// Classes lists all classes, in the order of their bits.
+// Classes returns all classes in the order of their bits.
 func Classes() []Class {
 	return []Class{Controller, Node, StoragePool, StoragePoolDefinition, ResourceGroup, VolumeGroup, ResourceDefinition,
 		VolumeDefinition, Resource, Volume, NodeConnection, ResourceConnection, Snapshot,
 		DRBDProxy, DRBDProxyLZ4, DRBDProxyLZMA, DRBDProxyZlib, DRBDProxyZstd}
 }
 
-// classes lists the members of the set.
-func (s set) classes() []Class {
+// classes returns the members of the set.
+func (s classSet) classes() []Class {
 	var out []Class
 	for i, c := range Classes() {
 		if s&(1<<i) != 0 {
@@ -74,8 +73,8 @@ func (s set) classes() []Class {
 	return out
 }
 
-// bit is the class as a set of one; empty for an unknown class.
-func (c Class) bit() set {
+// bit returns the set that contains only c, or the empty set if c is unknown.
+func (c Class) bit() classSet {
 	for i, k := range Classes() {
 		if k == c {
 			return 1 << i
@@ -84,8 +83,8 @@ func (c Class) bit() set {
 	return 0
 }
 
-// Words names the class as people do.
-func (c Class) Words() string {
+// DisplayName returns the name of the class, with an article, for use in messages.
+func (c Class) DisplayName() string {
 	switch c {
 	case Controller:
 		return "the controller"

@@ -1,11 +1,10 @@
-// Package prop knows every property that objects may have: its key, the objects it
-// can be set on, the rule for its value, its default and what it does. It checks
-// changes of properties and finds out which object's value counts.
+// Package prop is the catalog of object properties. For each property it defines the key, the classes of
+// objects on which it can be set, the valid values, the default and the help text. The package validates
+// property changes and resolves inherited values.
 //
-// One row in a table is all that a property needs: checks, suggestions and the
-// properties/info calls derive from it.
+// A new property needs only one table entry. Validation, spelling suggestions and the properties/info
+// endpoints are derived from it.
 //
-// Invariant: everything is a pure function. A change of properties is applied as a
-// whole or not at all, and a refusal names the key, the cause and the correction;
-// it never shows the value of a secret.
+// All functions are pure. A modification is applied completely or not at all. An error names the key, the
+// cause and the correction, and never includes the value of a secret.
 package prop

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// drbdOptions are the rows of DRBD's own options, which an object takes.
+// drbdOptions returns the entries of the native DRBD options that can be set on a class.
 func drbdOptions(class Class) []Property {
 	var out []Property
 	for _, p := range List(class) {
@@ -21,26 +21,26 @@ func drbdOptions(class Class) []Property {
 	return out
 }
 
-// Every option is checked by type and range on every object, and the refusal says
-// what would be right.
+// TestDRBDOptionsAreValidated checks that the type and range of every DRBD option are validated on every
+// class, and that the error includes a correction.
 func TestDRBDOptionsAreValidated(t *testing.T) {
 	count := map[Class]int{}
 	for _, class := range Classes() {
 		for _, p := range drbdOptions(class) {
 			count[class]++
-			for _, bad := range badValues(&p) {
-				_, f := Check(class, p.Key, bad)
+			for _, invalid := range invalidValues(&p) {
+				_, f := Check(class, p.Key, invalid)
 				if f == nil {
-					t.Errorf("%s on %s takes %q", p.Key, class, bad)
+					t.Errorf("%s on %s accepts %q", p.Key, class, invalid)
 					continue
 				}
 				if !strings.Contains(f.Message, p.Key) || f.Correction == "" {
-					t.Errorf("%s on %s: %q is refused with %q, %q", p.Key, class, bad, f.Message, f.Correction)
+					t.Errorf("%s on %s: %q is rejected with %q, %q", p.Key, class, invalid, f.Message, f.Correction)
 				}
 			}
-			for _, good := range goodValues(&p) {
-				if _, f := Check(class, p.Key, good); f != nil {
-					t.Errorf("%s on %s does not take %q: %v", p.Key, class, good, f)
+			for _, valid := range validValues(&p) {
+				if _, f := Check(class, p.Key, valid); f != nil {
+					t.Errorf("%s on %s rejects %q: %v", p.Key, class, valid, f)
 				}
 			}
 		}
@@ -49,12 +49,12 @@ func TestDRBDOptionsAreValidated(t *testing.T) {
 		VolumeDefinition: 18, VolumeGroup: 18, Volume: 18}
 	for class, n := range want {
 		if count[class] < n {
-			t.Errorf("%s takes %d of DRBD's options, at least %d are meant for it", class, count[class], n)
+			t.Errorf("%s accepts %d DRBD options, want at least %d", class, count[class], n)
 		}
 	}
 }
 
-func badValues(p *Property) []string {
+func invalidValues(p *Property) []string {
 	switch r := p.Rule; r.Kind {
 	case KindYesNo:
 		return []string{"maybe", "1", ""}
@@ -72,7 +72,7 @@ func badValues(p *Property) []string {
 	return []string{"two\nlines"}
 }
 
-func goodValues(p *Property) []string {
+func validValues(p *Property) []string {
 	switch r := p.Rule; r.Kind {
 	case KindYesNo:
 		return []string{"yes", "no", "YES"}

@@ -12,7 +12,8 @@ import (
 	"testing"
 )
 
-// passedThrough are the namespaces whose keys take effect without the code naming each of them.
+// passedThrough lists the namespaces whose keys take effect although the code does not name them
+// individually.
 var passedThrough = []string{
 	// Read by users and by clients such as CSI drivers.
 	"Aux/",
@@ -21,15 +22,15 @@ var passedThrough = []string{
 	"DrbdOptions/Resource/", "DrbdOptions/Proxy/", "DrbdOptions/ProxyCompression/",
 }
 
-func allRows() []Property { return slices.Concat(append(tables(), namespaceTable())...) }
+func allEntries() []Property { return slices.Concat(append(tables(), namespaceTable())...) }
 
-// TestNoPropertyIsIgnored fails for a property that can be set, is read nowhere and gives no warning.
+// TestNoPropertyIsIgnored fails if a property can be set but is never read and causes no warning.
 func TestNoPropertyIsIgnored(t *testing.T) {
 	files := productLiterals(t)
-	for _, p := range allRows() {
-		declared := p.Deprecated != "" || p.Refused != "" || p.ReadOnly != ""
+	for _, p := range allEntries() {
+		declared := p.Deprecated != "" || p.Rejected != "" || p.ReadOnly != ""
 		passed := slices.ContainsFunc(passedThrough, func(ns string) bool { return strings.HasPrefix(p.Key, ns) })
-		if !declared && !passed && !slices.ContainsFunc(files, func(f literals) bool { return f.name(p.Key) }) {
+		if !declared && !passed && !slices.ContainsFunc(files, func(f literals) bool { return f.containsKey(p.Key) }) {
 			t.Errorf("no code reads %s: implement it, set Deprecated, or add it to passedThrough", p.Key)
 		}
 	}
@@ -45,14 +46,14 @@ func TestPropertiesWithoutEffectWarn(t *testing.T) {
 			t.Fatalf("%s is not stored: %v", key, f)
 		}
 		if rc := changes[0].RC(); !rc.RetCode.IsWarning() || !strings.Contains(rc.Correction, "no effect") {
-			t.Errorf("%s gives %+v", key, rc)
+			t.Errorf("setting %s returns %+v, want a warning", key, rc)
 		}
 	}
 	_, changes, _ := Modify(Controller, nil, map[string]string{"Autoplacer/Weights/MaxFreeSpace": "2"}, nil, nil)
 	if len(changes) != 1 || changes[0].Op != Set {
-		t.Errorf("a weight that has an effect gives %+v", changes)
+		t.Errorf("setting an effective weight returns %+v, want no warning", changes)
 	}
-	for _, p := range allRows() {
+	for _, p := range allEntries() {
 		if p.Deprecated != "" && !strings.HasPrefix(p.Deprecated, "It has no effect") {
 			t.Errorf("the warning of %s does not say that it has no effect", p.Key)
 		}
@@ -62,17 +63,18 @@ func TestPropertiesWithoutEffectWarn(t *testing.T) {
 // literals is the set of string literals in one file.
 type literals map[string]bool
 
-// name reports whether the file has the key, whole or as a namespace and a last element.
-func (l literals) name(key string) bool {
+// containsKey reports whether the file contains the key, either in full or split into namespace and last
+// element.
+func (l literals) containsKey(key string) bool {
 	i := strings.LastIndexByte(key, '/') + 1
 	return l[key] || l[key[:i]] && l[key[i:]]
 }
 
-// productLiterals reads the controller and the satellite. It skips packages that only set, show or
-// copy properties.
+// productLiterals returns the string literals of the controller and the satellite. It skips packages that
+// only set, display or copy properties.
 func productLiterals(t *testing.T) (files []literals) {
 	t.Helper()
-	skipped := []string{"adopt", "cli", "sim", "testdata", "web"}
+	skipped := []string{"adopt", "cli", "sim", "testdata", "webui"}
 	err := filepath.WalkDir("../../..", func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -99,7 +101,7 @@ func literalsOf(f *ast.File) literals {
 	ast.Inspect(f, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.FuncDecl:
-			// The catalogue's own tables do not count, but the constants that it exports do.
+			// The catalog's tables do not count as uses, but its exported constants do.
 			return f.Name.Name != "prop"
 		case *ast.BasicLit:
 			if text, err := strconv.Unquote(n.Value); err == nil {

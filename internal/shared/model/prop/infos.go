@@ -2,12 +2,11 @@ package prop
 
 import "github.com/holdfast-storage/holdfast/api/v1"
 
-// Infos describes the properties that can be set on an object, for the
-// properties/info calls.
+// Infos describes the properties that can be set on a class, for the properties/info endpoints.
 func Infos(class Class) map[string]v1.PropsInfo {
 	out := map[string]v1.PropsInfo{}
 	for key, p := range index().byClass[class] {
-		if p.ReadOnly != "" || p.Refused != "" && p.Only == "" {
+		if p.ReadOnly != "" || p.Rejected != "" && p.Only == "" {
 			continue
 		}
 		out[key] = v1.PropsInfo{Info: p.info(), PropType: string(p.Rule.Kind), Value: p.Rule.Value(), Dflt: p.Default, Unit: p.Unit}

@@ -9,16 +9,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// Modify changes the properties of an object as a whole or not at all. All new
-// values are checked first; then they are set, then keys and whole namespaces are
-// deleted. Keys to delete that are not set are ignored. The given map stays as it
-// is; the result is never nil.
-func Modify(class Class, current, override map[string]string, deleteKeys, deleteNamespaces []string) (map[string]string, []Change, *apierror.Fault) {
+// Modify returns an object's properties after a change, which is applied completely or not at all. It
+// validates all new values, sets them, and then deletes the given keys and namespaces. Deleting a key that is
+// not set is not an error. Modify does not modify current, and on success it never returns a nil map.
+func Modify(class Class, current, override map[string]string, deleteKeys, deleteNamespaces []string) (map[string]string, []Change, *apierror.Error) {
 	values, warnings, f := checkAll(class, current, override)
 	if f != nil {
 		return nil, nil, f
 	}
-	doomed, f := checkDeletions(class, current, deleteKeys)
+	toDelete, f := checkDeletions(class, current, deleteKeys)
 	if f != nil {
 		return nil, nil, f
 	}
@@ -27,50 +26,49 @@ func Modify(class Class, current, override map[string]string, deleteKeys, delete
 		next = map[string]string{}
 	}
 	maps.Copy(next, values)
-	for _, key := range doomed {
+	for _, key := range toDelete {
 		delete(next, key)
 	}
-	for _, space := range deleteNamespaces {
-		prefix, f := NormalKey(space)
+	for _, namespace := range deleteNamespaces {
+		prefix, f := NormalizeKey(namespace)
 		if f != nil {
 			return nil, nil, f
 		}
 		maps.DeleteFunc(next, func(key, _ string) bool {
-			return strings.HasPrefix(key, prefix) && len(key) > len(prefix) && key[len(prefix)] == '/' && !isReadOnly(class, key)
+			return strings.HasPrefix(key, prefix+"/") && !isReadOnly(class, key)
 		})
 	}
 	return next, append(warnings, diff(current, next)...), nil
 }
 
-// checkAll checks all new values and gives them under the keys they are kept at. A
-// key that cannot be changed may be given with the value it has: clients send back
-// what they read.
-func checkAll(class Class, current, override map[string]string) (map[string]string, []Change, *apierror.Fault) {
+// checkAll validates all new values and returns them under their normalized keys. A read-only key is accepted
+// with its current value, because clients send back the properties that they read.
+func checkAll(class Class, current, override map[string]string) (map[string]string, []Change, *apierror.Error) {
 	values := make(map[string]string, len(override))
-	given := make(map[string]string, len(override))
+	rawKeys := make(map[string]string, len(override))
 	var warnings []Change
-	var first *apierror.Fault
+	var first *apierror.Error
 	var others []string
 	for _, raw := range slices.Sorted(maps.Keys(override)) {
 		key, value, warning, f := checkOne(class, current, raw, override[raw])
-		if f == nil && given[key] != "" && values[key] != value {
-			f = apierror.New(v1.FailInvalidProp, "Property '%s' is given twice with different values.", brief(key)).
-				Because("'%s' and '%s' are spellings of the same key", brief(given[key]), brief(raw)).Fix("Give it once.")
+		if f == nil && rawKeys[key] != "" && values[key] != value {
+			f = apierror.New(v1.FailInvalidProp, "Property '%s' is given twice with different values.", printable(key)).
+				Because("'%s' and '%s' refer to the same key", printable(rawKeys[key]), printable(raw)).Fix("Specify it only once.")
 		}
 		switch {
 		case f != nil && first == nil:
 			first = f
 		case f != nil:
-			others = append(others, "'"+brief(raw)+"'")
+			others = append(others, "'"+printable(raw)+"'")
 		default:
-			values[key], given[key] = value, raw
+			values[key], rawKeys[key] = value, raw
 			if warning != nil {
 				warnings = append(warnings, *warning)
 			}
 		}
 	}
 	if first != nil && len(others) > 0 {
-		first.Detail("Also refused: %s. Nothing was changed.", strings.Join(others, ", "))
+		first.Detail("Also rejected: %s. Nothing was changed.", strings.Join(others, ", "))
 	}
 	if first != nil {
 		return nil, nil, first
@@ -78,13 +76,13 @@ func checkAll(class Class, current, override map[string]string) (map[string]stri
 	return values, warnings, nil
 }
 
-func checkOne(class Class, current map[string]string, raw, value string) (string, string, *Change, *apierror.Fault) {
-	key, f := NormalKey(raw)
+func checkOne(class Class, current map[string]string, raw, value string) (string, string, *Change, *apierror.Error) {
+	key, f := NormalizeKey(raw)
 	if f != nil {
 		return "", "", nil, f
 	}
 	p, ok := Find(class, key)
-	if ok && (p.ReadOnly != "" || p.Refused != "") {
+	if ok && (p.ReadOnly != "" || p.Rejected != "") {
 		if old, set := current[key]; set && old == value {
 			return key, value, nil, nil
 		}
@@ -119,11 +117,11 @@ func Warnings(class Class, props map[string]string) []v1.ApiCallRc {
 	return out
 }
 
-// checkDeletions gives the keys to delete, with replaced ones under both names.
-func checkDeletions(class Class, current map[string]string, keys []string) ([]string, *apierror.Fault) {
+// checkDeletions returns the keys to delete. A renamed key is returned under both names.
+func checkDeletions(class Class, current map[string]string, keys []string) ([]string, *apierror.Error) {
 	var out []string
 	for _, raw := range keys {
-		key, f := NormalKey(raw)
+		key, f := NormalizeKey(raw)
 		if f != nil {
 			continue
 		}
@@ -133,7 +131,7 @@ func checkDeletions(class Class, current map[string]string, keys []string) ([]st
 			continue
 		}
 		if _, set := current[key]; set && p.ReadOnly != "" {
-			return nil, readOnly(p, class, key)
+			return nil, readOnlyError(p, class, key)
 		}
 		if p.ReplacedBy != "" {
 			out = append(out, p.ReplacedBy)

@@ -23,12 +23,12 @@ func TestModify(t *testing.T) {
 	if d := cmp.Diff(want, next); d != "" {
 		t.Error(d)
 	}
-	var said []string
+	var messages []string
 	for _, c := range changes {
-		said = append(said, c.RC().Message)
+		messages = append(messages, c.RC().Message)
 	}
-	wantSaid := []string{"Property 'Aux/b' changed.", "Property 'Aux/c' set.", "Property 'Paths/p/n1' deleted.", "Property 'Paths/p/n2' deleted."}
-	if d := cmp.Diff(wantSaid, said); d != "" {
+	wantMessages := []string{"Property 'Aux/b' changed.", "Property 'Aux/c' set.", "Property 'Paths/p/n1' deleted.", "Property 'Paths/p/n2' deleted."}
+	if d := cmp.Diff(wantMessages, messages); d != "" {
 		t.Error(d)
 	}
 }
@@ -38,12 +38,15 @@ func TestModifyConvertsFormerNames(t *testing.T) {
 	if f != nil || next["ExtCmd/WaitTimeout"] != "5000" || len(next) != 1 {
 		t.Fatal(next, f)
 	}
-	if len(changes) != 2 || changes[0].RC().RetCode != v1.WarnDeprecated || changes[0].RC().Correction == "" || changes[1].Key != "ExtCmd/WaitTimeout" {
+	if len(changes) != 2 {
+		t.Fatalf("got changes %+v, want 2", changes)
+	}
+	if changes[0].RC().RetCode != v1.WarnDeprecated || changes[0].RC().Correction == "" || changes[1].Key != "ExtCmd/WaitTimeout" {
 		t.Errorf("%+v", changes)
 	}
 	next, _, f = Modify(Controller, next, nil, []string{"ExtCmdWaitTimeout"}, nil)
 	if f != nil || len(next) != 0 {
-		t.Error("the former name does not delete", next, f)
+		t.Error("deleting by the former name failed:", next, f)
 	}
 	_, changes, f = Modify(ResourceGroup, nil, map[string]string{"DrbdOptions/auto-quorum": "disabled"}, nil, nil)
 	if f != nil || len(changes) != 2 || changes[0].RC().RetCode != v1.WarnDeprecated {
@@ -51,31 +54,34 @@ func TestModifyConvertsFormerNames(t *testing.T) {
 	}
 }
 
-func TestModifyGuardsWhatTheSystemKeeps(t *testing.T) {
+func TestModifyProtectsReadOnlyKeys(t *testing.T) {
 	current := map[string]string{"NodeUname": "n1", "Satellite/x": "1", "Aux/a": "1"}
 	if next, changes, f := Modify(Node, current, map[string]string{"NodeUname": "n1"}, nil, nil); f != nil || len(changes) != 0 || next["NodeUname"] != "n1" {
-		t.Error("the same value is refused", f)
+		t.Error("setting a read-only key to its current value was rejected:", f)
 	}
 	if _, _, f := Modify(Node, current, map[string]string{"NodeUname": "n2"}, nil, nil); f == nil {
-		t.Error("another value is accepted")
+		t.Error("changing a read-only key was accepted")
 	}
 	if _, _, f := Modify(Node, current, nil, []string{"NodeUname"}, nil); f == nil {
-		t.Error("deletion is accepted")
+		t.Error("deleting a read-only key was accepted")
 	}
 	if _, _, f := Modify(Node, nil, nil, []string{"NodeUname"}, nil); f != nil {
-		t.Error("deletion of an unset key is refused", f)
+		t.Error("deleting an unset read-only key was rejected:", f)
 	}
 	if next, _, f := Modify(Node, current, nil, nil, []string{"Satellite"}); f != nil || next["Satellite/x"] == "" {
-		t.Error("the namespace of the system is deleted", f)
+		t.Error("a read-only namespace was deleted:", f)
 	}
 	if _, _, f := Modify(Node, current, nil, nil, []string{"/"}); f == nil {
-		t.Error("an empty namespace is accepted")
+		t.Error("an empty namespace was accepted")
 	}
 }
 
-func TestModifyTellsAllThatIsWrong(t *testing.T) {
+func TestModifyReportsAllErrors(t *testing.T) {
 	_, _, f := Modify(Node, nil, map[string]string{"bad-one": "1", "bad-two": "2", "Aux/fine": "3"}, nil, nil)
-	if f == nil || !strings.Contains(f.Message, "bad-one") || !strings.Contains(f.Details, "'bad-two'") || strings.Contains(f.Details, "fine") {
+	if f == nil {
+		t.Fatal("invalid keys were accepted")
+	}
+	if !strings.Contains(f.Message, "bad-one") || !strings.Contains(f.Details, "'bad-two'") || strings.Contains(f.Details, "fine") {
 		t.Errorf("%+v", f)
 	}
 	_, _, f = Modify(Node, nil, map[string]string{"Aux/a": "1", "Aux//a": "2"}, nil, nil)
@@ -87,9 +93,9 @@ func TestModifyTellsAllThatIsWrong(t *testing.T) {
 	}
 }
 
-// Modify never half-applies, never touches what it was given, and says exactly what
-// it changed.
-func TestModifyIsWhole(t *testing.T) {
+// TestModifyIsAtomic checks that Modify never applies a change partially, never modifies its input, and
+// reports exactly the changes that it made.
+func TestModifyIsAtomic(t *testing.T) {
 	keys := []string{"Aux/a", "Aux/b/c", "Aux/b/d", "PrefNic", "AutoplaceTarget", "NodeUname", "nonsense", "/Aux//a"}
 	values := []string{"true", "false", "eth0", "", "x"}
 	rapid.Check(t, func(t *rapid.T) {
@@ -98,15 +104,15 @@ func TestModifyIsWhole(t *testing.T) {
 		delete(current, "/Aux//a")
 		override := anyMap.Draw(t, "override")
 		remove := rapid.SliceOfN(rapid.SampledFrom(keys), 0, 3).Draw(t, "remove")
-		spaces := rapid.SliceOfN(rapid.SampledFrom([]string{"Aux", "Aux/b", "none", ""}), 0, 2).Draw(t, "spaces")
+		namespaces := rapid.SliceOfN(rapid.SampledFrom([]string{"Aux", "Aux/b", "none", ""}), 0, 2).Draw(t, "spaces")
 		before := maps.Clone(current)
-		next, changes, f := Modify(Node, current, override, remove, spaces)
+		next, changes, f := Modify(Node, current, override, remove, namespaces)
 		if !maps.Equal(before, current) {
-			t.Fatal("the given map was changed")
+			t.Fatal("Modify modified its input")
 		}
 		if f != nil {
 			if next != nil || changes != nil {
-				t.Fatal("a refusal comes with a result")
+				t.Fatal("Modify returned both an error and a result")
 			}
 			return
 		}
@@ -119,28 +125,28 @@ func TestModifyIsWhole(t *testing.T) {
 			}
 		}
 		if !maps.Equal(replayed, next) {
-			t.Fatalf("changes %v give %v, not %v", changes, replayed, next)
+			t.Fatalf("replaying changes %v results in %v, want %v", changes, replayed, next)
 		}
 		if !slices.IsSortedFunc(changes, func(a, b Change) int { return strings.Compare(a.Key, b.Key) }) {
-			t.Fatal("the order of changes is by chance")
+			t.Fatal("the changes are not sorted by key")
 		}
-		_, again, _ := Modify(Node, current, override, remove, spaces)
+		_, again, _ := Modify(Node, current, override, remove, namespaces)
 		if !slices.Equal(changes, again) {
-			t.Fatal("the same call gives another result")
+			t.Fatal("Modify is not deterministic")
 		}
 	})
 }
 
-// TestModifyRefusesWhatHasNoEffect: a script is no longer set without being run; one that
-// was stored before can be sent back and deleted.
-func TestModifyRefusesWhatHasNoEffect(t *testing.T) {
+// TestModifyRejectsUnimplemented checks that a placement script, which would never run, cannot be set. A
+// script that was stored earlier can still be sent back unchanged and can be deleted.
+func TestModifyRejectsUnimplemented(t *testing.T) {
 	const script = "Autoplacer/PreSelectScript"
 	for _, key := range []string{script, script + "Timeout"} {
 		if _, _, f := Modify(Controller, nil, map[string]string{key: "5000"}, nil, nil); f == nil || !strings.Contains(f.Correction, "Autoplacer/Weights") {
 			t.Errorf("%s: %v", key, f)
 		}
 		if _, listed := Infos(Controller)[key]; listed {
-			t.Errorf("%s is offered", key)
+			t.Errorf("Infos lists %s", key)
 		}
 	}
 	const chains = "DrbdOptions/auto-resync-after-disable"
@@ -152,9 +158,9 @@ func TestModifyRefusesWhatHasNoEffect(t *testing.T) {
 	}
 	stored := map[string]string{script: "a.js", "Aux/x": "1"}
 	if next, changes, f := Modify(Controller, stored, stored, nil, nil); f != nil || len(changes) != 0 || len(next) != 2 {
-		t.Errorf("sent back: %v %v %v", next, changes, f)
+		t.Errorf("sending back the stored value: %v %v %v", next, changes, f)
 	}
 	if next, _, f := Modify(Controller, stored, nil, []string{script}, nil); f != nil || len(next) != 1 {
-		t.Errorf("deleted: %v %v", next, f)
+		t.Errorf("deleting the stored value: %v %v", next, f)
 	}
 }

@@ -7,37 +7,37 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// namespaceTable has the namespaces in which keys are free.
+// namespaceTable returns the namespaces in which users choose the keys.
 func namespaceTable() []Property {
 	return []Property{
-		{Key: "Aux/", Rule: Rule{Kind: KindText, words: "text, also of several lines", free: true}, in: objects, Help: "Data of users and other software"},
-		{Key: "Autoplacer/Weights/", Rule: weight(), in: ctrl, Help: "How much a placement strategy counts: Autoplacer/Weights/<strategy>", shape: oneLevel,
+		{Key: "Aux/", Rule: Rule{Kind: KindText, description: "text, which may span several lines", multiline: true}, in: objects, Help: "Custom data of users and other software"},
+		{Key: "Autoplacer/Weights/", Rule: weight(), in: ctrl, Help: "Weight of a placement strategy: Autoplacer/Weights/<strategy>", checkSubkey: checkSingleLevel,
 			Deprecated: "It has no effect: the strategies are MaxFreeSpace, MinReservedSpace and MinRscCount."},
-		{Key: "Paths/", Rule: netInterface(), in: conn, Help: "A network path is two keys, one per node: Paths/<path>/<node>", shape: pathShape},
-		{Key: "files/", Rule: trueFalse(), in: def, Help: "A file that goes with the resource: files/<path>", shape: fileShape},
-		{Key: "Cache/Features/", in: cached, Help: "A feature argument of dm-cache: Cache/Features/<name>", shape: cacheWord},
-		{Key: "Cache/Policy/", Rule: whole(), in: cached, Help: "A policy argument of dm-cache: Cache/Policy/<name>", shape: cacheWord},
-		{Key: "EBS/Tags/", Rule: text(), in: onDisk, Help: "A tag of new EBS volumes: EBS/Tags/<name>"},
-		{Key: "NetCom/", Rule: text(), in: ctrl, Help: "Connectors of former releases, without effect",
+		{Key: "Paths/", Rule: netInterface(), in: conn, Help: "A network path consists of two keys, one per node: Paths/<path>/<node>", checkSubkey: checkPathSubkey},
+		{Key: "files/", Rule: trueFalse(), in: def, Help: "An external file that is deployed with the resource: files/<path>", checkSubkey: checkFileSubkey},
+		{Key: "Cache/Features/", in: cacheClasses, Help: "A feature argument of dm-cache: Cache/Features/<name>", checkSubkey: checkCacheKeyword},
+		{Key: "Cache/Policy/", Rule: integer(), in: cacheClasses, Help: "A policy argument of dm-cache: Cache/Policy/<name>", checkSubkey: checkCacheKeyword},
+		{Key: "EBS/Tags/", Rule: text(), in: backingClasses, Help: "A tag of new EBS volumes: EBS/Tags/<name>"},
+		{Key: "NetCom/", Rule: text(), in: ctrl, Help: "Network connectors of earlier releases; has no effect",
 			Deprecated: "It has no effect: listeners are set up in the controller's configuration file."},
 	}
 }
 
-func oneLevel(rest string) string {
+func checkSingleLevel(rest string) string {
 	if strings.Contains(rest, "/") {
-		return "it has a level too many"
+		return "it has too many levels"
 	}
 	return ""
 }
 
-func cacheWord(rest string) string {
+func checkCacheKeyword(rest string) string {
 	if !toolopt.IsKeyword(rest) {
-		return "it is no word of small letters, digits and '_'"
+		return "it must consist of lowercase letters, digits and '_'"
 	}
 	return ""
 }
 
-func pathShape(rest string) string {
+func checkPathSubkey(rest string) string {
 	path, node, ok := strings.Cut(rest, "/")
 	switch {
 	case !ok:
@@ -45,14 +45,14 @@ func pathShape(rest string) string {
 	case path == "" || strings.Contains(node, "/"):
 		return "it does not have the form Paths/<path>/<node>"
 	case name.CheckNode(node) != nil:
-		return "'" + brief(node) + "' cannot be the name of a node"
+		return "'" + printable(node) + "' is not a valid node name"
 	}
 	return ""
 }
 
-func fileShape(rest string) string {
+func checkFileSubkey(rest string) string {
 	if name.CheckExternalFile("/"+rest) != nil {
-		return "'/" + brief(rest) + "' cannot be the path of a file"
+		return "'/" + printable(rest) + "' is not a valid file path"
 	}
 	return ""
 }

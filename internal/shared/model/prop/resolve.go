@@ -6,31 +6,31 @@ import (
 	"strings"
 )
 
-// Level is the properties of one object in a chain of inheritance.
+// Level holds the properties of one object in an inheritance chain.
 type Level struct {
 	Class Class
-	// Name is the object as users know it.
+	// Name is the display name of the object.
 	Name string
-	// Node is set for objects on one node: replicas, volumes and storage pools.
+	// Node is set for objects that are located on a node: replicas, volumes and storage pools.
 	Node string
 	// Volume is the number of a volume, volume definition or volume group.
 	Volume int
 	Props  map[string]string
 }
 
-// Found is a value with the object it comes from.
+// Found is a property value and the object on which it is set.
 type Found struct {
 	Value string
 	Level
 }
 
-// Effective is the value that counts, and those it hides, closest first.
+// Effective is the effective value of a property and the values that it overrides, most specific first.
 type Effective struct {
 	Found
 	Overridden []Found
 }
 
-// Get finds the value that counts: that of the first level that has the key.
+// Get returns the effective value of key, which is the value of the first level that has the key.
 func Get(key string, levels ...Level) (string, bool) {
 	for i := range levels {
 		if v, ok := levels[i].Props[key]; ok {
@@ -40,18 +40,18 @@ func Get(key string, levels ...Level) (string, bool) {
 	return "", false
 }
 
-// Bool is Get for a truth; fallback is used where no level has the key or the value
-// that counts is none.
+// Bool is like Get for a boolean. It returns fallback if no level has the key or the effective value is not a
+// boolean.
 func Bool(key string, fallback bool, levels ...Level) bool {
 	v, _ := Get(key, levels...)
-	if truth, ok := ParseBool(v); ok {
-		return truth
+	if b, ok := ParseBool(v); ok {
+		return b
 	}
 	return fallback
 }
 
-// Int is Get for a whole number; fallback is used where no level has the key or the
-// value that counts is none.
+// Int is like Get for an integer. It returns fallback if no level has the key or the effective value is not
+// an integer.
 func Int(key string, fallback int, levels ...Level) int {
 	v, _ := Get(key, levels...)
 	if n, err := strconv.Atoi(v); err == nil {
@@ -60,7 +60,8 @@ func Int(key string, fallback int, levels ...Level) int {
 	return fallback
 }
 
-// Resolve finds the value that counts, where it comes from, and what it hides.
+// Resolve returns the effective value of key, the object on which it is set, and the values that it
+// overrides.
 func Resolve(key string, levels ...Level) (Effective, bool) {
 	var out Effective
 	found := false
@@ -109,13 +110,13 @@ func Merge(prefixes []string, levels ...Level) map[string]string {
 
 // IsTrue reports whether a property value is "true" or "yes", ignoring case.
 func IsTrue(value string) bool {
-	truth, _ := ParseBool(value)
-	return truth
+	b, _ := ParseBool(value)
+	return b
 }
 
 // IsFalse reports whether a property value is "false" or "no", ignoring case. An empty value is neither
 // true nor false.
 func IsFalse(value string) bool {
-	truth, ok := ParseBool(value)
-	return ok && !truth
+	b, ok := ParseBool(value)
+	return ok && !b
 }

@@ -26,11 +26,11 @@ func TestResolve(t *testing.T) {
 		t.Error(ok, d)
 	}
 	if _, ok := Resolve("other", s.ResourceOptions()...); ok {
-		t.Error("a key that nobody has is found")
+		t.Error("Resolve found a key that is not set")
 	}
 }
 
-func TestOrders(t *testing.T) {
+func TestPrecedence(t *testing.T) {
 	names := func(levels []Level) (out string) {
 		for _, l := range levels {
 			out += l.Name + " "
@@ -66,19 +66,22 @@ func TestOrders(t *testing.T) {
 	}
 }
 
-func TestShorthands(t *testing.T) {
+func TestBoolAndInt(t *testing.T) {
 	levels := []Level{level(Node, "n", "a", "No", "b", "maybe", "c", "7"), level(Controller, "", "a", "true", "d", "TRUE")}
-	if Bool("a", true, levels...) || !Bool("b", true, levels...) || !Bool("d", false, levels...) || Bool("e", false, levels...) {
-		t.Error("Bool is wrong")
+	if Bool("a", true, levels...) || !Bool("d", false, levels...) {
+		t.Error("Bool did not return the effective value")
+	}
+	if !Bool("b", true, levels...) || Bool("e", false, levels...) {
+		t.Error("Bool did not return the fallback")
 	}
 	if Int("c", 1, levels...) != 7 || Int("b", 1, levels...) != 1 || Int("e", 2, levels...) != 2 {
-		t.Error("Int is wrong")
+		t.Error("Int returned a wrong value")
 	}
 }
 
-// The value that counts is that of the first level that has the key; the others
-// that have it are hidden, in their order.
-func TestResolveIsTheFirst(t *testing.T) {
+// TestResolvePrefersFirstLevel checks that the first level with the key provides the effective value, and
+// that the other levels with the key are reported as overridden, in order.
+func TestResolvePrefersFirstLevel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var levels []Level
 		for i := range rapid.IntRange(0, 6).Draw(t, "levels") {
@@ -97,10 +100,10 @@ func TestResolveIsTheFirst(t *testing.T) {
 			got, ok := Resolve(key, levels...)
 			v, okGet := Get(key, levels...)
 			if ok != (len(want) > 0) || okGet != ok || v != got.Value {
-				t.Fatal("found by one and not by the other")
+				t.Fatal("Resolve and Get disagree")
 			}
 			if merged, listed := all[key]; listed != (ok && key != "m/c") || (listed && merged != v) {
-				t.Fatal("the namespace is not complete")
+				t.Fatal("Merge and Get disagree")
 			}
 			if !ok {
 				continue
@@ -112,9 +115,9 @@ func TestResolveIsTheFirst(t *testing.T) {
 	})
 }
 
-func TestResolveMissesForNothing(t *testing.T) {
+func TestResolveMissDoesNotAllocate(t *testing.T) {
 	levels := []Level{level(Node, "n", "a", "1"), level(Controller, "")}
 	if n := testing.AllocsPerRun(100, func() { Resolve("DrbdOptions/none", levels...) }); n != 0 {
-		t.Errorf("%g allocations", n)
+		t.Errorf("got %g allocations, want 0", n)
 	}
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// Kind is the type of a rule as the API names it.
+// Kind is the type of a rule. The values are those of the API.
 type Kind string
 
 // Kinds of rules.
 const (
 	KindText            Kind = "string"
 	KindPattern         Kind = "regex"
-	KindWhole           Kind = "long"
+	KindInteger         Kind = "long"
 	KindTrueFalse       Kind = "boolean_true_false"
 	KindRange           Kind = "range"
 	KindFraction        Kind = "range-float"
@@ -28,104 +28,107 @@ const (
 	KindNumberOrSymbols Kind = "numeric-or-symbol"
 )
 
-// Rule says which values a property takes. The zero rule takes any text.
+// Rule defines the valid values of a property. The zero Rule accepts any text.
 type Rule struct {
 	Kind     Kind
 	Min, Max int64
-	// MaxFraction is the upper bound of a fraction; the lower one is 0.
+	// MaxFraction is the upper bound for KindFraction. The lower bound is 0.
 	MaxFraction float64
 	Symbols     []string
-	// Pattern must match the whole value.
+	// Pattern must match the entire value.
 	Pattern string
-	// Scale is the unit of a DRBD number without a suffix: 0 where none is allowed,
-	// else '1', 'k' or 's' (sectors of 512 bytes).
-	Scale byte
-	words string
-	// free text may contain anything.
-	free bool
-	// ranges reads a list of number ranges, single only one range.
+	// Scale is the unit of a DRBD number that has no suffix: '1', 'k' or 's' (512-byte sectors). It is 0 if
+	// suffixes are not allowed.
+	Scale       byte
+	description string
+	// multiline allows line breaks and tabs in text.
+	multiline bool
+	// ranges accepts a list of number ranges. single restricts the list to one range.
 	ranges, single bool
 	pattern        *regexp.Regexp
-	// options checks text that reaches a tool; the satellite does it once more.
-	options func(line string) error
+	// validate checks text that is passed to an external tool. The satellite repeats this check.
+	validate func(line string) error
 }
 
-func text() Rule { return Rule{Kind: KindText, words: "text without control characters"} }
+func text() Rule { return Rule{Kind: KindText, description: "text without control characters"} }
 
-// word is the rule where none is given: a word can harm no tool that it reaches.
+// word returns the default rule. A single plain word is safe to pass to any tool.
 func word() Rule { return text().oneWord() }
 
-// oneWord takes nothing but a word of what a rule takes.
+// oneWord restricts a rule to values that are a single plain word.
 func (r Rule) oneWord() Rule {
-	r.words = "one word of letters, digits and _ . : , + = @ -, the first character not '-'"
-	r.options = func(value string) error {
+	r.description = "one word of letters, digits and _ . : , + = @ - that does not start with '-'"
+	r.validate = func(value string) error {
 		if value != "" && !toolopt.IsWord(value) {
-			return errors.New("it is not one plain word")
+			return errors.New("it is not a single plain word")
 		}
 		return nil
 	}
 	return r
 }
 
-// optionsOf takes a line with options that a tool may be given.
+// optionsOf returns a rule for the command-line options that users may pass to a tool.
 func optionsOf(tool *toolopt.Grammar) Rule {
 	r := pattern(".*", "options of "+tool.Tool+": "+tool.Allowed())
-	r.options = func(line string) error { _, err := tool.Parse(line); return err }
+	r.validate = func(line string) error { _, err := tool.Parse(line); return err }
 	return r
 }
 
-// asText lets the API call the rule plain text, as upstream does.
+// asText makes the API report the rule as plain text, as LINSTOR does.
 func (r Rule) asText() Rule {
 	r.Kind, r.Pattern = KindText, ""
 	return r
 }
 
-func whole() Rule {
-	return Rule{Kind: KindWhole, Min: math.MinInt64, Max: math.MaxInt64, words: "a whole number"}
+func integer() Rule {
+	return Rule{Kind: KindInteger, Min: math.MinInt64, Max: math.MaxInt64, description: "an integer"}
 }
 
-func trueFalse() Rule { return Rule{Kind: KindTrueFalse, words: "true or false"} }
+func trueFalse() Rule { return Rule{Kind: KindTrueFalse, description: "true or false"} }
 
-func yesNo() Rule { return Rule{Kind: KindYesNo, words: "yes or no"} }
+func yesNo() Rule { return Rule{Kind: KindYesNo, description: "yes or no"} }
 
 func oneOf(symbols ...string) Rule {
-	return Rule{Kind: KindSymbol, Symbols: symbols, words: orList(symbols)}
+	return Rule{Kind: KindSymbol, Symbols: symbols, description: orList(symbols)}
 }
 
 func between(low, high int64) Rule {
-	return Rule{Kind: KindRange, Min: low, Max: high, words: fmt.Sprintf("a whole number from %d to %d", low, high)}
+	return Rule{Kind: KindRange, Min: low, Max: high, description: fmt.Sprintf("an integer from %d to %d", low, high)}
 }
 
-// drbdNumber is a number as DRBD's tools read it, with a suffix s, k, M or G.
+// drbdNumber returns a rule for a number in the syntax of the DRBD tools, with an optional suffix s, k, M or
+// G.
 func drbdNumber(low, high int64, scale byte) Rule {
 	r := between(low, high)
 	r.Scale = scale
 	switch scale {
 	case 'k':
-		r.words += " (in KiB; with a suffix s, k, M or G the same amount in that unit)"
+		r.description += " (in KiB, or the equivalent with a suffix s, k, M or G)"
 	case 's':
-		r.words += " (in sectors of 512 bytes; with a suffix s, k, M or G the same amount in that unit)"
+		r.description += " (in 512-byte sectors, or the equivalent with a suffix s, k, M or G)"
 	default:
-		r.words += ", optionally with a suffix k, M or G"
+		r.description += ", optionally with a suffix k, M or G"
 	}
 	return r
 }
 
 func numberOr(low, high int64, symbols ...string) Rule {
 	return Rule{Kind: KindNumberOrSymbols, Min: low, Max: high, Symbols: symbols,
-		words: fmt.Sprintf("a whole number from %d to %d, or %s", low, high, orList(symbols))}
+		description: fmt.Sprintf("an integer from %d to %d, or %s", low, high, orList(symbols))}
 }
 
 func fraction(high float64) Rule {
-	return Rule{Kind: KindFraction, MaxFraction: high, words: fmt.Sprintf("a number from 0 to %g", high)}
+	return Rule{Kind: KindFraction, MaxFraction: high, description: fmt.Sprintf("a number from 0 to %g", high)}
 }
 
-func pattern(p, words string) Rule { return Rule{Kind: KindPattern, Pattern: p, words: words} }
+func pattern(p, description string) Rule {
+	return Rule{Kind: KindPattern, Pattern: p, description: description}
+}
 
-// portRanges is a list of TCP ports and ranges of them.
+// portRanges returns a rule for a list of TCP ports and port ranges.
 func portRanges() Rule {
 	r := pattern(`[0-9]+(\s*-\s*[0-9]+)?([,\s]+[0-9]+(\s*-\s*[0-9]+)?)*`,
-		"TCP ports and ranges of them, such as 7000-7999,8100")
+		"TCP ports and port ranges, such as 7000-7999,8100")
 	r.Min, r.Max, r.ranges = 1, name.MaxPort, true
 	return r
 }
@@ -143,19 +146,19 @@ func poolName() Rule {
 }
 
 func netInterface() Rule {
-	return pattern("^"+poolNamePattern+"$", "the name of a net interface, such as default")
+	return pattern("^"+poolNamePattern+"$", "the name of a network interface, such as default")
 }
 
 func cacheSize() Rule {
-	return pattern(`^100%|[0-9]{1,2}([.][0-9]*)?%|[1-9][0-9]{2,}$`, "a size in KiB of at least three digits, or a part of the volume such as 5%")
+	return pattern(`^100%|[0-9]{1,2}([.][0-9]*)?%|[1-9][0-9]{2,}$`, "a size in KiB with at least three digits, or a percentage of the volume such as 5%")
 }
 
 func weight() Rule { return pattern(`^[0-9]+([.][0-9]+)?`, "a number such as 0.5") }
 
-// Words says the rule in plain words.
-func (r *Rule) Words() string { return r.words }
+// Description describes the valid values to users.
+func (r *Rule) Description() string { return r.description }
 
-// Value is the rule as the API shows it.
+// Value returns the rule in the notation of the API.
 func (r *Rule) Value() string {
 	switch r.Kind {
 	case KindPattern:
@@ -180,7 +183,7 @@ func alternatives(symbols []string) string {
 	return "(?:" + strings.Join(slices.Sorted(slices.Values(symbols)), "|") + ")"
 }
 
-// orList writes a, b or c.
+// orList formats words as "a, b or c".
 func orList(words []string) string {
 	if len(words) < 2 {
 		return strings.Join(words, "")

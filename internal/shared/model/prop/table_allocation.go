@@ -1,25 +1,25 @@
 package prop
 
-// allocationTable has the ranges out of which numbers are given to new objects.
+// allocationTable returns the properties that control how numbers are allocated to new objects.
 func allocationTable() []Property {
 	return []Property{
 		{Key: "TcpPortAutoRange", Rule: portRanges(), Default: "7000-7999", in: ctrl | node,
-			Help: "TCP ports that new DRBD resources get"},
+			Help: "TCP ports that are allocated to new DRBD resources"},
 		{Key: "TcpPortsBlocked", Rule: portRanges(), in: node,
-			Help: "TCP ports of the node that new DRBD resources do not get"},
+			Help: "TCP ports on the node that are never allocated to new DRBD resources"},
 		{Key: "MinorNrAutoRange", Rule: minorRange(), Default: "1000-49999", in: ctrl,
-			Help: "DRBD minor numbers that new volumes get"},
+			Help: "DRBD minor numbers that are allocated to new volumes"},
 		{Key: "SpecStltPortAutoRange", Rule: portRanges(), Default: "10000-10999", in: ctrl,
-			Help:       "TCP ports for satellites that run next to the controller",
+			Help:       "TCP ports for special satellites, which run on the controller host",
 			Deprecated: "It has no effect: no ports are allocated from this range."},
 		{Key: "SnapshotShipping/TcpPortRange", Rule: portRanges(), Default: "12000-12999", in: ctrl,
 			Help: "TCP ports on which satellites receive snapshots"},
 		{Key: "PeerSlotsNewResource", Rule: between(1, 31), Default: "7", in: ctrl | def,
-			Help: "How many peers the metadata of new DRBD resources has room for; it cannot be changed later"},
+			Help: "Number of peer slots in the metadata of new DRBD resources; it cannot be changed later"},
 		{Key: "PeerSlots", Rule: between(1, 31), in: res,
-			Help: "How many peers the metadata of the replica has room for"},
+			Help: "Number of peer slots in the replica's metadata"},
 		{Key: "OverrideVlmId", Rule: pattern(".*", "text").oneWord(), in: volume,
-			Help:       "Name of the backing volume where it is not made out of the resource name and volume number",
+			Help:       "Name of the backing volume, instead of the name derived from the resource name and volume number",
 			Deprecated: "It has no effect: backing volumes are named after the resource and volume number."},
 	}
 }

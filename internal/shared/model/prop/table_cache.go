@@ -1,52 +1,52 @@
 package prop
 
-// cached are the objects on which caches are configured.
-const cached = ctrl | node | def | volume
+// cacheClasses is the set of classes on which caches are configured.
+const cacheClasses = ctrl | node | def | volume
 
-// cacheTable has the options of the dm-cache layer.
+// cacheTable returns the options of the dm-cache layer.
 func cacheTable() []Property {
 	return []Property{
-		{Key: "Cache/OpMode", Rule: oneOf("writeback", "writethrough", "passthrough"), Default: "writethrough", in: cached,
-			Help: "When writes reach the slow device"},
-		{Key: "Cache/MetaPool", Rule: poolName(), in: cached,
-			Help: "Storage pool of the cache's metadata; the one of the cache itself where not set"},
-		{Key: "Cache/Metasize", Rule: cacheSize(), Default: "12288", Unit: "KiB or %", in: cached,
-			Help: "Size of the cache's metadata"},
-		{Key: "Cache/CachePool", Rule: poolName(), in: cached,
+		{Key: "Cache/OpMode", Rule: oneOf("writeback", "writethrough", "passthrough"), Default: "writethrough", in: cacheClasses,
+			Help: "Operating mode, which determines when writes reach the slow device"},
+		{Key: "Cache/MetaPool", Rule: poolName(), in: cacheClasses,
+			Help: "Storage pool of the cache metadata; the cache's own pool if not set"},
+		{Key: "Cache/Metasize", Rule: cacheSize(), Default: "12288", Unit: "KiB or %", in: cacheClasses,
+			Help: "Size of the cache metadata"},
+		{Key: "Cache/CachePool", Rule: poolName(), in: cacheClasses,
 			Help: "Storage pool of the cache"},
-		{Key: "Cache/Cachesize", Rule: cacheSize(), Default: "5%", Unit: "KiB or %", in: cached,
+		{Key: "Cache/Cachesize", Rule: cacheSize(), Default: "5%", Unit: "KiB or %", in: cacheClasses,
 			Help: "Size of the cache"},
-		{Key: "Cache/Blocksize", Rule: whole(), Default: "4096", in: cached,
-			Help: "Size of the cache's blocks"},
-		{Key: "Cache/Policy", Rule: oneOf("mq", "smq", "cleaner"), Default: "smq", in: cached,
-			Help: "How the cache chooses what it keeps"},
-		{Key: "Cache/FlushTimeout", Rule: whole(), Default: "180000", Unit: "milliseconds", in: cached,
-			Help:       "How long a suspension waits until the cache is written back",
+		{Key: "Cache/Blocksize", Rule: integer(), Default: "4096", in: cacheClasses,
+			Help: "Cache block size"},
+		{Key: "Cache/Policy", Rule: oneOf("mq", "smq", "cleaner"), Default: "smq", in: cacheClasses,
+			Help: "Cache replacement policy"},
+		{Key: "Cache/FlushTimeout", Rule: integer(), Default: "180000", Unit: "milliseconds", in: cacheClasses,
+			Help:       "How long a suspend waits for the cache to be written back",
 			Deprecated: "It has no effect: the time for writing a cache back is not configurable."},
-		{Key: "UpdateCacheInterval", Rule: whole(), Default: "180", Unit: "seconds", in: ctrl,
-			Help:       "Time between two reads of the free space of all pools",
+		{Key: "UpdateCacheInterval", Rule: integer(), Default: "180", Unit: "seconds", in: ctrl,
+			Help:       "Interval at which the free space of all pools is refreshed",
 			Deprecated: "It has no effect: satellites report the free space of their pools."},
 	}
 }
 
-// bcacheTable has the options of the bcache layer.
+// bcacheTable returns the options of the bcache layer.
 func bcacheTable() []Property {
 	return []Property{
-		{Key: "BCache/PoolName", Rule: poolName(), in: cached,
+		{Key: "BCache/PoolName", Rule: poolName(), in: cacheClasses,
 			Help: "Storage pool of the cache"},
-		{Key: "BCache/Size", Rule: cacheSize(), Default: "5%", Unit: "KiB or %", in: cached,
+		{Key: "BCache/Size", Rule: cacheSize(), Default: "5%", Unit: "KiB or %", in: cacheClasses,
 			Help: "Size of the cache, at least 524288 KiB"},
-		{Key: "BCache/Blocksize", Rule: whole(), Unit: "bytes", in: cached,
-			Help: "Size of bcache's blocks"},
-		{Key: "BCache/Bucketsize", Rule: whole(), Unit: "bytes", in: cached,
-			Help: "Size of bcache's buckets"},
-		{Key: "BCache/DataOffset", Rule: whole(), Unit: "sectors", in: cached,
-			Help: "Where data starts on the backing device"},
-		{Key: "BCache/Writeback", Rule: trueFalse(), in: cached,
-			Help: "Whether writes are done when they are in the cache"},
-		{Key: "BCache/Discard", Rule: trueFalse(), in: cached,
+		{Key: "BCache/Blocksize", Rule: integer(), Unit: "bytes", in: cacheClasses,
+			Help: "bcache block size"},
+		{Key: "BCache/Bucketsize", Rule: integer(), Unit: "bytes", in: cacheClasses,
+			Help: "bcache bucket size"},
+		{Key: "BCache/DataOffset", Rule: integer(), Unit: "sectors", in: cacheClasses,
+			Help: "Offset of the data on the backing device"},
+		{Key: "BCache/Writeback", Rule: trueFalse(), in: cacheClasses,
+			Help: "Whether writes complete as soon as they are in the cache"},
+		{Key: "BCache/Discard", Rule: trueFalse(), in: cacheClasses,
 			Help: "Whether freed parts of the cache device are discarded"},
-		{Key: "BCache/CacheReplacementPolicy", Rule: oneOf("lru", "fifo"), Default: "lru", in: cached,
-			Help: "How bcache chooses what it drops"},
+		{Key: "BCache/CacheReplacementPolicy", Rule: oneOf("lru", "fifo"), Default: "lru", in: cacheClasses,
+			Help: "bcache replacement policy"},
 	}
 }

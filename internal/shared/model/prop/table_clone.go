@@ -1,6 +1,6 @@
 package prop
 
-// cloneTable has the settings of clones.
+// cloneTable returns the settings for clones.
 func cloneTable() []Property {
 	return []Property{
 		{Key: "UseZFSClone", Rule: trueFalse(), Default: "false", in: ctrl | def,

@@ -2,25 +2,25 @@ package prop
 
 const fixedTimeouts = "It has no effect: the timeouts of external commands are not configurable."
 
-// commandTable has the limits for external commands on nodes.
+// commandTable returns the timeouts for external commands on nodes.
 func commandTable() []Property {
 	return []Property{
-		{Key: "ExtCmd/WaitTimeout", Rule: whole(), Unit: "milliseconds", in: ctrl | node,
-			Help:       "How long an external command may run",
+		{Key: "ExtCmd/WaitTimeout", Rule: integer(), Unit: "milliseconds", in: ctrl | node,
+			Help:       "Timeout for an external command",
 			Deprecated: fixedTimeouts},
-		{Key: "ExtCmd/TermTimeout", Rule: whole(), Unit: "milliseconds", in: ctrl | node,
-			Help:       "How long a command may take to end once it was asked to",
+		{Key: "ExtCmd/TermTimeout", Rule: integer(), Unit: "milliseconds", in: ctrl | node,
+			Help:       "How long a command may take to exit after it was asked to terminate",
 			Deprecated: fixedTimeouts},
-		{Key: "ExtCmd/KillTimeout", Rule: whole(), Unit: "milliseconds", in: ctrl | node,
-			Help:       "How long a command may take to vanish once it was killed",
+		{Key: "ExtCmd/KillTimeout", Rule: integer(), Unit: "milliseconds", in: ctrl | node,
+			Help:       "How long a command may take to exit after it was killed",
 			Deprecated: fixedTimeouts},
-		{Key: "ExtCmd/IoStallTimeout", Rule: whole(), Unit: "milliseconds", in: ctrl | node,
-			Help:       "How long a watched command may do no input or output before it is given up",
+		{Key: "ExtCmd/IoStallTimeout", Rule: integer(), Unit: "milliseconds", in: ctrl | node,
+			Help:       "How long a monitored command may perform no I/O before it is aborted",
 			Deprecated: fixedTimeouts},
-		{Key: "ExtCmd/IoPollInterval", Rule: whole(), Unit: "milliseconds", in: ctrl | node,
-			Help:       "Time between two looks at a watched command's input and output",
+		{Key: "ExtCmd/IoPollInterval", Rule: integer(), Unit: "milliseconds", in: ctrl | node,
+			Help:       "Interval at which the I/O of a monitored command is polled",
 			Deprecated: fixedTimeouts},
-		{Key: "ExtCmdWaitTimeout", Rule: whole(), Unit: "milliseconds", in: ctrl, ReplacedBy: "ExtCmd/WaitTimeout",
+		{Key: "ExtCmdWaitTimeout", Rule: integer(), Unit: "milliseconds", in: ctrl, ReplacedBy: "ExtCmd/WaitTimeout",
 			Help: "Former name of ExtCmd/WaitTimeout", Deprecated: fixedTimeouts},
 	}
 }

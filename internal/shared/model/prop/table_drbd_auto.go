@@ -1,27 +1,26 @@
 package prop
 
-// noChains: ADR 6 says why.
-const noChains = "Resyncs are not put in an order by themselves. Let a volume wait for another one with 'DrbdOptions/Disk/resync-after' (resource/volume), " +
-	"or limit resyncs with 'DrbdOptions/PeerDevice/c-max-rate'."
+// noResyncChainsAdvice explains why automatic resync-after chains are rejected (ADR 6).
+const noResyncChainsAdvice = "Resyncs are not ordered automatically. Make one volume wait for another with 'DrbdOptions/Disk/resync-after' (resource/volume), or limit the resync rate with 'DrbdOptions/PeerDevice/c-max-rate'."
 
-// drbdAutoTable has what the controller does about DRBD by itself.
+// drbdAutoTable returns the properties that control the controller's automatic management of DRBD.
 func drbdAutoTable() []Property {
 	return []Property{
 		{Key: "DrbdOptions/auto-quorum", Rule: oneOf("io-error", "suspend-io", "disabled"), in: ctrl | def,
-			Help:       "Former switch for automatic quorum, without effect",
+			Help:       "Former switch for automatic quorum; has no effect",
 			Deprecated: "It has no effect. Use 'DrbdOptions/Resource/quorum' and 'DrbdOptions/Resource/on-no-quorum'."},
 		{Key: "DrbdOptions/auto-add-quorum-tiebreaker", Rule: trueFalse(), Default: "true", in: ctrl | def,
-			Help: "Whether tiebreakers are made and removed as quorum needs them"},
-		{Key: "DrbdOptions/auto-diskful", Rule: whole(), Unit: "minutes", in: ctrl | node | def | res,
-			Help: "A diskless replica that is in use for so long gets a disk"},
+			Help: "Whether tiebreakers are created and deleted automatically as needed for quorum"},
+		{Key: "DrbdOptions/auto-diskful", Rule: integer(), Unit: "minutes", in: ctrl | node | def | res,
+			Help: "Time after which a diskless replica that is in use becomes diskful"},
 		{Key: "DrbdOptions/auto-diskful-allow-cleanup", Rule: trueFalse(), Default: "true", in: ctrl | node | def | res,
-			Help: "Whether a surplus replica may go once a diskless one got its disk"},
+			Help: "Whether a surplus replica may be deleted after a diskless replica has become diskful"},
 		{Key: "DrbdOptions/auto-resync-after-disable", Rule: trueFalse(), Default: "true", in: ctrl,
-			Help: "Whether the order of resyncs on one pool is left to the user, which it always is", Only: "true", Refused: noChains},
+			Help: "Whether automatic ordering of resyncs within a pool is disabled; it always is", Only: "true", Rejected: noResyncChainsAdvice},
 		{Key: "DrbdOptions/auto-verify-algo-disable", Rule: trueFalse(), in: ctrl | def,
-			Help: "Whether the verify algorithm is left to the user"},
+			Help: "Whether automatic selection of the verify algorithm is disabled"},
 		{Key: "DrbdOptions/auto-verify-algo-allowed-user-list", in: ctrl, Rule: text(),
-			Help: "More algorithms among which the verify algorithm is chosen, separated by semicolons"},
+			Help: "Additional candidates for the verify algorithm, separated by semicolons"},
 		{Key: "DrbdOptions/auto-rs-discard-granularity", Rule: trueFalse(), Default: "true", in: ctrl | def | volume,
 			Help: "Whether rs-discard-granularity is derived from the storage"},
 		{Key: "Linstor/Drbd/auto-discard-granularity", Rule: trueFalse(), Default: "true", in: ctrl | def | volume,
@@ -29,34 +28,34 @@ func drbdAutoTable() []Property {
 		{Key: "Linstor/Drbd/auto-block-size", Rule: trueFalse(), Default: "true", in: ctrl | def | volume,
 			Help: "Whether block-size is derived from the storage"},
 		{Key: "Linstor/Drbd/freeze-block-size", Rule: trueFalse(), in: volume,
-			Help: "Whether block-size stays as it is; set by the first use of the resource"},
+			Help: "Whether block-size is frozen; set when the resource is first used"},
 		{Key: "Linstor/Drbd/InitialUptoDateOn", in: volume,
-			Help: "Node whose replica starts with valid data"},
+			Help: "Node whose replica starts as UpToDate"},
 		{Key: "DrbdCurrentGi", Rule: pattern(`[a-fA-F0-9]{16}`, "16 hexadecimal digits"), in: volume,
-			Help: "Generation id with which replicas start that need no initial sync"},
+			Help: "Initial DRBD generation ID of replicas that skip the initial sync"},
 		{Key: "DrbdOptions/SkipDisk", Rule: oneOf("True"), in: ctrl | node | pool | def | res,
-			Help: "Leaves the backing disk detached; set when the disk fails, delete it to attach again"},
+			Help: "Keeps the backing disk detached; set when the disk fails, and deleted to attach it again"},
 		{Key: "DrbdOptions/ExactSize", Rule: trueFalse(), in: def,
-			Help: "Whether DRBD offers exactly the size of the volume definition, however large the backing disks are"},
+			Help: "Whether the DRBD device has exactly the size of the volume definition, even if the backing disks are larger"},
 		{Key: "DrbdOptions/ForceInitialSync", Rule: trueFalse(), Default: "false", in: ctrl | def,
-			Help: "Whether new resources sync in full even on thin storage"},
+			Help: "Whether new resources perform a full initial sync even on thin storage"},
 		{Key: "Holdfast/Doctor/AutoHeal", Rule: trueFalse(), Default: "true", in: ctrl | def,
-			Help: "Whether nodes that DRBD has cut off from each other are joined again where nothing can get lost"},
+			Help: "Whether nodes that DRBD has disconnected are reconnected automatically if no data can be lost"},
 		{Key: "AllowMixingStoragePoolDriver", Rule: trueFalse(), Default: "false", in: ctrl | def,
-			Help: "Whether replicas of one resource may lie on LVM, LVM thin and ZFS pools at the same time"},
+			Help: "Whether the replicas of one resource may be spread across LVM, LVM thin and ZFS pools"},
 	}
 }
 
-// drbdEvictionTable has the rules by which absent nodes are given up.
+// drbdEvictionTable returns the settings for the automatic eviction of offline nodes.
 func drbdEvictionTable() []Property {
 	return []Property{
-		{Key: "DrbdOptions/AutoEvictAfterTime", Rule: whole(), Default: "60", Unit: "minutes", in: ctrl | node,
-			Help: "Absence after which a node is evicted"},
+		{Key: "DrbdOptions/AutoEvictAfterTime", Rule: integer(), Default: "60", Unit: "minutes", in: ctrl | node,
+			Help: "Time after which an offline node is evicted"},
 		{Key: "DrbdOptions/AutoEvictMaxDisconnectedNodes", Rule: between(0, 100), Default: "34", Unit: "%", in: ctrl,
-			Help: "No node is evicted while a larger share of nodes is absent"},
-		{Key: "DrbdOptions/AutoEvictMinReplicaCount", Rule: whole(), Default: "place count of the resource group", in: ctrl | def,
+			Help: "No node is evicted while more than this percentage of nodes is offline"},
+		{Key: "DrbdOptions/AutoEvictMinReplicaCount", Rule: integer(), Default: "place count of the resource group", in: ctrl | def,
 			Help: "Number of replicas that an eviction restores"},
 		{Key: "DrbdOptions/AutoEvictAllowEviction", Rule: trueFalse(), Default: "true", in: ctrl | node,
-			Help: "Whether absent nodes are evicted"},
+			Help: "Whether offline nodes are evicted automatically"},
 	}
 }

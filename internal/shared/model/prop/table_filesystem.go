@@ -2,35 +2,36 @@ package prop
 
 import "github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 
-// mkfsOptions are those of one of the file systems; which, another property says.
+// mkfsOptions returns a rule that accepts the mkfs options of any supported file system, because the type is
+// set by a separate property.
 func mkfsOptions() Rule {
 	r := text()
-	r.words = "options of mkfs.ext4 (" + toolopt.MkfsExt4().Allowed() + ") or mkfs.xfs (" + toolopt.MkfsXfs().Allowed() + ")"
-	r.options = toolopt.CheckMkfs
+	r.description = "options of mkfs.ext4 (" + toolopt.MkfsExt4().Allowed() + ") or mkfs.xfs (" + toolopt.MkfsXfs().Allowed() + ")"
+	r.validate = toolopt.CheckMkfs
 	return r
 }
 
-// fileSystemTable has the file system that new volumes get.
+// fileSystemTable returns the settings for creating a file system on new volumes.
 func fileSystemTable() []Property {
 	const in = def | res | volume
 	return []Property{
-		{Key: "FileSystem/Type", Rule: oneOf("ext4", "xfs"), in: in, Help: "File system made on a new volume"},
-		{Key: "FileSystem/MkfsParams", Rule: mkfsOptions(), in: in, Help: "More arguments for mkfs"},
-		{Key: "FileSystem/User", Default: "user of the satellite, or nobody where a group is given", in: in,
-			Help: "Owner of the file system's root, by name or number"},
+		{Key: "FileSystem/Type", Rule: oneOf("ext4", "xfs"), in: in, Help: "File system to create on a new volume"},
+		{Key: "FileSystem/MkfsParams", Rule: mkfsOptions(), in: in, Help: "Additional arguments for mkfs"},
+		{Key: "FileSystem/User", Default: "user of the satellite, or 'nobody' if a group is given", in: in,
+			Help: "Owner of the file system's root directory, by name or ID"},
 		{Key: "FileSystem/Group", Default: "group of the owner", in: in,
-			Help: "Group of the file system's root, by name or number"},
+			Help: "Group of the file system's root directory, by name or ID"},
 	}
 }
 
-// luksTable has the options of encrypted volumes.
+// luksTable returns the options for encrypted volumes.
 func luksTable() []Property {
 	const in = ctrl | node | pool | def | res | volume
 	return []Property{
-		{Key: "StorDriver/LuksFormatOptions", Rule: optionsOf(toolopt.LuksFormat()).asText(), in: in, Help: "More arguments for cryptsetup luksFormat"},
-		{Key: "StorDriver/LuksOpenOptions", Rule: optionsOf(toolopt.LuksOpen()).asText(), in: in, Help: "More arguments for cryptsetup open"},
+		{Key: "StorDriver/LuksFormatOptions", Rule: optionsOf(toolopt.LuksFormat()).asText(), in: in, Help: "Additional arguments for cryptsetup luksFormat"},
+		{Key: "StorDriver/LuksOpenOptions", Rule: optionsOf(toolopt.LuksOpen()).asText(), in: in, Help: "Additional arguments for cryptsetup open"},
 		{Key: "Luks/AllowDiscards", Rule: trueFalse(), Default: "false", in: in,
-			Help: "Whether discards pass through the encryption, which shows which blocks are free"},
-		{Key: "Encryption/Passphrase", Rule: text(), in: volume, Secret: true, Help: "Passphrase of the volume in place of a generated one"},
+			Help: "Whether discards pass through the encryption layer, which reveals which blocks are free"},
+		{Key: "Encryption/Passphrase", Rule: text(), in: volume, Secret: true, Help: "Passphrase of the volume, instead of a generated passphrase"},
 	}
 }

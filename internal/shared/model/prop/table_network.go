@@ -1,22 +1,22 @@
 package prop
 
-// networkTable chooses net interfaces.
+// networkTable returns the properties that select network interfaces.
 func networkTable() []Property {
 	return []Property{
 		{Key: "PrefNic", Rule: netInterface(), in: node | pool | def | res | ctrl,
-			Help: "Net interface that replication uses"},
+			Help: "Network interface to use for replication"},
 		{Key: "Linstor/Drbd/OutsideAddress", Rule: netInterface(), in: ctrl | node | pool | def | res,
-			Help: "Net interface whose address peers see from outside"},
+			Help: "Network interface whose address external peers connect to"},
 		{Key: "Site", in: ctrl | node,
-			Help: "Place of the node; between places replication may go through a proxy"},
+			Help: "Site of the node; replication between sites may use a proxy"},
 	}
 }
 
-// nvmeTable has the options of the NVMe layer.
+// nvmeTable returns the options of the NVMe layer.
 func nvmeTable() []Property {
 	return []Property{
-		{Key: "NVMe/TRType", Rule: oneOf("rdma", "tcp"), Default: "rdma", in: ctrl | def, Help: "Transport of NVMe"},
+		{Key: "NVMe/TRType", Rule: oneOf("rdma", "tcp"), Default: "rdma", in: ctrl | def, Help: "NVMe transport type"},
 		{Key: "NVMe/Port", Rule: between(1, 65535), in: ctrl | def, Help: "Port on which NVMe targets listen"},
-		{Key: "NVMe/PrefNic", Rule: netInterface(), in: ctrl | pool | res, Help: "Net interface that NVMe uses"},
+		{Key: "NVMe/PrefNic", Rule: netInterface(), in: ctrl | pool | res, Help: "Network interface to use for NVMe"},
 	}
 }

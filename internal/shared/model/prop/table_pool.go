@@ -1,37 +1,37 @@
 package prop
 
-// poolTable chooses storage pools.
+// poolTable returns the properties that select storage pools.
 func poolTable() []Property {
 	const in = node | def | res | volume | vol
 	return []Property{
 		{Key: "StorPoolName", Rule: poolName(), in: in,
-			Help: "Storage pool of the data"},
+			Help: "Storage pool for the data"},
 		{Key: "StorPoolNameDrbdMeta", in: in,
 			Rule: pattern("^|.internal|"+poolNamePattern+"$", "the name of a storage pool, or .internal"),
-			Help: "Storage pool of DRBD's metadata, which lies with the data where not set"},
+			Help: "Storage pool for DRBD's metadata; if not set, the metadata is stored with the data"},
 	}
 }
 
-// oversubscriptionTable limits how much thin pools promise.
+// oversubscriptionTable returns the oversubscription limits of thin pools.
 func oversubscriptionTable() []Property {
 	const in = ctrl | poolDef | pool
 	return []Property{
 		{Key: "MaxOversubscriptionRatio", Rule: fraction(1000), Default: "20", in: in,
-			Help: "The two other ratios where they are not set"},
+			Help: "Default for the free capacity and total capacity oversubscription ratios"},
 		{Key: "MaxFreeCapacityOversubscriptionRatio", Rule: fraction(1000), Default: "20", in: in,
-			Help: "How many times its free space a thin pool may promise at once"},
+			Help: "Maximum size of a new volume in a thin pool, as a multiple of the pool's free space"},
 		{Key: "MaxTotalCapacityOversubscriptionRatio", Rule: fraction(1000), Default: "20", in: in,
-			Help: "How many times its capacity a thin pool may promise in all"},
+			Help: "Maximum total size of the volumes in a thin pool, as a multiple of the pool's capacity"},
 	}
 }
 
-// throttleTable limits the throughput of devices.
+// throttleTable returns the I/O limits of devices.
 func throttleTable() []Property {
 	const in = ctrl | node | poolDef | pool | def | res | volume | vol
 	return []Property{
-		{Key: "sys/fs/blkio_throttle_read", Rule: whole(), Unit: "bytes/second", in: in, Help: "Limit for reading a device"},
-		{Key: "sys/fs/blkio_throttle_write", Rule: whole(), Unit: "bytes/second", in: in, Help: "Limit for writing a device"},
-		{Key: "sys/fs/blkio_throttle_read_iops", Rule: whole(), Unit: "operations/second", in: in, Help: "Limit for the number of reads of a device"},
-		{Key: "sys/fs/blkio_throttle_write_iops", Rule: whole(), Unit: "operations/second", in: in, Help: "Limit for the number of writes of a device"},
+		{Key: "sys/fs/blkio_throttle_read", Rule: integer(), Unit: "bytes/second", in: in, Help: "Read bandwidth limit of a device"},
+		{Key: "sys/fs/blkio_throttle_write", Rule: integer(), Unit: "bytes/second", in: in, Help: "Write bandwidth limit of a device"},
+		{Key: "sys/fs/blkio_throttle_read_iops", Rule: integer(), Unit: "operations/second", in: in, Help: "Read IOPS limit of a device"},
+		{Key: "sys/fs/blkio_throttle_write_iops", Rule: integer(), Unit: "operations/second", in: in, Help: "Write IOPS limit of a device"},
 	}
 }

@@ -1,17 +1,17 @@
 package prop
 
-// Quotas of resource groups.
+// Property keys for resource group quotas.
 const (
 	KeyQuotaVolumes = "Quota/Volumes"
 	KeyQuotaSize    = "Quota/SizeGiB"
 )
 
-// quotaTable has what the volumes of a resource group may take.
+// quotaTable returns the quotas of resource groups.
 func quotaTable() []Property {
 	return []Property{
 		{Key: KeyQuotaVolumes, Rule: between(0, 1<<31), in: group,
-			Help: "How many volumes the resource group may have"},
+			Help: "Maximum number of volumes in the resource group"},
 		{Key: KeyQuotaSize, Rule: between(0, 1<<40), Unit: "GiB", in: group,
-			Help: "How large the volumes of the resource group may be together; copies of their data do not count"},
+			Help: "Maximum total size of the volumes in the resource group; each volume counts once, regardless of its replicas"},
 	}
 }

@@ -9,47 +9,47 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-// accept gives the form in which a value is kept, or says why it is not one.
-func (r *Rule) accept(value string) (kept, why string) {
-	if kept, why = r.acceptKind(value); why != "" || r.options == nil {
-		return kept, why
+// accept returns the normalized form of a value, or the reason why it is invalid.
+func (r *Rule) accept(value string) (normalized, problem string) {
+	if normalized, problem = r.acceptKind(value); problem != "" || r.validate == nil {
+		return normalized, problem
 	}
-	if err := r.options(kept); err != nil {
+	if err := r.validate(normalized); err != nil {
 		return "", err.Error()
 	}
-	return kept, ""
+	return normalized, ""
 }
 
-func (r *Rule) acceptKind(value string) (kept, why string) {
+func (r *Rule) acceptKind(value string) (normalized, problem string) {
 	trimmed := strings.TrimSpace(value)
 	switch r.Kind {
 	case KindPattern:
 		return r.acceptPattern(value)
-	case KindWhole, KindRange:
+	case KindInteger, KindRange:
 		return r.acceptNumber(trimmed)
 	case KindFraction:
 		return r.acceptFraction(trimmed)
 	case KindSymbol:
 		return r.acceptSymbol(trimmed)
 	case KindNumberOrSymbols:
-		if kept, why = r.acceptSymbol(trimmed); why == "" {
-			return kept, ""
+		if normalized, problem = r.acceptSymbol(trimmed); problem == "" {
+			return normalized, ""
 		}
 		return r.acceptNumber(trimmed)
 	case KindTrueFalse:
-		return acceptTruth(trimmed, "true", "false")
+		return acceptBool(trimmed, "true", "false")
 	case KindYesNo:
-		return acceptTruth(trimmed, "yes", "no")
+		return acceptBool(trimmed, "yes", "no")
 	}
-	if r.free {
+	if r.multiline {
 		return acceptLines(value)
 	}
 	return acceptText(value)
 }
 
-func acceptTruth(value, yes, no string) (kept, why string) {
-	if truth, ok := ParseBool(value); ok {
-		if truth {
+func acceptBool(value, yes, no string) (normalized, problem string) {
+	if b, ok := ParseBool(value); ok {
+		if b {
 			return yes, ""
 		}
 		return no, ""
@@ -57,8 +57,8 @@ func acceptTruth(value, yes, no string) (kept, why string) {
 	return "", "it is neither " + yes + " nor " + no
 }
 
-// ParseBool reads true, yes, false and no in any case.
-func ParseBool(value string) (truth, ok bool) {
+// ParseBool parses "true", "yes", "false" and "no", ignoring case.
+func ParseBool(value string) (b, ok bool) {
 	switch {
 	case strings.EqualFold(value, "true"), strings.EqualFold(value, "yes"):
 		return true, true
@@ -68,22 +68,22 @@ func ParseBool(value string) (truth, ok bool) {
 	return false, false
 }
 
-func acceptText(value string) (kept, why string) {
+func acceptText(value string) (normalized, problem string) {
 	if strings.ContainsFunc(value, toolopt.IsControl) {
 		return "", "it contains a control character, such as a line break"
 	}
 	return value, ""
 }
 
-// acceptLines takes text of several lines.
-func acceptLines(value string) (kept, why string) {
+// acceptLines accepts multi-line text.
+func acceptLines(value string) (normalized, problem string) {
 	if strings.ContainsFunc(value, func(c rune) bool { return toolopt.IsControl(c) && !strings.ContainsRune("\n\r\t", c) }) {
 		return "", "it contains a control character that is neither a line break nor a tab"
 	}
 	return value, ""
 }
 
-func (r *Rule) acceptPattern(value string) (kept, why string) {
+func (r *Rule) acceptPattern(value string) (normalized, problem string) {
 	if r.ranges {
 		list, err := name.ParseRanges(value, int(r.Min), int(r.Max))
 		if err != nil {
@@ -94,16 +94,16 @@ func (r *Rule) acceptPattern(value string) (kept, why string) {
 		}
 		return list.String(), ""
 	}
-	if kept, why = acceptText(value); why != "" {
-		return "", why
+	if normalized, problem = acceptText(value); problem != "" {
+		return "", problem
 	}
 	if r.pattern != nil && !r.pattern.MatchString(value) {
-		return "", "it does not have the right form"
+		return "", "it does not have the expected format"
 	}
-	return kept, ""
+	return normalized, ""
 }
 
-func (r *Rule) acceptSymbol(value string) (kept, why string) {
+func (r *Rule) acceptSymbol(value string) (normalized, problem string) {
 	for _, s := range r.Symbols {
 		if s == value {
 			return s, ""
@@ -114,10 +114,10 @@ func (r *Rule) acceptSymbol(value string) (kept, why string) {
 			return s, ""
 		}
 	}
-	return "", "it is none of the known words"
+	return "", "it is not one of the allowed values"
 }
 
-func (r *Rule) acceptFraction(value string) (kept, why string) {
+func (r *Rule) acceptFraction(value string) (normalized, problem string) {
 	f, err := strconv.ParseFloat(value, 64)
 	switch {
 	case err != nil:
@@ -128,7 +128,7 @@ func (r *Rule) acceptFraction(value string) (kept, why string) {
 	return value, ""
 }
 
-func (r *Rule) acceptNumber(value string) (kept, why string) {
+func (r *Rule) acceptNumber(value string) (normalized, problem string) {
 	if r.Scale != 0 {
 		return r.acceptScaled(value)
 	}
@@ -137,23 +137,23 @@ func (r *Rule) acceptNumber(value string) (kept, why string) {
 	case err != nil && strings.Contains(err.Error(), "range"):
 		return "", "it is out of range"
 	case err != nil:
-		return "", "it is not a whole number"
+		return "", "it is not an integer"
 	case n < r.Min || n > r.Max:
 		return "", "it is out of range"
 	}
 	return strconv.FormatInt(n, 10), ""
 }
 
-// acceptScaled reads a number with an optional unit, as DRBD's tools do. The text is
-// kept with its unit.
-func (r *Rule) acceptScaled(value string) (kept, why string) {
+// acceptScaled accepts a number with an optional unit, as the DRBD tools do. The normalized value keeps its
+// unit.
+func (r *Rule) acceptScaled(value string) (normalized, problem string) {
 	digits := strings.TrimRight(value, "sSkKmMgG")
 	if len(value)-len(digits) > 1 {
 		return "", "it has more than one unit"
 	}
 	n, err := strconv.ParseUint(digits, 10, 63)
 	if err != nil {
-		return "", "it is not a whole number with an optional unit s, k, M or G"
+		return "", "it is not an integer with an optional unit s, k, M or G"
 	}
 	base := scaleBytes(r.Scale)
 	unit := base
@@ -163,7 +163,9 @@ func (r *Rule) acceptScaled(value string) (kept, why string) {
 	high, low := bits.Mul64(n, unit)
 	minHigh, minLow := bits.Mul64(uint64(r.Min), base)
 	maxHigh, maxLow := bits.Mul64(uint64(r.Max), base)
-	if high < minHigh || high == minHigh && low < minLow || high > maxHigh || high == maxHigh && low > maxLow {
+	tooSmall := high < minHigh || high == minHigh && low < minLow
+	tooLarge := high > maxHigh || high == maxHigh && low > maxLow
+	if tooSmall || tooLarge {
 		return "", "it is out of range"
 	}
 	return strconv.FormatUint(n, 10) + value[len(digits):], ""

@@ -1,11 +1,10 @@
-// Package toolopt knows which options of external tools (lvcreate, mkfs, cryptsetup …)
-// users may give in properties and requests, and what their values look like. The
-// controller refuses all else when it is set, and the satellite once more before it
-// builds a command.
+// Package toolopt defines which options users may pass to external tools (lvcreate, mkfs, cryptsetup and
+// others) through properties and requests, and validates their values. The controller rejects everything else
+// when it is set, and the satellite checks again before it builds a command.
 //
-// Invariant: what a grammar lets through is a list of known options, each with a value
-// of its type. None of them names a device, a file or a program, or overrides a check
-// of the tool; no word is positional. Words never reach a shell.
+// A grammar accepts only known options, each with a value of the expected type, and no positional arguments.
+// No accepted option names a device, a file or an executable, or overrides a safety check of the tool.
+// Arguments are never passed through a shell.
 package toolopt
 
 import (
@@ -14,47 +13,47 @@ import (
 	"strings"
 )
 
-// Grammar is what users may tell a tool.
+// Grammar is the set of options that users may pass to one tool.
 type Grammar struct {
-	// Tool is the command as users know it, such as mkfs.ext4.
+	// Tool is the name of the command, such as mkfs.ext4.
 	Tool    string
 	options []option
 }
 
-// option is one option. Its first name is the one that reaches the tool; a name without
-// dashes is a keyword.
+// option is one allowed option. Its first name is the canonical name, which is passed to the tool. A name
+// without dashes is a keyword.
 type option struct {
 	names []string
-	// value is nil for an option that takes none.
+	// value is nil if the option takes no value.
 	value *value
 }
 
-// Given is an option that a user gave, under its first name.
-type Given struct {
+// Option is a parsed option, identified by its canonical name.
+type Option struct {
 	Name, Value string
-	valued      bool
+	hasValue    bool
 }
 
-// Options are the options of a line, in its order.
-type Options []Given
+// Options is a list of parsed options in their original order.
+type Options []Option
 
-// Words are the options for a command line.
-func (o Options) Words() []string {
+// Args returns the options as command-line arguments.
+func (o Options) Args() []string {
 	var out []string
 	for _, g := range o {
-		if out = append(out, g.Name); g.valued {
+		if out = append(out, g.Name); g.hasValue {
 			out = append(out, g.Value)
 		}
 	}
 	return out
 }
 
-// Has tells whether one of the options was given. They go by their first names.
+// Has reports whether any of the options with the given canonical names is present.
 func (o Options) Has(names ...string) bool {
-	return slices.ContainsFunc(o, func(g Given) bool { return slices.Contains(names, g.Name) })
+	return slices.ContainsFunc(o, func(g Option) bool { return slices.Contains(names, g.Name) })
 }
 
-// Value is the last value of an option; ok tells whether it was given.
+// Value returns the last value of an option and reports whether the option is present.
 func (o Options) Value(name string) (v string, ok bool) {
 	for _, g := range o {
 		if g.Name == name {
@@ -64,85 +63,85 @@ func (o Options) Value(name string) (v string, ok bool) {
 	return v, ok
 }
 
-// Without leaves options out.
+// Without returns a copy of o without the named options.
 func (o Options) Without(names ...string) Options {
-	return slices.DeleteFunc(slices.Clone(o), func(g Given) bool { return slices.Contains(names, g.Name) })
+	return slices.DeleteFunc(slices.Clone(o), func(g Option) bool { return slices.Contains(names, g.Name) })
 }
 
-// Parse reads a line with the tool's options.
+// Parse parses and validates a line of options.
 func (g *Grammar) Parse(line string) (Options, error) {
-	words, err := Words(line)
+	words, err := SplitWords(line)
 	if err != nil {
 		return nil, err
 	}
 	return g.ParseWords(words)
 }
 
-// ParseWords reads options that are split into words already.
+// ParseWords is like Parse for options that are already split into words.
 func (g *Grammar) ParseWords(words []string) (Options, error) {
 	var out Options
 	for len(words) > 0 {
-		given, used, err := g.next(words)
+		parsed, used, err := g.next(words)
 		if err != nil {
 			return nil, err
 		}
-		out, words = append(out, given...), words[used:]
+		out, words = append(out, parsed...), words[used:]
 	}
 	return out, nil
 }
 
-// next reads the options in the first word, with a value that may be the second.
-func (g *Grammar) next(words []string) (given Options, used int, err error) {
+// next parses the options in the first word, and consumes the second word if it is their value.
+func (g *Grammar) next(words []string) (parsed Options, used int, err error) {
 	w := words[0]
 	if strings.HasPrefix(w, "--") || !strings.HasPrefix(w, "-") {
-		name, value, joined := w, "", false
+		name, value, attached := w, "", false
 		if strings.HasPrefix(w, "--") {
-			name, value, joined = strings.Cut(w, "=")
+			name, value, attached = strings.Cut(w, "=")
 		}
-		one, used, err := g.take(name, value, joined, words[1:])
-		return Options{one}, used, err
+		opt, used, err := g.parseOption(name, value, attached, words[1:])
+		return Options{opt}, used, err
 	}
-	// Short options may stand together, the last one with its value attached.
+	// Short options can be combined, and the value of the last option can be attached.
 	if w == "-" {
-		return nil, 0, g.refuse(w)
+		return nil, 0, g.notAllowed(w)
 	}
 	for i := 1; i < len(w); i++ {
 		name, rest := "-"+w[i:i+1], w[i+1:]
 		o := g.find(name)
 		if o == nil {
-			return nil, 0, g.refuse(name)
+			return nil, 0, g.notAllowed(name)
 		}
 		if o.value == nil {
-			given = append(given, Given{Name: o.names[0]})
+			parsed = append(parsed, Option{Name: o.names[0]})
 			continue
 		}
-		one, used, err := g.take(name, rest, rest != "", words[1:])
-		return append(given, one), used, err
+		opt, used, err := g.parseOption(name, rest, rest != "", words[1:])
+		return append(parsed, opt), used, err
 	}
-	return given, 1, nil
+	return parsed, 1, nil
 }
 
-// take checks one option whose value is joined to it or is the first of the words after.
-func (g *Grammar) take(name, value string, joined bool, after []string) (Given, int, error) {
+// parseOption validates one option. Its value is either attached to it or the first word of after.
+func (g *Grammar) parseOption(name, value string, attached bool, after []string) (Option, int, error) {
 	o := g.find(name)
 	switch {
 	case o == nil:
-		return Given{}, 0, g.refuse(name)
-	case o.value == nil && joined:
-		return Given{}, 0, fmt.Errorf("the option %s of %s takes no value", name, g.Tool)
+		return Option{}, 0, g.notAllowed(name)
+	case o.value == nil && attached:
+		return Option{}, 0, fmt.Errorf("the option %s of %s takes no value", name, g.Tool)
 	case o.value == nil:
-		return Given{Name: o.names[0]}, 1, nil
-	case !joined && len(after) == 0:
-		return Given{}, 0, fmt.Errorf("the option %s of %s has no value; it takes %s", name, g.Tool, o.value.words)
+		return Option{Name: o.names[0]}, 1, nil
+	case !attached && len(after) == 0:
+		return Option{}, 0, fmt.Errorf("the option %s of %s has no value; it takes %s", name, g.Tool, o.value.description)
 	}
 	used := 1
-	if !joined {
+	if !attached {
 		value, used = after[0], 2
 	}
-	if !o.value.ok(value) {
-		return Given{}, 0, fmt.Errorf("%q is no value for the option %s of %s; it takes %s", value, name, g.Tool, o.value.words)
+	if !o.value.valid(value) {
+		return Option{}, 0, fmt.Errorf("%q is not a valid value for the option %s of %s; it takes %s", value, name, g.Tool, o.value.description)
 	}
-	return Given{Name: o.names[0], Value: value, valued: true}, used, nil
+	return Option{Name: o.names[0], Value: value, hasValue: true}, used, nil
 }
 
 func (g *Grammar) find(name string) *option {
@@ -154,14 +153,14 @@ func (g *Grammar) find(name string) *option {
 	return nil
 }
 
-func (g *Grammar) refuse(word string) error {
+func (g *Grammar) notAllowed(word string) error {
 	if !strings.HasPrefix(word, "-") {
-		return fmt.Errorf("%q is not an option that %s may be given here", word, g.Tool)
+		return fmt.Errorf("%q is not an allowed option of %s", word, g.Tool)
 	}
-	return fmt.Errorf("the option %s of %s may not be given here", word, g.Tool)
+	return fmt.Errorf("the option %s of %s is not allowed", word, g.Tool)
 }
 
-// Allowed lists the options that users may give.
+// Allowed returns the allowed options as a comma-separated list.
 func (g *Grammar) Allowed() string {
 	names := make([]string, len(g.options))
 	for i, o := range g.options {
@@ -170,13 +169,13 @@ func (g *Grammar) Allowed() string {
 	return strings.Join(names, ", ")
 }
 
-// with makes a grammar of a table: each row has the names of an option.
-func with(tool string, groups ...[]option) *Grammar {
+// newGrammar returns the grammar that consists of the given groups of options.
+func newGrammar(tool string, groups ...[]option) *Grammar {
 	return &Grammar{Tool: tool, options: slices.Concat(groups...)}
 }
 
-// taking are options whose values are of the same type; nil for none. Names of the same
-// option are joined by '|'.
+// taking returns options whose values have type v, or options without a value if v is nil. Aliases of the
+// same option are separated by '|'.
 func taking(v *value, names ...string) []option {
 	out := make([]option, len(names))
 	for i, n := range names {

@@ -19,7 +19,7 @@ func grammars() map[string]*toolopt.Grammar {
 	return out
 }
 
-func TestWhatPeopleUseIsLetThrough(t *testing.T) {
+func TestCommonOptionsAreAccepted(t *testing.T) {
 	for _, tt := range []struct{ tool, line, want string }{
 		{"lvcreate", "-i2 -I 64k --type=raid5 -Wn -Zn", "--stripes 2 --stripesize 64k --type raid5 --wipesignatures n --zero n"},
 		{"lvcreate", "", ""},
@@ -32,14 +32,15 @@ func TestWhatPeopleUseIsLetThrough(t *testing.T) {
 		{"dm-writecache", "max_age 1000 cleaner", "max_age 1000 cleaner"},
 	} {
 		got, err := grammars()[tt.tool].Parse(tt.line)
-		if d := cmp.Diff(tt.want, strings.Join(got.Words(), " ")); err != nil || d != "" {
+		if d := cmp.Diff(tt.want, strings.Join(got.Args(), " ")); err != nil || d != "" {
 			t.Errorf("%s %s: %v %s", tt.tool, tt.line, err, d)
 		}
 	}
 }
 
-// TestWhatWouldHarmIsRefused has what was tried on running satellites, and its kind.
-func TestWhatWouldHarmIsRefused(t *testing.T) {
+// TestDangerousOptionsAreRejected covers injections that were attempted against running satellites, and
+// similar inputs.
+func TestDangerousOptionsAreRejected(t *testing.T) {
 	for tool, lines := range map[string][]string{
 		"lvcreate":                  {"-n x", "--name=x", "-L 1g", "--addtag x", "--config x", "other/vg", "-i", "--stripes=/dev/x", "--siz=3", "-y", "--type thin-pool", "-"},
 		"lvcreate --snapshot":       {"--setactivationskip n", "-kn", "vg/other"},
@@ -59,9 +60,9 @@ func TestWhatWouldHarmIsRefused(t *testing.T) {
 		g := grammars()[tool]
 		for _, line := range lines {
 			if got, err := g.Parse(line); err == nil {
-				t.Errorf("%s takes %q as %q", tool, line, got.Words())
+				t.Errorf("%s accepts %q as %q", tool, line, got.Args())
 			} else if !strings.Contains(err.Error(), g.Tool) {
-				t.Errorf("%s %q: %v does not name the tool", tool, line, err)
+				t.Errorf("%s %q: error %v does not name the tool", tool, line, err)
 			}
 		}
 	}
@@ -72,7 +73,7 @@ func TestNamesAreUnique(t *testing.T) {
 		seen := map[string]bool{}
 		for name := range strings.SplitSeq(g.Allowed(), ", ") {
 			if seen[name] {
-				t.Errorf("%s has %s twice", tool, name)
+				t.Errorf("%s defines %s twice", tool, name)
 			}
 			seen[name] = true
 		}
@@ -82,7 +83,7 @@ func TestNamesAreUnique(t *testing.T) {
 func TestSystemDirectory(t *testing.T) {
 	for dir, want := range map[string]bool{"/": true, "/etc": true, "/etc/cron.d": true, "/srv/../etc": true, "/dev/shm": true, "/var": true, "/var/spool/cron": true,
 		"/srv/pool": false, "/var/lib/linstor-pools/a": false, "/mnt": false, "/etcetera": false} {
-		if got := toolopt.SystemDirectory(dir); got != want {
+		if got := toolopt.IsSystemDirectory(dir); got != want {
 			t.Errorf("%s: %v", dir, got)
 		}
 	}
@@ -97,9 +98,9 @@ func TestHandler(t *testing.T) {
 			t.Errorf("%q: %q, %v", line, got, err)
 		}
 	}
-	for _, program := range toolopt.Handlers() {
-		if got, err := toolopt.Handler(program + " root"); got != program || err != nil {
-			t.Errorf("%s: %v", program, err)
+	for _, executable := range toolopt.Handlers() {
+		if got, err := toolopt.Handler(executable + " root"); got != executable || err != nil {
+			t.Errorf("%s: %v", executable, err)
 		}
 	}
 }

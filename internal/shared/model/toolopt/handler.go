@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// Handlers are the programs of drbd-utils that DRBD may run on every node without being
-// named in its satellite's configuration. They tell people, or fence a peer in Pacemaker;
-// none of them restarts the machine or changes a volume.
+// Handlers returns the drbd-utils scripts that DRBD may run on any node without being listed in the
+// satellite's configuration. They send notifications or fence a peer in Pacemaker. None of them reboots the
+// node or modifies a volume.
 func Handlers() []string {
 	const dir = "/usr/lib/drbd/"
 	return []string{dir + "notify-io-error.sh", dir + "notify-out-of-sync.sh", dir + "notify-pri-lost-after-sb.sh", dir + "notify-pri-lost.sh",
@@ -17,21 +17,30 @@ func Handlers() []string {
 		dir + "crm-unfence-peer.sh", dir + "crm-unfence-peer.9.sh"}
 }
 
-// Handler gives the program of a handler's command line. DRBD hands the line to a shell,
-// so that only plain words may follow the program's path.
-func Handler(line string) (program string, err error) {
+// Handler validates a handler's command line and returns its executable. DRBD passes the line to a shell, so
+// only plain words may follow the path.
+func Handler(line string) (executable string, err error) {
 	words := strings.Split(line, " ")
-	program = words[0]
+	executable = words[0]
 	switch {
-	case !strings.HasPrefix(program, "/") || strings.HasPrefix(program, "/dev/") || path.Clean(program) != program || !only(program, func(c rune) bool { return c == '/' || isPlain(c) }):
-		return "", errors.New("it does not begin with the absolute path of a program")
-	case slices.ContainsFunc(words[1:], func(w string) bool { return !only(w, isPlain) }):
-		return "", errors.New("the program's arguments have more than letters, digits and _ . : , + = @ -; put them into a script on the nodes")
-	case slices.Contains(Handlers(), program) && strings.HasPrefix(path.Base(program), "notify-") && strings.Contains(line, " -"):
-		// They hand it to mail, some of which run commands that their options name.
-		return "", errors.New("the program takes the address of a mail alone")
+	case !isExecutablePath(executable):
+		return "", errors.New("it does not start with the absolute path of an executable")
+	case slices.ContainsFunc(words[1:], func(w string) bool { return !allRunes(w, isPlain) }):
+		return "", errors.New("the arguments contain characters other than letters, digits and _ . : , + = @ -; put them into a script on the nodes")
+	case slices.Contains(Handlers(), executable) && strings.HasPrefix(path.Base(executable), "notify-") && strings.Contains(line, " -"):
+		// The scripts pass their argument to mail, and some implementations of mail have options that run
+		// commands.
+		return "", errors.New("the script accepts only an email address")
 	}
-	return program, nil
+	return executable, nil
 }
 
 func isPlain(c rune) bool { return isDigit(c) || isLetter(c) || strings.ContainsRune("_.:,+=@-", c) }
+
+// isExecutablePath reports whether p is a clean absolute path outside /dev that needs no shell quoting.
+func isExecutablePath(p string) bool {
+	if !strings.HasPrefix(p, "/") || strings.HasPrefix(p, "/dev/") {
+		return false
+	}
+	return path.Clean(p) == p && allRunes(p, func(c rune) bool { return c == '/' || isPlain(c) })
+}

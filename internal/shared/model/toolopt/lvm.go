@@ -3,13 +3,13 @@ package toolopt
 var (
 	yesNo = oneOf("y", "n")
 	alloc = oneOf("contiguous", "cling", "cling_by_tags", "normal", "anywhere", "inherit")
-	// layouts are the kinds of thick volume.
+	// layouts are the segment types of thick volumes.
 	layouts = oneOf("linear", "striped", "mirror", "raid0", "raid0_meta", "raid1", "raid4", "raid5", "raid6", "raid10")
 )
 
-// lvShape are the options by which a logical volume is laid out. What decides on its
-// name, size, tags and group is not among them.
-func lvShape() [][]option {
+// lvLayoutOptions returns the options that control the layout of a logical volume. Options that set its name,
+// size, tags or volume group are excluded.
+func lvLayoutOptions() [][]option {
 	return [][]option{
 		taking(number(), "--stripes|-i", "--mirrors|-m"),
 		taking(size(), "--stripesize|-I", "--regionsize|-R", "--chunksize|-c", "--minrecoveryrate", "--maxrecoveryrate"),
@@ -22,27 +22,27 @@ func lvShape() [][]option {
 	}
 }
 
-// Lvcreate are the options for a new volume.
+// Lvcreate returns the grammar for creating a volume.
 func Lvcreate() *Grammar {
-	return with("lvcreate", append(lvShape(), taking(yesNo, "--wipesignatures|-W", "--zero|-Z"), taking(layouts, "--type"))...)
+	return newGrammar("lvcreate", append(lvLayoutOptions(), taking(yesNo, "--wipesignatures|-W", "--zero|-Z"), taking(layouts, "--type"))...)
 }
 
-// LvcreateSnapshot are the options for a snapshot of a thin volume.
+// LvcreateSnapshot returns the grammar for creating a snapshot of a thin volume.
 func LvcreateSnapshot() *Grammar {
-	return with("lvcreate --snapshot", append(lvShape(), taking(oneOf("r", "rw"), "--permission|-p"))...)
+	return newGrammar("lvcreate --snapshot", append(lvLayoutOptions(), taking(oneOf("r", "rw"), "--permission|-p"))...)
 }
 
-// LvcreatePool are the options for a new thin pool on new devices.
+// LvcreatePool returns the grammar for creating a thin pool on new devices.
 func LvcreatePool() *Grammar {
-	return with("lvcreate --type thin-pool", append(lvShape(), taking(yesNo, "--zero|-Z", "--poolmetadataspare"),
+	return newGrammar("lvcreate --type thin-pool", append(lvLayoutOptions(), taking(yesNo, "--zero|-Z", "--poolmetadataspare"),
 		taking(size(), "--extents|-l", "--size|-L", "--poolmetadatasize"))...)
 }
 
-// Pvs are the options that select and sort physical volumes.
-func Pvs() *Grammar { return with("pvs", taking(free(), "--sort|-O", "--select|-S")) }
+// Pvs returns the grammar for selecting and sorting physical volumes.
+func Pvs() *Grammar { return newGrammar("pvs", taking(anyText(), "--sort|-O", "--select|-S")) }
 
-// pvShape are the options for new physical volumes, which vgcreate takes too.
-func pvShape() [][]option {
+// pvLayoutOptions returns the options for new physical volumes, which vgcreate also accepts.
+func pvLayoutOptions() [][]option {
 	return [][]option{
 		taking(size(), "--dataalignment", "--dataalignmentoffset", "--metadatasize", "--bootloaderareasize"),
 		taking(number(), "--pvmetadatacopies", "--labelsector"),
@@ -51,12 +51,12 @@ func pvShape() [][]option {
 	}
 }
 
-// Pvcreate are the options for physical volumes of a new device pool.
-func Pvcreate() *Grammar { return with("pvcreate", pvShape()...) }
+// Pvcreate returns the grammar for creating the physical volumes of a new device pool.
+func Pvcreate() *Grammar { return newGrammar("pvcreate", pvLayoutOptions()...) }
 
-// Vgcreate are the options for the volume group of a new device pool.
+// Vgcreate returns the grammar for creating the volume group of a new device pool.
 func Vgcreate() *Grammar {
-	return with("vgcreate", append(pvShape(),
+	return newGrammar("vgcreate", append(pvLayoutOptions(),
 		taking(size(), "--physicalextentsize|-s"),
 		taking(word(), "--maxlogicalvolumes|-l", "--maxphysicalvolumes|-p", "--vgmetadatacopies"),
 		taking(yesNo, "--autobackup|-A", "--setautoactivation"), taking(alloc, "--alloc"))...)

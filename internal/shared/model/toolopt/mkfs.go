@@ -2,22 +2,22 @@ package toolopt
 
 import "fmt"
 
-// MkfsExt4 are the options for a new ext4. Those that force it, take files for its
-// contents or put its journal on another device are not among them.
+// MkfsExt4 returns the grammar for creating an ext4 file system. It excludes options that force creation,
+// populate the file system from files or put the journal on another device.
 func MkfsExt4() *Grammar {
-	return with("mkfs.ext4",
+	return newGrammar("mkfs.ext4",
 		taking(size(), "-b", "-C", "-G", "-g", "-I", "-i", "-N"),
 		taking(pairs("encoding", "encoding_flags", "hash_seed", "lazy_itable_init", "lazy_journal_init", "mmp_update_interval", "stride", "stripe_width",
 			"stripe-width", "resize", "packed_meta_blocks", "num_backup_sb", "root_owner", "root_perms", "assume_storage_prezeroed", "discard", "nodiscard",
 			"quotatype", "orphan_file_size"), "-E"),
 		taking(pairs("size", "location", "fast_commit_size"), "-J"),
-		taking(&value{"a part in percent", func(s string) bool { return size().ok(s) }}, "-m"),
+		taking(&value{"a percentage", func(s string) bool { return size().valid(s) }}, "-m"),
 		taking(label(), "-L"), taking(word(), "-O", "-T", "-U", "-e"), taking(nil, "-j", "-K", "-q", "-v"))
 }
 
-// MkfsXfs are the options for a new XFS, under the same rule.
+// MkfsXfs returns the grammar for creating an XFS file system, with the same exclusions as MkfsExt4.
 func MkfsXfs() *Grammar {
-	return with("mkfs.xfs",
+	return newGrammar("mkfs.xfs",
 		taking(pairs("size", "log"), "-b", "-s"),
 		taking(pairs("agcount", "agsize", "concurrency", "cowextsize", "daxinherit", "extszinherit", "noalign", "projinherit", "rtinherit", "su", "sunit",
 			"sw", "swidth"), "-d"),
@@ -28,7 +28,7 @@ func MkfsXfs() *Grammar {
 		taking(label(), "-L"), taking(nil, "-K", "-q"))
 }
 
-// Mkfs is the grammar for a type of file system; ok is false for one that is not known.
+// Mkfs returns the grammar for a file system type. ok is false if the type is not supported.
 func Mkfs(fs string) (g *Grammar, ok bool) {
 	switch fs {
 	case "ext4":
@@ -39,7 +39,8 @@ func Mkfs(fs string) (g *Grammar, ok bool) {
 	return nil, false
 }
 
-// CheckMkfs refuses a line that no file system takes: the type is another property.
+// CheckMkfs returns an error if the options are not valid for any supported file system. The file system type
+// is a separate property and is not known here.
 func CheckMkfs(line string) error {
 	_, ext4 := MkfsExt4().Parse(line)
 	_, xfs := MkfsXfs().Parse(line)

@@ -8,18 +8,18 @@ import (
 
 // value is the type of an option's value.
 type value struct {
-	words string
-	ok    func(string) bool
+	description string
+	valid       func(string) bool
 }
 
 func number() *value {
-	return &value{"a whole number", func(s string) bool { return s != "" && only(s, isDigit) }}
+	return &value{"an integer", func(s string) bool { return s != "" && allRunes(s, isDigit) }}
 }
 
-// size is a number with a unit or a percentage, as each tool reads it.
+// size accepts a number with a unit or a percentage. The tool interprets the unit.
 func size() *value {
 	return &value{"a size", func(s string) bool {
-		return s != "" && isDigit(rune(s[0])) && only(s, func(c rune) bool { return isDigit(c) || isLetter(c) || c == '.' || c == '%' })
+		return s != "" && isDigit(rune(s[0])) && allRunes(s, func(c rune) bool { return isDigit(c) || isLetter(c) || strings.ContainsRune(".%", c) })
 	}}
 }
 
@@ -27,27 +27,30 @@ func oneOf(words ...string) *value {
 	return &value{strings.Join(words, " or "), func(s string) bool { return slices.Contains(words, s) }}
 }
 
-// word is a name or a list of names: never a path, and nothing that looks like an option.
+// word accepts a name or a list of names, but neither a path nor anything that looks like an option.
 func word() *value {
 	return &value{"a word of letters, digits and _ . : , + ^ % = @ -", IsWord}
 }
 
-// label is any text that is neither a path nor an option.
+// label accepts any text that is neither a path nor an option.
 func label() *value {
-	return &value{"text without '/', the first character not '-'", func(s string) bool {
-		return s != "" && s[0] != '-' && !strings.Contains(s, "/") && printable(s)
+	return &value{"text that contains no '/' and does not start with '-'", func(s string) bool {
+		if s == "" || s[0] == '-' {
+			return false
+		}
+		return !strings.Contains(s, "/") && isPrintable(s)
 	}}
 }
 
-// free is text that the tool takes for nothing but data.
-func free() *value { return &value{"text", printable} }
+// anyText accepts any printable text. It is for values that the tool treats purely as data.
+func anyText() *value { return &value{"text", isPrintable} }
 
-// pairs is a list such as a=1,b,c=2 with known keys.
+// pairs accepts a list such as a=1,b,c=2 whose keys are among the given keys.
 func pairs(keys ...string) *value {
 	return &value{"a list of " + strings.Join(keys, ", ") + ", each with its value", func(s string) bool {
 		for p := range strings.SplitSeq(s, ",") {
-			key, v, valued := strings.Cut(p, "=")
-			if !slices.Contains(keys, key) || valued && !IsWord(v) {
+			key, v, hasValue := strings.Cut(p, "=")
+			if !slices.Contains(keys, key) || hasValue && !IsWord(v) {
 				return false
 			}
 		}
@@ -55,37 +58,41 @@ func pairs(keys ...string) *value {
 	}}
 }
 
-// IsWord tells whether a text is a word; it may be empty only as no value at all.
+// IsWord reports whether s is a non-empty plain word that does not start with '-'.
 func IsWord(s string) bool {
-	return s != "" && s[0] != '-' && only(s, func(c rune) bool { return isDigit(c) || isLetter(c) || strings.ContainsRune("_.:,+^%=@-", c) })
+	return s != "" && s[0] != '-' && allRunes(s, func(c rune) bool { return isDigit(c) || isLetter(c) || strings.ContainsRune("_.:,+^%=@-", c) })
 }
 
-func only(s string, ok func(rune) bool) bool {
+func allRunes(s string, ok func(rune) bool) bool {
 	return !strings.ContainsFunc(s, func(c rune) bool { return !ok(c) })
 }
 
 func isDigit(c rune) bool { return c >= '0' && c <= '9' }
 
-func isLetter(c rune) bool { return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' }
+func isLower(c rune) bool  { return c >= 'a' && c <= 'z' }
+func isLetter(c rune) bool { return isLower(c) || c >= 'A' && c <= 'Z' }
 
-func printable(s string) bool { return !strings.ContainsFunc(s, IsControl) }
+func isPrintable(s string) bool { return !strings.ContainsFunc(s, IsControl) }
 
-// IsControl tells whether a character steers a terminal instead of being shown: the
-// control characters of ASCII and of Latin 1.
+// IsControl reports whether c is an ASCII or Latin-1 control character, which a terminal would interpret
+// instead of displaying it.
 func IsControl(c rune) bool { return c < ' ' || c >= 0x7f && c < 0xa0 }
 
-// systemDirectories hold what machines run by, below the root directory.
+// systemDirectories lists the top-level directories of the operating system. The empty name is the root
+// directory itself.
 var systemDirectories = []string{"", "bin", "boot", "dev", "etc", "lib", "lib32", "lib64", "libx32", "proc", "root", "run", "sbin", "sys", "usr"}
 
-// SystemDirectory tells whether a path is in a directory that belongs to the operating
-// system, where no pool may put its files and nothing may be mounted.
-func SystemDirectory(dir string) bool {
+// IsSystemDirectory reports whether a path is in a directory of the operating system. Pools must not store
+// files there, and nothing may be mounted there.
+func IsSystemDirectory(dir string) bool {
 	parts := strings.Split(strings.TrimPrefix(path.Clean("/"+dir), "/"), "/")
-	return slices.Contains(systemDirectories, parts[0]) ||
-		parts[0] == "var" && (len(parts) == 1 || slices.Contains([]string{"run", "spool", "log", "lock"}, parts[1]))
+	if slices.Contains(systemDirectories, parts[0]) {
+		return true
+	}
+	return parts[0] == "var" && (len(parts) == 1 || slices.Contains([]string{"run", "spool", "log", "lock"}, parts[1]))
 }
 
-// IsKeyword tells whether a text is one word of a device-mapper table.
+// IsKeyword reports whether s is a valid keyword in a device-mapper table.
 func IsKeyword(s string) bool {
-	return s != "" && only(s, func(c rune) bool { return isDigit(c) || c >= 'a' && c <= 'z' || c == '_' })
+	return s != "" && allRunes(s, func(c rune) bool { return isDigit(c) || isLower(c) || c == '_' })
 }

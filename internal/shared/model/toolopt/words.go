@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// Words splits a line at blanks. Single quotes, double quotes and backslashes
-// group as in a shell; variables and patterns stay as they are.
-func Words(line string) ([]string, error) {
+// SplitWords splits a line at spaces and tabs. Single quotes, double quotes and backslashes work as in a
+// shell, but variables and patterns are not expanded.
+func SplitWords(line string) ([]string, error) {
 	if i := strings.IndexAny(line, "\x00\n\r"); i >= 0 {
 		return nil, fmt.Errorf("character %d is a line break or NUL", i+1)
 	}
@@ -23,7 +23,7 @@ func Words(line string) ([]string, error) {
 				inWord = false
 			}
 		case '\'', '"':
-			end := closing(line, i)
+			end := closingQuote(line, i)
 			if end < 0 {
 				return nil, fmt.Errorf("the quote at character %d is not closed", i+1)
 			}
@@ -47,7 +47,7 @@ func Words(line string) ([]string, error) {
 	return words, nil
 }
 
-func closing(line string, start int) int {
+func closingQuote(line string, start int) int {
 	quote := line[start]
 	for i := start + 1; i < len(line); i++ {
 		if quote == '"' && line[i] == '\\' {
@@ -63,7 +63,8 @@ func closing(line string, start int) int {
 
 func unescape(b *strings.Builder, s string, quote byte) {
 	for i := 0; i < len(s); i++ {
-		if quote == '"' && s[i] == '\\' && i+1 < len(s) && (s[i+1] == '"' || s[i+1] == '\\') {
+		mayEscape := quote == '"' && s[i] == '\\' && i+1 < len(s)
+		if mayEscape && (s[i+1] == '"' || s[i+1] == '\\') {
 			i++
 		}
 		b.WriteByte(s[i])

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 )
 
-func TestWords(t *testing.T) {
+func TestSplitWords(t *testing.T) {
 	for _, tc := range []struct {
 		line string
 		want []string
@@ -26,12 +26,12 @@ func TestWords(t *testing.T) {
 		{line: `x\`, err: "the line ends with a backslash"},
 		{line: "a\nb", err: "character 2 is a line break or NUL"},
 	} {
-		got, err := toolopt.Words(tc.line)
+		got, err := toolopt.SplitWords(tc.line)
 		if d := cmp.Diff(tc.want, got); d != "" {
-			t.Errorf("Words(%q): %s", tc.line, d)
+			t.Errorf("SplitWords(%q): %s", tc.line, d)
 		}
 		if (err != nil) != (tc.err != "") || err != nil && err.Error() != tc.err {
-			t.Errorf("Words(%q): error %v, want %q", tc.line, err, tc.err)
+			t.Errorf("SplitWords(%q): error %v, want %q", tc.line, err, tc.err)
 		}
 	}
 }
@@ -39,7 +39,7 @@ func TestWords(t *testing.T) {
 func FuzzWords(f *testing.F) {
 	f.Add(`--type raid1 'a b' "c\"d" e\ f`)
 	f.Fuzz(func(t *testing.T, line string) {
-		words, err := toolopt.Words(line)
+		words, err := toolopt.SplitWords(line)
 		if err != nil {
 			return
 		}

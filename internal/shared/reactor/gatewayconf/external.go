@@ -8,17 +8,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// attachment is the property by which a resource definition has an external file put on its nodes.
-func attachment(t *model.Target) string { return "files" + Path(t) }
+// attachmentKey returns the resource definition property that deploys the target's external file to its
+// nodes.
+func attachmentKey(t *model.Target) string { return "files" + Path(t) }
 
-// External is a target that LINSTOR Gateway keeps as an external file.
+// External is a target that LINSTOR Gateway stores as an external file.
 type External struct {
 	*model.Target
-	// Fault is why it cannot be taken over; nil where it can.
-	Fault error
+	// Err is why the target cannot be adopted; nil if it can.
+	Err error
 }
 
-// Externals lists the targets in the cluster's external files, broken files included.
+// Externals returns the targets in the cluster's external files, including targets whose file is invalid.
 func Externals(w *model.World) (out []External) {
 	for f := range w.Files.All {
 		t, err := Read(f.Path, f.Content)
@@ -30,32 +31,32 @@ func Externals(w *model.World) (out []External) {
 		if !ok {
 			err = fmt.Errorf("resource definition %s of %s does not exist", t.Definition, f.Path)
 		}
-		t.Stopped = !ok || !strings.EqualFold(d.Props[attachment(t)], "true")
+		t.Stopped = !ok || !strings.EqualFold(d.Props[attachmentKey(t)], "true")
 		out = append(out, External{t, err})
 	}
 	return out
 }
 
-// TakeOver stores a target in place of the external file that it was read from.
-func TakeOver(tx *model.Tx, t *model.Target) {
+// Adopt replaces an external file with the target that was read from it.
+func Adopt(tx *model.Tx, t *model.Target) {
 	tx.DeleteFile(Path(t))
 	attach(tx, t, false, SuspendIO)
 	tx.PutTarget(t)
 }
 
-// HandBack stores an external file in place of a target, which makes it LINSTOR Gateway's. The
-// nodes have this very text already, so that nothing is restarted.
-func HandBack(tx *model.Tx, t *model.Target) {
+// Revert replaces a target with an external file, which returns it to LINSTOR Gateway. The nodes already have
+// exactly this content, so nothing is restarted.
+func Revert(tx *model.Tx, t *model.Target) {
 	d, ok := tx.Definitions.Get(t.Definition)
 	if !ok {
 		return
 	}
 	tx.PutFile(&model.ExternalFile{Path: Path(t), UUID: t.UUID, Content: []byte(File(t, d, Ready(t, d)))})
-	attach(tx, t, t.Serves(), failIO)
+	attach(tx, t, t.ShouldRun(), failIO)
 	tx.DeleteTarget(t.Kind, t.ID)
 }
 
-// Ready lists the numbers of the volumes that can be served.
+// Ready returns the numbers of the volumes that can be served.
 func Ready(t *model.Target, d *model.Definition) (numbers []int) {
 	for _, v := range t.Volumes {
 		if vd, ok := d.Volume(v.Number); ok && vd.Deleting == nil && v.Ready {
@@ -98,9 +99,9 @@ func attach(tx *model.Tx, t *model.Target, attached bool, ioPolicy func(props ma
 	next.Props = map[string]string{}
 	maps.Copy(next.Props, d.Props)
 	ioPolicy(next.Props)
-	delete(next.Props, attachment(t))
+	delete(next.Props, attachmentKey(t))
 	if attached {
-		next.Props[attachment(t)] = "True"
+		next.Props[attachmentKey(t)] = "True"
 	}
 	tx.PutDefinition(&next)
 }

@@ -1,9 +1,9 @@
-// Package gatewayconf turns targets into configuration files for the nodes' promoters: which
-// agents export a resource by iSCSI, NVMe/TCP or NFS, and in which order.
+// Package gatewayconf generates the promoter configuration files for gateway targets. A file lists the
+// resource agents that export a resource over iSCSI, NVMe/TCP or NFS, in start order.
 //
-// Files, names and identities are those of LINSTOR Gateway, so that clients notice nothing
-// when one takes over from the other. Invariant: what clients recognise a volume by follows
-// from what never changes.
+// Files, names and identifiers match those of LINSTOR Gateway, so clients do not notice when a target moves
+// between the two. The identifiers by which clients recognize a volume are derived only from values that
+// never change.
 //
 // The package is pure.
 package gatewayconf
@@ -22,31 +22,32 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
 )
 
-// PrivateKiB is the size of volume 0, which keeps what a server has to know after a move.
+// PrivateKiB is the size of volume 0, which holds the state that a server needs after a failover.
 const PrivateKiB = 64 << 10
 
-// PrivateFileSystem is what volume 0 is formatted with.
+// PrivateFileSystem is the file system of volume 0.
 const PrivateFileSystem = "ext4"
 
-// privateFolder has the mount points of the volumes 0, exportFolder those of NFS exports.
+// privateDir contains the mount point of each target's volume 0. exportDir contains the mount points of NFS
+// exports.
 const (
-	privateFolder = "/srv/ha/internal/"
-	exportFolder  = "/srv/gateway-exports/"
+	privateDir = "/srv/ha/internal/"
+	exportDir  = "/srv/gateway-exports/"
 )
 
-// Folder is where the files of targets are.
-const Folder = "/etc/drbd-reactor.d/"
+// Dir is the directory that contains the files of targets.
+const Dir = "/etc/drbd-reactor.d/"
 
-// Path is the file of a target.
+// Path returns the path of a target's file.
 func Path(t *model.Target) string {
 	kind := map[model.TargetKind]string{model.TargetNVMe: "nvmeof"}[t.Kind]
 	if kind == "" {
 		kind = string(t.Kind)
 	}
-	return Folder + "linstor-gateway-" + kind + "-" + t.Definition + ".toml"
+	return Dir + "linstor-gateway-" + kind + "-" + t.Definition + ".toml"
 }
 
-// device gives the path of a volume's device on every node.
+// device returns the device path of a volume, which is the same on every node.
 type device func(number int) string
 
 // agent is one entry of the start list.
@@ -63,18 +64,18 @@ func (a agent) String() string {
 	return snippet.Join(words...)
 }
 
-// File is the content of a target's file. Volumes that are not in numbers are left out:
-// they are not ready to be used.
+// File returns the content of a target's file. Volumes that are not listed in numbers are not ready and are
+// omitted.
 func File(t *model.Target, d *model.Definition, numbers []int) string {
 	dev := func(number int) string {
-		if own, _ := t.Volume(number); own.Device != "" {
-			return own.Device
+		if tv, _ := t.Volume(number); tv.Device != "" {
+			return tv.Device
 		}
 		v, _ := d.Volume(number)
 		return "/dev/drbd" + strconv.Itoa(v.Minor)
 	}
-	shown := *t
-	shown.Volumes = slices.DeleteFunc(slices.Clone(t.Volumes), func(v model.TargetVolume) bool { return !slices.Contains(numbers, v.Number) })
+	served := *t
+	served.Volumes = slices.DeleteFunc(slices.Clone(t.Volumes), func(v model.TargetVolume) bool { return !slices.Contains(numbers, v.Number) })
 	targetAs := "Requires"
 	if t.Kind == model.TargetNFS {
 		targetAs = "BindsTo"
@@ -82,7 +83,7 @@ func File(t *model.Target, d *model.Definition, numbers []int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n[[promoter]]\n\n[promoter.metadata]\n%s = 1\n\n[promoter.resources.%s]\n", snippet.GatewayKey, d.Name)
 	fmt.Fprintf(&b, "runner = \"systemd\"\nstop-services-on-exit = true\non-drbd-demote-failure = \"reboot-immediate\"\ntarget-as = %s\nstart = [\n", quoted(targetAs))
-	for _, a := range agents(&shown, dev) {
+	for _, a := range agents(&served, dev) {
 		fmt.Fprintf(&b, "  %s,\n", quoted(a.String()))
 	}
 	b.WriteString("]\n")
@@ -99,7 +100,8 @@ func agents(t *model.Target, dev device) []agent {
 	return nfs(t, dev)
 }
 
-// Entries is the start list of a target without devices, for nodes to check before it exists.
+// Entries returns the start list of a target without device paths, so that nodes can validate it before the
+// target exists.
 func Entries(t *model.Target) (out []string) {
 	for _, a := range agents(t, func(int) string { return "" }) {
 		out = append(out, a.String())
@@ -107,8 +109,8 @@ func Entries(t *model.Target) (out []string) {
 	return out
 }
 
-// perAddress makes an agent for each address of an NFS or NVMe target. The name of the first agent has
-// no number, as in the files of LINSTOR Gateway.
+// perAddress builds an agent for each address of an NFS or NVMe target. The name of the first agent has no
+// number, as in the files of LINSTOR Gateway.
 func perAddress(t *model.Target, build func(suffix, cidr string) agent) (out []agent) {
 	for i, cidr := range t.Addresses {
 		out = append(out, build(strings.TrimPrefix(strconv.Itoa(i), "0"), cidr))
@@ -116,14 +118,14 @@ func perAddress(t *model.Target, build func(suffix, cidr string) agent) (out []a
 	return out
 }
 
-// network gives the agents that close a port, add the addresses and open the port again.
+// network returns the agents that block a port, add the addresses and unblock the port.
 func network(t *model.Target, port int) (blocks, addresses, unblocks []agent) {
 	return perAddress(t, func(n, cidr string) agent { return block("portblock"+n, cidr, port) }),
 		perAddress(t, func(n, cidr string) agent { return serviceIP("service_ip"+n, cidr) }),
 		perAddress(t, func(n, cidr string) agent { return unblock(t, "portunblock"+n, cidr, port) })
 }
 
-// quoted is a TOML string: no character of a value ends it.
+// quoted returns s as a TOML string, with every character escaped that could terminate it.
 func quoted(s string) string {
 	var b strings.Builder
 	b.WriteByte('"')
@@ -142,60 +144,60 @@ func quoted(s string) string {
 	return b.String()
 }
 
-const seal = "# Holdfast writes this file for target "
+const sealPrefix = "# Holdfast writes this file for target "
 
-// Sealed puts a line above a file's text that tells whether somebody has changed it.
+// Sealed prepends a header with a checksum to the text of a file, so that manual changes can be detected.
 func Sealed(id, text string) string {
-	return seal + id + "; change the target instead. Seal: " + Checksum(text) + "\n" + text
+	return sealPrefix + id + "; change the target instead. Seal: " + Checksum(text) + "\n" + text
 }
 
-// Ours tells whether a file was written by Holdfast and has not been changed since.
-func Ours(content string) bool {
+// IsUnmodified reports whether a file was written by Holdfast and has not been changed since.
+func IsUnmodified(content string) bool {
 	head, text, _ := strings.Cut(content, "\n")
-	return strings.HasPrefix(head, seal) && strings.HasSuffix(head, " "+Checksum(text))
+	return strings.HasPrefix(head, sealPrefix) && strings.HasSuffix(head, " "+Checksum(text))
 }
 
-// WasOurs tells whether a file was written by Holdfast, whatever it is now.
-func WasOurs(content string) bool { return strings.HasPrefix(content, seal) }
+// IsGenerated reports whether a file was written by Holdfast, even if it has been changed since.
+func IsGenerated(content string) bool { return strings.HasPrefix(content, sealPrefix) }
 
-// Checksum identifies the content of a file.
+// Checksum returns a hash that identifies the content of a file.
 func Checksum(text string) string {
 	h := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(h[:12])
 }
 
-// address takes an address with its prefix apart; both were checked.
-func address(cidr string) (ip, bits string) {
+// splitCIDR splits a validated CIDR address into the IP address and the prefix length.
+func splitCIDR(cidr string) (ip, bits string) {
 	ip, bits, _ = strings.Cut(cidr, "/")
 	return ip, bits
 }
 
-// private mounts volume 0.
-func private(t *model.Target, dev device) agent {
-	return agent{"Filesystem", "fs_cluster_private", map[string]string{"device": dev(0), "directory": privateFolder + t.Definition, "fstype": PrivateFileSystem, "run_fsck": "no"}}
+// mountPrivate returns the agent that mounts volume 0.
+func mountPrivate(t *model.Target, dev device) agent {
+	return agent{"Filesystem", "fs_cluster_private", map[string]string{"device": dev(0), "directory": privateDir + t.Definition, "fstype": PrivateFileSystem, "run_fsck": "no"}}
 }
 
-// block keeps clients off a port while the target moves, and unblock lets them in and wakes
-// those that wait for an answer.
+// block returns the agent that blocks a port during a failover. The agent that unblock returns opens the port
+// and sends TCP tickle ACKs, so that waiting clients reconnect.
 func block(name, cidr string, port int) agent {
-	ip, _ := address(cidr)
+	ip, _ := splitCIDR(cidr)
 	return agent{"portblock", name, map[string]string{"ip": ip, "portno": strconv.Itoa(port), "action": "block", "protocol": "tcp"}}
 }
 
 func unblock(t *model.Target, name, cidr string, port int) agent {
 	a := block(name, cidr, port)
-	a.params["action"], a.params["tickle_dir"] = "unblock", privateFolder+t.Definition
+	a.params["action"], a.params["tickle_dir"] = "unblock", privateDir+t.Definition
 	return a
 }
 
 func serviceIP(name, cidr string) agent {
-	ip, bits := address(cidr)
+	ip, bits := splitCIDR(cidr)
 	return agent{"IPaddr2", name, map[string]string{"ip": ip, "cidr_netmask": bits}}
 }
 
-// portal is an address with a port.
+// portal returns the address of cidr combined with a port.
 func portal(cidr string, port int) string {
-	ip, _ := address(cidr)
+	ip, _ := splitCIDR(cidr)
 	a, err := netip.ParseAddr(ip)
 	if err != nil {
 		return ""

@@ -12,14 +12,14 @@ import (
 
 const iscsiPort = 3260
 
-// SerialOf is the SCSI serial number of a unit. VMware tells units apart by its first eight
+// SerialOf returns the SCSI serial number of a logical unit. VMware distinguishes units by its first eight
 // characters.
 func SerialOf(iqn string, number int) string {
 	return fmt.Sprintf("%x", md5.Sum([]byte(iqn+"-"+strconv.Itoa(number))))[:8]
 }
 
 func iscsi(t *model.Target, dev device) []agent {
-	out := []agent{private(t, dev)}
+	out := []agent{mountPrivate(t, dev)}
 	var portals []string
 	for i, ip := range t.Addresses {
 		out = append(out, block(fmt.Sprintf("pblock%d", i), ip, iscsiPort))
@@ -30,12 +30,12 @@ func iscsi(t *model.Target, dev device) []agent {
 	}
 	target := agent{"iSCSITarget", "target", map[string]string{"iqn": t.ID, "portals": strings.Join(portals, " "), "incoming_username": t.Username,
 		"incoming_password": t.Password, "allowed_initiators": strings.Join(t.Allowed, " ")}}
-	out = append(out, with(t, target))
+	out = append(out, withImplementation(t, target))
 	for _, v := range t.Volumes {
 		if v.Number == 0 {
 			continue
 		}
-		out = append(out, with(t, agent{"iSCSILogicalUnit", fmt.Sprintf("lu%d", v.Number), map[string]string{"target_iqn": t.ID,
+		out = append(out, withImplementation(t, agent{"iSCSILogicalUnit", fmt.Sprintf("lu%d", v.Number), map[string]string{"target_iqn": t.ID,
 			"lun": strconv.Itoa(v.Number), "path": dev(v.Number), "product_id": cmp.Or(v.Product, v.Identity), "scsi_sn": v.Identity}}))
 	}
 	for i, ip := range t.Addresses {
@@ -44,8 +44,9 @@ func iscsi(t *model.Target, dev device) []agent {
 	return out
 }
 
-// with adds the kind of server that was chosen; else the agent takes the first that it finds.
-func with(t *model.Target, a agent) agent {
+// withImplementation adds the server implementation that the user chose. Without it, the agent uses the first
+// implementation that it finds.
+func withImplementation(t *model.Target, a agent) agent {
 	if t.Implementation != "" {
 		a.params["implementation"] = t.Implementation
 	}

@@ -15,29 +15,29 @@ import (
 
 const nvmePort = 4420
 
-// Names of the services, from which the identities of volumes are made.
+// Namespace names from which the UUIDs of volumes are derived.
 const (
-	nvmeSpace = "nvmeof.gateway.linstor.linbit.com"
-	nfsSpace  = "nfs.gateway.linstor.linbit.com"
+	nvmeNamespace = "nvmeof.gateway.linstor.linbit.com"
+	nfsNamespace  = "nfs.gateway.linstor.linbit.com"
 )
 
-// IdentityOf is what clients recognise a volume by, from what never changes: the protocol, the
-// target's name, and the UUIDs of the definition and of its volume.
+// IdentityOf returns the identifier by which clients recognize a volume. It is derived from values that never
+// change: the protocol, the target's name, and the UUIDs of the definition and of the volume.
 func IdentityOf(kind model.TargetKind, id, definition, volume string, number int) string {
 	switch kind {
 	case model.TargetISCSI:
 		return SerialOf(id, number)
 	case model.TargetNVMe:
-		return uuid5(uuid5(uuid5([16]byte{}, nvmeSpace), definition), volume).String()
+		return uuid5(uuid5(uuid5([16]byte{}, nvmeNamespace), definition), volume).String()
 	}
-	return uuid5(uuid5(uuid5([16]byte{}, nfsSpace), definition), volume).String()
+	return uuid5(uuid5(uuid5([16]byte{}, nfsNamespace), definition), volume).String()
 }
 
 type uuid [16]byte
 
-// uuid5 is a name-based UUID, version 5 of RFC 9562.
-func uuid5(space uuid, name string) (out uuid) {
-	h := sha1.Sum(append(space[:], name...))
+// uuid5 returns a name-based UUID (version 5 of RFC 9562).
+func uuid5(namespace uuid, name string) (out uuid) {
+	h := sha1.Sum(append(namespace[:], name...))
 	copy(out[:], h[:])
 	out[6], out[8] = out[6]&0x0f|0x50, out[8]&0x3f|0x80
 	return out
@@ -47,11 +47,11 @@ func (u uuid) String() string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
 }
 
-// portID numbers the NVMe target's ports, of which one node may have several. Zero is what
-// the agent takes where none is given.
+// portID derives the ID of an NVMe port, of which a node may have several. It avoids 0, which is the agent's
+// default.
 func portID(id string) string { return strconv.Itoa(1 + int(crc32.ChecksumIEEE([]byte(id))%65534)) }
 
-// PortIDs are the numbers of a target's NVMe ports. A node cannot serve two targets that share a number.
+// PortIDs returns the IDs of a target's NVMe ports. A node cannot serve two targets that share an ID.
 func PortIDs(t *model.Target) (out []string) {
 	if t.Kind != model.TargetNVMe {
 		return nil
@@ -67,7 +67,7 @@ func PortIDs(t *model.Target) (out []string) {
 func nvme(t *model.Target, dev device) []agent {
 	serial := sha256.Sum256([]byte(t.ID))
 	blocks, addresses, unblocks := network(t, nvmePort)
-	out := slices.Concat(blocks, []agent{private(t, dev)}, addresses,
+	out := slices.Concat(blocks, []agent{mountPrivate(t, dev)}, addresses,
 		[]agent{{"nvmet-subsystem", "subsys", map[string]string{"nqn": t.ID, "serial": hex.EncodeToString(serial[:8])}}})
 	for _, v := range t.Volumes {
 		if v.Number == 0 {
@@ -77,12 +77,13 @@ func nvme(t *model.Target, dev device) []agent {
 			"backing_path": dev(v.Number), "uuid": v.Identity, "nguid": v.Identity}})
 	}
 	ports := perAddress(t, func(n, cidr string) agent {
-		ip, _ := address(cidr)
+		ip, _ := splitCIDR(cidr)
 		family := "ipv4"
 		if strings.Contains(ip, ":") {
 			family = "ipv6"
 		}
-		// No NQN has a blank, so that a further port never has the number of a similar target's.
+		// An NQN never contains a space, so the input for an additional port cannot equal the name of another
+		// target.
 		id := portID(strings.TrimSpace(t.ID + " " + n))
 		return agent{"nvmet-port", "port" + n, map[string]string{"nqns": t.ID, "addr": ip, "type": "tcp", "addr_fam": family, "port_id": id}}
 	})

@@ -16,37 +16,38 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
 )
 
-var fileName = regexp.MustCompile(`^` + regexp.QuoteMeta(Folder) + `linstor-gateway-(iscsi|nfs|nvmeof)-([A-Za-z0-9_-]+)\.toml$`)
+var fileName = regexp.MustCompile(`^` + regexp.QuoteMeta(Dir) + `linstor-gateway-(iscsi|nfs|nvmeof)-([A-Za-z0-9_-]+)\.toml$`)
 
-// IsPath tells whether a path is that of a target's file.
+// IsPath reports whether file is the path of a target's file.
 func IsPath(file string) bool { return fileName.MatchString(file) }
 
-// Read makes a target of a file that LINSTOR Gateway has written, with the identities that its clients
-// know. The target is nil where the path is no target's. With an error it is incomplete and good for
-// lists alone: the file is broken, or has settings that would be lost.
+// Read parses a file that LINSTOR Gateway wrote into a target, preserving the identifiers that its clients
+// know. The target is nil if the path is not that of a target's file. If Read returns both a target and an
+// error, the file is invalid or has settings that would be lost, and the target is incomplete and suitable
+// only for listings.
 func Read(file string, content []byte) (*model.Target, error) {
 	m := fileName.FindStringSubmatch(file)
 	if m == nil {
-		return nil, fmt.Errorf("%s is no file of a target", file)
+		return nil, fmt.Errorf("%s is not a target file", file)
 	}
 	t := &model.Target{Kind: model.TargetKind(strings.Replace(m[1], "nvmeof", "nvme-of", 1)), ID: m[2], Definition: m[2], Replaces: Checksum(string(content))}
 	parsed, err := snippet.Parse(file, content)
 	if err != nil {
 		return t, err
 	}
-	if len(parsed.Services) != 1 || parsed.Services[0].Resource != t.Definition || len(parsed.Others)+len(parsed.Exporters) > 0 {
-		return t, fmt.Errorf("%s is not about resource %s alone", file, t.Definition)
+	if len(parsed.Services) != 1 || parsed.Services[0].Resource != t.Definition || len(parsed.OtherPlugins)+len(parsed.Exporters) > 0 {
+		return t, fmt.Errorf("%s configures something other than resource %s", file, t.Definition)
 	}
 	for _, e := range parsed.Services[0].Start {
 		if e.Agent == nil {
-			return t, fmt.Errorf("%s starts something that is no resource agent", file)
+			return t, fmt.Errorf("%s starts an entry that is not a resource agent", file)
 		}
 		readAgent(t, e.Agent)
 	}
 	if len(t.Addresses) == 0 {
 		return t, fmt.Errorf("%s has no service address", file)
 	}
-	if err := lossless(t, parsed.Services[0]); err != nil {
+	if err := checkLossless(t, parsed.Services[0]); err != nil {
 		return t, fmt.Errorf("%s: %w", file, err)
 	}
 	return t, nil
@@ -60,7 +61,7 @@ func readAgent(t *model.Target, a *reactor.Agent) {
 		v := volume(t, strings.TrimPrefix(a.Instance, "fs_"))
 		v.Device, v.FileSystem = a.Param("device"), a.Param("fstype")
 		if v.Number != 0 {
-			v.Path = path.Clean("/" + strings.TrimPrefix(a.Param("directory"), exportFolder+t.Definition))
+			v.Path = path.Clean("/" + strings.TrimPrefix(a.Param("directory"), exportDir+t.Definition))
 		}
 	case "iSCSITarget":
 		t.ID, t.Implementation, t.Allowed = a.Param("iqn"), a.Param("implementation"), strings.Fields(a.Param("allowed_initiators"))
@@ -87,7 +88,7 @@ func readAgent(t *model.Target, a *reactor.Agent) {
 	}
 }
 
-// prefixOf is an NFS server's notation for clients in CIDR notation.
+// prefixOf converts an NFS server's client specification to CIDR notation.
 func prefixOf(clients string) string {
 	if strings.Contains(clients, ":") && !strings.Contains(clients, "/") {
 		return clients + "/128"
@@ -95,7 +96,8 @@ func prefixOf(clients string) string {
 	return strings.NewReplacer("[", "", "]", "", "/0.0.0.0", "/0", "*", "0.0.0.0/0").Replace(clients)
 }
 
-// volume finds or adds a volume; what has no number is volume 0.
+// volume returns the target's volume with the given number, adding it if necessary. A name that is not a
+// number refers to volume 0.
 func volume(t *model.Target, number string) *model.TargetVolume {
 	n, _ := strconv.Atoi(number)
 	i := slices.IndexFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == n })
@@ -105,29 +107,29 @@ func volume(t *model.Target, number string) *model.TargetVolume {
 	return &t.Volumes[i]
 }
 
-// lossless checks that the file written for a target says what the file read has said. Errors name
-// parameters without their values, which may be secrets.
-func lossless(t *model.Target, read reactor.Service) error {
+// checkLossless verifies that the file generated for a target is equivalent to the file that was read. Errors
+// name parameters but not their values, which may be secrets.
+func checkLossless(t *model.Target, read reactor.Service) error {
 	var numbers []int
 	for _, v := range t.Volumes {
 		numbers = append(numbers, v.Number)
 	}
-	again, err := snippet.Parse(read.Path, []byte(File(t, &model.Definition{Name: t.Definition}, numbers)))
+	generated, err := snippet.Parse(read.Path, []byte(File(t, &model.Definition{Name: t.Definition}, numbers)))
 	if err != nil {
 		return err
 	}
-	written := again.Services[0]
+	written := generated.Services[0]
 	have, want := parameters(read), parameters(written)
 	for _, key := range slices.Concat(slices.Sorted(maps.Keys(have)), slices.Sorted(maps.Keys(want))) {
 		name, _, _ := strings.Cut(key, " ")
 		added := have[key] == "" && slices.Contains([]string{"port_id", "addr_fam", "tickle_dir"}, name)
 		if have[key] != want[key] && !added {
-			return fmt.Errorf("%s is not what a target has there", key)
+			return fmt.Errorf("%s differs from the value that a target would have", key)
 		}
 	}
 	read.Start, written.Start, read.StopOnExit = nil, nil, written.StopOnExit
 	if !reflect.DeepEqual(read, written) {
-		return errors.New("it has promoter settings that a target does not have")
+		return errors.New("it has promoter settings that targets do not support")
 	}
 	return nil
 }

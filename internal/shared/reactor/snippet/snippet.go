@@ -1,8 +1,8 @@
-// Package snippet reads the configuration files of drbd-reactor's promoter, so that
-// files that exist go on doing their work.
+// Package snippet parses the configuration files of drbd-reactor's promoter, so that existing files keep
+// working.
 //
-// Invariant: nothing of a file becomes an option or a path of another kind: names of
-// units, agents and parameters are checked, and values reach agents as values only.
+// The content of a file can never be interpreted as an option or as an unintended path: the names of units,
+// agents and parameters are validated, and values are passed to agents only as values.
 package snippet
 
 import (
@@ -19,27 +19,27 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// File is what a configuration file asks for.
+// File is a parsed configuration file.
 type File struct {
-	// Services are sorted by resource.
+	// Services is sorted by resource.
 	Services []reactor.Service
-	// Exporters are the sections of the plugin prometheus.
+	// Exporters lists the sections of the prometheus plugin.
 	Exporters []Exporter
-	// Others are the sections for drbd-reactor's other plugins, by name.
-	Others []string
-	// Folder is where the main file says that the others are; empty for the usual one.
-	Folder string
-	// Warnings are about keys that nobody knows.
+	// OtherPlugins lists the names of the other drbd-reactor plugins that have a section.
+	OtherPlugins []string
+	// Dir is the snippet directory that the main file specifies; empty for the default.
+	Dir string
+	// Warnings reports unknown keys.
 	Warnings []string
 }
 
-// Exporter asks for DRBD's metrics to be served.
+// Exporter configures an endpoint that serves DRBD metrics.
 type Exporter struct {
-	// Address is HOST:PORT; empty for port 9942 of all addresses.
+	// Address is HOST:PORT. If it is empty, port 9942 on all addresses is used.
 	Address string `toml:"address" json:"address"`
 	// Enums adds a time series for every possible role and state.
 	Enums bool `toml:"enums" json:"enums"`
-	// ID is known and without effect, as in drbd-reactor.
+	// ID is accepted but ignored, as in drbd-reactor.
 	ID string `toml:"id" json:"-"`
 }
 
@@ -78,44 +78,43 @@ type resource struct {
 	OnDiskDetach    string   `toml:"on-disk-detach"`
 	FencingDelay    *int     `toml:"fencing-promote-delay"`
 	Adjust          *bool    `toml:"adjust-resource-on-start"`
-	// OnStopFailure is known and without effect, as in drbd-reactor.
+	// OnStopFailure is accepted but ignored, as in drbd-reactor.
 	OnStopFailure string `toml:"on-stop-failure"`
 }
 
-// GatewayKey is the key of the metadata by which LINSTOR Gateway and Holdfast know the files of
-// targets.
+// GatewayKey is the metadata key by which LINSTOR Gateway and Holdfast recognize the files of targets.
 const GatewayKey = "linstor-gateway-schema-version"
 
-// Parse reads a file. An error names the key, what is wrong with it and what would be
-// right; then none of the file's services is to be run.
+// Parse parses a file. An error names the key, the problem and the correction. If there is an error, none of
+// the file's services may be run.
 func Parse(path string, data []byte) (File, error) {
 	var doc document
 	var out File
 	err := toml.NewDecoder(strings.NewReader(string(data))).DisallowUnknownFields().Decode(&doc)
 	if strict, ok := errors.AsType[*toml.StrictMissingError](err); ok {
 		for _, e := range strict.Errors {
-			row, _ := e.Position()
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s:%d: %s has no effect: no such key is known", path, row, strings.Join(e.Key(), ".")))
+			line, _ := e.Position()
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s:%d: %s has no effect: unknown key", path, line, strings.Join(e.Key(), ".")))
 		}
 		doc = document{}
 		err = toml.Unmarshal(data, &doc)
 	}
 	if d, ok := errors.AsType[*toml.DecodeError](err); ok {
-		row, col := d.Position()
-		return out, fmt.Errorf("%s:%d:%d: %s", path, row, col, strings.TrimPrefix(d.Error(), "toml: "))
+		line, col := d.Position()
+		return out, fmt.Errorf("%s:%d:%d: %s", path, line, col, strings.TrimPrefix(d.Error(), "toml: "))
 	}
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", path, err)
 	}
-	out.Others, out.Folder, out.Exporters = doc.others(), doc.Snippets, doc.Prometheus
+	out.OtherPlugins, out.Dir, out.Exporters = doc.otherPlugins(), doc.Snippets, doc.Prometheus
 	for _, p := range doc.Promoter {
 		for _, name := range slices.Sorted(maps.Keys(p.Resources)) {
-			s, err := service(path, name, p.Resources[name])
+			s, err := parseService(path, name, p.Resources[name])
 			if err != nil {
 				return File{Warnings: out.Warnings}, fmt.Errorf("%s: resource %s: %w", path, name, err)
 			}
 			if _, target := p.Metadata[GatewayKey]; target {
-				// Its clients go on while the satellite is restarted.
+				// A target keeps serving its clients while the satellite restarts.
 				s.StopOnExit, s.Target = false, true
 			}
 			out.Services = append(out.Services, s)
@@ -124,7 +123,7 @@ func Parse(path string, data []byte) (File, error) {
 	return out, nil
 }
 
-func (d *document) others() (names []string) {
+func (d *document) otherPlugins() (names []string) {
 	for name, n := range map[string]int{"umh": len(d.UMH), "agentx": len(d.AgentX), "debugger": len(d.Debugger)} {
 		if n > 0 {
 			names = append(names, name)
@@ -134,30 +133,30 @@ func (d *document) others() (names []string) {
 	return names
 }
 
-// Defaults of keys that are not given.
+// Defaults and limits of the settings.
 const (
 	defaultFactor = 1
 	defaultGrace  = 5
 	maxSeconds    = 3600
 )
 
-func service(path, name string, r resource) (reactor.Service, error) {
-	s := reactor.Service{Resource: name, Path: path, StopOnExit: r.StopOnExit, StopWhenGone: r.StopOnExit, ForceSecondary: or(r.SecondaryForce, true), Preferred: r.Preferred,
-		PauseFactor: or(r.SleepFactor, defaultFactor), Adjust: or(r.Adjust, true)}
-	grace := or(r.FencingDelay, defaultGrace)
+func parseService(path, name string, r resource) (reactor.Service, error) {
+	s := reactor.Service{Resource: name, Path: path, StopOnExit: r.StopOnExit, StopOnRemoval: r.StopOnExit, ForceSecondary: valueOr(r.SecondaryForce, true), Preferred: r.Preferred,
+		DelayFactor: valueOr(r.SleepFactor, defaultFactor), Adjust: valueOr(r.Adjust, true)}
+	grace := valueOr(r.FencingDelay, defaultGrace)
 	s.Grace = time.Duration(grace) * time.Second
 	if !resourceName.MatchString(name) {
-		return s, errors.New("DRBD has no resource of such a name; write letters, digits, dots, underscores and dashes")
+		return s, errors.New("invalid DRBD resource name; use letters, digits, dots, underscores and dashes")
 	}
-	if s.PauseFactor < 0 || s.PauseFactor > maxSeconds {
-		return s, fmt.Errorf("sleep-before-promote-factor is %d; write a number from 0 to %d", s.PauseFactor, maxSeconds)
+	if s.DelayFactor < 0 || s.DelayFactor > maxSeconds {
+		return s, fmt.Errorf("sleep-before-promote-factor is %d; use a number from 0 to %d", s.DelayFactor, maxSeconds)
 	}
 	if grace < 0 || grace > maxSeconds {
-		return s, fmt.Errorf("fencing-promote-delay is %d; write seconds from 0 to %d", grace, maxSeconds)
+		return s, fmt.Errorf("fencing-promote-delay is %d; use a number of seconds from 0 to %d", grace, maxSeconds)
 	}
-	s.Failure = reactor.FailureAction(orText(r.OnDemoteFailure, string(reactor.FailureNone)))
+	s.Failure = reactor.FailureAction(stringOr(r.OnDemoteFailure, string(reactor.FailureNone)))
 	if !slices.Contains(reactor.FailureActions(), s.Failure) {
-		return s, fmt.Errorf("on-drbd-demote-failure is %q; write one of %v", r.OnDemoteFailure, reactor.FailureActions())
+		return s, fmt.Errorf("on-drbd-demote-failure is %q; use one of %v", r.OnDemoteFailure, reactor.FailureActions())
 	}
 	dependencies := []string{"Requires", "Wants", "Requisite", "BindsTo"}
 	var runner int
@@ -167,38 +166,38 @@ func service(path, name string, r resource) (reactor.Service, error) {
 		set        func(i int)
 	}{
 		{"runner", r.Runner, []string{"systemd", "shell"}, func(i int) { runner = i }},
-		{"dependencies-as", r.DependenciesAs, dependencies, func(i int) { s.GoOn = i == 1 }},
-		{"target-as", r.TargetAs, dependencies, func(i int) { s.Lenient = i == 1 }},
+		{"dependencies-as", r.DependenciesAs, dependencies, func(i int) { s.ContinueOnError = i == 1 }},
+		{"target-as", r.TargetAs, dependencies, func(i int) { s.TolerateFailure = i == 1 }},
 		{"preferred-nodes-policy", r.PreferredPolicy, []string{"always", "start-only"}, func(i int) { s.PreferAtStart = i == 1 }},
 		{"on-quorum-loss", r.OnQuorumLoss, []string{"shutdown", "freeze"}, func(i int) { s.Freeze = i == 1 }},
-		{"on-disk-detach", r.OnDiskDetach, []string{"ignore", "fail-over"}, func(i int) { s.LeaveDisk = i == 1 }},
+		{"on-disk-detach", r.OnDiskDetach, []string{"ignore", "fail-over"}, func(i int) { s.FailOverOnDetach = i == 1 }},
 	} {
-		i := slices.IndexFunc(c.allowed, func(a string) bool { return strings.EqualFold(a, orText(c.value, c.allowed[0])) })
+		i := slices.IndexFunc(c.allowed, func(a string) bool { return strings.EqualFold(a, stringOr(c.value, c.allowed[0])) })
 		if i < 0 {
-			return s, fmt.Errorf("%s is %q; write one of %s", c.key, c.value, strings.Join(c.allowed, ", "))
+			return s, fmt.Errorf("%s is %q; use one of %s", c.key, c.value, strings.Join(c.allowed, ", "))
 		}
 		c.set(i)
 	}
 	var err error
-	if s.Start, err = entries("start", r.Start, runner == 1); err != nil {
+	if s.Start, err = parseEntries("start", r.Start, runner == 1); err != nil {
 		return s, err
 	}
-	s.Stop, err = entries("stop", r.Stop, runner == 1)
+	s.Stop, err = parseEntries("stop", r.Stop, runner == 1)
 	return s, err
 }
 
-func or[T any](given *T, otherwise T) T {
-	if given == nil {
-		return otherwise
+func valueOr[T any](value *T, fallback T) T {
+	if value == nil {
+		return fallback
 	}
-	return *given
+	return *value
 }
 
-func orText(given, otherwise string) string {
-	if given == "" {
-		return otherwise
+func stringOr(value, fallback string) string {
+	if value == "" {
+		return fallback
 	}
-	return given
+	return value
 }
 
 var (
@@ -208,7 +207,7 @@ var (
 	paramName    = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 )
 
-func entries(key string, lines []string, shell bool) (out []reactor.Entry, err error) {
+func parseEntries(key string, lines []string, shell bool) (out []reactor.Entry, err error) {
 	for i, line := range lines {
 		e := reactor.Entry{Script: line}
 		if !shell {
@@ -225,8 +224,8 @@ func entries(key string, lines []string, shell bool) (out []reactor.Entry, err e
 	return out, nil
 }
 
-// Entry reads a unit's name, or "ocf:VENDOR:AGENT INSTANCE key=value …". Errors never
-// show values: they may be secrets.
+// Entry parses a unit name or "ocf:VENDOR:AGENT INSTANCE key=value ...". Errors never include values, which
+// may be secrets.
 func Entry(line string) (reactor.Entry, error) {
 	words, err := Split(line)
 	if err != nil {
@@ -238,16 +237,16 @@ func Entry(line string) (reactor.Entry, error) {
 	agent, isAgent := strings.CutPrefix(words[0], "ocf:")
 	if !isAgent {
 		if len(words) > 1 || !unitName.MatchString(words[0]) {
-			return reactor.Entry{}, fmt.Errorf("%q is no unit of systemd; write its full name, such as nginx.service, or ocf:VENDOR:AGENT INSTANCE key=value", words[0])
+			return reactor.Entry{}, fmt.Errorf("%q is not a systemd unit; use a full unit name, such as nginx.service, or ocf:VENDOR:AGENT INSTANCE key=value", words[0])
 		}
 		return reactor.Entry{Unit: words[0]}, nil
 	}
 	vendor, kind, _ := strings.Cut(agent, ":")
 	if !agentName.MatchString(vendor) || !agentName.MatchString(kind) {
-		return reactor.Entry{}, fmt.Errorf("%q names no agent; write ocf:VENDOR:AGENT, such as ocf:heartbeat:IPaddr2", words[0])
+		return reactor.Entry{}, fmt.Errorf("%q is not a valid agent; use ocf:VENDOR:AGENT, such as ocf:heartbeat:IPaddr2", words[0])
 	}
 	if len(words) < 2 || !agentName.MatchString(words[1]) {
-		return reactor.Entry{}, fmt.Errorf("%s has no usable name of its own; write one of letters, digits, dots, underscores and dashes after it", words[0])
+		return reactor.Entry{}, fmt.Errorf("%s has no valid instance name; add a name that consists of letters, digits, dots, underscores and dashes", words[0])
 	}
 	a := &reactor.Agent{Vendor: vendor, Type: kind, Instance: words[1]}
 	for _, w := range words[2:] {

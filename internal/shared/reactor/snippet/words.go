@@ -7,8 +7,7 @@ import (
 
 var errQuote = errors.New("a quotation mark is not closed")
 
-// Split takes a line apart into words as a shell would, with its quotation marks and
-// backslashes; nothing is expanded.
+// Split splits a line into words as a shell would, honoring quotes and backslashes. Nothing is expanded.
 func Split(line string) (words []string, err error) {
 	var w strings.Builder
 	inWord, quote := false, byte(0)
@@ -23,7 +22,7 @@ func Split(line string) (words []string, err error) {
 			if i++; i == len(line) {
 				return nil, errQuote
 			}
-			// Within double quotation marks a backslash is special before few characters.
+			// Inside double quotes, a backslash escapes only a few characters.
 			if quote == '"' && !strings.ContainsRune("\"\\$`", rune(line[i])) {
 				w.WriteByte('\\')
 			}
@@ -51,7 +50,7 @@ func Split(line string) (words []string, err error) {
 	return words, nil
 }
 
-// Join puts words into a line that Split takes apart again.
+// Join is the inverse of Split.
 func Join(words ...string) string {
 	out := make([]string, len(words))
 	for i, w := range words {

@@ -1,5 +1,5 @@
-// Package shippingtest has a store in memory for tests, in which things go wrong as they do in
-// real ones.
+// Package shippingtest provides in-memory stores for tests, with fault injection that imitates the failures
+// of real stores.
 package shippingtest
 
 import (
@@ -18,19 +18,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// ErrCut is a connection that was lost.
-var ErrCut = errors.New("connection reset by peer")
+// ErrConnectionLost simulates a broken connection.
+var ErrConnectionLost = errors.New("connection reset by peer")
 
-// Bucket is a store in memory.
+// Bucket is an in-memory shipping.Store.
 type Bucket struct {
-	mu      sync.Mutex
-	objects map[string][]byte
-	uploads map[string]*upload
-	begun   int
-	// fail is asked before every operation, such as "PutPart".
+	mu           sync.Mutex
+	objects      map[string][]byte
+	uploads      map[string]*upload
+	lastUploadID int
+	// fail is called before every operation with the method name, such as "PutPart".
 	fail func(op, key string) error
-	// Cut ends every n-th read in the middle; 0 for none.
-	cut, reads int
+	// Every breakEvery-th read fails halfway; 0 disables this. reads counts the reads.
+	breakEvery, reads int
 }
 
 type upload struct {
@@ -38,52 +38,53 @@ type upload struct {
 	parts map[int][]byte
 }
 
-// New makes an empty bucket.
+// New returns an empty bucket.
 func New() *Bucket { return &Bucket{objects: map[string][]byte{}, uploads: map[string]*upload{}} }
 
-// Fail has operations ask before they do anything; nil lets all succeed.
+// Fail installs a hook that is called before every operation. If the hook returns an error, the operation
+// fails with it. A nil hook lets all operations succeed.
 func (b *Bucket) Fail(f func(op, key string) error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.fail = f
 }
 
-// CutReads ends every n-th read in the middle.
-func (b *Bucket) CutReads(n int) {
+// BreakReads makes every n-th read fail halfway.
+func (b *Bucket) BreakReads(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.cut = n
+	b.breakEvery = n
 }
 
-// Keys lists the objects.
+// Keys returns the sorted keys of all objects.
 func (b *Bucket) Keys() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Sorted(maps.Keys(b.objects))
 }
 
-// Object gives a copy of an object.
+// Object returns a copy of an object.
 func (b *Bucket) Object(key string) []byte {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return bytes.Clone(b.objects[key])
 }
 
-// Set stores an object, as others would.
+// Set stores an object directly, bypassing fault injection.
 func (b *Bucket) Set(key string, data []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.objects[key] = data
 }
 
-// Uploads is the number of objects that were begun and are not complete.
+// Uploads returns the number of unfinished uploads.
 func (b *Bucket) Uploads() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.uploads)
 }
 
-// enter locks the bucket for an operation, unless it is to fail.
+// enter runs the fault hook and locks the bucket. If it returns an error, the bucket is not locked.
 func (b *Bucket) enter(ctx context.Context, op, key string) error {
 	b.mu.Lock()
 	fail := b.fail
@@ -100,7 +101,7 @@ func (b *Bucket) enter(ctx context.Context, op, key string) error {
 	return nil
 }
 
-// List implements ship.Store.
+// List implements shipping.Store.
 func (b *Bucket) List(ctx context.Context, prefix string, yield func(shipping.Object) bool) error {
 	if err := b.enter(ctx, "List", prefix); err != nil {
 		return err
@@ -120,7 +121,7 @@ func (b *Bucket) List(ctx context.Context, prefix string, yield func(shipping.Ob
 	return nil
 }
 
-// Open implements ship.Store.
+// Open implements shipping.Store.
 func (b *Bucket) Open(ctx context.Context, key string, from int64) (io.ReadCloser, error) {
 	if err := b.enter(ctx, "Open", key); err != nil {
 		return nil, err
@@ -132,17 +133,17 @@ func (b *Bucket) Open(ctx context.Context, key string, from int64) (io.ReadClose
 	}
 	b.reads++
 	var r io.Reader = bytes.NewReader(data[from:])
-	if b.cut > 0 && b.reads%b.cut == 0 {
-		r = io.MultiReader(io.LimitReader(r, int64(len(data[from:])/2)), broken{})
+	if b.breakEvery > 0 && b.reads%b.breakEvery == 0 {
+		r = io.MultiReader(io.LimitReader(r, int64(len(data[from:])/2)), brokenReader{})
 	}
 	return io.NopCloser(r), nil
 }
 
-type broken struct{}
+type brokenReader struct{}
 
-func (broken) Read([]byte) (int, error) { return 0, ErrCut }
+func (brokenReader) Read([]byte) (int, error) { return 0, ErrConnectionLost }
 
-// Put implements ship.Store.
+// Put implements shipping.Store.
 func (b *Bucket) Put(ctx context.Context, key string, data []byte) error {
 	if err := b.enter(ctx, "Put", key); err != nil {
 		return err
@@ -152,7 +153,7 @@ func (b *Bucket) Put(ctx context.Context, key string, data []byte) error {
 	return nil
 }
 
-// Delete implements ship.Store.
+// Delete implements shipping.Store.
 func (b *Bucket) Delete(ctx context.Context, key string) error {
 	if err := b.enter(ctx, "Delete", key); err != nil {
 		return err
@@ -162,19 +163,19 @@ func (b *Bucket) Delete(ctx context.Context, key string) error {
 	return nil
 }
 
-// Begin implements ship.Store.
-func (b *Bucket) Begin(ctx context.Context, key string) (string, error) {
-	if err := b.enter(ctx, "Begin", key); err != nil {
+// CreateUpload implements shipping.Store.
+func (b *Bucket) CreateUpload(ctx context.Context, key string) (string, error) {
+	if err := b.enter(ctx, "CreateUpload", key); err != nil {
 		return "", err
 	}
 	defer b.mu.Unlock()
-	b.begun++
-	id := fmt.Sprintf("upload-%d", b.begun)
+	b.lastUploadID++
+	id := fmt.Sprintf("upload-%d", b.lastUploadID)
 	b.uploads[id] = &upload{key, map[int][]byte{}}
 	return id, nil
 }
 
-// PutPart implements ship.Store.
+// PutPart implements shipping.Store.
 func (b *Bucket) PutPart(ctx context.Context, key, id string, number int, data []byte, sum [32]byte) (string, error) {
 	if err := b.enter(ctx, "PutPart", key); err != nil {
 		return "", err
@@ -191,9 +192,9 @@ func (b *Bucket) PutPart(ctx context.Context, key, id string, number int, data [
 	return fmt.Sprintf("%x", sum[:8]), nil
 }
 
-// Finish implements ship.Store.
-func (b *Bucket) Finish(ctx context.Context, key, id string, tags []string) error {
-	if err := b.enter(ctx, "Finish", key); err != nil {
+// CompleteUpload implements shipping.Store.
+func (b *Bucket) CompleteUpload(ctx context.Context, key, id string, tags []string) error {
+	if err := b.enter(ctx, "CompleteUpload", key); err != nil {
 		return err
 	}
 	defer b.mu.Unlock()
@@ -205,10 +206,10 @@ func (b *Bucket) Finish(ctx context.Context, key, id string, tags []string) erro
 	for i, tag := range tags {
 		part := u.parts[i+1]
 		if sum := sha256.Sum256(part); fmt.Sprintf("%x", sum[:8]) != tag {
-			return fmt.Errorf("part %d is not the one with tag %s: %w", i+1, tag, shipping.ErrLasting)
+			return fmt.Errorf("part %d does not have tag %s: %w", i+1, tag, shipping.ErrPermanent)
 		}
 		if len(part) < 5<<20 && i < len(tags)-1 {
-			return fmt.Errorf("part %d is too small: %w", i+1, shipping.ErrLasting)
+			return fmt.Errorf("part %d is too small: %w", i+1, shipping.ErrPermanent)
 		}
 		all = append(all, part...)
 	}
@@ -217,9 +218,9 @@ func (b *Bucket) Finish(ctx context.Context, key, id string, tags []string) erro
 	return nil
 }
 
-// Abandon implements ship.Store.
-func (b *Bucket) Abandon(ctx context.Context, key, id string) error {
-	if err := b.enter(ctx, "Abandon", key); err != nil {
+// AbortUpload implements shipping.Store.
+func (b *Bucket) AbortUpload(ctx context.Context, key, id string) error {
+	if err := b.enter(ctx, "AbortUpload", key); err != nil {
 		return err
 	}
 	defer b.mu.Unlock()
@@ -227,16 +228,16 @@ func (b *Bucket) Abandon(ctx context.Context, key, id string) error {
 	return nil
 }
 
-// Unfinished implements ship.Store.
-func (b *Bucket) Unfinished(ctx context.Context, prefix string) ([]shipping.Upload, error) {
-	if err := b.enter(ctx, "Unfinished", prefix); err != nil {
+// ListUploads implements shipping.Store.
+func (b *Bucket) ListUploads(ctx context.Context, prefix string) ([]shipping.Upload, error) {
+	if err := b.enter(ctx, "ListUploads", prefix); err != nil {
 		return nil, err
 	}
 	defer b.mu.Unlock()
 	var out []shipping.Upload
 	for id, u := range b.uploads {
 		if strings.HasPrefix(u.key, prefix) {
-			out = append(out, shipping.Upload{Key: u.key, ID: id, Begun: time.Time{}})
+			out = append(out, shipping.Upload{Key: u.key, ID: id, Started: time.Time{}})
 		}
 	}
 	return out, nil

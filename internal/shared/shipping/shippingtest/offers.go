@@ -10,37 +10,37 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// Offers are streams that nodes offer each other in memory; the zero value has none.
+// Offers simulates in memory the streams that nodes offer to each other. The zero value is ready to use.
 type Offers struct {
-	mu     sync.Mutex
-	made   int
-	offers map[string]map[string]*shipping.Stream
-	// ports are where nodes wait for what LINSTOR's send.
+	mu        sync.Mutex
+	lastToken int
+	offers    map[string]map[string]*shipping.Stream
+	// ports holds the ports on which nodes listen for streams from LINSTOR nodes.
 	ports map[int]chan io.ReadCloser
 }
 
-// Listen waits for objects as a node does that LINSTOR's send to.
+// Listen listens for objects, like a node that receives from a LINSTOR cluster.
 func (o *Offers) Listen(keys []string) shipping.Listener {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.ports == nil {
 		o.ports = map[int]chan io.ReadCloser{}
 	}
-	w := &waiting{o: o, at: map[string]int{}}
+	w := &listener{o: o, ports: map[string]int{}}
 	for _, k := range keys {
 		port := 12000 + len(o.ports)
-		w.at[k], o.ports[port] = port, make(chan io.ReadCloser, 1)
+		w.ports[k], o.ports[port] = port, make(chan io.ReadCloser, 1)
 	}
 	return w
 }
 
-// Deliver sends to a node that waits.
+// Deliver sends a stream to a listening node.
 func (o *Offers) Deliver(ctx context.Context, _ string, port int, s *shipping.Stream) error {
 	o.mu.Lock()
 	to, ok := o.ports[port]
 	o.mu.Unlock()
 	if !ok {
-		return ErrCut
+		return ErrConnectionLost
 	}
 	r, w := io.Pipe()
 	to <- r
@@ -49,41 +49,41 @@ func (o *Offers) Deliver(ctx context.Context, _ string, port int, s *shipping.St
 	return err
 }
 
-// waiting is a node that waits for objects.
-type waiting struct {
+// listener is a node that listens for objects.
+type listener struct {
 	shipping.ReadOnly
-	o  *Offers
-	at map[string]int
+	o     *Offers
+	ports map[string]int
 }
 
-// Ports implements ship.Listener.
-func (w *waiting) Ports() map[string]int { return w.at }
+// Ports implements shipping.Listener.
+func (w *listener) Ports() map[string]int { return w.ports }
 
-// Close implements ship.Listener.
-func (w *waiting) Close() error { return nil }
+// Close implements shipping.Listener.
+func (w *listener) Close() error { return nil }
 
-// Open gives what is sent for an object.
-func (w *waiting) Open(ctx context.Context, key string, from int64) (io.ReadCloser, error) {
+// Open waits for the stream of an object and returns it.
+func (w *listener) Open(ctx context.Context, key string, from int64) (io.ReadCloser, error) {
 	if from > 0 {
-		return nil, shipping.ErrLasting
+		return nil, shipping.ErrPermanent
 	}
 	w.o.mu.Lock()
-	comes := w.o.ports[w.at[key]]
+	incoming := w.o.ports[w.ports[key]]
 	w.o.mu.Unlock()
 	select {
-	case r := <-comes:
+	case r := <-incoming:
 		return r, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 }
 
-// Offer is what a satellite uses to let others read.
+// Offer makes streams readable by other nodes. It returns the offer and a function that withdraws it.
 func (o *Offers) Offer(streams map[string]*shipping.Stream, _ []link.PortRange) (link.Offer, func(), error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.made++
-	token := fmt.Sprintf("offer-%d", o.made)
+	o.lastToken++
+	token := fmt.Sprintf("offer-%d", o.lastToken)
 	if o.offers == nil {
 		o.offers = map[string]map[string]*shipping.Stream{}
 	}
@@ -95,25 +95,25 @@ func (o *Offers) Offer(streams map[string]*shipping.Stream, _ []link.PortRange) 
 	}, nil
 }
 
-// Open gives access to an offer.
-func (o *Offers) Open(at link.Offer) shipping.Store {
-	return &offered{Bucket: New(), o: o, token: at.Token}
+// Open returns a store that reads the streams of an offer.
+func (o *Offers) Open(offer link.Offer) shipping.Store {
+	return &offerStore{Bucket: New(), o: o, token: offer.Token}
 }
 
-// offered is a store that can only be read.
-type offered struct {
+// offerStore is a store that reads the streams of one offer.
+type offerStore struct {
 	*Bucket
 	o     *Offers
 	token string
 }
 
-// Open reads a stream.
-func (s *offered) Open(ctx context.Context, key string, from int64) (io.ReadCloser, error) {
+// Open reads a stream, starting at byte offset from.
+func (s *offerStore) Open(ctx context.Context, key string, from int64) (io.ReadCloser, error) {
 	s.o.mu.Lock()
 	stream, ok := s.o.offers[s.token][key]
 	s.o.mu.Unlock()
 	if !ok {
-		return nil, ErrCut
+		return nil, ErrConnectionLost
 	}
 	r, w := io.Pipe()
 	go func() { w.CloseWithError(stream.WriteFrom(ctx, w, from)) }()

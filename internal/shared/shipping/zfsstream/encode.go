@@ -2,8 +2,8 @@ package zfsstream
 
 import "encoding/binary"
 
-// Encode makes a stream for simulated machines. It has the fields that a Reader looks at, which
-// are too few for "zfs receive". The length of each change's data must be a multiple of 8.
+// Encode builds a stream for simulated hosts. It sets only the fields that a Reader uses, which are not
+// sufficient for "zfs receive". The length of each change's data must be a multiple of 8.
 func Encode(incremental bool, changes ...Change) []byte {
 	var out []byte
 	var sum fletcher4

@@ -1,8 +1,8 @@
-// Package zfsstream reads what "zfs send" without options writes of a volume, full or incremental.
-// Reading it here, and not with "zfs receive", restores a ZFS backup into any kind of pool, verifies
-// it without a pool, and keeps bytes from outside the cluster away from the kernel's parser.
+// Package zfsstream parses the full and incremental volume streams that "zfs send" writes without options.
+// Parsing them here instead of using "zfs receive" allows restoring a ZFS backup into any kind of pool and
+// verifying it without a pool. It also keeps untrusted data away from the kernel's parser.
 //
-// Invariant: Next answers io.EOF only after an end record whose checksum covers the whole stream.
+// Next returns io.EOF only after an end record whose checksum covers the entire stream.
 package zfsstream
 
 import (
@@ -13,21 +13,21 @@ import (
 	"math"
 )
 
-// The layout is that of dmu_replay_record_t in OpenZFS, in little endian.
+// The layout is that of dmu_replay_record_t in OpenZFS, in little-endian byte order.
 const (
-	// MagicBytes is how much of a stream Is needs.
+	// MagicBytes is the number of bytes that HasMagic needs.
 	MagicBytes = 16
 
 	magic       = 0x2F5BACBAC
 	recordBytes = 312
 	checksumAt  = recordBytes - 32
 	maxPayload  = 16 << 20
-	// singleSnapshot is the header type without "zfs send -R"; plainFeatures are the feature flags
-	// that leave write records as they are: spill blocks, large blocks, large dnodes.
+	// singleSnapshot is the header type of a stream created without "zfs send -R". plainFeatures are the
+	// feature flags that do not affect write records: spill blocks, large blocks and large dnodes.
 	singleSnapshot = 1
 	plainFeatures  = 1<<2 | 1<<19 | 1<<23
 	volumeDataset  = 3
-	// dataObject holds a volume's content; the other object holds its size.
+	// dataObject is the object that holds a volume's content. The volume's other object holds its size.
 	dataObject = 1
 )
 
@@ -41,28 +41,28 @@ const (
 	typeEnd
 )
 
-// Errors of streams that cannot be read.
+// Errors for streams that cannot be read.
 var (
 	ErrDamaged     = errors.New("damaged ZFS stream")
 	ErrUnsupported = errors.New("unsupported ZFS stream")
 )
 
-// Is tells whether the first MagicBytes of a stream are those of "zfs send".
-func Is(begin []byte) bool {
-	return len(begin) >= MagicBytes && binary.LittleEndian.Uint64(begin) == typeBegin && binary.LittleEndian.Uint64(begin[8:]) == magic
+// HasMagic reports whether prefix is the start of a "zfs send" stream.
+func HasMagic(prefix []byte) bool {
+	return len(prefix) >= MagicBytes && binary.LittleEndian.Uint64(prefix) == typeBegin && binary.LittleEndian.Uint64(prefix[8:]) == magic
 }
 
-// Change is a range of a volume, in bytes, with its new content.
+// Change is a byte range of a volume and its new content.
 type Change struct {
 	Offset, Length int64
-	// Data is valid until the next call of Next. Nil is a freed range: it reads as zeroes, and
-	// may reach beyond the volume's end.
+	// Data is valid until the next call of Next. If it is nil, the range was freed: it reads as zeros, and
+	// may extend beyond the end of the volume.
 	Data []byte
 }
 
 // Reader reads the changes of one stream.
 type Reader struct {
-	// Incremental tells that the changes apply to an earlier snapshot.
+	// Incremental is set if the changes apply on top of an earlier snapshot.
 	Incremental bool
 
 	in      io.Reader
@@ -71,7 +71,8 @@ type Reader struct {
 	payload []byte
 }
 
-// NewReader reads the begin record. Errors match ErrDamaged or ErrUnsupported, or come from in.
+// NewReader reads the begin record. Errors either match ErrDamaged or ErrUnsupported, or are read errors of
+// in.
 func NewReader(in io.Reader) (*Reader, error) {
 	r := &Reader{in: in}
 	if err := r.fill(r.record[:]); err != nil {
@@ -79,10 +80,10 @@ func NewReader(in io.Reader) (*Reader, error) {
 	}
 	r.sum.add(r.record[:])
 	switch version := r.field64(16); {
-	case !Is(r.record[:]):
+	case !HasMagic(r.record[:]):
 		return nil, fmt.Errorf("%w: it has no begin record", ErrDamaged)
 	case version&3 != singleSnapshot || version>>2&^plainFeatures != 0:
-		return nil, fmt.Errorf("%w: it was made with options of zfs send (version field %#x)", ErrUnsupported, version)
+		return nil, fmt.Errorf("%w: it was created with zfs send options (version field %#x)", ErrUnsupported, version)
 	case r.field32(32) != volumeDataset:
 		return nil, fmt.Errorf("%w: it holds a file system, not a volume", ErrUnsupported)
 	}
@@ -90,27 +91,27 @@ func NewReader(in io.Reader) (*Reader, error) {
 	return r, nil
 }
 
-// Next gives the next change, and io.EOF after the last change.
+// Next returns the next change, or io.EOF after the last change.
 func (r *Reader) Next() (Change, error) {
 	for {
 		err := r.readRecord()
 		if err != nil {
 			return Change{}, err
 		}
-		switch kind, content := r.field32(0), r.field64(8) == dataObject; kind {
+		switch kind, isData := r.field32(0), r.field64(8) == dataObject; kind {
 		case typeEnd:
 			return Change{}, r.end()
 		case typeObject:
 			err = r.readPayload((r.field32(28) + 7) &^ 7)
 		case typeWrite:
-			if err = r.readPayload(r.field64(32)); err == nil && content {
+			if err = r.readPayload(r.field64(32)); err == nil && isData {
 				return change(r.field64(24), r.field64(32), r.payload), nil
 			}
 		case typeFree:
-			if content {
+			if isData {
 				return change(r.field64(16), r.field64(24), nil), nil
 			}
-		case typeFreeObjects: // a volume keeps its two objects for life
+		case typeFreeObjects: // the two objects of a volume are never freed
 		default:
 			err = fmt.Errorf("%w: it has a record of type %d", ErrUnsupported, kind)
 		}
@@ -120,13 +121,15 @@ func (r *Reader) Next() (Change, error) {
 	}
 }
 
-// change caps offset and length so that their sum cannot overflow: "to the end" is all bits set.
+// change limits offset and length so that their sum cannot overflow. ZFS encodes "to the end" as a length
+// with all bits set.
 func change(offset, length uint64, data []byte) Change {
 	const limit = math.MaxInt64 / 2
 	return Change{Offset: int64(min(offset, limit)), Length: int64(min(length, limit)), Data: data}
 }
 
-// readRecord reads a record, which ends with the checksum of all bytes before it.
+// readRecord reads a record and verifies its trailing checksum, which covers all preceding bytes of the
+// stream.
 func (r *Reader) readRecord() error {
 	if err := r.fill(r.record[:]); err != nil {
 		return err
@@ -160,7 +163,7 @@ func (r *Reader) end() error {
 	if _, err := io.ReadFull(r.in, r.record[:1]); err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: it goes on after its end record", ErrDamaged)
+	return fmt.Errorf("%w: it has data after its end record", ErrDamaged)
 }
 
 func (r *Reader) fill(b []byte) error {
@@ -171,11 +174,13 @@ func (r *Reader) fill(b []byte) error {
 	return err
 }
 
-func (r *Reader) field32(at int) uint64 { return uint64(binary.LittleEndian.Uint32(r.record[at:])) }
+func (r *Reader) field32(offset int) uint64 {
+	return uint64(binary.LittleEndian.Uint32(r.record[offset:]))
+}
 
-func (r *Reader) field64(at int) uint64 { return binary.LittleEndian.Uint64(r.record[at:]) }
+func (r *Reader) field64(offset int) uint64 { return binary.LittleEndian.Uint64(r.record[offset:]) }
 
-// fletcher4 is ZFS's running checksum over words of 32 bits.
+// fletcher4 is ZFS's running checksum over 32-bit words.
 type fletcher4 [4]uint64
 
 func (f *fletcher4) add(data []byte) {

@@ -79,7 +79,7 @@ func abort(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	for _, t := range slices.Collect(tx.Transfers.Under(in.RscName)) {
 		both := in.Create == in.Restore
 		wanted := t.Kind == model.TransferBackup && (both || in.Create) || t.Kind == model.TransferRestore && (both || in.Restore) ||
-			both && (t.Kind == model.TransferVerify || t.Kind == model.TransferDrill)
+			both && (t.Kind == model.TransferVerify || t.Kind == model.TransferRestoreTest)
 		if !t.Active() || t.Phase == model.TransferCleaning || irrevocable(t) || !wanted || model.Key(t.Remote) != model.Key(rem.Name) ||
 			in.Snapshot != "" && model.Key(t.Snapshot) != model.Key(in.Snapshot) {
 			continue

@@ -16,7 +16,7 @@ func Begin(tx *model.Tx) {
 	for _, t := range Queue(tx.World) {
 		if node, why := place(tx.World, t); why == "" {
 			next := *t
-			next.Node, next.Phase, next.Started = node, model.TransferMoving, &tx.Now
+			next.Node, next.Phase, next.Started = node, model.TransferRunning, &tx.Now
 			base(tx.World, &next)
 			tx.PutTransfer(&next)
 			mark(tx, &next, "Shipping")
@@ -27,14 +27,14 @@ func Begin(tx *model.Tx) {
 // Queue are the transfers that wait for a node, in the order in which they were asked for.
 func Queue(w *model.World) []*model.Transfer {
 	out := slices.DeleteFunc(all(w), func(t *model.Transfer) bool { return t.Phase != model.TransferQueued })
-	slices.SortStableFunc(out, func(a, b *model.Transfer) int { return a.Begun.Compare(b.Begun) })
+	slices.SortStableFunc(out, func(a, b *model.Transfer) int { return a.Requested.Compare(b.Requested) })
 	return out
 }
 
 // place finds the node that works on a backup now; why tells what it waits for.
 func place(w *model.World, t *model.Transfer) (node, why string) {
 	for _, o := range of(w, t.Definition, t.Remote, t.Kind) {
-		if o.ID != t.ID && (o.Phase == model.TransferMoving || o.Phase == model.TransferCleaning) {
+		if o.ID != t.ID && (o.Phase == model.TransferRunning || o.Phase == model.TransferCleaning) {
 			return "", "an earlier backup of the resource is under way"
 		}
 	}
@@ -62,7 +62,7 @@ func place(w *model.World, t *model.Transfer) (node, why string) {
 		}
 		if able := slices.IndexFunc(n.Devices, func(d model.SnapshotDevice) bool {
 			p, ok := w.Pools.Get(n.Node, d.Pool)
-			return !ok || !capability.Of(p.Kind).Has(capability.Ships)
+			return !ok || !capability.Of(p.Kind).Has(capability.Shippable)
 		}); able >= 0 {
 			continue
 		}
@@ -70,7 +70,7 @@ func place(w *model.World, t *model.Transfer) (node, why string) {
 		if st, ok := w.ResourceStatus.Get(t.Definition, n.Node); ok && st.InUse != nil && *st.InUse {
 			score-- // whoever uses the resource has enough to do there
 		}
-		if model.Key(n.Node) == model.Key(t.Wanted) {
+		if model.Key(n.Node) == model.Key(t.PreferredNode) {
 			score += 1000
 		}
 		if score > best {
@@ -87,7 +87,7 @@ func place(w *model.World, t *model.Transfer) (node, why string) {
 // any node will do.
 func chainNode(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) string {
 	last := Last(w, t.Definition, t.Remote)
-	if last == nil || !t.Incremental || t.Wanted != "" && model.Key(t.Wanted) != model.Key(last.Node) {
+	if last == nil || !t.Incremental || t.PreferredNode != "" && model.Key(t.PreferredNode) != model.Key(last.Node) {
 		return ""
 	}
 	if n, here := s.On(last.Node); !here || n.Created == nil || n.Deleting != nil || !w.Online(n.Node) || limitOn(w, n.Node) == 0 {
@@ -101,7 +101,7 @@ func chainNode(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) s
 func own(t *model.Transfer, s *model.SnapshotDefinition) string {
 	unreplicated := func(n model.SnapshotNode) bool { return !model.HasLayer(n.Stack, v1.LayerTypeDrbd) }
 	if slices.ContainsFunc(s.Nodes, unreplicated) {
-		return t.Wanted
+		return t.PreferredNode
 	}
 	return ""
 }
@@ -136,9 +136,9 @@ func base(w *model.World, t *model.Transfer) {
 
 // doubted tells whether a check has failed since a backup began: its chain may be damaged.
 func doubted(w *model.World, last *model.Transfer) bool {
-	checks := slices.Concat(of(w, last.Definition, last.Remote, model.TransferVerify), of(w, last.Definition, last.Remote, model.TransferDrill))
+	checks := slices.Concat(of(w, last.Definition, last.Remote, model.TransferVerify), of(w, last.Definition, last.Remote, model.TransferRestoreTest))
 	return slices.ContainsFunc(checks, func(t *model.Transfer) bool {
-		return t.Problem != "" && !t.Aborted && (t.Ended == nil || !t.Ended.Before(*cmp.Or(last.Started, &last.Begun)))
+		return t.Problem != "" && !t.Aborted && (t.Ended == nil || !t.Ended.Before(*cmp.Or(last.Started, &last.Requested)))
 	})
 }
 
@@ -183,7 +183,7 @@ func mark(tx *model.Tx, t *model.Transfer, status string) {
 	next.Props[prefix+"ShippingStatus"] = status
 	if t.Kind == model.TransferBackup {
 		next.Props[prefix+"BackupTargetRemote"] = t.Remote
-		next.Props[prefix+"BackupStartTimestamp"] = strconv.FormatInt(t.Begun.UnixMilli(), 10)
+		next.Props[prefix+"BackupStartTimestamp"] = strconv.FormatInt(t.Requested.UnixMilli(), 10)
 		next.Props[prefix+"SrcNode"] = t.Node
 	}
 	if t.Schedule != "" {

@@ -36,7 +36,7 @@ func TestWhoseDataIsBackedUp(t *testing.T) {
 			}
 			tx.PutSnapshot(snap)
 			tx.SetResourceStatus(&model.ResourceStatus{Definition: "db", Node: "n2", InUse: c.inUse})
-			tx.PutTransfer(&model.Transfer{ID: "t", Definition: "db", Snapshot: "s", SnapshotUUID: "u", Kind: model.TransferBackup, Phase: model.TransferQueued, Wanted: c.wanted})
+			tx.PutTransfer(&model.Transfer{ID: "t", Definition: "db", Snapshot: "s", SnapshotUUID: "u", Kind: model.TransferBackup, Phase: model.TransferQueued, PreferredNode: c.wanted})
 			backup.Begin(tx)
 			if got, _ := tx.Transfers.Get("db", "t"); got.Node != c.want {
 				t.Errorf("node %q is taken, want %q", got.Node, c.want)

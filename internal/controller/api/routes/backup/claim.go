@@ -23,14 +23,14 @@ func OwnsName(t *model.Transfer) bool { return slices.Contains(t.Objects, t.Back
 // Claimed notes that the name of a backup is its own.
 func Claimed(tx *model.Tx, t *model.Transfer) {
 	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
-	n, valid := backupmanifest.ParseMeta(t.Backup + ".meta")
+	n, valid := backupmanifest.ParseManifestKey(t.Backup + ".meta")
 	_, _, _, data := backupmanifest.ParseVolume(n.Volume("", 0))
 	if !ok || !valid || !data {
 		Fail(tx, t, "its snapshot was deleted, or property "+keySuffix+" makes its name invalid", false)
 		return
 	}
 	next := *t
-	next.Objects = []string{n.Meta()}
+	next.Objects = []string{n.ManifestKey()}
 	for _, v := range s.Volumes {
 		next.Objects = append(next.Objects, n.Volume("", v.Number))
 	}

@@ -40,7 +40,7 @@ func order(tx *model.Tx, r *routes.Request, rem *model.Remote, in *v1.BackupCrea
 		return nil, err
 	}
 	t := &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferBackup, Remote: rem.Name, Definition: d.Name, Snapshot: in.SnapName,
-		Wanted: in.NodeName, Incremental: in.Incremental == nil || *in.Incremental, Phase: model.TransferQueued, Begun: tx.Now, Schedule: like.Schedule, Try: like.Try, To: like.To}
+		PreferredNode: in.NodeName, Incremental: in.Incremental == nil || *in.Incremental, Phase: model.TransferQueued, Requested: tx.Now, Schedule: like.Schedule, Retries: like.Retries, To: like.To}
 	if err := nodeAble(tx.World, d, in.NodeName); err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func checkSource(w *model.World, t *model.Transfer, s *model.SnapshotDefinition)
 	if s != nil {
 		nodes = replica.UnreplicatedSnapshot(s)
 	}
-	if t.Wanted == "" && nodes != nil {
+	if t.PreferredNode == "" && nodes != nil {
 		option := "--node"
 		if t.To != nil && t.Schedule == "" {
 			option = "--source-node"
@@ -94,11 +94,11 @@ func checkSource(w *model.World, t *model.Transfer, s *model.SnapshotDefinition)
 	if s == nil || own(t, s) == "" {
 		return nil
 	}
-	if n, ok := s.On(t.Wanted); ok && n.Deleting == nil {
+	if n, ok := s.On(t.PreferredNode); ok && n.Deleting == nil {
 		return nil
 	}
 	return apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is not on node '%s'.", s.Name,
-		s.Definition, t.Wanted).
+		s.Definition, t.PreferredNode).
 		Because("the resource is not replicated, so the snapshot on another node has different data").
 		Fix("Name a node that 'snapshot list -r %s' shows for it.", s.Definition).Ref("RscDfn", s.Definition)
 }
@@ -115,13 +115,13 @@ func taken(tx *model.Tx, r *routes.Request, t *model.Transfer) (*model.SnapshotD
 	r.TakeSnapshots = tx.NewUUID()
 	want := v1.Snapshot{ResourceName: t.Definition, Name: n}
 	if t.Schedule == periodic || replica.Unreplicated(tx.World, t.Definition) != nil {
-		want.Nodes = []string{t.Wanted}
+		want.Nodes = []string{t.PreferredNode}
 	}
 	_, notes, err := snapshot.Order(tx, want, r.TakeSnapshots)
 	if err != nil {
 		return nil, nil, err
 	}
-	t.Own, t.Phase = true, model.TransferPreparing
+	t.OwnsSnapshot, t.Phase = true, model.TransferPreparing
 	id, definition := t.ID, t.Definition
 	r.Then = func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
 		if t, ok := tx.Transfers.Get(definition, id); ok && t.Phase == model.TransferPreparing {
@@ -137,7 +137,7 @@ func taken(tx *model.Tx, r *routes.Request, t *model.Transfer) (*model.SnapshotD
 			return nil
 		}
 		if s, ok := tx.Snapshots.Get(definition, t.Snapshot); ok && s.UUID == t.SnapshotUUID {
-			snapshotting.Abandon(tx, s)
+			snapshotting.Abort(tx, s)
 		}
 		tx.DeleteTransfer(t)
 		return nil
@@ -149,7 +149,7 @@ func taken(tx *model.Tx, r *routes.Request, t *model.Transfer) (*model.SnapshotD
 // backupName is a name that no other backup of the resource has.
 func backupName(tx *model.Tx, t *model.Transfer) backupmanifest.Name {
 	n := backupmanifest.Name{Resource: t.Definition, Time: t.Snapshot, Suffix: tx.Props()[keySuffix]}
-	if _, stamped := backupmanifest.ParseMeta(backupmanifest.Name{Resource: t.Definition, Time: t.Snapshot}.Meta()); !stamped || !t.Own {
+	if _, stamped := backupmanifest.ParseManifestKey(backupmanifest.Name{Resource: t.Definition, Time: t.Snapshot}.ManifestKey()); !stamped || !t.OwnsSnapshot {
 		n.Time, n.Snapshot = backupmanifest.SnapshotName(tx.Now), t.Snapshot
 	}
 	return n
@@ -190,9 +190,9 @@ func nodeAble(w *model.World, d *model.Definition, wanted string) error {
 	return unable(d.Name, first)
 }
 
-func unable(definition, why string) *apierror.Fault {
+func unable(definition, why string) *apierror.Error {
 	return apierror.New(v1.FailSnapshotsNotSupported, "Resource '%s' cannot be backed up.", definition).Because("%s", why).
-		Fix("Use storage pools of kind %s.", capability.Names(capability.Ships|capability.Thin)).Ref("RscDfn", definition)
+		Fix("Use storage pools of kind %s.", capability.Names(capability.Shippable|capability.Thin)).Ref("RscDfn", definition)
 }
 
 // cannotShip says why the data of a replica cannot be shipped; empty where it can.
@@ -201,7 +201,7 @@ func cannotShip(w *model.World, r *model.Resource) string {
 		return "it has no disk on node '" + r.Node + "'"
 	}
 	for _, v := range r.Volumes {
-		if p, ok := w.Pools.Get(r.Node, v.Pool); !ok || !capability.Of(p.Kind).Has(capability.Ships) {
+		if p, ok := w.Pools.Get(r.Node, v.Pool); !ok || !capability.Of(p.Kind).Has(capability.Shippable) {
 			return fmt.Sprintf("volume %d on node '%s' is in storage pool '%s', whose kind cannot be shipped", v.Number, r.Node, v.Pool)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // It is removed when the backup is deleted, or when the check that found it passes.
 
 // damageOf returns the evidence against a backup or one of its bases; nil for none.
-func damageOf(w *model.World, remote string, c *backupmanifest.Catalogue, b *backupmanifest.Backup) *model.Damage {
+func damageOf(w *model.World, remote string, c *backupmanifest.Catalog, b *backupmanifest.Backup) *model.Damage {
 	r, ok := w.Remotes.Get(remote)
 	if !ok || len(r.Damage) == 0 {
 		return nil
@@ -32,8 +32,8 @@ func damageOf(w *model.World, remote string, c *backupmanifest.Catalogue, b *bac
 
 // Sound reports whether nothing speaks against a backup, so that it may be the base of an incremental or
 // count as a backup that a schedule keeps.
-func Sound(w *model.World, remote string, c *backupmanifest.Catalogue, b *backupmanifest.Backup) bool {
-	return c.Restorable(b) == "" && damageOf(w, remote, c, b) == nil
+func Sound(w *model.World, remote string, c *backupmanifest.Catalog, b *backupmanifest.Backup) bool {
+	return c.RestoreProblem(b) == "" && damageOf(w, remote, c, b) == nil
 }
 
 // editDamage removes and adds evidence. A backup has at most one entry of each kind, the oldest.
@@ -60,20 +60,20 @@ func editDamage(tx *model.Tx, remote string, refuted func(model.Damage) bool, fo
 
 // NoteListing records which of this cluster's backups are incomplete in a listing of the objects with a
 // prefix, and drops the evidence against backups that are gone or complete again.
-func NoteListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalogue) {
+func NoteListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalog) {
 	var found []model.Damage
 	for i := range c.Backups {
 		b := &c.Backups[i]
 		// A backup that was completed during the listing may be listed without its data.
-		settled := b.Meta.Finished < c.Listed.UnixMilli()
+		settled := b.Manifest.Finished < c.Listed.UnixMilli()
 		// The listing covers all objects of a backup only if the prefix is that of its resource.
 		covered := strings.HasPrefix(b.Resource+"_", prefix)
-		if !settled || !covered || b.Meta.Cluster != tx.Props()["Cluster/LocalID"] {
+		if !settled || !covered || b.Manifest.Cluster != tx.Props()["Cluster/LocalID"] {
 			continue
 		}
 		if why := c.Defect(b); why != "" {
 			found = append(found, model.Damage{Backup: b.ID(), Resource: b.Resource, Kind: model.DamageIncomplete,
-				Why: why, Since: tx.Now})
+				Reason: why, Since: tx.Now})
 		}
 	}
 	editDamage(tx, remote, func(d model.Damage) bool {
@@ -88,11 +88,11 @@ func NoteListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalogu
 // FailOnNode ends a transfer that has failed on its node, and records the damage that the node has found.
 func FailOnNode(tx *model.Tx, t *model.Transfer, why string, problem *v1.ApiCallRc) {
 	cause := strings.TrimSpace(problem.Message + " " + problem.Cause)
-	d := model.Damage{Kind: model.DamageData, Why: cause, Since: tx.Now}
+	d := model.Damage{Kind: model.DamageData, Reason: cause, Since: tx.Now}
 	name, _, _, found := backupmanifest.ParseVolume(problem.ObjRefs[link.RefDamagedObject])
 	if problem.ObjRefs[link.RefDamagedFileSystem] != "" {
 		d.Kind = model.DamageFileSystem
-		name, found = backupmanifest.ParseMeta(t.Backup + ".meta")
+		name, found = backupmanifest.ParseManifestKey(t.Backup + ".meta")
 	}
 	next := *t
 	if next.FoundDamage = found && t.From == nil && t.To == nil; next.FoundDamage {

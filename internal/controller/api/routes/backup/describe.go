@@ -14,13 +14,13 @@ import (
 )
 
 // Describe is the description of a backup whose data is at its remote.
-func Describe(w *model.World, t *model.Transfer, rep link.ShipReport, now time.Time) (name string, m backupmanifest.Meta) {
+func Describe(w *model.World, t *model.Transfer, rep link.ShipReport, now time.Time) (name string, m backupmanifest.Manifest) {
 	s, _ := w.Snapshots.Get(t.Definition, t.Snapshot)
 	if s == nil {
 		s = &model.SnapshotDefinition{}
 	}
 	n, _ := s.On(t.Node)
-	m = backupmanifest.Meta{Resource: t.Definition, Node: t.Node, Begun: t.Begun.UnixMilli(), Finished: now.UnixMilli(), Cluster: w.Props()["Cluster/LocalID"],
+	m = backupmanifest.Manifest{Resource: t.Definition, Node: t.Node, Started: t.Requested.UnixMilli(), Finished: now.UnixMilli(), Cluster: w.Props()["Cluster/LocalID"],
 		SnapshotUUID: s.UUID, Volumes: map[string][]backupmanifest.Data{}, Holdfast: &backupmanifest.Extra{Schedule: t.Schedule, Sources: map[string]string{}, Parts: map[string][]backupmanifest.Part{}}}
 	if t.Taken != nil {
 		m.Holdfast.Taken = t.Taken.UnixMilli()
@@ -45,7 +45,7 @@ func Describe(w *model.World, t *model.Transfer, rep link.ShipReport, now time.T
 		m.Definition.Volumes[strconv.Itoa(v.Number)] = vd
 		m.Replica.Volumes[strconv.Itoa(v.Number)] = backupmanifest.ReplicaVolume{SnapshotProps: map[string]string{}, Props: map[string]string{}}
 	}
-	backup, _ := backupmanifest.ParseMeta(t.Backup + ".meta")
+	backup, _ := backupmanifest.ParseManifestKey(t.Backup + ".meta")
 	for _, v := range rep.Volumes {
 		nr, key := strconv.Itoa(v.Number), backup.Volume(v.Suffix, v.Number)
 		m.Volumes[nr] = append(m.Volumes[nr], backupmanifest.Data{Name: key, Finished: now.UnixMilli(), Node: t.Node})
@@ -60,7 +60,7 @@ func Describe(w *model.World, t *model.Transfer, rep link.ShipReport, now time.T
 	if r := masterKey(w); r != nil && model.HasLayer(n.Stack, v1.LayerTypeLuks) {
 		m.LUKS = &backupmanifest.LUKS{Key: r.Key, Hash: r.Hash, Salt: r.Salt, Derivation: r.Derivation}
 	}
-	return backup.Meta(), m
+	return backup.ManifestKey(), m
 }
 
 // present is a map that is there: LINSTOR's fields are never null.
@@ -73,7 +73,7 @@ func present(props map[string]string) map[string]string {
 
 // masterKey is the wrapped master key that goes with encrypted volumes; nil if there is none.
 func masterKey(w *model.World) *masterkey.Record {
-	if r, ok := w.CryptForUpstream(); ok && strings.EqualFold(w.Props()["BackupShipping/MasterKeyForLinstor"], "true") {
+	if r, ok := w.CryptForLinstor(); ok && strings.EqualFold(w.Props()["BackupShipping/MasterKeyForLinstor"], "true") {
 		return &r
 	}
 	return w.Crypt()

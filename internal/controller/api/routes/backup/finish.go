@@ -25,11 +25,11 @@ func Fail(tx *model.Tx, t *model.Transfer, why string, aborted bool) {
 
 // Cleaned ends a transfer of which nothing is left at its node and its remote.
 func Cleaned(tx *model.Tx, t *model.Transfer) {
-	if s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot); ok && t.Own && s.UUID == t.SnapshotUUID && s.Deleting == nil {
+	if s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot); ok && t.OwnsSnapshot && s.UUID == t.SnapshotUUID && s.Deleting == nil {
 		if _, copying := copied(tx.World, s); copying {
 			return // a replica is being made from it; the next look comes to it
 		}
-		snapshotting.Abandon(tx, s)
+		snapshotting.Abort(tx, s)
 	}
 	if t.Kind == model.TransferRestore {
 		dropDefinition(tx, t)
@@ -39,7 +39,7 @@ func Cleaned(tx *model.Tx, t *model.Transfer) {
 
 func copied(w *model.World, s *model.SnapshotDefinition) (*model.Resource, bool) {
 	for _, n := range s.Nodes {
-		if r, copying := restoring.Copying(w, s, n.Node); copying {
+		if r, copying := restoring.RestoringReplica(w, s, n.Node); copying {
 			return r, true
 		}
 	}
@@ -49,7 +49,7 @@ func copied(w *model.World, s *model.SnapshotDefinition) (*model.Resource, bool)
 // dropDefinition deletes the definition that a restore had made, if nothing else is in it.
 func dropDefinition(tx *model.Tx, t *model.Transfer) {
 	d, ok := tx.Definitions.Get(t.Definition)
-	if !ok || t.Made != d.UUID || d.Deleting != nil || deployed(tx.World, d.Name) {
+	if !ok || t.CreatedDefinition != d.UUID || d.Deleting != nil || deployed(tx.World, d.Name) {
 		return
 	}
 	for s := range tx.Snapshots.Under(d.Name) {
@@ -134,7 +134,7 @@ func Fetched(tx *model.Tx, t *model.Transfer, rep link.ShipReport) error {
 	}
 	moved.Replace = false
 	s, _ = tx.Snapshots.Get(t.Definition, t.Snapshot)
-	if _, err := restoring.Replicas(tx, restoring.Request{Snapshot: s, To: d}); err != nil {
+	if _, err := restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: d}); err != nil {
 		return err
 	}
 	moved.Phase = model.TransferRestoring
@@ -154,11 +154,11 @@ func Restored(tx *model.Tx) {
 		}
 		s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 		if ok {
-			if _, copying := copied(tx.World, s); copying || rollback.Needed(tx.World, s) {
+			if _, copying := copied(tx.World, s); copying || rollback.IsSnapshotNeeded(tx.World, s) {
 				continue
 			}
 			if s.Deleting == nil {
-				snapshotting.Abandon(tx, s)
+				snapshotting.Abort(tx, s)
 			}
 		}
 		end(tx, t)
@@ -168,7 +168,7 @@ func Restored(tx *model.Tx) {
 // GiveUp fails transfers that cannot come to an end: their snapshot, remote or node is gone.
 func GiveUp(tx *model.Tx) {
 	for _, t := range all(tx.World) {
-		if t.Phase != model.TransferQueued && t.Phase != model.TransferMoving || t.Kind == model.TransferDelete {
+		if t.Phase != model.TransferQueued && t.Phase != model.TransferRunning || t.Kind == model.TransferDelete {
 			continue
 		}
 		s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)

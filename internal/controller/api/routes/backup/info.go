@@ -38,9 +38,9 @@ func chosenToRestore(r *routes.Request, id, resource, snapshot string) (*backupm
 		return b, err
 	}
 	newest := map[string]string{}
-	for _, o := range r.Catalogue.Of(b.Resource, snapshot) {
+	for _, o := range r.Catalogue.ForResource(b.Resource, snapshot) {
 		if disk := diskOf(o); disk != "" {
-			newest[disk] = "'" + o.ID() + "' of node '" + o.Meta.Node + "'"
+			newest[disk] = "'" + o.ID() + "' of node '" + o.Manifest.Node + "'"
 		}
 	}
 	if len(newest) < 2 {
@@ -55,10 +55,10 @@ func chosenToRestore(r *routes.Request, id, resource, snapshot string) (*backupm
 
 // diskOf returns the key of the node whose unreplicated disk a backup contains; empty with DRBD.
 func diskOf(b *backupmanifest.Backup) string {
-	if b.Meta.Find(v1.LayerTypeDrbd) != nil {
+	if b.Manifest.Find(v1.LayerTypeDrbd) != nil {
 		return ""
 	}
-	return model.Key(b.Meta.Node)
+	return model.Key(b.Manifest.Node)
 }
 
 // info tells what restoring a backup would fetch, and whether there is room for it.
@@ -75,9 +75,9 @@ func info(w *model.World, r *routes.Request) (any, error) {
 	if missing != "" {
 		return nil, broken(r.Param("remote"), b, "backup '"+missing+"', on which it rests, is not there")
 	}
-	out := v1.BackupInfo{Rsc: b.Resource, Snap: b.SnapshotName(), Full: chain[0].Name.Meta(), Latest: b.ID(), Count: int32(len(chain)), Storpools: []v1.BackupInfoStorPool{}}
+	out := v1.BackupInfo{Rsc: b.Resource, Snap: b.SnapshotName(), Full: chain[0].Name.ManifestKey(), Latest: b.ID(), Count: int32(len(chain)), Storpools: []v1.BackupInfoStorPool{}}
 	for _, nr := range b.Numbers() {
-		v, ok := b.Meta.Storage(nr)
+		v, ok := b.Manifest.Storage(nr)
 		if !ok || v.Pool == nil {
 			continue
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 // Job is what the node of a transfer is told to do. A restore needs the backups at its remote.
-func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalogue) (link.ShipJob, error) {
+func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (link.ShipJob, error) {
 	job := link.ShipJob{ID: t.ID, Kind: link.ShipUpload, Resource: t.Definition, Snapshot: t.Snapshot}
 	var err error
 	if job.Remote, err = storeOf(w, t); err != nil {
@@ -33,8 +33,8 @@ func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalogue) (link.S
 	if !here {
 		return job, apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is not on node '%s' any more.", t.Snapshot, t.Definition, t.Node)
 	}
-	if t.Kind == model.TransferRestore || t.Kind == model.TransferDrill {
-		job.Kind, job.Check = link.ShipDownload, t.Kind == model.TransferDrill
+	if t.Kind == model.TransferRestore || t.Kind == model.TransferRestoreTest {
+		job.Kind, job.Check = link.ShipDownload, t.Kind == model.TransferRestoreTest
 		job.Volumes, err = incoming(n.Devices, t, c)
 		based(w, t, job.Volumes)
 		if t.From != nil && t.From.Linstor != nil {
@@ -42,7 +42,7 @@ func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalogue) (link.S
 		}
 		return job, err
 	}
-	name, _ := backupmanifest.ParseMeta(backupmanifest.Name{Resource: t.Definition, Time: t.Backup[len(t.Definition)+1:]}.Meta())
+	name, _ := backupmanifest.ParseManifestKey(backupmanifest.Name{Resource: t.Definition, Time: t.Backup[len(t.Definition)+1:]}.ManifestKey())
 	for _, d := range n.Devices {
 		job.Volumes = append(job.Volumes, link.ShipVolume{Number: d.Number, UUID: d.UUID, Pool: d.Pool, Objects: []link.ShipObject{{Key: name.Volume("", d.Number)}}})
 	}
@@ -107,12 +107,12 @@ func baseDevice(s *model.SnapshotDefinition, node string, number int) string {
 
 // incoming are the volumes of a backup with the objects that they are made of. Without devices
 // they are only read.
-func incoming(devices []model.SnapshotDevice, t *model.Transfer, c *backupmanifest.Catalogue) ([]link.ShipVolume, error) {
+func incoming(devices []model.SnapshotDevice, t *model.Transfer, c *backupmanifest.Catalog) ([]link.ShipVolume, error) {
 	b, ok := c.Find(t.Backup)
 	if !ok {
 		return nil, apierror.New(v1.FailNotFoundBackup, "Backup '%s' is not at remote '%s' any more.", t.Backup, t.Remote).Fix("Choose another one; see 'backup list %s'.", t.Remote)
 	}
-	if why := c.Restorable(b); why != "" {
+	if why := c.RestoreProblem(b); why != "" {
 		return nil, apierror.New(v1.FailNotFoundBackup, "Backup '%s' cannot be restored.", t.Backup).Because("%s", why).Fix("Choose another one; see 'backup list %s'.", t.Remote)
 	}
 	chain, _ := c.Chain(b)
@@ -123,8 +123,8 @@ func incoming(devices []model.SnapshotDevice, t *model.Transfer, c *backupmanife
 		}
 	}
 	for _, d := range devices {
-		storage, _ := b.Meta.Storage(d.Number)
-		v := link.ShipVolume{Number: d.Number, UUID: d.UUID, Pool: d.Pool, SizeKiB: max(storage.Usable, b.Meta.Definition.Volumes[volumeOf(d.Number)].SizeKiB)}
+		storage, _ := b.Manifest.Storage(d.Number)
+		v := link.ShipVolume{Number: d.Number, UUID: d.UUID, Pool: d.Pool, SizeKiB: max(storage.Usable, b.Manifest.Definition.Volumes[volumeOf(d.Number)].SizeKiB)}
 		for _, one := range chain {
 			v.Objects = append(v.Objects, objectOf(one, d.Number)...)
 		}

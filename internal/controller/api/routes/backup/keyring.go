@@ -14,7 +14,7 @@ type keyring struct{ theirs, ours masterkey.Key }
 
 // newKeyring unlocks the master key of the cluster that made the backup, where its volumes are
 // encrypted. Without a passphrase it is taken for this cluster's.
-func newKeyring(tx *model.Tx, m *backupmanifest.Meta, passphrase string) (*keyring, error) {
+func newKeyring(tx *model.Tx, m *backupmanifest.Manifest, passphrase string) (*keyring, error) {
 	if m.Find(v1.LayerTypeLuks) == nil {
 		return nil, nil
 	}

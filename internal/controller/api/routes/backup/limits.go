@@ -33,7 +33,7 @@ func busy(w *model.World, node string) string {
 func moving(w *model.World, node string) int {
 	n := 0
 	for t := range w.Transfers.All {
-		if t.Phase == model.TransferMoving && model.Key(t.Node) == model.Key(node) {
+		if t.Phase == model.TransferRunning && model.Key(t.Node) == model.Key(node) {
 			n++
 		}
 	}
@@ -56,7 +56,7 @@ func setting(w *model.World, node, key string, missing int) int {
 // movingAt counts the backups that are being sent to a remote, and all transfers that move data there.
 func movingAt(w *model.World, rem string) (backups, transfers int64) {
 	for t := range w.Transfers.All {
-		if t.Phase != model.TransferMoving || t.Kind == model.TransferDelete || model.Key(t.Remote) != model.Key(rem) {
+		if t.Phase != model.TransferRunning || t.Kind == model.TransferDelete || model.Key(t.Remote) != model.Key(rem) {
 			continue
 		}
 		transfers++

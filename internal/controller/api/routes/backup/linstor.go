@@ -85,7 +85,7 @@ func linstorSends(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			m.Volumes[nr] = []backupmanifest.Data{{Name: name.Volume("", number)}}
 		}
 	}
-	from := &model.Sender{Cluster: in.SrcClusterID, Linstor: &model.LinstorSender{Remote: in.SrcL2LRemoteName, Call: in.SrcStltRemoteName}}
+	from := &model.Sender{Cluster: in.SrcClusterID, Linstor: &model.LinstorSender{Remote: in.SrcL2LRemoteName, CallbackID: in.SrcStltRemoteName}}
 	if from.Meta, err = json.Marshal(m); err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func linstorSends(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 // Invitation tells a LINSTOR cluster where a node waits for the snapshot that it is to send; false
 // where the node does not wait yet.
 func Invitation(w *model.World, t *model.Transfer, rep link.ShipReport) (v1.LinstorReceiveRequest, bool) {
-	out := v1.LinstorReceiveRequest{CanReceive: true, Responses: json.RawMessage("[]"), LinstorRemoteName: t.From.Linstor.Remote, SrcStltRemoteName: t.From.Linstor.Call,
+	out := v1.LinstorReceiveRequest{CanReceive: true, Responses: json.RawMessage("[]"), LinstorRemoteName: t.From.Linstor.Remote, SrcStltRemoteName: t.From.Linstor.CallbackID,
 		StltRemoteName: t.ID, UseZstd: true, DstStltPort: map[string]int{}}
 	if rem, ok := w.Remotes.Get(t.Remote); ok {
 		out.RemoteURL = rem.Endpoint
@@ -130,7 +130,7 @@ func Invitation(w *model.World, t *model.Transfer, rep link.ShipReport) (v1.Lins
 // Invited notes that a LINSTOR cluster knows where to send to.
 func Invited(tx *model.Tx, t *model.Transfer) {
 	next, from, l := *t, *t.From, *t.From.Linstor
-	l.Told = true
+	l.Notified = true
 	from.Linstor, next.From = &l, &from
 	tx.PutTransfer(&next)
 }
@@ -138,7 +138,7 @@ func Invited(tx *model.Tx, t *model.Transfer) {
 // ByLinstor notes that LINSTOR controls the cluster that a snapshot goes to.
 func ByLinstor(tx *model.Tx, t *model.Transfer) {
 	next, to := *t, *t.To
-	to.Linstor = &model.LinstorReceiver{Call: tx.NewUUID()}
+	to.Linstor = &model.LinstorReceiver{CallbackID: tx.NewUUID()}
 	next.To = &to
 	tx.PutTransfer(&next)
 }
@@ -154,7 +154,7 @@ func LinstorOrder(w *model.World, t *model.Transfer, rep link.ShipReport, now ti
 	props["Backup/Target/SourceSnapDfnUUID"] = m.SnapshotUUID
 	m.Definition.SnapshotProps, m.BasedOn, m.Volumes, m.Holdfast = props, "", map[string][]backupmanifest.Data{}, nil
 	data, err := json.Marshal(m)
-	return v1.LinstorShipRequest{MetaData: data, SrcBackupName: t.Snapshot, SrcClusterID: m.Cluster, SrcL2LRemoteName: t.Remote, SrcStltRemoteName: t.To.Linstor.Call,
+	return v1.LinstorShipRequest{MetaData: data, SrcBackupName: t.Snapshot, SrcClusterID: m.Cluster, SrcL2LRemoteName: t.Remote, SrcStltRemoteName: t.To.Linstor.CallbackID,
 		SrcRscName: t.Definition, DstRscName: t.To.Definition, DstNodeName: t.To.Node, DstStorPool: t.To.Pool, StorPoolRenameMap: t.To.Pools, DstRscGrp: t.To.Group,
 		UseZstd: true, DownloadOnly: t.To.DownloadOnly, ResetData: true}, err
 }
@@ -163,7 +163,7 @@ func LinstorOrder(w *model.World, t *model.Transfer, rep link.ShipReport, now ti
 func linstorWaits(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.LinstorReceiveRequest)
 	for _, t := range all(tx.World) {
-		if t.To == nil || t.To.Linstor == nil || t.To.Linstor.Call != in.SrcStltRemoteName || t.Phase != model.TransferMoving {
+		if t.To == nil || t.To.Linstor == nil || t.To.Linstor.CallbackID != in.SrcStltRemoteName || t.Phase != model.TransferRunning {
 			continue
 		}
 		ports, why := portsOf(in)
@@ -207,7 +207,7 @@ func linstorAborts(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.LinstorAbort)
 	for _, t := range all(tx.World) {
 		_, named := in.RscAndSnapNamesToAbort[t.Definition]
-		if named && t.Phase == model.TransferMoving && t.From != nil && t.From.Linstor != nil && t.From.Cluster == in.ClusterID {
+		if named && t.Phase == model.TransferRunning && t.From != nil && t.From.Linstor != nil && t.From.Cluster == in.ClusterID {
 			Fail(tx, t, "the sending cluster has ended it", true)
 		}
 	}

@@ -52,9 +52,9 @@ func list(w *model.World, r *routes.Request) (any, error) {
 }
 
 // withReader adds what a transfer that reads a backup has to tell: how far it is, or why a restore has failed.
-func withReader(b v1.Backup, t *model.Transfer, c *backupmanifest.Catalogue) v1.Backup {
+func withReader(b v1.Backup, t *model.Transfer, c *backupmanifest.Catalog) v1.Backup {
 	switch {
-	case t.Phase == model.TransferMoving:
+	case t.Phase == model.TransferRunning:
 		b.Progress = progress(t, c)
 	case t.Kind == model.TransferRestore && t.Problem != "" && !t.Aborted:
 		b.FailedRestores = append(b.FailedRestores, "into '"+t.Definition+"': "+t.Problem)
@@ -62,19 +62,19 @@ func withReader(b v1.Backup, t *model.Transfer, c *backupmanifest.Catalogue) v1.
 	return b
 }
 
-func shown(c *backupmanifest.Catalogue, b *backupmanifest.Backup, damage *model.Damage) v1.Backup {
-	out := v1.Backup{ID: b.ID(), StartTime: milli(b.Meta.Begun), StartTimestamp: b.Meta.Begun, FinishedTime: milli(b.Meta.Finished), FinishedTimestamp: b.Meta.Finished,
-		OriginRsc: b.Meta.Resource, OriginSnap: b.SnapshotName(), OriginNode: b.Meta.Node, BasedOnID: b.Meta.BasedOn, S3: &v1.BackupS3{MetaName: b.Name.Meta()}, Vlms: []v1.BackupVolumes{}}
+func shown(c *backupmanifest.Catalog, b *backupmanifest.Backup, damage *model.Damage) v1.Backup {
+	out := v1.Backup{ID: b.ID(), StartTime: milli(b.Manifest.Started), StartTimestamp: b.Manifest.Started, FinishedTime: milli(b.Manifest.Finished), FinishedTimestamp: b.Manifest.Finished,
+		OriginRsc: b.Manifest.Resource, OriginSnap: b.SnapshotName(), OriginNode: b.Manifest.Node, BasedOnID: b.Manifest.BasedOn, S3: &v1.BackupS3{MetaName: b.Name.ManifestKey()}, Vlms: []v1.BackupVolumes{}}
 	for _, nr := range b.Numbers() {
-		for _, d := range b.Meta.Volumes[strconv.Itoa(nr)] {
+		for _, d := range b.Manifest.Volumes[strconv.Itoa(nr)] {
 			out.Vlms = append(out.Vlms, v1.BackupVolumes{VlmNr: int64(nr), FinishedTime: milli(d.Finished), FinishedTimestamp: d.Finished, S3: &v1.BackupVolumesS3{Key: d.Name}})
 		}
 	}
 	out.Unreplicated = diskOf(b) != ""
-	out.FailMessages = c.Restorable(b)
+	out.FailMessages = c.RestoreProblem(b)
 	out.Restorable = out.FailMessages == ""
 	if out.Restorable && damage != nil {
-		out.FailMessages = "backup '" + damage.Backup + "' is damaged: " + damage.Why
+		out.FailMessages = "backup '" + damage.Backup + "' is damaged: " + damage.Reason
 		out.Restorable = damage.Kind == model.DamageFileSystem
 	}
 	out.Success = out.FailMessages == ""
@@ -85,19 +85,19 @@ func shown(c *backupmanifest.Catalogue, b *backupmanifest.Backup, damage *model.
 func proof(w *model.World, rem string, b *backupmanifest.Backup) *v1.BackupVerification {
 	var out *v1.BackupVerification
 	for t := range w.Transfers.Under(b.Resource) {
-		if t.Kind != model.TransferVerify && t.Kind != model.TransferDrill || t.Ended == nil || t.Aborted || t.Backup != b.ID() || model.Key(t.Remote) != model.Key(rem) {
+		if t.Kind != model.TransferVerify && t.Kind != model.TransferRestoreTest || t.Ended == nil || t.Aborted || t.Backup != b.ID() || model.Key(t.Remote) != model.Key(rem) {
 			continue
 		}
 		if out == nil || t.Ended.UnixMilli() > out.Timestamp {
-			out = &v1.BackupVerification{Timestamp: t.Ended.UnixMilli(), DurationMS: t.Ended.Sub(t.Begun).Milliseconds(), SizeKiB: kib(t.Bytes),
-				Restored: t.Kind == model.TransferDrill, FileSystem: t.FileSystem, Problem: t.Problem}
+			out = &v1.BackupVerification{Timestamp: t.Ended.UnixMilli(), DurationMS: t.Ended.Sub(t.Requested).Milliseconds(), SizeKiB: kib(t.Bytes),
+				Restored: t.Kind == model.TransferRestoreTest, FileSystem: t.FileSystem, Problem: t.Problem}
 		}
 	}
 	return out
 }
 
-func underway(t *model.Transfer, c *backupmanifest.Catalogue) v1.Backup {
-	out := v1.Backup{ID: t.Backup, StartTime: stamp(t.Begun), StartTimestamp: t.Begun.UnixMilli(), OriginRsc: t.Definition, OriginSnap: t.Snapshot,
+func underway(t *model.Transfer, c *backupmanifest.Catalog) v1.Backup {
+	out := v1.Backup{ID: t.Backup, StartTime: stamp(t.Requested), StartTimestamp: t.Requested.UnixMilli(), OriginRsc: t.Definition, OriginSnap: t.Snapshot,
 		OriginNode: t.Node, Vlms: []v1.BackupVolumes{}, Shipping: t.Active() && t.Phase != model.TransferCleaning, FailMessages: t.Problem, BasedOnID: t.BaseBackup}
 	if t.Phase == model.TransferDone && t.Problem == "" {
 		out.Success, out.Restorable, out.FinishedTime, out.FinishedTimestamp = true, true, stamp(*t.Ended), t.Ended.UnixMilli()
@@ -106,13 +106,13 @@ func underway(t *model.Transfer, c *backupmanifest.Catalogue) v1.Backup {
 	return out
 }
 
-func progress(t *model.Transfer, c *backupmanifest.Catalogue) *v1.BackupProgress {
+func progress(t *model.Transfer, c *backupmanifest.Catalog) *v1.BackupProgress {
 	p, ok := c.Progress[t.ID]
-	if !ok || t.Phase != model.TransferMoving {
+	if !ok || t.Phase != model.TransferRunning {
 		return nil
 	}
 	p.Kind = string(t.Kind)
-	if t.Kind == model.TransferDrill {
+	if t.Kind == model.TransferRestoreTest {
 		p.Kind = "restore-test"
 	}
 	return &p
@@ -125,12 +125,12 @@ func noteAges(w *model.World, r *routes.Request, listed map[string]v1.Backup) {
 		row, ok := listed[b.ID()]
 		bad := ok && (!row.Success || row.Verification != nil && row.Verification.Problem != "")
 		source := model.Key(b.Resource, diskOf(&b))
-		if bad || seen[source] || b.Meta.Cluster != w.Props()["Cluster/LocalID"] {
+		if bad || seen[source] || b.Manifest.Cluster != w.Props()["Cluster/LocalID"] {
 			continue
 		}
 		seen[source] = true
 		if ok {
-			row.AgeMS = r.Now.UnixMilli() - b.Meta.DataTime()
+			row.AgeMS = r.Now.UnixMilli() - b.Manifest.DataTime()
 			listed[b.ID()] = row
 		}
 	}
@@ -152,7 +152,7 @@ func queue(w *model.World, r *routes.Request) (any, error) {
 		if !snaps.Has(t.Snapshot) || !names.Has(t.Definition) || !remotes.Has(t.Remote) {
 			continue
 		}
-		q := v1.SnapQueue{ResourceName: t.Definition, SnapshotName: t.Snapshot, RemoteName: t.Remote, Incremental: t.Incremental, StartTimestamp: t.Begun.UnixMilli(), PrefNode: t.Wanted}
+		q := v1.SnapQueue{ResourceName: t.Definition, SnapshotName: t.Snapshot, RemoteName: t.Remote, Incremental: t.Incremental, StartTimestamp: t.Requested.UnixMilli(), PrefNode: t.PreferredNode}
 		if last := Last(w, t.Definition, t.Remote); t.Incremental && last != nil {
 			q.BasedOn = last.Snapshot
 		}

@@ -33,7 +33,7 @@ func PeriodicDue(w *model.World, now time.Time) (out []schedule.Run) {
 			continue
 		}
 		minutes, err := strconv.Atoi(inherited(w, d, keyRunEvery))
-		recent := func(t *model.Transfer) bool { return t.Active() || now.Sub(t.Begun).Minutes() < float64(minutes) }
+		recent := func(t *model.Transfer) bool { return t.Active() || now.Sub(t.Requested).Minutes() < float64(minutes) }
 		if err != nil || minutes <= 0 || slices.ContainsFunc(of(w, d.Name, model.LocalRemote, model.TransferBackup), recent) {
 			continue
 		}
@@ -45,7 +45,7 @@ func PeriodicDue(w *model.World, now time.Time) (out []schedule.Run) {
 
 // shipPeriodic begins a shipment within the cluster.
 func shipPeriodic(tx *model.Tx, run schedule.Run, r *routes.Request) error {
-	bad := func(code v1.Code) *apierror.Fault {
+	bad := func(code v1.Code) *apierror.Error {
 		return apierror.New(code, "No snapshot of resource '%s' is shipped.", run.Definition)
 	}
 	if _, ok := tx.Nodes.Get(run.To.Node); !ok {
@@ -78,7 +78,7 @@ func periodicSource(w *model.World, run schedule.Run) (source *model.Resource) {
 	for r := range w.Resources.Under(run.Definition) {
 		switch {
 		case run.Node != "" && model.Key(r.Node) != model.Key(run.Node), model.Key(r.Node) == model.Key(run.To.Node):
-		case r.Diskless != model.Diskful, r.Inactive, r.Deleting != nil, !w.Online(r.Node), r.DRBD != nil && !replica.UpToDate(w, r):
+		case r.Diskless != model.Diskful, r.Inactive, r.Deleting != nil, !w.Online(r.Node), r.DRBD != nil && !replica.IsUpToDate(w, r):
 		case source == nil:
 			source = r
 		}

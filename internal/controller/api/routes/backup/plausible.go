@@ -22,10 +22,10 @@ import (
 
 // plausible refuses a description of volumes that cannot be made, before anything is fetched.
 func plausible(b *backupmanifest.Backup) error {
-	err := plausibleLayers(&b.Meta)
+	err := plausibleLayers(&b.Manifest)
 	for _, nr := range b.Numbers() {
 		if err == nil {
-			err = plausibleVolume(&b.Meta, nr)
+			err = plausibleVolume(&b.Manifest, nr)
 		}
 	}
 	if err == nil {
@@ -34,8 +34,8 @@ func plausible(b *backupmanifest.Backup) error {
 	return apierror.New(v1.FailInvalidBackupConfig, "Backup '%s' cannot be restored.", b.ID()).Because("its description is not valid: %v", err).Fix("Choose a different backup.")
 }
 
-func plausibleLayers(m *backupmanifest.Meta) error {
-	if _, _, err := definition.Stack(m.Stack()); err != nil {
+func plausibleLayers(m *backupmanifest.Manifest) error {
+	if _, _, err := definition.CheckStack(m.Stack()); err != nil {
 		return err
 	}
 	if l := m.Find(v1.LayerTypeDrbd); l != nil && l.PeerSlots != 0 {
@@ -46,7 +46,7 @@ func plausibleLayers(m *backupmanifest.Meta) error {
 	return nil
 }
 
-func plausibleVolume(m *backupmanifest.Meta, nr int) error {
+func plausibleVolume(m *backupmanifest.Manifest, nr int) error {
 	if f := name.CheckVolumeNumber(nr); f != nil {
 		return f
 	}
@@ -75,7 +75,7 @@ func localName(b *backupmanifest.Backup) string {
 // fitting are the properties that can be set on an object of this cluster. What concerns backups
 // belongs to the resource that was backed up, and external files are deployed by administrators only.
 func fitting(class prop.Class, props map[string]string) map[string]string {
-	out := restoring.OwnProps(class, props)
+	out := restoring.CopyableProps(class, props)
 	maps.DeleteFunc(out, func(key, value string) bool {
 		namespace, _, _ := strings.Cut(key, "/")
 		_, _, err := apicall.ModifyProps(class, nil, map[string]string{key: value}, nil, nil)

@@ -84,7 +84,7 @@ func beside(w *model.World, theirs string, b *backupmanifest.Backup, want *v1.Ba
 	want.NodeName, want.StorPoolMap = last.Node, map[string]string{}
 	for _, nr := range b.Numbers() {
 		i := slices.IndexFunc(n.Devices, func(d model.SnapshotDevice) bool { return d.Number == nr })
-		storage, described := b.Meta.Storage(nr)
+		storage, described := b.Manifest.Storage(nr)
 		if i < 0 || !described || storage.Pool == nil {
 			return "", gone.Because("snapshot '%s' has no volume %d", s.Name, nr)
 		}
@@ -98,7 +98,7 @@ func beside(w *model.World, theirs string, b *backupmanifest.Backup, want *v1.Ba
 }
 
 // Offered is the catalogue of what another cluster offers: one backup.
-func Offered(from *model.Sender) (*backupmanifest.Catalogue, error) {
+func Offered(from *model.Sender) (*backupmanifest.Catalog, error) {
 	m, err := backupmanifest.Parse(from.Meta)
 	if err != nil {
 		return nil, apierror.New(v1.FailInvalidRequest, "The snapshot cannot be fetched.").Because("field 'meta': %v", err).Fix("Use 'backup ship' on the sending cluster.").Wrap(err)
@@ -109,11 +109,11 @@ func Offered(from *model.Sender) (*backupmanifest.Catalogue, error) {
 		for _, d := range volumes {
 			objects[d.Name] = 0
 			if n, _, _, ok := backupmanifest.ParseVolume(d.Name); ok {
-				name = n.Meta()
+				name = n.ManifestKey()
 			}
 		}
 	}
-	c := backupmanifest.New(objects, map[string]backupmanifest.Meta{name: m})
+	c := backupmanifest.New(objects, map[string]backupmanifest.Manifest{name: m})
 	if len(c.Backups) != 1 {
 		return nil, apierror.New(v1.FailInvalidRequest, "The snapshot cannot be fetched.").Because("field 'meta' describes no volume").Fix("Use 'backup ship' on the sending cluster.")
 	}
@@ -159,7 +159,7 @@ func roomiest(w *model.World, b *backupmanifest.Backup, renamed map[string]strin
 func roomOn(w *model.World, node string, b *backupmanifest.Backup, renamed map[string]string) (int64, error) {
 	room := int64(1) << 62
 	for _, nr := range b.Numbers() {
-		storage, _ := b.Meta.Storage(nr)
+		storage, _ := b.Manifest.Storage(nr)
 		if storage.Pool == nil {
 			continue // fetch says what is missing
 		}

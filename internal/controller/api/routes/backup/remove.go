@@ -62,10 +62,10 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 
 // drop orders the deletion of backups, and of objects by their names.
 func drop(tx *model.Tx, rem string, picked []*backupmanifest.Backup, others []string, keepSnapshots bool) *model.Transfer {
-	t := &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferDelete, Remote: rem, Phase: model.TransferMoving, Begun: tx.Now, Started: &tx.Now, Objects: others}
+	t := &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferDelete, Remote: rem, Phase: model.TransferRunning, Requested: tx.Now, Started: &tx.Now, Objects: others}
 	for _, b := range slices.Backward(picked) { // those that rest on others go first
 		t.Definition = b.Resource
-		t.Objects = append(append(t.Objects, b.Name.Meta()), b.OwnObjects()...)
+		t.Objects = append(append(t.Objects, b.Name.ManifestKey()), b.OwnObjects()...)
 		forget(tx, rem, b, keepSnapshots)
 	}
 	tx.PutTransfer(t)
@@ -95,11 +95,11 @@ func selected(w *model.World, r *routes.Request) (picked []*backupmanifest.Backu
 		b := &r.Catalogue.Backups[i]
 		switch {
 		case id != "" && b.ID() != backupmanifest.IDOf(id), prefix != "" && !strings.HasPrefix(b.ID(), prefix),
-			key != "" && b.Name.Meta() != key && !slices.Contains(b.Objects(), key),
-			!before.IsZero() && !time.UnixMilli(b.Meta.Begun).Before(before),
+			key != "" && b.Name.ManifestKey() != key && !slices.Contains(b.Objects(), key),
+			!before.IsZero() && !time.UnixMilli(b.Manifest.Started).Before(before),
 			q("resource_name") != "" && model.Key(q("resource_name")) != model.Key(b.Resource),
-			q("node_name") != "" && model.Key(q("node_name")) != model.Key(b.Meta.Node),
-			r.Bool("all_local_cluster", false) && b.Meta.Cluster != w.Props()["Cluster/LocalID"]:
+			q("node_name") != "" && model.Key(q("node_name")) != model.Key(b.Manifest.Node),
+			r.Bool("all_local_cluster", false) && b.Manifest.Cluster != w.Props()["Cluster/LocalID"]:
 			continue
 		}
 		picked = append(picked, b)
@@ -124,18 +124,18 @@ func moment(s string) (time.Time, error) {
 func closed(r *routes.Request, picked []*backupmanifest.Backup) ([]*backupmanifest.Backup, []v1.ApiCallRc, error) {
 	if r.Bool("cascading", false) {
 		for i := 0; i < len(picked); i++ {
-			for _, b := range r.Catalogue.Resting(picked[i]) {
+			for _, b := range r.Catalogue.Incrementals(picked[i]) {
 				if !slices.Contains(picked, b) {
 					picked = append(picked, b)
 				}
 			}
 		}
-		slices.SortStableFunc(picked, func(a, b *backupmanifest.Backup) int { return cmp.Compare(a.Meta.Begun, b.Meta.Begun) })
+		slices.SortStableFunc(picked, func(a, b *backupmanifest.Backup) int { return cmp.Compare(a.Manifest.Started, b.Manifest.Started) })
 		return picked, nil, nil
 	}
 	var out []v1.ApiCallRc
 	for i := len(picked) - 1; i >= 0; i-- {
-		resting := r.Catalogue.Needing(picked[i], picked)
+		resting := r.Catalogue.SurvivingDependent(picked[i], picked)
 		if resting == nil {
 			continue
 		}
@@ -150,7 +150,7 @@ func closed(r *routes.Request, picked []*backupmanifest.Backup) ([]*backupmanife
 }
 
 // reading is a transfer that needs a backup now; nil for none.
-func reading(w *model.World, c *backupmanifest.Catalogue, rem, id string) *model.Transfer {
+func reading(w *model.World, c *backupmanifest.Catalog, rem, id string) *model.Transfer {
 	for t := range w.Transfers.All {
 		if model.Key(t.Remote) != model.Key(rem) || t.Problem != "" || t.Backup != id && t.BaseBackup != id {
 			continue
@@ -174,10 +174,10 @@ func forget(tx *model.Tx, rem string, b *backupmanifest.Backup, keepSnapshot boo
 		}
 	}
 	s, ok := tx.Snapshots.Get(b.Resource, b.SnapshotName())
-	if !ok || keepSnapshot || s.UUID != b.Meta.SnapshotUUID || s.Deleting != nil || snapshotting.Shipping(tx.World, s) != nil {
+	if !ok || keepSnapshot || s.UUID != b.Manifest.SnapshotUUID || s.Deleting != nil || snapshotting.TransferUsing(tx.World, s) != nil {
 		return
 	}
 	if _, copying := copied(tx.World, s); !copying {
-		snapshotting.Abandon(tx, s)
+		snapshotting.Abort(tx, s)
 	}
 }

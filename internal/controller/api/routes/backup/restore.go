@@ -32,7 +32,7 @@ func restore(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if why := r.Catalogue.Restorable(b); why != "" {
+	if why := r.Catalogue.RestoreProblem(b); why != "" {
 		return nil, broken(rem.Name, b, why)
 	}
 	if err := checkRenamed(b, in.StorPoolMap); err != nil {
@@ -42,8 +42,8 @@ func restore(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if in.LastBackup == "" && slices.ContainsFunc(r.Catalogue.Of(b.Resource, ""), func(o *backupmanifest.Backup) bool { return o.Meta.Cluster != b.Meta.Cluster }) {
-		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The newest backup is of cluster '" + b.Meta.Cluster + "'.",
+	if in.LastBackup == "" && slices.ContainsFunc(r.Catalogue.ForResource(b.Resource, ""), func(o *backupmanifest.Backup) bool { return o.Manifest.Cluster != b.Manifest.Cluster }) {
+		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The newest backup is of cluster '" + b.Manifest.Cluster + "'.",
 			Cause: "Several clusters back up a resource '" + b.Resource + "' to this bucket.", Correction: "To restore a backup of a different cluster, choose it with --id."})
 	}
 	return out, nil
@@ -61,10 +61,10 @@ func fetch(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup, t *mode
 		return nil, err
 	}
 	s := &model.SnapshotDefinition{Definition: d.Name, Name: localName(b), UUID: tx.NewUUID()}
-	if at := b.Meta.DataTime(); at > 0 && at < tx.Now.UnixMilli() {
+	if at := b.Manifest.DataTime(); at > 0 && at < tx.Now.UnixMilli() {
 		s.Taken = new(time.UnixMilli(at).UTC())
 	}
-	if source, ok := tx.Snapshots.Get(d.Name, s.Name); ok && t.From != nil && source.UUID == b.Meta.SnapshotUUID {
+	if source, ok := tx.Snapshots.Get(d.Name, s.Name); ok && t.From != nil && source.UUID == b.Manifest.SnapshotUUID {
 		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name+"-shipped") // to a node of the same resource
 	}
 	if t.Replace = in.ForceRestore && !in.DownloadOnly && len(d.Volumes) > 0; t.Replace {
@@ -83,11 +83,11 @@ func fetch(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup, t *mode
 		}
 	}
 	warnGroup(tx, d, s.Nodes[0], in.DstRscGrp)
-	snapshotting.Expect(tx, s)
-	t.Kind, t.Definition, t.Snapshot, t.SnapshotUUID, t.Own = model.TransferRestore, d.Name, s.Name, s.UUID, true
-	t.Backup, t.Node, t.DownloadOnly, t.Phase, t.Begun, t.Started = b.ID(), node.Name, in.DownloadOnly, model.TransferMoving, tx.Now, &tx.Now
+	snapshotting.AddIncoming(tx, s)
+	t.Kind, t.Definition, t.Snapshot, t.SnapshotUUID, t.OwnsSnapshot = model.TransferRestore, d.Name, s.Name, s.UUID, true
+	t.Backup, t.Node, t.DownloadOnly, t.Phase, t.Requested, t.Started = b.ID(), node.Name, in.DownloadOnly, model.TransferRunning, tx.Now, &tx.Now
 	if made {
-		t.Made = d.UUID
+		t.CreatedDefinition = d.UUID
 	}
 	tx.PutTransfer(t)
 	out := []v1.ApiCallRc{{RetCode: v1.Created, Message: fmt.Sprintf("Restoring backup '%s' into resource '%s' on node '%s' began.", b.ID(), d.Name, node.Name),
@@ -115,7 +115,7 @@ func warnGroup(tx *model.Tx, d *model.Definition, n model.SnapshotNode, group st
 		return
 	}
 	for _, dev := range n.Devices {
-		restoring.WarnGroup(tx, d, dev.Pool, n.Stack)
+		restoring.WarnGroupMismatch(tx, d, dev.Pool, n.Stack)
 	}
 }
 
@@ -125,7 +125,7 @@ func onlineNode(w *model.World, n string) (*model.Node, error) {
 		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(n), "Node", n)
 	}
 	if !w.Online(node.Name) {
-		return nil, apierror.New(v1.FailNotConnected, "Nothing can be restored on node '%s'.", node.Name).Because("it is not online: %s", describe.WhyOffline(w, node.Name)).
+		return nil, apierror.New(v1.FailNotConnected, "Nothing can be restored on node '%s'.", node.Name).Because("it is not online: %s", describe.OfflineReason(w, node.Name)).
 			Fix("Bring its satellite back, or choose another node.").Ref("Node", node.Name)
 	}
 	return node, nil
@@ -142,12 +142,12 @@ func destination(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup) (
 			Because("a backup is restored into a resource of its own, so that nothing is overwritten").
 			Fix("Use another name; or replace its data with --force-restore.").Ref("RscDfn", old.Name)
 	}
-	props := b.Meta.Definition.Props
+	props := b.Manifest.Definition.Props
 	if len(props) == 0 {
-		props = b.Meta.Definition.Older
+		props = b.Manifest.Definition.LegacyProps
 	}
-	nd := definition.New{Name: in.TargetRscName, Group: in.DstRscGrp, Props: fitting(prop.ResourceDefinition, props), Stack: b.Meta.Stack()}
-	d, _, err = definition.Definition(tx, nd)
+	nd := definition.Spec{Name: in.TargetRscName, Group: in.DstRscGrp, Props: fitting(prop.ResourceDefinition, props), Stack: b.Manifest.Stack()}
+	d, _, err = definition.Create(tx, nd)
 	return d, true, err
 }
 
@@ -156,18 +156,18 @@ func contents(tx *model.Tx, s *model.SnapshotDefinition, b *backupmanifest.Backu
 	if err := plausible(b); err != nil {
 		return err
 	}
-	n := model.SnapshotNode{Node: node.Name, UUID: tx.NewUUID(), Stack: b.Meta.Stack(), Incoming: true}
-	if l := b.Meta.Find(v1.LayerTypeDrbd); l != nil {
+	n := model.SnapshotNode{Node: node.Name, UUID: tx.NewUUID(), Stack: b.Manifest.Stack(), Incoming: true}
+	if l := b.Manifest.Find(v1.LayerTypeDrbd); l != nil {
 		n.PeerSlots = l.PeerSlots
 	}
-	keys, err := newKeyring(tx, &b.Meta, in.Passphrase)
+	keys, err := newKeyring(tx, &b.Manifest, in.Passphrase)
 	if err != nil {
 		return err
 	}
 	need := map[string]int64{}
 	for _, nr := range b.Numbers() {
-		vd := b.Meta.Definition.Volumes[volumeOf(nr)]
-		storage, _ := b.Meta.Storage(nr)
+		vd := b.Manifest.Definition.Volumes[volumeOf(nr)]
+		storage, _ := b.Manifest.Storage(nr)
 		pool, err := target(tx.World, node.Name, storage.Pool.Name, in.StorPoolMap)
 		if err != nil {
 			return err
@@ -175,15 +175,15 @@ func contents(tx *model.Tx, s *model.SnapshotDefinition, b *backupmanifest.Backu
 		need[pool.Name] += storage.SnapshotAllocated
 		props := vd.Props
 		if len(props) == 0 {
-			props = vd.Older
+			props = vd.LegacyProps
 		}
 		s.Volumes = append(s.Volumes, model.SnapshotVolume{Number: nr, UUID: tx.NewUUID(), SizeKiB: vd.SizeKiB, Gross: vd.Flags&backupmanifest.FlagGross != 0,
 			Encrypted: vd.Flags&backupmanifest.FlagEncrypted != 0, Props: fitting(prop.VolumeDefinition, props)})
 		dev := model.SnapshotDevice{Number: nr, UUID: tx.NewUUID(), Pool: pool.Name}
-		if b.Meta.Holdfast != nil {
-			dev.Source = b.Meta.Holdfast.Sources[volumeOf(nr)]
+		if b.Manifest.Holdfast != nil {
+			dev.Source = b.Manifest.Holdfast.Sources[volumeOf(nr)]
 		}
-		if dev.Key, err = keys.own(tx, b.Meta.Password(nr)); err != nil {
+		if dev.Key, err = keys.own(tx, b.Manifest.Password(nr)); err != nil {
 			return err
 		}
 		n.Devices = append(n.Devices, dev)
@@ -207,7 +207,7 @@ func enough(w *model.World, node string, need map[string]int64) error {
 func checkRenamed(b *backupmanifest.Backup, renamed map[string]string) error {
 	pools := map[string]string{}
 	for _, nr := range b.Numbers() {
-		if v, ok := b.Meta.Storage(nr); ok && v.Pool != nil {
+		if v, ok := b.Manifest.Storage(nr); ok && v.Pool != nil {
 			pools[model.Key(v.Pool.Name)] = v.Pool.Name
 		}
 	}
@@ -245,7 +245,7 @@ func target(w *model.World, node, origin string, renamed map[string]string) (*mo
 		}
 	}
 	p, ok := w.Pools.Get(node, name)
-	if ok && capability.Of(p.Kind).Has(capability.Ships) {
+	if ok && capability.Of(p.Kind).Has(capability.Shippable) {
 		return p, nil
 	}
 	why := "it does not exist there"
@@ -253,5 +253,5 @@ func target(w *model.World, node, origin string, renamed map[string]string) (*mo
 		why = "its kind is " + string(p.Kind)
 	}
 	return nil, apierror.New(v1.FailNotFoundStoragePool, "The backup cannot be restored into storage pool '%s' on node '%s'.", name, node).Because("%s", why).
-		Fix("Choose a pool of kind %s with --storpool-rename %s=POOL; see 'storage-pool list -n %s'.", capability.Names(capability.Ships|capability.Thin), origin, node).Ref("Node", node).Ref("StorPoolDfn", name)
+		Fix("Choose a pool of kind %s with --storpool-rename %s=POOL; see 'storage-pool list -n %s'.", capability.Names(capability.Shippable|capability.Thin), origin, node).Ref("Node", node).Ref("StorPoolDfn", name)
 }

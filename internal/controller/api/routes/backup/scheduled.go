@@ -32,7 +32,7 @@ func Scheduled(tx *model.Tx, run schedule.Run, r *routes.Request) error {
 		in.NodeName = "" // it is only preferred
 	}
 	schedule.Began(tx, run)
-	like := &model.Transfer{Schedule: run.Schedule, Try: run.Try}
+	like := &model.Transfer{Schedule: run.Schedule, Retries: run.Try}
 	rem, err := remote.Find(tx.World, run.Remote, "")
 	if err == nil && rem.Kind == model.RemoteLinstor {
 		like.To = &run.To
@@ -54,13 +54,13 @@ func Missed(tx *model.Tx, run schedule.Run, why string) {
 	if run.Schedule != periodic {
 		schedule.Began(tx, run)
 	}
-	end(tx, &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferBackup, Remote: run.Remote, Definition: run.Definition, Schedule: run.Schedule, Try: run.Try,
-		Incremental: run.Incremental, Backup: backupmanifest.Name{Resource: run.Definition, Time: backupmanifest.SnapshotName(tx.Now)}.ID(), Begun: tx.Now, Problem: why})
+	end(tx, &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferBackup, Remote: run.Remote, Definition: run.Definition, Schedule: run.Schedule, Retries: run.Try,
+		Incremental: run.Incremental, Backup: backupmanifest.Name{Resource: run.Definition, Time: backupmanifest.SnapshotName(tx.Now)}.ID(), Requested: tx.Now, Problem: why})
 }
 
 // Retain deletes what a schedule does not keep any more, now that it has a new backup. It
 // counts full backups; what rests on them goes and stays with them.
-func Retain(tx *model.Tx, t *model.Transfer, c *backupmanifest.Catalogue) {
+func Retain(tx *model.Tx, t *model.Transfer, c *backupmanifest.Catalog) {
 	if t.Schedule == periodic {
 		// The source needs only the base of the next shipment.
 		forgetSnapshots(tx, oldSnapshots(tx.World, t, sourceProps(t.Remote), 1))
@@ -81,20 +81,20 @@ func Retain(tx *model.Tx, t *model.Transfer, c *backupmanifest.Catalogue) {
 
 func forgetSnapshots(tx *model.Tx, old []*model.SnapshotDefinition) {
 	for _, snap := range old {
-		if _, copying := copied(tx.World, snap); !copying && snapshotting.Shipping(tx.World, snap) == nil {
-			snapshotting.Abandon(tx, snap)
+		if _, copying := copied(tx.World, snap); !copying && snapshotting.TransferUsing(tx.World, snap) == nil {
+			snapshotting.Abort(tx, snap)
 		}
 	}
 }
 
 // oldBackups are those before the newest full backups that are complete, if nothing that stays rests on them.
-func oldBackups(w *model.World, t *model.Transfer, c *backupmanifest.Catalogue, keep int) []*backupmanifest.Backup {
-	mine := slices.DeleteFunc(c.Of(t.Definition, ""), func(b *backupmanifest.Backup) bool {
-		return b.Meta.Holdfast == nil || b.Meta.Holdfast.Schedule != t.Schedule || b.Meta.Cluster != w.Props()["Cluster/LocalID"]
+func oldBackups(w *model.World, t *model.Transfer, c *backupmanifest.Catalog, keep int) []*backupmanifest.Backup {
+	mine := slices.DeleteFunc(c.ForResource(t.Definition, ""), func(b *backupmanifest.Backup) bool {
+		return b.Manifest.Holdfast == nil || b.Manifest.Holdfast.Schedule != t.Schedule || b.Manifest.Cluster != w.Props()["Cluster/LocalID"]
 	})
 	full := 0
 	for i, b := range slices.Backward(mine) {
-		if b.Meta.BasedOn != "" || !Sound(w, t.Remote, c, b) {
+		if b.Manifest.BasedOn != "" || !Sound(w, t.Remote, c, b) {
 			continue
 		}
 		if full++; full == keep {
@@ -109,7 +109,7 @@ func oldBackups(w *model.World, t *model.Transfer, c *backupmanifest.Catalogue, 
 	mine = slices.DeleteFunc(mine, func(b *backupmanifest.Backup) bool {
 		return b.ID() == t.Backup || reading(w, c, t.Remote, b.ID()) != nil
 	})
-	return slices.DeleteFunc(slices.Clone(mine), func(b *backupmanifest.Backup) bool { return c.Needing(b, mine) != nil })
+	return slices.DeleteFunc(slices.Clone(mine), func(b *backupmanifest.Backup) bool { return c.SurvivingDependent(b, mine) != nil })
 }
 
 // sourceProps and targetProps begin the properties that a snapshot has of its way out and in.

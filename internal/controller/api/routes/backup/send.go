@@ -79,7 +79,7 @@ func addressesOf(n *model.Node) []string {
 // reseal encrypts the passphrases of volumes anew, by a key that is made for one transfer: the
 // other cluster never learns this one's master key. The passphrase that opens the new key is
 // answered; it is empty where nothing is encrypted.
-func reseal(w *model.World, m *backupmanifest.Meta, random masterkey.Random) (string, error) {
+func reseal(w *model.World, m *backupmanifest.Manifest, random masterkey.Random) (string, error) {
 	layer := m.Find(v1.LayerTypeLuks)
 	if layer == nil {
 		return "", nil
@@ -111,10 +111,10 @@ func reseal(w *model.World, m *backupmanifest.Meta, random masterkey.Random) (st
 // not have that any more.
 func SendAll(tx *model.Tx, t *model.Transfer) {
 	next, old, to := *t, *t, *t.To
-	next.ID, next.Phase, next.Begun, next.Started = tx.NewUUID(), model.TransferQueued, tx.Now, nil
+	next.ID, next.Phase, next.Requested, next.Started = tx.NewUUID(), model.TransferQueued, tx.Now, nil
 	next.Incremental, next.Base, next.BaseBackup, next.BaseSnapshot, next.To = false, "", "", "", &to
 	tx.PutTransfer(&next)
-	old.Own = false // the snapshot is the new transfer's
+	old.OwnsSnapshot = false // the snapshot is the new transfer's
 	Fail(tx, &old, "the other cluster does not have the snapshot any more that this one differs from; all of it is sent", false)
 }
 

@@ -24,7 +24,7 @@ func verify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if why := r.Catalogue.Restorable(b); why != "" {
+	if why := r.Catalogue.RestoreProblem(b); why != "" {
 		return nil, broken(rem.Name, b, why)
 	}
 	t, err := prove(tx, rem.Name, b, in)
@@ -41,9 +41,9 @@ func verify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 
 // prove stores what a node has to do to show that a backup is good.
 func prove(tx *model.Tx, rem string, b *backupmanifest.Backup, in *v1.BackupVerify) (*model.Transfer, error) {
-	t := &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferVerify, Remote: rem, Definition: b.Resource, Backup: b.ID(), Phase: model.TransferMoving, Begun: tx.Now, Started: &tx.Now}
+	t := &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferVerify, Remote: rem, Definition: b.Resource, Backup: b.ID(), Phase: model.TransferRunning, Requested: tx.Now, Started: &tx.Now}
 	if in.Restore {
-		t.Kind = model.TransferDrill
+		t.Kind = model.TransferRestoreTest
 		if _, ok := tx.Definitions.Get(b.Resource); !ok {
 			return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Backup '%s' cannot be restored on trial.", b.ID()).
 				Because("resource definition '%s' is not in this cluster", b.Resource).Fix("Restore it with 'backup restore', or leave --restore out.")
@@ -87,23 +87,23 @@ func idlest(w *model.World, wanted string) []*model.Node {
 
 // scratch makes the snapshot that a drill fetches; it is removed when that has ended.
 func scratch(tx *model.Tx, t *model.Transfer, b *backupmanifest.Backup, n *model.Node) error {
-	s := &model.SnapshotDefinition{Definition: b.Resource, Name: snapshotting.FreeName(tx.World, b.Resource, "verify-"+snapshotting.Stamp(tx.Now)), UUID: tx.NewUUID()}
+	s := &model.SnapshotDefinition{Definition: b.Resource, Name: snapshotting.FreeName(tx.World, b.Resource, "verify-"+snapshotting.Timestamp(tx.Now)), UUID: tx.NewUUID()}
 	if err := contents(tx, s, b, n, &v1.BackupRestore{}); err != nil {
 		return err
 	}
-	snapshotting.Expect(tx, s)
-	t.Snapshot, t.SnapshotUUID, t.Own = s.Name, s.UUID, true
+	snapshotting.AddIncoming(tx, s)
+	t.Snapshot, t.SnapshotUUID, t.OwnsSnapshot = s.Name, s.UUID, true
 	return nil
 }
 
 // Drill restores the newest backup of a resource on trial, as its schedule wants.
-func Drill(tx *model.Tx, run schedule.Run, c *backupmanifest.Catalogue) error {
+func Drill(tx *model.Tx, run schedule.Run, c *backupmanifest.Catalog) error {
 	schedule.Drilled(tx, run)
-	for _, b := range slices.Backward(c.Of(run.Definition, "")) {
-		if b.Meta.Cluster != tx.Props()["Cluster/LocalID"] {
+	for _, b := range slices.Backward(c.ForResource(run.Definition, "")) {
+		if b.Manifest.Cluster != tx.Props()["Cluster/LocalID"] {
 			continue
 		}
-		if why := c.Restorable(b); why != "" {
+		if why := c.RestoreProblem(b); why != "" {
 			return broken(run.Remote, b, why)
 		}
 		_, err := prove(tx, run.Remote, b, &v1.BackupVerify{Restore: true})
@@ -121,12 +121,12 @@ func MissedDrill(tx *model.Tx, run schedule.Run, why string) {
 		return
 	}
 	schedule.Drilled(tx, run)
-	end(tx, &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferDrill, Remote: run.Remote, Definition: run.Definition, Begun: tx.Now, Problem: why})
+	end(tx, &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferRestoreTest, Remote: run.Remote, Definition: run.Definition, Requested: tx.Now, Problem: why})
 }
 
 // DrillWaits tells whether a drill has to wait for its turn: each takes scratch space and bandwidth.
 func DrillWaits(w *model.World) bool {
-	return len(slices.DeleteFunc(all(w), func(t *model.Transfer) bool { return t.Kind != model.TransferDrill || !t.Active() })) >= defaultLimit
+	return len(slices.DeleteFunc(all(w), func(t *model.Transfer) bool { return t.Kind != model.TransferRestoreTest || !t.Active() })) >= defaultLimit
 }
 
 // Proven notes that a backup is good. What was restored on trial is removed.
@@ -138,7 +138,7 @@ func Proven(tx *model.Tx, t *model.Transfer, rep link.ShipReport) {
 			next.FileSystem = v.FileSystem
 		}
 	}
-	if t.Kind == model.TransferDrill {
+	if t.Kind == model.TransferRestoreTest {
 		next.Phase = model.TransferCleaning
 		tx.PutTransfer(&next)
 		return

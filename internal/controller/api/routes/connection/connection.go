@@ -104,7 +104,7 @@ func modifyNodes(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	} else {
 		tx.PutNodeConn(&model.NodeConnection{A: a, B: b, Props: props})
 	}
-	if err := netoptions.Nodes(tx.Base(), tx.World, a, b); err != nil {
+	if err := netoptions.CheckNodes(tx.Base(), tx.World, a, b); err != nil {
 		return nil, err
 	}
 	done := v1.ApiCallRc{RetCode: v1.Modified, Message: "Node connection between nodes '" + a + "' and '" + b + "' modified."}
@@ -202,7 +202,7 @@ func modifyResources(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	next.Props = props
 	putResourceConn(tx, &next)
-	if err := netoptions.Definition(tx.Base(), tx.World, d.Name); err != nil {
+	if err := netoptions.CheckDefinition(tx.Base(), tx.World, d.Name); err != nil {
 		return nil, err
 	}
 	done := v1.ApiCallRc{RetCode: v1.Modified, Message: "Resource connection between nodes '" + a + "' and '" + b + "' of '" + d.Name + "' modified."}

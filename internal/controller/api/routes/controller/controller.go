@@ -52,7 +52,7 @@ func set(tx *model.Tx, override map[string]string, keys, namespaces []string) ([
 		return nil, err
 	}
 	tx.SetController(&model.Controller{Props: props})
-	if err := netoptions.Controller(tx.Base(), tx.World); err != nil {
+	if err := netoptions.CheckController(tx.Base(), tx.World); err != nil {
 		return nil, err
 	}
 	if len(msgs) == 0 {

@@ -64,7 +64,7 @@ func first(tx *model.Tx, passphrase string) error {
 
 // takeOver has the cluster use the unlocked master key.
 func takeOver(tx *model.Tx, k masterkey.Key, passphrase string) error {
-	rec, err := k.WrapForUpstream(passphrase, tx.Random)
+	rec, err := k.WrapForLinstor(passphrase, tx.Random)
 	if err != nil {
 		return notWrapped(err)
 	}
@@ -134,7 +134,7 @@ func unlock(w *model.World, what, passphrase string) (masterkey.Key, error) {
 	switch {
 	case err == nil:
 		return k, nil
-	case errors.Is(err, masterkey.ErrWrong):
+	case errors.Is(err, masterkey.ErrWrongPassphrase):
 		return k, apierror.New(v1.FailMissingProps, "The master passphrase is wrong.").
 			Because("%s does not fit the stored master key", what).
 			Fix("Try again; upper and lower case count.").Wrap(err)

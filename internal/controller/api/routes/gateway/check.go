@@ -238,7 +238,7 @@ func nfsServer(w *model.World, t *model.Target, wanted string) error {
 		return invalid("implementation", "the file handles of clients are not valid with a different server", "Unmount the exports on all clients and stop the target first.")
 	}
 	for _, o := range all(w) {
-		if o.Kind != model.TargetNFS || o.ID == t.ID || o.Fault != nil {
+		if o.Kind != model.TargetNFS || o.ID == t.ID || o.Err != nil {
 			continue
 		}
 		if wanted = cmp.Or(wanted, o.Implementation); wanted != gatewayconf.Ganesha || o.Implementation != gatewayconf.Ganesha {

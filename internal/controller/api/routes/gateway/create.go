@@ -49,7 +49,7 @@ func (p protocol) create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 	if !set(tx.World, group, pingInterval) {
 		props[pingInterval] = pingSeconds
 	}
-	d, _, err := definition.Definition(tx, definition.New{Name: resource, Group: group, Props: props})
+	d, _, err := definition.Create(tx, definition.Spec{Name: resource, Group: group, Props: props})
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +152,7 @@ func (p protocol) define(tx *model.Tx, t *model.Target, d *model.Definition, v v
 			}
 		}
 	}
-	vd, err := definition.Volume(tx, d.Name, definition.NewVolume{Number: &v.Number, SizeKiB: v.SizeKiB, Gross: gross, Props: props})
+	vd, err := definition.CreateVolume(tx, d.Name, definition.VolumeSpec{Number: &v.Number, SizeKiB: v.SizeKiB, Gross: gross, Props: props})
 	if err != nil {
 		return nil, err
 	}

@@ -31,8 +31,8 @@ func Find(w *model.World, kind model.TargetKind, id string) (gatewayconf.Externa
 
 func showExternal(w *model.World, t gatewayconf.External) v1.GatewayTarget {
 	out := Show(w, t.Target)
-	if t.Fault != nil {
-		out.Status.Problems = map[string]string{"controller": t.Fault.Error()}
+	if t.Err != nil {
+		out.Status.Problems = map[string]string{"controller": t.Err.Error()}
 	}
 	return out
 }
@@ -46,11 +46,11 @@ func (p protocol) own(tx *model.Tx, r *routes.Request) (*model.Target, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.Fault != nil {
-		return nil, apierror.New(v1.FailInvalidExternalFile, "The %s cannot be taken over.", Inline(p.kind, t.ID)).Because("%v", t.Fault).
+	if t.Err != nil {
+		return nil, apierror.New(v1.FailInvalidExternalFile, "The %s cannot be taken over.", Inline(p.kind, t.ID)).Because("%v", t.Err).
 			Fix("Nothing was changed. Correct the file, or go on managing it, with 'file modify %s'.", gatewayconf.Path(t.Target))
 	}
-	gatewayconf.TakeOver(tx, t.Target)
+	gatewayconf.Adopt(tx, t.Target)
 	return t.Target, nil
 }
 
@@ -68,6 +68,6 @@ func (p protocol) handBack(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, err
 		return nil, apierror.New(v1.FailInUse, "The %s cannot be handed back now.", Inline(p.kind, t.ID)).
 			Because("its volumes are being made or deleted").Fix("Repeat the command afterwards.")
 	}
-	gatewayconf.HandBack(tx, t)
+	gatewayconf.Revert(tx, t)
 	return []v1.ApiCallRc{apicall.Modified(Inline(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil
 }

@@ -59,7 +59,7 @@ func unfenced(w *model.World, t *model.Target) string {
 			return "no layer DRBD"
 		}
 		nodes = append(nodes, r.Node)
-		if !membership.Diskless(r) {
+		if !membership.IsDiskless(r) {
 			disks++
 		}
 	}

@@ -56,7 +56,7 @@ func status(w *model.World, t *model.Target) *v1.GatewayStatus {
 	for r := range w.Resources.Under(t.Definition) {
 		out.Nodes = append(out.Nodes, r.Node)
 	}
-	if out.Primary != "" && t.Serves() {
+	if out.Primary != "" && t.ShouldRun() {
 		out.Service = "Started"
 	}
 	order := []string{stateOK, stateUnknown, stateDegraded, stateBad}
@@ -93,7 +93,7 @@ func Active(w *model.World, t *model.Target) string {
 // node uses the resource.
 func Unserved(w *model.World, t *model.Target) map[string]string {
 	out := map[string]string{}
-	if on := Active(w, t); !t.Serves() || on != "" && w.Online(on) {
+	if on := Active(w, t); !t.ShouldRun() || on != "" && w.Online(on) {
 		return out
 	}
 	for r := range w.Resources.Under(t.Definition) {
@@ -123,7 +123,7 @@ func ExportedKiB(w *model.World, t *model.Target) (sum int64) {
 func volumeState(w *model.World, t *model.Target, number int) string {
 	good, bad, known := 0, 0, false
 	for r := range w.Resources.Under(t.Definition) {
-		if membership.Diskless(r) {
+		if membership.IsDiskless(r) {
 			continue
 		}
 		st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
@@ -159,7 +159,7 @@ func volumeState(w *model.World, t *model.Target, number int) string {
 func FileOn(w *model.World, t *model.Target, node string) (text string, gone bool) {
 	d, known := w.Definitions.Get(t.Definition)
 	r, placed := w.Resources.Get(t.Definition, node)
-	if !known || !placed || !t.Serves() || r.Deleting != nil || r.Inactive || d.Deleting != nil {
+	if !known || !placed || !t.ShouldRun() || r.Deleting != nil || r.Inactive || d.Deleting != nil {
 		return "", true
 	}
 	ready := gatewayconf.Ready(t, d)

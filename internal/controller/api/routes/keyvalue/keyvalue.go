@@ -56,7 +56,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if old, ok := tx.KeyValueStores.Get(n); ok {
 		next.Name, current = old.Name, old.Props
 	}
-	var f *apierror.Fault
+	var f *apierror.Error
 	if next.Props, f = changed(current, in); f != nil {
 		return nil, f
 	}
@@ -70,28 +70,28 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 
 // changed gives the entries after a modification. Keys are kept like those of properties,
 // without slashes at the ends: the Python library writes '/a/b' and reads 'a/b'.
-func changed(current map[string]string, in *v1.KeyValueStoreModify) (map[string]string, *apierror.Fault) {
+func changed(current map[string]string, in *v1.KeyValueStoreModify) (map[string]string, *apierror.Error) {
 	next := make(map[string]string, len(current)+len(in.OverrideProps))
 	for k, v := range current {
-		if key, f := prop.NormalKey(k); f == nil {
+		if key, f := prop.NormalizeKey(k); f == nil {
 			k = key
 		}
 		next[k] = v
 	}
 	for _, k := range in.DeleteProps {
-		if key, f := prop.NormalKey(k); f == nil {
+		if key, f := prop.NormalizeKey(k); f == nil {
 			delete(next, key)
 		}
 	}
 	for _, ns := range in.DeleteNamespaces {
-		space, f := prop.NormalKey(ns)
+		space, f := prop.NormalizeKey(ns)
 		if f != nil {
 			return nil, f
 		}
 		maps.DeleteFunc(next, func(k, _ string) bool { return strings.HasPrefix(k, space+"/") })
 	}
 	for _, k := range slices.Sorted(maps.Keys(in.OverrideProps)) {
-		key, f := prop.NormalKey(k)
+		key, f := prop.NormalizeKey(k)
 		if f != nil {
 			return nil, f.Detail("It is a key of field 'override_props'.")
 		}

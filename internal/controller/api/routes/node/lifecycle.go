@@ -80,7 +80,7 @@ func checkHeld(w *model.World, n *model.Node, held []*model.Resource) error {
 	for _, res := range held {
 		switch {
 		case res.Deleting != nil:
-		case replica.InUse(w, res) || len(desired.Initiators(w, res)) > 0:
+		case replica.IsInUse(w, res) || len(desired.Initiators(w, res)) > 0:
 			used = append(used, res)
 		case lastGood(w, res):
 			last = append(last, res)
@@ -98,7 +98,7 @@ func checkHeld(w *model.World, n *model.Node, held []*model.Resource) error {
 			Ref("Node", n.Name)
 	case len(held) > 0 && !w.Online(n.Name):
 		return apierror.New(v1.FailNotConnected, "Node '%s' is offline and holds %d resources.", n.Name, len(held)).
-			Because("its satellite cannot take them down: %s", describe.WhyOffline(w, n.Name)).
+			Because("its satellite cannot take them down: %s", describe.OfflineReason(w, n.Name)).
 			Fix("Start the satellite, or use 'node lost %s' if the host will never come back.", n.Name).Ref("Node", n.Name)
 	}
 	return nil
@@ -111,7 +111,7 @@ func lastGood(w *model.World, res *model.Resource) bool {
 }
 
 func checkSnapshots(w *model.World, n *model.Node) error {
-	kept := snapshotting.On(w, n.Name)
+	kept := snapshotting.OnNode(w, n.Name)
 	if len(kept) == 0 {
 		return nil
 	}
@@ -219,7 +219,7 @@ func evacuate(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	out := []v1.ApiCallRc{apicall.Modified(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}
 	warnStayingSnapshots(tx, n.Name)
-	return append(out, maintenance.BeginEvacuation(tx, n, targets, others)...), nil
+	return append(out, maintenance.StartEvacuation(tx, n, targets, others)...), nil
 }
 
 // evict gives a node up that is offline, without waiting for the automatism.
@@ -267,12 +267,12 @@ func deleteAll(tx *model.Tx, node string) {
 	for _, res := range slices.Collect(tx.ResourcesOn(node)) {
 		others := 0
 		for o := range tx.Resources.Under(res.Definition) {
-			stays := o.Diskless == model.Diskful && o.Deleting == nil && !replica.Removing(o)
+			stays := o.Diskless == model.Diskful && o.Deleting == nil && !replica.IsRemovingDisk(o)
 			if o.Node != res.Node && stays && replica.SameData(tx.World, res, o) {
 				others++
 			}
 		}
-		last := others == 0 || replica.UpToDate(tx.World, res) && replica.OtherUpToDate(tx.World, res.Definition, node) == nil
+		last := others == 0 || replica.IsUpToDate(tx.World, res) && replica.OtherUpToDate(tx.World, res.Definition, node) == nil
 		if last && res.Diskless == model.Diskful {
 			continue
 		}

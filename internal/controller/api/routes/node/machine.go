@@ -59,7 +59,7 @@ func adopt(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if st, ok := tx.NodeStatus.Get(n.Name); ok {
 		// What was refused before is tried again.
 		again := *st
-		again.State, again.Why, again.Since = model.ConnConnected, "the controller connects to the machine at the node's address", tx.Now
+		again.State, again.Reason, again.Since = model.ConnConnected, "the controller connects to the machine at the node's address", tx.Now
 		tx.SetNodeStatus(&again)
 	}
 	r.AwaitNodes = append(r.AwaitNodes, n.Name)

@@ -49,7 +49,7 @@ func getInterface(w *model.World, r *routes.Request) (any, error) {
 	return nil, missingInterface(n.Name, r.Param("netinterface"))
 }
 
-func missingInterface(node, i string) *apierror.Fault {
+func missingInterface(node, i string) *apierror.Error {
 	return apicall.NotFound(v1.FailNotFoundNetInterface, describe.InterfaceName(node, i), "Node", node, "NetIf", i)
 }
 
@@ -137,7 +137,7 @@ func createInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return []v1.ApiCallRc{apicall.Created(describe.InterfaceName(n.Name, made.Name), made.UUID, "Node", n.Name, "NetIf", made.Name)}, nil
 }
 
-func notAStltConn(i string) *apierror.Fault {
+func notAStltConn(i string) *apierror.Error {
 	return apierror.New(v1.FailInvalidNetPort, "Net interface '%s' cannot be the satellite connection.", i).
 		Because("'is_active' needs satellite_port and satellite_encryption_type").Fix("Give the port and the encryption type too.")
 }

@@ -12,7 +12,7 @@ import (
 
 // warnStayingSnapshots warns of each snapshot on a node that is evacuated: snapshots are not moved.
 func warnStayingSnapshots(tx *model.Tx, node string) {
-	for _, s := range snapshotting.KeptOn(tx.World, node) {
+	for _, s := range snapshotting.LiveOnNode(tx.World, node) {
 		rc := v1.ApiCallRc{RetCode: v1.WarnNotEvacuating, ObjRefs: snapshotRefs(s, node),
 			Message: fmt.Sprintf("Snapshot '%s' of resource '%s' stays on node '%s'.", s.Name, s.Definition, node),
 			Cause:   "An evacuation does not move snapshots. Another node has this snapshot too.",
@@ -34,7 +34,7 @@ func warnStayingSnapshots(tx *model.Tx, node string) {
 
 // warnLostSnapshots warns of each snapshot whose last replica is on a node that is declared lost.
 func warnLostSnapshots(tx *model.Tx, node string) {
-	for _, s := range snapshotting.KeptOn(tx.World, node) {
+	for _, s := range snapshotting.LiveOnNode(tx.World, node) {
 		if !onlyOn(tx.World, s, node) {
 			continue
 		}

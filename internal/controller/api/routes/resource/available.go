@@ -40,7 +40,7 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	requested, _, err := definition.Stack(in.LayerList)
+	requested, _, err := definition.CheckStack(in.LayerList)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return alreadyThere(tx, d, res, requested)
 	}
 	if model.HasLayer(stack, v1.LayerTypeDrbd) && !in.Diskful && hasDiskful(tx, d.Name) {
-		return replica.Add(tx, replica.New{Definition: d.Name, Node: r.Param("node"), Stack: stack, Diskless: model.DRBDDiskless,
+		return replica.Add(tx, replica.Spec{Definition: d.Name, Node: r.Param("node"), Stack: stack, Diskless: model.DRBDDiskless,
 			DRBD: drbdalloc.Request{Ports: intPorts(in.DRBDTCPPorts)}})
 	}
 	if !model.HasLayer(stack, v1.LayerTypeDrbd) && !in.Diskful {
@@ -63,7 +63,7 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			return nil, f
 		}
 	}
-	out, err := placement.Onto(tx, &r.Placements, d.Name, r.Param("node"), stack)
+	out, err := placement.PlaceOnNode(tx, &r.Placements, d.Name, r.Param("node"), stack)
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotEnoughNodes {
 		// OpenNebula's driver looks for these words and then takes a diskless replica.
 		f.Message = "Autoplacer could not find diskful storage pool on node '" + n.Name + "' for resource '" + d.Name + "'."
@@ -80,7 +80,7 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 
 // elsewhere refuses a volume whose data is on other nodes, and which no layer brings here: a new
 // replica would be empty, and whoever asked for the volume would take it for the data.
-func elsewhere(tx *model.Tx, d *model.Definition, here string) *apierror.Fault {
+func elsewhere(tx *model.Tx, d *model.Definition, here string) *apierror.Error {
 	var on []string
 	for res := range tx.Resources.Under(d.Name) {
 		if res.Diskless == model.Diskful && res.Deleting == nil && len(res.Volumes) > 0 {
@@ -99,7 +99,7 @@ func elsewhere(tx *model.Tx, d *model.Definition, here string) *apierror.Fault {
 func whyNot(r *routes.Request, n string) string {
 	var why []string
 	for _, v := range r.Placements.Rows() {
-		if v.NodeName == n && v.ProviderKind != v1.ProviderKindDiskless && v.Verdict == placer.Rejected {
+		if v.NodeName == n && v.ProviderKind != v1.ProviderKindDiskless && v.Decision == placer.Rejected {
 			why = append(why, "pool '"+v.StoragePool+"': "+v.Reason)
 		}
 	}
@@ -124,7 +124,7 @@ func alreadyThere(tx *model.Tx, d *model.Definition, res *model.Resource, reques
 			Because("it has %v, wanted is %v", res.Stack, requested).Fix("Leave out the layer list.")
 	}
 	if res.Deleting != nil {
-		back, err := replica.TakeBack(tx, d, res)
+		back, err := replica.CancelDeletion(tx, d, res)
 		if err != nil {
 			return nil, err
 		}
@@ -159,16 +159,16 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 	if res.Inactive == inactive {
 		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, "The "+describe.ResourceName(d.Name, res.Node)+" is already as wanted.")}, nil
 	}
-	if other := sharedpool.Active(tx.World, res); other != nil && !inactive {
+	if other := sharedpool.ActiveSibling(tx.World, res); other != nil && !inactive {
 		return nil, apierror.New(v1.FailOnlyOneActResourcePerSharedStoragePoolAllowed, "Resource '%s' on node '%s' is not activated.", d.Name, res.Node).
 			Because("node '%s' has the same volumes active", other.Node).Fix("Deactivate it there first, or use 'resource make-available'.").Ref("RscDfn", d.Name)
 	}
-	if inactive && replica.PutOff(tx.World, res) {
+	if inactive && replica.IsDeletionBlocked(tx.World, res) {
 		return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is not deactivated.", d.Name, res.Node).
 			Because("its deletion waits until another replica has its data, and one that is inactive gives none").
 			Fix("Bring its node and those of the other replicas together; the deletion then goes on by itself. 'explain resource %s' says what it waits for.", d.Name).Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
-	if tied := replica.BreaksTie(tx.World, res); inactive && len(tied) > 0 {
+	if tied := replica.NodesNeedingVote(tx.World, res); inactive && len(tied) > 0 {
 		return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is not deactivated.", d.Name, res.Node).
 			Because("another diskful replica is disconnected or its node is offline, and without this vote these nodes would lose the quorum: %s", strings.Join(tied, ", ")).
 			Fix("Bring the other node with a disk back first, or use 'node lost' for one that will never come back.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
@@ -189,21 +189,21 @@ func availableDiskless(tx *model.Tx, r *routes.Request, d *model.Definition, res
 		return nil, false, nil
 	}
 	switch {
-	case in.Diskful && replica.Adding(res):
+	case in.Diskful && replica.IsAddingDisk(res):
 		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" is getting its disk.")}, true, nil
 	case in.Diskful:
-		out, err := placement.Onto(tx, &r.Placements, d.Name, res.Node, nil)
+		out, err := placement.PlaceOnNode(tx, &r.Placements, d.Name, res.Node, nil)
 		if f, ok := apierror.As(err); ok && f.Code == v1.FailNotEnoughNodes {
 			f.Code = v1.FailNotFoundStoragePool
 			f.Because("%s", whyNot(r, res.Node)).Fix("Mend that, or use the resource without a disk.")
 			return nil, true, f.WithStatus(500)
 		}
-		if now, ok := tx.Resources.Get(d.Name, res.Node); ok && err == nil && replica.Adding(now) {
+		if now, ok := tx.Resources.Get(d.Name, res.Node); ok && err == nil && replica.IsAddingDisk(now) {
 			replica.SetProp(tx, now, replica.KeyDiskfulBy, replica.ByMakeAvailable)
 		}
 		return out, true, err
 	case res.Diskless == model.Tiebreaker:
-		rcs, mine, err := onDiskless(tx, d, replica.New{Node: res.Node, Diskless: model.DRBDDiskless})
+		rcs, mine, err := onDiskless(tx, d, replica.Spec{Node: res.Node, Diskless: model.DRBDDiskless})
 		return rcs, mine, err
 	}
 	return nil, false, nil

@@ -78,7 +78,7 @@ type copies struct {
 func copiesBeside(w *model.World, res *model.Resource, volume int) copies {
 	var out copies
 	for r := range w.Resources.Under(res.Definition) {
-		stays := replica.HasDisk(r) || replica.Adding(r) && r.Deleting == nil
+		stays := replica.HasActiveDisk(r) || replica.IsAddingDisk(r) && r.Deleting == nil
 		if !stays || r.DRBD == nil || model.Key(r.Node) == model.Key(res.Node) {
 			continue
 		}
@@ -87,7 +87,7 @@ func copiesBeside(w *model.World, res *model.Resource, volume int) copies {
 			out.inactive = append(out.inactive, "'"+r.Node+"'")
 		case lacks(w, r, volume):
 			out.without = append(out.without, "'"+r.Node+"'")
-		case replica.Apart(w, res.Definition, res.Node, r.Node):
+		case replica.IsDisconnected(w, res.Definition, res.Node, r.Node):
 			out.unsure = append(out.unsure, "'"+r.Node+"'")
 		default:
 			out.good = true
@@ -108,7 +108,7 @@ func lacks(w *model.World, r *model.Resource, volume int) bool {
 	case !ok:
 		return true
 	case !v.Created:
-		return state != drbd.DiskUpToDate || !replica.Follows(w, r)
+		return state != drbd.DiskUpToDate || !replica.HasAppliedInstruction(w, r)
 	}
 	return state != "" && state != drbd.DiskUpToDate
 }

@@ -110,11 +110,11 @@ func create(tx *model.Tx, r *routes.Request, node string, in v1.ResourceCreate) 
 		return nil, apierror.New(v1.FailInvalidNodeName, "The request names no node.").
 			Because("field 'resource.node_name' is missing").Fix("Name the node that the resource shall be on.")
 	}
-	requested, warnings, err := definition.Stack(in.LayerList)
+	requested, warnings, err := definition.CheckStack(in.LayerList)
 	if err != nil {
 		return nil, err
 	}
-	nr := replica.New{Definition: d.Name, Node: node, Stack: replica.Stack(tx.World, d, requested)}
+	nr := replica.Spec{Definition: d.Name, Node: node, Stack: replica.Stack(tx.World, d, requested)}
 	nr.Inactive = in.Active != nil && !*in.Active
 	if nr.DRBD, err = drbdRequest(&in, nr.Stack); err != nil {
 		return nil, err
@@ -136,15 +136,15 @@ func create(tx *model.Tx, r *routes.Request, node string, in v1.ResourceCreate) 
 	if rcs, mine, err := onDiskless(tx, d, nr); mine {
 		return append(rcs, warnings...), err
 	}
-	rcs, err := placement.ByHand(tx, d, nr)
+	rcs, err := placement.AddManually(tx, d, nr)
 	if err != nil {
 		return rcs, err
 	}
-	return slices.Concat(rcs, warnings, placement.Surplus(tx, d.Name)), nil
+	return slices.Concat(rcs, warnings, placement.SurplusNotice(tx, d.Name)), nil
 }
 
 // disklessness translates the flags that clients send, old and new ones.
-func disklessness(flags []string, stack []v1.LayerType) (model.Disklessness, error) {
+func disklessness(flags []string, stack []v1.LayerType) (model.DisklessKind, error) {
 	out := model.Diskful
 	for _, f := range flags {
 		switch strings.ToUpper(f) {
@@ -174,7 +174,7 @@ func disklessness(flags []string, stack []v1.LayerType) (model.Disklessness, err
 	return out, nil
 }
 
-func noDiskless() *apierror.Fault {
+func noDiskless() *apierror.Error {
 	return apierror.New(v1.FailInvalidLayerStack, "A diskless resource is not possible here.").
 		Because("its layer stack has no layer that reaches the data over the network").
 		Fix("Use a stack with DRBD or NVME, or create a diskful resource.")
@@ -216,7 +216,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := checkLast(tx, d, res); err != nil {
 		return nil, err
 	}
-	if s := snapshotting.Holding(tx.World, res); s != nil {
+	if s := snapshotting.BlockingDeletion(tx.World, res); s != nil {
 		return nil, apierror.New(v1.FailExistsSnapshot, "Resource '%s' on node '%s' has snapshots and is not deleted.", d.Name, res.Node).
 			Because("snapshot '%s' is in a ZFS pool, where it depends on the volume, and property %s is Delete", s.Name, snapshotting.KeyDeleteStrategy).
 			Fix("Delete it first: 'snapshot delete -n %s %s %s'. Or set %s of the resource definition to Dynamic: the volume is then put aside until the snapshot is deleted.",
@@ -235,7 +235,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		next.Deleting = &now
 		tx.PutResource(&next)
 	} else {
-		replica.DeleteAgain(tx, res)
+		replica.RetryDeletion(tx, res)
 		r.AwaitReplicas = append(r.AwaitReplicas, [2]string{d.Name, res.Node})
 	}
 	return append([]v1.ApiCallRc{apicall.Deleted(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)}, out...), nil
@@ -250,7 +250,7 @@ func autoplace(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	stack, warnings, err := definition.Stack(in.LayerList)
+	stack, warnings, err := definition.CheckStack(in.LayerList)
 	if err != nil {
 		return nil, err
 	}
@@ -269,5 +269,5 @@ func autoplace(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if filter, err = placement.FilterFor(tx.World, d, &filter); err != nil {
 		return nil, err
 	}
-	return slices.Concat(rcs, warnings, placement.UnknownPools(tx.World, &filter), placement.Surplus(tx, d.Name)), nil
+	return slices.Concat(rcs, warnings, placement.UnknownPoolWarnings(tx.World, &filter), placement.SurplusNotice(tx, d.Name)), nil
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // implyService fills in the pool and the layers that a replica at a storage service has anyway.
-func implyService(w *model.World, nr *replica.New, layersGiven bool) {
+func implyService(w *model.World, nr *replica.Spec, layersGiven bool) {
 	named := nr.Props[model.KeyPool]
 	for p := range w.Pools.Under(nr.Node) {
 		row := capability.Of(p.Kind)
@@ -19,7 +19,7 @@ func implyService(w *model.World, nr *replica.New, layersGiven bool) {
 		if implied {
 			nr.Pool = p.Name
 		}
-		if nr.AtService = row.Stack != nil; nr.AtService && !layersGiven {
+		if nr.ServiceProvidesLayers = row.Stack != nil; nr.ServiceProvidesLayers && !layersGiven {
 			nr.Stack = row.Stack
 		}
 		return

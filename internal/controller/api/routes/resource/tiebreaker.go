@@ -12,7 +12,7 @@ import (
 // onDiskless answers a request for a replica where there is one without a disk: a
 // tiebreaker loses its mark, and a disk is made if one is asked for. It tells whether
 // it was its matter.
-func onDiskless(tx *model.Tx, d *model.Definition, nr replica.New) ([]v1.ApiCallRc, bool, error) {
+func onDiskless(tx *model.Tx, d *model.Definition, nr replica.Spec) ([]v1.ApiCallRc, bool, error) {
 	res, ok := tx.Resources.Get(d.Name, nr.Node)
 	if !ok || res.Deleting != nil || res.Diskless == model.Diskful || !model.HasLayer(res.Stack, v1.LayerTypeDrbd) {
 		return nil, false, nil
@@ -27,7 +27,7 @@ func onDiskless(tx *model.Tx, d *model.Definition, nr replica.New) ([]v1.ApiCall
 		if pool == "" {
 			pool = nr.Props[replica.KeyPool]
 		}
-		rcs, err := placement.GiveDisk(tx, d, res, replica.Disk{Pool: pool, By: replica.ByUser})
+		rcs, err := placement.AddDisk(tx, d, res, replica.Disk{Pool: pool, By: replica.ByUser})
 		return rcs, true, err
 	}
 	next := *res
@@ -40,7 +40,7 @@ func onDiskless(tx *model.Tx, d *model.Definition, nr replica.New) ([]v1.ApiCall
 // without keep_tiebreaker, deleting one means that there shall be none. It tells
 // whether the replica stays.
 func dropTiebreaker(tx *model.Tx, d *model.Definition, res *model.Resource, keep bool) ([]v1.ApiCallRc, bool) {
-	if !replica.Replicated(d) || !keep && res.Diskless != model.Tiebreaker {
+	if !replica.IsReplicated(d) || !keep && res.Diskless != model.Tiebreaker {
 		return nil, false
 	}
 	got := drbd.DeleteTiebreaker(d.Name, res.Node, keep)
@@ -55,7 +55,7 @@ func dropTiebreaker(tx *model.Tx, d *model.Definition, res *model.Resource, keep
 		tx.PutDefinition(&next)
 		out = append(out, v1.ApiCallRc{RetCode: v1.InfoPropSet | v1.MaskResourceDefinition | v1.MaskModify,
 			Message: "Property '" + replica.KeyTiebreaker + "' of resource definition '" + d.Name + "' is set to " + value + ".",
-			Cause:   got.Why, ObjRefs: map[string]string{"RscDfn": d.Name}})
+			Cause:   got.Reason, ObjRefs: map[string]string{"RscDfn": d.Name}})
 	}
 	if got.Keep && res.Diskless == model.Tiebreaker {
 		return append(out, v1.ApiCallRc{RetCode: v1.InfoNoop, Message: "The " + describe.ResourceName(d.Name, res.Node) + " is kept as tiebreaker.",

@@ -96,11 +96,11 @@ func migrateAnew(tx *model.Tx, r *routes.Request, disk replica.Disk, layers []v1
 	if err != nil {
 		return nil, err
 	}
-	stack, warnings, err := definition.Stack(layers)
+	stack, warnings, err := definition.CheckStack(layers)
 	if err != nil {
 		return nil, err
 	}
-	out, err := placement.ByHand(tx, d, replica.New{Definition: d.Name, Node: r.Param("node"), Pool: disk.Pool, Stack: replica.Stack(tx.World, d, stack),
+	out, err := placement.AddManually(tx, d, replica.Spec{Definition: d.Name, Node: r.Param("node"), Pool: disk.Pool, Stack: replica.Stack(tx.World, d, stack),
 		Props: map[string]string{replica.KeyDiskfulBy: disk.By, replica.KeyMigrateFrom: from}})
 	if err != nil {
 		return nil, err
@@ -150,7 +150,7 @@ func checkToggle(d *model.Definition, res *model.Resource) error {
 
 // addDisk gives a replica a disk, or takes back that it loses its one.
 func addDisk(tx *model.Tx, d *model.Definition, res *model.Resource, disk replica.Disk, layers []v1.LayerType) ([]v1.ApiCallRc, error) {
-	stack, warnings, err := definition.Stack(layers)
+	stack, warnings, err := definition.CheckStack(layers)
 	if err != nil {
 		return nil, err
 	}
@@ -162,16 +162,16 @@ func addDisk(tx *model.Tx, d *model.Definition, res *model.Resource, disk replic
 		}
 		disk.MigrateFrom = from
 	}
-	if replica.HasDisk(res) || res.Toggle == model.ToggleRemoveRequested {
+	if replica.HasActiveDisk(res) || res.Toggle == model.ToggleRemoveRequested {
 		// Its storage is there and stays where it is.
 		if err := sameDisk(tx.World, d, res, disk.Pool); err != nil {
 			return nil, err
 		}
 	}
-	if replica.HasDisk(res) {
+	if replica.HasActiveDisk(res) {
 		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" has a disk already.")}, nil
 	}
-	out, err := placement.GiveDisk(tx, d, res, disk)
+	out, err := placement.AddDisk(tx, d, res, disk)
 	if err != nil {
 		return nil, err
 	}
@@ -220,12 +220,12 @@ func migrationSource(w *model.World, d *model.Definition, target, from string) (
 		return "", apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, from), "RscDfn", d.Name, "Node", from)
 	case model.Key(src.Node) == model.Key(target):
 		return refuse(v1.FailInvalidRequest, "it is the target itself", "Name the node that has the disk now.")
-	case !replica.HasDisk(src):
+	case !replica.HasActiveDisk(src):
 		return refuse(v1.FailInvalidResourceState, "its replica has no disk, or is being removed", "See 'resource list -r "+d.Name+"' for the nodes with a disk.")
-	case replica.InUse(w, src):
+	case replica.IsInUse(w, src):
 		return refuse(v1.FailInUse, "its device is open", "Unmount it or stop what uses it, or start it on another node.")
 	}
-	if other := replica.MigratesTo(replica.Replicas(w, d.Name), src.Node); other != nil && model.Key(other.Node) != model.Key(target) {
+	if other := replica.MigrationTarget(replica.Replicas(w, d.Name), src.Node); other != nil && model.Key(other.Node) != model.Key(target) {
 		return refuse(v1.FailInUse, "it is being migrated to node '%s' already", "Wait for that, or take that disk back first.", other.Node)
 	}
 	return src.Node, nil
@@ -246,14 +246,14 @@ func removeDisk(tx *model.Tx, d *model.Definition, res *model.Resource, pool str
 	if res.Diskless != model.Diskful && res.Toggle == model.ToggleNone {
 		return becomeVoter(tx, d, res, client)
 	}
-	next, err := replica.BeginRemove(tx, res, model.DRBDDiskless)
+	next, err := replica.StartRemoveDisk(tx, res, model.DRBDDiskless)
 	if err != nil {
 		return nil, err
 	}
 	setClient(tx, next, client)
 	done := v1.ApiCallRc{RetCode: v1.Modified, Message: "The " + describe.ResourceName(d.Name, res.Node) + " becomes diskless.",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node, "UUID": res.UUID}}
-	if replica.OtherUpToDate(tx.World, d.Name, res.Node) == nil && replica.Removing(next) {
+	if replica.OtherUpToDate(tx.World, d.Name, res.Node) == nil && replica.IsRemovingDisk(next) {
 		done.Details = "Its disk is kept until another replica is up to date."
 	}
 	return []v1.ApiCallRc{done}, nil

@@ -30,7 +30,7 @@ func modifyPassphrase(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	encrypted := model.HasLayer(d.Stack, v1.LayerTypeLuks) || len(d.Stack) == 0 && v.Encrypted
 	var busy []string
 	for res := range tx.Resources.Under(d.Name) {
-		encrypted = encrypted || volumekey.Has(res)
+		encrypted = encrypted || volumekey.IsEncrypted(res)
 		if vol, ok := res.Volume(v.Number); ok && vol.FormerKey != "" && res.Deleting == nil {
 			busy = append(busy, res.Node)
 		}

@@ -20,7 +20,7 @@ func checkReplicated(w *model.World, d *model.Definition, v model.VolumeDefiniti
 	if len(have) == 0 {
 		return nil
 	}
-	if desired.ExactSize(w, d) {
+	if desired.HasExactSize(w, d) {
 		return apierror.New(v1.FailInvalidProp, "The size of the %s cannot change.", describe.VolumeDefinitionName(d.Name, v.Number)).
 			Because("property '%s' fixes the size of DRBD's device", desired.KeyExactSize).
 			Fix("Delete the property first.").Ref("RscDfn", d.Name)
@@ -48,7 +48,7 @@ func checkReplicated(w *model.World, d *model.Definition, v model.VolumeDefiniti
 
 func notUpToDate(w *model.World, r *model.Resource, number int) string {
 	if !w.Online(r.Node) {
-		return "the satellite is not online (" + describe.WhyOffline(w, r.Node) + ")"
+		return "the satellite is not online (" + describe.OfflineReason(w, r.Node) + ")"
 	}
 	st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
 	vs, ok := st.Volume(number)
@@ -83,7 +83,7 @@ func endOfDevices(w *model.World, d *model.Definition, number int) int64 {
 	for _, r := range replica.VolumeDisks(w, d.Name, number) {
 		st, _ := w.ResourceStatus.Get(d.Name, r.Node)
 		vs, _ := st.Volume(number)
-		kib := replica.BelowKiB(r, vs)
+		kib := replica.BackingKiB(r, vs)
 		if kib == 0 {
 			return 0
 		}

@@ -81,7 +81,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("field 'resource_definition' is required").Fix(`Send {"resource_definition":{"name":"…"}}.`)
 	}
 	rd := in.ResourceDefinition
-	nd := definition.New{Name: rd.Name, External: rd.ExternalName, Group: rd.ResourceGroupName, Props: rd.Props,
+	nd := definition.Spec{Name: rd.Name, External: rd.ExternalName, Group: rd.ResourceGroupName, Props: rd.Props,
 		Secret: in.DRBDSecret, Transport: in.DRBDTransportType}
 	for _, l := range rd.LayerData {
 		nd.Stack = append(nd.Stack, l.Type)
@@ -95,7 +95,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 		nd.Port = int(*in.DRBDPort)
 	}
-	d, warnings, err := definition.Definition(tx, nd)
+	d, warnings, err := definition.Create(tx, nd)
 	if err != nil {
 		return nil, err
 	}
@@ -124,10 +124,10 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	tx.PutDefinition(&next)
-	if err := netoptions.Definition(tx.Base(), tx.World, d.Name); err != nil {
+	if err := netoptions.CheckDefinition(tx.Base(), tx.World, d.Name); err != nil {
 		return nil, err
 	}
-	if err := mixing.CheckExact(tx.Base(), tx.World, &next); err != nil {
+	if err := mixing.CheckExactSize(tx.Base(), tx.World, &next); err != nil {
 		return nil, err
 	}
 	// Clients read the second entry as the modification itself.
@@ -182,7 +182,7 @@ func modifyLayers(tx *model.Tx, d *model.Definition, in *v1.ResourceDefinitionMo
 		return apierror.New(v1.FailInvalidLayerStack, "The layer stack of '%s' cannot be changed.", d.Name).
 			Because("it has resources already").Fix("Change it before the first resource is placed, or delete the resources.")
 	}
-	stack, _, err := definition.Stack(in.LayerStack)
+	stack, _, err := definition.CheckStack(in.LayerStack)
 	if err != nil {
 		return err
 	}
@@ -234,7 +234,7 @@ func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			next.Deleting = &now
 			tx.PutResource(&next)
 		} else {
-			replica.DeleteAgain(tx, res)
+			replica.RetryDeletion(tx, res)
 			r.AwaitReplicas = append(r.AwaitReplicas, [2]string{d.Name, res.Node})
 		}
 	}

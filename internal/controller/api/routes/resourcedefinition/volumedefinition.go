@@ -80,7 +80,7 @@ func CreateVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("field 'volume_definition' is required").Fix(`Send {"volume_definition":{"size_kib":…}}.`)
 	}
 	vd := in.VolumeDefinition
-	nv := definition.NewVolume{SizeKiB: vd.SizeKiB, Props: vd.Props, Gross: definition.HasFlag(vd.Flags, "GROSS_SIZE"),
+	nv := definition.VolumeSpec{SizeKiB: vd.SizeKiB, Props: vd.Props, Gross: definition.HasFlag(vd.Flags, "GROSS_SIZE"),
 		Encrypted: definition.HasFlag(vd.Flags, "ENCRYPTED"), Passphrase: in.Passphrase}
 	if vd.VolumeNumber != nil {
 		n := int(*vd.VolumeNumber)
@@ -101,9 +101,9 @@ func CreateVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	nv.PoolOn = func(node string) string {
 		d, _ := tx.Definitions.Get(r.Param("resource"))
-		return placement.UnnamedPool(tx.World, d, node, replica.Stack(tx.World, d, nil))
+		return placement.FallbackPool(tx.World, d, node, replica.Stack(tx.World, d, nil))
 	}
-	v, err := definition.Volume(tx, r.Param("resource"), nv)
+	v, err := definition.CreateVolume(tx, r.Param("resource"), nv)
 	if err != nil {
 		return nil, err
 	}

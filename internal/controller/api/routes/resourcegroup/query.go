@@ -33,7 +33,7 @@ func question(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (plac
 		stack = append(stack, v1.LayerType(strings.ToUpper(l)))
 	}
 	q, err := placement.Query(w, f, stack)
-	q.AllowMixing = mixing.Allowed(w, d)
+	q.AllowMixing = mixing.IsAllowed(w, d)
 	return q, err
 }
 
@@ -51,7 +51,7 @@ func maxSizes(w *model.World, r *routes.Request) (any, error) {
 
 // candidates answers for a definition that is still to be made, d.
 func candidates(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (any, error) {
-	if err := placement.KnownNodes(w, f); err != nil {
+	if err := placement.CheckNodesExist(w, f); err != nil {
 		return nil, err
 	}
 	filter, err := placement.Overlay(v1.AutoSelectFilter{}, f)
@@ -76,7 +76,7 @@ func candidates(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (an
 		stack = name.ChooseStack(nil, nil, stack, false) // what a spawn takes has to fit
 	}
 	for _, s := range sizes {
-		size := min(s.MaxVolumeSizeKiB, placement.UsableKiB(w, d, s.PromisedKiB, stack))
+		size := min(s.MaxVolumeSizeKiB, placement.UsableKiB(w, d, s.OversubscribedKiB, stack))
 		c := v1.Candidate{StoragePool: s.Pool, MaxVolumeSizeKiB: size, AllThin: s.AllThin}
 		for _, v := range s.Next {
 			c.NodeNames = append(c.NodeNames, v.Node)
@@ -111,7 +111,7 @@ func allSizeInfo(w *model.World, r *routes.Request) (any, error) {
 // sizeInfoOf answers how much could be spawned now. That nothing can be is an
 // answer, with the reasons among its reports, not an error.
 func sizeInfoOf(w *model.World, g *model.Group, over *v1.AutoSelectFilter) (v1.QuerySizeInfoResponse, error) {
-	if err := placement.KnownNodes(w, over); err != nil {
+	if err := placement.CheckNodesExist(w, over); err != nil {
 		return v1.QuerySizeInfoResponse{}, err
 	}
 	filter, err := placement.Overlay(g.Filter, over)
@@ -144,7 +144,7 @@ func sizeInfoOf(w *model.World, g *model.Group, over *v1.AutoSelectFilter) (v1.Q
 	return out, nil
 }
 
-func nextSpawn(pools []*placer.Pool, v placer.Verdict) v1.QuerySizeInfoSpawnResult {
+func nextSpawn(pools []*placer.Pool, v placer.Decision) v1.QuerySizeInfoSpawnResult {
 	out := v1.QuerySizeInfoSpawnResult{NodeName: v.Node, StorPoolName: v.Name}
 	for _, p := range pools {
 		if p.Node == v.Node && p.Name == v.Name && p.Thin {

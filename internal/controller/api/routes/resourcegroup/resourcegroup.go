@@ -94,11 +94,11 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	tx.PutGroup(g)
-	if err := netoptions.Group(tx.Base(), tx.World, g.Name); err != nil {
+	if err := netoptions.CheckGroup(tx.Base(), tx.World, g.Name); err != nil {
 		return nil, err
 	}
 	out := []v1.ApiCallRc{apicall.Created(describe.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}
-	return slices.Concat(out, placement.UnknownPools(tx.World, &g.Filter), warnUnreplicated(g)), nil
+	return slices.Concat(out, placement.UnknownPoolWarnings(tx.World, &g.Filter), warnUnreplicated(g)), nil
 }
 
 // warnUnreplicated warns if a group places several disks that are not replicas of each other.
@@ -120,7 +120,7 @@ func checkGoal(w *model.World, f *v1.AutoSelectFilter, least v1.FlexInt) error {
 		return apierror.New(v1.FailInvalidPlaceCount, "%d is no place count of a resource group.", *f.PlaceCount).
 			Because("field 'place_count' must be at least 1").Fix("Give the number of replicas with a disk.")
 	}
-	return placement.KnownNodes(w, f)
+	return placement.CheckNodesExist(w, f)
 }
 
 func setPeerSlots(g *model.Group, n *v1.FlexInt) error {
@@ -164,17 +164,17 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	tx.PutGroup(&next)
-	if err := netoptions.Group(tx.Base(), tx.World, g.Name); err != nil {
+	if err := netoptions.CheckGroup(tx.Base(), tx.World, g.Name); err != nil {
 		return nil, err
 	}
 	for d := range tx.DefinitionsOf(g.Name) {
-		if err := mixing.CheckExact(tx.Base(), tx.World, d); err != nil {
+		if err := mixing.CheckExactSize(tx.Base(), tx.World, d); err != nil {
 			return nil, err
 		}
 	}
 	out := append([]v1.ApiCallRc{apicall.Modified(describe.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}, msgs...)
 	if in.SelectFilter != nil {
-		out = append(out, placement.UnknownPools(tx.World, in.SelectFilter)...)
+		out = append(out, placement.UnknownPoolWarnings(tx.World, in.SelectFilter)...)
 		out = append(out, warnUnreplicated(&next)...)
 	}
 	if in.SelectFilter != nil && in.SelectFilter.PlaceCount != nil && next.PlaceCount() > 0 {

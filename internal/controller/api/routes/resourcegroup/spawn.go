@@ -59,7 +59,7 @@ func spawned(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		// A placement that fails leaves nothing behind: the whole change is dropped.
 		return nil, err
 	}
-	return append(append(out, placed...), placement.UnknownPools(tx.World, &filter)...), nil
+	return append(append(out, placed...), placement.UnknownPoolWarnings(tx.World, &filter)...), nil
 }
 
 func checkSpawn(g *model.Group, in *v1.ResourceGroupSpawn) error {
@@ -88,18 +88,18 @@ func spawnDefinition(tx *model.Tx, g *model.Group, in *v1.ResourceGroupSpawn, fi
 		}
 		stack = append(stack, t)
 	}
-	d, _, err := definition.Definition(tx, definition.New{Name: in.ResourceDefinitionName, External: in.ResourceDefinitionExternalName,
+	d, _, err := definition.Create(tx, definition.Spec{Name: in.ResourceDefinitionName, External: in.ResourceDefinitionExternalName,
 		Group: g.Name, Props: in.ResourceDefinitionProps, Stack: stack, PeerSlots: peers})
 	return d, err
 }
 
 func spawnVolume(tx *model.Tx, d *model.Definition, g *model.Group, in *v1.ResourceGroupSpawn, i int, size int64) (*model.VolumeDefinition, error) {
-	nv := definition.NewVolume{SizeKiB: size}
+	nv := definition.VolumeSpec{SizeKiB: size}
 	if i < len(g.Volumes) {
 		nv.Number, nv.Gross = &g.Volumes[i].Number, g.Volumes[i].Gross
 	}
 	if i < len(in.VolumePassphrases) {
 		nv.Passphrase = in.VolumePassphrases[i]
 	}
-	return definition.Volume(tx, d.Name, nv)
+	return definition.CreateVolume(tx, d.Name, nv)
 }

@@ -80,7 +80,7 @@ func Drills(w *model.World, now, since time.Time) []Run {
 		if rem, _ := w.Remotes.Get(u.remote); rem.Kind != model.RemoteS3 {
 			return false // another cluster has put the snapshot together already
 		}
-		at := next(s.DrillCron, u.last(d, keyDrill, since))
+		at := next(s.RestoreTestCron, u.last(d, keyDrill, since))
 		return !at.IsZero() && !at.After(now)
 	})
 }
@@ -148,10 +148,10 @@ func (r *Run) due(w *model.World, s *model.Schedule, last, now time.Time) bool {
 	case reached(s.IncCron):
 		r.Incremental = true
 		return true
-	case newest == nil || newest.Problem == "" || newest.Aborted || !s.RetryOnFail || s.MaxRetries != nil && newest.Try >= *s.MaxRetries:
+	case newest == nil || newest.Problem == "" || newest.Aborted || !s.RetryOnFail || s.MaxRetries != nil && newest.Retries >= *s.MaxRetries:
 		return false
 	}
-	r.Incremental, r.Try = newest.Incremental, newest.Try+1
+	r.Incremental, r.Try = newest.Incremental, newest.Retries+1
 	return newest.Ended != nil && !newest.Ended.Add(retryAfter).After(now)
 }
 
@@ -159,7 +159,7 @@ func (r *Run) due(w *model.World, s *model.Schedule, last, now time.Time) bool {
 func newestOf(w *model.World, r *Run) *model.Transfer {
 	var out *model.Transfer
 	for t := range w.Transfers.Under(r.Definition) {
-		if t.Kind == model.TransferBackup && model.Key(t.Schedule) == model.Key(r.Schedule) && model.Key(t.Remote) == model.Key(r.Remote) && (out == nil || t.Begun.After(out.Begun)) {
+		if t.Kind == model.TransferBackup && model.Key(t.Schedule) == model.Key(r.Schedule) && model.Key(t.Remote) == model.Key(r.Remote) && (out == nil || t.Requested.After(out.Requested)) {
 			out = t
 		}
 	}

@@ -42,7 +42,7 @@ func inline(n string) string { return "schedule '" + n + "'" }
 func list(w *model.World, _ *routes.Request) (any, error) {
 	out := v1.ScheduleList{Data: []v1.Schedule{}}
 	for s := range w.Schedules.All {
-		one := v1.Schedule{ScheduleName: s.Name, FullCron: s.FullCron, IncCron: s.IncCron, KeepLocal: small(s.KeepLocal), KeepRemote: small(s.KeepRemote), OnFailure: "SKIP", RestoreTestCron: s.DrillCron}
+		one := v1.Schedule{ScheduleName: s.Name, FullCron: s.FullCron, IncCron: s.IncCron, KeepLocal: small(s.KeepLocal), KeepRemote: small(s.KeepRemote), OnFailure: "SKIP", RestoreTestCron: s.RestoreTestCron}
 		if s.RetryOnFail {
 			one.OnFailure, one.MaxRetries = "RETRY", small(s.MaxRetries)
 		}
@@ -83,7 +83,7 @@ func change(s *model.Schedule, in v1.ScheduleModify) error {
 	for _, c := range []struct {
 		field, value string
 		to           *string
-	}{{"full_cron", in.FullCron, &s.FullCron}, {"inc_cron", in.IncCron, &s.IncCron}, {"restore_test_cron", in.RestoreTestCron, &s.DrillCron}} {
+	}{{"full_cron", in.FullCron, &s.FullCron}, {"inc_cron", in.IncCron, &s.IncCron}, {"restore_test_cron", in.RestoreTestCron, &s.RestoreTestCron}} {
 		if c.value == "" {
 			continue
 		}

@@ -113,11 +113,11 @@ func Automatic(tx *model.Tx, definition, group string) error {
 // Missed notes why an automatic snapshot was not taken.
 func Missed(tx *model.Tx, definition, why string) {
 	d, ok := tx.Definitions.Get(definition)
-	if !ok || d.Unsnapped != nil {
+	if !ok || d.AutoSnapshotFailure != nil {
 		return
 	}
 	next := *d
-	next.Unsnapped = &model.Unsnapped{Since: tx.Now, Why: why}
+	next.AutoSnapshotFailure = &model.AutoSnapshotFailure{Since: tx.Now, Reason: why}
 	tx.PutDefinition(&next)
 }
 
@@ -153,9 +153,9 @@ func Taken(tx *model.Tx, definition string) (deleted []string) {
 	if !ok {
 		return nil
 	}
-	if d.Unsnapped != nil {
+	if d.AutoSnapshotFailure != nil {
 		next := *d
-		next.Unsnapped = nil
+		next.AutoSnapshotFailure = nil
 		tx.PutDefinition(&next)
 	}
 	for _, s := range Expired(tx.World, d, tx.Now) {
@@ -164,7 +164,7 @@ func Taken(tx *model.Tx, definition string) (deleted []string) {
 			nodes = append(nodes, n.Node)
 		}
 		if inUse(tx.World, s, nodes) == nil {
-			snapshotting.GiveUp(tx, s, nodes...)
+			snapshotting.Delete(tx, s, nodes...)
 			deleted = append(deleted, s.Name)
 		}
 	}

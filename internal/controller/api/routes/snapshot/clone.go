@@ -45,7 +45,7 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	r.Then = func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) { return fill(tx, d.Name, in) }
 	r.Undo = func(tx *model.Tx) error {
 		if now, ok := tx.Definitions.Get(d.Name); ok && now.UUID == d.UUID {
-			cloning.Abandon(tx, d.Name)
+			cloning.Abort(tx, d.Name)
 		}
 		return nil
 	}
@@ -56,12 +56,12 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 // cloneDefinition makes the definition of a copy: like the source where nothing else is asked
 // for.
 func cloneDefinition(tx *model.Tx, source *model.Definition, in *v1.ResourceDefinitionCloneRequest) (*model.Definition, []v1.ApiCallRc, error) {
-	props, _, err := apicall.ModifyProps(prop.ResourceDefinition, restoring.OwnProps(prop.ResourceDefinition, source.Props), in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, _, err := apicall.ModifyProps(prop.ResourceDefinition, restoring.CopyableProps(prop.ResourceDefinition, source.Props), in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, nil, err
 	}
 	delete(props, replica.KeyQuorumSetBy) // it is set anew with the value
-	nd := definition.New{Name: in.Name, External: in.ExternalName, Group: in.ResourceGroup, Props: props,
+	nd := definition.Spec{Name: in.Name, External: in.ExternalName, Group: in.ResourceGroup, Props: props,
 		Stack: in.LayerList, PeerSlots: source.DRBD.PeerSlots, Transport: source.DRBD.Transport}
 	if nd.Group == "" {
 		nd.Group = source.Group
@@ -69,7 +69,7 @@ func cloneDefinition(tx *model.Tx, source *model.Definition, in *v1.ResourceDefi
 	if len(nd.Stack) == 0 {
 		nd.Stack = source.Stack
 	}
-	return definition.Definition(tx, nd)
+	return definition.Create(tx, nd)
 }
 
 // fill makes the replicas of a copy from the snapshot that was taken for it.
@@ -88,7 +88,7 @@ func fill(tx *model.Tx, name string, in *v1.ResourceDefinitionCloneRequest) ([]v
 	begun.Copying = true
 	next.Clone = &begun
 	tx.PutDefinition(&next)
-	return restoring.Replicas(tx, restoring.Request{Snapshot: s, To: &next, Passphrases: in.VolumePassphrases})
+	return restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: &next, Passphrases: in.VolumePassphrases})
 }
 
 // cloneStarted is what clients expect of a clone call.
@@ -123,7 +123,7 @@ func cloneStatus(w *model.World, r *routes.Request) (any, error) {
 	switch {
 	case d.Clone.Failed, full(w, d):
 		out.Status = "FAILED"
-	case d.Clone.Snapshot == "" || cloning.Complete(w, d):
+	case d.Clone.Snapshot == "" || cloning.IsComplete(w, d):
 		out.Status = "COMPLETE"
 	}
 	return out, nil

@@ -65,7 +65,7 @@ func Order(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, no
 	if err != nil {
 		return created, nil, err
 	}
-	s := snapshotting.Ask(tx, d, in.Name, replicas)
+	s := snapshotting.Request(tx, d, in.Name, replicas)
 	next := *s
 	next.Group, next.Props = group, maps.Clone(s.Props)
 	maps.Copy(next.Props, in.SnapshotDefinitionProps)
@@ -103,7 +103,7 @@ func sources(w *model.World, d *model.Definition, nodes []string) ([]*model.Reso
 		}
 		return out, nil, nil
 	}
-	var first *apierror.Fault
+	var first *apierror.Error
 	for r := range w.Resources.Under(d.Name) {
 		if r.Diskless != model.Diskful || r.Deleting != nil {
 			continue
@@ -149,21 +149,21 @@ func filled(st *model.PoolStatus) float64 {
 }
 
 // unfit says why no snapshot can be taken of a replica now; nil where it can.
-func unfit(w *model.World, r *model.Resource) *apierror.Fault {
-	bad := func(code v1.Code, why, fix string) *apierror.Fault {
+func unfit(w *model.World, r *model.Resource) *apierror.Error {
+	bad := func(code v1.Code, why, fix string) *apierror.Error {
 		return apierror.New(code, "No snapshot can be taken of %s.", describe.ResourceName(r.Definition, r.Node)).
 			Because("%s", why).Fix("%s", fix).Ref("RscDfn", r.Definition).Ref("Node", r.Node)
 	}
 	if !w.Online(r.Node) {
-		return bad(v1.FailNotConnected, "node '"+r.Node+"' is not online: "+describe.WhyOffline(w, r.Node), "Bring its satellite back, or name other nodes.")
+		return bad(v1.FailNotConnected, "node '"+r.Node+"' is not online: "+describe.OfflineReason(w, r.Node), "Bring its satellite back, or name other nodes.")
 	}
-	if why := snapshotting.Impossible(w, r); why != "" {
+	if why := snapshotting.UnsupportedReason(w, r); why != "" {
 		return bad(v1.FailSnapshotsNotSupported, why, "Use a storage pool whose kind takes snapshots: "+capability.Names(capability.Snapshots)+".")
 	}
-	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !replica.UpToDate(w, r) {
+	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !replica.IsUpToDate(w, r) {
 		return bad(v1.FailSnapshotNotUptodate, "its data is not up to date", "Wait until 'resource list' shows it as UpToDate, or name other nodes.")
 	}
-	if why := snapshotting.CopiesWhole(w, r); why != "" {
+	if why := snapshotting.FullCopyReason(w, r); why != "" {
 		if by := user(w, r); by != "" {
 			return bad(v1.FailInUse, "all its data would have to be copied while nobody writes, and it is in use on node '"+by+"' ("+why+")",
 				"Stop what uses it and repeat the command; or keep such volumes on btrfs, on xfs made with reflink=1, or in a pool of another kind.")
@@ -186,7 +186,7 @@ func unfit(w *model.World, r *model.Resource) *apierror.Fault {
 func user(w *model.World, r *model.Resource) string {
 	for _, o := range replica.Replicas(w, r.Definition) {
 		shared := r.DRBD != nil || o.Node == r.Node
-		if shared && (replica.InUse(w, o) || snapshotting.MayWrite(w, o)) {
+		if shared && (replica.IsInUse(w, o) || snapshotting.MayBePrimary(w, o)) {
 			return o.Node
 		}
 	}

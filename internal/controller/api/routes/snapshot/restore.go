@@ -17,7 +17,7 @@ func restoreVolumes(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	return restoring.Volumes(tx, s, to)
+	return restoring.CreateVolumeDefinitions(tx, s, to)
 }
 
 // restoreResource makes replicas of another resource with the data of a snapshot.
@@ -27,7 +27,7 @@ func restoreResource(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	in := r.Body.(*v1.SnapshotRestore)
-	return restoring.Replicas(tx, restoring.Request{Snapshot: s, To: to, Nodes: in.Nodes, Pools: in.StorPoolRename})
+	return restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: to, Nodes: in.Nodes, Pools: in.StorPoolRename})
 }
 
 // restored finds the snapshot of a request, and the resource definition that it goes into.

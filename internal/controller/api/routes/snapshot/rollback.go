@@ -30,7 +30,7 @@ func rollBack(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 				Because("field 'zfs_rollback_strategy' has an unknown value").Fix("Use rollback, clone or dynamic, or leave it out.")
 		}
 	}
-	if d, ok := tx.Definitions.Get(s.Definition); ok && rollback.Reversible(d) && s.Name == d.Rollback.Safety {
+	if d, ok := tx.Definitions.Get(s.Definition); ok && rollback.IsReversible(d) && s.Name == d.Rollback.Safety {
 		return cancelRollback(tx, d, s, r)
 	}
 	return RollBack(tx, s, r)
@@ -47,7 +47,7 @@ func cancelRollback(tx *model.Tx, d *model.Definition, safety *model.SnapshotDef
 }
 
 func refillWhenCleared(r *routes.Request, definition string) {
-	r.When = func(w *model.World) bool { return rollback.Cleared(w, definition) }
+	r.When = func(w *model.World) bool { return rollback.OldReplicasRemoved(w, definition) }
 	r.Last = func(tx *model.Tx) ([]v1.ApiCallRc, error) { return rollback.Continue(tx, definition) }
 }
 
@@ -97,5 +97,5 @@ func giveWay(tx *model.Tx, definition, name, safety string, used []string) error
 	if !ok || !taken {
 		return apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(definition, name), "RscDfn", definition, "Snapshot", name)
 	}
-	return rollback.Begin(tx, d, s, kept, used)
+	return rollback.Start(tx, d, s, kept, used)
 }

@@ -104,7 +104,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := inUse(tx.World, s, nodes); err != nil {
 		return nil, err
 	}
-	snapshotting.GiveUp(tx, s, nodes...)
+	snapshotting.Delete(tx, s, nodes...)
 	return append([]v1.ApiCallRc{apicall.Deleted(describe.SnapshotName(s.Definition, s.Name, nodes...), s.UUID, "RscDfn", s.Definition, "Snapshot", s.Name)}, out...), nil
 }
 
@@ -116,20 +116,20 @@ func inUse(w *model.World, s *model.SnapshotDefinition, nodes []string) error {
 			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
 	}
 	for _, n := range nodes {
-		if to, copying := restoring.Copying(w, s, n); copying {
+		if to, copying := restoring.RestoringReplica(w, s, n); copying {
 			return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is not deleted.", s.Name, s.Definition).
 				Because("resource '%s' is being made from it on node '%s'", to.Definition, n).
 				Fix("Repeat the command when 'resource list -r %s' shows it as made, or delete that resource first.", to.Definition).
 				Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", n)
 		}
 	}
-	if t := snapshotting.Shipping(w, s); t != nil {
+	if t := snapshotting.TransferUsing(w, s); t != nil {
 		return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is not deleted.", s.Name, s.Definition).
 			Because("a %s with remote '%s' needs it", t.Kind, t.Remote).
 			Fix("Repeat the command when 'backup list %s' shows that as ended, or end it with 'backup abort %s %s'.", t.Remote, t.Remote, s.Definition).
 			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
 	}
-	if rollback.Needed(w, s) {
+	if rollback.IsSnapshotNeeded(w, s) {
 		return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is not deleted.", s.Name, s.Definition).
 			Because("a rollback of the resource is under way, which needs it").
 			Fix("Repeat the command when 'resource list -r %s' shows the resource as made.", s.Definition).

@@ -103,12 +103,12 @@ func backing(props map[string]string) map[string]string {
 
 func checkBacking(k v1.ProviderKind, b string) error {
 	row := capability.Of(k)
-	if !row.Has(capability.Driven) {
+	if !row.Has(capability.Implemented) {
 		return apierror.New(v1.FailInvalidStorageDriver, "Storage pools of kind '%s' are not supported.", k).
 			Because("field 'provider_kind' has an unknown value").
-			Fix("Use %s.", capability.Names(capability.Driven))
+			Fix("Use %s.", capability.Names(capability.Implemented))
 	}
-	why := row.Wrong(b)
+	why := row.CheckBacking(b)
 	if b == "" && !row.Has(capability.Diskless) {
 		why = "property '" + model.KeyPoolBacking + "' is missing"
 	}
@@ -186,7 +186,7 @@ func newPool(tx *model.Tx, n *model.Node, in *v1.StoragePool) (*model.Pool, erro
 // promise the same space, and one could not tell its volumes from the other's.
 func checkTaken(w *model.World, n string, k v1.ProviderKind, b string) error {
 	for p := range w.Pools.Under(n) {
-		if p.Kind == k && capability.Of(k).Same(p.Props[model.KeyPoolBacking], b) {
+		if p.Kind == k && capability.Of(k).SameBacking(p.Props[model.KeyPoolBacking], b) {
 			return apierror.New(v1.FailExistsStoragePool, "'%s' is already the storage of pool '%s' on node '%s'.", b, p.Name, n).
 				Because("two storage pools on the same storage would promise the same space twice").
 				Fix("Use the existing pool, or other storage.")
@@ -250,7 +250,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("number of resources that have volumes in it: %d", used).
 			Fix("Delete or move them first; 'volume list -s %s -n %s' shows them.", p.Name, p.Node)
 	}
-	if kept := snapshotting.In(tx.World, p.Node, p.Name); kept > 0 {
+	if kept := snapshotting.CountInPool(tx.World, p.Node, p.Name); kept > 0 {
 		return nil, apierror.New(v1.FailInUse, "Storage pool '%s' on node '%s' is in use.", p.Name, p.Node).
 			Because("number of snapshots that are kept in it: %d", kept).
 			Fix("Delete them first; 'snapshot list -n %s' shows them.", p.Node)

@@ -145,7 +145,7 @@ func foreseeGroup(f Facts, v url.Values) string {
 	if next.Filter, err = placement.Overlay(g.Filter, filter); err != nil {
 		return ""
 	}
-	astray := placement.Astray(f.World, &next)
+	astray := placement.ViolationChecker(f.World, &next)
 	var names []string
 	for d := range f.World.DefinitionsOf(g.Name) {
 		if len(astray(d)) > 0 {

@@ -27,7 +27,7 @@ func restoreBackup() Action {
 					of.Options = append(of.Options, Option{Value: d.Name})
 				}
 			}
-			node := Field{Name: "node", Label: "On node", Kind: "select", Options: nodeOptions(f.World, func(n *model.Node) bool { return !replica.GivenUp(f.World, n.Name) })}
+			node := Field{Name: "node", Label: "On node", Kind: "select", Options: nodeOptions(f.World, func(n *model.Node) bool { return !replica.IsNodeVacating(f.World, n.Name) })}
 			return []Field{remoteField(f), of, {Name: "name", Label: "Name of the new volume", Kind: "text"}, node}
 		},
 		Call: func(v url.Values) (Call, []Wrong) {

@@ -17,7 +17,7 @@ func replicaActions() []Action {
 func without(f Facts, volume string) []Option {
 	return nodeOptions(f.World, func(n *model.Node) bool {
 		r, has := f.World.Resources.Get(volume, n.Name)
-		return !replica.GivenUp(f.World, n.Name) && (!has || r.Diskless != model.Diskful)
+		return !replica.IsNodeVacating(f.World, n.Name) && (!has || r.Diskless != model.Diskful)
 	})
 }
 
@@ -74,11 +74,11 @@ func onlyCopy(f Facts, v url.Values) string {
 		return ""
 	}
 	h := f.health(d)
-	others := h.Good
-	if h.Copies[r.Node] == alerts.CopyGood {
+	others := h.Usable
+	if h.Replicas[r.Node] == alerts.ReplicaHealthy {
 		others--
 	}
-	if others > 0 && !h.Apart && replica.Replicated(d) {
+	if others > 0 && !h.StandAlone && replica.IsReplicated(d) {
 		return ""
 	}
 	return d.Name

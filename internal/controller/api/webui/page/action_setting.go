@@ -146,7 +146,7 @@ func propertyFields(f Facts, v url.Values) []Field {
 	}
 	value.Value = o.props(f.World, v)[k]
 	if p, ok := prop.Find(o.class, k); ok && p.Help != "" {
-		key.Help, value.Help = p.Help+".", describe.Capitalize(p.Rule.Words())+"; empty for what holds without it."
+		key.Help, value.Help = p.Help+".", describe.Capitalize(p.Rule.Description())+"; empty for what holds without it."
 	}
 	return append(out, key, value)
 }

@@ -68,7 +68,7 @@ func byNode(v url.Values) []url.Values {
 // poolKinds are the kinds of pools that can be made of a device, thin ones first.
 func poolKinds() []Option {
 	var thin, thick []Option
-	for _, k := range capability.Pools(capability.Driven | capability.OnDevices) {
+	for _, k := range capability.Pools(capability.Implemented | capability.OnDevices) {
 		words := "all space at once"
 		if k.Has(capability.Thin) {
 			words = "space as it is written"

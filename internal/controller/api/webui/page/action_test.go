@@ -187,7 +187,7 @@ func TestCancel(t *testing.T) {
 func TestHeadline(t *testing.T) {
 	for want, h := range map[string]alerts.Health{
 		"1 of 2 volumes has its writes held.":     {State: alerts.StateDegraded, Suspended: []string{"n1"}},
-		"1 of 2 volumes is disconnected.":         {State: alerts.StateDegraded, Apart: true},
+		"1 of 2 volumes is disconnected.":         {State: alerts.StateDegraded, StandAlone: true},
 		"1 of 2 volumes lacks a copy.":            {State: alerts.StateDegraded},
 		"1 of 3 volumes has no copy on any node.": {State: alerts.StateEmpty},
 	} {

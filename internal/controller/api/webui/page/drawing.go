@@ -53,7 +53,7 @@ func draw(w *model.World, d *model.Definition, h alerts.Health) *Drawing {
 		if p.Y < 90 {
 			p.TextY = p.Y - 14
 		}
-		c, ok := h.Copies[r.Node]
+		c, ok := h.Replicas[r.Node]
 		p.Label, p.HasDisk = disklessLabel(r), ok
 		if ok {
 			p.Label = copyLabel(c)
@@ -93,7 +93,7 @@ func linkTone(w *model.World, a, b *model.Resource) Tone {
 			}
 			tone = ToneQuiet
 			for _, v := range l.Volumes {
-				if drbd.Receives(v.Replication) || v.Replication == drbd.SyncSource {
+				if drbd.IsSyncTarget(v.Replication) || v.Replication == drbd.SyncSource {
 					return ToneWorking
 				}
 			}

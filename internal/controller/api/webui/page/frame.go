@@ -54,7 +54,7 @@ func (f Facts) health(d *model.Definition) alerts.Health {
 	if h, ok := f.Healths[d]; ok {
 		return h
 	}
-	return alerts.Judge(f.World, d)
+	return alerts.HealthOf(f.World, d)
 }
 
 // Frame is what every page has around its content.

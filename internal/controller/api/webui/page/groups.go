@@ -26,13 +26,13 @@ func ShowGroups(f Facts) Groups {
 	var out Groups
 	for g := range f.World.Groups.All {
 		row := GroupRow{Name: g.Name, Policy: policy(g), Description: g.Description, Default: model.Key(g.Name) == model.Key(model.DefaultGroup)}
-		astray := placement.Astray(f.World, g)
+		astray := placement.ViolationChecker(f.World, g)
 		for d := range f.World.DefinitionsOf(g.Name) {
 			row.Volumes++
 			if len(astray(d)) > 0 {
 				row.Astray++
 			}
-			if h := f.health(d); d.Deleting == nil && len(h.Copies) < h.Want {
+			if h := f.health(d); d.Deleting == nil && len(h.Replicas) < h.Desired {
 				row.Lacking++
 			}
 		}

@@ -13,7 +13,7 @@ func countWorst(f Facts) worst {
 	var out worst
 	for d, h := range f.Healths {
 		switch {
-		case h.Apart:
+		case h.StandAlone:
 			out.split++
 		case len(h.Suspended) > 0:
 			out.held++
@@ -56,7 +56,7 @@ func headline(f Facts) (Label, string) {
 		return Label{ToneAttention, "attention", some(r.Degraded, "lacks a copy", "lack a copy")}, "No data is out of reach. " + heard
 	case r.Unreplicated > 0:
 		return Label{ToneAttention, "attention", some(r.Unreplicated, "is not replicated", "are not replicated")}, heard
-	case r.Pending > 0 && f.World.Guard().HeldBack != "":
+	case r.Pending > 0 && f.World.ControllerStatus().SafeModeReason != "":
 		return Label{ToneUnknown, "unknown", "How the volumes are is not known."}, "The controller does not speak to the nodes while they get no orders."
 	case r.Pending > 0:
 		return Label{ToneUnknown, "unknown", fmt.Sprintf("Waiting to hear from %s.", Count(n.Pending, "node"))}, heard

@@ -100,7 +100,7 @@ func nodeLabel(w *model.World, n *model.Node) Label {
 		return Label{ToneQuiet, "none", "In maintenance"}
 	case w.Online(n.Name):
 		return Label{ToneQuiet, "good", "Online"}
-	case alerts.Awaited(w, n.Name):
+	case alerts.IsNodePending(w, n.Name):
 		return Label{ToneUnknown, "unknown", "Not heard yet"}
 	}
 	return Label{ToneAttention, "attention", "Away"}
@@ -130,7 +130,7 @@ func poolsOn(w *model.World, node string) []PoolRow {
 
 func poolRow(w *model.World, p *model.Pool) PoolRow {
 	out := PoolRow{Node: p.Node, Name: p.Name, Kind: string(p.Kind), Thin: p.Thin(), Tone: ToneQuiet, Backing: p.Props[model.KeyPoolBacking],
-		PromisedKiB: w.PoolTally(p.Node, p.Name).ReservedKiB}
+		PromisedKiB: w.PoolReservation(p.Node, p.Name).ReservedKiB}
 	for range w.ResourcesIn(p.Node, p.Name) {
 		out.Replicas++
 	}
@@ -141,7 +141,7 @@ func poolRow(w *model.World, p *model.Pool) PoolRow {
 	out.Known, out.TotalKiB, out.FreeKiB, out.UsedKiB = true, st.TotalKiB, st.FreeKiB, st.TotalKiB-st.FreeKiB
 	out.Old = !w.Online(p.Node)
 	out.Percent, _ = alerts.Fill(&model.PoolStatus{Known: true, TotalKiB: st.TotalKiB, FreeKiB: st.FreeKiB})
-	if ahead, known := space.Ahead(w, p.Node, p.Name); known {
+	if ahead, known := space.Forecast(w, p.Node, p.Name); known {
 		out.FullInDays = ahead.FullInDays
 	}
 	if p.Thin() {
@@ -163,7 +163,7 @@ type Node struct {
 	Host       *model.HostInfo
 	Interfaces []model.NetInterface
 	Active     string
-	Failure    alerts.Failure
+	Failure    alerts.FailureImpact
 	// Outcome says in a sentence what follows if the node fails.
 	Outcome  Label
 	Lacks    []Lack
@@ -206,16 +206,16 @@ func ShowNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 	if st, ok := w.NodeStatus.Get(n.Name); ok {
 		out.Host = st.Host
 		if st.State != model.ConnOnline {
-			out.Since, out.Why, out.Fix = st.Since, describe.Capitalize(describe.WhyOffline(w, n.Name)), describe.BackOnline(w, n.Name)
+			out.Since, out.Why, out.Fix = st.Since, describe.Capitalize(describe.OfflineReason(w, n.Name)), describe.OfflineCorrection(w, n.Name)
 		}
 		if st.Host != nil {
-			for _, what := range slices.Sorted(maps.Keys(st.Host.UnsupportedWhy)) {
-				out.Lacks = append(out.Lacks, Lack{what, st.Host.UnsupportedWhy[what]})
+			for _, what := range slices.Sorted(maps.Keys(st.Host.UnsupportedReasons)) {
+				out.Lacks = append(out.Lacks, Lack{what, st.Host.UnsupportedReasons[what]})
 			}
 		}
 	}
 	out.Evicts, _ = replica.EvictionTime(w, n)
-	out.Failure = alerts.IfFails(w, n.Name)
+	out.Failure = alerts.ImpactOfFailure(w, n.Name)
 	out.Outcome = outcome(out.Failure, out.Replicas, out.Why != "")
 	out.Settings = visibleSettings(prop.Node, n.Props)
 	out.volumes(f)
@@ -239,7 +239,7 @@ func (n *Node) volumes(f Facts) {
 }
 
 // outcome says what follows if a node fails, or stays away.
-func outcome(x alerts.Failure, replicas int, away bool) Label {
+func outcome(x alerts.FailureImpact, replicas int, away bool) Label {
 	until := " until it returns."
 	if away {
 		until = "."

@@ -153,10 +153,10 @@ func capacity(w *model.World) []Capacity {
 		}
 		used := st.TotalKiB - st.FreeKiB
 		c.Nodes, c.UsedKiB, c.TotalKiB = c.Nodes+1, c.UsedKiB+used, c.TotalKiB+st.TotalKiB
-		if ahead, known := space.Ahead(w, p.Node, p.Name); known && ahead.FullInDays > 0 && (c.FullInDays == 0 || ahead.FullInDays < c.FullInDays) {
+		if ahead, known := space.Forecast(w, p.Node, p.Name); known && ahead.FullInDays > 0 && (c.FullInDays == 0 || ahead.FullInDays < c.FullInDays) {
 			c.FullInDays = ahead.FullInDays
 		}
-		c.PromisedKiB += w.PoolTally(p.Node, p.Name).ReservedKiB
+		c.PromisedKiB += w.PoolReservation(p.Node, p.Name).ReservedKiB
 		if full := 100 * float64(used) / float64(st.TotalKiB); full >= c.FullestPercent {
 			c.Fullest, c.FullestPercent = p.Node, full
 		}

@@ -116,9 +116,9 @@ func transfers(f Facts, text string) []TransferRow {
 		if !t.Active() || !strings.Contains(model.Key(t.Definition), model.Key(text)) {
 			continue
 		}
-		row := TransferRow{Volume: t.Definition, What: transferWords(t), Remote: t.Remote, Node: t.Node, Since: t.Begun,
+		row := TransferRow{Volume: t.Definition, What: transferWords(t), Remote: t.Remote, Node: t.Node, Since: t.Requested,
 			Abortable: t.Remote != "" && t.Kind != model.TransferDelete && t.Phase != model.TransferCleaning}
-		if p, ok := f.Progress[t.ID]; ok && t.Phase == model.TransferMoving {
+		if p, ok := f.Progress[t.ID]; ok && t.Phase == model.TransferRunning {
 			row.Progress, row.Left = &p, time.Duration(p.RemainingMS)*time.Millisecond
 		}
 		out = append(out, row)
@@ -142,18 +142,18 @@ func protectedRow(w *model.World, d *model.Definition, next time.Time) Protected
 		switch {
 		case t.Active() || t.Aborted || t.Kind == model.TransferRestore || t.Kind == model.TransferDelete:
 		case t.Problem != "":
-			if t.Begun.After(failed) {
-				failed, row.Problem = t.Begun, t.Problem
+			if t.Requested.After(failed) {
+				failed, row.Problem = t.Requested, t.Problem
 			}
 		case t.Kind == model.TransferBackup:
-			if t.Begun.After(succeeded) {
-				succeeded = t.Begun
+			if t.Requested.After(succeeded) {
+				succeeded = t.Requested
 			}
 			if t.DataTime().After(row.Backup) {
 				row.Backup, row.Remote, row.InBucket = t.DataTime(), t.Remote, t.To == nil
 			}
-		case t.Begun.After(row.Proven):
-			row.Proven = t.Begun
+		case t.Requested.After(row.Proven):
+			row.Proven = t.Requested
 		}
 	}
 	if failed.Before(succeeded) {
@@ -162,7 +162,7 @@ func protectedRow(w *model.World, d *model.Definition, next time.Time) Protected
 	for r := range w.Remotes.All {
 		for _, damage := range r.Damage {
 			if model.Key(damage.Resource) == model.Key(d.Name) {
-				row.Problem = "Backup " + damage.Backup + " is damaged: " + damage.Why
+				row.Problem = "Backup " + damage.Backup + " is damaged: " + damage.Reason
 			}
 		}
 	}
@@ -190,7 +190,7 @@ func protectionHeadline(total, bare, failed int) Label {
 }
 
 func transferWords(t *model.Transfer) string {
-	what := map[model.TransferKind]string{model.TransferBackup: "backup", model.TransferRestore: "restore", model.TransferVerify: "check", model.TransferDrill: "restore on trial", model.TransferDelete: "deletion"}[t.Kind]
+	what := map[model.TransferKind]string{model.TransferBackup: "backup", model.TransferRestore: "restore", model.TransferVerify: "check", model.TransferRestoreTest: "restore on trial", model.TransferDelete: "deletion"}[t.Kind]
 	if t.Phase == model.TransferQueued || t.Phase == model.TransferPreparing {
 		return what + ", waits"
 	}

@@ -35,7 +35,7 @@ func Syncs(w *model.World) []Sync {
 		for i := range st.DRBD.Links {
 			l := &st.DRBD.Links[i]
 			for _, v := range l.Volumes {
-				if drbd.Receives(v.Replication) && w.Online(st.Node) {
+				if drbd.IsSyncTarget(v.Replication) && w.Online(st.Node) {
 					out = append(out, Sync{Resource: st.Definition, Volume: v.Number, From: l.Peer, To: st.Node,
 						Percent: max(0, v.DonePercent), LeftKiB: v.OutOfSyncKiB, Waits: v.Replication != drbd.SyncTarget})
 				}

@@ -85,15 +85,15 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 	if !ok {
 		return Volume{}, false
 	}
-	h := alerts.Judge(w, d)
+	h := alerts.HealthOf(w, d)
 	out := Volume{Name: d.Name, Group: d.Group, Label: volumeLabel(d, h), SizeKiB: sizeOf(d), Volumes: d.Volumes, Deleting: d.Deleting != nil,
 		Settings: settings(w, d), Drawing: draw(w, d, h), Astray: astrayByGroup(w)(d), Links: drbdLinks(w, d.Name)}
 	for r := range w.Resources.Under(d.Name) {
 		out.Replicas = append(out.Replicas, replicaOf(w, d, r, h))
 	}
 	out.Replicable = len(out.Replicas) == 0 || replica.CanReplicate(w, d)
-	if h.Apart {
-		out.Unheard = replica.DisksAway(w, d.Name)
+	if h.StandAlone {
+		out.Unheard = replica.OfflineDiskfulNodes(w, d.Name)
 	}
 	if g, ok := w.Groups.Get(d.Group); ok {
 		out.Reasons = append(out.Reasons, v1.Explanation{Object: "Place", Observed: policy(g), Reason: "Group '" + g.Name + "' asks for it."})
@@ -114,7 +114,7 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 		out.Snapshots = append(out.Snapshots, snapshotOf(s))
 	}
 	out.Recent = recent(w, about(journal, model.Key(d.Name)), overviewRecent)
-	out.Ails = d.Deleting == nil && replica.Replicated(d) && !repair.Clear(w, d.Name)
+	out.Ails = d.Deleting == nil && replica.IsReplicated(d) && !repair.LooksHealthy(w, d.Name)
 	return out, true
 }
 
@@ -126,8 +126,8 @@ func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h alerts.
 
 // replicaState is a replica without its explanation, which takes too long for a list.
 func replicaState(w *model.World, r *model.Resource, h alerts.Health) Replica {
-	out := Replica{Node: r.Node, InUse: replica.InUse(w, r)}
-	if c, ok := h.Copies[r.Node]; ok {
+	out := Replica{Node: r.Node, InUse: replica.IsInUse(w, r)}
+	if c, ok := h.Replicas[r.Node]; ok {
 		out.Label, out.HasDisk = copyLabel(c), true
 	} else {
 		out.Label = disklessLabel(r)

@@ -12,7 +12,7 @@ func volumeLabel(d *model.Definition, h alerts.Health) Label {
 	switch {
 	case d.Deleting != nil:
 		return Label{ToneWorking, "working", "Being deleted"}
-	case h.Apart:
+	case h.StandAlone:
 		return Label{ToneBad, "bad", "Disconnected"}
 	case len(h.Suspended) > 0:
 		return Label{ToneBad, "bad", "Writes held"}
@@ -23,46 +23,46 @@ func volumeLabel(d *model.Definition, h alerts.Health) Label {
 	case alerts.StateUnknown:
 		return Label{ToneAttention, "unknown", "Unknown"}
 	case alerts.StateDegraded:
-		if len(h.Disconnected) > 0 && h.Good == h.Want {
+		if len(h.Disconnected) > 0 && h.Usable == h.Desired {
 			return Label{ToneAttention, "attention", "Disconnected"}
 		}
-		return Label{ToneAttention, "attention", fmt.Sprintf("%d of %d copies", h.Good, h.Want)}
+		return Label{ToneAttention, "attention", fmt.Sprintf("%d of %d copies", h.Usable, h.Desired)}
 	case alerts.StateUnreplicated:
 		return Label{ToneAttention, "attention", "Not replicated"}
 	case alerts.StateSyncing:
 		return Label{ToneWorking, "working", "Syncing"}
-	case alerts.StateMaking:
+	case alerts.StateCreating:
 		return Label{ToneWorking, "working", "Being made"}
-	case alerts.StateAwaited:
+	case alerts.StatePending:
 		return Label{ToneUnknown, "unknown", "Not heard yet"}
 	case alerts.StateEmpty:
 		if len(d.Volumes) > 0 {
 			return Label{ToneAttention, "attention", "No copy"}
 		}
 		return Label{ToneUnknown, "none", "Not placed"}
-	case alerts.StateWhole:
+	case alerts.StateHealthy:
 	}
 	return Label{ToneQuiet, "good", "Healthy"}
 }
 
 // copyLabel is the state of one copy in words.
-func copyLabel(c alerts.Copy) Label {
+func copyLabel(c alerts.ReplicaState) Label {
 	switch c {
-	case alerts.CopyUnreplicated:
+	case alerts.ReplicaUnreplicated:
 		return Label{ToneAttention, "attention", "separate data"}
-	case alerts.CopyMaking:
+	case alerts.ReplicaCreating:
 		return Label{ToneWorking, "working", "being made"}
-	case alerts.CopySyncing:
+	case alerts.ReplicaSyncing:
 		return Label{ToneWorking, "working", "syncing"}
-	case alerts.CopyAwaited:
+	case alerts.ReplicaPending:
 		return Label{ToneUnknown, "unknown", "not heard yet"}
-	case alerts.CopySilent:
+	case alerts.ReplicaOffline:
 		return Label{ToneAttention, "unknown", "node away"}
-	case alerts.CopyFailed:
+	case alerts.ReplicaFailed:
 		return Label{ToneBad, "bad", "failed"}
-	case alerts.CopyStale:
+	case alerts.ReplicaStale:
 		return Label{ToneAttention, "attention", "not up to date"}
-	case alerts.CopyGood:
+	case alerts.ReplicaHealthy:
 	}
 	return Label{ToneQuiet, "good", "up to date"}
 }

@@ -103,7 +103,7 @@ func ShowVolumes(f Facts, filter Filter) Volumes {
 		}
 		x := found{d: d, h: h, l: l}
 		if filter.State == "astray" {
-			if x.astray = astray(d); len(x.astray) == 0 && len(h.Copies) >= h.Want {
+			if x.astray = astray(d); len(x.astray) == 0 && len(h.Replicas) >= h.Desired {
 				continue
 			}
 		}
@@ -138,7 +138,7 @@ func astrayByGroup(w *model.World) func(*model.Definition) []string {
 			if !ok {
 				return nil
 			}
-			judges[key] = placement.Astray(w, g)
+			judges[key] = placement.ViolationChecker(w, g)
 		}
 		return judges[key](d)
 	}
@@ -181,8 +181,8 @@ func sizeOf(d *model.Definition) int64 {
 func volumeRow(w *model.World, d *model.Definition, h alerts.Health, l Label) VolumeRow {
 	row := VolumeRow{Name: d.Name, Group: d.Group, SizeKiB: sizeOf(d), Label: l}
 	for r := range w.Resources.Under(d.Name) {
-		c := Chip{Node: r.Node, InUse: replica.InUse(w, r)}
-		if state, ok := h.Copies[r.Node]; ok {
+		c := Chip{Node: r.Node, InUse: replica.IsInUse(w, r)}
+		if state, ok := h.Replicas[r.Node]; ok {
 			c.Label = copyLabel(state)
 			row.Copies = append(row.Copies, c)
 			continue
@@ -199,7 +199,7 @@ func disklessLabel(r *model.Resource) Label {
 		return Label{ToneWorking, "working", "being removed"}
 	case r.Inactive:
 		return Label{ToneUnknown, "none", "inactive"}
-	case replica.Removing(r):
+	case replica.IsRemovingDisk(r):
 		return Label{ToneWorking, "working", "disk being removed"}
 	case r.Diskless == model.Tiebreaker:
 		return Label{ToneQuiet, "none", "tiebreaker"}

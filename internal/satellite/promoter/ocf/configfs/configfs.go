@@ -1,5 +1,4 @@
-// Package configfs reads and changes the folders by which the kernel's iSCSI and NVMe targets are
-// configured.
+// Package configfs reads and modifies the configfs trees of the kernel's iSCSI and NVMe targets.
 package configfs
 
 import (
@@ -13,9 +12,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// Tree reads and writes the kernel's files until the first error, which Flush returns. Changes are
-// gathered, and made by a single process before anything is read: each process is time for which
-// initiators wait.
+// Tree accesses configfs until the first error, which Flush returns. Changes are batched and applied by a
+// single process before the next read, because initiators wait for every process that is started.
 type Tree struct {
 	ctx     context.Context
 	host    hostio.Host
@@ -24,25 +22,27 @@ type Tree struct {
 	changes strings.Builder
 }
 
-// Open begins a piece of work. Errors name the subject, such as "iSCSI target".
+// Open returns a Tree. Its errors name the subject, such as "iSCSI target".
 func Open(ctx context.Context, h hostio.Host, subject string) *Tree {
 	return &Tree{ctx: ctx, host: h, subject: subject}
 }
 
-// put writes a file as it is, in one piece. A line end would become a part of names and passwords.
-const put = `put() { printf %s "$2" >"$1" || { echo "$1 cannot be written" >&2; exit 1; }; }` + "\n"
+// putFunc is a shell function that writes a value in a single write and without a newline, which would become
+// part of a name or password.
+const putFunc = `put() { printf %s "$2" >"$1" || { echo "$1 cannot be written" >&2; exit 1; }; }` + "\n"
 
-func (t *Tree) change(words ...string) {
-	for _, w := range words {
-		t.changes.WriteString("'" + strings.ReplaceAll(w, "'", `'\''`) + "' ")
+func (t *Tree) change(argv ...string) {
+	for _, arg := range argv {
+		t.changes.WriteString("'" + strings.ReplaceAll(arg, "'", `'\''`) + "' ")
 	}
 	t.changes.WriteString("\n")
 }
 
-// Flush makes the gathered changes. They are the input of the shell: some are secrets.
+// Flush applies the batched changes. They are passed to the shell on standard input, because some contain
+// secrets.
 func (t *Tree) Flush() error {
 	if t.changes.Len() > 0 && t.err == nil {
-		if _, err := hostio.Must(t.ctx, t.host, hostio.Cmd{Argv: []string{"sh", "-e"}, Stdin: []byte(put + t.changes.String())}); err != nil {
+		if _, err := hostio.RunChecked(t.ctx, t.host, hostio.Cmd{Argv: []string{"sh", "-e"}, Stdin: []byte(putFunc + t.changes.String())}); err != nil {
 			t.err = fmt.Errorf("configure the kernel's %s: %w", t.subject, err)
 		}
 	}
@@ -50,7 +50,7 @@ func (t *Tree) Flush() error {
 	return t.err
 }
 
-// Fail ends the work with an error, unless an earlier error has ended it.
+// Fail records an error unless an earlier error has occurred.
 func (t *Tree) Fail(err error) {
 	if t.err == nil {
 		t.err = err
@@ -60,23 +60,23 @@ func (t *Tree) Fail(err error) {
 // Set writes a file.
 func (t *Tree) Set(file, value string) { t.change("put", file, value) }
 
-// Mkdir makes a folder unless it is there.
+// Mkdir creates a directory unless it exists.
 func (t *Tree) Mkdir(dir string) { t.change("mkdir", "-p", dir) }
 
-// Rmdir removes a folder with the kernel's own files in it.
+// Rmdir removes a directory, including the attribute files that the kernel created in it.
 func (t *Tree) Rmdir(dir string) { t.change("rmdir", dir) }
 
-// Link makes a symbolic link in a folder unless it is there.
-func (t *Tree) Link(to, in, name string) {
-	if at := path.Join(in, name); !t.Has(at) {
-		t.change("ln", "-s", to, at)
+// Link creates a symbolic link to target in dir, unless it exists.
+func (t *Tree) Link(target, dir, name string) {
+	if link := path.Join(dir, name); !t.Has(link) {
+		t.change("ln", "-s", target, link)
 	}
 }
 
 // Unlink removes a symbolic link.
 func (t *Tree) Unlink(link string) { t.change("rm", link) }
 
-// List gives the paths that match a pattern.
+// List returns the paths that match a pattern.
 func (t *Tree) List(pattern string) []string {
 	if t.Flush() != nil {
 		return nil
@@ -86,10 +86,10 @@ func (t *Tree) List(pattern string) []string {
 	return found
 }
 
-// Has tells whether any path matches a pattern.
+// Has reports whether any path matches a pattern.
 func (t *Tree) Has(pattern string) bool { return len(t.List(pattern)) > 0 }
 
-// Get reads a file without the blanks around its content; a missing file is empty.
+// Get returns the content of a file without surrounding white space. A missing file is treated as empty.
 func (t *Tree) Get(file string) string {
 	if t.Flush() != nil {
 		return ""
@@ -101,19 +101,19 @@ func (t *Tree) Get(file string) string {
 	return strings.TrimSpace(string(data))
 }
 
-// Load tells whether a path exists, if need be after loading the kernel modules that bring it.
-// A host without these modules is no error.
-func Load(ctx context.Context, h hostio.Host, brought string, modules ...string) (bool, error) {
-	if found, err := h.Glob(ctx, brought); len(found) > 0 || err != nil {
+// Load reports whether a path exists, after loading the kernel modules that provide it if necessary. It is
+// not an error if the host does not have the modules.
+func Load(ctx context.Context, h hostio.Host, pattern string, modules ...string) (bool, error) {
+	if found, err := h.Glob(ctx, pattern); len(found) > 0 || err != nil {
 		return err == nil, err
 	}
 	r, err := h.Run(ctx, hostio.Command(append([]string{"modprobe", "-a"}, modules...)...))
-	if hostio.NotInstalled(err) || err == nil && r.ExitCode != 0 {
+	if hostio.IsNotInstalled(err) || err == nil && r.ExitCode != 0 {
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	found, err := h.Glob(ctx, brought)
+	found, err := h.Glob(ctx, pattern)
 	return len(found) > 0, err
 }

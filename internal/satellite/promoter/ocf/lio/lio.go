@@ -1,10 +1,9 @@
-// Package lio makes iSCSI targets of the Linux kernel by its configuration files. It does the
-// work of the resource agents iSCSITarget and iSCSILogicalUnit, from the same parameters and
-// with the same result for initiators, but without targetcli, which takes seconds for every
-// step while initiators wait.
+// Package lio configures the Linux kernel's iSCSI target through configfs. It replaces the iSCSITarget and
+// iSCSILogicalUnit resource agents, with the same parameters and the same result for initiators. It avoids
+// targetcli, which takes seconds for every step while initiators wait.
 //
-// Invariant: a unit goes only after the target has let go of its initiators. One that is told
-// that its disk is gone fails its programs, while one that has lost its connection waits.
+// Invariant: a logical unit is removed only after the target has disconnected its initiators. An initiator
+// that is told that its disk was removed fails its I/O, whereas an initiator that loses its connection waits.
 package lio
 
 import (
@@ -16,42 +15,45 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// Folders of the kernel's target software.
+// Directories of the kernel's SCSI target.
 const (
 	root   = "/sys/kernel/config/target"
 	core   = root + "/core"
 	fabric = root + "/iscsi"
 )
 
-// The agents whose work is done here.
+// Resource agents that this package replaces.
 const (
 	targetAgent = "iSCSITarget"
 	unitAgent   = "iSCSILogicalUnit"
 )
 
-// others are the tools of other target software. The agents take the first that they find
-// where no software is named.
-func others() []string { return []string{"ietadm", "tgtadm", "tcm_node"} }
+// otherTargetTools returns the tools of other iSCSI target implementations. If no implementation is
+// specified, the agents use the first that they find.
+func otherTargetTools() []string { return []string{"ietadm", "tgtadm", "tcm_node"} }
 
-// understood tells whether the package knows all parameters of an agent, and needs none of the agent's
-// defaults. An ignored parameter could open a unit to all initiators.
-func understood(a *reactor.Agent) bool {
-	known, needed := []string{"implementation", "iqn", "portals", "incoming_username", "incoming_password", "allowed_initiators"}, "portals"
+// supportsParams reports whether this package knows all parameters of an agent and needs none of the agent's
+// defaults. An ignored parameter could expose a logical unit to all initiators.
+func supportsParams(a *reactor.Agent) bool {
+	known, required := []string{"implementation", "iqn", "portals", "incoming_username", "incoming_password", "allowed_initiators"}, "portals"
 	if a.Type == unitAgent {
-		known, needed = []string{"implementation", "target_iqn", "lun", "path", "scsi_sn", "product_id"}, "scsi_sn"
+		known, required = []string{"implementation", "target_iqn", "lun", "path", "scsi_sn", "product_id"}, "scsi_sn"
 	}
-	return a.Param(needed) != "" && !slices.ContainsFunc(a.Params, func(p reactor.Param) bool { return p.Value != "" && !slices.Contains(known, p.Name) })
+	return a.Param(required) != "" && !slices.ContainsFunc(a.Params, func(p reactor.Param) bool { return p.Value != "" && !slices.Contains(known, p.Name) })
 }
 
-// Does tells whether the package does the work of an agent on this host.
-func Does(ctx context.Context, h hostio.Host, a *reactor.Agent) (bool, error) {
-	if a == nil || a.Vendor != "heartbeat" || a.Type != targetAgent && a.Type != unitAgent || !understood(a) {
+// Handles reports whether this package replaces the agent on this host.
+func Handles(ctx context.Context, h hostio.Host, a *reactor.Agent) (bool, error) {
+	if a == nil || a.Vendor != "heartbeat" {
+		return false, nil
+	}
+	if !slices.Contains([]string{targetAgent, unitAgent}, a.Type) || !supportsParams(a) {
 		return false, nil
 	}
 	switch a.Param("implementation") {
 	case "lio-t":
 	case "":
-		for _, tool := range others() {
+		for _, tool := range otherTargetTools() {
 			if found, err := h.Glob(ctx, "/usr/*bin/"+tool); err != nil || len(found) > 0 {
 				return false, err
 			}
@@ -59,11 +61,11 @@ func Does(ctx context.Context, h hostio.Host, a *reactor.Agent) (bool, error) {
 	default:
 		return false, nil
 	}
-	// A host without these modules has the agent say what is missing.
+	// On a host without these modules, the external agent reports what is missing.
 	return configfs.Load(ctx, h, root, "target_core_mod", "target_core_iblock", "iscsi_target_mod")
 }
 
-// Start makes the target, or one of its units; what is there already stays.
+// Start creates the target or one of its logical units. Existing parts are kept.
 func Start(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string) error {
 	k := open(ctx, h)
 	if a.Type == targetAgent {
@@ -74,7 +76,7 @@ func Start(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string
 	return k.Flush()
 }
 
-// Stop removes the target, or one of its units.
+// Stop removes the target or one of its logical units.
 func Stop(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string) error {
 	k := open(ctx, h)
 	if a.Type == targetAgent {
@@ -85,26 +87,26 @@ func Stop(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string)
 	return k.Flush()
 }
 
-// Runs tells whether initiators find the target, or the unit.
-func Runs(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) (bool, error) {
+// IsRunning reports whether the target or logical unit is visible to initiators.
+func IsRunning(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) (bool, error) {
 	k := open(ctx, h)
-	on := false
+	running := false
 	if a.Type == targetAgent {
-		on = k.Get(group(a.Param("iqn"))+"/enable") == "1"
+		running = k.Get(tpgDir(a.Param("iqn"))+"/enable") == "1"
 	} else {
-		for _, link := range k.List(unit(a) + "/*/udev_path") {
-			on = on || k.Get(link) == a.Param("path")
+		for _, link := range k.List(lunDir(a) + "/*/udev_path") {
+			running = running || k.Get(link) == a.Param("path")
 		}
 	}
-	return on, k.Flush()
+	return running, k.Flush()
 }
 
-// group is the folder of a target's only portal group.
-func group(iqn string) string { return fabric + "/" + iqn + "/tpgt_1" }
+// tpgDir returns the directory of a target's only portal group.
+func tpgDir(iqn string) string { return fabric + "/" + iqn + "/tpgt_1" }
 
-// unit is the folder of a unit within its target.
-func unit(a *reactor.Agent) string {
-	return group(a.Param("target_iqn")) + "/lun/lun_" + a.Param("lun")
+// lunDir returns the directory of a logical unit within its target.
+func lunDir(a *reactor.Agent) string {
+	return tpgDir(a.Param("target_iqn")) + "/lun/lun_" + a.Param("lun")
 }
 
 // kernel is the configuration of the kernel's iSCSI target.

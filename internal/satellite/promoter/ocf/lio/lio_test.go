@@ -20,7 +20,7 @@ func agent(kind, instance string, params ...string) *reactor.Agent {
 	return a
 }
 
-// agents are a target with two units, as they are started.
+// agents returns a target with two logical units, in start order.
 func agents(more ...string) []*reactor.Agent {
 	return []*reactor.Agent{
 		agent(targetAgent, "target", append([]string{"iqn=" + iqn, "portals=10.0.0.9:3260 [fd00::9]:3260"}, more...)...),
@@ -32,25 +32,25 @@ func agents(more ...string) []*reactor.Agent {
 func start(t *testing.T, h hostio.Host, list []*reactor.Agent) {
 	t.Helper()
 	for _, a := range list {
-		if own, err := Does(t.Context(), h, a); !own || err != nil {
-			t.Fatalf("%s is not done here: %v", a.Type, err)
+		if handled, err := Handles(t.Context(), h, a); !handled || err != nil {
+			t.Fatalf("%s is not handled by the built-in agent: %v", a.Type, err)
 		}
 		if err := Start(t.Context(), h, a, "disk"); err != nil {
 			t.Fatalf("start %s: %v", a.Instance, err)
 		}
-		if on, err := Runs(t.Context(), h, a, "disk"); !on || err != nil {
-			t.Fatalf("%s does not run after its start: %v", a.Instance, err)
+		if running, err := IsRunning(t.Context(), h, a, "disk"); !running || err != nil {
+			t.Fatalf("%s is not running after Start: %v", a.Instance, err)
 		}
 	}
 }
 
-// TestTargetComesAndGoes: a target is whole, can be started again, and leaves nothing; no
-// initiator ever sees a unit vanish.
-func TestTargetComesAndGoes(t *testing.T) {
-	h := newSimulated()
+// TestTargetLifecycle checks that a target is complete, that starting it is idempotent, and that stopping it
+// leaves nothing behind. No initiator may see a logical unit disappear.
+func TestTargetLifecycle(t *testing.T) {
+	h := newFakeKernel()
 	list := agents("allowed_initiators=iqn.1993-08.org.debian:01:a iqn.1993-08.org.debian:01:b", "incoming_username=u", "incoming_password=topsecret")
 	start(t, h, list)
-	dir := group(iqn)
+	dir := tpgDir(iqn)
 	for file, want := range map[string]string{dir + "/attrib/authentication": "1", dir + "/attrib/generate_node_acls": "0", dir + "/enable": "1",
 		dir + "/acls/iqn.1993-08.org.debian:01:b/auth/password": "topsecret"} {
 		if h.files[file] != want {
@@ -60,17 +60,17 @@ func TestTargetComesAndGoes(t *testing.T) {
 	if seen := h.links[dir+"/acls/iqn.1993-08.org.debian:01:b/lun_2/lu2_disk"]; seen != dir+"/lun/lun_2" {
 		t.Errorf("a listed initiator sees %q as unit 2", seen)
 	}
-	if text := strings.Join(h.done, "\n"); strings.Contains(text, "topsecret") {
+	if text := strings.Join(h.commands, "\n"); strings.Contains(text, "topsecret") {
 		t.Errorf("the password is in a command line:\n%s", text)
 	}
 	before := h.paths()
 	start(t, h, list)
 	if after := h.paths(); !slices.Equal(before, after) {
-		t.Errorf("a second start has changed something:\n%v\n%v", before, after)
+		t.Errorf("a second Start changed the configuration:\n%v\n%v", before, after)
 	}
 
 	slices.Reverse(list)
-	for range 2 { // what is gone stops again without a complaint
+	for range 2 { // stopping is idempotent
 		for _, a := range list {
 			if err := Stop(t.Context(), h, a, "disk"); err != nil {
 				t.Fatalf("stop %s: %v", a.Instance, err)
@@ -80,44 +80,46 @@ func TestTargetComesAndGoes(t *testing.T) {
 	if left := h.paths(); !slices.Equal(left, []string{root}) {
 		t.Errorf("left behind: %v", left)
 	}
-	if len(h.lost) > 0 {
-		t.Errorf("initiators were logged in while these units went: %v", h.lost)
+	if len(h.removedWhileEnabled) > 0 {
+		t.Errorf("these units were removed while initiators were logged in: %v", h.removedWhileEnabled)
 	}
 }
 
-// TestStartGoesOnAfterACrash: wherever a start was broken off, the next one completes it.
-func TestStartGoesOnAfterACrash(t *testing.T) {
-	whole := newSimulated()
-	start(t, whole, agents())
-	for steps := range whole.changes {
-		h := newSimulated()
-		h.left = steps + 1
+// TestStartResumesAfterCrash checks that a start that was interrupted at any point is completed by the next
+// start.
+func TestStartResumesAfterCrash(t *testing.T) {
+	complete := newFakeKernel()
+	start(t, complete, agents())
+	for steps := range complete.changes {
+		h := newFakeKernel()
+		h.failAfter = steps + 1
 		for _, a := range agents() {
 			if Start(t.Context(), h, a, "disk") != nil {
 				break
 			}
 		}
 		start(t, h, agents())
-		if !slices.Equal(h.paths(), whole.paths()) {
-			t.Fatalf("broken off after %d steps and started again it is\n%v\nwant\n%v", steps, h.paths(), whole.paths())
+		if !slices.Equal(h.paths(), complete.paths()) {
+			t.Fatalf("interrupted after %d steps and restarted, got\n%v\nwant\n%v", steps, h.paths(), complete.paths())
 		}
 	}
 }
 
-// TestOtherSoftware: what is chosen, or what the agents would choose, serves the target.
-func TestOtherSoftware(t *testing.T) {
-	h := newSimulated()
+// TestOtherImplementations checks that the configured implementation is used, or else the one that the agents
+// would choose.
+func TestOtherImplementations(t *testing.T) {
+	h := newFakeKernel()
 	for _, other := range []*reactor.Agent{nil, agent("IPaddr2", "ip"), agent(targetAgent, "t", "portals=10.0.0.9:3260", "implementation=tgt")} {
-		if own, err := Does(t.Context(), h, other); own || err != nil {
-			t.Errorf("the work of %v would be done here: %v", other, err)
+		if handled, err := Handles(t.Context(), h, other); handled || err != nil {
+			t.Errorf("%v is handled by the built-in agent: %v", other, err)
 		}
 	}
 	h.tools = []string{"/usr/sbin/tgtadm"}
-	if own, _ := Does(t.Context(), h, agent(targetAgent, "t", "portals=10.0.0.9:3260")); own {
-		t.Error("the agent would have taken tgt")
+	if handled, _ := Handles(t.Context(), h, agent(targetAgent, "t", "portals=10.0.0.9:3260")); handled {
+		t.Error("handled although the agent would have chosen tgt")
 	}
-	if own, _ := Does(t.Context(), h, agent(targetAgent, "t", "portals=10.0.0.9:3260", "implementation=lio-t")); !own {
-		t.Error("lio-t was chosen, and is not done here")
+	if handled, _ := Handles(t.Context(), h, agent(targetAgent, "t", "portals=10.0.0.9:3260", "implementation=lio-t")); !handled {
+		t.Error("not handled although lio-t is configured")
 	}
 }
 
@@ -127,7 +129,7 @@ func TestUnknownParametersAreLeftToTheAgent(t *testing.T) {
 		params []reactor.Param
 		does   bool
 	}{{[]reactor.Param{serial}, true}, {nil, false}, {[]reactor.Param{serial, {Name: "allowed_initiators", Value: "iqn.a"}}, false}} {
-		if does, err := Does(t.Context(), newSimulated(), &reactor.Agent{Vendor: "heartbeat", Type: unitAgent, Params: c.params}); does != c.does || err != nil {
+		if does, err := Handles(t.Context(), newFakeKernel(), &reactor.Agent{Vendor: "heartbeat", Type: unitAgent, Params: c.params}); does != c.does || err != nil {
 			t.Errorf("%v: %v, %v", c.params, does, err)
 		}
 	}

@@ -7,10 +7,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// startTarget lets initiators log in, which is the last step: they never find half a target.
+// startTarget creates a target. It enables logins last, so that initiators never see an incomplete target.
 func (k *kernel) startTarget(a *reactor.Agent) {
 	iqn, user, password := a.Param("iqn"), a.Param("incoming_username"), a.Param("incoming_password")
-	dir := group(iqn)
+	dir := tpgDir(iqn)
 	if k.Get(dir+"/enable") == "1" {
 		return
 	}
@@ -20,11 +20,11 @@ func (k *kernel) startTarget(a *reactor.Agent) {
 		k.Set(dir+"/attrib/"+v.name, v.value)
 	}
 	if len(allowed) == 0 {
-		k.login(dir, user, password)
+		k.setCredentials(dir, user, password)
 	}
 	for _, initiator := range allowed {
 		k.Mkdir(dir + "/acls/" + initiator)
-		k.login(dir+"/acls/"+initiator, user, password)
+		k.setCredentials(dir+"/acls/"+initiator, user, password)
 	}
 	for _, portal := range strings.Fields(a.Param("portals")) {
 		k.Mkdir(dir + "/np/" + portal)
@@ -34,19 +34,20 @@ func (k *kernel) startTarget(a *reactor.Agent) {
 
 type attribute struct{ name, value string }
 
-// attributes say who may log in: everybody who knows the password, or those that are listed.
-func attributes(password, everybody bool) []attribute {
+// attributes returns the portal group's access attributes. Either any initiator may log in, or only the
+// listed initiators. If needsPassword is true, they must also authenticate.
+func attributes(needsPassword, anyInitiator bool) []attribute {
 	flag := func(on bool) string {
 		if on {
 			return "1"
 		}
 		return "0"
 	}
-	return []attribute{{"authentication", flag(password)}, {"generate_node_acls", flag(everybody)},
-		{"cache_dynamic_acls", flag(everybody)}, {"demo_mode_write_protect", "0"}}
+	return []attribute{{"authentication", flag(needsPassword)}, {"generate_node_acls", flag(anyInitiator)},
+		{"cache_dynamic_acls", flag(anyInitiator)}, {"demo_mode_write_protect", "0"}}
 }
 
-func (k *kernel) login(dir, user, password string) {
+func (k *kernel) setCredentials(dir, user, password string) {
 	if user == "" {
 		return
 	}
@@ -54,17 +55,17 @@ func (k *kernel) login(dir, user, password string) {
 	k.Set(dir+"/auth/password", password)
 }
 
-// release ends all sessions of a target; its initiators try to come back.
-func (k *kernel) release(iqn string) {
-	if enable := group(iqn) + "/enable"; k.Get(enable) == "1" {
+// disableTarget closes all sessions of a target. Its initiators try to reconnect.
+func (k *kernel) disableTarget(iqn string) {
+	if enable := tpgDir(iqn) + "/enable"; k.Get(enable) == "1" {
 		k.Set(enable, "0")
 	}
 }
 
 func (k *kernel) stopTarget(a *reactor.Agent) {
 	iqn := a.Param("iqn")
-	dir := group(iqn)
-	k.release(iqn)
+	dir := tpgDir(iqn)
+	k.disableTarget(iqn)
 	for _, pattern := range []string{dir + "/acls/*", dir + "/np/*", dir, path.Dir(dir)} {
 		for _, found := range k.List(pattern) {
 			k.Rmdir(found)

@@ -1,8 +1,9 @@
-// Package nvmet makes NVMe targets of the Linux kernel. It does the work of the resource agents
-// nvmet-subsystem, nvmet-namespace and nvmet-port from the same parameters. The agents take seconds
-// while initiators wait, and report success for a namespace or port that the kernel has refused.
+// Package nvmet configures the Linux kernel's NVMe target. It replaces the nvmet-subsystem, nvmet-namespace
+// and nvmet-port resource agents, with the same parameters. Those agents take seconds while initiators wait,
+// and they report success for a namespace or port that the kernel has rejected.
 //
-// Invariant: a namespace or port of the same number that serves something else is neither changed nor removed.
+// Invariant: a namespace or port with the same number that serves something else is neither changed nor
+// removed.
 package nvmet
 
 import (
@@ -19,65 +20,65 @@ import (
 
 const root = "/sys/kernel/config/nvmet"
 
-// part is a subsystem, a namespace or a port.
-type part interface {
+// object is a subsystem, a namespace or a port.
+type object interface {
 	start(*configfs.Tree)
 	stop(*configfs.Tree)
-	runs(*configfs.Tree) bool
+	isRunning(*configfs.Tree) bool
 }
 
-// folderName is what may become the name of a folder, and is no pattern.
-var folderName = regexp.MustCompile(`^\w[\w.:-]*$`)
+// validName matches names that are safe as directory names and are not glob patterns.
+var validName = regexp.MustCompile(`^\w[\w.:-]*$`)
 
-// partOf is what an agent makes; nil where it has a parameter that this package does not know: an
-// ignored parameter could open a subsystem to all initiators.
-func partOf(a *reactor.Agent) part {
+// objectOf returns the object that an agent configures. It returns nil if the agent has an unknown parameter,
+// because an ignored parameter could expose a subsystem to all initiators.
+func objectOf(a *reactor.Agent) object {
 	if a == nil || a.Vendor != "heartbeat" {
 		return nil
 	}
-	understood := func(folders []string, known ...string) bool {
-		return !slices.ContainsFunc(folders, func(name string) bool { return !folderName.MatchString(name) }) &&
+	supported := func(names []string, known ...string) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return !validName.MatchString(name) }) &&
 			!slices.ContainsFunc(a.Params, func(p reactor.Param) bool { return p.Value != "" && !slices.Contains(known, p.Name) })
 	}
 	nqn, namespaceID, portID := a.Param("nqn"), cmp.Or(a.Param("namespace_id"), "1"), cmp.Or(a.Param("port_id"), "0")
 	switch {
-	case a.Type == "nvmet-subsystem" && understood([]string{nqn}, "nqn", "serial"):
+	case a.Type == "nvmet-subsystem" && supported([]string{nqn}, "nqn", "serial"):
 		return subsystem{root + "/subsystems/" + nqn, a}
-	case a.Type == "nvmet-namespace" && understood([]string{nqn, namespaceID}, "nqn", "namespace_id", "backing_path", "uuid", "nguid"):
+	case a.Type == "nvmet-namespace" && supported([]string{nqn, namespaceID}, "nqn", "namespace_id", "backing_path", "uuid", "nguid"):
 		return namespace{root + "/subsystems/" + nqn, "/namespaces/" + namespaceID, a}
-	case a.Type == "nvmet-port" && understood([]string{a.Param("nqns"), portID}, "nqns", "port_id", "addr", "type", "addr_fam", "svcid"):
+	case a.Type == "nvmet-port" && supported([]string{a.Param("nqns"), portID}, "nqns", "port_id", "addr", "type", "addr_fam", "svcid"):
 		return port{root + "/ports/" + portID, a}
 	}
 	return nil
 }
 
-// Does tells whether the package does the work of an agent on this host.
-func Does(ctx context.Context, h hostio.Host, a *reactor.Agent) (bool, error) {
-	if partOf(a) == nil {
+// Handles reports whether this package replaces the agent on this host.
+func Handles(ctx context.Context, h hostio.Host, a *reactor.Agent) (bool, error) {
+	if objectOf(a) == nil {
 		return false, nil
 	}
 	return configfs.Load(ctx, h, "/sys/module/nvmet", "nvmet")
 }
 
-// Start makes what an agent that the package Does stands for, or completes it.
+// Start creates or completes the agent's object. Handles must have returned true for the agent.
 func Start(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) error {
 	t := open(ctx, h)
-	partOf(a).start(t)
+	objectOf(a).start(t)
 	return t.Flush()
 }
 
-// Stop removes what Start has made.
+// Stop removes the object that Start created.
 func Stop(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) error {
 	t := open(ctx, h)
-	partOf(a).stop(t)
+	objectOf(a).stop(t)
 	return t.Flush()
 }
 
-// Runs tells whether Start has come to its end.
-func Runs(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) (bool, error) {
+// IsRunning reports whether the agent's object is completely configured.
+func IsRunning(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) (bool, error) {
 	t := open(ctx, h)
-	on := partOf(a).runs(t)
-	return on, t.Flush()
+	running := objectOf(a).isRunning(t)
+	return running, t.Flush()
 }
 
 func open(ctx context.Context, h hostio.Host) *configfs.Tree {
@@ -89,10 +90,12 @@ type subsystem struct {
 	*reactor.Agent
 }
 
-func (s subsystem) runs(t *configfs.Tree) bool { return t.Get(s.dir+"/attr_allow_any_host") == "1" }
+func (s subsystem) isRunning(t *configfs.Tree) bool {
+	return t.Get(s.dir+"/attr_allow_any_host") == "1"
+}
 
 func (s subsystem) start(t *configfs.Tree) {
-	if s.runs(t) {
+	if s.isRunning(t) {
 		return
 	}
 	t.Mkdir(s.dir)
@@ -109,33 +112,33 @@ func (s subsystem) stop(t *configfs.Tree) {
 }
 
 type namespace struct {
-	subsystem, below string
+	subsystem, subdir string
 	*reactor.Agent
 }
 
-func (n namespace) dir() string { return n.subsystem + n.below }
+func (n namespace) dir() string { return n.subsystem + n.subdir }
 
-// offers is the device that initiators get; empty while the namespace is not enabled.
-func (n namespace) offers(t *configfs.Tree) string {
+// exportedDevice returns the device that initiators see, or "" if the namespace is not enabled.
+func (n namespace) exportedDevice(t *configfs.Tree) string {
 	if t.Get(n.dir()+"/enable") != "1" {
 		return ""
 	}
 	return t.Get(n.dir() + "/device_path")
 }
 
-func (n namespace) foreign(device string) bool {
+func (n namespace) isForeign(device string) bool {
 	return device != "" && device != n.Param("backing_path")
 }
 
-func (n namespace) runs(t *configfs.Tree) bool {
-	device := n.offers(t)
-	return device != "" && !n.foreign(device)
+func (n namespace) isRunning(t *configfs.Tree) bool {
+	device := n.exportedDevice(t)
+	return device != "" && !n.isForeign(device)
 }
 
 func (n namespace) start(t *configfs.Tree) {
-	switch device := n.offers(t); {
-	case n.foreign(device):
-		t.Fail(fmt.Errorf("%s offers %s, and %s is wanted; remove the folder if nothing needs it", n.dir(), device, n.Param("backing_path")))
+	switch device := n.exportedDevice(t); {
+	case n.isForeign(device):
+		t.Fail(fmt.Errorf("%s exports %s instead of %s; remove the directory if it is unused", n.dir(), device, n.Param("backing_path")))
 	case !t.Has(n.subsystem):
 		t.Fail(fmt.Errorf("%s is missing; list the agent nvmet-subsystem before its namespaces", n.subsystem))
 	case device == "":
@@ -150,7 +153,7 @@ func (n namespace) start(t *configfs.Tree) {
 }
 
 func (n namespace) stop(t *configfs.Tree) {
-	if t.Has(n.dir()) && !n.foreign(n.offers(t)) {
+	if t.Has(n.dir()) && !n.isForeign(n.exportedDevice(t)) {
 		t.Rmdir(n.dir())
 	}
 }
@@ -162,15 +165,15 @@ type port struct {
 
 func (p port) link() string { return p.dir + "/subsystems/" + p.Param("nqns") }
 
-func (p port) runs(t *configfs.Tree) bool { return t.Has(p.link()) }
+func (p port) isRunning(t *configfs.Tree) bool { return t.Has(p.link()) }
 
-// start links the subsystem last: with that the port listens, and its address is fixed.
+// start links the subsystem last, because that makes the port listen and fixes its address.
 func (p port) start(t *configfs.Tree) {
-	if p.runs(t) {
+	if p.isRunning(t) {
 		return
 	}
 	if served := t.List(p.dir + "/subsystems/*"); len(served) > 0 {
-		t.Fail(fmt.Errorf("the port is taken by %s; give the agent another port_id", served[0]))
+		t.Fail(fmt.Errorf("the port is in use by %s; set a different port_id for the agent", served[0]))
 		return
 	}
 	t.Mkdir(p.dir)
@@ -182,7 +185,7 @@ func (p port) start(t *configfs.Tree) {
 }
 
 func (p port) stop(t *configfs.Tree) {
-	if p.runs(t) {
+	if p.isRunning(t) {
 		t.Unlink(p.link())
 	}
 	if t.Has(p.dir) && !t.Has(p.dir+"/subsystems/*") {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// kernel has folders, links and files by their paths, and makes whatever change it is told.
+// kernel is a fake configfs that stores directories, links and files by path and accepts every change.
 type kernel struct {
 	hostio.Host
 	paths map[string]string
@@ -37,10 +37,10 @@ func (k kernel) ReadFile(_ context.Context, name string) ([]byte, error) {
 func (k kernel) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
 	_, changes, _ := strings.Cut(string(c.Stdin), "\n")
 	for line := range strings.Lines(changes) {
-		words := strings.Split(strings.Trim(line, "' \n"), "' '")
-		switch last := words[len(words)-1]; words[0] {
+		argv := strings.Split(strings.Trim(line, "' \n"), "' '")
+		switch last := argv[len(argv)-1]; argv[0] {
 		case "put":
-			k.paths[words[1]] = last
+			k.paths[argv[1]] = last
 		case "mkdir", "ln":
 			k.paths[last] = ""
 		default:
@@ -64,25 +64,25 @@ func target() []*reactor.Agent {
 		agent("namespace", "nqn=a:nvme:b", "backing_path=/dev/drbd7", "uuid=u", "nguid=g"), agent("port", "nqns=a:nvme:b", "addr=10.0.0.9")}
 }
 
-func served(t *testing.T) kernel {
+func startTarget(t *testing.T) kernel {
 	t.Helper()
 	k := kernel{paths: map[string]string{}}
 	for _, a := range target() {
-		if on, _ := Runs(t.Context(), k, a, ""); on {
-			t.Fatalf("%s runs before its start", a.Type)
+		if running, _ := IsRunning(t.Context(), k, a, ""); running {
+			t.Fatalf("%s is running before Start", a.Type)
 		}
 		if err := Start(t.Context(), k, a, ""); err != nil {
 			t.Fatal(err)
 		}
-		if on, err := Runs(t.Context(), k, a, ""); !on || err != nil {
-			t.Fatalf("%s does not run after its start: %v", a.Type, err)
+		if running, err := IsRunning(t.Context(), k, a, ""); !running || err != nil {
+			t.Fatalf("%s is not running after Start: %v", a.Type, err)
 		}
 	}
 	return k
 }
 
-func TestTargetComesAndGoes(t *testing.T) {
-	k := served(t)
+func TestTargetLifecycle(t *testing.T) {
+	k := startTarget(t)
 	for file, want := range map[string]string{"subsystems/a:nvme:b/attr_serial": "0a", "subsystems/a:nvme:b/namespaces/1/device_uuid": "u",
 		"subsystems/a:nvme:b/namespaces/1/device_nguid": "g", "ports/0/addr_traddr": "10.0.0.9", "ports/0/addr_trsvcid": "4420"} {
 		if got := k.paths[root+"/"+file]; got != want {
@@ -99,8 +99,8 @@ func TestTargetComesAndGoes(t *testing.T) {
 	}
 }
 
-func TestWhatServesSomethingElseStays(t *testing.T) {
-	k := served(t)
+func TestForeignObjectsAreKept(t *testing.T) {
+	k := startTarget(t)
 	before := maps.Clone(k.paths)
 	for _, a := range []*reactor.Agent{agent("namespace", "nqn=a:nvme:b", "backing_path=/dev/drbd8"), agent("port", "nqns=a:nvme:c", "addr=10.0.0.8"),
 		agent("namespace", "nqn=a:nvme:missing", "backing_path=/dev/drbd8")} {
@@ -108,17 +108,17 @@ func TestWhatServesSomethingElseStays(t *testing.T) {
 			t.Errorf("%v was started", a)
 		}
 		if err := Stop(t.Context(), k, a, ""); err != nil || !maps.Equal(before, k.paths) {
-			t.Errorf("%v has changed the kernel: %v, %v", a, k.paths, err)
+			t.Errorf("%v changed the configuration: %v, %v", a, k.paths, err)
 		}
 	}
 }
 
-func TestWhatIsNotUnderstoodIsLeftToTheAgent(t *testing.T) {
+func TestUnsupportedConfigurations(t *testing.T) {
 	k := kernel{paths: map[string]string{"/sys/module/nvmet": ""}}
 	for a, want := range map[*reactor.Agent]bool{target()[0]: true, nil: false, agent("subsystem", "nqn=a", "allowed_initiators=b"): false,
 		agent("subsystem", "nqn=../ports/1"): false, agent("subsystem", "nqn=*"): false, agent("subsystem"): false, agent("port", "nqns=a b"): false} {
-		if does, err := Does(t.Context(), k, a); does != want || err != nil {
-			t.Errorf("%v: %v, %v", a, does, err)
+		if handled, err := Handles(t.Context(), k, a); handled != want || err != nil {
+			t.Errorf("%v: %v, %v", a, handled, err)
 		}
 	}
 }

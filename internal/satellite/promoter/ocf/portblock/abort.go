@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor"
 )
 
-// Opens reports whether an agent opens a port for clients.
-func Opens(a *reactor.Agent) bool {
+// OpensPort reports whether an agent opens a port for clients.
+func OpensPort(a *reactor.Agent) bool {
 	return a != nil && a.Type == "portblock" && a.Param("action") == unblock
 }
 
@@ -26,11 +26,11 @@ func WithoutTickle(a *reactor.Agent) *reactor.Agent {
 	return &out
 }
 
-// Abort resets the connections to the ports that an agent opens; it does nothing for other agents.
-// Closing a port only drops incoming packets: the server could still send an error response, at once
-// or as a retransmission when the address returns to this node.
+// Abort resets the connections to the ports that an agent opens. It does nothing for other agents. Blocking a
+// port only drops incoming packets, so the server could still send an error response, either immediately or
+// as a retransmission when the address returns to this node.
 func Abort(ctx context.Context, h hostio.Host, a *reactor.Agent) error {
-	if !Opens(a) || a.Param("ip") == "" {
+	if !OpensPort(a) || a.Param("ip") == "" {
 		return nil
 	}
 	ip, err := netip.ParseAddr(a.Param("ip"))
@@ -39,12 +39,12 @@ func Abort(ctx context.Context, h hostio.Host, a *reactor.Agent) error {
 	}
 	for number := range strings.SplitSeq(a.Param("portno"), ",") {
 		kill := hostio.Command("ss", "--kill", "-Htn", "src", "["+ip.String()+"]:"+number)
-		if _, err := hostio.Must(ctx, h, kill); err != nil {
+		if _, err := hostio.RunChecked(ctx, h, kill); err != nil {
 			return err
 		}
 	}
-	if left := Clients(ctx, h, a); len(left) > 0 {
-		return fmt.Errorf("%s are still connected; the kernel needs CONFIG_INET_DIAG_DESTROY", strings.Join(left, ", "))
+	if remaining := Clients(ctx, h, a); len(remaining) > 0 {
+		return fmt.Errorf("%s are still connected; the kernel requires CONFIG_INET_DIAG_DESTROY", strings.Join(remaining, ", "))
 	}
 	return nil
 }

@@ -1,0 +1,245 @@
+package backupmanifest
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+)
+
+// Manifest describes a backup. Its fields match LINSTOR's format. Times are in Unix milliseconds.
+type Manifest struct {
+	Resource string `json:"rscName"`
+	Node     string `json:"nodeName"`
+	Started  int64  `json:"startTimestamp"`
+	Finished int64  `json:"finishTimestamp,omitempty"`
+	// BasedOn is the manifest key of the base backup, if this backup is incremental.
+	BasedOn      string            `json:"basedOn,omitempty"`
+	Layers       Layer             `json:"layerData"`
+	Definition   Definition        `json:"rscDfn"`
+	Replica      Replica           `json:"rsc"`
+	LUKS         *LUKS             `json:"luksInfo,omitempty"`
+	Volumes      map[string][]Data `json:"backups"`
+	Cluster      string            `json:"clusterId"`
+	SnapshotUUID string            `json:"snapDfnUuid"`
+	// Holdfast holds Holdfast's extensions, which LINSTOR ignores.
+	Holdfast *Extra `json:"holdfast,omitempty"`
+}
+
+// Data is an object that holds the data of a volume or of one of its auxiliary devices.
+type Data struct {
+	Name     string `json:"name"`
+	Finished int64  `json:"finishedTimestamp"`
+	Node     string `json:"node"`
+}
+
+// Layer is a layer of the replica that was backed up, together with the layers below it.
+type Layer struct {
+	Kind     string        `json:"kind"`
+	Children []Layer       `json:"children"`
+	Suffix   string        `json:"rscNameSuffix"`
+	Volumes  []LayerVolume `json:"volumeList,omitempty"`
+
+	DRBD         *DRBDDefinition `json:"drbdRscDfn,omitempty"`
+	NodeID       *int            `json:"nodeId,omitempty"`
+	PortCount    *int            `json:"portCount,omitempty"`
+	PeerSlots    int             `json:"peerSlots,omitempty"`
+	ALStripes    int             `json:"alStripes,omitempty"`
+	ALStripeSize int             `json:"alStripeSize,omitempty"`
+	Flags        int64           `json:"flags,omitempty"`
+}
+
+// DRBDDefinition holds the DRBD settings of a resource definition.
+type DRBDDefinition struct {
+	Suffix       string `json:"rscNameSuffix"`
+	PeerSlots    int    `json:"peerSlots"`
+	ALStripes    int    `json:"alStripes"`
+	ALStripeSize int    `json:"alStripeSize"`
+	Transport    string `json:"transportType"`
+	Port         *int   `json:"port"`
+}
+
+// LayerVolume is a volume of a layer. Sizes are in KiB.
+type LayerVolume struct {
+	Kind   string `json:"kind"`
+	Number int    `json:"vlmNr"`
+	// Pool, Usable and Allocated are set for the storage layer.
+	Pool              *Pool  `json:"storPoolApi,omitempty"`
+	Usable            int64  `json:"usableSize,omitempty"`
+	Allocated         int64  `json:"allocatedSize,omitempty"`
+	SnapshotUsable    int64  `json:"snapshotUsableSize,omitempty"`
+	SnapshotAllocated int64  `json:"snapshotAllocatedSize,omitempty"`
+	DRBD              *Minor `json:"drbdVlmDfn,omitempty"`
+	// Password is the LUKS passphrase, encrypted with the master key.
+	Password string `json:"encryptedPassword,omitempty"`
+}
+
+// Pool is the storage pool of a volume.
+type Pool struct {
+	Kind     string          `json:"kind"`
+	Name     string          `json:"storPoolName"`
+	Provider v1.ProviderKind `json:"deviceProviderKind"`
+}
+
+// Minor holds the DRBD settings of a volume definition.
+type Minor struct {
+	Suffix string `json:"rscNameSuffix"`
+	Number int    `json:"vlmNr"`
+}
+
+// Definition is the resource definition. Older manifests have a single property map, LegacyProps. LINSTOR
+// adds entries to the maps that it reads, so they must be present even if they are empty.
+type Definition struct {
+	SnapshotProps map[string]string           `json:"snapDfnProps"`
+	Props         map[string]string           `json:"rscDfnProps"`
+	LegacyProps   map[string]string           `json:"props,omitempty"`
+	Flags         int64                       `json:"flags"`
+	Volumes       map[string]VolumeDefinition `json:"vlmDfns"`
+}
+
+// VolumeDefinition is a volume definition.
+type VolumeDefinition struct {
+	SnapshotProps map[string]string `json:"snapVlmDfnProps"`
+	Props         map[string]string `json:"vlmDfnProps"`
+	LegacyProps   map[string]string `json:"props,omitempty"`
+	Flags         int64             `json:"flags"`
+	SizeKiB       int64             `json:"size"`
+}
+
+// Flags of volume definitions.
+const (
+	FlagEncrypted = 1 << 1
+	FlagGross     = 1 << 3
+)
+
+// Replica is the replica that was backed up.
+type Replica struct {
+	SnapshotProps map[string]string        `json:"snapProps"`
+	Props         map[string]string        `json:"rscProps"`
+	Flags         int64                    `json:"flags"`
+	Volumes       map[string]ReplicaVolume `json:"vlms"`
+}
+
+// ReplicaVolume is a volume of a replica.
+type ReplicaVolume struct {
+	SnapshotProps map[string]string `json:"snapVlmProps"`
+	Props         map[string]string `json:"vlmProps"`
+	Flags         int64             `json:"flags"`
+}
+
+// LUKS is the master key of the cluster that created the backup, wrapped with its passphrase.
+type LUKS struct {
+	Key  string `json:"masterPassword"`
+	Hash string `json:"masterCryptHash"`
+	Salt string `json:"masterCryptSalt"`
+	// Derivation names Holdfast's key derivation. Empty means LINSTOR's key derivation.
+	Derivation string `json:"holdfastDerivation,omitempty"`
+}
+
+// Extra holds the information that only Holdfast records.
+type Extra struct {
+	// Sources holds the identities of the source volumes by volume number. Encrypted volumes carry this
+	// identity.
+	Sources map[string]string `json:"sources,omitempty"`
+	// Schedule is the name of the schedule that created the backup.
+	Schedule string `json:"schedule,omitempty"`
+	// Taken is the time of the data in milliseconds, if the snapshot existed before the backup started.
+	Taken int64 `json:"taken,omitempty"`
+	// Parts holds the parts of each object and their checksums.
+	Parts map[string][]Part `json:"parts,omitempty"`
+}
+
+// Part is a part of an object and its SHA-256 checksum.
+type Part struct {
+	Bytes int64  `json:"bytes"`
+	Sum   []byte `json:"sha256"`
+}
+
+// Parse parses a backup manifest.
+func Parse(data []byte) (Manifest, error) {
+	var m Manifest
+	if err := json.Unmarshal(data, &m); err != nil {
+		return m, fmt.Errorf("cannot parse backup manifest: %w", err)
+	}
+	if m.Resource == "" || len(m.Definition.Volumes) == 0 {
+		return m, fmt.Errorf("cannot parse backup manifest: it has no resource name or no volumes")
+	}
+	for nr := range m.Definition.Volumes {
+		if n, err := strconv.Atoi(nr); err != nil || strconv.Itoa(n) != nr {
+			return m, fmt.Errorf("cannot parse backup manifest: %q is not a volume number", nr)
+		}
+	}
+	return m, nil
+}
+
+// DataTime returns the point in time whose data the backup contains, in milliseconds.
+func (m *Manifest) DataTime() int64 {
+	if m.Holdfast != nil && m.Holdfast.Taken != 0 {
+		return m.Holdfast.Taken
+	}
+	return m.Started
+}
+
+// Stack returns the layers of the replica from top to bottom.
+func (m *Manifest) Stack() []v1.LayerType {
+	var out []v1.LayerType
+	for l := &m.Layers; l != nil; l = l.below() {
+		out = append(out, v1.LayerType(strings.ToUpper(l.Kind)))
+	}
+	return out
+}
+
+// below returns the child layer that holds the data. Children for auxiliary devices follow it in the list.
+func (l *Layer) below() *Layer {
+	if len(l.Children) == 0 {
+		return nil
+	}
+	return &l.Children[0]
+}
+
+// Find returns the layer of the given kind, or nil.
+func (m *Manifest) Find(kind v1.LayerType) *Layer {
+	for l := &m.Layers; l != nil; l = l.below() {
+		if strings.EqualFold(l.Kind, string(kind)) {
+			return l
+		}
+	}
+	return nil
+}
+
+// Storage returns the storage-layer device that holds the data of a volume.
+func (m *Manifest) Storage(number int) (LayerVolume, bool) {
+	return m.volume(v1.LayerTypeStorage, number)
+}
+
+// Password returns the encrypted passphrase of a volume, or "" if the volume is not encrypted.
+func (m *Manifest) Password(number int) string {
+	v, _ := m.volume(v1.LayerTypeLuks, number)
+	return v.Password
+}
+
+func (m *Manifest) volume(kind v1.LayerType, number int) (LayerVolume, bool) {
+	if l := m.Find(kind); l != nil {
+		for _, v := range l.Volumes {
+			if v.Number == number {
+				return v, true
+			}
+		}
+	}
+	return LayerVolume{}, false
+}
+
+// Bytes returns the total size of the data objects. It is 0 for backups created by LINSTOR.
+func (m *Manifest) Bytes() (total int64) {
+	if m.Holdfast == nil {
+		return 0
+	}
+	for _, parts := range m.Holdfast.Parts {
+		for _, p := range parts {
+			total += p.Bytes
+		}
+	}
+	return total
+}

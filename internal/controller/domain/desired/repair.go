@@ -1,0 +1,29 @@
+package desired
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// addRepairRequests adds the pending repair requests of r to its instruction, with the peers identified by
+// node ID.
+func addRepairRequests(w *model.World, r *model.Resource, out *link.DRBD) {
+	ids := func(names []string) []int {
+		var list []int
+		for _, n := range names {
+			if o, ok := w.Resources.Get(r.Definition, n); ok && membership.IsMember(o) {
+				list = append(list, o.DRBD.NodeID)
+			}
+		}
+		slices.Sort(list)
+		return list
+	}
+	if r.DRBD.Restart && r.DRBD.RepairRequested != nil {
+		out.Restart = r.DRBD.RepairRequested.UnixNano()
+	}
+	out.MarkUpToDate = r.DRBD.MarkUpToDate
+	out.Reconnect, out.Discard, out.Retract = ids(r.DRBD.Reconnect), ids(r.DRBD.Discard), ids(r.DRBD.RetractDiscard)
+}

@@ -1,0 +1,60 @@
+package membership
+
+import (
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Reason is the reason why two replicas of a resource must not connect.
+type Reason string
+
+// Isolation reasons. Each is described from the point of view of one replica of the pair.
+const (
+	// Connected means that nothing prevents the two replicas from connecting.
+	Connected Reason = ""
+	// NoDRBD means that the replica has no DRBD layer.
+	NoDRBD Reason = "no DRBD"
+	// Leaving means that the replica is being deleted and its node is taking it down.
+	Leaving Reason = "leaving"
+	// Inactive means that a user has deactivated the replica.
+	Inactive Reason = "inactive"
+	// UnknownToPeers means that the replica is joining and some nodes do not have it in their configuration
+	// yet.
+	UnknownToPeers Reason = "not known to all"
+	// NoDisks means that both replicas are diskless, so they have nothing to exchange.
+	NoDisks Reason = "no disks"
+	// NewReplica means that a diskful replica was added while the peer's node was unreachable. Writes on the
+	// peer would not reach the new replica.
+	NewReplica = Reason(model.IsolationNewReplica)
+	// LostDisk means that the replica has become diskless and the peer's node does not know that yet. DRBD on
+	// the peer would count a diskful vote for the replica and could gain quorum for stale data.
+	LostDisk = Reason(model.IsolationLostDisk)
+	// NewDisk means that a disk is being added to the peer and the peer's node does not know that yet. The
+	// replica's node would count the vote of that disk and could gain quorum for stale data.
+	NewDisk = Reason(model.IsolationNewDisk)
+	// OldData means that the replica's disk has failed and the peer may have missed the writes since then.
+	// DRBD would count the vote of the failed disk toward quorum for the peer's data.
+	OldData = Reason(model.IsolationOldData)
+)
+
+// IsolationReason returns the reason why the node of r must not connect to peer, or Connected if it should
+// connect. Two replicas connect only if neither side has a reason for isolation.
+func IsolationReason(r, peer *model.Resource) Reason {
+	switch {
+	case r.DRBD == nil:
+		return NoDRBD
+	case IsLeaving(r):
+		return Leaving
+	case r.Inactive:
+		return Inactive
+	case IsJoining(r):
+		return UnknownToPeers
+	case peer.DRBD != nil && IsFullyDiskless(r) && IsDisklessForPeer(r, peer):
+		return NoDisks
+	}
+	for _, a := range r.DRBD.Membership.Isolated {
+		if a.Node == peer.Node {
+			return Reason(a.Reason)
+		}
+	}
+	return Connected
+}

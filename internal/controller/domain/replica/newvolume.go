@@ -1,0 +1,40 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// CheckNewVolume rejects an additional volume while a diskless Primary is not connected to any diskful
+// replica. DRBD 9.3.3 would not let that node reconnect, for any volume, until the application closes the
+// device: the handshake times out if the node does not have the new volume, and is aborted if the node has
+// the volume but has never seen its data (lab scenario replicated/volume-added-while-cut-off).
+func CheckNewVolume(w *model.World, d *model.Definition) error {
+	all := Replicas(w, d.Name)
+	for _, r := range all {
+		isConnectedDisk := func(o *model.Resource) bool { return HasActiveDisk(o) && areConnected(w, o, r) }
+		// If the resource has failed over, the former Primary has to be demoted anyway.
+		hasTakenOver := func(o *model.Resource) bool { return o != r && IsInUse(w, o) }
+		if !isDisklessPrimary(w, r) || slices.ContainsFunc(all, isConnectedDisk) || slices.ContainsFunc(all, hasTakenOver) {
+			continue
+		}
+		return apierror.New(v1.FailInUse, "Cannot add a volume to resource '%s' at this time.", d.Name).
+			Because("it was last in use on node '%s', which is diskless and not connected to any diskful node; with a new volume, DRBD would not reconnect that node while the resource is in use there", r.Node).
+			Fix("Repeat the command when the nodes are connected (see 'doctor %s') or the resource is no longer in use on that node. If the node is permanently lost, run 'node lost %s'.", d.Name, r.Node).
+			Ref("RscDfn", d.Name).Ref("Node", r.Node)
+	}
+	return nil
+}
+
+// isDisklessPrimary reports whether r was last reported as Primary with no disk attached.
+func isDisklessPrimary(w *model.World, r *model.Resource) bool {
+	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
+	if !ok || st.DRBD == nil || st.DRBD.Role != drbd.RolePrimary {
+		return false
+	}
+	return !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState != drbd.DiskDiskless })
+}

@@ -1,0 +1,67 @@
+package replica
+
+import (
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// quorumAll is the quorum setting that requires the votes of all diskful replicas.
+const quorumAll = "all"
+
+// NodesLosingQuorum returns the nodes that would lose quorum if they counted the disk of r now. These nodes
+// are not connected to r, and DRBD counts a configured disk whether or not it is present. Nodes that have not
+// reported their state are not included.
+func NodesLosingQuorum(w *model.World, r *model.Resource) []string {
+	return nodesLosingQuorum(w, r, false)
+}
+
+// NodesAtRiskOfLosingQuorum is like NodesLosingQuorum, but assumes that every offline node has failed. DRBD
+// detects a failed peer only after the ping timeout and reports the connection as established until then.
+func NodesAtRiskOfLosingQuorum(w *model.World, r *model.Resource) []string {
+	return nodesLosingQuorum(w, r, true)
+}
+
+func nodesLosingQuorum(w *model.World, r *model.Resource, assumeOfflineFailed bool) []string {
+	d, ok := w.Definitions.Get(r.Definition)
+	if !ok {
+		return nil
+	}
+	quorum, _ := w.Prop(d, KeyQuorum)
+	if quorum != drbd.QuorumMajority && quorum != quorumAll {
+		return nil
+	}
+	rs := Replicas(w, r.Definition)
+	var out []string
+	for _, o := range rs {
+		diskfulPeer := o.Node != r.Node && HasActiveDisk(o) && !membership.IsJoining(o)
+		if !diskfulPeer || !IsUpWithoutPeer(w, o.Definition, o.Node, r.Node) {
+			continue
+		}
+		if quorum == quorumAll || losesMajority(w, rs, o, r, assumeOfflineFailed) {
+			out = append(out, o.Node)
+		}
+	}
+	return out
+}
+
+// losesMajority reports whether o has no majority if the absent disk is counted. With exactly half of the
+// votes, a tiebreaker can preserve quorum but never restore it. The result is false while o has not reported
+// its connection state for some peer.
+func losesMajority(w *model.World, rs []*model.Resource, o, absent *model.Resource, assumeOfflineFailed bool) bool {
+	voters, present := 2, 1
+	for _, p := range rs {
+		if p == o || p == absent || !membership.HasDiskVote(p) {
+			continue
+		}
+		voters++
+		switch {
+		case assumeOfflineFailed && !w.Online(p.Node):
+		case IsConnected(w, o.Definition, o.Node, p.Node):
+			present++
+		case !p.Inactive && !IsDisconnected(w, o.Definition, o.Node, p.Node):
+			return false
+		}
+	}
+	return 2*present <= voters
+}

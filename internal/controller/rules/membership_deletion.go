@@ -1,0 +1,128 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/membership"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// setDeletionDeferred defers the deletion of a replica, so that it keeps running as before, or ends the
+// deferral. The satellite also checks with DRBD before it releases a disk, but after a reboot DRBD knows
+// nothing about a replica that is supposed to be down.
+func setDeletionDeferred(tx *model.Tx, r *model.Resource, deferred bool) {
+	m := r.DRBD.Membership
+	switch wasDeferred := m.Stage == model.StageDeletionDeferred; {
+	case deferred && !wasDeferred:
+		m.Stage = model.StageDeletionDeferred
+		next := *r
+		next.Inactive = false // only a running replica can be a sync source
+		storeMembership(tx, &next, m)
+	case !deferred && wasDeferred:
+		m.Stage = model.StageMember
+		storeMembership(tx, r, m)
+	}
+}
+
+// mustDeferDeletion reports whether the deletion of a replica has to wait, because no remaining replica is
+// known to have its data or because another node's quorum depends on its vote. It never waits if the entire
+// definition is being deleted.
+func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) bool {
+	if r.Deleting == nil || d.Deleting != nil {
+		return false
+	}
+	if r.Inactive && !replica.IsDeletionBlocked(tx.World, r) || membership.IsExcluded(r) {
+		return false
+	}
+	if r.Diskless != model.Diskful {
+		return len(replica.NodesNeedingVote(tx.World, r)) > 0
+	}
+	others, volumes := remainingDiskful(tx, r), volumesWithData(d, r)
+	if len(others) == 0 || len(volumes) == 0 || slices.ContainsFunc(others, func(o *model.Resource) bool { return hasAllData(tx, r, o, volumes) }) {
+		return false
+	}
+	st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)
+	switch {
+	case !ok || st.DRBD == nil || !tx.Online(r.Node):
+		storageMissing := ok && st.Problem != nil && st.Problem.RetCode.Number() == v1.FailNotFoundVolume.Number()
+		if membership.IsDeletionDeferred(r) && !storageMissing {
+			return true
+		}
+		return isJustDeleted(tx, r) && !slices.ContainsFunc(others, func(o *model.Resource) bool { return mayHaveLatestData(tx, r, o, volumes) })
+	case st.DRBD.DiskKept:
+		return true
+	}
+	canReconnect := slices.ContainsFunc(others, func(o *model.Resource) bool { return !isStandAloneTo(st, o) })
+	return membership.IsDeletionDeferred(r) && canReconnect && mayHaveValidData(st, volumes)
+}
+
+// isJustDeleted reports whether the deletion of a replica was requested in this transaction.
+func isJustDeleted(tx *model.Tx, r *model.Resource) bool {
+	previous, ok := tx.Base().Resources.Get(r.Definition, r.Node)
+	return ok && previous.UUID == r.UUID && previous.Deleting == nil
+}
+
+// remainingDiskful returns the diskful replicas that remain after r is deleted and can receive its data.
+// Inactive replicas cannot receive data.
+func remainingDiskful(tx *model.Tx, r *model.Resource) []*model.Resource {
+	return slices.DeleteFunc(replicas(tx, r.Definition), func(o *model.Resource) bool {
+		active := o.Deleting == nil && !o.Inactive && o.DRBD != nil
+		diskful := o.Diskless == model.Diskful || o.Toggle == model.ToggleAdding
+		return !active || !diskful
+	})
+}
+
+// volumesWithData returns the numbers of the replica's volumes that have been initialized.
+func volumesWithData(d *model.Definition, r *model.Resource) []int {
+	var out []int
+	for _, v := range r.Volumes {
+		if vd, ok := d.Volume(v.Number); ok && vd.Deleting == nil && vd.Initialized {
+			out = append(out, v.Number)
+		}
+	}
+	return out
+}
+
+// hasAllData reports whether o is known to have all the data of r, which is being deleted. o must be
+// UpToDate, and must be connected to r if r is up, or must have been connected when r last reported.
+func hasAllData(tx *model.Tx, r, o *model.Resource, volumes []int) bool {
+	return hasDiskStates(tx, o, volumes, drbd.DiskUpToDate) && !replica.IsUpWithoutPeer(tx.World, r.Definition, r.Node, o.Node) &&
+		!replica.IsDisconnected(tx.World, r.Definition, r.Node, o.Node)
+}
+
+// mayHaveLatestData reports whether o may have the latest data, as far as the controller knows.
+func mayHaveLatestData(tx *model.Tx, r, o *model.Resource, volumes []int) bool {
+	return hasDiskStates(tx, o, volumes, drbd.DiskUpToDate, drbd.DiskConsistent) && !replica.IsDisconnected(tx.World, r.Definition, r.Node, o.Node)
+}
+
+// hasDiskStates reports whether the node of o is online and reports one of the given disk states for each of
+// the volumes.
+func hasDiskStates(tx *model.Tx, o *model.Resource, volumes []int, states ...string) bool {
+	st, ok := tx.ResourceStatus.Get(o.Definition, o.Node)
+	return ok && tx.Online(o.Node) && !slices.ContainsFunc(volumes, func(n int) bool {
+		v, reported := st.Volume(n)
+		return !reported || !slices.Contains(states, v.DiskState)
+	})
+}
+
+// mayHaveValidData reports whether any of the volumes is UpToDate or in a state that DRBD has not resolved
+// yet.
+func mayHaveValidData(st *model.ResourceStatus, volumes []int) bool {
+	invalid := []string{drbd.DiskOutdated, drbd.DiskInconsistent, drbd.DiskDiskless, drbd.DiskFailed}
+	return slices.ContainsFunc(volumes, func(n int) bool {
+		v, reported := st.Volume(n)
+		return !reported || !slices.Contains(invalid, v.DiskState)
+	})
+}
+
+// isStandAloneTo reports whether st shows a StandAlone connection to o. The data of the two replicas has then
+// diverged or will never be compared, and by deleting the replica the user has chosen which data to keep.
+func isStandAloneTo(st *model.ResourceStatus, o *model.Resource) bool {
+	return slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
+		return model.Key(l.Peer) == model.Key(o.Node) && l.State == drbd.StandAlone
+	})
+}

@@ -1,0 +1,229 @@
+package satlink
+
+import (
+	"context"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// KeyUname is the node property that holds the host name.
+const KeyUname = "NodeUname"
+
+func hostInfo(w wire.Welcome) *model.HostInfo {
+	h := &model.HostInfo{Session: w.Session, Uname: w.Uname, OS: w.OS, Version: w.Program, Providers: w.Providers, Layers: w.Layers,
+		UnsupportedProviders: w.UnsupportedProviders, UnsupportedLayers: w.UnsupportedLayers, Warnings: w.Warnings, Crypto: w.Crypto, Versions: w.Versions, Plaintext: w.Plain, Leftovers: w.Running,
+		LayerSet: map[v1.LayerType]bool{}, ProviderSet: map[v1.ProviderKind]bool{}, UnsupportedReasons: map[string]string{}}
+	for _, l := range w.Layers {
+		h.LayerSet[l] = true
+	}
+	for _, p := range w.Providers {
+		h.ProviderSet[p] = true
+	}
+	for _, m := range []map[string][]string{w.UnsupportedProviders, w.UnsupportedLayers} {
+		for kind, why := range m {
+			h.UnsupportedReasons[kind] = strings.Join(why, "; ")
+		}
+	}
+	return h
+}
+
+// setState records the state of the connection. If host is nil, the previous host information is kept.
+func (s *session) setState(ctx context.Context, c connStatus, host *model.HostInfo) {
+	attempts := s.attempts
+	s.record(ctx, "connection state", func(tx *model.Tx) error {
+		n, ok := tx.Nodes.Get(s.node.Name)
+		if !ok {
+			return nil
+		}
+		if host != nil {
+			host = filterLeftovers(tx, n.Name, host)
+		}
+		next := model.NodeStatus{Node: n.Name, State: c.state, Reason: c.reason, Correction: c.fix, Since: tx.Now, Attempts: attempts, Host: host}
+		if old, ok := tx.NodeStatus.Get(n.Name); ok {
+			if old.State == c.state {
+				next.Since = old.Since
+			}
+			if host == nil {
+				next.Host = old.Host
+			} else if old.Host != nil && old.Host.Session != host.Session {
+				invalidateReports(tx, n.Name)
+			}
+		}
+		tx.SetNodeStatus(&next)
+		if host != nil && host.Uname != "" && n.Props[KeyUname] != host.Uname {
+			setUname(tx, n, host.Uname)
+		}
+		return nil
+	})
+	s.m.cfg.Log.Info("satellite connection changed", "node", s.node.Name, "state", c.state, "reason", c.reason)
+}
+
+// filterLeftovers removes the cluster's own resources from the DRBD resources that run on a host, and adds a
+// warning about the remaining ones.
+func filterLeftovers(tx *model.Tx, node string, host *model.HostInfo) *model.HostInfo {
+	own := map[string]bool{}
+	for r := range tx.ResourcesOn(node) {
+		own[model.Key(r.Definition)] = true
+	}
+	next := *host
+	next.Leftovers = slices.DeleteFunc(slices.Clone(host.Leftovers), func(r wire.DRBDRunning) bool { return own[model.Key(r.Name)] })
+	if text := render.Leftovers(next.Leftovers); text != "" {
+		next.Warnings = append(slices.Clone(host.Warnings), text)
+	}
+	return &next
+}
+
+// invalidateReports resets the status that the satellite reported before its restart, because a reboot may
+// have removed the devices. Sizes are kept, since the space is still in use.
+func invalidateReports(tx *model.Tx, node string) {
+	for _, r := range slices.Collect(tx.ResourcesOn(node)) {
+		st, ok := tx.ResourceStatus.Get(r.Definition, node)
+		if !ok {
+			continue
+		}
+		next := *st
+		if st.DRBD != nil {
+			report := *st.DRBD
+			report.ConfigApplied, next.DRBD = false, &report
+		}
+		next.Volumes = slices.Clone(st.Volumes)
+		for i := range next.Volumes {
+			if next.Volumes[i].DiskState == drbd.DiskFailed {
+				next.Volumes[i].DiskState = "" // the disk may have been repaired
+			}
+		}
+		next.Progress, next.Activity, next.Problem, next.Since = model.ProgressWorking, "the satellite has restarted and is scanning its devices", nil, tx.Now
+		tx.SetResourceStatus(&next)
+	}
+}
+
+func setUname(tx *model.Tx, n *model.Node, uname string) {
+	next := *n
+	next.Props = map[string]string{KeyUname: uname}
+	for k, v := range n.Props {
+		if k != KeyUname {
+			next.Props[k] = v
+		}
+	}
+	tx.PutNode(&next)
+}
+
+// applyReport stores a satellite's report as status.
+func (s *session) applyReport(ctx context.Context, rep wire.Report) {
+	for _, e := range rep.Errors {
+		if s.m.cfg.Failed != nil {
+			s.m.cfg.Failed(s.node.Name, e)
+		}
+	}
+	if len(rep.Pools)+len(rep.Resources) == 0 {
+		return
+	}
+	s.record(ctx, "report", func(tx *model.Tx) error {
+		for _, p := range rep.Pools {
+			applyPoolReport(tx, s.node.Name, p)
+		}
+		for _, r := range rep.Resources {
+			if definition, isSnapshots := wire.ParseInstructionName(r.Name); isSnapshots {
+				applySnapshotReport(tx, s.node.Name, definition, r)
+				continue
+			}
+			applyResourceReport(tx, s.node.Name, r)
+		}
+		return nil
+	})
+}
+
+// recordRetryDelay is the delay before a failed status update is retried.
+const recordRetryDelay = time.Second
+
+// record applies a status update. The rules may turn it into a durable change, which can fail. The satellite
+// does not repeat its reports, so record retries until it succeeds.
+func (s *session) record(ctx context.Context, op string, fn func(*model.Tx) error) {
+	for {
+		_, err := s.m.cfg.Engine.Do(ctx, "satellite "+s.node.Name, fn)
+		if err == nil || ctx.Err() != nil || s.m.cfg.Engine.Deposed() {
+			return
+		}
+		s.m.cfg.Log.Error("failed to record a satellite's status", "op", op, "node", s.node.Name, "err", err)
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(recordRetryDelay):
+		}
+	}
+}
+
+func applyPoolReport(tx *model.Tx, node string, p wire.PoolReport) {
+	pool, ok := tx.Pools.Get(node, p.Name)
+	if !ok {
+		return
+	}
+	if p.Problem == nil && p.Identity != "" && pool.Props[model.KeyPoolIdentity] == "" {
+		next := *pool
+		next.Props = maps.Clone(pool.Props)
+		if next.Props == nil {
+			next.Props = map[string]string{}
+		}
+		next.Props[model.KeyPoolIdentity] = p.Identity
+		tx.PutPool(&next)
+	}
+	next := model.PoolStatus{Node: node, Pool: p.Name, Known: p.Problem == nil, FreeKiB: p.FreeKiB, TotalKiB: p.TotalKiB,
+		DataPercent: p.DataPercent, MetaPercent: p.MetaPercent, GranularityKiB: p.GranularityKiB,
+		MinIOSizeBytes: p.MinIOSizeBytes, FullCopyReason: p.FullCopyReason, Leftovers: p.Leftovers, Problem: p.Problem,
+		Degraded: p.Degraded}
+	if old, ok := tx.PoolStatus.Get(node, p.Name); !ok || !reflect.DeepEqual(*old, next) {
+		tx.SetPoolStatus(&next)
+	}
+}
+
+func applySnapshotReport(tx *model.Tx, node, definition string, r wire.ResourceReport) {
+	if _, has := desired.Snapshots(tx.World, definition, node); !has {
+		return
+	}
+	tx.SetSnapshotStatus(&model.SnapshotStatus{Definition: definition, Node: node, Fingerprint: r.Fingerprint,
+		Progress: model.Progress(r.Progress), Problem: r.Problem, Snapshots: r.Snapshots})
+}
+
+func applyResourceReport(tx *model.Tx, node string, r wire.ResourceReport) {
+	if _, ok := tx.Resources.Get(r.Name, node); !ok {
+		return
+	}
+	next := model.ResourceStatus{Definition: r.Name, Node: node, Fingerprint: r.Fingerprint,
+		Progress: model.Progress(r.Progress), Activity: r.Activity, Problem: r.Problem, InUse: r.InUse, DRBD: r.DRBD, Since: tx.Now}
+	for _, v := range r.Volumes {
+		vs := model.VolumeStatus{Number: v.Number, DevicePath: v.DevicePath, AllocatedKiB: v.AllocatedKiB,
+			UsableKiB: v.UsableKiB, DiskState: v.DiskState, Deleted: v.Deleted, Dropped: v.Dropped, FileSystem: v.FileSystem, Identity: v.Identity, DRBD: v.DRBD}
+		for _, l := range v.Layers {
+			vs.Layers = append(vs.Layers, model.LayerStatus(l))
+		}
+		next.Volumes = append(next.Volumes, vs)
+	}
+	if r.InUse != nil && *r.InUse {
+		next.InUseSince = &tx.Now
+	}
+	old, known := tx.ResourceStatus.Get(r.Name, node)
+	next.StandAloneSince = standAloneSince(old, r.DRBD, tx.Now)
+	next.LinkDownSince, next.LinkDownOverdue = linkDown(old, r.DRBD, tx.Now)
+	if known {
+		if old.Progress == next.Progress {
+			next.Since = old.Since
+		}
+		if next.InUseSince != nil && old.InUseSince != nil {
+			next.InUseSince = old.InUseSince
+		}
+		if reflect.DeepEqual(*old, next) {
+			return
+		}
+	}
+	tx.SetResourceStatus(&next)
+}

@@ -1,0 +1,183 @@
+package server
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/rest"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/all"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/webui"
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/controller/errorreport"
+	"github.com/holdfast-storage/holdfast/internal/controller/metrics"
+	"github.com/holdfast-storage/holdfast/internal/controller/rules"
+	"github.com/holdfast-storage/holdfast/internal/controller/runner/backuprunner"
+	"github.com/holdfast-storage/holdfast/internal/controller/runner/filerunner"
+	"github.com/holdfast-storage/holdfast/internal/controller/runner/gatewayrunner"
+	"github.com/holdfast-storage/holdfast/internal/controller/runner/snapshotrunner"
+	"github.com/holdfast-storage/holdfast/internal/controller/satlink"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
+	"github.com/holdfast-storage/holdfast/internal/platform/entropy"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping/s3"
+)
+
+// assemble acquires the lease as holder and connects the components.
+func assemble(ctx context.Context, cfg Config, db store.Store, holder string) (*Controller, error) {
+	changeLog := newChangeLog(cfg)
+	eng, err := openEngine(ctx, cfg, db, holder, changeLog)
+	if err != nil {
+		return nil, err
+	}
+	host, _ := os.Hostname()
+	reports, err := errorreport.Open(cfg.LogDir, host, "Controller", cfg.Version.Version, time.Now)
+	if err != nil {
+		return nil, err
+	}
+	reportBad(reports, eng.BadRecords())
+	network := &satlink.Dialer{Engine: eng, Special: cfg.Special, UserTLS: cfg.SatelliteTLS, JoinToken: cfg.JoinToken, Now: time.Now, Log: cfg.Log}
+	dial := cfg.Dial
+	if dial == nil {
+		dial = network.Dial
+	}
+	id := clusterID(eng)
+	collector := metrics.New(eng, reports, cfg.Version)
+	links := satlink.New(satlink.Config{Engine: eng, Dial: dial, Log: cfg.Log, Now: time.Now,
+		Cluster: id, Controller: holder, Program: cfg.Version.Version, Observe: collector.ObserveLink, Failed: reports.AddRemote})
+	c := &Controller{cfg: cfg, db: db, eng: eng, links: links, changeLog: changeLog, cluster: id}
+	c.addRunners()
+	if err := c.addAPI(reports, collector, network); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// addRunners creates the background workers that drive operations on the satellites.
+func (c *Controller) addRunners() {
+	if c.cfg.Remote == nil {
+		c.cfg.Remote = func(r wire.Remote) (shipping.Store, error) { return s3.New(r) }
+	}
+	eng, peer, fence, log := c.eng, c.links.Peer, c.links.Fence, c.cfg.Log
+	c.targets = gatewayrunner.New(gatewayrunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
+	c.files = filerunner.New(filerunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
+	c.snapshots = snapshotrunner.New(snapshotrunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
+	c.backups = backuprunner.New(backuprunner.Config{Engine: eng, Peer: peer, Fence: fence, Snapshots: c.snapshots, Open: c.cfg.Remote, Cluster: clusters{c.cfg.Clusters}.open, Log: log})
+}
+
+// addAPI creates the REST API and the web UI, which serves as the handler for both.
+func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Collector, network *satlink.Dialer) error {
+	cfg := c.cfg
+	auth, err := authn.New(cfg.Access, c.eng.World, time.Now)
+	if err != nil {
+		return err
+	}
+	writeAudit, err := openAuditLog(cfg)
+	if err != nil {
+		return err
+	}
+	api := rest.New(rest.Config{Engine: c.eng, Door: auth, Audit: writeAudit, Satellites: c.links, Routes: all.Routes(), Reports: reports, Log: cfg.Log, Now: time.Now,
+		Version: cfg.Version, Settings: cfg.Settings, SetLogLevel: func(l v1.LogLevel) { setLevel(cfg.Level, l) }, LogLevel: levelOf(cfg.Level),
+		Invite: network.NewJoinToken, Compare: c.links.Compare, JoinToken: cfg.JoinToken, Wait: cfg.Wait, Snapshots: c.snapshots, Reach: remoteCheck(cfg.Remote), Meet: clusters{cfg.Clusters}.discover, Catalogue: c.backups.Catalogue,
+		Files: c.files, Export: exporter(cfg, c.db, c.eng),
+		CopyDir: cfg.BackupDir, LogDir: cfg.LogDir, RecentLog: recent(cfg.Recent), Targets: c.targets, TargetRoutes: gateway.Routes(), Metrics: collector.Handler(), Observe: collector.Observe})
+	site, err := webui.New(webui.Config{GUI: guiFS(cfg.GUI), State: c.eng, API: api, Progress: c.backups.Progress, Passwords: cfg.Access.Directory != nil, Reader: readOnlyCheck(auth), Version: cfg.Version, Log: cfg.Log, Now: time.Now})
+	if err != nil {
+		return err
+	}
+	c.eng.Listen(site.Notice)
+	c.api, c.endpoints = site, api.Calls()
+	return nil
+}
+
+// exporter returns the function that exports the database, or nil if exports are disabled.
+func exporter(cfg Config, db store.Store, eng *engine.Engine) rest.Exporter {
+	if cfg.Export == nil {
+		return nil
+	}
+	return func(ctx context.Context, w io.Writer) error { return cfg.Export(ctx, db, eng.Epoch(), w) }
+}
+
+// guiFS returns the directory of LINBIT's GUI, which may be installed after the controller has started.
+func guiFS(folder string) fs.FS {
+	if folder == "" {
+		return nil
+	}
+	return os.DirFS(folder)
+}
+
+// reportBad creates an error report for the records that could not be read from the database.
+func reportBad(reports *errorreport.Store, bad []store.Bad) {
+	if len(bad) == 0 {
+		return
+	}
+	var lines []string
+	for _, b := range bad {
+		// A report about the entire database has no kind and key.
+		lines = append(lines, strings.TrimPrefix(strings.TrimSpace(b.Kind+" "+b.Key)+": "+b.Why, ": "))
+	}
+	reports.Add("open the database", "", fmt.Errorf("the database is damaged or incomplete; readable records are served and the others are quarantined (see 'holdfast-controller db check'): %s", lines[0]), strings.Join(lines, "\n"))
+}
+
+// newChangeLog returns the change log, or nil if automatic backups are disabled.
+func newChangeLog(cfg Config) *pitr.Diary {
+	if cfg.BackupDir == "" || cfg.BackupInterval <= 0 || cfg.Export == nil {
+		return nil
+	}
+	return &pitr.Diary{Dir: cfg.BackupDir, Log: cfg.Log}
+}
+
+func openEngine(ctx context.Context, cfg Config, db store.Store, holder string, changeLog *pitr.Diary) (*engine.Engine, error) {
+	ecfg := engine.Config{Store: db, Holder: holder, Rules: rules.All(), Log: cfg.Log, Now: time.Now,
+		NewUUID: uuid.NewString, Secret: newSharedSecret, Random: entropy.Bytes, LeaseTTL: cfg.leaseTTL()}
+	if changeLog != nil {
+		ecfg.Stored = func(rev uint64, changes []store.Change) { changeLog.Note(rev, time.Now(), changes) }
+	}
+	for {
+		eng, err := engine.Open(ctx, ecfg)
+		if !errors.Is(err, store.ErrHeld) {
+			return eng, err
+		}
+		if released, ferr := resignDead(ctx, db); released || ferr != nil {
+			if ferr != nil {
+				return nil, ferr
+			}
+			continue
+		}
+		// A controller that was killed on another host leaves its lease behind until it expires.
+		cfg.Log.Warn("another controller holds the database lease; waiting for it to expire", "err", err)
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(leaseTTL / 3):
+		}
+	}
+}
+
+// resignDead releases the lease of a controller that was killed on this host, if the store can detect that.
+func resignDead(ctx context.Context, db store.Store) (bool, error) {
+	if s, ok := db.(interface {
+		ResignDead(context.Context) (bool, error)
+	}); ok {
+		return s.ResignDead(ctx)
+	}
+	return false, nil
+}
+
+// newSharedSecret returns a DRBD shared secret: 15 random bytes, encoded as 20 characters.
+func newSharedSecret() string {
+	return base64.StdEncoding.EncodeToString(entropy.Bytes(15))
+}

@@ -1,0 +1,98 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
+	"github.com/holdfast-storage/holdfast/internal/platform/certs"
+)
+
+// autoHTTPS is an HTTPS listener with a self-signed certificate, beside plain HTTP. It is used if the user
+// has not configured HTTPS, because some clients send their token only over HTTPS.
+type autoHTTPS struct {
+	listener net.Listener
+	tls      *tls.Config
+}
+
+// listenAutoHTTPS opens the listener. It returns nil if that is disabled or fails, since the API remains
+// available over HTTP.
+func listenAutoHTTPS(cfg Config) *autoHTTPS {
+	if cfg.OfferHTTPS == "" || cfg.TokenFile == "" {
+		return nil
+	}
+	file := filepath.Join(filepath.Dir(cfg.TokenFile), "https.pem")
+	err := ensureCertificate(file)
+	var o autoHTTPS
+	if err == nil {
+		o.tls, err = certs.Server(certs.Files{Certificate: file, Key: file}, tls.VersionTLS12, cfg.Log)
+	}
+	if err == nil {
+		o.listener, err = cfg.Ports.listen(cfg.OfferHTTPS)
+	}
+	if err != nil {
+		cfg.Log.Warn("cannot listen for HTTPS; the Python client sends its token only over HTTPS", "err", err)
+		return nil
+	}
+	return &o
+}
+
+// ensureCertificate creates this host's self-signed certificate if it does not exist.
+func ensureCertificate(file string) error {
+	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	host, err := os.Hostname()
+	if err != nil {
+		return fmt.Errorf("cannot determine the host name: %w", err)
+	}
+	text, err := certs.SelfSigned(host, time.Now())
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(file, text)
+}
+
+// serve serves the listener, if there is one.
+func (o *autoHTTPS) serve(ctx context.Context, g *errgroup.Group, cfg Config, h http.Handler, endStreams func()) {
+	if o != nil {
+		cfg.Ready = nil
+		serve(ctx, g, cfg, o.listener, o.tls, h, endStreams)
+	}
+}
+
+// close closes a listener that was never served.
+func (o *autoHTTPS) close() error {
+	if o == nil {
+		return nil
+	}
+	return o.listener.Close()
+}
+
+// redirectPythonClient redirects the Python client from HTTP to HTTPS. Other clients are not redirected,
+// because most of them reject a self-signed certificate. The Python client is recognized by its first
+// request: it asks for the version, without a User-Agent and without accepting compression.
+func (o *autoHTTPS) redirectPythonClient(plain http.Handler) http.Handler {
+	if o == nil {
+		return plain
+	}
+	_, port, _ := net.SplitHostPort(o.listener.Addr().String())
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		looksLikePython := r.UserAgent() == "" && r.Header.Get("Accept-Encoding") == "identity"
+		if r.URL.Path == "/v1/controller/version" && looksLikePython && r.Header.Get(headerFrom) == "" {
+			redirect(w, r, port)
+			return
+		}
+		plain.ServeHTTP(w, r)
+	})
+}

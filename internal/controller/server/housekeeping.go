@@ -1,0 +1,123 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/maintenance"
+	"github.com/holdfast-storage/holdfast/internal/controller/rules"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
+	"github.com/holdfast-storage/holdfast/internal/controller/status/space"
+	"github.com/holdfast-storage/holdfast/internal/controller/store/pitr"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/rollback"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// housekeepingInterval is the time between two rounds of housekeeping. Every retryRounds rounds, placements
+// that failed earlier are retried.
+const (
+	housekeepingInterval = 10 * time.Second
+	retryRounds          = 6
+)
+
+// housekeeping periodically runs the work that no request or report triggers.
+func (c *Controller) housekeeping(ctx context.Context) {
+	t := time.NewTicker(housekeepingInterval)
+	defer t.Stop()
+	for round := 1; ; round++ {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+		retry := round%retryRounds == 0
+		c.runMaintenance(ctx, retry)
+		c.continueRollbacks(ctx)
+		if retry {
+			c.backUpDatabase(ctx)
+		}
+		c.recordSpace(ctx)
+		c.markOverdueLinks(ctx)
+	}
+}
+
+// markOverdueLinks turns replication links that stay down into alerts.
+func (c *Controller) markOverdueLinks(ctx context.Context) {
+	if len(alerts.OverdueLinks(c.eng.World(), time.Now())) == 0 {
+		return
+	}
+	if _, err := c.eng.Do(ctx, "", alerts.MarkOverdueLinks); err != nil && ctx.Err() == nil {
+		c.cfg.Log.Error("failed to mark replication links as down", "err", err)
+	}
+}
+
+// recordSpace records the usage of the storage pools once an hour. The change has no actor, so it does not
+// appear in the journal.
+func (c *Controller) recordSpace(ctx context.Context) {
+	if !space.IsDue(c.eng.World(), time.Now()) {
+		return
+	}
+	if _, err := c.eng.Do(ctx, "", func(tx *model.Tx) error { space.Record(tx); return nil }); err != nil && ctx.Err() == nil {
+		c.cfg.Log.Error("failed to record storage pool usage", "err", err)
+	}
+}
+
+// runMaintenance runs the maintenance tasks that are due. It tries them in a preview first, so that requests
+// are not delayed if there is nothing to do.
+func (c *Controller) runMaintenance(ctx context.Context, retry bool) {
+	var done []string
+	due := func(tx *model.Tx) error {
+		done = maintenance.RunDue(tx)
+		if retry {
+			rules.Retry(tx)
+		}
+		return nil
+	}
+	tx, err := c.eng.Preview("housekeeping", due)
+	if err == nil && !tx.Durable() {
+		return
+	}
+	if err == nil {
+		_, err = c.eng.Do(ctx, "housekeeping", due)
+	}
+	if err != nil && ctx.Err() == nil {
+		c.cfg.Log.Error("automatic maintenance failed", "err", err)
+		return
+	}
+	for _, action := range done {
+		c.cfg.Log.Info("automatic maintenance", "action", action)
+	}
+}
+
+// continueRollbacks continues the rollbacks whose clients no longer wait. An error here concerns the
+// database, not the rollback, so the next round retries.
+func (c *Controller) continueRollbacks(ctx context.Context) {
+	for d := range c.eng.World().Definitions.All {
+		if d.Rollback == nil {
+			continue
+		}
+		next := func(tx *model.Tx) error { _, err := rollback.Continue(tx, d.Name); return err }
+		if tx, err := c.eng.Preview("housekeeping", next); err == nil && !tx.Durable() {
+			continue
+		}
+		if _, err := c.eng.Do(ctx, "housekeeping", next); err != nil && ctx.Err() == nil {
+			c.cfg.Log.Error("cannot continue a rollback", "res", d.Name, "snapshot", d.Rollback.Snapshot, "err", err)
+		}
+	}
+}
+
+// backUpDatabase writes the database backups that are due.
+func (c *Controller) backUpDatabase(ctx context.Context) {
+	export := exporter(c.cfg, c.db, c.eng)
+	if export == nil {
+		return
+	}
+	for _, archive := range c.cfg.Archives {
+		name, err := pitr.Keeper{Archive: archive, Every: c.cfg.BackupInterval, Keep: c.cfg.BackupKeep, Export: export}.Once(ctx, time.Now())
+		if err != nil && ctx.Err() == nil {
+			c.cfg.Log.Error("database backup failed", "err", err)
+		} else if name != "" {
+			c.cfg.Log.Info("database backup written", "path", name)
+		}
+	}
+}

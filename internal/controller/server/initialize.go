@@ -1,0 +1,93 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/definition"
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/shared/link/pki"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// The UUIDs of the default objects are the same in every cluster, and clients know them.
+const (
+	uuidDefaultPool  = "f51611c6-528f-4793-a87a-866d09e6733a"
+	uuidDisklessPool = "622807eb-c8c4-44f0-b03d-a08173c8fa1b"
+	keyClusterID     = "Cluster/LocalID"
+)
+
+// initialize creates the objects of a new cluster.
+func initialize(ctx context.Context, eng *engine.Engine, cluster string) error {
+	fresh := eng.World().Props()[keyClusterID] == ""
+	if !fresh && !needsNewAuthority(eng.World()) {
+		return nil
+	}
+	authority, err := newAuthority()
+	if err != nil {
+		return err
+	}
+	_, err = eng.Do(ctx, "first start", func(tx *model.Tx) error {
+		if needsNewAuthority(tx.World) {
+			tx.SetAuthority(authority)
+		}
+		if !fresh {
+			return nil
+		}
+		tx.SetController(&model.Controller{Props: map[string]string{
+			keyClusterID:                             cluster,
+			"DrbdOptions/auto-quorum":                "io-error",
+			"DrbdOptions/auto-add-quorum-tiebreaker": "True",
+			"DrbdOptions/auto-diskful-allow-cleanup": "True",
+			"DrbdOptions/AutoEvictAllowEviction":     "True",
+			"DrbdOptions/auto-verify-algo-allowed-list": "crct10dif-pclmul;crct10dif-generic;sha384-generic;" +
+				"sha512-generic;sha256-generic;md5-generic",
+		}})
+		for name, id := range map[string]string{model.DefaultPool: uuidDefaultPool, model.DefaultDisklessPool: uuidDisklessPool} {
+			if _, ok := tx.PoolDefinitions.Get(name); !ok {
+				tx.PutPoolDefinition(&model.PoolDefinition{Name: name, UUID: id})
+			}
+		}
+		definition.EnsureDefaultGroup(tx)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("cannot initialize the cluster: %w", err)
+	}
+	return nil
+}
+
+// needsNewAuthority reports whether a CA must be created. If nodes already have certificates, a missing CA
+// was lost with a part of the database, and the nodes would not accept a new one.
+func needsNewAuthority(w *model.World) bool {
+	if w.Authority() != nil {
+		return false
+	}
+	for n := range w.Nodes.All {
+		if n.Identity != "" {
+			return false
+		}
+	}
+	return true
+}
+
+func newAuthority() (*model.Authority, error) {
+	a, err := pki.NewAuthority(time.Now())
+	if err != nil {
+		return nil, err
+	}
+	certificate, key, err := a.Encode()
+	return &model.Authority{Cluster: a.Cluster(), Certificate: certificate, Key: key}, err
+}
+
+// clusterID returns the ID by which satellites know the cluster: the stored ID, or a new one that initialize
+// will store.
+func clusterID(eng *engine.Engine) string {
+	if id := eng.World().Props()[keyClusterID]; id != "" {
+		return id
+	}
+	return uuid.NewString()
+}

@@ -1,0 +1,283 @@
+package alerts
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/drbd"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// ReplicaState is the state of the data on one diskful replica.
+type ReplicaState string
+
+// States of a diskful replica.
+const (
+	// ReplicaHealthy means that the replica is up to date and usable.
+	ReplicaHealthy ReplicaState = "good"
+	// ReplicaUnreplicated means that the disk is usable but has data that no other node has.
+	ReplicaUnreplicated ReplicaState = "unreplicated"
+	// ReplicaCreating means that the replica is being created.
+	ReplicaCreating ReplicaState = "making"
+	// ReplicaSyncing means that the replica is being resynced.
+	ReplicaSyncing ReplicaState = "syncing"
+	// ReplicaPending means that the node has not connected since the controller started, or is still
+	// receiving its instructions.
+	ReplicaPending ReplicaState = "pending"
+	// ReplicaOffline means that the node is offline and no peer sees the replica as UpToDate.
+	ReplicaOffline ReplicaState = "silent"
+	// ReplicaFailed means that the satellite could not apply the replica's instruction.
+	ReplicaFailed ReplicaState = "failed"
+	// ReplicaStale means that the replica is missing data and no resync is running.
+	ReplicaStale ReplicaState = "stale"
+)
+
+// State is the state of a resource's data across all of its replicas.
+type State string
+
+// States of a resource, from best to worst.
+const (
+	StateHealthy State = "healthy"
+	// StateUnreplicated means that the resource has usable disks on several nodes, each with different data.
+	StateUnreplicated State = "unreplicated"
+	// StatePending means that the resource may be healthy, but some of its nodes have not reported yet.
+	StatePending     State = "pending"
+	StateCreating    State = "making"
+	StateSyncing     State = "syncing"
+	StateDegraded    State = "degraded"
+	StateUnreachable State = "unreachable"
+	// StateUnknown means that the resource may be usable, but the satellites that could confirm it are
+	// offline.
+	StateUnknown State = "unknown"
+	// StateEmpty means that the resource has no diskful replica and has not lost data.
+	StateEmpty State = "empty"
+)
+
+// Health describes the state of one resource's data.
+type Health struct {
+	// failed is set if a satellite has reported a failure for a replica. It saves a second pass over all
+	// replicas.
+	failed bool
+	// stalled lists the nodes on which a DRBD handshake or resync makes no progress.
+	stalled []string
+	// marked is set if connected replicas have blocks that are marked out of sync, and differs if those
+	// blocks are confirmed to differ.
+	marked, differs bool
+	members         []member
+	State           State
+	// Desired is the number of diskful replicas that there should be, and Usable the number that are usable
+	// now.
+	Desired, Usable int
+	// Replicas holds the state of each diskful replica by the display name of its node.
+	Replicas map[string]ReplicaState
+	// Unreplicated lists the nodes whose disks have different data. See replica.Unreplicated.
+	Unreplicated []string
+	// StandAlone is set if nodes have stopped replicating to each other. Suspended lists the nodes on which
+	// writes are suspended or fail.
+	StandAlone bool
+	Suspended  []string
+	// Disconnected lists the online nodes that have no DRBD connection to another online node.
+	Disconnected []string
+}
+
+// HealthOf evaluates the state of a resource's data.
+func HealthOf(w *model.World, d *model.Definition) Health {
+	return evaluateHealth(w, d, membersOf(w, d.Name))
+}
+
+func evaluateHealth(w *model.World, d *model.Definition, members []member) Health {
+	h := Health{Replicas: map[string]ReplicaState{}, members: members}
+	inProgress, pending := 0, 0
+	replicated := replica.IsReplicated(d)
+	for _, m := range members {
+		r, st := m.Resource, m.status
+		h.failed = h.failed || st != nil && st.Progress == model.ProgressFailed
+		if r.Deleting != nil || r.Inactive {
+			continue
+		}
+		if st != nil && m.online {
+			h.StandAlone = h.StandAlone || len(st.StandAloneSince) > 0
+			if st.DRBD != nil && st.DRBD.Stalled {
+				h.stalled = append(h.stalled, r.Node)
+			}
+			h.differs = h.differs || replica.HasMarks(st, link.MarksDiffer)
+			h.marked = h.marked || h.differs || replica.HasMarks(st, link.MarksVerifying, link.MarksUnresolved)
+		}
+		if !replica.HasActiveDisk(r) && !replica.IsAddingDisk(r) {
+			continue
+		}
+		c := replicaState(w, d, m, replicated)
+		h.Replicas[r.Node] = c
+		h.Desired++
+		switch c {
+		case ReplicaHealthy:
+			h.Usable++
+		case ReplicaCreating, ReplicaSyncing:
+			inProgress++
+		case ReplicaPending:
+			pending++
+		case ReplicaOffline, ReplicaFailed, ReplicaStale, ReplicaUnreplicated:
+		}
+	}
+	h.Desired = max(h.Desired, groupPlaceCount(w, d, h.Desired))
+	h.Suspended, h.Disconnected = suspendedNodes(w, d, h), disconnectedNodes(h)
+	h.State = overallState(h, inProgress, pending)
+	if h.State == StateUnreachable {
+		h.State = stateWithoutUsableReplica(h)
+	}
+	h.adjustForUnreplicated()
+	if d.DataLost != nil && d.Rollback == nil {
+		h.State = StateUnreachable
+	}
+	return h
+}
+
+func overallState(h Health, inProgress, pending int) State {
+	switch {
+	case h.Desired == 0:
+		return StateEmpty
+	case pending > 0 && h.Usable+inProgress+pending >= len(h.Replicas):
+		return StatePending
+	case h.Usable == 0 && inProgress > 0 && inProgress == len(h.Replicas):
+		return StateCreating
+	case h.Usable == 0:
+		return StateUnreachable
+	case h.Usable+inProgress < h.Desired, h.StandAlone, h.differs, len(h.Suspended) > 0, len(h.Disconnected)+len(h.stalled) > 0:
+		return StateDegraded
+	case inProgress > 0:
+		return StateSyncing
+	}
+	return StateHealthy
+}
+
+// groupPlaceCount returns the number of replicas that the resource's group requests, or 0 if that number does
+// not apply. The place count of the default group does not apply, because no user has chosen it. It does not
+// apply without replication either, because an additional disk would be empty and not a replica.
+func groupPlaceCount(w *model.World, d *model.Definition, placed int) int {
+	if placed == 0 || model.Key(d.Group) == model.Key(model.DefaultGroup) || !replica.IsReplicated(d) {
+		return 0
+	}
+	return replica.DesiredCount(w, d)
+}
+
+func replicaState(w *model.World, d *model.Definition, m member, replicated bool) ReplicaState {
+	r, st := m.Resource, m.status
+	switch {
+	case !m.online:
+		if replicated && isSeenUpToDate(w, r) {
+			// Only the satellite is offline, and DRBD keeps replicating.
+			return ReplicaHealthy
+		}
+		if IsNodePending(w, r.Node) {
+			return ReplicaPending
+		}
+		return ReplicaOffline
+	case st == nil || replica.IsAddingDisk(r):
+		return ReplicaCreating
+	case st.Progress == model.ProgressFailed:
+		return ReplicaFailed
+	case replicated:
+		return drbdReplicaState(d, r, st)
+	case len(st.Volumes) < len(r.Volumes), slices.ContainsFunc(r.Volumes, isRestoring):
+		return ReplicaCreating
+	}
+	return ReplicaHealthy
+}
+
+func isRestoring(v model.Volume) bool { return v.From != nil }
+
+// IsNodePending reports whether it is too early to consider a node offline. In safe mode, the controller does
+// not talk to any node.
+func IsNodePending(w *model.World, node string) bool {
+	st, ok := w.NodeStatus.Get(node)
+	return !ok || st.State == model.ConnConnected || w.ControllerStatus().SafeModeReason != ""
+}
+
+// drbdReplicaState derives the state of a replica from the disk states that DRBD reports.
+func drbdReplicaState(d *model.Definition, r *model.Resource, st *model.ResourceStatus) ReplicaState {
+	upToDate, onlyNew := true, true
+	for i := range r.Volumes {
+		vs, reported := st.Volume(r.Volumes[i].Number)
+		if vs.DiskState == drbd.DiskUpToDate {
+			continue
+		}
+		// A volume that has never had data cannot have lost any.
+		vd, _ := d.Volume(r.Volumes[i].Number)
+		isNew := !vd.Initialized || !reported && !r.Volumes[i].Created
+		upToDate, onlyNew = false, onlyNew && (isNew || vd.Deleting != nil)
+	}
+	switch {
+	case upToDate:
+		return ReplicaHealthy
+	case r.Created == nil, onlyNew:
+		return ReplicaCreating
+	case isSyncTarget(st):
+		return ReplicaSyncing
+	case st.Progress == model.ProgressWorking:
+		return ReplicaCreating
+	}
+	return ReplicaStale
+}
+
+// isSyncTarget reports whether a replica is receiving a resync.
+func isSyncTarget(st *model.ResourceStatus) bool {
+	if st.DRBD == nil {
+		return false
+	}
+	for i := range st.DRBD.Links {
+		for _, v := range st.DRBD.Links[i].Volumes {
+			if drbd.IsSyncTarget(v.Replication) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isSeenUpToDate reports whether another node is connected to r and sees its disks as UpToDate.
+func isSeenUpToDate(w *model.World, r *model.Resource) bool {
+	for o := range w.Resources.Under(r.Definition) {
+		st, ok := w.ResourceStatus.Get(o.Definition, o.Node)
+		if !ok || st.DRBD == nil || !w.Online(o.Node) {
+			continue
+		}
+		for _, l := range st.DRBD.Links {
+			if model.Key(l.Peer) != model.Key(r.Node) || l.State != drbd.Connected || len(l.Volumes) == 0 {
+				continue
+			}
+			upToDate := true
+			for _, v := range l.Volumes {
+				upToDate = upToDate && v.Disk == drbd.DiskUpToDate
+			}
+			if upToDate {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// countState adds a resource in the given state to the counts.
+func countState(t *v1.ResourceCounts, s State) {
+	switch s {
+	case StateEmpty:
+		return
+	case StateHealthy:
+		t.Healthy++
+	case StateUnreplicated:
+		t.Unreplicated++
+	case StatePending:
+		t.Pending++
+	case StateCreating, StateSyncing:
+		t.Syncing++
+	case StateDegraded:
+		t.Degraded++
+	case StateUnreachable:
+		t.Unreachable++
+	case StateUnknown:
+		t.Unknown++
+	}
+	t.Total++
+}

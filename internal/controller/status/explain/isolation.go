@@ -1,0 +1,16 @@
+package explain
+
+import (
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// explainIsolation explains why a replica is isolated from its peers.
+func explainIsolation(w *model.World, _ *model.Definition, r *model.Resource) (missing, reason, fix string) {
+	for _, isolation := range replica.Isolations(w, r) {
+		missing = join(missing, "is isolated from "+describe.NodeNames(isolation.Nodes)+" ("+string(isolation.Reason)+")")
+		reason, fix = join(reason, isolation.Cause), join(fix, isolation.Fix)
+	}
+	return missing, reason, fix
+}

@@ -1,0 +1,65 @@
+// Package backingup is the workflow that creates, restores and verifies backups at remotes. Package
+// backuprunner takes the steps, because they require access to the remote. Each phase is stored in a transfer
+// before any work is done for it, and is resumed after a controller restart.
+package backingup
+
+import (
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Workflow returns the workflow for registration in package all.
+func Workflow() workflow.Workflow {
+	return workflow.Workflow{Name: "ship backups", Waits: waits}
+}
+
+func waits(w *model.World, d *model.Definition) []workflow.Wait {
+	var out []workflow.Wait
+	for t := range w.Transfers.Under(d.Name) {
+		if !t.Active() {
+			continue
+		}
+		wait := workflow.Wait{Object: describeObject(t), Desired: desiredState(t.Kind), Missing: "its completion", Reason: describePhase(t)}
+		if t.Phase != model.TransferCleaning && t.Kind != model.TransferDelete {
+			wait.Correction = "'backup list " + t.Remote + "' shows the progress; 'backup abort " + t.Remote + " " + t.Definition + "' stops it."
+		}
+		out = append(out, wait)
+	}
+	return out
+}
+
+func describeObject(t *model.Transfer) string {
+	if t.Backup == "" {
+		return "backup of '" + t.Definition + "' at remote '" + t.Remote + "'"
+	}
+	return "backup '" + t.Backup + "' at remote '" + t.Remote + "'"
+}
+
+func desiredState(kind model.TransferKind) string {
+	switch kind {
+	case model.TransferBackup:
+		return "to be created"
+	case model.TransferRestore:
+		return "to be restored"
+	case model.TransferVerify:
+		return "to be verified"
+	case model.TransferRestoreTest:
+		return "to be test-restored"
+	}
+	return "to be removed"
+}
+
+// describePhase describes the current phase of a transfer.
+func describePhase(t *model.Transfer) string {
+	switch t.Phase {
+	case model.TransferPreparing:
+		return "snapshot '" + t.Snapshot + "' is being taken for it"
+	case model.TransferQueued:
+		return "it is waiting for a free node"
+	case model.TransferRunning:
+		return "node '" + t.Node + "' is transferring the data"
+	case model.TransferReplacing, model.TransferRestoring:
+		return "the data is on node '" + t.Node + "', and replicas are being created from it"
+	}
+	return "its remains are being removed: " + t.Problem
+}

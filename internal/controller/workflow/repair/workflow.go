@@ -1,0 +1,44 @@
+package repair
+
+import (
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/describe"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Workflow returns the workflow that carries out the doctor's repair requests, for registration in package
+// all.
+func Workflow() workflow.Workflow {
+	return workflow.Workflow{Name: "carry out repair requests", Advance: advance, Waits: waits}
+}
+
+// advance issues the discard requests once the data has been saved in snapshots, and clears the reconnect
+// requests once the nodes are connected. Only a report on the instruction that contains the request counts,
+// because an earlier report may still show the nodes as connected.
+func advance(tx *model.Tx, d *model.Definition) {
+	for _, r := range replica.Replicas(tx.World, d.Name) {
+		if r.DRBD != nil && r.DRBD.PendingDiscard != nil {
+			advancePendingDiscard(tx, r)
+		}
+	}
+	for _, r := range replica.Replicas(tx.World, d.Name) {
+		if r.DRBD == nil || r.DRBD.RepairRequested == nil && len(r.DRBD.RetractDiscard) == 0 {
+			continue
+		}
+		if st, ok := replica.CurrentStatus(tx.World, r); ok {
+			clearCompletedRequests(tx, r, st)
+		}
+	}
+}
+
+func waits(w *model.World, d *model.Definition) []workflow.Wait {
+	var out []workflow.Wait
+	for _, p := range PendingDiscards(w, d.Name) {
+		out = append(out, workflow.Wait{Node: p.Node, Missing: "its data will be discarded in favor of " + describe.NodeNames(p.Survivors) + " once snapshot '" + p.Snapshot + "' has saved it",
+			Reason: strings.TrimSuffix(p.WaitingFor, "."), Correction: p.Correction})
+	}
+	return out
+}

@@ -1,0 +1,27 @@
+package restoring
+
+import (
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Workflow returns the workflow for registration in package all. The workflow ends with the first report of
+// the volumes, which the rule that records creation handles.
+func Workflow() workflow.Workflow {
+	return workflow.Workflow{Name: "restore snapshots", Waits: waits}
+}
+
+func waits(w *model.World, d *model.Definition) []workflow.Wait {
+	var out []workflow.Wait
+	for _, r := range replica.Replicas(w, d.Name) {
+		for _, v := range r.Volumes {
+			if v.From != nil && r.Deleting == nil {
+				out = append(out, workflow.Wait{Node: r.Node, Missing: "the data of snapshot '" + v.From.Snapshot + "' of '" + v.From.Definition + "'",
+					Reason: "the node is creating the volume from it; the snapshot is kept until then"})
+				break
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,24 @@
+// Package httplimit limits the resources that an unauthenticated client can tie up in the daemons' HTTP
+// servers.
+package httplimit
+
+import (
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/platform/logging"
+)
+
+const (
+	// maxHeaderBytes is the maximum size of a request header. It includes the URL, whose filters can name
+	// many objects.
+	maxHeaderBytes = 64 << 10
+	// headerTimeout is the time allowed for reading a request header.
+	headerTimeout = 20 * time.Second
+)
+
+// Server returns an HTTP server with header limits. It closes connections that are idle for longer than idle.
+func Server(h http.Handler, idle time.Duration, log *slog.Logger) *http.Server {
+	return &http.Server{Handler: h, ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: maxHeaderBytes, IdleTimeout: idle, ErrorLog: logging.HTTPErrors(log)}
+}

@@ -1,0 +1,89 @@
+// Package redact removes secrets from support reports and the audit log. When in doubt, it masks a value.
+package redact
+
+import (
+	"encoding/json"
+	"regexp"
+	"strings"
+)
+
+// Masked replaces a secret.
+const Masked = "********"
+
+const (
+	// secretWord matches a part of the name of a secret setting.
+	secretWord = plainWords + "|" + keyWords
+	plainWords = `pass|secret|token|credential|chap|pwd`
+	keyWords   = `api[_-]?key|access[_-]?key|private[_-]?key`
+	// quoted matches a quoted string: a TOML multi-line string, a string with escaped quotes inside another
+	// string, or a double- or single-quoted string.
+	quoted = `"""[\s\S]*?"""|\\"(?:[^"\\]|\\[^"])*\\"|"(?:[^"\\]|\\.)*"|'[^']*'`
+)
+
+var (
+	keyName     = regexp.MustCompile(keyWords)
+	privateKey  = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(-----END [A-Z ]*PRIVATE KEY-----|\z)`)
+	assignment  = regexp.MustCompile(`(?i)([\w./-]*(?:` + secretWord + `)[\w./-]*\\?["']?\s*[=:]\s*)(` + quoted + `|[^\s,;"'\\]+)`)
+	drbdSecret  = regexp.MustCompile(`(?i)(shared-secret\s+)("(?:[^"\\]|\\.)*"|[^\s;]+)`)
+	urlPassword = regexp.MustCompile(`(://[^/\s:@"']*:)[^/\s@"']+@`)
+	bearer      = regexp.MustCompile(`(?i)(\b(?:bearer|basic)\s+)[\w+/=.~-]{8,}`)
+)
+
+// Text returns text with its secrets masked.
+func Text(text []byte) []byte {
+	text = privateKey.ReplaceAll(text, []byte("(a private key)"))
+	text = urlPassword.ReplaceAll(text, []byte("${1}"+Masked+"@"))
+	text = drbdSecret.ReplaceAll(text, []byte(`${1}"`+Masked+`"`))
+	text = bearer.ReplaceAll(text, []byte("${1}"+Masked))
+	return assignment.ReplaceAll(text, []byte(`${1}"`+Masked+`"`))
+}
+
+// isSecretField reports whether a JSON field or property name denotes a secret. This includes the fields of
+// Holdfast's own records, such as the former master key. It mostly avoids regular expressions, which would be
+// the slowest part of auditing a change.
+func isSecretField(name string) bool {
+	name = strings.ToLower(strings.ToUpper(name)) // fold case as encoding/json does
+	for word := range strings.SplitSeq(plainWords+"|cipher|salt|certificate|content", "|") {
+		if strings.Contains(name, word) {
+			return true
+		}
+	}
+	if strings.HasSuffix(name, "key") || strings.HasSuffix(name, "crypt") || strings.HasSuffix(name, "crypthash") {
+		return true
+	}
+	return strings.Contains(name, "key") && keyName.MatchString(name)
+}
+
+// JSON returns v as indented JSON with its secrets masked.
+func JSON(v any) ([]byte, error) {
+	data, err := json.Marshal(v)
+	if err != nil {
+		return nil, err
+	}
+	var plain any
+	if err := json.Unmarshal(data, &plain); err != nil {
+		return nil, err
+	}
+	return json.MarshalIndent(Value(plain, false), "", "  ")
+}
+
+// Value masks strings in a decoded JSON value: those below a secret name, or every string if all is set. It
+// modifies v in place.
+func Value(v any, all bool) any {
+	switch v := v.(type) {
+	case []any:
+		for i := range v {
+			v[i] = Value(v[i], all)
+		}
+	case map[string]any:
+		for k := range v {
+			v[k] = Value(v[k], all || isSecretField(k))
+		}
+	case string:
+		isBool := strings.EqualFold(v, "true") || strings.EqualFold(v, "false")
+		if all && v != "" && !isBool {
+			return Masked
+		}
+	}
+	return v
+}

@@ -1,0 +1,86 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
+)
+
+// copySource is a device that was copied while it was writable. The copy matches the device as long as the
+// kernel's write counters are unchanged.
+type copySource struct {
+	device, writes string
+}
+
+// splitFullCopies separates the steps of full-copy snapshots from the other steps. A full copy takes too long
+// to suspend I/O for, so it runs ahead of the other steps.
+func splitFullCopies(steps []plannedStep) (ahead, rest []plannedStep) {
+	isFullCopy := map[string]bool{}
+	for _, st := range steps {
+		isFullCopy[st.snapshot] = isFullCopy[st.snapshot] || st.CopySource != ""
+	}
+	for _, st := range steps {
+		if isFullCopy[st.snapshot] {
+			ahead = append(ahead, st)
+		} else {
+			rest = append(rest, st)
+		}
+	}
+	return ahead, rest
+}
+
+// copyAhead runs the full copies and records the write counters that their sources had beforehand.
+func (a *Agent) copyAhead(ctx context.Context, g *snapshotGroup, resource string, steps []plannedStep) error {
+	for _, st := range steps {
+		if st.CopySource != "" {
+			n, err := a.writeCounters(ctx, st.CopySource)
+			if err != nil {
+				return err
+			}
+			g.copySources = append(g.copySources, copySource{st.CopySource, n})
+		}
+		if err := provider.Execute(ctx, a.cfg.Host, st.Step); err != nil {
+			return stepError(resource, st, err)
+		}
+	}
+	return nil
+}
+
+// checkSourcesUnchanged returns an error if a source device was written to after its copy started.
+func (a *Agent) checkSourcesUnchanged(ctx context.Context, g *snapshotGroup) error {
+	for _, c := range g.copySources {
+		now, err := a.writeCounters(ctx, c.device)
+		if err != nil {
+			return err
+		}
+		if now != c.writes {
+			return apierror.New(v1.FailInUse, "The snapshot was not taken.").
+				Because("%s was written to while it was being copied, so the copy would mix old and new data", c.device).
+				Fix("Stop the application that uses the volume and run the command again. Alternatively, use storage whose snapshots share blocks: btrfs, XFS with reflink=1, or another kind of pool.")
+		}
+	}
+	return nil
+}
+
+// writeCounters returns the kernel's write and discard counters for a block device.
+func (a *Agent) writeCounters(ctx context.Context, device string) (string, error) {
+	data, err := a.cfg.Host.ReadFile(ctx, "/sys/class/block/"+path.Base(device)+"/stat")
+	if err != nil {
+		return "", fmt.Errorf("read the write counters of %s: %w", device, err)
+	}
+	// Fields 4 and 6 count write requests and written sectors. Field 11 counts discards.
+	f := strings.Fields(string(data))
+	if len(f) < 7 {
+		return "", fmt.Errorf("the kernel has no write counters for %s", device)
+	}
+	n := f[4] + " " + f[6]
+	if len(f) > 11 {
+		n += " " + f[11]
+	}
+	return n, nil
+}

@@ -1,0 +1,128 @@
+package agent
+
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/satellite/layer"
+)
+
+// down removes volumes from the top of the stack. A layer is planned only after all layers above it have
+// released their devices.
+func (w *planner) down() {
+	entire := w.spec.Delete || w.spec.Inactive
+	removing, dropping := w.volumesWithGoal(layer.GoalDestroy), w.volumesWithGoal(layer.GoalDrop)
+	if entire {
+		removing, dropping = slices.Clone(w.spec.Volumes), nil
+	}
+	if len(removing) > 0 {
+		from := w.base
+		if slices.ContainsFunc(removing, w.mayHaveDisk) {
+			from = 0
+		}
+		removing = slices.DeleteFunc(w.layersDown(w.layers[from:], removing, entire), func(v link.Volume) bool { return w.goal(&v) != layer.GoalDestroy })
+		w.storageDown(removing)
+	}
+	if len(dropping) > 0 {
+		w.drop(dropping)
+	}
+}
+
+// mayHaveDisk reports whether the layers below the network layer may be up for a volume of a diskless
+// replica. That happens if the replica was about to lose its disk, or to get a disk while the previous disk
+// still existed.
+func (w *planner) mayHaveDisk(v link.Volume) bool {
+	return w.goal(&v) == layer.GoalDrop || !w.isInitiator() && !w.isDiskless(v.Pool)
+}
+
+// drop removes the storage and the layers below the network layer from a replica that becomes diskless.
+func (w *planner) drop(dropping []link.Volume) {
+	if !w.preview {
+		dropping = slices.DeleteFunc(dropping, func(v link.Volume) bool { return !w.released[v.Number] })
+	}
+	if len(dropping) == 0 || len(w.plan.steps) > 0 && !w.preview {
+		return
+	}
+	if dropping = w.layersDown(w.layers[:w.base], dropping, true); len(dropping) > 0 {
+		w.storageDown(dropping)
+	}
+}
+
+// layersDown takes layers down from the top and returns the volumes that all of them have released. If entire
+// is true, no volume of the resource remains in these layers.
+func (w *planner) layersDown(layers []scannedLayer, removing []link.Volume, entire bool) []link.Volume {
+	for i, l := range slices.Backward(layers) {
+		in := layer.Input{Resource: &w.spec, Volumes: removing, Down: true, EntireResource: entire, Preview: w.preview, Released: w.releasedVolumes(l, removing), Reactivated: w.preview && w.drainLayer != ""}
+		if i == 0 || w.isInitiator() {
+			in.Lower = w.observedStorage(removing)
+		}
+		out, err := w.planLayer(l, in)
+		if err != nil {
+			w.fail(err)
+			return nil
+		}
+		if out.InUse != nil {
+			w.setInUse(*out.InUse)
+		}
+		if out.DRBD != nil {
+			w.plan.drbd = out.DRBD
+		}
+		w.addLayerSteps(l, out.Steps)
+		w.plan.waiting = append(w.plan.waiting, out.Waiting...)
+		if len(out.Goals) > 0 && w.drainLayer == "" {
+			w.drainLayer = l.layer.Kind()
+			w.requestGoals(out.Goals)
+		}
+		if w.preview {
+			continue
+		}
+		if len(out.Steps) > 0 || w.drainLayer != "" {
+			return nil
+		}
+		removing = slices.DeleteFunc(slices.Clone(removing), func(v link.Volume) bool { return !out.Released[v.Number] })
+		w.recordReleased(l, removing)
+		if len(removing) == 0 {
+			return nil
+		}
+	}
+	return removing
+}
+
+// storageDown removes the pool devices of volumes that all layers have released.
+func (w *planner) storageDown(removing []link.Volume) {
+	for _, v := range removing {
+		deleted := w.volumeDown(v)
+		rep := w.reports[v.Number]
+		if w.goal(&v) == layer.GoalDrop {
+			rep.Dropped = deleted
+			continue
+		}
+		rep.Deleted = deleted
+		if deleted {
+			*rep = link.VolumeReport{Number: v.Number, Deleted: true}
+		}
+	}
+}
+
+func (w *planner) volumeDown(v link.Volume) bool {
+	if w.isDiskless(v.Pool) && !w.isInitiator() {
+		return true
+	}
+	pieces, err := w.poolDevices(v)
+	if err != nil {
+		w.fail(err)
+		return false
+	}
+	deleted := true
+	for _, pd := range pieces {
+		pd.remove = true
+		_, have, steps, err := w.planDevice(pd)
+		if w.goal(&v) != layer.GoalDrop {
+			w.recordStorage(v.Number, pd, have, false)
+		}
+		w.fail(err)
+		w.add(steps)
+		deleted = deleted && err == nil && len(steps) == 0
+	}
+	return deleted
+}

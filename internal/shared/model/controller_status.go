@@ -1,0 +1,83 @@
+package model
+
+import (
+	"slices"
+	"strings"
+)
+
+// ControllerStatus is the operating state of the running controller. It is volatile: it is derived from the
+// controller's configuration and from the history of its database.
+type ControllerStatus struct {
+	// Unauthenticated is set if the configuration gives full access to every client that can reach the API.
+	Unauthenticated bool
+	// SafeModeReason is why the controller is in safe mode; empty in normal operation. In safe mode, nodes
+	// receive no instructions until an operator confirms.
+	SafeModeReason string
+	// HA is the leader's view of controller high availability.
+	HA HAStatus
+}
+
+// HAStatus describes the problems of a cluster with several controllers.
+type HAStatus struct {
+	// Unreachable lists the controllers that have stopped sending heartbeats, sorted by name.
+	Unreachable []string
+	// EmbeddedDB is set if the controllers host the database themselves.
+	EmbeddedDB bool
+	// AnnounceError is why the leader cannot publish its address; empty if it can.
+	AnnounceError string
+}
+
+// ControllerRegistry is the name of the key-value store that lists the controllers sharing a database server.
+const ControllerRegistry = "holdfast-controllers"
+
+// Equal reports whether c and o are the same.
+func (c HAStatus) Equal(o HAStatus) bool {
+	return slices.Equal(c.Unreachable, o.Unreachable) && c.EmbeddedDB == o.EmbeddedDB && c.AnnounceError == o.AnnounceError
+}
+
+// SetHAStatus records the leader's view of controller high availability.
+func (tx *Tx) SetHAStatus(c HAStatus) {
+	if !tx.status.HA.Equal(c) {
+		tx.status.HA, tx.touched.Status = c, true
+	}
+}
+
+// KeyTokens is the controller property that enables token authentication even if the configuration does not
+// require authentication.
+const KeyTokens = "Auth/TokenAuthenticationEnabled"
+
+// ControllerStatus returns the operating state of the running controller.
+func (w *World) ControllerStatus() ControllerStatus {
+	g := w.status
+	g.Unauthenticated = g.Unauthenticated && !strings.EqualFold(w.Props()[KeyTokens], "true")
+	return g
+}
+
+// LoadSafeMode sets the reason for safe mode. It must only be called before the World is published.
+func (w *World) LoadSafeMode(reason string) { w.status.SafeModeReason = reason }
+
+// EnterSafeMode stops instructions to nodes and stores the reason in the record with the given kind and key.
+func (tx *Tx) EnterSafeMode(kind, key, reason string) {
+	tx.status.SafeModeReason = reason
+	tx.record(kind, key, reason)
+}
+
+// LeaveSafeMode resumes instructions to nodes and deletes the safe mode record. It restarts every node's
+// offline time, because the nodes were not the cause of the silence.
+func (tx *Tx) LeaveSafeMode(kind, key string) {
+	tx.status.SafeModeReason = ""
+	tx.record(kind, key, nil)
+	tx.touched.All = true
+	for _, st := range slices.Collect(tx.NodeStatus.All) {
+		next := *st
+		next.Since = tx.Now
+		tx.SetNodeStatus(&next)
+	}
+}
+
+// SetUnauthenticated records whether the configuration gives full access to every client.
+func (tx *Tx) SetUnauthenticated(unauthenticated bool) {
+	if tx.status.Unauthenticated != unauthenticated {
+		tx.status.Unauthenticated, tx.touched.Status = unauthenticated, true
+	}
+}

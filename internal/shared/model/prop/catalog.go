@@ -1,0 +1,146 @@
+package prop
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Property is one entry of the property catalog.
+type Property struct {
+	// Key is the full key. The key of a namespace entry ends with '/' and matches all keys below it.
+	Key  string
+	Rule Rule
+	// Default is the value that applies if the property is not set, or a description of that value.
+	Default string
+	Unit    string
+	// Help describes the property to users.
+	Help string
+	// ReadOnly is set if only Holdfast itself sets the property. The text says what the user can do instead.
+	ReadOnly string
+	// Secret is set if the value must never be shown.
+	Secret bool
+	// Deprecated marks a property that is stored but has no effect, and says why or what to do
+	// instead. Setting the property returns it as a warning.
+	Deprecated string
+	// Rejected is set if the key is known but cannot be set, so that an unimplemented property does not
+	// appear to work. The text says what the user can do instead.
+	Rejected string
+	// Only is the one value that is accepted despite Rejected, because it describes the actual behavior.
+	Only string
+	// ReplacedBy is the current name of a renamed key. Values are stored under that name.
+	ReplacedBy string
+
+	// in is the set of classes on which the property can be set.
+	in classSet
+	// checkSubkey validates the part of a key that follows the namespace. It returns the problem, or "".
+	checkSubkey func(rest string) string
+}
+
+// Classes returns the classes of objects on which the property can be set.
+func (p *Property) Classes() []Class { return p.in.classes() }
+
+// catalog is the index of all property tables. It is immutable once it is built.
+type catalog struct {
+	byClass map[Class]map[string]*Property
+	// byKey finds a key regardless of the object class.
+	byKey      map[string]*Property
+	namespaces []*Property
+}
+
+// index returns the catalog, which is built on first use.
+var index = sync.OnceValue(buildCatalog)
+
+func tables() [][]Property {
+	return [][]Property{
+		allocationTable(), autoplacerTable(), autoSnapshotTable(), backupTable(), balanceTable(), bcacheTable(), cacheTable(),
+		cloneTable(), commandTable(), controllerTable(), drbdAutoTable(), drbdDiskTable(), drbdEvictionTable(), drbdHandlerTable(),
+		drbdLinkTable(),
+		drbdNetTable(), drbdPeerDeviceTable(), drbdProxyTable(), drbdProxyCompressionTable(), drbdProxyLZMATable(),
+		drbdResourceTable(), driverTable(), fileSystemTable(), luksTable(),
+		networkTable(), nvmeTable(), oversubscriptionTable(), poolTable(), quotaTable(), remoteSpdkTable(), systemTable(), throttleTable(),
+		writecacheTable(), zfsTable(),
+	}
+}
+
+func buildCatalog() *catalog {
+	c := &catalog{byClass: map[Class]map[string]*Property{}, byKey: map[string]*Property{}}
+	for _, class := range Classes() {
+		c.byClass[class] = map[string]*Property{}
+	}
+	for _, table := range tables() {
+		for i := range table {
+			p := compile(&table[i])
+			c.byKey[p.Key] = p
+			for _, class := range p.Classes() {
+				c.byClass[class][p.Key] = p
+			}
+		}
+	}
+	for _, table := range [][]Property{namespaceTable(), systemNamespaceTable()} {
+		for i := range table {
+			c.namespaces = append(c.namespaces, compile(&table[i]))
+		}
+	}
+	slices.SortFunc(c.namespaces, func(a, b *Property) int { return len(b.Key) - len(a.Key) })
+	return c
+}
+
+// compile fills in an entry's default rule and compiles its pattern, which must match the entire value.
+func compile(p *Property) *Property {
+	if p.Rule.Kind == "" {
+		p.Rule = word()
+	}
+	if p.Rule.Pattern != "" && !p.Rule.ranges {
+		p.Rule.pattern = regexp.MustCompile(`^(?:` + p.Rule.Pattern + `)$`)
+	}
+	return p
+}
+
+// Find returns the entry for a key of the given class, or else the entry of the namespace that contains the
+// key. The key must be normalized.
+func Find(class Class, key string) (*Property, bool) {
+	c := index()
+	if p, ok := c.byClass[class][key]; ok {
+		return p, true
+	}
+	for _, p := range c.namespaces {
+		if p.in&class.bit() != 0 && strings.HasPrefix(key, p.Key) && len(key) > len(p.Key) {
+			return p, true
+		}
+	}
+	return nil, false
+}
+
+// IsSecret reports whether the value of a key must be hidden, regardless of the object class.
+func IsSecret(key string) bool {
+	c := index()
+	if p, ok := c.byKey[key]; ok {
+		return p.Secret
+	}
+	return slices.ContainsFunc(c.namespaces, func(p *Property) bool { return p.Secret && strings.HasPrefix(key, p.Key) })
+}
+
+// Keys returns the sorted keys that can be set on a class, excluding namespaces.
+func Keys(class Class) []string {
+	var out []string
+	for key, p := range index().byClass[class] {
+		if p.ReadOnly == "" && (p.Rejected == "" || p.Only != "") {
+			out = append(out, key)
+		}
+	}
+	slices.Sort(out)
+	return out
+}
+
+// List returns the entries of a class sorted by key, excluding namespaces.
+func List(class Class) []Property {
+	entries := index().byClass[class]
+	out := make([]Property, 0, len(entries))
+	for _, key := range slices.Sorted(maps.Keys(entries)) {
+		out = append(out, *entries[key])
+	}
+	return out
+}
